@@ -130,8 +130,8 @@ export class RegionHome implements AsyncDisposable {
     return ask(homeAt(this.root), 'status', {})
   }
 
-  /** Requested only once, even for concurrent connections. */
-  #passwordOf(cluster: string): Promise<string> {
+  /** Returns the master password. It is requested only once, even for concurrent connections. */
+  passwordOf(cluster: string): Promise<string> {
     const known = this.#passwords.get(cluster) ?? this.#succeeds('cluster', 'password', cluster)
     this.#passwords.set(cluster, known)
     return known.then((text) => text.trim())
@@ -159,7 +159,7 @@ export class RegionHome implements AsyncDisposable {
       host,
       port,
       user: login?.user ?? 'postgres',
-      password: login?.password ?? (await this.#passwordOf(cluster)),
+      password: login?.password ?? (await this.passwordOf(cluster)),
       database: login?.database ?? 'postgres',
       ssl: { ca: readFileSync(join(this.root, 'authority.crt'), 'utf8'), host },
       connectionTimeoutMillis: 5000,
