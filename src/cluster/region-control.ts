@@ -402,9 +402,8 @@ export class RegionControl extends RegionResources implements ControlPlane {
     const instance = this.requireInstance(name, CHANGEABLE)
     const { newName } = change
     if (newName !== undefined && newName !== name) this.#checkNewInstance(newName, name)
-    const split = splitInstanceChange(instance, change)
-    const settings = { ...instance.settings, ...split.immediate }
-    const pending = { ...instance.pending, ...split.pending }
+    const { immediate, pending } = splitInstanceChange(instance, change)
+    const settings = { ...instance.settings, ...immediate }
     const hasNewGroup = settings.parameterGroup !== instance.settings.parameterGroup
     const pendingReboot = new Set<GroupKind>([...instance.pendingReboot, ...(hasNewGroup ? ['instance' as const] : [])])
     return this.transaction(() => {

@@ -5,6 +5,23 @@ import type { InstanceChange, InstancePending, InstanceSettings } from './instan
 
 const isChanged = <T>(value: T | undefined, current: T): value is T => value !== undefined && value !== current
 
+/**
+ * The last request for each setting counts, so one for the present value withdraws a change that waits.
+ * @returns the values that differ from the current ones
+ */
+function pendingValues<T extends object>(
+  current: T,
+  earlier: Partial<T>,
+  requested: { readonly [K in keyof T]: T[K] | undefined },
+): Partial<T> {
+  const pending: Partial<T> = {}
+  for (const name of Object.keys(requested) as (keyof T)[]) {
+    const wanted = requested[name] ?? earlier[name]
+    if (isChanged(wanted, current[name])) pending[name] = wanted
+  }
+  return pending
+}
+
 /** The statuses in which a cluster can be changed. Its data can only be upgraded to another major version while it runs. */
 export const changeableStatuses = ({ upgradeGroups }: ClusterChange): readonly string[] =>
   upgradeGroups === undefined ? ['available', 'stopped'] : ['available']
@@ -36,16 +53,12 @@ export function splitClusterChange(record: ClusterRecord, change: ClusterChange)
     backupRetentionDays,
     ...immediate
   } = change
-  const { settings } = record
-  const { engineVersion: _waiting, upgradeGroups: _groups, ...earlier } = record.pending
+  const requested = { port, iamAuthentication, backupRetentionDays }
   return {
     immediate,
     pending: {
-      ...earlier,
       ...pendingUpgrade(record, change),
-      ...(isChanged(port, settings.port) ? { port } : {}),
-      ...(isChanged(iamAuthentication, settings.iamAuthentication) ? { iamAuthentication } : {}),
-      ...(isChanged(backupRetentionDays, settings.backupRetentionDays) ? { backupRetentionDays } : {}),
+      ...pendingValues<Pick<ClusterSettings, keyof typeof requested>>(record.settings, record.pending, requested),
     },
   }
 }
@@ -58,21 +71,16 @@ export function applyClusterPending(record: ClusterRecord): ClusterRecord {
 
 export interface SplitInstanceChange {
   readonly immediate: Partial<InstanceSettings>
-  /** Without values that the instance already has. */
+  /** All changes that wait, also earlier ones. */
   readonly pending: InstancePending
 }
 
 export function splitInstanceChange(
-  { name, settings }: InstanceRecord,
+  { name, settings, pending }: InstanceRecord,
   { newName, instanceClass, ...immediate }: InstanceChange,
 ): SplitInstanceChange {
-  return {
-    immediate,
-    pending: {
-      ...(isChanged(newName, name) ? { newName } : {}),
-      ...(isChanged(instanceClass, settings.instanceClass) ? { instanceClass } : {}),
-    },
-  }
+  const current = { newName: name, instanceClass: settings.instanceClass }
+  return { immediate, pending: pendingValues(current, pending, { newName, instanceClass }) }
 }
 
 /** The caller restarts the instance. It gets a new name when its current process has ended. */
