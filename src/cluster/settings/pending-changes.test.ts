@@ -40,7 +40,7 @@ function demoRegion() {
     logError: () => {},
   } as unknown as RegionControlOptions
   const control = new RegionControl(options)
-  const state = () => ({ cluster: control.findCluster('demo'), instances: store.instances() })
+  const state = () => ({ cluster: store.cluster('demo')!, instances: store.instances() })
   const decide = (decision: Decision) =>
     recordDecision({ ...options, region: control.region, account: control.account }, state(), decision)
   /** Makes the decisions that follow when hosts have done their part. */
