@@ -26,7 +26,7 @@ export function splitEntries(
 ): SplitPortion {
   const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
   const events: NewLogEvent[] = []
-  let entry = { from: 0, timeMs }
+  let entry = { from: 0, timeMs, hasTime: false }
   const end = (to: number): void => {
     const message = text.toString('utf8', entry.from, to).trimEnd()
     if (message !== '') events.push({ timeMs: entry.timeMs, message })
@@ -34,9 +34,12 @@ export function splitEntries(
   let line = 0
   for (let next = text.indexOf(NEWLINE) + 1; next > 0; next = text.indexOf(NEWLINE, line) + 1) {
     const startedMs = entryTimeMs(text.toString('latin1', line, Math.min(next - 1, line + TIME_CHARS_MAX)))
-    if (startedMs !== undefined) {
+    // A statement may contain a line that only looks like a time.
+    if (startedMs !== undefined && Number.isSafeInteger(startedMs)) {
+      // The heading of a file is not later than its first entry.
+      if (!entry.hasTime) entry.timeMs = Math.min(entry.timeMs, startedMs)
       end(line)
-      entry = { from: line, timeMs: startedMs }
+      entry = { from: line, timeMs: startedMs, hasTime: true }
     }
     line = next
   }

@@ -101,6 +101,43 @@ describe('log exports', () => {
     assert.deepEqual(messages('/aws/rds/cluster/demo/general').length, 2)
   })
 
+  for (const type of ['general', 'slowquery'])
+    it(`begin with the heading of the ${type} log, which has no time`, async () => {
+      const heading = 'mysqld, Version: 9.7.4 (Debian). started with:\nTime                 Id Command    Argument'
+      const entry = type === 'general' ? `${at(1)}\t    9 Query\tSELECT 1` : `# Time: ${at(1)}\nSELECT 1;`
+      enable(type)
+      write(`mysql-${type}.log`, `${heading}\n${entry}\n`)
+      const writtenSeconds = Date.parse(at(5)) / 1000 + 0.0005
+      utimesSync(file(`mysql-${type}.log`), writtenSeconds, writtenSeconds)
+      await exports.finish('demo-1')
+      assert.deepEqual(messages(`/aws/rds/cluster/demo/${type}`), [heading, entry])
+    })
+
+  it('continue an entry on a line that begins with an impossible time', async () => {
+    const entry = `${at(1)} SELECT '\n2026-13-45T10:00:00.000000Z'`
+    write('mysql-error.log', `${entry}\n${at(2)} two\n`)
+    await exports.finish('demo-1')
+    assert.deepEqual(messages(), [entry, `${at(2)} two`])
+  })
+
+  it('continue with other logs while one fails, and report that once', async () => {
+    enable('general', 'error', 'instance')
+    write('mysql-general.log', `${at(1)} general\n`)
+    write('mysql-error.log', `${at(2)} error\n`)
+    utimesSync(file('mysql-general.log'), 1, 1)
+    recordEvent(store.database, Date.now(), 'instanceShutDown', { name: 'demo-1', arn: 'arn' })
+    logs.database.exec(`CREATE TRIGGER refusal BEFORE INSERT ON log_event WHEN NEW.message LIKE '% general'
+      BEGIN SELECT RAISE(ABORT, 'refused'); END`)
+    await exports.finish('demo-1')
+    await exports.finish('demo-1')
+    assert.deepEqual(messages(), [`${at(2)} error`])
+    assert.equal(messages('/aws/rds/cluster/demo/instance').length, 1)
+    assert.deepEqual(errors.splice(0), ['exporting mysql-general.log of demo-1'])
+    logs.database.exec('DROP TRIGGER refusal')
+    await exports.finish('demo-1')
+    assert.deepEqual(messages('/aws/rds/cluster/demo/general'), [`${at(1)} general`])
+  })
+
   it('contain the events of the instance', async () => {
     const event = (atMs: number) =>
       recordEvent(store.database, atMs, 'instanceShutDown', { name: 'demo-1', arn: 'arn' })

@@ -46,6 +46,9 @@ const QUIET_MS = 1000
 /** Stands for a file in the positions. */
 const eventsKey = ({ name }: InstanceRecord): string => `events of ${name}`
 
+/** Exports one log. An error is reported, so that it does not hold up the other logs. */
+type Attempt = (log: string, step: () => Promise<void> | void) => Promise<void>
+
 export interface LogExportsOptions {
   readonly store: ControlStore
   readonly hosts: Pick<InstanceHosts, 'logFiles' | 'readLogFile'>
@@ -58,8 +61,8 @@ export class LogExports {
   readonly #options: LogExportsOptions
   /** One instance at a time. */
   #work: Promise<void> = Promise.resolve()
-  /** Instances whose last export failed. */
-  readonly #failed = new Set<string>()
+  /** The logs whose last export failed, by instance. */
+  readonly #failed = new Map<string, ReadonlySet<string>>()
   /** Instances whose files have been read, and where their logs are. */
   readonly #exported = new Map<string, LogStore>()
 
@@ -78,6 +81,7 @@ export class LogExports {
   /** A deleted instance has no files, and its name may be used again. */
   #forget(name: string, logs: LogStore): void {
     this.#exported.delete(name)
+    this.#failed.delete(name)
     if (logs.exists) logs.forgetFiles(name, new Set())
   }
 
@@ -93,21 +97,31 @@ export class LogExports {
     if (cluster === undefined || cluster.settings.logExports.length === 0) return Promise.resolve()
     const logs = this.#options.logsOf(cluster.account)
     this.#exported.set(instance.name, logs)
-    this.#work = this.#work
-      .then(async () => {
-        await this.#exportFiles(logs, cluster, instance, isLast)
-        this.#exportEvents(logs, cluster, instance)
-        this.#failed.delete(instance.name)
-      })
-      .catch((error: unknown) => {
-        // A lasting error is reported once.
-        if (!this.#failed.has(instance.name)) logError(`exporting the logs of ${instance.name}`, error)
-        this.#failed.add(instance.name)
-      })
+    this.#work = this.#work.then(async () => {
+      const failed = new Set<string>()
+      const attempt: Attempt = async (log, step) => {
+        try {
+          await step()
+        } catch (error) {
+          // A lasting error is reported once.
+          if (!this.#failed.get(instance.name)?.has(log)) logError(`exporting ${log} of ${instance.name}`, error)
+          failed.add(log)
+        }
+      }
+      await attempt('the logs', () => this.#exportFiles(logs, cluster, instance, isLast, attempt))
+      await attempt('the events', () => this.#exportEvents(logs, cluster, instance))
+      this.#failed.set(instance.name, failed)
+    })
     return this.#work
   }
 
-  async #exportFiles(logs: LogStore, cluster: ClusterRecord, instance: InstanceRecord, isLast: boolean): Promise<void> {
+  async #exportFiles(
+    logs: LogStore,
+    cluster: ClusterRecord,
+    instance: InstanceRecord,
+    isLast: boolean,
+    attempt: Attempt,
+  ): Promise<void> {
     const { hosts } = this.#options
     const { name } = instance
     const { logExports } = engineNamed(cluster.engine)
@@ -117,7 +131,9 @@ export class LogExports {
       if (type === undefined || !cluster.settings.logExports.includes(type)) continue
       const isComplete = isLast || Date.now() - file.writtenMs > QUIET_MS
       const group = exportGroup(cluster.name, type)
-      while (await this.#exportPortion(logs, group, name, file, isComplete, logExports.entryTimeMs)) await turn()
+      await attempt(file.name, async () => {
+        while (await this.#exportPortion(logs, group, name, file, isComplete, logExports.entryTimeMs)) await turn()
+      })
     }
     if (logs.exists) logs.forgetFiles(name, new Set([eventsKey(instance), ...files.map(({ id }) => id)]))
   }
@@ -141,7 +157,7 @@ export class LogExports {
     // Renamed or deleted since it was listed.
     if (bytes === undefined || bytes.length === 0) return false
     const isEnd = position + bytes.length >= file.bytes
-    const timeMs = known?.timeMs ?? file.writtenMs
+    const timeMs = known?.timeMs ?? Math.floor(file.writtenMs)
     let split = splitEntries({ bytes, isComplete: isEnd && isQuiet, timeMs }, entryTimeMs)
     if (split.length === 0 && !isEnd && bytesMax < EVENT_BYTES_MAX)
       return this.#exportPortion(logs, group, instance, file, isQuiet, entryTimeMs, EVENT_BYTES_MAX)
