@@ -3,6 +3,8 @@ import assert from 'node:assert/strict'
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { dirname, join, normalize } from 'node:path'
 import { describe, it } from 'node:test'
+import { loadSections } from '../src/cli/commands.ts'
+import { manualPage } from '../src/cli/usage/manual-page.ts'
 import { engineSettings } from '../src/engine/postgres/parameters/settings.ts'
 import { DEFAULT_NODE_OPTIONS } from '../src/storage/node/node-options.ts'
 import { root } from './source-file.ts'
@@ -81,18 +83,14 @@ describe('docs/settings.md', () => {
       assert.ok(page.includes(`\`${name}\` | ${value} `), `${name}: ${value}`)
   })
 
-  it('has all options that commands list', () => {
-    const options = new Set(read('src/cli/help.ts').match(/--[a-z-]+/g))
-    assert.deepEqual(
-      [...options].filter((option) => !page.includes(option)),
-      [],
-    )
-  })
-
   it('has all defaults of PostgreSQL that are changed', () => {
     const names = ([14, 18] as const).flatMap((major) => engineSettings({ major, memoryBytes: 2 ** 30 }))
     for (const { name } of names) assert.ok(page.includes(`\`${name}\``), name)
   })
+})
+
+it('docs/commands.md is what the definitions of the commands produce', async () => {
+  assert.equal(read('docs/commands.md'), manualPage(await loadSections()), 'run npm run docs')
 })
 
 it('docs/troubleshooting.md quotes messages that exist', () => {

@@ -6,23 +6,22 @@ import { ControlStore } from '../cluster/store/control-store.ts'
 import type { Home } from '../host/home.ts'
 import { ask } from '../region/control-socket.ts'
 import { UserError } from '../system/user-error.ts'
-import { parseArguments, subcommands } from './arguments.ts'
 import { COMMAND } from './command-name.ts'
+import type { definition } from './definitions/account.ts'
 import { print } from './print.ts'
 import { formatTable } from './table.ts'
+import type { Inputs } from './usage/definition.ts'
 
-const parseAccount = (args: readonly string[]): string => parseArguments(args, {}, ['ACCOUNT']).positionals[0] ?? ''
+type Input = Inputs<typeof definition>
 
-async function create(home: Home, args: readonly string[]): Promise<void> {
-  const name = parseAccount(args)
+async function create(home: Home, { positionals: [name] }: Input['create']): Promise<void> {
   const { id } = await ask(home, 'createAccount', { name })
   print(`account ${name} has the id ${id}`)
   print(`${COMMAND} credentials --account ${id} prints the access key of its root user`)
 }
 
 /** Also while the region does not run. */
-async function list(home: Home, args: readonly string[]): Promise<void> {
-  parseArguments(args, {}, [])
+async function list(home: Home): Promise<void> {
   if (!existsSync(home.control))
     throw new UserError(`there is no region in ${home.root} yet: create one with ${COMMAND} up`)
   const store = ControlStore.open(home.control)
@@ -47,9 +46,9 @@ async function list(home: Home, args: readonly string[]): Promise<void> {
   }
 }
 
-async function remove(home: Home, args: readonly string[]): Promise<void> {
-  const { id, name } = await ask(home, 'deleteAccount', { account: parseAccount(args) })
+async function remove(home: Home, { positionals: [account] }: Input['delete']): Promise<void> {
+  const { id, name } = await ask(home, 'deleteAccount', { account })
   print(`account ${name} (${id}) is deleted, and its access keys are invalid`)
 }
 
-export const run = subcommands('account', { create, list, delete: remove })
+export const subcommands = { create, list, delete: remove }

@@ -2,13 +2,12 @@
 import { parseHistoryPoint, unixTimeHint } from '../cluster/volumes/history-point.ts'
 import type { Home } from '../host/home.ts'
 import { ask } from '../region/control-socket.ts'
-import { parseArguments } from './arguments.ts'
 import { COMMAND } from './command-name.ts'
+import type { definition } from './definitions/backtrack.ts'
 import { print } from './print.ts'
+import type { Input } from './usage/definition.ts'
 
-export async function run(home: Home, args: readonly string[]): Promise<number> {
-  const { positionals } = parseArguments(args, {}, ['NAME', 'TIME'])
-  const [name = '', text = ''] = positionals
+export async function run(home: Home, { positionals: [name, text] }: Input<typeof definition>): Promise<number> {
   const to = parseHistoryPoint(text)
   const { undoMs, isRunning } = await ask(home, 'backtrack', { name, to }, print)
   const point = 'lsn' in to ? `at LSN ${to.lsn}${unixTimeHint(to.lsn)}` : `of ${new Date(to.timeMs).toISOString()}`

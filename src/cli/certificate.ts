@@ -1,14 +1,16 @@
 /** `borealis certificate`: replaces the certificate authority that signs the certificates of instances. */
 import type { Home } from '../host/home.ts'
 import { ask } from '../region/control-socket.ts'
-import { parseArguments, parseOnlyName, subcommands } from './arguments.ts'
 import { COMMAND } from './command-name.ts'
+import type { definition } from './definitions/certificate.ts'
 import { print } from './print.ts'
 import { withApi } from './rds-api.ts'
 import { formatTable } from './table.ts'
+import type { Inputs } from './usage/definition.ts'
 
-async function list(home: Home, args: readonly string[]): Promise<void> {
-  parseArguments(args, {}, [])
+type Input = Inputs<typeof definition>
+
+async function list(home: Home): Promise<void> {
   await withApi(home, async (rds) => {
     const { Certificates: all = [] } = await rds.describeCertificates({})
     const { DBInstances: instances = [] } = await rds.describeDBInstances({})
@@ -24,23 +26,20 @@ async function list(home: Home, args: readonly string[]): Promise<void> {
   })
 }
 
-async function create(home: Home, args: readonly string[]): Promise<void> {
-  parseArguments(args, {}, [])
+async function create(home: Home): Promise<void> {
   const id = await ask(home, 'addAuthority', {})
   print(`${id} is in ${home.authorityCertificate}, next to the previous one, and signs nothing yet`)
   print(`give the file to all clients, and then run ${COMMAND} certificate use ${id}`)
 }
 
-async function use(home: Home, args: readonly string[]): Promise<void> {
-  const id = parseOnlyName(args)
+async function use(home: Home, { positionals: [id] }: Input['use']): Promise<void> {
   const count = await ask(home, 'useAuthority', { id })
   print(`${count} instances have certificates of ${id}; their sessions continue`)
 }
 
-async function remove(home: Home, args: readonly string[]): Promise<void> {
-  const id = parseOnlyName(args)
+async function remove(home: Home, { positionals: [id] }: Input['delete']): Promise<void> {
   await ask(home, 'removeAuthority', { id })
   print(`${id} is deleted: clients that only trust it can no longer connect`)
 }
 
-export const run = subcommands('certificate', { list, create, use, delete: remove })
+export const subcommands = { list, create, use, delete: remove }

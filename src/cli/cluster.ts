@@ -2,41 +2,30 @@
 import type { DBCluster, DBInstance, ModifyDBClusterMessage, RDS } from '@aws-sdk/client-rds'
 import { defaultInstanceClass } from '../cluster/settings/defaults.ts'
 import { type HistoryPoint, parseHistoryPoint, unixTimeHint } from '../cluster/volumes/history-point.ts'
-import { DEFAULT_ENGINE, engineNamed, findEngine } from '../engine/engines.ts'
+import { engineNamed, findEngine } from '../engine/engines.ts'
 import { generatePassword } from '../engine/generated-password.ts'
 import type { Home } from '../host/home.ts'
 import { ask } from '../region/control-socket.ts'
 import { UserError } from '../system/user-error.ts'
 import { waitForClusterDeletion, waitForClusterStatus, waitForInstances, waitForUpgrade } from './api-progress.ts'
-import {
-  NO_WAIT_OPTION,
-  parseArguments,
-  parseNewClusterName,
-  parseOnlyName,
-  parseReaders,
-  subcommands,
-} from './arguments.ts'
+import { parseNewClusterName, parseReaders } from './arguments.ts'
 import { branchesText, parseTtl } from './branches.ts'
 import { findWriter } from './cluster-writer.ts'
 import { COMMAND } from './command-name.ts'
+import type { definition } from './definitions/cluster.ts'
 import { print } from './print.ts'
 import { withApi } from './rds-api.ts'
 import { formatTable } from './table.ts'
 import { parseName, parseNumber } from './typed-values.ts'
+import type { Inputs } from './usage/definition.ts'
 
-async function create(home: Home, args: readonly string[]): Promise<void> {
-  const options = {
-    engine: { type: 'string', default: DEFAULT_ENGINE.shortName },
-    'engine-version': { type: 'string' },
-    readers: { type: 'string', default: '0' },
-    class: { type: 'string', default: defaultInstanceClass() },
-    ...NO_WAIT_OPTION,
-  } as const
-  const { values, positionals } = parseArguments(args, options, ['NAME'])
+type Input = Inputs<typeof definition>
+
+async function create(home: Home, { values, positionals }: Input['create']): Promise<void> {
   const engine = engineNamed(values.engine)
   const readers = parseReaders(values.readers)
   const { parseInstanceClass } = await import('./instance-class.ts')
-  const DBInstanceClass = parseInstanceClass(values.class)
+  const DBInstanceClass = parseInstanceClass(values.class ?? defaultInstanceClass())
   const name = parseNewClusterName(positionals[0])
   await withApi(home, async (rds) => {
     await rds.createDBCluster({
@@ -61,10 +50,8 @@ async function create(home: Home, args: readonly string[]): Promise<void> {
   })
 }
 
-async function branch(home: Home, args: readonly string[]): Promise<void> {
-  const options = { at: { type: 'string' }, ttl: { type: 'string' } } as const
-  const { values, positionals } = parseArguments(args, options, ['NAME', 'NEW'])
-  const source = positionals[0] ?? ''
+async function branch(home: Home, { values, positionals }: Input['branch']): Promise<void> {
+  const [source] = positionals
   const name = parseNewClusterName(positionals[1])
   const at: HistoryPoint | null = values.at === undefined ? null : parseHistoryPoint(values.at)
   const ttlMs = values.ttl === undefined ? null : parseTtl(values.ttl)
@@ -77,23 +64,20 @@ async function branch(home: Home, args: readonly string[]): Promise<void> {
   if (hint !== '') print(`LSN ${branchOf?.lsn} is no time${hint}`)
 }
 
-async function reset(home: Home, args: readonly string[]): Promise<void> {
-  const name = parseOnlyName(args)
+async function reset(home: Home, { positionals: [name] }: Input['reset']): Promise<void> {
   const { undoMs, isRunning } = await ask(home, 'reset', { name }, print)
   print(`branch ${name} ${isRunning ? 'has' : 'is stopped, and will start with'} the present data of its source`)
   print(`to undo this: ${COMMAND} backtrack ${name} ${new Date(undoMs).toISOString()}`)
 }
 
-async function branches(home: Home, args: readonly string[]): Promise<void> {
-  const [source] = parseArguments(args, {}, [], 1).positionals
+async function branches(home: Home, { positionals: [source] }: Input['branches']): Promise<void> {
   const { clusters } = await ask(home, 'status', {})
   if (source !== undefined && !clusters.some(({ name, branchOf }) => [name, branchOf?.cluster].includes(source)))
     throw new UserError(`there is no cluster ${source}: see borealis cluster list`)
   print(branchesText(clusters, source, Date.now()))
 }
 
-async function list(home: Home, args: readonly string[]): Promise<void> {
-  parseArguments(args, {})
+async function list(home: Home): Promise<void> {
   const clusters = await withApi(home, async (rds) => (await rds.describeDBClusters({})).DBClusters ?? [])
   // The API does not show branches: AWS has none.
   const branchOf = new Map((await ask(home, 'status', {})).clusters.map((each) => [each.name, each.branchOf]))
@@ -125,32 +109,22 @@ async function describeCluster(rds: RDS, name: string): Promise<DBCluster> {
 const membersOf = ({ DBClusterMembers = [] }: DBCluster): string[] =>
   DBClusterMembers.map(({ DBInstanceIdentifier = '' }) => DBInstanceIdentifier)
 
-async function describe(home: Home, args: readonly string[]): Promise<void> {
-  const cluster = await withApi(home, (rds) => describeCluster(rds, parseOnlyName(args)))
+async function describe(home: Home, { positionals: [name] }: Input['describe']): Promise<void> {
+  const cluster = await withApi(home, (rds) => describeCluster(rds, name))
   print(JSON.stringify(cluster, undefined, 2))
 }
 
-async function modify(home: Home, args: readonly string[]): Promise<void> {
-  const options = {
-    rename: { type: 'string' },
-    'engine-version': { type: 'string' },
-    'allow-major-version-upgrade': { type: 'boolean' },
-    port: { type: 'string' },
-    'deletion-protection': { type: 'boolean' },
-    'no-deletion-protection': { type: 'boolean' },
-    ttl: { type: 'string' },
-    'no-ttl': { type: 'boolean' },
-    ...NO_WAIT_OPTION,
-  } as const
-  const { values, positionals } = parseArguments(args, options, ['NAME'])
-  const [name = ''] = positionals
+async function modify(home: Home, { values, positionals }: Input['modify']): Promise<void> {
+  const [name] = positionals
   if (values.ttl !== undefined || values['no-ttl']) {
     // AWS has no such setting.
     await ask(home, 'setTtl', { name, ttlMs: values.ttl === undefined ? null : parseTtl(values.ttl) })
-    const others = Object.keys(values).filter((each) => !['ttl', 'no-ttl', 'no-wait'].includes(each))
+    const others = Object.entries(values).filter(
+      ([option, value]) => value !== false && !['ttl', 'no-ttl', 'no-wait'].includes(option),
+    )
     if (others.length === 0) return print(`cluster ${name} is changed`)
   }
-  const protection = values['deletion-protection'] ?? (values['no-deletion-protection'] ? false : undefined)
+  const protection = values['deletion-protection'] || (values['no-deletion-protection'] ? false : undefined)
   const change: ModifyDBClusterMessage = {
     DBClusterIdentifier: name,
     NewDBClusterIdentifier: values.rename,
@@ -172,9 +146,12 @@ async function modify(home: Home, args: readonly string[]): Promise<void> {
   })
 }
 
-async function stopOrStart(home: Home, action: 'stop' | 'start', args: readonly string[]): Promise<void> {
-  const { values, positionals } = parseArguments(args, NO_WAIT_OPTION, ['NAME'])
-  const [name = ''] = positionals
+async function stopOrStart(
+  home: Home,
+  action: 'stop' | 'start',
+  { values, positionals }: Input['stop' | 'start'],
+): Promise<void> {
+  const [name] = positionals
   await withApi(home, async (rds) => {
     const status = action === 'stop' ? 'stopped' : 'available'
     if (action === 'stop') await rds.stopDBCluster({ DBClusterIdentifier: name })
@@ -195,11 +172,9 @@ const writerLast = ({ DBClusterMembers = [] }: DBCluster, names: readonly (strin
  * AWS deletes only clusters without instances, so they are deleted first; but not those of a protected cluster, whose
  * deletion then fails.
  */
-async function remove(home: Home, args: readonly string[]): Promise<void> {
-  const backups = { 'final-snapshot': { type: 'string' }, 'keep-backups': { type: 'boolean' } } as const
-  const { values, positionals } = parseArguments(args, { ...backups, ...NO_WAIT_OPTION }, ['NAME'])
+async function remove(home: Home, { values, positionals }: Input['delete']): Promise<void> {
   const snapshot = values['final-snapshot'] && parseName(values['final-snapshot'])
-  const [name = ''] = positionals
+  const [name] = positionals
   await withApi(home, async (rds) => {
     const cluster = await describeCluster(rds, name)
     const instancesOfCluster = { Filters: [{ Name: 'db-cluster-id', Values: [name] }] }
@@ -215,7 +190,7 @@ async function remove(home: Home, args: readonly string[]): Promise<void> {
       DBClusterIdentifier: name,
       SkipFinalSnapshot: snapshot === undefined,
       FinalDBSnapshotIdentifier: snapshot,
-      DeleteAutomatedBackups: values['keep-backups'] !== true,
+      DeleteAutomatedBackups: !values['keep-backups'],
     })
     if (values['no-wait']) return print(`cluster ${name} is being deleted`)
     await waitForClusterDeletion(home, rds, name, deleting)
@@ -223,13 +198,12 @@ async function remove(home: Home, args: readonly string[]): Promise<void> {
   })
 }
 
-async function password(home: Home, args: readonly string[]): Promise<void> {
+async function password(home: Home, { positionals: [name] }: Input['password']): Promise<void> {
   const { readMasterPassword } = await import('./master-password.ts')
-  print(await readMasterPassword(home, parseOnlyName(args)))
+  print(await readMasterPassword(home, name))
 }
 
-async function url(home: Home, args: readonly string[]): Promise<void> {
-  const name = parseOnlyName(args)
+async function url(home: Home, { positionals: [name] }: Input['url']): Promise<void> {
   const [{ readMasterPassword }, { engine, host, port, master }] = await Promise.all([
     import('./master-password.ts'),
     findWriter(home, name),
@@ -238,7 +212,7 @@ async function url(home: Home, args: readonly string[]): Promise<void> {
   print(engine.client.url({ host, port, ...login, authorityFile: home.authorityCertificate }))
 }
 
-export const run = subcommands('cluster', {
+export const subcommands = {
   create,
   branch,
   branches,
@@ -246,9 +220,9 @@ export const run = subcommands('cluster', {
   list,
   describe,
   modify,
-  stop: (home, args) => stopOrStart(home, 'stop', args),
-  start: (home, args) => stopOrStart(home, 'start', args),
+  stop: (home: Home, input: Input['stop']) => stopOrStart(home, 'stop', input),
+  start: (home: Home, input: Input['start']) => stopOrStart(home, 'start', input),
   delete: remove,
   password,
   url,
-})
+}

@@ -8,10 +8,11 @@ import type { ControlStore } from '../cluster/store/control-store.ts'
 import type { Home } from '../host/home.ts'
 import { apiAddress } from '../region/api-address.ts'
 import { UsageError, UserError } from '../system/user-error.ts'
-import { parseArguments } from './arguments.ts'
 import { COMMAND } from './command-name.ts'
 import { openControlDatabase } from './control-database.ts'
+import type { definition } from './definitions/credentials.ts'
 import { print } from './print.ts'
+import type { Input } from './usage/definition.ts'
 
 export interface ApiAccess extends AccessKey {
   /** The region's name, which signatures contain. */
@@ -47,11 +48,8 @@ function memberNamed({ database }: ControlStore, given: string | undefined): str
   return member.id
 }
 
-export async function run(home: Home, args: readonly string[]): Promise<number> {
-  const { format, account = configuredAccount() } = parseArguments(args, {
-    format: { type: 'string', default: 'profile' },
-    account: { type: 'string' },
-  }).values
+export async function run(home: Home, { values }: Input<typeof definition>): Promise<number> {
+  const { format, account = configuredAccount() } = values
   if (format !== 'profile' && format !== 'env')
     throw new UsageError(`--format ${format}: the format must be profile or env`)
   const { host, port } = apiAddress()

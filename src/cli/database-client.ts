@@ -2,35 +2,21 @@
 import { spawn } from 'node:child_process'
 import { constants } from 'node:os'
 import type { ClientProgram } from '../engine/engine.ts'
-import { ENGINES } from '../engine/engines.ts'
 import type { Home } from '../host/home.ts'
 import { ask } from '../region/control-socket.ts'
 import { UsageError, UserError } from '../system/user-error.ts'
 import { findCluster, writerOf } from './cluster-writer.ts'
+import type { defineClient } from './definitions/database-client.ts'
 import { readMasterPassword } from './master-password.ts'
-import { parseName } from './typed-values.ts'
+import type { Handler, Input } from './usage/definition.ts'
 
-/** @returns undefined when no engine has a client program of this name */
-export function clientCommand(name: string) {
-  const client = ENGINES.map((engine) => engine.client).find(
-    (each) => each.name === name || each.relatedPrograms.includes(name),
-  )
-  return client && { run: (home: Home, args: readonly string[]) => runClient(client, name, home, args) }
-}
+type ClientInput = Input<ReturnType<typeof defineClient>>
 
-/** No client program has an option `--at`, so it may be anywhere. @returns the other arguments as well */
-function takeTime(
-  program: string,
-  args: readonly string[],
-): { readonly at: string | undefined; readonly rest: string[] } {
-  const rest = [...args]
-  const index = rest.findIndex((each) => each === '--at' || each.startsWith('--at='))
-  if (index < 0) return { at: undefined, rest }
-  const [option = ''] = rest.splice(index, 1)
-  const [at] = option === '--at' ? rest.splice(index, 1) : [option.slice('--at='.length)]
-  if (at === undefined || at === '') throw new UsageError(`${program}: the time after --at is missing`)
-  return { at, rest }
-}
+/** @param program the client's name, or one of its related programs */
+export const clientHandler =
+  (client: ClientProgram, program: string): Handler<ClientInput> =>
+  (home, input) =>
+    runClient(client, program, home, input)
 
 /** Starts a temporary server with the data as it was. It exists until this process ends, however that happens. */
 async function openPast(
@@ -50,14 +36,8 @@ async function runClient(
   client: ClientProgram,
   program: string,
   home: Home,
-  given: readonly string[],
+  { values: { at }, positionals: [name], passedOn }: ClientInput,
 ): Promise<number> {
-  const {
-    at,
-    rest: [typed, ...args],
-  } = takeTime(program, given)
-  if (typed === undefined || typed.startsWith('-')) throw new UsageError(`${program}: the NAME of a cluster is missing`)
-  const name = parseName(typed)
   const cluster = await findCluster(home, name)
   const { engine, engineVersion, master } = cluster
   if (engine.client !== client)
@@ -69,7 +49,7 @@ async function runClient(
   process.on('SIGINT', () => {})
   const env = { ...process.env, ...environment }
   const [path, ...first] = (await client.findInstalled(home.root, engineVersion, program)) ?? [program]
-  const child = spawn(path, [...first, ...ownArgs, ...args], { stdio: 'inherit', env })
+  const child = spawn(path, [...first, ...ownArgs, ...passedOn], { stdio: 'inherit', env })
   return new Promise((resolve, reject) => {
     child.once('error', (cause) => {
       const other = `connect with any client to ${client.url(connection)}; borealis cluster password ${name} prints the password`

@@ -2,11 +2,11 @@
 import { parseHistoryPoint } from '../cluster/volumes/history-point.ts'
 import type { TableChange } from '../engine/table-changes.ts'
 import type { Home } from '../host/home.ts'
-import { UsageError } from '../system/user-error.ts'
-import { parseArguments } from './arguments.ts'
 import { findCluster } from './cluster-writer.ts'
+import type { definition } from './definitions/diff.ts'
 import { print } from './print.ts'
 import { formatTable } from './table.ts'
+import type { Input } from './usage/definition.ts'
 
 const KIB = 1 << 10
 const MIB = 1 << 20
@@ -37,11 +37,8 @@ export function changesText(changes: readonly TableChange[]): string {
 
 const NOTE = 'WRITTEN: pages of tables and indexes. Vacuum, first reads and changes of the minute before are included.'
 
-export async function run(home: Home, args: readonly string[]): Promise<number> {
-  const options = { from: { type: 'string' }, to: { type: 'string' } } as const
-  const { values, positionals } = parseArguments(args, options, ['NAME'])
-  const [name = ''] = positionals
-  if (values.from === undefined) throw new UsageError('diff: --from TIME is missing')
+export async function run(home: Home, { values, positionals }: Input<typeof definition>): Promise<number> {
+  const [name] = positionals
   const from = parseHistoryPoint(values.from)
   const to = values.to === undefined ? undefined : parseHistoryPoint(values.to)
   const { engine } = await findCluster(home, name)

@@ -13,7 +13,6 @@ import { nameSettings } from '../region/region-names.ts'
 import { DEFAULT_NODE_OPTIONS } from '../storage/node/node-options.ts'
 import { sizeText } from '../system/size-text.ts'
 import { messageOf } from '../system/user-error.ts'
-import { parseArguments } from './arguments.ts'
 import { print } from './print.ts'
 
 interface Finding {
@@ -114,8 +113,7 @@ function checkNames(): Finding {
 const SIGNS = { ok: 'ok      ', warning: 'warning ', problem: 'PROBLEM ' } as const
 
 /** @returns 1 when there is a problem that prevents a start */
-export async function run(home: Home, args: readonly string[]): Promise<number> {
-  parseArguments(args, {})
+export async function run(home: Home): Promise<number> {
   const checks: readonly (() => Finding | Promise<Finding>)[] = [
     checkKernel,
     () => checkMounting(home),

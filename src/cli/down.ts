@@ -4,7 +4,6 @@ import { setTimeout as pause } from 'node:timers/promises'
 import type { Home } from '../host/home.ts'
 import { ask, NotRunning } from '../region/control-socket.ts'
 import { identify, isAlive } from '../system/process-identity.ts'
-import { parseArguments } from './arguments.ts'
 import { print } from './print.ts'
 
 const POLL_MS = 20
@@ -34,8 +33,7 @@ async function removeLeftovers(home: Home): Promise<void> {
   }
 }
 
-export async function run(home: Home, args: readonly string[]): Promise<number> {
-  parseArguments(args, {})
+export async function run(home: Home): Promise<number> {
   try {
     await stopRegion(home)
   } catch (error) {

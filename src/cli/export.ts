@@ -1,19 +1,13 @@
 /** `borealis export`: writes the tables of a cluster or a snapshot as Parquet files. */
 import type { RDS } from '@aws-sdk/client-rds'
 import type { Home } from '../host/home.ts'
-import { UsageError, UserError } from '../system/user-error.ts'
+import { UserError } from '../system/user-error.ts'
 import { undefinedOnFault, waitForExport } from './api-progress.ts'
-import { NO_WAIT_OPTION, parseArguments } from './arguments.ts'
+import type { definition } from './definitions/export.ts'
 import { print } from './print.ts'
 import { withApi } from './rds-api.ts'
 import { parseStore } from './typed-values.ts'
-
-const OPTIONS = {
-  to: { type: 'string' },
-  only: { type: 'string', multiple: true },
-  name: { type: 'string' },
-  ...NO_WAIT_OPTION,
-} as const
+import type { Input } from './usage/definition.ts'
 
 /** `demo-2026-12-20-12-00-05` */
 const defaultName = (source: string): string =>
@@ -33,18 +27,16 @@ async function findSource(rds: RDS, given: string): Promise<string> {
   return first
 }
 
-export async function run(home: Home, args: readonly string[]): Promise<number> {
-  const { values, positionals } = parseArguments(args, OPTIONS, ['CLUSTER|SNAPSHOT'])
-  const [source = ''] = positionals
-  const { to, only = [], name = defaultName(source) } = values
-  if (to === undefined) throw new UsageError('--to STORE is missing: a folder, or s3://BUCKET/PREFIX')
+export async function run(home: Home, { values, positionals }: Input<typeof definition>): Promise<number> {
+  const [source] = positionals
+  const { to, only, name = defaultName(source) } = values
   const place = parseStore(to)
   return withApi(home, async (rds) => {
     const task = await rds.startExportTask({
       ExportTaskIdentifier: name,
       SourceArn: await findSource(rds, source),
       S3BucketName: place,
-      ExportOnly: only,
+      ExportOnly: [...only],
       // AWS needs them.
       IamRoleArn: '',
       KmsKeyId: '',

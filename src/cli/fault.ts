@@ -9,13 +9,13 @@ import { askZone } from '../storage/zone/real-zone-client.ts'
 import type { FaultOfNode } from '../storage/zone/real-zone-control.ts'
 import { connectLocally } from '../system/local-stream.ts'
 import { UsageError, UserError } from '../system/user-error.ts'
-import { parseArguments, subcommands } from './arguments.ts'
+import type { definition } from './definitions/fault.ts'
 import { print } from './print.ts'
 import { formatTable } from './table.ts'
 import { parseNumber } from './typed-values.ts'
+import type { Inputs } from './usage/definition.ts'
 
-const DEFAULT_SECONDS = 60
-const DEFAULT_DELAY_MS = '20-100'
+type Input = Inputs<typeof definition>
 
 interface Target {
   readonly zone: string
@@ -39,24 +39,14 @@ async function findStorage(home: Home, name: string): Promise<Target> {
   return target
 }
 
-const OPTIONS = { percent: { type: 'string' }, ms: { type: 'string' }, seconds: { type: 'string' } } as const
-
-/** @param optionalCount how many arguments may follow the required ones @throws UsageError */
-function parseFaultArguments(args: readonly string[], required: readonly string[], optionalCount = 0) {
-  const { values, positionals } = parseArguments(args, OPTIONS, required, optionalCount)
-  return { values, name: positionals[0] ?? '', rest: positionals.slice(1) }
-}
-
-type Values = ReturnType<typeof parseFaultArguments>['values']
-
 /** @throws UsageError */
-function parseFault(kind: NodeFault['kind'], { percent: share = '100', ms, seconds }: Values): NodeFault {
+function parseFault(kind: NodeFault['kind'], { percent: share, ms, seconds }: Input['slow-disk']['values']): NodeFault {
   const secondsRule = { least: 1, most: FAULT_SECONDS_MAX, unit: 'seconds' } as const
-  const untilMs = Date.now() + parseNumber('--seconds', seconds ?? `${DEFAULT_SECONDS}`, secondsRule) * 1000
+  const untilMs = Date.now() + parseNumber('--seconds', seconds, secondsRule) * 1000
   if (kind === 'cut') return { kind, untilMs }
   const percent = parseNumber('--percent', share, { least: 0, most: 100, unit: 'percent' })
   if (kind === 'failing-disk') return { kind, percent, untilMs }
-  const [least = '', most = least] = (ms ?? DEFAULT_DELAY_MS).split('-')
+  const [least = '', most = least] = ms.split('-')
   const delay = (text: string, msMin: number) =>
     parseNumber('--ms', text, { least: msMin, most: DELAY_MS_MAX, unit: 'ms' })
   const msMin = delay(least, 0)
@@ -79,17 +69,17 @@ async function list(home: Home): Promise<void> {
   print(formatTable([['NODE', 'FAULT', ''], ...faults.map((fault) => [fault.node, fault.kind, text(fault)])]))
 }
 
-async function inject(home: Home, kind: NodeFault['kind'], args: readonly string[]): Promise<void> {
-  const { values, name } = parseFaultArguments(args, ['NODE or ZONE'])
-  const fault = parseFault(kind, values)
-  const { zone, node } = await findStorage(home, name)
-  const { faults } = await askZone(zoneSocket(home, zone), { do: 'fault', node, fault })
-  const injected = faults.filter((each) => each.kind === kind && (node === null || each.node === node))
-  for (const each of injected) print(`${each.node}: ${kind}, ${text(each)}`)
-}
+const inject =
+  (kind: NodeFault['kind']) =>
+  async (home: Home, { values, positionals: [name] }: Input[typeof kind]): Promise<void> => {
+    const fault = parseFault(kind, values)
+    const { zone, node } = await findStorage(home, name)
+    const { faults } = await askZone(zoneSocket(home, zone), { do: 'fault', node, fault })
+    const injected = faults.filter((each) => each.kind === kind && (node === null || each.node === node))
+    for (const each of injected) print(`${each.node}: ${kind}, ${text(each)}`)
+  }
 
-async function heal(home: Home, args: readonly string[]): Promise<void> {
-  const { name } = parseFaultArguments(args, [], 1)
+async function heal(home: Home, { positionals: [name = ''] }: Input['heal']): Promise<void> {
   const targets: Target[] =
     name === '' ? zonesOf(await statusOf(home)).map((zone) => ({ zone, node: null })) : [await findStorage(home, name)]
   await Promise.all(targets.map(({ zone, node }) => askZone(zoneSocket(home, zone), { do: 'heal', node })))
@@ -111,9 +101,7 @@ async function sendToInstance(home: Home, name: string, command: InstanceCommand
 
 const isCrash = (what: string): what is Crash => (CRASHES as readonly string[]).includes(what)
 
-async function crash(home: Home, args: readonly string[]): Promise<void> {
-  const { name, rest } = parseFaultArguments(args, ['INSTANCE, ZONE or NODE'], 1)
-  const [what = 'instance'] = rest
+async function crash(home: Home, { positionals: [name, what = 'instance'] }: Input['crash']): Promise<void> {
   if (!isCrash(what)) throw new UsageError(`unknown crash ${what}: use ${CRASHES.join(', ')}`)
   const status = await statusOf(home)
   const target = storageTarget(status, name)
@@ -129,11 +117,11 @@ async function crash(home: Home, args: readonly string[]): Promise<void> {
   print(`${name} crashed`)
 }
 
-export const run = subcommands('fault', {
+export const subcommands = {
   list,
   crash,
-  'slow-disk': (home, args) => inject(home, 'slow-disk', args),
-  'failing-disk': (home, args) => inject(home, 'failing-disk', args),
-  cut: (home, args) => inject(home, 'cut', args),
+  'slow-disk': inject('slow-disk'),
+  'failing-disk': inject('failing-disk'),
+  cut: inject('cut'),
   heal,
-})
+}

@@ -4,13 +4,14 @@ import { defaultInstanceClass } from '../cluster/settings/defaults.ts'
 import type { Home } from '../host/home.ts'
 import { ask } from '../region/control-socket.ts'
 import { findInstance, waitForInstanceDeletion, waitForInstances } from './api-progress.ts'
-import { NO_WAIT_OPTION, parseArguments, subcommands } from './arguments.ts'
+import type { definition } from './definitions/instance.ts'
 import { parseInstanceClass } from './instance-class.ts'
 import { print } from './print.ts'
 import { withApi } from './rds-api.ts'
 import { parseName, parseNumber } from './typed-values.ts'
+import type { Inputs } from './usage/definition.ts'
 
-const SETTINGS = { tier: { type: 'string' }, class: { type: 'string' }, ...NO_WAIT_OPTION } as const
+type Input = Inputs<typeof definition>
 
 interface Settings {
   readonly PromotionTier: number | undefined
@@ -39,9 +40,8 @@ async function engineOf(rds: RDS, cluster: string): Promise<string | undefined> 
   return DBClusters[0]?.Engine
 }
 
-async function create(home: Home, args: readonly string[]): Promise<void> {
-  const { values, positionals } = parseArguments(args, SETTINGS, ['CLUSTER'], 1)
-  const [cluster = '', given] = positionals
+async function create(home: Home, { values, positionals }: Input['create']): Promise<void> {
+  const [cluster, given] = positionals
   const { DBInstanceClass = defaultInstanceClass(), PromotionTier } = settingsFrom(values)
   await withApi(home, async (rds) => {
     const name = given ?? (await freeName(rds, cluster))
@@ -62,9 +62,8 @@ async function create(home: Home, args: readonly string[]): Promise<void> {
   })
 }
 
-async function modify(home: Home, args: readonly string[]): Promise<void> {
-  const { values, positionals } = parseArguments(args, { ...SETTINGS, rename: { type: 'string' } }, ['NAME'])
-  const [name = ''] = positionals
+async function modify(home: Home, { values, positionals }: Input['modify']): Promise<void> {
+  const [name] = positionals
   const rename = values.rename === undefined ? name : parseName(values.rename)
   const change = { ...settingsFrom(values), DBInstanceIdentifier: name, ApplyImmediately: true }
   await withApi(home, async (rds) => {
@@ -76,9 +75,8 @@ async function modify(home: Home, args: readonly string[]): Promise<void> {
   })
 }
 
-async function reboot(home: Home, args: readonly string[]): Promise<void> {
-  const { values, positionals } = parseArguments(args, NO_WAIT_OPTION, ['NAME'])
-  const [name = ''] = positionals
+async function reboot(home: Home, { values, positionals }: Input['reboot']): Promise<void> {
+  const [name] = positionals
   await withApi(home, async (rds) => {
     await rds.rebootDBInstance({ DBInstanceIdentifier: name })
     if (values['no-wait']) return print(`instance ${name} is rebooting`)
@@ -87,9 +85,8 @@ async function reboot(home: Home, args: readonly string[]): Promise<void> {
   })
 }
 
-async function remove(home: Home, args: readonly string[]): Promise<void> {
-  const { values, positionals } = parseArguments(args, NO_WAIT_OPTION, ['NAME'])
-  const [name = ''] = positionals
+async function remove(home: Home, { values, positionals }: Input['delete']): Promise<void> {
+  const [name] = positionals
   await withApi(home, async (rds) => {
     await rds.deleteDBInstance({ DBInstanceIdentifier: name })
     if (values['no-wait']) return print(`instance ${name} is being deleted`)
@@ -98,4 +95,4 @@ async function remove(home: Home, args: readonly string[]): Promise<void> {
   })
 }
 
-export const run = subcommands('instance', { create, modify, reboot, delete: remove })
+export const subcommands = { create, modify, reboot, delete: remove }

@@ -35,10 +35,19 @@ const HEAVY = /^node_modules|^src\/(api|console|volume|filesystem|fuse|instance)
 describe('modules that a command loads', () => {
   it('help: only the command line and the descriptions of engines', () => {
     const loaded = loadedBy('help')
-    assert.ok(loaded.includes('src/cli/help.ts'))
+    assert.ok(loaded.includes('src/cli/usage/help-text.ts'))
+    assert.deepEqual(loaded.filter((path) => !/^src\/(cli|engine)\//.test(path)).sort(), [
+      'src/cluster/resources/quotas.ts',
+      'src/host/home.ts',
+      'src/system/user-error.ts',
+    ])
+  })
+
+  it('--help: the definition of this command only, and not its handler', () => {
+    const loaded = loadedBy('status', '--help')
     assert.deepEqual(
-      loaded.filter((path) => !/^src\/(cli|engine)\//.test(path)),
-      ['src/host/home.ts', 'src/system/user-error.ts'],
+      loaded.filter((path) => /definitions|status|engine/.test(path)),
+      ['src/cli/definitions/status.ts'],
     )
   })
 

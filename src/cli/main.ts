@@ -1,59 +1,19 @@
-/**
- * `borealis COMMAND`: runs the command, or prints one line on stderr that says what went wrong and what to do. Each command
- * has a module of its name, which loads only what it needs, so that commands start quickly.
- */
-import { currentHome, type Home } from '../host/home.ts'
+/** `borealis COMMAND`: runs the command, or prints one line on stderr that says what went wrong and what to do. */
+import { currentHome } from '../host/home.ts'
 import { messageOf, UsageError } from '../system/user-error.ts'
-
-interface CommandModule {
-  /** @param args the arguments after the command's name @returns the exit status */
-  readonly run: (home: Home, args: readonly string[]) => Promise<number>
-}
-
-const COMMANDS: ReadonlyMap<string, () => Promise<CommandModule>> = new Map<string, () => Promise<CommandModule>>([
-  ['doctor', () => import('./doctor.ts')],
-  ['up', () => import('./up.ts')],
-  ['down', () => import('./down.ts')],
-  ['status', () => import('./status.ts')],
-  ['cluster', () => import('./cluster.ts')],
-  ['instance', () => import('./instance.ts')],
-  ['failover', () => import('./failover.ts')],
-  ['backtrack', () => import('./backtrack.ts')],
-  ['fault', () => import('./fault.ts')],
-  ['patch', () => import('./patch.ts')],
-  ['account', () => import('./account.ts')],
-  ['credentials', () => import('./credentials.ts')],
-  ['certificate', () => import('./certificate.ts')],
-  ['snapshot', () => import('./snapshot.ts')],
-  ['restore', () => import('./restore.ts')],
-  ['diff', () => import('./diff.ts')],
-  ['export', () => import('./export.ts')],
-  ['volume', () => import('./volume.ts')],
-  ...['help', '--help', '-h'].map((name): [string, () => Promise<CommandModule>] => [name, () => import('./help.ts')]),
-])
-
-/** The name of a database client, such as `psql`, is a command, too. */
-async function loadClientCommand(name: string): Promise<CommandModule> {
-  const { clientCommand } = await import('./database-client.ts')
-  const command = clientCommand(name)
-  if (command === undefined) throw new UsageError(`unknown command ${name}`)
-  return command
-}
-
-/** @param name undefined: the user probably does not know the commands yet */
-async function run([name, ...args]: readonly string[]): Promise<number> {
-  const load = name === undefined ? () => import('./next-step.ts') : COMMANDS.get(name)
-  const command = await (load?.() ?? loadClientCommand(name ?? ''))
-  return command.run(currentHome(), args)
-}
+import { findCommand, findSubcommand } from './commands.ts'
+import { print } from './print.ts'
+import { type Definition, isGroup } from './usage/definition.ts'
+import { asksForHelp, isHelpOption, parseInput } from './usage/parse-input.ts'
 
 /** Codes of other modules' errors that mean that an argument is wrong. */
 const USAGE_CODES: readonly unknown[] = ['BadRequest', 'UnknownEngine', 'UnknownVersion']
 
-/** @returns the exit status */
-function reportError(error: unknown): number {
+/** @param path the command, as far as it is known @returns the exit status */
+function reportError(error: unknown, path?: string): number {
   const isUsage = error instanceof UsageError
-  const hint = isUsage ? '; borealis help lists the commands' : ''
+  const help = path === undefined ? 'borealis help lists the commands' : `see borealis ${path} --help`
+  const hint = isUsage ? `; ${help}` : ''
   process.stderr.write(`borealis: ${messageOf(error)}${hint}\n`)
   if (process.env.BOREALIS_DEBUG === '1' && error instanceof Error) {
     process.stderr.write(`${error.stack}\n`)
@@ -63,10 +23,42 @@ function reportError(error: unknown): number {
   return isUsage || (error instanceof Error && 'code' in error && USAGE_CODES.includes(error.code)) ? 2 : 1
 }
 
-let code: number
-try {
-  code = await run(process.argv.slice(2))
-} catch (error) {
-  code = reportError(error)
+async function printHelp(path: string, definition: Definition): Promise<number> {
+  const { helpText } = await import('./usage/help-text.ts')
+  print(helpText([path, definition]))
+  return 0
 }
-process.exit(code)
+
+/** @returns the exit status */
+async function runCommand(name: string, words: readonly string[]): Promise<number> {
+  const command = await findCommand(name)
+  let definition = await command.define()
+  let [path, args] = [name, words]
+  const [subcommand = ''] = words
+  try {
+    if (isGroup(definition)) {
+      if (isHelpOption(subcommand) || subcommand === 'help')
+        return await runCommand('help', [name, ...words.slice(1, 2)])
+      definition = findSubcommand(name, definition, subcommand)
+      path = `${name} ${subcommand}`
+      args = words.slice(1)
+    }
+    if (asksForHelp(definition, args)) return await printHelp(path, definition)
+    const input = parseInput(path, definition, args)
+    const handler = await command.loadHandler(subcommand)
+    return (await handler(currentHome(), input)) ?? 0
+  } catch (error) {
+    return reportError(error, name === 'help' ? undefined : path)
+  }
+}
+
+/** @param name undefined: the user probably does not know the commands yet @returns the exit status */
+async function run([name, ...args]: readonly string[]): Promise<number> {
+  if (name === undefined) return (await import('./next-step.ts')).run(currentHome())
+  if (name !== '__complete')
+    return runCommand(isHelpOption(name) ? 'help' : name === '--version' ? 'version' : name, args)
+  await (await import('./complete-word.ts')).completeWord(currentHome(), args)
+  return 0
+}
+
+process.exit(await run(process.argv.slice(2)).catch((error: unknown) => reportError(error)))

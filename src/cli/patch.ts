@@ -3,11 +3,11 @@ import { existsSync } from 'node:fs'
 import type { Home } from '../host/home.ts'
 import { ask } from '../region/control-socket.ts'
 import { UserError } from '../system/user-error.ts'
-import { parseOnlyName } from './arguments.ts'
+import type { definition } from './definitions/patch.ts'
 import { print } from './print.ts'
+import type { Input } from './usage/definition.ts'
 
-export async function run(home: Home, args: readonly string[]): Promise<number> {
-  const name = parseOnlyName(args)
+export async function run(home: Home, { positionals: [name] }: Input<typeof definition>): Promise<number> {
   // Regions of earlier versions have their sockets elsewhere, where updated code cannot reach the storage.
   if (existsSync(home.socket) && !existsSync(home.sockets))
     throw new UserError('the region runs an earlier version: stop it with borealis down, and start it again')

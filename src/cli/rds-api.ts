@@ -2,7 +2,7 @@
  * The region's RDS API, called with AWS's SDK and the account's access key. Loading the SDK takes a tenth of a second, so
  * only commands that call the API load it.
  */
-import type { RDS } from '@aws-sdk/client-rds'
+import type { DBClusterSnapshot, RDS } from '@aws-sdk/client-rds'
 import type { Home } from '../host/home.ts'
 import { ask } from '../region/control-socket.ts'
 import { messageOf, UserError } from '../system/user-error.ts'
@@ -58,4 +58,15 @@ export async function withApi<T>(home: Home, body: (rds: RDS) => Promise<T>): Pr
   } finally {
     rds.destroy()
   }
+}
+
+/** Reads all pages. @param cluster undefined: the snapshots of all clusters */
+export async function listSnapshots(rds: RDS, cluster: string | undefined): Promise<DBClusterSnapshot[]> {
+  const all = []
+  for (let Marker: string | undefined, isLast = false; !isLast; isLast = Marker === undefined) {
+    const page = await rds.describeDBClusterSnapshots({ DBClusterIdentifier: cluster, Marker })
+    all.push(...(page.DBClusterSnapshots ?? []))
+    Marker = page.Marker
+  }
+  return all
 }

@@ -10,13 +10,15 @@ import { ask } from '../region/control-socket.ts'
 import type { StoreRestore } from '../region/store-restore.ts'
 import { sizeText } from '../system/size-text.ts'
 import { UsageError, UserError } from '../system/user-error.ts'
-import { parseArguments, parseNewClusterName } from './arguments.ts'
+import { parseNewClusterName } from './arguments.ts'
 import { findWriter } from './cluster-writer.ts'
 import { COMMAND } from './command-name.ts'
+import type { definition } from './definitions/restore.ts'
 import { print } from './print.ts'
 import { readRecoveryKey } from './recovery-key.ts'
 import { formatTable } from './table.ts'
 import { parseName, parseStore } from './typed-values.ts'
+import type { Input } from './usage/definition.ts'
 
 interface StoredBackups {
   /** Oldest first. */
@@ -107,15 +109,7 @@ function parseRestoreTime(at: string | undefined): number | undefined {
   return timeMs
 }
 
-export async function run(home: Home, args: readonly string[]): Promise<number> {
-  const text = { type: 'string' } as const
-  const { values, positionals } = parseArguments(
-    args,
-    { from: text, at: text, snapshot: text, 'key-file': text },
-    [],
-    2,
-  )
-  if (values.from === undefined) throw new UsageError('--from STORE is missing: a folder, or s3://BUCKET/PREFIX')
+export async function run(home: Home, { values, positionals }: Input<typeof definition>): Promise<number> {
   if (values.at !== undefined && values.snapshot !== undefined)
     throw new UsageError('--at and --snapshot exclude each other: a snapshot has one time')
   const timeMs = parseRestoreTime(values.at)

@@ -12,16 +12,20 @@ import { ask } from '../region/control-socket.ts'
 import { sizeText } from '../system/size-text.ts'
 import { UserError } from '../system/user-error.ts'
 import { waitForInstances, waitForSnapshot, waitForSnapshotDeletion } from './api-progress.ts'
-import { NO_WAIT_OPTION, parseArguments, parseNewClusterName, parseOnlyName, subcommands } from './arguments.ts'
+import { parseNewClusterName } from './arguments.ts'
 import { findWriter } from './cluster-writer.ts'
 import { COMMAND } from './command-name.ts'
 import { openControlDatabase } from './control-database.ts'
+import type { definition } from './definitions/snapshot.ts'
 import { parseInstanceClass } from './instance-class.ts'
 import { print } from './print.ts'
-import { withApi } from './rds-api.ts'
+import { listSnapshots, withApi } from './rds-api.ts'
 import { readRecoveryKey } from './recovery-key.ts'
 import { formatTable } from './table.ts'
 import { parseStore } from './typed-values.ts'
+import type { Inputs } from './usage/definition.ts'
+
+type Input = Inputs<typeof definition>
 
 /** `demo-2026-12-20-12-00-05` */
 const defaultName = (cluster: string): string =>
@@ -32,9 +36,8 @@ async function printWarning(home: Home): Promise<void> {
   if (snapshotsWarning !== null) print(snapshotsWarning)
 }
 
-async function create(home: Home, args: readonly string[]): Promise<void> {
-  const { values, positionals } = parseArguments(args, NO_WAIT_OPTION, ['CLUSTER'], 1)
-  const [cluster = '', name = defaultName(cluster)] = positionals
+async function create(home: Home, { values, positionals }: Input['create']): Promise<void> {
+  const [cluster, name = defaultName(cluster)] = positionals
   await withApi(home, async (rds) => {
     await rds.createDBClusterSnapshot({ DBClusterIdentifier: cluster, DBClusterSnapshotIdentifier: name })
     await printWarning(home)
@@ -44,18 +47,9 @@ async function create(home: Home, args: readonly string[]): Promise<void> {
   })
 }
 
-async function list(home: Home, args: readonly string[]): Promise<void> {
-  const { positionals } = parseArguments(args, {}, [], 1)
+async function list(home: Home, { positionals }: Input['list']): Promise<void> {
   const [cluster] = positionals
-  const snapshots = await withApi(home, async (rds) => {
-    const all = []
-    for (let Marker: string | undefined, isLast = false; !isLast; isLast = Marker === undefined) {
-      const page = await rds.describeDBClusterSnapshots({ DBClusterIdentifier: cluster, Marker })
-      all.push(...(page.DBClusterSnapshots ?? []))
-      Marker = page.Marker
-    }
-    return all
-  })
+  const snapshots = await withApi(home, (rds) => listSnapshots(rds, cluster))
   print(
     formatTable([
       ['SNAPSHOT', 'CLUSTER', 'ENGINE', 'STATUS', 'CREATED'],
@@ -83,10 +77,8 @@ async function copyForeign(home: Home, from: string, key: string, source: string
   await ask(home, 'copySnapshot', { name, store: location, region, id, key })
 }
 
-async function copy(home: Home, args: readonly string[]): Promise<void> {
-  const options = { from: { type: 'string' }, 'key-file': { type: 'string' }, ...NO_WAIT_OPTION } as const
-  const { values, positionals } = parseArguments(args, options, ['NAME', 'NEW'])
-  const [source = '', name = ''] = positionals
+async function copy(home: Home, { values, positionals }: Input['copy']): Promise<void> {
+  const [source, name] = positionals
   await withApi(home, async (rds) => {
     const names = { SourceDBClusterSnapshotIdentifier: source, TargetDBClusterSnapshotIdentifier: name }
     if (values.from === undefined) await rds.copyDBClusterSnapshot({ ...names, CopyTags: true })
@@ -97,9 +89,8 @@ async function copy(home: Home, args: readonly string[]): Promise<void> {
   })
 }
 
-async function remove(home: Home, args: readonly string[]): Promise<void> {
-  const { values, positionals } = parseArguments(args, NO_WAIT_OPTION, ['NAME'])
-  const [name = ''] = positionals
+async function remove(home: Home, { values, positionals }: Input['delete']): Promise<void> {
+  const [name] = positionals
   await withApi(home, async (rds) => {
     await rds.deleteDBClusterSnapshot({ DBClusterSnapshotIdentifier: name })
     if (values['no-wait']) return print(`snapshot ${name} is being deleted`)
@@ -113,16 +104,10 @@ async function engineOf(rds: RDS, snapshot: string): Promise<string> {
   return DBClusterSnapshots[0]?.Engine ?? ''
 }
 
-async function restore(home: Home, args: readonly string[]): Promise<void> {
-  const options = {
-    class: { type: 'string', default: defaultInstanceClass() },
-    'kms-key': { type: 'string' },
-    ...NO_WAIT_OPTION,
-  } as const
-  const { values, positionals } = parseArguments(args, options, ['NAME', 'CLUSTER'])
-  const [snapshot = '', given] = positionals
+async function restore(home: Home, { values, positionals }: Input['restore']): Promise<void> {
+  const [snapshot, given] = positionals
   const name = parseNewClusterName(given)
-  const DBInstanceClass = parseInstanceClass(values.class)
+  const DBInstanceClass = parseInstanceClass(values.class ?? defaultInstanceClass())
   await withApi(home, async (rds) => {
     const Engine = await engineOf(rds, snapshot)
     const cluster = { DBClusterIdentifier: name, Engine }
@@ -137,16 +122,14 @@ async function restore(home: Home, args: readonly string[]): Promise<void> {
   })
 }
 
-async function check(home: Home, args: readonly string[]): Promise<void> {
-  const name = parseOnlyName(args)
+async function check(home: Home, { positionals: [name] }: Input['check']): Promise<void> {
   const { bytes, problems } = await ask(home, 'checkSnapshot', { name })
   for (const problem of problems) print(problem)
   if (problems.length > 0) throw new UserError(`snapshot ${name} cannot be restored completely: create another one`)
   print(`snapshot ${name} is complete: ${sizeText(bytes)} were read and verified`)
 }
 
-async function key(home: Home, args: readonly string[]): Promise<void> {
-  parseArguments(args, {})
+async function key(home: Home): Promise<void> {
   if (!existsSync(home.control))
     throw new UserError(`there is no region in ${home.root} yet: create one with borealis up`)
   const store = await openControlDatabase(home)
@@ -157,4 +140,4 @@ async function key(home: Home, args: readonly string[]): Promise<void> {
   }
 }
 
-export const run = subcommands('snapshot', { create, list, copy, restore, check, delete: remove, key })
+export const subcommands = { create, list, copy, restore, check, delete: remove, key }

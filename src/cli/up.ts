@@ -1,44 +1,38 @@
-/** `borealis up`: parses the arguments. Only the process that runs the region loads its modules. */
-import { DEFAULT_ENGINE, engineNamed } from '../engine/engines.ts'
+/** `borealis up`: checks the arguments. Only the process that runs the region loads its modules. */
+
+import type { EngineKind } from '../engine/engine.ts'
+import { ENGINES, engineNamed } from '../engine/engines.ts'
 import type { Home } from '../host/home.ts'
 import { nodeOptionsFrom } from '../storage/node/node-options.ts'
 import { UsageError } from '../system/user-error.ts'
-import { parseArguments, parseCopies, parseListenAddress, parseReaders } from './arguments.ts'
+import { parseCopies, parseListenAddress, parseReaders } from './arguments.ts'
+import type { definition } from './definitions/up.ts'
 import { parseNumber, parsePath } from './typed-values.ts'
 import type { UpOptions } from './up-options.ts'
+import type { Input } from './usage/definition.ts'
 
-const DEMO_READERS = 1
 /** Up to a tebibyte. */
 const MEMORY_RULE = { least: 1, most: 1 << 20, unit: 'mebibytes' } as const
 
-export async function run(home: Home, args: readonly string[]): Promise<number> {
-  const { values } = parseArguments(args, {
-    'no-demo': { type: 'boolean', default: false },
-    detach: { type: 'boolean', default: false },
-    engine: { type: 'string', default: DEFAULT_ENGINE.shortName },
-    'engine-path': { type: 'string' },
-    readers: { type: 'string', default: `${DEMO_READERS}` },
-    copies: { type: 'string' },
-    listen: { type: 'string' },
-    // For tests: smaller storage nodes and engines.
-    set: { type: 'string', multiple: true, default: [] },
-    'memory-mib': { type: 'string' },
-  })
+/** @throws UsageError unless the engine can use an installed server */
+function pathVariableOf({ pathVariable }: EngineKind): string {
+  if (pathVariable !== undefined) return pathVariable
+  const able = ENGINES.filter((each) => each.pathVariable !== undefined).map(({ shortName }) => `--engine ${shortName}`)
+  throw new UsageError(`--engine-path needs ${able.join(' or ')}`)
+}
+
+export async function run(home: Home, { values }: Input<typeof definition>): Promise<number> {
   const memory = values['memory-mib']
   const memoryMib = memory === undefined ? undefined : Math.floor(parseNumber('--memory-mib', memory, MEMORY_RULE))
   nodeOptionsFrom(values.set)
   const readers = parseReaders(values.readers)
   const copies = values.copies === undefined ? undefined : parseCopies(values.copies)
-  const engine = engineNamed(values.engine).shortName
-  const enginePath = values['engine-path']
-  if (enginePath !== undefined) {
-    if (engine !== 'mysql') throw new UsageError('--engine-path needs --engine mysql')
-    process.env.BOREALIS_MYSQL = parsePath(enginePath)
-  }
+  const engine = engineNamed(values.engine)
+  if (values['engine-path'] !== undefined) process.env[pathVariableOf(engine)] = parsePath(values['engine-path'])
   const options: UpOptions = {
     home,
     demo: !values['no-demo'],
-    engine,
+    engine: engine.shortName,
     readers,
     copies,
     listen: values.listen === undefined ? undefined : parseListenAddress(values.listen),

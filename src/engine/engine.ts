@@ -117,6 +117,8 @@ export interface EngineKind {
   /** The database that exists in every cluster, and that clients connect to when they name none; null: none. */
   readonly defaultDatabase: string | null
   readonly client: ClientProgram
+  /** The environment variable that names an installed server to use instead of packages. `up --engine-path` sets it. */
+  readonly pathVariable?: string
   /**
    * Whether the first bytes of a connection are a request to cancel a query in another session, which load balancers have to
    * send to all members of an endpoint. It must be false for clients of other engines.

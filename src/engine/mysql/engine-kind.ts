@@ -38,6 +38,7 @@ export const MYSQL: EngineKind = {
   defaultMasterUser: 'admin',
   defaultDatabase: null,
   client: MYSQL_CLIENT,
+  pathVariable: 'BOREALIS_MYSQL',
   // Clients of MySQL cancel queries with `KILL QUERY` in another session.
   isCancelRequest: () => false,
 

@@ -1,0 +1,108 @@
+import { CLUSTER_READERS_MAX } from '../../cluster/resources/quotas.ts'
+import type { GroupDefinition } from '../usage/definition.ts'
+import { engineOption } from './engine-option.ts'
+import { AT, CLUSTER_NAME, INSTANCE_CLASS, NEW_CLUSTER, NO_WAIT } from './shared-arguments.ts'
+
+export const definition = {
+  summary: 'create, branch, show, change and delete clusters',
+  subcommands: {
+    create: {
+      summary: 'create a cluster with a writer',
+      arguments: [{ ...NEW_CLUSTER, name: 'NAME' }],
+      options: {
+        engine: engineOption('the cluster'),
+        'engine-version': {
+          value: 'VERSION',
+          text: 'a major version such as `17`, or a release such as `17.10`',
+          defaultText: "the engine's default version",
+        },
+        readers: { value: 'N', text: `number of readers, 0 to ${CLUSTER_READERS_MAX}`, default: '0' },
+        ...INSTANCE_CLASS,
+        ...NO_WAIT,
+      },
+      examples: ['cluster create shop --readers 1', 'cluster create blog --engine-version 16 --class db.t4g.medium'],
+    },
+    branch: {
+      summary: "create a cluster from another one's data, at once",
+      arguments: [CLUSTER_NAME, NEW_CLUSTER],
+      options: {
+        ...AT,
+        ttl: { value: 'DURATION', text: 'delete the branch after this time, such as `2h`', defaultText: 'never' },
+      },
+      examples: ['cluster branch demo copy', 'cluster branch demo before --at "10 minutes ago" --ttl 2h'],
+      page: 'clones.md#another-cluster-with-the-same-data',
+    },
+    branches: {
+      summary: 'list branches, with the space that each one uses',
+      arguments: [{ ...CLUSTER_NAME, text: 'list only the branches of this cluster', isOptional: true }],
+      examples: ['cluster branches demo'],
+    },
+    reset: {
+      summary: 'give a branch the present data of its source',
+      details: 'The branch keeps its settings.',
+      arguments: [{ ...CLUSTER_NAME, name: 'BRANCH', text: 'the branch' }],
+      examples: ['cluster reset copy'],
+      page: 'clones.md#back-to-the-sources-data',
+    },
+    list: { summary: 'list clusters', examples: ['cluster list'] },
+    describe: {
+      summary: 'print a cluster as the API describes it, in JSON',
+      arguments: [CLUSTER_NAME],
+      examples: ['cluster describe demo'],
+    },
+    modify: {
+      summary: 'rename, upgrade or protect a cluster',
+      details: 'Changes apply immediately.',
+      arguments: [CLUSTER_NAME],
+      options: {
+        rename: { value: 'NEW', text: 'the new name' },
+        port: { value: 'N', text: 'the port of its endpoints, 1150 to 65535' },
+        'engine-version': { value: 'VERSION', text: 'upgrade to this later version (docs/upgrading.md)' },
+        'allow-major-version-upgrade': { text: 'allow `--engine-version` to name another major version' },
+        'deletion-protection': { text: 'refuse to delete the cluster' },
+        'no-deletion-protection': { text: 'allow the cluster to be deleted' },
+        ttl: { value: 'DURATION', text: 'delete the branch after this time, such as `2h`' },
+        'no-ttl': { text: 'keep the branch until it is deleted' },
+        ...NO_WAIT,
+      },
+      examples: [
+        'cluster modify demo --deletion-protection',
+        'cluster modify demo --engine-version 18 --allow-major-version-upgrade',
+      ],
+    },
+    stop: {
+      summary: 'stop all instances of a cluster; its data is kept',
+      arguments: [CLUSTER_NAME],
+      options: NO_WAIT,
+      examples: ['cluster stop demo'],
+    },
+    start: {
+      summary: 'start a stopped cluster',
+      arguments: [CLUSTER_NAME],
+      options: NO_WAIT,
+      examples: ['cluster start demo'],
+    },
+    delete: {
+      summary: 'delete a cluster, its instances and all its data',
+      arguments: [CLUSTER_NAME],
+      options: {
+        'final-snapshot': { value: 'SNAPSHOT', text: 'create a snapshot of this name first', defaultText: 'none' },
+        'keep-backups': { text: 'keep the continuous backup for the retention period' },
+        ...NO_WAIT,
+      },
+      examples: ['cluster delete shop --final-snapshot shop-last'],
+      page: 'continuous-backup.md#deleted-clusters',
+    },
+    password: {
+      summary: "print the master user's password",
+      arguments: [CLUSTER_NAME],
+      examples: ['cluster password demo'],
+    },
+    url: {
+      summary: 'print a URL with the password, for all clients',
+      details: 'For JDBC, put `jdbc:` in front.',
+      arguments: [CLUSTER_NAME],
+      examples: ['cluster url demo'],
+    },
+  },
+} as const satisfies GroupDefinition

@@ -1,0 +1,32 @@
+/** Arguments and options that several commands have. */
+
+export const CLUSTER_NAME = { name: 'NAME', text: 'the cluster', completes: { of: ['cluster'] } } as const
+export const NEW_CLUSTER = { name: 'NEW', text: 'the name of the new cluster' } as const
+
+export const TIME_TEXT = 'a time such as `2026-01-31T12:00:00Z` or `"10 minutes ago"`, or an LSN'
+export const STORE_TEXT = 'a folder, or `s3://BUCKET/PREFIX`'
+
+export const AT = {
+  at: { value: 'TIME', text: `use the data as it was then: ${TIME_TEXT}`, defaultText: 'now' },
+} as const
+
+export const NO_WAIT = {
+  'no-wait': { text: 'return at once, instead of printing each status until it is done' },
+} as const
+
+export const KEY_FILE = {
+  'key-file': {
+    value: 'FILE',
+    text: 'the file with the recovery key',
+    defaultText: '`BOREALIS_RECOVERY_KEY`, or the key of this home',
+    completes: 'path',
+  },
+} as const
+
+export const INSTANCE_CLASS = {
+  class: {
+    value: 'CLASS',
+    text: 'the instance class, such as `db.r6g.large`',
+    defaultText: '`db.t4g.small`; with less than 16 GiB of memory `db.t4g.micro`',
+  },
+} as const
