@@ -16,6 +16,8 @@ const definitions = parameterDefinitions(
     parameter('log_statement', { type: 'enum', choices: ['none', 'ddl', 'mod', 'all'], defaultValue: 'none' }),
     parameter('wal_level', { type: 'enum', context: 'postmaster', choices: ['minimal', 'replica', 'logical'] }),
     parameter('shared_preload_libraries', { type: 'string', context: 'postmaster', defaultValue: '' }),
+    parameter('output_plugin_libraries', { type: 'string', defaultValue: 'pgoutput, test_decoding' }),
+    parameter('path_of_a_later_release', { type: 'string', defaultValue: '' }),
     parameter('jit_provider', { type: 'string', context: 'postmaster', defaultValue: 'llvmjit' }),
     parameter('dynamic_shared_memory_type', {
       type: 'enum',
@@ -79,6 +81,8 @@ describe('values of PostgreSQL parameters', () => {
     ['shared_preload_libraries', 'nosuch', /allowed are auto_explain,pg_stat_statements/],
     ['shared_preload_libraries', 'auto_explain,/tmp/evil.so', /allowed are auto_explain/],
     ['shared_preload_libraries', 'pg_prewarm', /allowed are auto_explain/],
+    ['output_plugin_libraries', 'pgoutput,/tmp/evil.so', /allowed are pgoutput/],
+    ['path_of_a_later_release', '/tmp', /not supported/],
     ['jit_provider', '/tmp/evil', /allowed are llvmjit/],
     ['dynamic_shared_memory_type', 'mmap', /allowed are posix,sysv/],
     ['superuser_reserved_connections', '0', /allowed are 3-262143/],

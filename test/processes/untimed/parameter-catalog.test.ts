@@ -1,12 +1,15 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { effectiveParameters, valueProblem } from '../../../src/cluster/parameters/parameter-values.ts'
+import { EngineError } from '../../../src/engine/engine-error.ts'
+import { NOT_REVIEWED } from '../../../src/engine/postgres/parameters/library-parameters.ts'
 import { engineParameters } from '../../../src/engine/postgres/parameters/parameter-catalog.ts'
 import { parameterDefinitions } from '../../../src/engine/postgres/parameters/parameter-definitions.ts'
 import type { Parameters } from '../../../src/engine/postgres/parameters/parameters.ts'
 import { installedPreloadLibraries } from '../../../src/engine/postgres/parameters/preload-libraries.ts'
 import { checkValues } from '../../../src/engine/postgres/parameters/value-check.ts'
-import { MAJORS } from '../../../src/engine/postgres/versions.ts'
+import { availableVersions, MAJORS } from '../../../src/engine/postgres/versions.ts'
+import { TESTS_ALL } from '../../cases.ts'
 import { installed } from '../../postgres-instance.ts'
 
 describe('parameters that the engine reports', async () => {
@@ -58,6 +61,20 @@ describe('parameters that the engine reports', async () => {
     assert.match(valueProblem(definition('pgaudit.log_level'), 'loud') ?? '', /^allowed are debug5,/)
     assert.equal(await checkValues(await installed('17'), values), undefined)
   })
+
+  for (const version of TESTS_ALL ? availableVersions().map(({ name }) => name) : ['17.12'])
+    it(`are all in the list of what libraries and texts may contain, in ${version}`, async (t) => {
+      const binaries = await installed(version).catch((error: unknown) => {
+        if (!(error instanceof EngineError)) throw error
+        t.skip(error.message)
+      })
+      if (binaries === undefined) return
+      const all = parameterDefinitions(binaries.version.major, await engineParameters(binaries))
+      assert.deepEqual(
+        [...all.values()].filter(({ fixed }) => fixed === NOT_REVIEWED).map(({ name }) => name),
+        [],
+      )
+    })
 
   it('have valid defaults', () => {
     const refused = [...definitions.values()].flatMap(({ name, defaultValue, fixed, ...rest }) => {

@@ -7,7 +7,8 @@ import { inUnit } from '../../parameter-unit.ts'
 import { ENABLE_PLAN_MANAGEMENT, PLAN_MANAGEMENT_SINCE } from '../plans/plan-management-settings.ts'
 import type { Major } from '../versions.ts'
 import type { EngineParameter } from './engine-parameter.ts'
-import { isLibraryList, parameterProblem } from './parameters.ts'
+import { allowedLibraries, isListed, NOT_REVIEWED } from './library-parameters.ts'
+import { parameterProblem } from './parameters.ts'
 import { PRELOAD_LIBRARIES } from './preload-libraries.ts'
 import { engineSettings } from './settings.ts'
 
@@ -122,7 +123,8 @@ function allowedValues(
   libraries: readonly string[],
 ): string | null {
   if (type === 'bool') return '0,1'
-  if (isLibraryList(name)) return libraries.join(',')
+  const named = allowedLibraries(name)
+  if (named !== undefined) return (named === PRELOAD_LIBRARIES ? libraries : named).join(',')
   if (name === 'jit_provider') return 'llvmjit'
   const possible = choices?.filter((choice) => parameterProblem(name, choice) === undefined)
   // A parameter that cannot be set at all still shows its choices.
@@ -130,9 +132,10 @@ function allowedValues(
   return least === null || most === null ? null : `${LIMITS[name]?.least ?? least}-${most}`
 }
 
-function fixedReason({ name, context }: EngineParameter): string | null {
+function fixedReason({ name, context, type }: EngineParameter): string | null {
   if (context === 'internal') return 'it is fixed when the engine is built or the cluster is created'
-  return SET_BY_OTHERS[name] ?? parameterProblem(name, '') ?? null
+  const isUnknownText = type === 'string' && !isListed(name.toLowerCase())
+  return SET_BY_OTHERS[name] ?? parameterProblem(name, '') ?? (isUnknownText ? NOT_REVIEWED : null)
 }
 
 /** Any value is possible, as settings that depend on the memory are shown as formulas (`FORMULAS`). */
@@ -152,7 +155,7 @@ export function parameterDefinitions(
     return {
       name,
       description: parameter.description,
-      dataType: isLibraryList(name) ? 'list' : DATA_TYPES[parameter.type],
+      dataType: allowedLibraries(name) === undefined ? DATA_TYPES[parameter.type] : 'list',
       allowedValues: allowedValues(parameter, libraries),
       unit: parameter.unit,
       applyType: parameter.context === 'postmaster' || parameter.context === 'internal' ? 'static' : 'dynamic',

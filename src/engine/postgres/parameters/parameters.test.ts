@@ -18,6 +18,9 @@ describe('parameters', () => {
       assert.equal(parameterProblem('shared_preload_libraries', value), undefined)
   })
 
+  it('can name plugins that are installed, and users as roles of workers', () =>
+    checkParameters({ output_plugin_libraries: 'pgoutput, wal2json', 'pg_partman_bgw.role': 'postgres' }))
+
   it('can be safer than the defaults', () => assert.equal(parameterProblem('full_page_writes', 'on'), undefined))
 
   for (const [name, value] of [
@@ -46,6 +49,21 @@ describe('parameters', () => {
     ['dynamic_library_path', '/tmp'],
     ['extension_control_path', '/tmp'],
     ['oauth_validator_libraries', 'evil'],
+    ['extension_destdir', '/tmp'],
+    ['output_plugin_libraries', 'pgoutput, /tmp/other.so'],
+    ['output_plugin_libraries', 'basic_archive'],
+    ['pg_partman_bgw.role', 'rdsadmin'],
+    ['PG_Partman_BGW.Role', 'rdsrepladmin'],
+    ['pg_partman_bgw.role', 'pg_execute_server_program'],
+    ['cron.enable_superuser_jobs', '1'],
+    ['cron.use_background_workers', '0'],
+    ['cron.host', '/tmp'],
+    ['cron.of_a_later_release', 'x'],
+    ['pglogical.temp_directory', '/tmp'],
+    ['pglogical.extra_connection_options', 'passfile=/tmp/other'],
+    ['plperl.on_init', 'print 1'],
+    ['pltcl.start_proc', 'public.start'],
+    ['postgis.enable_outdb_rasters', '1'],
     ['ssl_dh_params_file', '/etc/passwd'],
     ['huge_pages', 'on'],
     ['dynamic_shared_memory_type', 'mmap'],

@@ -1,7 +1,6 @@
 /** Checks parameters that users set. All parameters of PostgreSQL are allowed, except those that could break an instance or its data. */
 import { EngineError } from '../../engine-error.ts'
-import { listItems } from '../../parameter-definition.ts'
-import { PRELOAD_LIBRARIES } from './preload-libraries.ts'
+import { listedProblem } from './library-parameters.ts'
 
 export type Parameters = Readonly<Record<string, string>>
 
@@ -31,9 +30,6 @@ const FORBIDDEN_PARAMETERS = {
   pre_auth_delay: 'it is only for debugging PostgreSQL',
   post_auth_delay: 'it is only for debugging PostgreSQL',
   wal_consistency_checking: 'it is only for debugging PostgreSQL',
-  local_preload_libraries: 'no library is installed for it: use session_preload_libraries',
-  extension_control_path: 'only extensions that are installed with the engine can be used',
-  oauth_validator_libraries: 'only password authentication is supported',
 } as const
 
 const SET_BY_INSTANCE = 'the instance sets it'
@@ -59,19 +55,6 @@ const FORBIDDEN_VALUES: Readonly<Record<string, { readonly value: RegExp; readon
   dynamic_shared_memory_type: { value: /^mmap$/i, reason: 'shared memory would be stored in files of the volume' },
   ssl_min_protocol_version: { value: /^TLSv1(\.1)?$/i, reason: 'connections need TLS 1.2 or later' },
   ssl_max_protocol_version: { value: /^TLSv1(\.1)?$/i, reason: 'connections need TLS 1.2 or later' },
-  jit_provider: { value: /^(?!llvmjit$)./, reason: 'only llvmjit is available' },
-}
-
-/** Parameters that list libraries to load into the engine. */
-const LIBRARY_LISTS = ['shared_preload_libraries', 'session_preload_libraries']
-
-export const isLibraryList = (name: string): boolean => LIBRARY_LISTS.includes(name)
-
-function libraryProblem(value: string): string | undefined {
-  const other = listItems(value).find((name) => !PRELOAD_LIBRARIES.includes(name))
-  return other === undefined
-    ? undefined
-    : `${other || 'an empty name'} is not an allowed library: allowed are ${PRELOAD_LIBRARIES.join(',')}`
 }
 
 /** Like PostgreSQL, this ignores the case of names. @returns why the parameter cannot be set; undefined if it can */
@@ -82,7 +65,8 @@ export function parameterProblem(name: string, value: string): string | undefine
   if (Object.hasOwn(FORBIDDEN_PARAMETERS, known))
     return FORBIDDEN_PARAMETERS[known as keyof typeof FORBIDDEN_PARAMETERS]
   if (INSTANCE_PARAMETERS.includes(known) || known.startsWith('recovery_target')) return SET_BY_INSTANCE
-  if (isLibraryList(known)) return libraryProblem(value)
+  const listed = listedProblem(known, value)
+  if (listed !== undefined) return listed
   const forbidden = FORBIDDEN_VALUES[known]
   return forbidden?.value.test(value.trim()) ? `${value} is not allowed: ${forbidden.reason}` : undefined
 }

@@ -17,6 +17,10 @@ const SERVICE_ROLES = [
   ...[SUPERUSER, REPLICATION_ROLE, MASTER_GROUP],
   ...['rds_ad', 'rds_iam', 'rds_password', 'rds_replication', 'rdsproxyadmin', 'rdswriteforwarduser'],
 ]
+
+/** Whether a role belongs to Borealis or to PostgreSQL itself, and not to a user. */
+export const isServiceRole = (name: string): boolean => SERVICE_ROLES.includes(name) || name.startsWith('pg_')
+
 /** RDS does not accept it for PostgreSQL either. */
 const RESERVED_BY_RDS = ['admin']
 const NAME = /^[a-z][a-z0-9_]{0,62}$/i
