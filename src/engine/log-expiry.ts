@@ -3,7 +3,7 @@ import { readdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 
 /** RDS's default for `rds.log_retention_period`. */
-const KEEP_LOGS_MS = 3 * 86_400_000
+export const KEEP_LOGS_MS = 3 * 86_400_000
 /** The limit for all log files of an instance. */
 const LOGS_BYTES_MAX = 1 << 30
 

@@ -27,6 +27,7 @@ import { hasUnloggedRelations } from './files/unlogged-relations.ts'
 import { installPostgres } from './installation/binaries.ts'
 import { ensureTemplate } from './installation/template.ts'
 import type { Configuration, Primary } from './parameters/configuration.ts'
+import { type DataNeed, readDataNeeds, withDataNeeds } from './parameters/data-needs.ts'
 import { forcesTls } from './parameters/force-ssl.ts'
 import { iamLogins } from './parameters/iam-logins.ts'
 import { openTriedParameters } from './parameters/parameter-trials.ts'
@@ -90,6 +91,8 @@ export class PostgresDatabase implements DatabaseEngine {
   #source: EngineAddress | null
   /** Settings of which a reader must have at least as much as its writer had. */
   #primarySettings: ReadonlyMap<string, number> = new Map()
+  /** What the data of a writer required at its latest start. */
+  #dataNeeds: readonly DataNeed[] = []
   /** undefined until the parameters have been tested. */
   #accepted: AcceptedParameters | undefined
   #parametersAtStart: Parameters = {}
@@ -237,7 +240,7 @@ export class PostgresDatabase implements DatabaseEngine {
   /** Tests new values first, which starts a trial engine. */
   #acceptParameters(): Promise<void> {
     const done = this.#accepting.then(async () => {
-      this.#accepted = await this.#tried.accept(this.#changes.parameters)
+      this.#accepted = withDataNeeds(await this.#tried.accept(this.#changes.parameters), this.#dataNeeds)
     })
     this.#accepting = done.catch(() => {})
     return done
@@ -319,6 +322,7 @@ export class PostgresDatabase implements DatabaseEngine {
   async #startServer(): Promise<void> {
     const { role } = this.#instance
     if (role === 'reader') this.#primarySettings = await this.#readPrimarySettings()
+    else this.#dataNeeds = await readDataNeeds(this.#instance.paths.data)
     await this.#acceptParameters()
     const accepted = this.#accepted?.parameters ?? {}
     const changeCount = this.#changeCount

@@ -17,6 +17,7 @@ import { RequestMailbox } from '../../../src/engine/postgres/sql/aurora-requests
 import { AuroraSurface } from '../../../src/engine/postgres/sql/aurora-surface.ts'
 import { REPLICATION_ROLE } from '../../../src/engine/postgres/sql/role-names.ts'
 import { checkAuroraDump } from '../../aurora-dump.ts'
+import { testAuroraMonitoring } from '../../aurora-monitoring.ts'
 import { testAwsExtensions } from '../../aws-extensions.ts'
 import { installed, MASTER, PostgresInstance } from '../../postgres-instance.ts'
 import { until } from '../../waiting.ts'
@@ -146,7 +147,7 @@ for (const version of versions) {
           ...['aurora_db_instance_identifier', 'aurora_global_db_instance_status', 'aurora_global_db_status'],
           ...['aurora_inject_crash', 'aurora_inject_disk_congestion', 'aurora_inject_disk_failure'],
           ...['aurora_inject_replica_failure', 'aurora_list_builtins', 'aurora_replica_status'],
-          ...['aurora_show_volume_status', 'aurora_version'],
+          ...['aurora_show_volume_status', 'aurora_stat_activity', 'aurora_stat_statements', 'aurora_version'],
         ],
       )
       for (const { Name, Description } of found) assert.ok(Description?.length > 10, Name)
@@ -160,8 +161,8 @@ for (const version of versions) {
         true,
       )
       assert.equal(
-        await value('SELECT count(*)::int FROM pg_settings'),
-        1 + Number(await value('SELECT count(*) FROM pg_show_all_settings()')),
+        await value(`SELECT count(*)::int FROM pg_settings WHERE name NOT LIKE 'rds.%'`),
+        Number(await value('SELECT count(*) FROM pg_show_all_settings()')),
       )
       assert.deepEqual(await rows('SELECT * FROM pg_show_all_settings() EXCEPT TABLE pg_settings'), [])
       await client.query(`UPDATE pg_settings SET setting = '7MB' WHERE name = 'work_mem'`)
@@ -267,6 +268,7 @@ for (const version of versions) {
     })
 
     testAwsExtensions(() => instance)
+    testAuroraMonitoring(version)
 
     describe('requested faults', () => {
       const requests: FaultRequest[] = []

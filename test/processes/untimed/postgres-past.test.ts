@@ -338,6 +338,58 @@ describe('an earlier state of a cluster', { skip }, () => {
     assert.deepEqual([countMounts(place), await readdir(place)], [1, ['data']])
   })
 
+  it('with a logical slot starts at the first attempt, also without the parameter group of its source', async () => {
+    const group = { DBClusterParameterGroupName: 'logical' }
+    const Parameters = Object.entries({ 'rds.logical_replication': '1', max_prepared_transactions: '5' }).map(
+      ([ParameterName, ParameterValue]) => ({ ParameterName, ParameterValue, ApplyMethod: 'pending-reboot' as const }),
+    )
+    const isAvailable = (name: string) => async () =>
+      (await home.status()).instances.some(({ cluster, state }) => cluster === name && state === 'available')
+    const Engine = 'aurora-postgresql'
+    const clone = (
+      SourceDBClusterIdentifier: string,
+      DBClusterIdentifier: string,
+      DBClusterParameterGroupName: string,
+    ) =>
+      home.api(async (rds) => {
+        const names = { SourceDBClusterIdentifier, DBClusterIdentifier, DBClusterParameterGroupName }
+        const latest = { RestoreType: 'copy-on-write', UseLatestRestorableTime: true }
+        await rds.restoreDBClusterToPointInTime({ ...names, ...latest })
+        const instance = { DBInstanceIdentifier: `${DBClusterIdentifier}-1`, DBInstanceClass: 'db.t4g.medium' }
+        await rds.createDBInstance({ DBClusterIdentifier, Engine, ...instance })
+        await until(`${DBClusterIdentifier} is available`, isAvailable(DBClusterIdentifier), 120_000)
+      })
+    await home.api(async (rds) => {
+      await rds.createDBClusterParameterGroup({ ...group, DBParameterGroupFamily: `${Engine}17`, Description: 'slots' })
+      await rds.modifyDBClusterParameterGroup({ ...group, Parameters })
+    })
+    await clone('demo', 'slots', 'logical')
+    await query('slots', `SELECT pg_create_logical_replication_slot('changes', 'test_decoding')`)
+    await query('slots', 'INSERT INTO quiet VALUES (2)')
+    await query('slots', `BEGIN; INSERT INTO quiet VALUES (3); PREPARE TRANSACTION 'undecided'`)
+    await query('slots', 'CHECKPOINT')
+    await pause(TIME_STEP_MS)
+    const withSlot = new Date().toISOString()
+    await pause(TIME_STEP_MS)
+
+    await succeeds('cluster', 'branch', 'slots', 'slots-branch')
+    await clone('slots', 'slots-default', `default.${Engine}17`)
+    await succeeds('backtrack', 'slots', withSlot)
+    assert.match(await succeeds('psql', 'slots', '--at', withSlot, '-qAtc', 'SELECT max(i) FROM quiet'), /^2$/m)
+    for (const name of ['slots', 'slots-branch', 'slots-default']) {
+      const changes = `pg_logical_slot_get_changes('changes', NULL, NULL) WHERE data LIKE '%INSERT%'`
+      const found = `SELECT count(*)::int, current_setting('rds.logical_replication') FROM ${changes}`
+      assert.deepEqual(await query(name, found), [[1, 'on']], name)
+      await query(name, `COMMIT PREPARED 'undecided'`)
+    }
+    assert.doesNotMatch(home.logs(), /did not start/)
+    const { DBInstances } = await home.api((rds) =>
+      rds.describeDBInstances({ DBInstanceIdentifier: 'slots-default-1' }),
+    )
+    assert.match(`${DBInstances?.[0]?.StatusInfos?.[0]?.Message}`, /rds.logical_replication.*slots: changes/)
+    for (const name of ['slots-default', 'slots-branch', 'slots']) await succeeds('cluster', 'delete', name)
+  })
+
   it('remains available in branches after the cluster was deleted', async () => {
     await succeeds('cluster', 'branch', 'at-head', 'of-branch')
     // A branch is written while it is detached from the deleted volume.

@@ -116,8 +116,7 @@ for (const version of ['14', '17']) {
         query(`SELECT pg_create_logical_replication_slot('kept', 'test_decoding', false)`),
       )
       await instance.engine.kill()
-      // Some versions refuse to start as a standby with such a slot. The second attempt does not start as a standby.
-      await instance.engine.start(configuration).catch(() => instance.engine.start(configuration))
+      await instance.engine.start(configuration)
       const slots = await instance.engine.session((query) => query('SELECT slot_name FROM pg_replication_slots'))
       assert.deepEqual(slots, [{ slot_name: 'kept' }])
       await instance.engine.session((query) => query(`SELECT pg_drop_replication_slot('kept')`))

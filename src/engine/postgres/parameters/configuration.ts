@@ -13,6 +13,7 @@ import { writePrivateKey } from '../../private-key.ts'
 import type { Setting } from '../../setting.ts'
 import { logPipeSetting } from '../logs/log-pipe.ts'
 import { REPLICATION_ROLE, SUPERUSER } from '../sql/role-names.ts'
+import { auroraSettings, SETTINGS_FILE } from './aurora-settings.ts'
 import { type IamLogins, iamLoginLines } from './iam-logins.ts'
 import { checkParameters, type Parameters, settingLine } from './parameters.ts'
 import { engineSettings, type SettingsOptions } from './settings.ts'
@@ -151,6 +152,11 @@ function instanceSettings(configuration: Configuration, { run, logs }: InstanceF
   })
 }
 
+const auroraSettingsOf = (
+  { parameters, tlsOnly }: Configuration,
+  { major, extensions = [], startParameters = parameters }: SettingsOptions,
+): Parameters => auroraSettings({ major, extensions, startParameters, tlsOnly })
+
 /** The text of the configuration file. If a setting occurs several times, PostgreSQL uses the last one. */
 export function configurationText(
   configuration: Configuration,
@@ -166,6 +172,7 @@ export function configurationText(
     ...parameters,
     '\n# Settings of this instance, which override all others.',
     ...instanceSettings(configuration, folders).map(({ name, value }) => settingLine(name, value)),
+    ...Object.entries(auroraSettingsOf(configuration, options)).map(([name, value]) => settingLine(name, value)),
     '',
   ].join('\n')
 }
@@ -248,5 +255,6 @@ export async function writeConfiguration(
   const { tlsOnly, localUser, iamLogins, isClosed = false } = configuration
   await write(hbaFile(run), isClosed ? CLOSED_HBA : hbaText(tlsOnly, localUser, iamLogins))
   await write(identFile(run), identText(currentUserName(), configuration.volume, configuration.localUser))
+  await write(join(run, SETTINGS_FILE), JSON.stringify(auroraSettingsOf(configuration, options)))
   await write(configurationFile(folders), configurationText(configuration, options, folders))
 }

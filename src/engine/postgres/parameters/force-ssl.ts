@@ -1,7 +1,4 @@
-/**
- * Aurora's parameter that refuses connections without TLS. PostgreSQL shows its value (`SHOW rds.force_ssl`) and ignores it:
- * what it means is in `pg_hba.conf`.
- */
+/** Aurora's parameter that refuses connections without TLS. PostgreSQL ignores it: it takes effect in `pg_hba.conf`. */
 import type { Parameters } from './parameters.ts'
 
 export const FORCE_SSL = 'rds.force_ssl'

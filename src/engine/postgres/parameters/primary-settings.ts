@@ -26,7 +26,7 @@ const DEFAULTS: Readonly<Record<string, number>> = {
   max_locks_per_transaction: 64,
 }
 
-const DEFAULT_SLOTS = 20
+export const DEFAULT_SLOTS = 20
 
 /** The settings with which the primary last ran. */
 export const primarySettings = (controlFile: Buffer): ReadonlyMap<string, number> =>

@@ -8,7 +8,6 @@
 
 import type { Setting } from '../../setting.ts'
 import type { Major } from '../versions.ts'
-import { auroraSettings } from './aurora-settings.ts'
 
 export interface SettingsOptions {
   readonly major: Major
@@ -21,8 +20,10 @@ export interface SettingsOptions {
   /** The size of WAL files; default: that of new databases. */
   readonly walFileBytes?: number | undefined
   readonly isStandby?: boolean
-  /** Those that users can create. */
+  /** Extensions that users can create. */
   readonly extensions?: readonly string[]
+  /** The parameters with which the running server was started; default: the present ones. */
+  readonly startParameters?: Readonly<Record<string, string>> | undefined
   /** @see outputPluginLibraries */
   readonly outputPlugins?: string | undefined
 }
@@ -342,5 +343,4 @@ export const engineSettings = (options: SettingsOptions): Setting[] => [
   ...sessions(options),
   ...replication(options),
   ...operation(options),
-  ...auroraSettings(options.extensions ?? []),
 ]

@@ -92,9 +92,10 @@ export class PostgresServer {
   /** Those that users can create. */
   #extensions: readonly string[] = []
   #outputPlugins: string | undefined
+  #startParameters: Configuration['parameters'] | undefined
   /**
    * false after a start with promotion that failed. The next start then uses a normal recovery, since a standby may refuse data
-   * that a primary accepts, such as a logical replication slot.
+   * that a primary accepts.
    */
   #mayPromote = true
   /** Clients cannot connect before indexes of text agree with these libraries; undefined: they do. */
@@ -216,6 +217,7 @@ export class PostgresServer {
     this.#walFileBytes = await walFileBytesOf(dataDirectory)
     this.#extensions = await creatableExtensions(binaries.extensions)
     this.#outputPlugins = await outputPluginLibraries(binaries)
+    this.#startParameters = configuration.parameters
     this.#newLibraries = configuration.primary === undefined ? await this.#findNewLibraries() : undefined
     await this.#writeConfiguration(configuration)
     const isStandby = configuration.primary !== undefined
@@ -253,6 +255,7 @@ export class PostgresServer {
       isStandby: primary !== undefined,
       extensions: this.#extensions,
       outputPlugins: this.#outputPlugins,
+      startParameters: this.#startParameters,
     }
   }
 

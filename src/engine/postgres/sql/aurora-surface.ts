@@ -4,16 +4,17 @@
  * at the next check.
  */
 import { createHash } from 'node:crypto'
-import { settingsView } from '../parameters/aurora-settings.ts'
+import { SERVER_SETTING, settingsView } from '../parameters/aurora-settings.ts'
 import { resetUnusedHintTables } from '../plans/unused-hint-tables.ts'
 import { FAULT_FUNCTIONS, faultPrivileges } from './aurora-faults.ts'
 import { AURORA_FUNCTIONS, createFunction } from './aurora-functions.ts'
-import { restrictFunction } from './function-privileges.ts'
+import { GRANT_SYSTEM_FUNCTIONS, restrictFunction } from './function-privileges.ts'
 import { MASTER_FUNCTIONS, masterFunctionPrivileges } from './master-functions.ts'
 import { grantMasterPrivileges } from './master-privileges.ts'
 import { REGION_CALL } from './region-calls.ts'
 import { REPLICATION_ROLE } from './role-names.ts'
 import { type Query, type SessionAddress, withSession } from './session.ts'
+import { STATISTICS_FUNCTIONS } from './statistics-functions.ts'
 
 /** Short, because other sessions wait while this one waits for a lock, for example if a long transaction has read `pg_settings`. */
 const LOCK_MS_MAX = 500
@@ -33,15 +34,16 @@ SET statement_timeout = 0;
 SET allow_system_table_mods = on;`
 
 const DEFINITIONS = [
+  ...[...AURORA_FUNCTIONS, ...FAULT_FUNCTIONS, ...MASTER_FUNCTIONS, REGION_CALL, SERVER_SETTING].map(createFunction),
+  STATISTICS_FUNCTIONS,
   settingsView(),
-  ';',
-  ...[...AURORA_FUNCTIONS, ...FAULT_FUNCTIONS, ...MASTER_FUNCTIONS, REGION_CALL].map(createFunction),
 ].join('')
 
 const EVERYTHING = [
   DEFINITIONS,
   faultPrivileges(),
   masterFunctionPrivileges(),
+  GRANT_SYSTEM_FUNCTIONS,
   restrictFunction(REGION_CALL, true),
 ].join('')
 
