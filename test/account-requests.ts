@@ -2,6 +2,9 @@
  * Requests for all operations that name a resource, by service and operation. Each is sent with the names and the ARNs of existing
  * resources, and with those of resources that do not exist.
  */
+import * as absentOfLogs from '../src/api/cloudwatch-logs/operations/absent-resources.ts'
+import * as absentOfIam from '../src/api/iam/operations/absent-resources.ts'
+import { UNSUPPORTED_RESOURCES } from '../src/api/rds/unsupported-resources.ts'
 import type { Named, ServiceName } from './account-fixture.ts'
 
 type Input = Readonly<Record<string, unknown>>
@@ -332,6 +335,9 @@ export function requestsFor(named: Named, fresh: () => string): Requests {
   }
 }
 
+const operationsOf = (module: object): string[] =>
+  Object.keys(module).map((name) => name.charAt(0).toUpperCase() + name.slice(1))
+
 /** Operations that name no resource of an account, or only a new one. All others must be in `requestsFor`. */
 export const WITHOUT_RESOURCES: Readonly<Partial<Record<ServiceName, readonly string[]>>> = {
   rds: [
@@ -344,17 +350,16 @@ export const WITHOUT_RESOURCES: Readonly<Partial<Record<ServiceName, readonly st
       'DescribeDBMajorEngineVersions',
     ],
     ...['DescribeEngineDefaultClusterParameters', 'DescribeEngineDefaultParameters', 'DescribeEventCategories'],
-    ...['DescribeOptionGroups', 'DescribeOptionGroupOptions', 'DescribeOrderableDBInstanceOptions'],
-    ...['DescribeSourceRegions', 'DescribeReservedDBInstances', 'DescribeReservedDBInstancesOfferings'],
+    ...['DescribeOptionGroups', 'DescribeOrderableDBInstanceOptions'],
+    'DescribeSourceRegions',
     // Only for the region's first account.
     'ModifyCertificates',
     // No region has such resources.
-    ...['DescribeBlueGreenDeployments', 'DescribeDBProxies', 'DescribeDBProxyEndpoints', 'DescribeDBSnapshots'],
-    ...['DescribeEventSubscriptions', 'DescribeGlobalClusters', 'DescribeIntegrations'],
+    ...Object.keys(UNSUPPORTED_RESOURCES),
   ],
-  iam: ['CreateGroup', 'CreatePolicy', 'CreateRole', 'CreateUser'],
+  iam: ['CreateGroup', 'CreatePolicy', 'CreateRole', 'CreateUser', ...operationsOf(absentOfIam)],
   kms: ['CreateKey', 'GenerateRandom'],
   secrets: ['CreateSecret', 'GetRandomPassword'],
-  logs: ['CreateLogGroup'],
+  logs: ['CreateLogGroup', ...operationsOf(absentOfLogs)],
   sts: ['GetAccessKeyInfo', 'GetCallerIdentity', 'GetSessionToken'],
 }

@@ -3,12 +3,13 @@ import { existsSync, readFileSync } from 'node:fs'
 import { recoveryKey } from '../cluster/snapshots/backup-stores.ts'
 import type { Home } from '../host/home.ts'
 import { UserError } from '../system/user-error.ts'
+import { decodeUserText } from '../system/user-text.ts'
 import { openControlDatabase } from './control-database.ts'
 import { parsePath } from './typed-values.ts'
 
 /** @param file the option `--key-file` @throws UserError */
 export async function readRecoveryKey(home: Home, file: string | undefined): Promise<string> {
-  if (file !== undefined) return readFileSync(parsePath(file), 'utf8').trim()
+  if (file !== undefined) return decodeUserText(readFileSync(parsePath(file))).trim()
   const { BOREALIS_RECOVERY_KEY: given } = process.env
   if (given !== undefined && given !== '') return given.trim()
   if (!existsSync(home.control))

@@ -4,6 +4,7 @@ import { exportedOperations } from '../query/exported-operations.ts'
 import { operationShapes } from '../query/shapes.ts'
 import type { JsonOperations } from '../rpc/json-service.ts'
 import { type LogsCall, type LogsOperation, refuse } from './logs-call.ts'
+import * as absentResources from './operations/absent-resources.ts'
 import * as events from './operations/events.ts'
 import * as groups from './operations/groups.ts'
 import * as streams from './operations/streams.ts'
@@ -13,7 +14,7 @@ const shapes = operationShapes(client)
 
 type AnyOperation = LogsOperation<Readonly<Record<string, unknown>>, object | undefined>
 
-const OPERATIONS = new Map(exportedOperations<AnyOperation>([events, groups, streams, tags], shapes))
+const OPERATIONS = new Map(exportedOperations<AnyOperation>([absentResources, events, groups, streams, tags], shapes))
 
 export const CLOUDWATCH_LOGS: JsonOperations = {
   shapes,

@@ -8,6 +8,7 @@ import type { QueryOperations } from '../query/query-service.ts'
 import { operationShapes } from '../query/shapes.ts'
 import type { RequestContext } from '../service.ts'
 import type { IamCall, IamOperation } from './iam-call.ts'
+import * as absentResources from './operations/absent-resources.ts'
 import * as accessKeys from './operations/access-keys.ts'
 import * as attachments from './operations/attachments.ts'
 import * as groups from './operations/groups.ts'
@@ -22,7 +23,7 @@ const shapes = operationShapes(client)
 type Input = Readonly<Record<string, unknown>>
 type AnyOperation = IamOperation<Input, object | undefined>
 
-const MODULES = [accessKeys, attachments, groups, managedPolicies, roles, simulation, tags, users]
+const MODULES = [absentResources, accessKeys, attachments, groups, managedPolicies, roles, simulation, tags, users]
 const OPERATIONS = new Map(exportedOperations<AnyOperation>(MODULES, shapes))
 
 /** Members that name the resource of a request, the most important first. */

@@ -1,5 +1,6 @@
 /** AWS's query protocol: requests are forms, responses are XML. */
 import { ApiError } from '../api-error.ts'
+import { withPlainPolicies } from '../policy-members.ts'
 import type { HttpResponse, RequestContext } from '../service.ts'
 import type { ReceivedRequest } from '../signature/verify.ts'
 import { type FormNode, formValue, parseForm } from './form.ts'
@@ -53,7 +54,7 @@ export async function respondToQuery(
       400,
       `Could not find operation ${action.slice(0, 128)} for version ${(version ?? api.version).slice(0, 32)}`,
     )
-  const input = parseInput(shape.input, form)
+  const input = withPlainPolicies(parseInput(shape.input, form))
   onCall({ shape, input })
   const output = await run(action, input)
   const { namespace } = api

@@ -7,6 +7,7 @@ import type {
 import type { ClusterSettings } from '../../cluster/settings/cluster-settings.ts'
 import { fault, invalidCombination, invalidValue } from '../api-error.ts'
 import { numberWithin } from './identifiers.ts'
+import { versionPolicyFrom } from './version-policy.ts'
 import { parseBackupWindow, parseMaintenanceWindow } from './windows.ts'
 
 type ClusterSettingsInput = Pick<
@@ -59,6 +60,7 @@ export function clusterSettingsFrom(given: ClusterSettingsInput): Partial<Cluste
     ...(given.VpcSecurityGroupIds?.length && { securityGroups: securityGroups(given.VpcSecurityGroupIds) }),
     ...(given.DeletionProtection !== undefined && { deletionProtection: given.DeletionProtection }),
     ...(given.CopyTagsToSnapshot !== undefined && { copyTagsToSnapshot: given.CopyTagsToSnapshot }),
+    ...versionPolicyFrom(given),
     ...(given.StorageType && { storageType: storageType(given.StorageType) }),
     ...(given.CACertificateIdentifier && { caIdentifier: given.CACertificateIdentifier }),
   }

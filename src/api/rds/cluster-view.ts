@@ -7,6 +7,7 @@ import { allTags, type Tag, tagsOf } from '../../cluster/store/tags.ts'
 import { showActivityStream } from './activity-stream-view.ts'
 import { arn, awsTags, type Call } from './operation.ts'
 import { showEncryption } from './storage-encryption.ts'
+import { showVersionPolicy } from './version-policy.ts'
 
 const date = (ms: number | null): Date | undefined => (ms === null ? undefined : new Date(ms))
 
@@ -100,12 +101,11 @@ function show(call: Call, cluster: Cluster, related: RelatedResources): DBCluste
     CrossAccountClone: false,
     DomainMemberships: [],
     TagList: awsTags(related.tagsOf(own)),
-    AutoMinorVersionUpgrade: true,
+    ...showVersionPolicy(settings),
     // AWS omits the standard type.
     StorageType: settings.storageType === 'aurora' ? undefined : settings.storageType,
     DatabaseInsightsMode: 'standard',
     NetworkType: 'IPV4',
-    EngineLifecycleSupport: 'open-source-rds-extended-support-disabled',
   }
 }
 

@@ -7,6 +7,7 @@ import { arn, awsTags, type Call } from './operation.ts'
 import { defaultOptionGroup } from './operations/option-groups.ts'
 import { showSubnetGroups } from './operations/subnet-groups.ts'
 import { showEncryption } from './storage-encryption.ts'
+import { showVersionPolicy } from './version-policy.ts'
 
 export function showInstances(call: Call, instances: readonly Instance[]): DBInstance[] {
   const { plane } = call
@@ -74,7 +75,7 @@ function show(call: Call, instance: Instance, { own, cluster, tags, group }: Rel
     },
     MultiAZ: false,
     EngineVersion: instance.engineVersion,
-    AutoMinorVersionUpgrade: settings.autoMinorVersionUpgrade,
+    ...showVersionPolicy({ ...cluster?.settings, ...settings }),
     ReadReplicaDBInstanceIdentifiers: [],
     LicenseModel: engineNamed(instance.engine).licenseModel,
     OptionGroupMemberships: [
@@ -117,6 +118,5 @@ function show(call: Call, instance: Instance, { own, cluster, tags, group }: Rel
         ? undefined
         : { CAIdentifier: authority, ValidTill: new Date(certificateValidUntilMs) },
     DedicatedLogVolume: false,
-    EngineLifecycleSupport: 'open-source-rds-extended-support-disabled',
   }
 }

@@ -46,6 +46,15 @@ export interface PasswordManagement {
   readonly rotated?: SecretRecord
 }
 
+/** Tools repeat the key with other changes. @param reference an id, an alias, or the ARN of either @throws KeyError */
+async function isKeyOf({ plane }: Call, cluster: Cluster, secret: SecretRecord, reference: string): Promise<boolean> {
+  const { keys, passwords } = plane.security
+  const arn = passwords.statuses().get(cluster.resourceId)?.key
+  if (reference === arn || reference === secret.kmsKey) return true
+  const isElsewhere = reference.startsWith('arn:') && !reference.startsWith(keys.arn(''))
+  return !isElsewhere && keys.keyArn(await keys.find(reference)) === arn
+}
+
 /** What a modification changes. @throws ApiError `InvalidParameterCombination`, `KMSKeyNotAccessibleFault` */
 export async function passwordManagement(
   call: Call,
@@ -62,7 +71,8 @@ export async function passwordManagement(
       )
     return { added: await newManagedPassword(call, cluster.masterUser, input) }
   }
-  if (input.MasterUserSecretKmsKeyId !== undefined)
+  const { MasterUserSecretKmsKeyId: key } = input
+  if (key !== undefined && !(await isKeyOf(call, cluster, existing, key)))
     throw invalidCombination('The KMS key of a managed master user password cannot be changed.')
   if (manage === false) {
     if (password === undefined)

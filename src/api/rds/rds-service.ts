@@ -4,6 +4,7 @@ import { type QueryApi, respondToQuery, respondWithQueryError } from '../query/p
 import { OPERATION_SHAPES } from '../query/shapes.ts'
 import type { Service } from '../service.ts'
 import { authorizeRds, authorizeStorageKey } from './access.ts'
+import { operationAlternative } from './alternatives.ts'
 import { controlPlaneFault } from './control-plane-faults.ts'
 import { OPERATIONS } from './operation-table.ts'
 import { parseTypedInput } from './typed-input.ts'
@@ -15,14 +16,18 @@ const RDS: QueryApi = {
   shapes: OPERATION_SHAPES,
 }
 
+function unsupportedAction(name: string): ApiError {
+  const message = `The action ${name} is not supported in this region. ${operationAlternative(name) ?? ''}`
+  return new ApiError('InvalidAction', 400, message.trimEnd())
+}
+
 export const rdsService: Service = {
   name: 'rds',
   respond: (request, context) =>
     respondToQuery(RDS, request, context, async (name, given) => {
       const input = parseTypedInput(given)
       const operation = OPERATIONS.get(name)
-      if (operation === undefined)
-        throw new ApiError('InvalidAction', 400, `The action ${name} is not supported in this region.`)
+      if (operation === undefined) throw unsupportedAction(name)
       authorizeRds(context, name, input)
       refuseUnsupportedMembers(name, input)
       try {

@@ -11,6 +11,7 @@ import type {
   RestoreDBClusterToPointInTimeMessage,
 } from '@aws-sdk/client-rds'
 import { invalidCombination } from '../api-error.ts'
+import { memberAlternatives } from './alternatives.ts'
 
 type RestoreMessage = RestoreDBClusterFromSnapshotMessage & RestoreDBClusterToPointInTimeMessage
 type ClusterMember = keyof (CreateDBClusterMessage & ModifyDBClusterMessage & RestoreMessage)
@@ -30,7 +31,6 @@ const DATABASE = {
   ...none('EnablePerformanceInsights', 'PerformanceInsightsKMSKeyId', 'PerformanceInsightsRetentionPeriod'),
   ...none('AwsBackupRecoveryPointArn', 'DBSystemId'),
   DatabaseInsightsMode: ['standard'],
-  EngineLifecycleSupport: ['open-source-rds-extended-support-disabled'],
   MasterUserAuthenticationType: ['password'],
   NetworkType: ['IPV4'],
 } satisfies Accepted<ClusterMember & InstanceMember>
@@ -44,7 +44,6 @@ const CLUSTER: Accepted<ClusterMember> = {
   ...none('PubliclyAccessible', 'RdsCustomClusterConfiguration', 'ReplicationSourceIdentifier'),
   ...none('ScalingConfiguration', 'ServerlessV2ScalingConfiguration', 'WithExpressConfiguration'),
   ...none('AllowEngineModeChange'),
-  AutoMinorVersionUpgrade: [true],
   ClusterScalabilityType: ['standard'],
   EngineMode: ['provisioned'],
 }
@@ -82,13 +81,14 @@ const isEmpty = (value: unknown): boolean =>
 
 /** @throws ApiError that names all unsupported parameters */
 export function refuseUnsupportedMembers(operation: string, input: Readonly<Record<string, unknown>>): void {
-  const refused = Object.entries(UNSUPPORTED[operation] ?? {}).flatMap(([member, accepted]) => {
+  const refused = Object.entries(UNSUPPORTED[operation] ?? {}).filter(([member, accepted]) => {
     const value = input[member]
-    if (value === undefined || (accepted.length === 0 ? isEmpty(value) : accepted.includes(value))) return []
-    return [accepted.length === 0 ? member : `${member} other than ${accepted.join(' or ')}`]
+    return value !== undefined && !(accepted.length === 0 ? isEmpty(value) : accepted.includes(value))
   })
-  if (refused.length > 0)
-    throw invalidCombination(
-      `${refused.join(', ')} ${refused.length === 1 ? 'is' : 'are'} not supported in this region.`,
-    )
+  if (refused.length === 0) return
+  const names = refused.map(([member, accepted]) =>
+    accepted.length === 0 ? member : `${member} other than ${accepted.join(' or ')}`,
+  )
+  const problem = `${names.join(', ')} ${names.length === 1 ? 'is' : 'are'} not supported in this region.`
+  throw invalidCombination([problem, ...memberAlternatives(refused.map(([member]) => member))].join(' '))
 }

@@ -28,10 +28,41 @@ export const UNSUPPORTED_RESOURCES: Readonly<Record<string, Operation<AnyInput, 
     list: 'BlueGreenDeployments',
     named: ['BlueGreenDeploymentIdentifier', 'BlueGreenDeploymentNotFoundFault', 'BlueGreenDeployment'],
   }),
+  DescribeDBCapacityReservations: emptyList({
+    list: 'DBCapacityReservations',
+    named: ['DBCapacityReservationIdentifier', 'DBCapacityReservationNotFoundFault', 'DBCapacityReservation'],
+  }),
+  // Backups belong to clusters.
+  DescribeDBInstanceAutomatedBackups: emptyList({
+    list: 'DBInstanceAutomatedBackups',
+    named: ['DBInstanceAutomatedBackupsArn', 'DBInstanceAutomatedBackupNotFoundFault', 'Automated backup'],
+  }),
   DescribeDBProxies: emptyList({ list: 'DBProxies', named: ['DBProxyName', 'DBProxyNotFoundFault', 'DBProxy'] }),
   DescribeDBProxyEndpoints: emptyList({
     list: 'DBProxyEndpoints',
     named: ['DBProxyEndpointName', 'DBProxyEndpointNotFoundFault', 'DBProxyEndpoint'],
+  }),
+  DescribeDBProxyTargetGroups: emptyList({
+    list: 'TargetGroups',
+    named: ['DBProxyName', 'DBProxyNotFoundFault', 'DBProxy'],
+  }),
+  DescribeDBProxyTargets: emptyList({ list: 'Targets', named: ['DBProxyName', 'DBProxyNotFoundFault', 'DBProxy'] }),
+  DescribeDBRecommendations: emptyList({ list: 'DBRecommendations' }),
+  DescribeDBSecurityGroups: emptyList({
+    list: 'DBSecurityGroups',
+    named: ['DBSecurityGroupName', 'DBSecurityGroupNotFoundFault', 'DBSecurityGroup'],
+  }),
+  DescribeDBShardGroups: emptyList({
+    list: 'DBShardGroups',
+    named: ['DBShardGroupIdentifier', 'DBShardGroupNotFoundFault', 'DBShardGroup'],
+  }),
+  DescribeDBSnapshotAttributes: emptyList({
+    list: 'DBSnapshotAttributesResult',
+    named: ['DBSnapshotIdentifier', 'DBSnapshotNotFoundFault', 'DBSnapshot'],
+  }),
+  DescribeDBSnapshotTenantDatabases: emptyList({
+    list: 'DBSnapshotTenantDatabases',
+    named: ['DBSnapshotIdentifier', 'DBSnapshotNotFoundFault', 'DBSnapshot'],
   }),
   DescribeDBSnapshots: emptyList({
     list: 'DBSnapshots',
@@ -49,4 +80,15 @@ export const UNSUPPORTED_RESOURCES: Readonly<Record<string, Operation<AnyInput, 
     list: 'Integrations',
     named: ['IntegrationIdentifier', 'IntegrationNotFoundFault', 'Integration'],
   }),
+  DescribeOptionGroupOptions: emptyList({ list: 'OptionGroupOptions' }),
+  DescribeReservedDBInstances: emptyList({
+    list: 'ReservedDBInstances',
+    named: ['ReservedDBInstanceId', 'ReservedDBInstanceNotFoundFault', 'Reserved DB instance'],
+  }),
+  DescribeReservedDBInstancesOfferings: emptyList({
+    list: 'ReservedDBInstancesOfferings',
+    named: ['ReservedDBInstancesOfferingId', 'ReservedDBInstancesOfferingNotFoundFault', 'Offering'],
+  }),
+  DescribeServerlessV2PlatformVersions: emptyList({ list: 'ServerlessV2PlatformVersions' }),
+  DescribeTenantDatabases: emptyList({ list: 'TenantDatabases' }),
 }

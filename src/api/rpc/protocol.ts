@@ -1,6 +1,8 @@
 /** Two protocols with the input as a document: AWS JSON names the operation in a header, Smithy RPC v2 with CBOR in the path. */
 import { cbor, dateToTag } from '@smithy/core/cbor'
+import { decodeUserText } from '../../system/user-text.ts'
 import { ApiError, malformed } from '../api-error.ts'
+import { withPlainPolicies } from '../policy-members.ts'
 import type { OperationShape } from '../query/shapes.ts'
 import type { HttpResponse, RequestContext } from '../service.ts'
 import type { ReceivedRequest } from '../signature/verify.ts'
@@ -21,7 +23,7 @@ const JSON_SCALARS: ScalarFormat = {
 const jsonCodec = (version: '1.0' | '1.1'): Codec => ({
   contentType: `application/x-amz-json-${version}`,
   headers: {},
-  decode: (bytes) => JSON.parse(Buffer.from(bytes).toString('utf8')),
+  decode: (bytes) => JSON.parse(decodeUserText(bytes)),
   encode: (value) => JSON.stringify(writeDocument(value, JSON_SCALARS)),
 })
 
@@ -72,7 +74,7 @@ export async function respondToRpc(
 ): Promise<HttpResponse> {
   const shape = shapes.get(operation)
   if (shape === undefined) throw new ApiError('InvalidAction', 400, `There is no operation ${operation.slice(0, 128)}.`)
-  const input = readDocument(shape.input, decoded(codec, body))
+  const input = withPlainPolicies(readDocument(shape.input, decoded(codec, body)))
   onCall({ shape, input })
   return answer(codec, 200, { ...(await run(operation, input)) })
 }

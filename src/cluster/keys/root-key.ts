@@ -7,6 +7,7 @@ import { randomBytes } from 'node:crypto'
 import { closeSync, fsyncSync, linkSync, mkdirSync, openSync, readFileSync, unlinkSync, writeFileSync } from 'node:fs'
 import { dirname, isAbsolute } from 'node:path'
 import { messageOf, UserError } from '../../system/user-error.ts'
+import { decodeUserText } from '../../system/user-text.ts'
 import { KeyError } from './key-error.ts'
 import { KEY_BYTES } from './sealing.ts'
 
@@ -43,7 +44,7 @@ export class RootKeyFile implements RootKey {
   async read(): Promise<Buffer> {
     let text: string
     try {
-      text = readFileSync(this.#path, 'utf8')
+      text = decodeUserText(readFileSync(this.#path))
     } catch (cause) {
       throw unavailable(`The root key cannot be read (${messageOf(cause)}).`, cause)
     }

@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process'
 import { request as httpRequest, type IncomingHttpHeaders } from 'node:http'
 import { request as httpsRequest } from 'node:https'
 import { UserError } from '../../system/user-error.ts'
+import { decodeUserText } from '../../system/user-text.ts'
 import type { ConfiguredFunction } from './function-list.ts'
 
 export interface FunctionResult {
@@ -102,7 +103,11 @@ export async function callFunction(
 ): Promise<FunctionResult> {
   const signal = AbortSignal.timeout(timeoutMs)
   try {
-    return await ('url' in target ? callUrl(target.url, payload, signal) : callProgram(target.command, payload, signal))
+    const result = await ('url' in target
+      ? callUrl(target.url, payload, signal)
+      : callProgram(target.command, payload, signal))
+    // The engine parses it as JSON in UTF-8.
+    return { ...result, payload: Buffer.from(decodeUserText(result.payload)) }
   } catch (cause) {
     if (signal.aborted) throw new UserError(`the function did not answer within ${timeoutMs} ms`, { cause })
     throw cause

@@ -7,6 +7,7 @@
 import { readFile } from 'node:fs/promises'
 import { isAbsolute } from 'node:path'
 import { messageOf, UserError } from '../../system/user-error.ts'
+import { decodeUserText } from '../../system/user-text.ts'
 
 export type ConfiguredFunction =
   | { readonly url: string }
@@ -39,7 +40,7 @@ export async function findFunction(name: string, path = process.env.BOREALIS_FUN
   if (path === undefined || path === '') throw new UserError(missing)
   let functions: unknown
   try {
-    functions = JSON.parse(await readFile(path, 'utf8'))
+    functions = JSON.parse(decodeUserText(await readFile(path)))
   } catch (cause) {
     throw new UserError(`the file of BOREALIS_FUNCTIONS cannot be read: ${messageOf(cause)}`, { cause })
   }

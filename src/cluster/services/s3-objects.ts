@@ -4,6 +4,7 @@
  */
 import { fields, flag, list, oneOf, parseJson, record, text } from '../../system/json-fields.ts'
 import { UserError } from '../../system/user-error.ts'
+import { decodeUserText } from '../../system/user-text.ts'
 import { type Bucket, MissingObject, type ObjectContent } from './bucket.ts'
 
 export interface ObjectAddress {
@@ -70,7 +71,7 @@ async function readManifest(access: ObjectAccess, address: ObjectAddress): Promi
     if (bytes > MANIFEST_BYTES_MAX) throw new UserError(`${address.uri} is too long for a manifest`)
   }
   const what = `the manifest ${address.uri}`
-  const { entries } = record(parseJson(Buffer.concat(parts).toString(), what), what)
+  const { entries } = record(parseJson(decodeUserText(Buffer.concat(parts)), what), what)
   const wanted = list(entries, 'entries', (entry, path) => {
     const { url, mandatory = false } = fields(entry, path, ['url'], ['url', 'mandatory'])
     const isMandatory = flag(mandatory, `${path}.mandatory`)

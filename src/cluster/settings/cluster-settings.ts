@@ -1,4 +1,5 @@
 /** The settings of a cluster: what `CreateDBCluster` and `ModifyDBCluster` can set. Defaults are in `defaults.ts`. */
+import type { VersionPolicy } from './version-policy.ts'
 
 /** Parameter groups for an upgrade to another major version, which has parameters of its own. */
 export interface UpgradeGroups {
@@ -8,7 +9,7 @@ export interface UpgradeGroups {
   readonly instance: string
 }
 
-export interface ClusterSettings {
+export interface ClusterSettings extends VersionPolicy {
   /** Name of a DB cluster parameter group. A new one takes effect when each instance is rebooted. */
   readonly parameterGroup: string
   readonly subnetGroup: string

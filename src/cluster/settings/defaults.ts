@@ -31,6 +31,8 @@ export const defaultClusterSettings = (cluster: ClusterEngine, port: number): Cl
   iamAuthentication: false,
   logExports: [],
   storageType: 'aurora',
+  autoMinorVersionUpgrade: false,
+  lifecycleSupport: 'open-source-rds-extended-support',
   caIdentifier: DEFAULT_AUTHORITY,
 })
 
@@ -39,7 +41,7 @@ export const defaultInstanceSettings = (cluster: ClusterEngine): InstanceSetting
   parameterGroup: defaultGroupName(parameterFamily(cluster)),
   promotionTier: 1,
   maintenanceWindow: MAINTENANCE_WINDOW,
-  autoMinorVersionUpgrade: true,
+  autoMinorVersionUpgrade: false,
   publiclyAccessible: false,
   copyTagsToSnapshot: false,
   caIdentifier: DEFAULT_AUTHORITY,

@@ -1,6 +1,8 @@
 /** The settings of an instance: what `CreateDBInstance` and `ModifyDBInstance` can set. Defaults are in `defaults.ts`. */
+import type { VersionPolicy } from './version-policy.ts'
 
-export interface InstanceSettings {
+/** Without `lifecycleSupport`, an instance has that of its cluster. */
+export interface InstanceSettings extends VersionPolicy {
   /** One of `instance-classes.ts`. */
   readonly instanceClass: string
   /** Name of a DB parameter group. A new one takes effect at the next reboot. */

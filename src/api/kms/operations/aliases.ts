@@ -21,6 +21,7 @@ import {
   type KmsCall,
   type KmsOperation,
   keyNamed,
+  ownKey,
   page,
   refuse,
 } from '../kms-call.ts'
@@ -70,7 +71,7 @@ export const updateAlias: KmsOperation<UpdateAliasRequest, undefined> = async (i
 export const deleteAlias: KmsOperation<DeleteAliasRequest, undefined> = async (input, call) => {
   const { name, key } = existing(call, parseName(input.AliasName))
   authorizeAlias(call, name)
-  await changeableKey(call, key)
+  await ownKey(call, key)
   deleteAliasRecord(call.keys.database, name)
   return undefined
 }

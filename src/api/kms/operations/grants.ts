@@ -12,16 +12,7 @@ import type {
 } from '@aws-sdk/client-kms'
 import { deleteGrant, type GrantRecord, grants, grantsOf, putGrant } from '../../../cluster/keys/key-records.ts'
 import { isPrincipal } from '../key-access.ts'
-import {
-  authorizeAll,
-  changeableKey,
-  date,
-  type KmsCall,
-  type KmsOperation,
-  keyNamed,
-  page,
-  refuse,
-} from '../kms-call.ts'
+import { authorizeAll, date, type KmsCall, type KmsOperation, keyNamed, ownKey, page, refuse } from '../kms-call.ts'
 
 /** Those of symmetric keys. */
 const OPERATIONS: ReadonlySet<string> = new Set([
@@ -61,7 +52,7 @@ export const createGrant: KmsOperation<CreateGrantRequest, CreateGrantResponse> 
   if (operations.length === 0 || wrong !== undefined)
     refuse('ValidationException', `Operations must contain some of ${[...OPERATIONS].join(', ')}.`)
   const grantee = parsePrincipal(input.GranteePrincipal ?? '')
-  const key = await changeableKey(call, input.KeyId, { keys: { 'kms:GrantOperations': operations } })
+  const key = call.keys.requireUsable(await ownKey(call, input.KeyId, { keys: { 'kms:GrantOperations': operations } }))
   const grant: GrantRecord = {
     id: randomBytes(32).toString('hex'),
     key: key.id,
@@ -118,7 +109,7 @@ export const listRetirableGrants: KmsOperation<ListRetirableGrantsRequest, ListG
 }
 
 export const revokeGrant: KmsOperation<RevokeGrantRequest, undefined> = async (input, call) => {
-  const key = await changeableKey(call, input.KeyId)
+  const key = await ownKey(call, input.KeyId)
   if (!grantsOf(call.keys.database, key.id).some(({ id }) => id === input.GrantId))
     refuse('NotFoundException', `Grant ${input.GrantId?.slice(0, 128)} is not found.`)
   if (input.DryRun)

@@ -9,7 +9,7 @@ import type {
 import { PolicyError } from '../../../cluster/iam/policy-document.ts'
 import { putKey } from '../../../cluster/keys/key-records.ts'
 import { refusalOf } from '../../authorization.ts'
-import { changeableKey, type KmsCall, type KmsOperation, keyNamed, refuse } from '../kms-call.ts'
+import { type KmsCall, type KmsOperation, keyNamed, ownKey, refuse } from '../kms-call.ts'
 
 /** AWS's limit. */
 const POLICY_BYTES_MAX = 32_768
@@ -53,7 +53,7 @@ export const getKeyPolicy: KmsOperation<GetKeyPolicyRequest, GetKeyPolicyRespons
 
 export const putKeyPolicy: KmsOperation<PutKeyPolicyRequest, undefined> = async (input, call) => {
   checkName(input.PolicyName)
-  const key = await changeableKey(call, input.KeyId)
+  const key = await ownKey(call, input.KeyId)
   putKey(call.keys.database, { ...key, policy: parsePolicy(call, input.Policy ?? '', input) })
   return undefined
 }

@@ -180,7 +180,7 @@ describe('the API', () => {
       'several unsupported features, which the message names all',
       { EngineMode: 'serverless', GlobalClusterIdentifier: 'world', EnableHttpEndpoint: false },
       'InvalidParameterCombination',
-      /^GlobalClusterIdentifier, EngineMode other than provisioned are not supported in this region\.$/,
+      /^GlobalClusterIdentifier, EngineMode other than provisioned are not supported in this region\. Add readers/,
     ],
     [
       'a tag that AWS reserves',

@@ -26,6 +26,7 @@ import { numberWithin, parseIdentifier } from '../identifiers.ts'
 import { showInstance, showInstances } from '../instance-view.ts'
 import { arn, type Call, type Operation, parseTags, resourceName } from '../operation.ts'
 import { applyFilters, paginate } from '../pagination.ts'
+import { versionPolicyFrom } from '../version-policy.ts'
 import { checkWindows, defaultMaintenanceWindow, parseMaintenanceWindow } from '../windows.ts'
 import { checkAuthority } from './certificates.ts'
 import { clusterNamed } from './clusters.ts'
@@ -102,7 +103,7 @@ function instanceSettingsFrom(
     ...(tier !== undefined && { promotionTier: numberWithin('PromotionTier', tier, 0, TIER_MAX) }),
     ...(own !== undefined && { maintenanceWindow: own }),
     ...(authority && { caIdentifier: authority }),
-    ...(input.AutoMinorVersionUpgrade !== undefined && { autoMinorVersionUpgrade: input.AutoMinorVersionUpgrade }),
+    ...versionPolicyFrom(input),
     ...(input.PubliclyAccessible !== undefined && { publiclyAccessible: input.PubliclyAccessible }),
     ...(input.CopyTagsToSnapshot !== undefined && { copyTagsToSnapshot: input.CopyTagsToSnapshot }),
   }
@@ -137,6 +138,7 @@ export const createDBInstance: Operation<CreateDBInstanceMessage, CreateDBInstan
       maintenanceWindow: defaultMaintenanceWindow(name),
       parameterGroup: parameterGroupFor(call, 'instance', input.DBParameterGroupName, parameterFamily(cluster)),
       caIdentifier: cluster.settings.caIdentifier,
+      autoMinorVersionUpgrade: cluster.settings.autoMinorVersionUpgrade ?? false,
       ...instanceSettingsFrom(input, cluster),
       instanceClass: parseInstanceClass(input.DBInstanceClass),
     },

@@ -59,7 +59,7 @@ export const createSecret: SecretsOperation<CreateSecretRequest, CreateSecretRes
   const tags = parseSecretTags(input.Tags)
   const value = givenValue(input)
   const { ClientRequestToken: token } = input
-  const secret = { arn: secrets.newArn(name), name, description, kmsKey: input.KmsKeyId ?? null }
+  const secret = { arn: secrets.newArn(name), name, description, kmsKey: input.KmsKeyId || null }
   const keys = { 'secretsmanager:Name': name, 'secretsmanager:KmsKeyId': input.KmsKeyId, ...requestedTagKeys(tags) }
   for (const action of ['CreateSecret', ...(tags.length > 0 ? ['TagResource'] : [])])
     authorize(call.context, { action: `secretsmanager:${action}`, resource: secret.arn, keys })
@@ -84,10 +84,12 @@ export const updateSecret: SecretsOperation<UpdateSecretRequest, UpdateSecretRes
   const { secrets } = call
   const secret = ownSecret(call, input.SecretId)
   const value: SecretValue | undefined = givenValue(input)
-  await authorizeSecretKey(call, input.KmsKeyId ?? secret.kmsKey, 'GenerateDataKey')
+  // An empty text chooses the default key.
+  const kmsKey = input.KmsKeyId === undefined ? secret.kmsKey : input.KmsKeyId || null
+  await authorizeSecretKey(call, kmsKey, 'GenerateDataKey')
   const change: Partial<SecretRecord> = {
     ...(input.Description !== undefined && { description: parseDescription(input.Description) }),
-    ...(input.KmsKeyId !== undefined && { kmsKey: input.KmsKeyId }),
+    ...(input.KmsKeyId !== undefined && { kmsKey }),
     changedMs: call.nowMs,
   }
   const { arn: ARN, name: Name } = secret

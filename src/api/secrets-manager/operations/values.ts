@@ -74,7 +74,9 @@ export async function storeVersion(
   return secrets.transaction(() => {
     // It may have been changed meanwhile.
     const now = secrets.usable(secret.arn)
-    return secrets.add(putSecret(secrets.database, { ...now, ...change }), version, stages)
+    const isFirst = versionsOf(secrets.database, now.arn).length === 0
+    const labels = isFirst ? [...stages, CURRENT] : stages
+    return secrets.add(putSecret(secrets.database, { ...now, ...change }), version, labels)
   })
 }
 

@@ -1,0 +1,65 @@
+/** What to use instead of operations and parameters that this region refuses. */
+
+const CLONES = 'To try a change, clone the cluster: RestoreDBClusterToPointInTime with RestoreType copy-on-write.'
+const ENDPOINTS = 'Connect to the endpoints of the cluster, or create one with CreateDBClusterEndpoint.'
+const EXPORTS = 'To get the data of a cluster elsewhere, use StartExportTask.'
+const OTHER_REGIONS = 'Add readers with CreateDBInstance, or take data to another region with CopyDBClusterSnapshot.'
+const CLASSES = 'Choose a DBInstanceClass with CreateDBInstance or ModifyDBInstance.'
+const SQL = 'Send SQL to the endpoint of the cluster.'
+const METRICS = 'Metrics are in CloudWatch (GetMetricData).'
+
+/** The first pattern that matches the name of an operation counts. */
+const OPERATIONS: readonly (readonly [RegExp, string])[] = [
+  [/^(Add|Remove)Role(To|From)DBInstance$/, 'Use $1Role$2DBCluster.'],
+  [/^(Start|Stop)DBInstance$/, 'Use $1DBCluster.'],
+  [/^(Copy|Create|Delete)DBSnapshot$/, 'Use $1DBClusterSnapshot.'],
+  [/^ModifyDBSnapshotAttribute$/, 'Use ModifyDBClusterSnapshotAttribute.'],
+  [/^(ModifyDBSnapshot|RestoreDBInstanceFromDBSnapshot)$/, 'Use RestoreDBClusterFromSnapshot.'],
+  [/^RestoreDBInstanceToPointInTime$/, 'Use RestoreDBClusterToPointInTime.'],
+  [/^DeleteDBInstanceAutomatedBackup$/, 'Use DeleteDBClusterAutomatedBackup.'],
+  [/AutomatedBackupsReplication$/, 'Use CopyDBClusterSnapshot, or a backup store in S3.'],
+  [/FromS3$/, 'Use CreateDBCluster, and load a dump or use LOAD DATA FROM S3.'],
+  [/^CreateDBInstanceReadReplica$/, 'Use CreateDBInstance with the DBClusterIdentifier.'],
+  [/ReadReplica/, 'Use FailoverDBCluster to promote a reader.'],
+  [/^RebootDBCluster$/, 'Use RebootDBInstance for each instance.'],
+  [/^ApplyPendingMaintenanceAction$/, 'Use ModifyDBCluster or ModifyDBInstance with ApplyImmediately.'],
+  [/^ModifyActivityStream$/, 'Use StopActivityStream and StartActivityStream.'],
+  [/^(Failover|Switchover)GlobalCluster$/, 'Use FailoverDBCluster within the region.'],
+  [/GlobalCluster/, OTHER_REGIONS],
+  [/BlueGreen/, CLONES],
+  [/DBProxy/, ENDPOINTS],
+  [/Integration/, EXPORTS],
+  [/HttpEndpoint/, SQL],
+  [/Subscription/, 'Poll DescribeEvents.'],
+  [/OptionGroup/, 'Use CreateDBClusterParameterGroup and ModifyDBClusterParameterGroup.'],
+  [/DBSecurityGroup/, "Use EC2's security groups with VpcSecurityGroupIds."],
+  [/CustomDBEngineVersion/, 'DescribeDBEngineVersions lists the versions that clusters can have.'],
+  [/TenantDatabase/, 'Use the statements CREATE DATABASE and DROP DATABASE.'],
+  [/Reserv|Capacity|ShardGroup/, CLASSES],
+  [/Recommendation/, METRICS],
+]
+
+/** The same for parameters. */
+const MEMBERS: readonly (readonly [RegExp, string])[] = [
+  [/Scaling|EngineMode|DBClusterInstanceClass/, CLASSES],
+  [/^(GlobalClusterIdentifier|ReplicationSourceIdentifier)$/, OTHER_REGIONS],
+  [/HttpEndpoint/, SQL],
+  [/PerformanceInsights|^Monitoring/, METRICS],
+  [/^MultiAZ$/, 'Add a reader in another zone with CreateDBInstance.'],
+]
+
+function alternativeIn(table: typeof OPERATIONS, name: string): string | undefined {
+  for (const [pattern, text] of table) {
+    const groups = pattern.exec(name)
+    if (groups !== null) return text.replace(/\$(\d)/g, (_, index: string) => groups[Number(index)] ?? '')
+  }
+  return undefined
+}
+
+/** @returns a sentence */
+export const operationAlternative = (name: string): string | undefined => alternativeIn(OPERATIONS, name)
+
+/** @returns sentences, each only once */
+export const memberAlternatives = (names: readonly string[]): string[] => [
+  ...new Set(names.flatMap((name) => alternativeIn(MEMBERS, name) ?? [])),
+]
