@@ -8,7 +8,7 @@ import type { Volumes } from '../../volume/volumes.ts'
 import type { Change } from '../../volume/writing/change.ts'
 import { decodeChunk, decodeIndex, type SnapshotContents } from '../snapshot-contents.ts'
 import { StoreError } from '../store-error.ts'
-import { type ArchivePoint, findChains, type RestorePlan } from './archive-objects.ts'
+import { type ArchiveChain, type ArchivePoint, findChains, lastPoint, type RestorePlan } from './archive-objects.ts'
 import { replayLog } from './archive-restore.ts'
 import type { VolumeArchive } from './volume-archive.ts'
 
@@ -18,7 +18,7 @@ const SAMPLED_CHUNKS = 16
 interface Sample {
   /** Numbers of chunks, counted over all groups. */
   readonly chunks: ReadonlySet<number>
-  /** Blocks of these chunks that are not zeros. */
+  /** Blocks of these chunks; the others are zeros. */
   readonly blocks: Map<number, Uint8Array>
 }
 
@@ -45,19 +45,17 @@ async function sampleBase(archive: VolumeArchive, contents: SnapshotContents, ra
   return { chunks, blocks }
 }
 
-/** @returns the newest point that is not above the LSN, and how to restore it; undefined when there is none */
-function planPoint(objects: Awaited<ReturnType<VolumeArchive['list']>>, random: () => number): RestorePlan | undefined {
-  const chain = findChains(objects).at(-1)
-  if (chain === undefined) return undefined
-  const { points, bases } = chain
-  const end = Math.floor(random() * points.length)
+/** @param end the position of the point in the chain */
+function planPoint({ points, bases }: ArchiveChain, end: number): RestorePlan {
   const start = points.findLastIndex(({ id }, i) => i <= end && bases.has(id))
   return { base: points[start] as ArchivePoint, points: points.slice(start + 1, end + 1) }
 }
 
 /** Compares the sample with the volume at the same LSN. @throws StoreError `Corrupt` */
 async function compare(view: VolumeView, contents: SnapshotContents, { chunks, blocks }: Sample): Promise<void> {
-  const { blocksPerChunk, blocksPerGroup } = contents
+  const { blocksPerChunk, blocksPerGroup, blockBytes } = contents
+  // Either side may omit a block of zeros, or have it.
+  const zeros = crc32(new Uint8Array(blockBytes))
   for (const number of chunks) {
     const group = groupIndex(Math.floor(number / chunksPerGroup(contents)))
     const first = (number % chunksPerGroup(contents)) * blocksPerChunk
@@ -65,8 +63,7 @@ async function compare(view: VolumeView, contents: SnapshotContents, { chunks, b
     const expected = new Map((await view.digests(group, first, count)).map(({ block, crc }) => [block, crc]))
     for (let block = first; block < first + count; block++) {
       const bytes = blocks.get(group * blocksPerGroup + block)
-      const crc = bytes?.some((byte) => byte !== 0) ? crc32(bytes) : undefined
-      if (crc !== expected.get(block))
+      if ((bytes === undefined ? zeros : crc32(bytes)) !== (expected.get(block) ?? zeros))
         throw new StoreError(
           'Corrupt',
           `the continuous backup differs from the volume at LSN ${view.readPoint}, in block ${block} of group ${group}`,
@@ -76,8 +73,9 @@ async function compare(view: VolumeView, contents: SnapshotContents, { chunks, b
 }
 
 /**
- * Checks a random point of the newest part of an archive.
- * @returns the point; undefined when there is none yet, or the volume does not have its history any more
+ * Checks the newest point of an archive, and a random one of the same chain.
+ * @param storedUntilMs a time that the archive must reach. A missing object makes it end earlier
+ * @returns the newest point that was compared; undefined when there is none yet, or the volume does not have its history any more
  * @throws StoreError when an object is missing or damaged, or a block differs
  */
 export async function checkArchive(
@@ -85,9 +83,32 @@ export async function checkArchive(
   volume: VolumeId,
   archive: VolumeArchive,
   random: () => number = Math.random,
+  storedUntilMs = 0,
 ): Promise<ArchivePoint | undefined> {
-  const plan = planPoint(await archive.list(), random)
-  if (plan === undefined) return undefined
+  const objects = await archive.list()
+  const chain = findChains(objects).at(-1)
+  if ((chain === undefined ? 0 : lastPoint(chain).timeMs) < storedUntilMs) {
+    const time = new Date(storedUntilMs).toISOString()
+    throw new StoreError('NotFound', `objects are missing that are needed to restore ${time}`)
+  }
+  if (chain === undefined) return undefined
+  const descriptions = objects.filter(({ kind }) => kind === 'cluster')
+  const description = descriptions.sort((a, b) => a.point.timeMs - b.point.timeMs).at(-1)
+  if (description !== undefined) await archive.readJson(description)
+  let compared: ArchivePoint | undefined
+  for (const end of new Set([Math.floor(random() * chain.points.length), chain.points.length - 1]))
+    compared = await checkPoint(volumes, volume, archive, planPoint(chain, end), random)
+  return compared
+}
+
+/** @returns undefined when the volume does not have the point any more */
+async function checkPoint(
+  volumes: Volumes,
+  volume: VolumeId,
+  archive: VolumeArchive,
+  plan: RestorePlan,
+  random: () => number,
+): Promise<ArchivePoint | undefined> {
   const point = plan.points.at(-1) ?? plan.base
   let view: VolumeView
   try {

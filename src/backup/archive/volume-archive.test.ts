@@ -211,4 +211,24 @@ describe('the archive of a volume', () => {
       { numRuns: 12, endOnFailure: true },
     )
   })
+
+  it('equals a volume with blocks that were written with zeros, and no other content', async (context) => {
+    const fleet = await LocalFleet.start()
+    context.after(() => fleet.close())
+    const client = fleet.client()
+    const [writer, other] = [await openNew(fleet, client), await openNew(fleet, client)]
+    const archiving = new Archiving(fleet, client, writer.volume.volume, new MemoryStore())
+    const write = async (...changes: readonly (readonly [block: number, value: number, otherValue: number])[]) => {
+      await writeDurably(writer, ...changes.map(([block, value]) => put(block, value)))
+      await writeDurably(other, ...changes.map(([block, , value]) => put(block, value)))
+      await fleet.pass(SECOND_MS)
+    }
+    await write([1, 7, 7], [2, 7, 7], [3, 7, 7])
+    await write([1, 0, 0])
+    await archiving.start()
+    await write([2, 0, 0], [3, 8, 9], [4, 0, 0])
+    const point = await archiving.archiveAll()
+    assert.deepEqual(await checkArchive(client.volumes, writer.volume.volume, archiving.archive), point)
+    await assert.rejects(checkArchive(client.volumes, other.volume.volume, archiving.archive), /in block 3 of group 0/)
+  })
 })

@@ -48,8 +48,9 @@ export function blocksOf(
 }
 
 /**
- * Yields a digest for each block in [from, to) that is not zeros at `readPoint`, ascending. Blocks of zeros are omitted, because
- * equal copies may differ in whether a trim was collected.
+ * Yields a digest for each block in [from, to) that has content at `readPoint`, ascending. Blocks that were trimmed or never
+ * written are omitted, because equal copies may differ in whether a trim was collected. A block that was written with zeros has a
+ * digest: callers that compare contents must treat it as equal to an omitted one.
  *
  * The fields of `source` are read at each step. If flushes can happen between steps, they must be getters, so that a memtable is
  * not read together with the layer that was written from it. Then flushes and compactions do not change the result while
