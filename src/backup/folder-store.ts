@@ -1,15 +1,14 @@
 /** A backup store in a folder: on another disk, or on a network file system with hard links. */
 import { randomBytes } from 'node:crypto'
-import { existsSync, type Stats } from 'node:fs'
+import type { Stats } from 'node:fs'
 import { link, mkdir, open, readdir, readFile, rename, rm, stat, statfs } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
 import { sizeText } from '../system/size-text.ts'
 import { messageOf } from '../system/user-error.ts'
 import type { ObjectStore } from './object-store.ts'
-import { StoreError, type StoreErrorCode } from './store-error.ts'
+import { emptyStoreError, StoreError, type StoreErrorCode } from './store-error.ts'
 
 const CODES: Readonly<Record<string, StoreErrorCode>> = {
-  ENOENT: 'NotFound',
   EACCES: 'Forbidden',
   EPERM: 'Forbidden',
   EROFS: 'Forbidden',
@@ -18,6 +17,13 @@ const CODES: Readonly<Record<string, StoreErrorCode>> = {
 }
 
 const codeOf = (error: unknown): string | undefined => (error as NodeJS.ErrnoException).code
+
+/** @returns undefined when the file does not exist. Other errors say nothing about that, and are thrown */
+const unlessMissing = <T>(work: Promise<T>): Promise<T | undefined> =>
+  work.catch((error: unknown) => {
+    if (codeOf(error) !== 'ENOENT') throw error
+    return undefined
+  })
 
 async function syncFolder(path: string): Promise<void> {
   const folder = await open(path, 'r')
@@ -39,6 +45,8 @@ export class FolderStore implements ObjectStore {
   readonly location: string
   readonly #freeBytesMin: number
   readonly #isCreated: boolean
+  /** A folder in the store that was seen to exist. Folders are never deleted, so its absence means that the store is away. */
+  #knownFolder: string | undefined
 
   /** @param location an absolute path */
   constructor(location: string, { freeBytesMin = 0, isCreated = false }: FolderStoreOptions = {}) {
@@ -57,10 +65,27 @@ export class FolderStore implements ObjectStore {
     }
   }
 
+  #noteFolderOf(key: string): void {
+    if (key.includes('/')) this.#knownFolder ??= key.slice(0, key.indexOf('/'))
+  }
+
+  /**
+   * A disk that is not mounted leaves an empty folder, in which every object seems to be missing, and new ones would be lost.
+   * @param needsObjects whether a store that was never seen with objects must have some
+   */
+  async #checkPresent(needsObjects = false): Promise<void> {
+    if (this.#isCreated) return
+    const names = await unlessMissing(readdir(this.location))
+    if (names === undefined)
+      throw new StoreError('BadLocation', `the backup store ${this.location} does not exist: create the folder`)
+    const isEmpty =
+      this.#knownFolder === undefined ? needsObjects && names.length === 0 : !names.includes(this.#knownFolder)
+    if (isEmpty) throw emptyStoreError(this.location)
+  }
+
   /** Creates a folder durably. */
   async #makeFolder(path: string): Promise<void> {
-    if (!this.#isCreated && !existsSync(this.location))
-      throw new StoreError('BadLocation', `the backup store ${this.location} does not exist: create the folder`)
+    await this.#checkPresent()
     const first = await mkdir(path, { recursive: true, mode: 0o700 })
     if (first === undefined) return
     for (let parent = dirname(path); parent.length >= dirname(first).length; parent = dirname(parent)) {
@@ -107,6 +132,7 @@ export class FolderStore implements ObjectStore {
         }
         const result = await publish(partial, path)
         await syncFolder(dirname(path))
+        this.#noteFolderOf(key)
         return result
       } finally {
         await rm(partial, { force: true })
@@ -128,28 +154,36 @@ export class FolderStore implements ObjectStore {
   }
 
   read(key: string): Promise<Uint8Array> {
-    return this.#run(() => readFile(join(this.location, key)))
+    return this.#run(async () => {
+      const content = await unlessMissing(readFile(join(this.location, key)))
+      if (content === undefined) {
+        await this.#checkPresent(true)
+        throw new StoreError('NotFound', `backup store ${this.location}: no such file: ${key}`)
+      }
+      this.#noteFolderOf(key)
+      return content
+    })
   }
 
   async *list(folder: string): AsyncIterable<string> {
     const path = join(this.location, folder)
     const entries = await this.#run(async () => {
-      if (!existsSync(this.location) && !this.#isCreated)
-        throw new StoreError('BadLocation', `the backup store ${this.location} does not exist`)
-      return existsSync(path) ? readdir(path, { recursive: true, withFileTypes: true }) : []
+      if ((await unlessMissing(stat(path))) === undefined) {
+        await this.#checkPresent()
+        return []
+      }
+      this.#noteFolderOf(folder)
+      return readdir(path, { recursive: true, withFileTypes: true })
     })
     for (const entry of entries) if (entry.isFile()) yield relative(this.location, join(entry.parentPath, entry.name))
   }
 
   delete(keys: readonly string[]): Promise<void> {
     return this.#run(async () => {
-      const folders = new Set<string>()
-      for (const key of keys) {
-        const path = join(this.location, key)
-        await rm(path, { force: true })
-        if (existsSync(dirname(path))) folders.add(dirname(path))
-      }
-      for (const folder of folders) await syncFolder(folder)
+      const paths = keys.map((key) => join(this.location, key))
+      for (const path of paths) await rm(path, { force: true })
+      for (const folder of new Set(paths.map(dirname))) await unlessMissing(syncFolder(folder))
+      await this.#checkPresent()
     })
   }
 }

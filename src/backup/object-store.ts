@@ -12,10 +12,12 @@ export interface ObjectStore {
   create(key: string, content: Uint8Array): Promise<'created' | 'exists'>
   /** Stores an object durably, in place of one that is damaged. Its content must be the one that the key has always had. */
   replace(key: string, content: Uint8Array): Promise<void>
-  /** @throws StoreError `NotFound` */
+  /** @throws StoreError `NotFound` only if the store itself says so, never because it cannot be reached */
   read(key: string): Promise<Uint8Array>
   /** The keys that begin with `folder`, which ends with a slash. Objects that are created or deleted meanwhile may be missing. */
   list(folder: string): AsyncIterable<string>
   /** Deletes objects durably. Keys that do not exist are ignored. */
   delete(keys: readonly string[]): Promise<void>
+  /** Describes the store's own rules that delete or archive objects because of their age. Only S3 has such rules. */
+  harmfulRules?(): Promise<readonly string[]>
 }

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
@@ -70,6 +70,29 @@ describe('a folder', () => {
     const own = new FolderStore(missing, { isCreated: true })
     assert.deepEqual(await listed(own, 'a/'), [])
     assert.equal(await own.create('a/b', new Uint8Array()), 'created')
+  })
+
+  it('neither misses nor accepts objects while its disk is not mounted', async () => {
+    const place = join(root, 'mount')
+    mkdirSync(place)
+    const store = new FolderStore(place)
+    await store.create('a/b', new Uint8Array(1))
+    renameSync(place, `${place}-disk`)
+    mkdirSync(place)
+    const away = { code: 'BadLocation', retryable: true, message: /disk is mounted/ }
+    await assert.rejects(store.read('a/b'), away)
+    await assert.rejects(new FolderStore(place).read('a/b'), away)
+    await assert.rejects(listed(store, 'a/'), away)
+    await assert.rejects(store.create('a/c', new Uint8Array(1)), away)
+    await assert.rejects(store.delete(['a/b']), away)
+    assert.deepEqual(readdirSync(place), [])
+    renameSync(`${place}-disk`, place)
+    assert.deepEqual(await listed(store, 'a/'), ['a/b'])
+  })
+
+  it('does not list a folder as empty that it cannot examine', async () => {
+    symlinkSync('loop', join(root, 'loop'))
+    await assert.rejects(listed(new FolderStore(root), 'loop/'), hasCode('Unavailable'))
   })
 
   it('refuses objects when its disk would have too little free space', async () => {

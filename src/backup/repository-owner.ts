@@ -7,9 +7,11 @@
  * needed: if two copies claim the same generation, the higher token counts.
  */
 import type { ObjectStore } from './object-store.ts'
-import { StoreError } from './store-error.ts'
+import { emptyStoreError, StoreError } from './store-error.ts'
 
 const GENERATION_CHARS = 10
+
+const ownersFolder = (region: string): string => `owners/${region}/`
 
 export interface OwnerDependencies {
   /** Tokens of this region's earlier claims in this store. */
@@ -37,18 +39,14 @@ export class RepositoryOwner {
     this.token = token
   }
 
-  /** @throws StoreError `Foreign`; `Unavailable` when the store has lost what it contained */
+  /** @throws StoreError `Foreign`; `BadLocation` when the store has lost what it contained */
   static async claim(store: ObjectStore, region: string, dependencies: OwnerDependencies): Promise<RepositoryOwner> {
     const { knownTokens, hasClaimed, newToken, remember } = dependencies
-    const folder = `owners/${region}/`
+    const folder = ownersFolder(region)
     const earlier = [...knownTokens]
     const claims = await listClaims(store, folder)
     const last = claims.at(-1)
-    if (last === undefined && hasClaimed)
-      throw new StoreError(
-        'Unavailable',
-        `backup store ${store.location} is empty, although it contained backups: check whether its disk is mounted. If it was emptied on purpose, choose another place`,
-      )
+    if (last === undefined && hasClaimed) throw emptyStoreError(store.location)
     if (last !== undefined && !knownTokens.includes(last.token)) throw foreign(store)
     const token = newToken()
     // Before the object exists, so that a crash in between does not make us unknown to ourselves.
@@ -61,9 +59,10 @@ export class RepositoryOwner {
     return owner
   }
 
-  /** To be called before anything is changed that another copy could rely on. @throws StoreError `Foreign` */
+  /** To be called before anything is changed that another copy could rely on. @throws StoreError as `claim` */
   async check(): Promise<void> {
     const claims = await listClaims(this.#store, this.#folder)
+    if (claims.length === 0) throw emptyStoreError(this.#store.location)
     const own = claims.findIndex(({ token }) => token === this.token)
     const later = claims.slice(own + 1)
     if (own < 0 || later.some(({ token }) => !this.#earlier.includes(token))) throw foreign(this.#store)
@@ -71,6 +70,10 @@ export class RepositoryOwner {
     if (later.length > 0) await this.#store.delete(later.map(({ key }) => key))
   }
 }
+
+/** Identifies a store wherever it is. @returns the token of the region's last claim; undefined when there is none */
+export const lastClaimToken = async (store: ObjectStore, region: string): Promise<string | undefined> =>
+  (await listClaims(store, ownersFolder(region))).at(-1)?.token
 
 const foreign = ({ location }: ObjectStore): StoreError =>
   new StoreError(

@@ -125,6 +125,6 @@ describe('the owner of a region’s part of a store', () => {
   it('refuses a store that has lost its objects', async () => {
     const home = new OwnerHome()
     await home.claim(new MemoryStore())
-    await assert.rejects(home.claim(new MemoryStore()), { code: 'Unavailable', message: /disk is mounted/ })
+    await assert.rejects(home.claim(new MemoryStore()), { code: 'BadLocation', message: /disk is mounted/ })
   })
 })

@@ -79,10 +79,6 @@ export class Repository {
     return `data/${this.region}/`
   }
 
-  get #snapshotFolder(): string {
-    return `${SNAPSHOTS}${this.region}/`
-  }
-
   // -------------------------------------------------------------- content
 
   async listContent(): Promise<ContentIds> {
@@ -130,15 +126,19 @@ export class Repository {
 
   // -------------------------------------------------------------- snapshots
 
+  manifestKey(id: string): string {
+    return `${SNAPSHOTS}${this.region}/${id}`
+  }
+
   /** @param id lower-case letters and digits, never used before, except for the same snapshot */
   async writeManifest(id: string, manifest: object): Promise<void> {
-    const key = this.#snapshotFolder + id
+    const key = this.manifestKey(id)
     await this.store.create(key, await this.#seal.seal(key, Buffer.from(JSON.stringify(manifest))))
   }
 
   /** @throws StoreError `NotFound`, `Corrupt` */
   async readManifest(id: string): Promise<unknown> {
-    const key = this.#snapshotFolder + id
+    const key = this.manifestKey(id)
     return parseJson(Buffer.from(await this.#seal.open(key, await this.store.read(key))).toString(), key)
   }
 
@@ -147,28 +147,28 @@ export class Repository {
   }
 
   deleteManifest(id: string): Promise<void> {
-    return this.store.delete([this.#snapshotFolder + id])
+    return this.store.delete([this.manifestKey(id)])
   }
 
   // -------------------------------------------------------------- archives
 
-  #archiveKey(volume: string, name: string): string {
+  archiveKey(volume: string, name: string): string {
     return `${ARCHIVES}${this.region}/${volume}/${name}`
   }
 
   async sealArchived(volume: string, name: string, content: Uint8Array): Promise<SealedObject> {
-    const key = this.#archiveKey(volume, name)
+    const key = this.archiveKey(volume, name)
     return { key, bytes: await this.#seal.seal(key, content) }
   }
 
   /** @throws StoreError `NotFound`, `Corrupt` */
   async readArchived(volume: string, name: string): Promise<Uint8Array> {
-    const key = this.#archiveKey(volume, name)
+    const key = this.archiveKey(volume, name)
     return this.#seal.open(key, await this.store.read(key))
   }
 
   async listArchived(volume: string): Promise<string[]> {
-    const folder = this.#archiveKey(volume, '')
+    const folder = this.archiveKey(volume, '')
     const names: string[] = []
     for await (const key of this.store.list(folder)) names.push(key.slice(folder.length))
     return names
@@ -176,7 +176,7 @@ export class Repository {
 
   async deleteArchived(volume: string, names: readonly string[]): Promise<void> {
     for (let i = 0; i < names.length; i += DELETES_MAX)
-      await this.store.delete(names.slice(i, i + DELETES_MAX).map((name) => this.#archiveKey(volume, name)))
+      await this.store.delete(names.slice(i, i + DELETES_MAX).map((name) => this.archiveKey(volume, name)))
   }
 
   // -------------------------------------------------------------- unused content

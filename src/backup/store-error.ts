@@ -1,9 +1,9 @@
 /** Failures of a backup store. Their messages are for users, and name the store. */
 const CODES = {
-  /** There is no object with this key. */
+  /** The store has answered that there is no object with this key. */
   NotFound: { retryable: false },
-  /** The location is malformed, or the folder does not exist. */
-  BadLocation: { retryable: false },
+  /** The location is malformed, or the store is not there: its folder or bucket is missing, or has lost all objects. */
+  BadLocation: { retryable: true },
   /** Credentials are missing or wrong, or permissions do not suffice. */
   Forbidden: { retryable: true },
   /** The store does not answer, or refuses requests for now. */
@@ -32,3 +32,13 @@ export class StoreError extends Error {
     return CODES[this.code].retryable
   }
 }
+
+/** Whether the store cannot be used until its operator does something. */
+export const isRefusal = (error: unknown): error is StoreError =>
+  error instanceof StoreError && ['BadLocation', 'Forbidden', 'Foreign'].includes(error.code)
+
+export const emptyStoreError = (location: string): StoreError =>
+  new StoreError(
+    'BadLocation',
+    `backup store ${location} is empty, although it contained backups: check whether its disk is mounted. If it was emptied on purpose, choose another place`,
+  )
