@@ -7,6 +7,7 @@
 import assert from 'node:assert/strict'
 import type { Random } from '../sim/random.ts'
 import { ActivityStreams } from '../src/cluster/activity/activity-streams.ts'
+import type { CertificateAuthorities } from '../src/cluster/authority.ts'
 import type { Observation } from '../src/cluster/decisions/availability.ts'
 import { currentBacktrack } from '../src/cluster/decisions/backtrack.ts'
 import { planCluster, primaryAddress, type Step, stalledReaders } from '../src/cluster/decisions/cluster-plan.ts'
@@ -297,7 +298,7 @@ export class ClusterModel {
       observer: { observe: () => this.#observe() },
       names: NAMES,
       zones: ['a', 'b', 'c'],
-      authorities: { list: () => [], resolve: (id) => ({ id, certificate: '' }), setDefault: () => {} },
+      authorities: { list: () => [], resolve: (id: string) => ({ id }) } as unknown as CertificateAuthorities,
       logGroups: new LogStore(':memory:'),
       activityStreams: new ActivityStreams({ database: this.store.database, onChange: () => {} }),
       newLogGroups: () => new LogStore(':memory:'),

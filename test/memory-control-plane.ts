@@ -9,7 +9,7 @@ import { RegionAccounts } from '../src/cluster/accounts/region-accounts.ts'
 import { ActivityStreams } from '../src/cluster/activity/activity-streams.ts'
 import { createArchiveTable, deleteArchiveRecord, putArchiveRecord } from '../src/cluster/archives/archive-records.ts'
 import { type RetainedBackup, retainedBackups } from '../src/cluster/archives/retained-backups.ts'
-import type { CertificateAuthorities, CertificateAuthority } from '../src/cluster/authority.ts'
+import { AWS_AUTHORITIES, type CertificateAuthorities, type CertificateAuthority } from '../src/cluster/authority.ts'
 import {
   type Cluster,
   type ClusterSpec,
@@ -50,7 +50,7 @@ import { accountId, createAccount } from '../src/cluster/store/account.ts'
 import type { Backtrack, BranchPoint } from '../src/cluster/store/cluster-records.ts'
 import { createTagTable, moveTags } from '../src/cluster/store/tags.ts'
 import type { VolumeId } from '../src/protocol/lsn.ts'
-import { createAuthority } from '../src/system/certificates.ts'
+import { createAuthority, createKey, keyTypeOf } from '../src/system/certificates.ts'
 import { MemoryExports } from './memory-exports.ts'
 import { MemoryPasswords } from './memory-passwords.ts'
 import { MemoryRootKey } from './memory-root-key.ts'
@@ -106,6 +106,12 @@ export class MemoryControlPlane implements ControlPlane {
       this.authorityList[0]!,
     setDefault: (id) => {
       this.#defaultAuthority = id
+    },
+    add: (key, number) => {
+      const { certificate } = createAuthority('Borealis tests', { nowMs: this.#now(), days: 1 }, key)
+      const keyType = keyTypeOf(key)
+      this.authorityList.push({ id: `rds-ca-${keyType}-g${number}`, keyType, certificate })
+      return this.authorityList.at(-1)!
     },
   }
   /** The calls of `reconfigureInstances`. */
@@ -169,7 +175,7 @@ export class MemoryControlPlane implements ControlPlane {
     })
     this.security = this.accounts.of(undefined).security
     const { certificate } = createAuthority('Borealis tests', { nowMs: now(), days: 1 })
-    this.authorityList = [{ id: 'rds-ca-ecc256-g1', certificate }]
+    this.authorityList = [{ id: 'rds-ca-ecc256-g1', keyType: 'ecc256', certificate }]
     this.snapshots = new SnapshotControl({
       scope: this,
       database: this.database,
@@ -621,6 +627,12 @@ export class MemoryControlPlane implements ControlPlane {
 
   parameterGroupChanged(kind: 'cluster' | 'instance', group: string, needsReboot: boolean): void {
     this.groupChanges.push({ kind, group, needsReboot })
+  }
+
+  async provideAuthority(id: string): Promise<void> {
+    const keyType = AWS_AUTHORITIES.get(id)
+    if (keyType !== undefined && this.authorities.resolve(id).id !== id)
+      this.authorities.add(await createKey(keyType), 1)
   }
 
   setDefaultAuthority(id: string): void {

@@ -1,6 +1,8 @@
 /** `borealis certificate`: replaces the certificate authority that signs the certificates of instances. */
 import type { Home } from '../host/home.ts'
 import { ask } from '../region/control-socket.ts'
+import { KEY_TYPES } from '../system/certificates.ts'
+import { UsageError } from '../system/user-error.ts'
 import { COMMAND } from './command-name.ts'
 import type { definition } from './definitions/certificate.ts'
 import { print } from './print.ts'
@@ -26,8 +28,12 @@ async function list(home: Home): Promise<void> {
   })
 }
 
-async function create(home: Home): Promise<void> {
-  const id = await ask(home, 'addAuthority', {})
+async function create(home: Home, { values }: Input['create']): Promise<void> {
+  const { 'key-type': given } = values
+  const keyType = KEY_TYPES.find((each) => each === given?.toLowerCase())
+  if (given !== undefined && keyType === undefined)
+    throw new UsageError(`--key-type ${given}: the type must be one of ${KEY_TYPES.join(', ')}`)
+  const id = await ask(home, 'addAuthority', { keyType })
   print(`${id} is in ${home.authorityCertificate}, next to the previous one, and signs nothing yet`)
   print(`give the file to all clients, and then run ${COMMAND} certificate use ${id}`)
 }

@@ -109,7 +109,7 @@ export async function runRegion(options: UpOptions): Promise<void> {
       await region.changeCopies(change.copies)
       return null
     },
-    addAuthority: () => addAuthority(region),
+    addAuthority: ({ keyType }) => addAuthority(region, keyType),
     useAuthority: ({ id }) => useAuthority(region, id),
     removeAuthority: async ({ id }) => {
       await removeAuthority(region, id)

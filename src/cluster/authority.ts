@@ -1,13 +1,24 @@
 /**
  * The region's certificate authorities. Each has a private key of its own; their certificates are together in one public file, with
  * which clients verify servers. During a rotation there are two, so that clients and servers can change one after the other.
+ * Authorities with AWS's names are added when a request names them.
  */
-import { createPublicKey, X509Certificate } from 'node:crypto'
+import { createPublicKey, type KeyObject, X509Certificate } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
 import type { Home } from '../host/home.ts'
-import { type Certified, createAuthority, issueClient, issueServer, replicationName } from '../system/certificates.ts'
+import {
+  type Certified,
+  createAuthority,
+  createDefaultKey,
+  issueClient,
+  issueServer,
+  KEY_TYPES,
+  type KeyType,
+  keyTypeOf,
+  replicationName,
+} from '../system/certificates.ts'
 import { replaceSecretFile, writeDurably } from '../system/secret-file.ts'
 import { UserError } from '../system/user-error.ts'
 import { openSecret, sealSecret } from './store/secret-texts.ts'
@@ -16,9 +27,17 @@ const AUTHORITY_DAYS = 3650
 /** Some clients refuse certificates that are valid for more than 825 days (Apple's limit). Each start of an instance issues a new one. */
 const ISSUED_DAYS = 820
 
+const idOf = (keyType: KeyType, number: number): string => `rds-ca-${keyType}-g${number}`
+
+/** The identifiers of AWS's authorities, with their types of keys. */
+export const AWS_AUTHORITIES: ReadonlyMap<string, KeyType> = new Map(
+  (['rsa2048', 'rsa4096', 'ecc384'] as const).map((keyType) => [idOf(keyType, 1), keyType]),
+)
+
 export interface CertificateAuthority {
   /** `CertificateIdentifier` of the API: AWS's name for authorities with this type of key, and a number. */
   readonly id: string
+  readonly keyType: KeyType
   /** PEM */
   readonly certificate: string
 }
@@ -30,6 +49,8 @@ export interface CertificateAuthorities {
   /** @returns the authority that settings name. The default one replaces those that were deleted, and `default` */
   resolve(id: string): CertificateAuthority
   setDefault(id: string): void
+  /** Creates another authority. No server uses it yet. @param number unused for this type of key; default: the next one */
+  add(key: KeyObject, number?: number): CertificateAuthority
 }
 
 interface NumberedAuthority extends CertificateAuthority {
@@ -38,30 +59,47 @@ interface NumberedAuthority extends CertificateAuthority {
   readonly stored: string
 }
 
-const withoutKey = ({ id, certificate }: CertificateAuthority): CertificateAuthority => ({ id, certificate })
+const withoutKey = ({ id, keyType, certificate }: CertificateAuthority): CertificateAuthority => ({
+  id,
+  keyType,
+  certificate,
+})
 
-const KEY_FILE = /^authority(?:-g(\d+))?\.key$/
+const createdMs = ({ certificate }: CertificateAuthority): number =>
+  new X509Certificate(certificate).validFromDate.getTime()
+
+/** Times in certificates are exact to a second. */
+const byAge = (a: NumberedAuthority, b: NumberedAuthority): number =>
+  createdMs(a) - createdMs(b) || KEY_TYPES.indexOf(a.keyType) - KEY_TYPES.indexOf(b.keyType) || a.number - b.number
+
+const KEY_FILE = /^authority(?:-(?:ecc|rsa)\d+)?(?:-g(\d+))?\.key$/
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----\n?/g
 
-const keyFile = (home: Home, number: number): string =>
-  number === 1 ? home.authorityKey : join(home.region, `authority-g${number}.key`)
+type Generation = Pick<NumberedAuthority, 'keyType' | 'number'>
+
+/** @returns what follows `authority` in the name of the key file, and `region` in the common name */
+const nameParts = ({ keyType, number }: Generation): string[] =>
+  keyType !== 'ecc256' ? [keyType, `g${number}`] : number === 1 ? [] : [`g${number}`]
+
+function keyFile(home: Home, authority: Generation): string {
+  const parts = nameParts(authority)
+  return parts.length === 0 ? home.authorityKey : join(home.region, `authority-${parts.join('-')}.key`)
+}
 
 const PUBLIC_KEY = /^-----BEGIN PUBLIC KEY-----[^-]+-----END PUBLIC KEY-----\n/
 
 /** A key without a certificate is left from a creation that was interrupted. */
 function readAuthorities(home: Home): readonly NumberedAuthority[] {
   const certificates: readonly string[] = readFileSync(home.authorityCertificate, 'utf8').match(CERTIFICATE) ?? []
-  const numbers = readdirSync(home.region).flatMap((name) => {
-    const found = KEY_FILE.exec(name)
-    return found === null ? [] : [Number(found[1] ?? 1)]
-  })
-  return numbers
-    .sort((a, b) => a - b)
-    .flatMap((number) => {
-      const stored = readFileSync(keyFile(home, number), 'utf8')
+  return readdirSync(home.region)
+    .flatMap((name) => {
+      const found = KEY_FILE.exec(name)
+      if (found === null) return []
+      const stored = readFileSync(join(home.region, name), 'utf8')
       const publicKey = createPublicKey(stored)
+      const [keyType, number] = [keyTypeOf(publicKey), Number(found[1] ?? 1)]
       const certificate = certificates.find((each) => new X509Certificate(each).publicKey.equals(publicKey))
-      return certificate === undefined ? [] : [{ number, id: `rds-ca-ecc256-g${number}`, stored, certificate }]
+      return certificate === undefined ? [] : [{ keyType, number, id: idOf(keyType, number), stored, certificate }]
     })
     .sort((a, b) => certificates.indexOf(a.certificate) - certificates.indexOf(b.certificate))
 }
@@ -78,7 +116,9 @@ export class Authority implements CertificateAuthorities {
     this.#home = home
     this.#database = database
     // The certificate is written last, so both files exist when it does.
-    this.#all = existsSync(home.authorityCertificate) ? readAuthorities(home) : [this.#create(1, [])]
+    this.#all = existsSync(home.authorityCertificate)
+      ? readAuthorities(home)
+      : [this.#create(createDefaultKey(), 1, [])]
   }
 
   /** @returns the content of the key file @throws KeyError while secrets are locked */
@@ -91,18 +131,19 @@ export class Authority implements CertificateAuthorities {
   sealKeys(): void {
     this.#all = this.#all.map((each) => {
       const stored = PUBLIC_KEY.test(each.stored) ? each.stored : this.#format(each.stored)
-      if (stored !== each.stored) replaceSecretFile(keyFile(this.#home, each.number), stored, 0o600)
+      if (stored !== each.stored) replaceSecretFile(keyFile(this.#home, each), stored, 0o600)
       return { ...each, stored }
     })
   }
 
-  #create(number: number, others: readonly NumberedAuthority[]): NumberedAuthority {
-    const name = number === 1 ? 'Borealis region' : `Borealis region g${number}`
-    const created = createAuthority(name, { nowMs: Date.now(), days: AUTHORITY_DAYS })
+  #create(key: KeyObject, number: number, others: readonly NumberedAuthority[]): NumberedAuthority {
+    const keyType = keyTypeOf(key)
+    const name = ['Borealis region', ...nameParts({ keyType, number })].join(' ')
+    const created = createAuthority(name, { nowMs: Date.now(), days: AUTHORITY_DAYS }, key)
     const stored = this.#format(created.key)
     // No instance starts without the key, so a power cut must leave either the complete file or none.
-    writeDurably(keyFile(this.#home, number), stored, 0o600)
-    const authority = { number, id: `rds-ca-ecc256-g${number}`, stored, certificate: created.certificate }
+    writeDurably(keyFile(this.#home, { keyType, number }), stored, 0o600)
+    const authority = { keyType, number, id: idOf(keyType, number), stored, certificate: created.certificate }
     this.#writeCertificates([...others, authority])
     return authority
   }
@@ -117,7 +158,7 @@ export class Authority implements CertificateAuthorities {
   }
 
   list(): readonly CertificateAuthority[] {
-    return [...this.#all].sort((a, b) => a.number - b.number).map(withoutKey)
+    return this.#all.toSorted(byAge).map(withoutKey)
   }
 
   #find(id: string | undefined): NumberedAuthority {
@@ -139,9 +180,9 @@ export class Authority implements CertificateAuthorities {
     return withoutKey(this.#find(id))
   }
 
-  /** Creates another authority. No server uses it yet. */
-  add(): CertificateAuthority {
-    const created = this.#create(Math.max(...this.#all.map(({ number }) => number)) + 1, this.#all)
+  add(key = createDefaultKey(), number?: number): CertificateAuthority {
+    const used = this.#all.filter(({ keyType }) => keyType === keyTypeOf(key)).map((each) => each.number)
+    const created = this.#create(key, number ?? Math.max(0, ...used) + 1, this.#all)
     this.#all = [...this.#all, created]
     return withoutKey(created)
   }
@@ -161,14 +202,19 @@ export class Authority implements CertificateAuthorities {
     if (left.length === 0) throw new UserError(`${id} is the only certificate authority: create another one first`)
     this.#writeCertificates(left)
     this.#all = left
-    rmSync(keyFile(this.#home, removed.number), { force: true })
+    rmSync(keyFile(this.#home, removed), { force: true })
   }
 
-  /** @param names host names and addresses by which clients connect @param id as in `resolve` @throws KeyError as above */
-  issue(names: readonly [string, ...string[]], id?: string): Certified & { readonly untilMs: number } {
+  /**
+   * @param names host names and addresses by which clients connect
+   * @param id as in `resolve`
+   * @param key the server's private key; default: a new one of type `ecc256`
+   * @throws KeyError as above
+   */
+  issue(names: readonly [string, ...string[]], id?: string, key?: KeyObject): Certified & { readonly untilMs: number } {
     const nowMs = Date.now()
     return {
-      ...issueServer(this.#signer(id), names, { nowMs, days: ISSUED_DAYS }),
+      ...issueServer(this.#signer(id), names, { nowMs, days: ISSUED_DAYS }, key),
       untilMs: nowMs + ISSUED_DAYS * 86_400_000,
     }
   }

@@ -347,6 +347,8 @@ export interface ControlPlane {
    */
   parameterGroupChanged(kind: 'cluster' | 'instance', group: string, needsReboot: boolean, member?: string): void
 
+  /** Creates the authority, if it has one of AWS's names and does not exist yet. Resolves when instances were sent it. */
+  provideAuthority(id: string): Promise<void>
   /** Chooses the authority for new clusters. Existing ones keep theirs. */
   setDefaultAuthority(id: string): void
   /** Sends new certificates, and the parameters, to the running instances of a cluster. Sessions continue. */

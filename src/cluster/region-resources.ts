@@ -3,10 +3,11 @@ import type { EngineKind } from '../engine/engine.ts'
 import { engineNamed } from '../engine/engines.ts'
 import type { EndpointNamespace } from '../gateway/endpoint-name.ts'
 import type { InstanceHosts } from '../host/host-agent.ts'
+import { createKey } from '../system/certificates.ts'
 import { accountTables } from './accounts/account-tables.ts'
 import type { ActivityStreams } from './activity/activity-streams.ts'
 import { type RetainedBackup, retainedBackups } from './archives/retained-backups.ts'
-import type { CertificateAuthorities } from './authority.ts'
+import { AWS_AUTHORITIES, type CertificateAuthorities } from './authority.ts'
 import {
   type Cluster,
   ControlPlaneError,
@@ -54,7 +55,7 @@ export function refuse(code: ControlPlaneErrorCode, message: string): never {
   throw new ControlPlaneError(code, message)
 }
 
-export class RegionResources {
+export abstract class RegionResources {
   readonly region: string
   readonly hash: string
   readonly zones: readonly string[]
@@ -194,17 +195,45 @@ export class RegionResources {
 
   // -------------------------------------------------------------- certificates
 
-  setDefaultAuthority(id: string): void {
+  abstract reconfigureInstances(cluster: string): Promise<void>
+
+  /** Lets all instances trust what the authorities sign now. */
+  async sendAuthorities(): Promise<void> {
+    await Promise.all(this.store.clusters().map(({ name }) => this.reconfigureInstances(name)))
+  }
+
+  /** Records which authority clusters and instances use now, so that they keep it when their setting would mean another one. */
+  #pinAuthorities(isAffected: (setting: string) => boolean): void {
     const { store, authorities } = this
-    const withOwn = <R extends { readonly settings: { readonly caIdentifier: string } }>(record: R): R => {
-      const { id: caIdentifier } = authorities.resolve(record.settings.caIdentifier)
-      return { ...record, settings: { ...record.settings, caIdentifier } }
-    }
+    const withOwn = <R extends { readonly settings: { readonly caIdentifier: string } }>(records: readonly R[]): R[] =>
+      records
+        .filter(({ settings }) => isAffected(settings.caIdentifier))
+        .map((record) => {
+          const { id: caIdentifier } = authorities.resolve(record.settings.caIdentifier)
+          return { ...record, settings: { ...record.settings, caIdentifier } }
+        })
     store.transaction(() => {
-      for (const each of store.clusters()) store.putCluster(withOwn(each))
-      for (const each of store.instances()) store.putInstance(withOwn(each))
+      for (const each of withOwn(store.clusters())) store.putCluster(each)
+      for (const each of withOwn(store.instances())) store.putInstance(each)
     })
-    authorities.setDefault(id)
+  }
+
+  setDefaultAuthority(id: string): void {
+    this.#pinAuthorities(() => true)
+    this.authorities.setDefault(id)
+  }
+
+  async provideAuthority(id: string): Promise<void> {
+    const keyType = AWS_AUTHORITIES.get(id)
+    const exists = (): boolean => this.authorities.resolve(id).id === id
+    if (keyType === undefined || exists()) return
+    const key = await createKey(keyType)
+    // Another request may have been faster.
+    if (exists()) return
+    // Settings may have this name from a deleted authority, or from another region.
+    this.#pinAuthorities((setting) => setting === id)
+    this.authorities.add(key, 1)
+    await this.sendAuthorities()
   }
 
   // -------------------------------------------------------------- logs

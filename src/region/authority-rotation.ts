@@ -1,21 +1,20 @@
 /** Adds and removes certificate authorities while databases run. */
+import { createKey, type KeyType } from '../system/certificates.ts'
 import { UserError } from '../system/user-error.ts'
 import type { Region } from './region.ts'
 
-/** Lets all instances, and clients that read the file in the home, trust what the authorities sign now. */
-const sendAuthorities = ({ store, control }: Region): Promise<unknown> =>
-  Promise.all(store.clusters().map(({ name }) => control.reconfigureInstances(name)))
-
-/** @returns its identifier */
-export async function addAuthority(region: Region): Promise<string> {
-  const { id } = region.authority.add()
-  await sendAuthorities(region)
+/** @param keyType default: that of the authority for new clusters @returns its identifier */
+export async function addAuthority(region: Region, keyType?: KeyType): Promise<string> {
+  const { authority } = region
+  const { id } = authority.add(await createKey(keyType ?? authority.resolve('default').keyType))
+  await region.control.sendAuthorities()
   return id
 }
 
 /** Gives all instances certificates of an authority, also those that are created or started later. @returns their number */
 export async function useAuthority(region: Region, id: string): Promise<number> {
   const { authority, store } = region
+  await region.control.provideAuthority(id)
   if (!authority.list().some((each) => each.id === id)) throw new UserError(`there is no certificate authority ${id}`)
   const changed = <R extends { readonly settings: object }>(record: R): R => ({
     ...record,
@@ -26,7 +25,7 @@ export async function useAuthority(region: Region, id: string): Promise<number> 
     for (const each of store.instances()) store.putInstance(changed(each))
   })
   authority.setDefault(id)
-  await sendAuthorities(region)
+  await region.control.sendAuthorities()
   return store.instances().length
 }
 
@@ -39,5 +38,5 @@ export async function removeAuthority(region: Region, id: string): Promise<void>
       `${id} has signed the certificates of ${users.map(({ name }) => name).join(', ')}: borealis certificate use ANOTHER changes them`,
     )
   authority.remove(id)
-  await sendAuthorities(region)
+  await region.control.sendAuthorities()
 }

@@ -2,6 +2,7 @@
  * The socket by which commands reach the region. Each connection has one command: the client sends a line of JSON, and gets
  * lines of JSON: any number of `{"say"}` with messages for the user, then one `{"result"}` or `{"error"}`.
  */
+
 import { rmSync } from 'node:fs'
 import { createServer, type Server, type Socket } from 'node:net'
 import { createInterface } from 'node:readline'
@@ -9,6 +10,7 @@ import type { MemberAccount } from '../cluster/accounts/member-accounts.ts'
 import type { ForeignPlace } from '../cluster/snapshots/snapshot-records.ts'
 import type { Home } from '../host/home.ts'
 import type { CopyCount } from '../protocol/group.ts'
+import type { KeyType } from '../system/certificates.ts'
 import { connectLocally, isOurs, listenLocally, onLines } from '../system/local-stream.ts'
 import { messageOf, UserError } from '../system/user-error.ts'
 import type { PastServer } from './past-servers.ts'
@@ -49,7 +51,7 @@ export interface Commands {
   /** Answers when other nodes have all segments of a storage node. */
   replaceNode: { argument: { readonly node: string; readonly isLost: boolean }; result: null }
   /** Answers with the identifier of another certificate authority, which all instances trust. */
-  addAuthority: { argument: Record<string, never>; result: string }
+  addAuthority: { argument: { readonly keyType?: KeyType | undefined }; result: string }
   /** Answers with the number of instances that have certificates of the authority now. */
   useAuthority: { argument: { readonly id: string }; result: number }
   removeAuthority: { argument: { readonly id: string }; result: null }

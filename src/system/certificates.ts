@@ -1,11 +1,13 @@
 /**
- * Creates X.509 v3 certificates (RFC 5280) with P-256 keys: the region's own authority, and the certificates that it signs. Node's
- * crypto module creates keys and signatures but no certificates. Libraries for that have twenty packages or their own
+ * Creates X.509 v3 certificates (RFC 5280) with ECDSA or RSA keys: the region's own authorities, and the certificates that they sign.
+ * Node's crypto module creates keys and signatures but no certificates. Libraries for that have twenty packages or their own
  * cryptography (docs/dependencies.md).
  */
 import {
   createHash,
   createPrivateKey,
+  createPublicKey,
+  generateKeyPair,
   generateKeyPairSync,
   type KeyObject,
   randomBytes,
@@ -13,6 +15,7 @@ import {
   X509Certificate,
 } from 'node:crypto'
 import { isIPv4 } from 'node:net'
+import { promisify } from 'node:util'
 import {
   addressBytes,
   bits,
@@ -50,8 +53,38 @@ const DAY_MS = 86_400_000
 /** Certificates are valid from an hour ago, so that clients whose clock is slow accept new ones. */
 const EARLIER_MS = 3_600_000
 
-/** ecdsa-with-SHA256 */
-const SIGNATURE = sequence(identifier('1.2.840.10045.4.3.2'))
+export const KEY_TYPES = ['ecc256', 'ecc384', 'rsa2048', 'rsa4096'] as const
+export type KeyType = (typeof KEY_TYPES)[number]
+
+/** The hashes are those of AWS's authorities. RSA's identifiers have NULL as their parameter (RFC 4055, 5; RFC 5758, 3.2). */
+const SIGNATURES: Readonly<Record<KeyType, { readonly hash: string; readonly algorithm: Buffer }>> = {
+  ecc256: { hash: 'sha256', algorithm: sequence(identifier('1.2.840.10045.4.3.2')) },
+  ecc384: { hash: 'sha384', algorithm: sequence(identifier('1.2.840.10045.4.3.3')) },
+  rsa2048: { hash: 'sha256', algorithm: sequence(identifier('1.2.840.113549.1.1.11'), element(0x05)) },
+  rsa4096: { hash: 'sha384', algorithm: sequence(identifier('1.2.840.113549.1.1.12'), element(0x05)) },
+}
+
+/** Creates a private key in another thread: RSA takes up to seconds. */
+export async function createKey(type: KeyType): Promise<KeyObject> {
+  const size = Number(type.slice(3))
+  const generate = promisify(generateKeyPair)
+  const pair = type.startsWith('rsa')
+    ? generate('rsa', { modulusLength: size })
+    : generate('ec', { namedCurve: `P-${size}` })
+  return (await pair).privateKey
+}
+
+/** Creates a private key of type `ecc256`, in less than a millisecond. */
+export const createDefaultKey = (): KeyObject => generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey
+
+export function keyTypeOf({ asymmetricKeyDetails: { namedCurve, modulusLength } = {} }: KeyObject): KeyType {
+  // OpenSSL's names are `prime256v1` and `secp384r1`.
+  const name = namedCurve === undefined ? `rsa${modulusLength}` : `ecc${/\d{3}/.exec(namedCurve)}`
+  const type = KEY_TYPES.find((each) => each === name)
+  if (type === undefined) throw new TypeError(`keys of type ${name} are not supported`)
+  return type
+}
+
 const COMMON_NAME = identifier('2.5.4.3')
 const EXTENSION = {
   subjectKeyIdentifier: '2.5.29.14',
@@ -63,8 +96,9 @@ const EXTENSION = {
 } as const
 const SERVER_AUTHENTICATION = identifier('1.3.6.1.5.5.7.3.1')
 const CLIENT_AUTHENTICATION = identifier('1.3.6.1.5.5.7.3.2')
-/** Bits 0, and 5 and 6, of KeyUsage. */
+/** Bits 0, 0 and 2, and 5 and 6, of KeyUsage. */
 const DIGITAL_SIGNATURE = bits(Buffer.of(0x80), 7)
+const SIGNATURE_AND_KEY_EXCHANGE = bits(Buffer.of(0xa0), 5)
 const SIGN_CERTIFICATES = bits(Buffer.of(0x06), 1)
 
 const extension = (name: keyof typeof EXTENSION, value: Uint8Array, critical = false): Buffer =>
@@ -90,10 +124,11 @@ interface Contents {
 
 function createCertificate({ issuer, issuerKey, subject, publicKey, validity, extensions }: Contents): string {
   const { nowMs, days } = validity
+  const { hash, algorithm } = SIGNATURES[keyTypeOf(issuerKey)]
   const body = sequence(
     tagged(0, 'constructed', integer(Buffer.of(2))), // version 3
     integer(randomBytes(16)),
-    SIGNATURE,
+    algorithm,
     issuer,
     sequence(time(nowMs - EARLIER_MS), time(nowMs + days * DAY_MS)),
     subject,
@@ -104,15 +139,14 @@ function createCertificate({ issuer, issuerKey, subject, publicKey, validity, ex
       sequence(extension('subjectKeyIdentifier', octets(keyIdentifier(publicKey))), ...extensions),
     ),
   )
-  const certificate = sequence(body, SIGNATURE, bits(sign('sha256', body, issuerKey)))
+  const certificate = sequence(body, algorithm, bits(sign(hash, body, issuerKey)))
   return new X509Certificate(certificate).toString()
 }
 
-const newKeys = () => generateKeyPairSync('ec', { namedCurve: 'P-256' })
 const pem = (key: KeyObject): string => key.export({ type: 'pkcs8', format: 'pem' }).toString()
 
-export function createAuthority(commonName: string, validity: Validity): Certified {
-  const { publicKey, privateKey } = newKeys()
+export function createAuthority(commonName: string, validity: Validity, privateKey = createDefaultKey()): Certified {
+  const publicKey = createPublicKey(privateKey)
   const subject = nameOf(commonName)
   const certificate = createCertificate({
     issuer: subject,
@@ -142,7 +176,8 @@ export const issueServer = (
   authority: Certified,
   names: readonly [string, ...string[]],
   validity: Validity,
-): Certified => issue(authority, names, validity, [SERVER_AUTHENTICATION])
+  privateKey?: KeyObject,
+): Certified => issue(authority, names, validity, [SERVER_AUTHENTICATION], privateKey)
 
 /** A certificate for a client only: it is not valid for servers (RFC 5280, 4.2.1.12). */
 export const issueClient = (authority: Certified, name: string, validity: Validity): Certified =>
@@ -160,8 +195,9 @@ function issue(
   names: readonly [string, ...string[]],
   validity: Validity,
   purposes: readonly Uint8Array[],
+  privateKey = createDefaultKey(),
 ): Certified {
-  const { publicKey, privateKey } = newKeys()
+  const publicKey = createPublicKey(privateKey)
   const alternatives = names.map((name) =>
     isAddress(name) ? tagged(7, 'primitive', addressBytes(name)) : tagged(2, 'primitive', Buffer.from(name, 'ascii')),
   )
@@ -177,7 +213,11 @@ function issue(
     extensions: [
       extension('authorityKeyIdentifier', sequence(tagged(0, 'primitive', keyIdentifier(authorityKey)))),
       extension('basicConstraints', element(0x30), true),
-      extension('keyUsage', DIGITAL_SIGNATURE, true),
+      extension(
+        'keyUsage',
+        publicKey.asymmetricKeyType === 'rsa' ? SIGNATURE_AND_KEY_EXCHANGE : DIGITAL_SIGNATURE,
+        true,
+      ),
       extension('extendedKeyUsage', sequence(...purposes)),
       extension('subjectAlternativeName', sequence(...alternatives)),
     ],

@@ -10,7 +10,15 @@ export const definition = {
     create: {
       summary: 'create another authority',
       details: 'Clients can trust it before instances use it.',
-      examples: ['certificate create'],
+      options: {
+        'key-type': {
+          value: 'TYPE',
+          completes: ['ecc256', 'ecc384', 'rsa2048', 'rsa4096'],
+          text: 'the type of its key: `ecc256`, `ecc384`, `rsa2048` or `rsa4096`',
+          defaultText: 'that of the authority for new clusters',
+        },
+      },
+      examples: ['certificate create', 'certificate create --key-type rsa2048'],
       page,
     },
     use: {

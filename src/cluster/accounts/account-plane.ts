@@ -313,6 +313,10 @@ export class AccountPlane implements ControlPlane {
     this.#region.parameterGroupChanged(kind, group, needsReboot, this.#member)
   }
 
+  provideAuthority(id: string): Promise<void> {
+    return this.#region.provideAuthority(id)
+  }
+
   /** The choice is for all clusters of the region. */
   setDefaultAuthority(id: string): void {
     if (this.isMember)

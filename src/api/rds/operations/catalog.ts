@@ -26,6 +26,7 @@ import { fault } from '../../api-error.ts'
 import { availableVersions, isDefault, majorVersions, type VersionOfEngine } from '../engine-versions.ts'
 import type { Call, Operation } from '../operation.ts'
 import { applyFilters, paginate } from '../pagination.ts'
+import { validAuthorities } from './certificates.ts'
 import { clusterNamed } from './clusters.ts'
 import { instanceNamed } from './instances.ts'
 
@@ -63,7 +64,7 @@ const describeVersion = ({ plane }: Call, { engine, version }: VersionOfEngine):
   SupportsLocalWriteForwarding: false,
   SupportsIntegrations: false,
   SupportsCertificateRotationWithoutRestart: true,
-  SupportedCACertificateIdentifiers: plane.authorities.list().map(({ id }) => id),
+  SupportedCACertificateIdentifiers: validAuthorities(plane),
 })
 
 export const describeDBEngineVersions: Operation<DescribeDBEngineVersionsMessage, DBEngineVersionMessage> = (

@@ -10,7 +10,7 @@ const api = suiteApi()
 it('an instance gets certificates of the authority that a request names, without a restart', async () => {
   const { plane, client } = api
   const { certificate } = createAuthority('another', { nowMs: Date.now(), days: 1 })
-  plane.authorityList.push({ id: SECOND, certificate })
+  plane.authorityList.push({ id: SECOND, keyType: 'ecc256', certificate })
   const { Certificates, DefaultCertificateForNewLaunches } = await client.send(new rds.DescribeCertificatesCommand({}))
   assert.deepEqual(
     Certificates?.map((each) => each.CertificateIdentifier),
@@ -32,7 +32,7 @@ it('an instance gets certificates of the authority that a request names, without
   await rds.waitUntilDBInstanceAvailable({ client, minDelay: 0.05, maxWaitTime: 5 }, { DBInstanceIdentifier })
   const modify = (CACertificateIdentifier: string) =>
     client.send(new rds.ModifyDBInstanceCommand({ DBInstanceIdentifier, CACertificateIdentifier }))
-  await assert.rejects(modify('rds-ca-rsa2048-g1'), unknown)
+  await assert.rejects(modify('rds-ca-rsa2048-g2'), { ...unknown, message: /Valid are .*rds-ca-rsa2048-g1/ })
   const { DBInstance } = await modify(SECOND)
   assert.deepEqual(
     [DBInstance?.CACertificateIdentifier, DBInstance?.CertificateDetails?.CAIdentifier],
@@ -48,4 +48,25 @@ it('an instance gets certificates of the authority that a request names, without
   plane.authorityList.pop()
   const { DBInstances } = await client.send(new rds.DescribeDBInstancesCommand({}))
   assert.equal(DBInstances?.[0]?.CACertificateIdentifier, FIRST)
+})
+
+it("an authority with one of AWS's names exists from the first request that names it", async () => {
+  const { client } = api
+  const [RSA, ECC] = ['rds-ca-rsa2048-g1', 'rds-ca-ecc384-g1']
+  const listed = async (input: rds.DescribeCertificatesMessage) =>
+    (await client.send(new rds.DescribeCertificatesCommand(input))).Certificates?.map(
+      (each) => each.CertificateIdentifier,
+    )
+  const create = (DBInstanceClass: string) =>
+    client.send(
+      new rds.CreateDBInstanceCommand({
+        ...{ DBInstanceIdentifier: 'demo-2', DBClusterIdentifier: 'demo', Engine: 'aurora-postgresql' },
+        ...{ DBInstanceClass, CACertificateIdentifier: RSA },
+      }),
+    )
+  await assert.rejects(create('db.wrong'), /Invalid DB Instance class/)
+  assert.deepEqual(await listed({}), [FIRST])
+  assert.equal((await create('db.t4g.small')).DBInstance?.CACertificateIdentifier, RSA)
+  assert.deepEqual(await listed({ CertificateIdentifier: ECC }), [ECC])
+  assert.deepEqual(await listed({}), [FIRST, ECC, RSA])
 })

@@ -7,16 +7,26 @@ import type {
   ModifyCertificatesMessage,
   ModifyCertificatesResult,
 } from '@aws-sdk/client-rds'
-import type { CertificateAuthority } from '../../../cluster/authority.ts'
+import { AWS_AUTHORITIES, type CertificateAuthority } from '../../../cluster/authority.ts'
 import { fault, invalidCombination } from '../../api-error.ts'
 import type { Call, Operation } from '../operation.ts'
 import { applyFilters, paginate } from '../pagination.ts'
 
-const notFound = (name: string) => fault('CertificateNotFoundFault', `Certificate not found: ${name}`)
+/** The authorities that the region has, and those that it creates when they are named. */
+export const validAuthorities = ({ authorities }: Call['plane']): string[] => [
+  ...new Set([...authorities.list().map(({ id }) => id), ...AWS_AUTHORITIES.keys()]),
+]
 
-/** @throws ApiError unless the region has the authority that a request names */
-export function checkAuthority({ plane }: Call, id: string | undefined): void {
-  if (id && !plane.authorities.list().some((each) => each.id === id)) throw notFound(id)
+/**
+ * Makes sure that the authority of a request exists. Call this after the other checks, as it may create one.
+ * @throws ApiError `CertificateNotFound`
+ */
+export async function requireAuthority({ plane }: Call, id: string | undefined): Promise<void> {
+  if (!id) return
+  const valid = validAuthorities(plane)
+  if (!valid.includes(id))
+    throw fault('CertificateNotFoundFault', `Certificate not found: ${id}. Valid are ${valid.join(', ')}.`)
+  await plane.provideAuthority(id)
 }
 
 /** An authority for clusters that name none. */
@@ -35,9 +45,9 @@ function describe({ plane }: Call, { id, certificate }: CertificateAuthority): C
   }
 }
 
-export const describeCertificates: Operation<DescribeCertificatesMessage, CertificateMessage> = (input, call) => {
+export const describeCertificates: Operation<DescribeCertificatesMessage, CertificateMessage> = async (input, call) => {
   const { CertificateIdentifier: name } = input
-  checkAuthority(call, name)
+  await requireAuthority(call, name)
   const all = call.plane.authorities.list()
   const shown = all.filter(({ id }) => name === undefined || id === name).map((each) => describe(call, each))
   const { items, marker } = paginate(applyFilters(shown, input, {}), input, (each) => each.CertificateIdentifier ?? '')
@@ -45,12 +55,16 @@ export const describeCertificates: Operation<DescribeCertificatesMessage, Certif
 }
 
 /** Without the customer's choice, the oldest authority is the default. */
-export const modifyCertificates: Operation<ModifyCertificatesMessage, ModifyCertificatesResult> = (input, call) => {
+export const modifyCertificates: Operation<ModifyCertificatesMessage, ModifyCertificatesResult> = async (
+  input,
+  call,
+) => {
   const { CertificateIdentifier: chosen, RemoveCustomerOverride: isRemoved = false } = input
   const { plane } = call
   if ((chosen === undefined) !== isRemoved)
     throw invalidCombination('Either CertificateIdentifier or RemoveCustomerOverride must be specified.')
-  checkAuthority(call, chosen)
+  // Other accounts are refused below, and must not change anything before.
+  if (!plane.isMember) await requireAuthority(call, chosen)
   plane.setDefaultAuthority(chosen ?? plane.authorities.list()[0]?.id ?? '')
   return { Certificate: describe(call, plane.authorities.resolve('default')) }
 }

@@ -37,7 +37,7 @@ import { newSnapshotTags } from '../snapshot-tags.ts'
 import { newStorageKey } from '../storage-encryption.ts'
 import { upgradeFrom } from '../upgrade-request.ts'
 import { checkWindows, defaultBackupWindow, defaultMaintenanceWindow } from '../windows.ts'
-import { checkAuthority } from './certificates.ts'
+import { requireAuthority } from './certificates.ts'
 
 const clusterNotFound = (name: string) => fault('DBClusterNotFoundFault', `DBCluster ${name} not found.`)
 
@@ -68,7 +68,6 @@ export const newClusterSettings = (name: string, engine: EngineKind, version: st
 
 export const createDBCluster: Operation<CreateDBClusterMessage, CreateDBClusterResult> = async (input, call) => {
   const name = parseIdentifier('DBClusterIdentifier', input.DBClusterIdentifier ?? '')
-  checkAuthority(call, input.CACertificateIdentifier)
   const engine = parseEngine(input.Engine)
   const version = parseVersion(engine, input.EngineVersion)
   checkOptionGroup({ engine: engine.name, engineVersion: version.name }, input.OptionGroupName)
@@ -101,6 +100,7 @@ export const createDBCluster: Operation<CreateDBClusterMessage, CreateDBClusterR
     settings,
     storageKey: await newStorageKey(call, input),
   } as const
+  await requireAuthority(call, input.CACertificateIdentifier)
   return call.plane.transaction(() => {
     const cluster = call.plane.createCluster(spec)
     if (managed !== undefined) call.plane.security.passwords.manage(cluster.resourceId, managed, true)
@@ -127,7 +127,6 @@ export const describeDBClusters: Operation<DescribeDBClustersMessage, DBClusterM
 export const modifyDBCluster: Operation<ModifyDBClusterMessage, ModifyDBClusterResult> = async (input, call) => {
   const cluster = clusterNamed(call, input.DBClusterIdentifier)
   checkOptionGroup(cluster, input.OptionGroupName)
-  checkAuthority(call, input.CACertificateIdentifier)
   const upgrade = upgradeFrom(input, cluster, call)
   const { NewDBClusterIdentifier: newName, DBClusterParameterGroupName: group, MasterUserPassword: password } = input
   const change: ClusterChange = {
@@ -148,6 +147,7 @@ export const modifyDBCluster: Operation<ModifyDBClusterMessage, ModifyDBClusterR
     change.maintenanceWindow ?? cluster.settings.maintenanceWindow,
   )
   const management = await passwordManagement(call, cluster, input)
+  await requireAuthority(call, input.CACertificateIdentifier)
   const changed = call.plane.transaction(() => {
     const modified = call.plane.modifyCluster(cluster.name, change, input.ApplyImmediately ?? false)
     applyPasswordManagement(call, cluster, management)

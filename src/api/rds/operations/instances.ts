@@ -28,7 +28,7 @@ import { arn, type Call, type Operation, parseTags, resourceName } from '../oper
 import { applyFilters, paginate } from '../pagination.ts'
 import { versionPolicyFrom } from '../version-policy.ts'
 import { checkWindows, defaultMaintenanceWindow, parseMaintenanceWindow } from '../windows.ts'
-import { checkAuthority } from './certificates.ts'
+import { requireAuthority } from './certificates.ts'
 import { clusterNamed } from './clusters.ts'
 
 const TIER_MAX = 15
@@ -109,7 +109,7 @@ function instanceSettingsFrom(
   }
 }
 
-export const createDBInstance: Operation<CreateDBInstanceMessage, CreateDBInstanceResult> = (input, call) => {
+export const createDBInstance: Operation<CreateDBInstanceMessage, CreateDBInstanceResult> = async (input, call) => {
   const name = parseIdentifier('DBInstanceIdentifier', input.DBInstanceIdentifier ?? '')
   const engine = parseEngine(input.Engine)
   if (input.DBClusterIdentifier === undefined)
@@ -125,7 +125,6 @@ export const createDBInstance: Operation<CreateDBInstanceMessage, CreateDBInstan
     )
   refuseClusterLevelParameters(input, cluster)
   checkEngineSettings(cluster, input)
-  checkAuthority(call, input.CACertificateIdentifier)
   const { AvailabilityZone: zone } = input
   if (zone !== undefined && !call.plane.zones.includes(zone))
     throw invalidValue(`Invalid availability zone: ${zone}. Valid are ${call.plane.zones.join(', ')}.`)
@@ -145,6 +144,7 @@ export const createDBInstance: Operation<CreateDBInstanceMessage, CreateDBInstan
   }
   const tags = parseTags(input.Tags)
   if (call.plane.instance(name) !== undefined) throw fault('DBInstanceAlreadyExistsFault', 'DB instance already exists')
+  await requireAuthority(call, input.CACertificateIdentifier)
   return call.plane.transaction(() => {
     const instance = call.plane.createInstance(spec)
     replaceTags(call.plane.database, arn(call, 'db', name), tags)
@@ -166,7 +166,7 @@ export const describeDBInstances: Operation<DescribeDBInstancesMessage, DBInstan
   return { Marker: marker, DBInstances: showInstances(call, items) }
 }
 
-export const modifyDBInstance: Operation<ModifyDBInstanceMessage, ModifyDBInstanceResult> = (input, call) => {
+export const modifyDBInstance: Operation<ModifyDBInstanceMessage, ModifyDBInstanceResult> = async (input, call) => {
   const instance = instanceNamed(call, input.DBInstanceIdentifier)
   const cluster = clusterNamed(call, instance.cluster)
   const engine = engineNamed(instance.engine)
@@ -188,7 +188,7 @@ export const modifyDBInstance: Operation<ModifyDBInstanceMessage, ModifyDBInstan
       parameterGroup: parameterGroupFor(call, 'instance', group, parameterFamily(instance)),
     }),
   }
-  checkAuthority(call, input.CACertificateIdentifier)
+  await requireAuthority(call, input.CACertificateIdentifier)
   const changed = call.plane.modifyInstance(instance.name, change, input.ApplyImmediately ?? false)
   if (change.caIdentifier !== undefined) void call.plane.reconfigureInstances(cluster.name)
   return { DBInstance: showInstance(call, changed) }

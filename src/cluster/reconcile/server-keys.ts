@@ -1,0 +1,27 @@
+/**
+ * RSA keys for the certificates of instances. Creating one takes up to seconds, too long for each failover and each change of
+ * parameters. So an instance keeps its key while the region runs, until it gets another authority.
+ */
+import type { KeyObject } from 'node:crypto'
+import { createKey } from '../../system/certificates.ts'
+import type { CertificateAuthority } from '../authority.ts'
+import type { InstanceRecord } from '../store/cluster-records.ts'
+
+export class ServerKeys {
+  /** By the names of instances. `owner` tells apart instances that had the same name, and their authorities. */
+  readonly #kept = new Map<string, { readonly owner: string; readonly key: Promise<KeyObject> }>()
+  /** One key is created at a time: the threads that do it also serve the region's files. */
+  #creating: Promise<unknown> = Promise.resolve()
+
+  /** @returns a private key of the authority's type */
+  keyFor({ name, resourceId }: InstanceRecord, { id, keyType }: CertificateAuthority): Promise<KeyObject> {
+    if (!keyType.startsWith('rsa')) return createKey(keyType)
+    const owner = `${resourceId} ${id}`
+    const kept = this.#kept.get(name)
+    if (kept?.owner === owner) return kept.key
+    const key = this.#creating.then(() => createKey(keyType))
+    this.#creating = key.catch(() => this.#kept.delete(name))
+    this.#kept.set(name, { owner, key })
+    return key
+  }
+}
