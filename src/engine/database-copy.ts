@@ -2,9 +2,22 @@
  * Creates a new database as a copy of a template. The folder may be on a mount that this process serves, so everything here is
  * asynchronous: a blocking call would wait for itself.
  */
-import { chmod, chown, mkdir, open, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+
+import { constants } from 'node:fs'
+import { chmod, open, readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Account } from '../system/account.ts'
+import {
+  below,
+  type ConfinedPath,
+  listNames,
+  removeEntry,
+  syncFolder,
+  withEntry,
+  withFile,
+  withFolder,
+} from '../system/confined-files.ts'
+import { createOwned, makeOwnedFolder } from '../system/owned-files.ts'
 import { EngineError } from './engine-error.ts'
 
 /** It exists from the first file of a copy until the last one is written: the folder does not contain a database before. */
@@ -44,8 +57,8 @@ export function writtenRanges(content: Buffer): { readonly start: number; readon
   return ranges
 }
 
-async function writeCopy(path: string, content: Buffer, account: Account | undefined): Promise<void> {
-  const file = await open(path, 'wx', PRIVATE_FILE)
+async function writeCopy(path: ConfinedPath, content: Buffer, account: Account | undefined): Promise<void> {
+  const file = await withEntry(path, (entry) => open(entry, 'wx', PRIVATE_FILE))
   try {
     const ranges = writtenRanges(content)
     for (const { start, end } of ranges) await file.write(content, start, end - start, start)
@@ -56,51 +69,32 @@ async function writeCopy(path: string, content: Buffer, account: Account | undef
   }
 }
 
-async function makeFolder(path: string, account: Account | undefined): Promise<void> {
-  await mkdir(path, { recursive: true, mode: PRIVATE_FOLDER })
-  await chmod(path, PRIVATE_FOLDER)
-  if (account !== undefined) await chown(path, account.uid, account.gid)
-}
-
 async function copyAll({ template, directory, account, change }: DatabaseCopy): Promise<void> {
   const entries = await readdir(template, { recursive: true, withFileTypes: true })
   const pathOf = (entry: (typeof entries)[number]): string =>
     join(entry.parentPath, entry.name).slice(template.length + 1)
   const folders = entries.filter((entry) => entry.isDirectory()).map(pathOf)
   // Parents sort before their children.
-  for (const folder of folders.sort()) await makeFolder(join(directory, folder), account)
+  for (const folder of folders.sort()) await makeOwnedFolder(below(directory, folder), account)
   const files = entries.filter((entry) => entry.isFile()).map(pathOf)
   const copyRest = async (): Promise<void> => {
     for (let path = files.pop(); path !== undefined; path = files.pop()) {
       const content = await readFile(join(template, path))
-      await writeCopy(join(directory, path), change?.(path, content) ?? content, account)
+      await writeCopy(below(directory, path), change?.(path, content) ?? content, account)
     }
   }
   await Promise.all(Array.from({ length: COPIES_AT_ONCE }, copyRest))
 }
 
-/**
- * A volume keeps the order of all changes: what was written before is durable as well. On other file systems only this file or
- * folder is, so a power cut may damage a database that was just created.
- */
-async function sync(path: string): Promise<void> {
-  const handle = await open(path)
-  try {
-    await handle.sync()
-  } finally {
-    await handle.close()
-  }
-}
-
 async function clearUnfinished(directory: string): Promise<void> {
-  const names = await readdir(directory)
+  const names = await listNames(below(directory))
   if (names.length === 0) return
   if (!names.includes(UNFINISHED)) throw new EngineError('AlreadyExists', `${directory} is not empty`)
   // The mark is removed last.
   for (const name of names.filter((each) => each !== UNFINISHED)) {
-    await rm(join(directory, name), { recursive: true, force: true })
+    await removeEntry(below(directory, name))
   }
-  await rm(join(directory, UNFINISHED))
+  await removeEntry(below(directory, UNFINISHED))
 }
 
 /**
@@ -109,11 +103,14 @@ async function clearUnfinished(directory: string): Promise<void> {
  */
 export async function copyDatabase(copy: DatabaseCopy): Promise<void> {
   const { directory, account, syncedFile } = copy
-  await makeFolder(directory, account)
+  await makeOwnedFolder(directory, account)
+  await withFolder(below(directory), (folder) => chmod(folder, PRIVATE_FOLDER))
   await clearUnfinished(directory)
-  await writeFile(join(directory, UNFINISHED), '')
+  await (await createOwned(below(directory, UNFINISHED), undefined)).close()
   await copyAll(copy)
-  if (syncedFile !== undefined) await sync(join(directory, syncedFile))
-  await rm(join(directory, UNFINISHED))
-  await sync(directory)
+  // A volume keeps the order of all changes: what was written before is durable as well. On other file systems only this file
+  // and the folder are, so a power cut may damage a database that was just created.
+  if (syncedFile !== undefined) await withFile(below(directory, syncedFile), constants.O_RDONLY, (file) => file.sync())
+  await removeEntry(below(directory, UNFINISHED))
+  await syncFolder(below(directory))
 }

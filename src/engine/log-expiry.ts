@@ -1,6 +1,5 @@
 /** Deletes old log files of an engine. */
-import { readdir, rm, stat } from 'node:fs/promises'
-import { join } from 'node:path'
+import { below, listNames, removeEntry, statEntry } from '../system/confined-files.ts'
 
 /** RDS's default for `rds.log_retention_period`. */
 export const KEEP_LOGS_MS = 3 * 86_400_000
@@ -27,9 +26,9 @@ export function expiredLogs(files: readonly LogFile[], nowMs: number): readonly 
 /** @param names the files that may be deleted */
 export async function deleteExpiredLogs(folder: string, names: RegExp, nowMs: number): Promise<void> {
   const files: LogFile[] = []
-  for (const name of await readdir(folder).catch(() => [])) {
-    const found = names.test(name) ? await stat(join(folder, name)).catch(() => undefined) : undefined
+  for (const name of await listNames(below(folder)).catch(() => [])) {
+    const found = names.test(name) ? await statEntry(below(folder, name)).catch(() => undefined) : undefined
     if (found !== undefined) files.push({ name, bytes: found.size, writtenMs: found.mtimeMs })
   }
-  for (const name of expiredLogs(files, nowMs)) await rm(join(folder, name), { force: true })
+  for (const name of expiredLogs(files, nowMs)) await removeEntry(below(folder, name))
 }

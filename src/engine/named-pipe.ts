@@ -1,24 +1,38 @@
 /**
  * A named pipe into which an engine writes a log. While this process is busy, the engine can continue until the pipe is full (64 KiB).
  */
+
 import { execFile } from 'node:child_process'
-import { constants, openSync, readSync } from 'node:fs'
-import { lchown, lstat, rm } from 'node:fs/promises'
+import { closeSync, constants, fchmodSync, fchownSync, fstatSync, openSync, readSync } from 'node:fs'
 import { Socket } from 'node:net'
 import { promisify } from 'node:util'
 import type { Account } from '../system/account.ts'
+import { inItsFolder, removeEntry, statEntry } from '../system/confined-files.ts'
 
 /** With more pending bytes the pipe is not read, so that the engine waits for the disk as it would without a pipe. */
 const WAITING_BYTES_MAX = 4 << 20
 const READ_BYTES = 1 << 16
 
-async function makePipe(path: string, account: Account | undefined): Promise<void> {
-  const found = await lstat(path).catch(() => undefined)
-  if (found?.isFIFO() !== true) {
-    await rm(path, { force: true, recursive: true })
-    await promisify(execFile)('mkfifo', ['-m', '600', path])
+/** @returns the descriptor of the pipe, which is created unless it exists */
+async function openPipe(path: string, account: Account | undefined): Promise<number> {
+  if ((await statEntry(inItsFolder(path)))?.isFIFO() !== true) {
+    await removeEntry(inItsFolder(path))
+    // With a mode, `mkfifo` would call `chmod` on the path, which may be a link by then.
+    await promisify(execFile)('mkfifo', [path])
   }
-  if (account !== undefined) await lchown(path, account.uid, account.gid)
+  const { O_RDWR, O_NONBLOCK, O_NOFOLLOW } = constants
+  // Opened for writing too, so that there is no end of file while the engine reopens the pipe.
+  const fd = openSync(path, O_RDWR | O_NONBLOCK | O_NOFOLLOW)
+  try {
+    const found = fstatSync(fd)
+    if (!found.isFIFO() || found.nlink !== 1) throw new Error(`${path} must be a named pipe with one name`)
+    fchmodSync(fd, 0o600)
+    if (account !== undefined) fchownSync(fd, account.uid, account.gid)
+    return fd
+  } catch (error) {
+    closeSync(fd)
+    throw error
+  }
 }
 
 export class NamedPipe {
@@ -36,10 +50,7 @@ export class NamedPipe {
 
   /** Call this before the engine starts, as it would wait for a reader of the pipe. */
   static async open(path: string, account: Account | undefined): Promise<NamedPipe> {
-    await makePipe(path, account)
-    const { O_RDWR, O_NONBLOCK, O_NOFOLLOW } = constants
-    // Opened for writing too, so that there is no end of file while the engine reopens the pipe.
-    return new NamedPipe(openSync(path, O_RDWR | O_NONBLOCK | O_NOFOLLOW))
+    return new NamedPipe(await openPipe(path, account))
   }
 
   read(receive: (bytes: Buffer) => void): void {

@@ -2,9 +2,10 @@
  * Writes a private key for an engine, which reads it from a file. The file is among the engine's temporary files, as these are encrypted
  * on the local disk, and a link leads to it. So someone who copies the disk finds no key with which to receive the data of a cluster.
  */
-import { rename, rm, symlink } from 'node:fs/promises'
+
 import { basename, join } from 'node:path'
 import type { Account } from '../system/account.ts'
+import { createLink, inItsFolder, moveEntry, removeEntry } from '../system/confined-files.ts'
 import { makeOwnedFolder, replaceOwned } from '../system/owned-files.ts'
 
 const KEYS = 'keys'
@@ -19,8 +20,8 @@ export async function writePrivateKey(
   const folder = join(temporary, KEYS)
   for (const each of [temporary, folder]) await makeOwnedFolder(each, account)
   await replaceOwned(join(folder, basename(path)), key, account)
-  const link = `${path}.new`
-  await rm(link, { force: true })
-  await symlink(join(folder, basename(path)), link)
-  await rename(link, path)
+  const link = inItsFolder(`${path}.new`)
+  await removeEntry(link)
+  await createLink(join(folder, basename(path)), link)
+  await moveEntry(link, inItsFolder(path))
 }

@@ -1,7 +1,8 @@
 /** The log files that an instance's engine writes on this host. */
-import { constants, type Stats } from 'node:fs'
-import { lstat, open, readdir } from 'node:fs/promises'
-import { basename, join } from 'node:path'
+
+import type { Stats } from 'node:fs'
+import { basename } from 'node:path'
+import { below, listNames, openFile, statEntry } from '../system/confined-files.ts'
 import type { HostLogFile } from './host-agent.ts'
 
 /** A new file may get the inode of a deleted one. */
@@ -9,11 +10,11 @@ const fileId = ({ ino, birthtimeMs }: Stats): string => `${ino}-${birthtimeMs}`
 
 /** @returns the files of a folder, the one written last at the end */
 export async function listLogFiles(folder: string): Promise<readonly HostLogFile[]> {
-  const names = await readdir(folder).catch(() => [])
+  const names = await listNames(below(folder)).catch(() => [])
   const files = await Promise.all(
     names.map(async (name) => {
-      const stats = await lstat(join(folder, name))
-      return stats.isFile() ? [{ name, id: fileId(stats), bytes: stats.size, writtenMs: stats.mtimeMs }] : []
+      const stats = await statEntry(below(folder, name))
+      return stats?.isFile() ? [{ name, id: fileId(stats), bytes: stats.size, writtenMs: stats.mtimeMs }] : []
     }),
   )
   return files.flat().sort((a, b) => a.writtenMs - b.writtenMs)
@@ -29,9 +30,7 @@ export async function readLogFile(
 ): Promise<Uint8Array | undefined> {
   // A path could lead out of the folder.
   if (basename(name) !== name || name.startsWith('.')) return undefined
-  // The engine owns the folder: a link in it must not lead to other files, nor a pipe block this process.
-  const flags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK
-  const handle = await open(join(folder, name), flags).catch(() => undefined)
+  const handle = await openFile(below(folder, name)).catch(() => undefined)
   if (handle === undefined) return undefined
   try {
     if (id !== undefined && fileId(await handle.stat()) !== id) return undefined

@@ -2,6 +2,7 @@
  * The instances of this host: processes that outlive the region. Each has a folder and a socket of its own, by which the next
  * region finds and adopts it.
  */
+
 import { existsSync, readdirSync, rmSync } from 'node:fs'
 import { totalmem } from 'node:os'
 import { basename, join } from 'node:path'
@@ -14,6 +15,7 @@ import { holdScratchFiles, prepareInstanceFolder, runFolder, temporaryFolder } f
 import { type InstanceReport, readReport } from '../instance/instance-report.ts'
 import { endProcessesBelow, killProcessesBelow } from '../instance/leftover-processes.ts'
 import { removeSecrets, SERVER_MEMORY_MIB, splitSecrets, writeSettings } from '../instance/settings-file.ts'
+import { below, removeEntry } from '../system/confined-files.ts'
 import { endAll, isAlive } from '../system/process-identity.ts'
 import { messageOf } from '../system/user-error.ts'
 import { becomesFree } from './addresses.ts'
@@ -396,7 +398,8 @@ export class InstanceProcesses {
 
   async remove(name: string): Promise<void> {
     await this.end(name, 'stop')
-    rmSync(instanceFolder(this.#options.home, name), { recursive: true, force: true })
+    // Other engines of the cluster have the same user, and can still change the folder.
+    await removeEntry(below(instanceFolder(this.#options.home, name)))
     rmSync(logFile(this.#options.home, name), { force: true })
     this.#seen.delete(name)
     this.#options.onChange(name, undefined)

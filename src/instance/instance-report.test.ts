@@ -37,7 +37,13 @@ const ENGINE: EngineReport = {
   rebuildReason: null,
   refusedParameters: null,
   source: { host: '127.20.0.3', port: 5432 },
-  sqlRequests: [{ id: 'x', untilMs: 2 ** 40, fault: { kind: 'disk-failure', percent: 1, index: 2, seconds: 3 } }],
+  sqlRequests: [
+    {
+      id: '0b0e3a52-7c1f-4b6e-9d0a-5f3c2e1d4a6b',
+      untilMs: 2 ** 40,
+      fault: { kind: 'disk-failure', percent: 1, index: 2, seconds: 3 },
+    },
+  ],
 }
 
 describe('the report of an instance', () => {

@@ -1,6 +1,8 @@
 /** What an instance reports to the host agent: a line of JSON after each change, and at least once a second. */
+
 import type { EngineReport } from '../engine/database-engine.ts'
 import { type EngineActivity, readActivity } from '../engine/engine-activity.ts'
+import { validSqlRequests } from '../engine/engine-messages.ts'
 import type { RefusedParameter } from '../engine/parameter-definition.ts'
 import type { SqlRequest } from '../engine/sql-request.ts'
 import { type InstanceState, type InstanceStateName, isInstanceState, type StorageState } from './instance-state.ts'
@@ -183,7 +185,7 @@ export function readReport(raw: unknown): InstanceReport | undefined {
     rebuild: textOrNull(raw.rebuild),
     rebuildWhen: REBUILD_TIMES.find((each) => each === raw.rebuildWhen) ?? 'at-once',
     refusedParameters: Array.isArray(raw.refusedParameters) ? raw.refusedParameters : null,
-    requests: Array.isArray(raw.requests) ? raw.requests : [],
+    requests: validSqlRequests(raw.requests),
     notices: readNotices(raw.notices),
     login: textOrNull(raw.login),
   }

@@ -1,8 +1,8 @@
 /** A log folder on the local disk, not encrypted: where the engine looks for copies if its supervisor is of an earlier version. */
-import { readdir, rm } from 'node:fs/promises'
-import { join } from 'node:path'
+
 import type { LogFolder } from '../engine/file-rules.ts'
 import type { Account } from '../system/account.ts'
+import { below, listNames, removeEntry } from '../system/confined-files.ts'
 import { makeOwnedFolder, replaceOwned } from '../system/owned-files.ts'
 
 export class OwnedLogFolder implements LogFolder {
@@ -16,16 +16,16 @@ export class OwnedLogFolder implements LogFolder {
   }
 
   names(): Promise<readonly string[]> {
-    return readdir(this.#path).catch(() => [])
+    return listNames(below(this.#path)).catch(() => [])
   }
 
   async write(name: string, content: Uint8Array): Promise<void> {
     // The engine moves files out of the folder, so it has to own it.
     await makeOwnedFolder(this.#path, this.#account)
-    await replaceOwned(join(this.#path, name), content, this.#account)
+    await replaceOwned(below(this.#path, name), content, this.#account)
   }
 
   remove(name: string): Promise<void> {
-    return rm(join(this.#path, name), { force: true })
+    return removeEntry(below(this.#path, name))
   }
 }

@@ -1,28 +1,35 @@
 /**
- * Creates files and folders for an engine in folders that belong to it. When we are root, symbolic links there must not be
- * followed: a program that has taken over an engine could leave a link to any file of the machine and be made its owner.
+ * Creates files and folders for an engine in folders that belong to it. No link is followed (`confined-files.ts`): a program that has
+ * taken over an engine could leave a link to any file of the machine and be made its owner.
  */
 import { constants } from 'node:fs'
-import { type FileHandle, mkdir, open, rename, rm } from 'node:fs/promises'
+import { chown, type FileHandle, mkdir, open } from 'node:fs/promises'
+import { dirname } from 'node:path'
 import type { Account } from './account.ts'
+import {
+  below,
+  type ConfinedPath,
+  inItsFolder,
+  moveEntry,
+  openFile,
+  removeEntry,
+  statEntry,
+  withEntry,
+  withFolder,
+} from './confined-files.ts'
 
 const PRIVATE_FOLDER = 0o700
 const PRIVATE_FILE = 0o600
 
-const give = async (file: FileHandle, account: Account | undefined): Promise<void> => {
-  if (account !== undefined) await file.chown(account.uid, account.gid)
-}
+/** A text names a file directly in one of the folders of an engine (`inItsFolder`). */
+type OwnedPath = string | ConfinedPath
 
-/** Creates a file and replaces what has its name; the caller closes it. @param account undefined: the current user */
-export async function createOwned(
-  path: string,
-  account: Account | undefined,
-  mode = PRIVATE_FILE,
-): Promise<FileHandle> {
-  await rm(path, { recursive: true, force: true })
-  const file = await open(path, 'wx', mode)
+const confined = (path: OwnedPath): ConfinedPath => (typeof path === 'string' ? inItsFolder(path) : path)
+
+/** Closes the file if it cannot be given to the account. */
+async function give(file: FileHandle, account: Account | undefined): Promise<FileHandle> {
   try {
-    await give(file, account)
+    if (account !== undefined) await file.chown(account.uid, account.gid)
     return file
   } catch (error) {
     await file.close()
@@ -30,53 +37,48 @@ export async function createOwned(
   }
 }
 
+/** Creates a file and replaces what has its name; the caller closes it. @param account undefined: the current user */
+export async function createOwned(
+  path: OwnedPath,
+  account: Account | undefined,
+  mode = PRIVATE_FILE,
+): Promise<FileHandle> {
+  await removeEntry(confined(path))
+  return give(await withEntry(confined(path), (entry) => open(entry, 'wx', mode)), account)
+}
+
 /** Replaces a file atomically: readers find either the old content or the new one. */
 export async function replaceOwned(
-  path: string,
+  path: OwnedPath,
   content: string | Uint8Array,
   account: Account | undefined,
 ): Promise<void> {
-  const temporary = `${path}.new`
+  const { folder, names } = confined(path)
+  const temporary = below(folder, `${names.join('/')}.new`)
   const file = await createOwned(temporary, account)
   try {
     await file.writeFile(content)
   } finally {
     await file.close()
   }
-  await rename(temporary, path)
+  await moveEntry(temporary, confined(path))
 }
 
-const { O_APPEND, O_CREAT, O_NOFOLLOW, O_NONBLOCK, O_WRONLY } = constants
+const { O_APPEND, O_CREAT, O_WRONLY } = constants
 
 /** Opens a file to append to it, and creates it if necessary; the caller closes it. */
-export async function openOwnedLog(path: string, account: Account | undefined): Promise<FileHandle> {
-  const file = await open(path, O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW | O_NONBLOCK, PRIVATE_FILE)
-  try {
-    const found = await file.stat()
-    if (!found.isFile() || found.nlink !== 1) throw new Error(`${path} is not a regular file, or has several names`)
-    await give(file, account)
-    return file
-  } catch (error) {
-    await file.close()
-    throw error
-  }
-}
+export const openOwnedLog = async (path: OwnedPath, account: Account | undefined): Promise<FileHandle> =>
+  give(await openFile(confined(path), O_WRONLY | O_APPEND | O_CREAT, PRIVATE_FILE), account)
 
-const openFolder = (path: string): Promise<FileHandle> =>
-  open(path, constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW)
-
-/** Creates a folder that only the engine's user can enter, unless it exists. */
-export async function makeOwnedFolder(path: string, account: Account | undefined): Promise<void> {
-  await mkdir(path, { recursive: true, mode: PRIVATE_FOLDER })
-  const folder = await openFolder(path).catch(async (error: NodeJS.ErrnoException) => {
-    if (error.code !== 'ENOTDIR' && error.code !== 'ELOOP') throw error
-    await rm(path)
-    await mkdir(path, { mode: PRIVATE_FOLDER })
-    return openFolder(path)
-  })
-  try {
-    await give(folder, account)
-  } finally {
-    await folder.close()
-  }
+/**
+ * Creates a folder that only the engine's user can enter, unless it exists. A link or a file with its name is replaced.
+ * @param path as a text: the engine cannot replace the folders above it
+ */
+export async function makeOwnedFolder(path: string | ConfinedPath, account: Account | undefined): Promise<void> {
+  const folder = below(path)
+  const found = await statEntry(folder)
+  if (found === undefined) await mkdir(dirname(folder.folder), { recursive: true, mode: PRIVATE_FOLDER })
+  else if (!found.isDirectory()) await removeEntry(folder)
+  const giveFolder = async (opened: string): Promise<void> => account && chown(opened, account.uid, account.gid)
+  await withFolder(folder, giveFolder, PRIVATE_FOLDER)
 }

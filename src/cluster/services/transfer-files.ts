@@ -2,38 +2,39 @@
  * Files with which an engine and the region exchange the data of a call. They are in a folder of the engine's user. When we are
  * root, a program that has taken over the engine must not be able to read or change other files through them.
  */
-import { constants } from 'node:fs'
-import { type FileHandle, lstat, lutimes, open, statfs } from 'node:fs/promises'
-import { join } from 'node:path'
+
+import { type FileHandle, lutimes, stat, statfs } from 'node:fs/promises'
+import { isRequestId } from '../../engine/engine-messages.ts'
 import type { Account } from '../../system/account.ts'
+import { below, type ConfinedPath, openFile, statEntry, withEntry, withFolder } from '../../system/confined-files.ts'
 import { createOwned } from '../../system/owned-files.ts'
 import { UserError } from '../../system/user-error.ts'
 import type { ObjectContent } from './bucket.ts'
 
-/** The names of files are ids of requests, which come from the engine as well. */
-const ID = /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/
 /** SQL functions stop waiting when the region has not renewed this for 30 s. */
 const HEARTBEAT_MS = 5000
 /** Storage nodes on the same disk need it. */
 const RESERVED_BYTES = 2 ** 30
 
 export class TransferFile {
-  readonly #path: string
-  readonly #folder: string
+  readonly #path: ConfinedPath
+  readonly #working: ConfinedPath
+  readonly #folder: ConfinedPath
   readonly #owner: Account
   readonly #uid: number
 
   private constructor(folder: string, id: string, { uid, gid }: Account) {
-    this.#folder = folder
-    this.#path = join(folder, id)
+    this.#folder = below(folder)
+    this.#path = below(folder, id)
+    this.#working = below(folder, `${id}.working`)
     this.#owner = { uid, gid }
     this.#uid = uid
   }
 
   /** @throws UserError for an id that no SQL function has created */
   static async of(folder: string, id: string): Promise<TransferFile> {
-    if (!ID.test(id)) throw new UserError('the request has an invalid id')
-    return new TransferFile(folder, id, await lstat(folder))
+    if (!isRequestId(id)) throw new UserError('the request has an invalid id')
+    return new TransferFile(folder, id, await withFolder(below(folder), (opened) => stat(opened)))
   }
 
   /** The account that new files get; only root can give files away. */
@@ -43,27 +44,23 @@ export class TransferFile {
 
   /** Tells the SQL function that the region works on its request. @returns a function that ends this */
   async beginWork(): Promise<() => void> {
-    const path = `${this.#path}.working`
+    const path = this.#working
     // Some calls must not be repeated, and it is unknown how far this one got.
-    const isRepeated = await lstat(path).then(
-      () => true,
-      () => false,
-    )
-    if (isRepeated) throw new UserError('the region was restarted during the call')
+    if ((await statEntry(path)) !== undefined) throw new UserError('the region was restarted during the call')
     await (await createOwned(path, this.#account)).close()
     const timer = setInterval(() => {
       const now = Date.now() / 1000
-      lutimes(path, now, now).catch(() => {})
+      withEntry(path, (entry) => lutimes(entry, now, now)).catch(() => {})
     }, HEARTBEAT_MS)
     return () => clearInterval(timer)
   }
 
   /** Calls `use` with the data that the SQL function has written. */
   async read<T>(use: (content: ObjectContent) => Promise<T>): Promise<T> {
-    const file = await open(this.#path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK)
+    const file = await openFile(this.#path)
     try {
       const found = await file.stat()
-      if (!found.isFile() || found.uid !== this.#uid) throw new UserError('the data of the request cannot be read')
+      if (found.uid !== this.#uid) throw new UserError('the data of the request cannot be read')
       return await use({
         bytes: found.size,
         read: async (offset, length) => {
@@ -78,7 +75,7 @@ export class TransferFile {
 
   /** Replaces the data, for the SQL function. @returns the number of bytes @throws UserError when the disk would become full */
   async write(content: AsyncIterable<Uint8Array>): Promise<number> {
-    const { bavail, bsize } = await statfs(this.#folder)
+    const { bavail, bsize } = await withFolder(this.#folder, (folder) => statfs(folder))
     const bytesMax = Math.max(0, (bavail * bsize - RESERVED_BYTES) / 2)
     const file: FileHandle = await createOwned(this.#path, this.#account)
     let bytes = 0

@@ -1,6 +1,7 @@
 /** The MySQL server of an instance: a writer's creates the database when there is none; a reader's replicates from the writer. */
-import { readdir, rm } from 'node:fs/promises'
+
 import { join } from 'node:path'
+import { below, listNames, removeEntry } from '../../system/confined-files.ts'
 import { makeOwnedFolder } from '../../system/owned-files.ts'
 import { copyDatabase, UNFINISHED } from '../database-copy.ts'
 import type {
@@ -65,7 +66,7 @@ async function createDatabase(
 
 /** @throws EngineError `NotADataDirectory` */
 async function checkDataDirectory(data: string): Promise<void> {
-  const names = await readdir(data).catch((cause: NodeJS.ErrnoException) => {
+  const names = await listNames(below(data)).catch((cause: NodeJS.ErrnoException) => {
     throw new EngineError('NotADataDirectory', `${data} cannot be read (${cause.code})`, { cause })
   })
   if (!names.includes(DATABASE_FILE) || names.includes(UNFINISHED))
@@ -129,10 +130,9 @@ export class MysqlDatabase implements DatabaseEngine {
       await createDatabase(installation, instance)
     }
     // A writer's identity belongs to the volume.
-    if (role === 'reader') await rm(join(paths.data, IDENTITY_FILE), { force: true })
+    if (role === 'reader') await removeEntry(below(paths.data, IDENTITY_FILE))
     // 0.1.0 had temporary files and relay logs in the second folder, without encryption.
-    for (const folder of [temporaryFilesFolder(paths), join(paths.run, 'temporary')])
-      await rm(folder, { recursive: true, force: true })
+    for (const folder of [temporaryFilesFolder(paths), join(paths.run, 'temporary')]) await removeEntry(below(folder))
     // The members of the cluster are written there before the first start.
     for (const folder of [paths.run, readableFolder(paths.run)]) await makeOwnedFolder(folder, account)
     return new MysqlDatabase(instance, events, installation)
@@ -221,7 +221,7 @@ export class MysqlDatabase implements DatabaseEngine {
   /** Without parameters when the server does not start with them, so that a wrong one does not stop the database. */
   async #startServer(): Promise<void> {
     const variables = await auroraVariables(this.#installation, this.#instance.name)
-    const lowerCaseNames = (await readdir(this.#instance.paths.data)).includes(LOWER_CASE_FILE) ? '1' : '0'
+    const lowerCaseNames = (await listNames(below(this.#instance.paths.data))).includes(LOWER_CASE_FILE) ? '1' : '0'
     const options = { ...this.#installation.options, ...variables, [LOWER_CASE_NAMES]: lowerCaseNames }
     for (;;) {
       const parameters = this.#parameters

@@ -2,7 +2,6 @@
  * The PostgreSQL server of an instance. For a writer, it creates the database if there is none, and accepts writes. For a
  * reader, it replays the writer's WAL and answers queries.
  */
-import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import type {
@@ -20,8 +19,13 @@ import { EngineError } from '../engine-error.ts'
 import type { ReplicationStall } from '../fault-request.ts'
 import type { SqlAnswer } from '../sql-request.ts'
 import { TopologyFile } from '../topology-file.ts'
-import { checkDataDirectory, createDataDirectory, hasShutDown, removeSlots } from './files/data-directory.ts'
-import { CONTROL_FILE } from './files/data-directory-names.ts'
+import {
+  checkDataDirectory,
+  createDataDirectory,
+  hasShutDown,
+  readControlFile,
+  removeSlots,
+} from './files/data-directory.ts'
 import { prepareTemporaryFiles } from './files/temporary-files-folder.ts'
 import { hasUnloggedRelations } from './files/unlogged-relations.ts'
 import { installPostgres } from './installation/binaries.ts'
@@ -361,7 +365,7 @@ export class PostgresDatabase implements DatabaseEngine {
 
   /** A standby's control file contains the settings of its primary, which are updated when WAL is replayed. */
   async #readPrimarySettings(): Promise<ReadonlyMap<string, number>> {
-    return primarySettings(await readFile(join(this.#instance.paths.data, CONTROL_FILE)))
+    return primarySettings(await readControlFile(this.#instance.paths.data))
   }
 
   /**

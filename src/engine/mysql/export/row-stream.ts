@@ -1,5 +1,7 @@
 /** One statement whose rows are passed on as they arrive. Rows can be longer than a packet. */
-import { createConnection, type Socket } from 'node:net'
+
+import type { Socket } from 'node:net'
+import { ConfinedSocket } from '../../../system/confined-socket.ts'
 import { RowChunks } from '../../row-chunks.ts'
 import { socketFile } from '../files/socket-file.ts'
 import { errorIn, LoginReply, queryPacket } from '../sql/packets.ts'
@@ -98,7 +100,7 @@ export async function* streamRows(
   statements: readonly [string, ...string[]],
   convert: (row: Buffer) => Buffer,
 ) {
-  const socket = createConnection(socketFile(runFolder))
+  const socket = new ConfinedSocket().connect(socketFile(runFolder))
   const conversation = new Conversation(socket, statements, convert)
   const reader = new MessageReader()
   socket.on('error', (error) => conversation.rows.fail(error))

@@ -2,8 +2,10 @@
  * Follows the server's general log while the audit log is on, and converts it. The server then writes it to a table as well, whose
  * file this process reads (`log-table.ts`).
  */
-import { rm, truncate } from 'node:fs/promises'
+
+import { constants } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
+import { inItsFolder, removeEntry, withFile } from '../../../system/confined-files.ts'
 import { openOwnedLog } from '../../../system/owned-files.ts'
 import type { EngineInstance } from '../../database-engine.ts'
 import { AuditLog, type AuditSettings, type GeneralLogEntry } from './audit-log.ts'
@@ -162,7 +164,8 @@ export class AuditedGeneralLog {
     const nowMs = performance.now()
     if (nowMs > this.#checkMs) {
       this.#checkMs = nowMs + CHECK_MS
-      await truncate(discardedLog(this.#instance.paths.run)).catch(() => {})
+      const discarded = inItsFolder(discardedLog(this.#instance.paths.run))
+      await withFile(discarded, constants.O_WRONLY, (file) => file.truncate()).catch(() => {})
       const isLost = !(await isRedirected(this.#instance.paths, this.#next ?? this.#file))
       if (isLost) this.#replaceMs = 0
       if (isLost || this.#position > SOURCE_BYTES_MAX) await this.#createNext(isLost)
@@ -192,7 +195,7 @@ export class AuditedGeneralLog {
 
   async #close(): Promise<void> {
     await this.#file.handle.close()
-    await rm(this.#file.path, { force: true })
+    await removeEntry(inItsFolder(this.#file.path))
   }
 
   async #readAll(): Promise<void> {
@@ -229,7 +232,7 @@ export class AuditedGeneralLog {
       // As in `#follow`.
     }
     await this.#close()
-    await rm(discardedLog(this.#instance.paths.run), { force: true })
+    await removeEntry(inItsFolder(discardedLog(this.#instance.paths.run)))
     await restoreTables(this.#instance.paths, this.#instance.account).catch(() => {})
   }
 }

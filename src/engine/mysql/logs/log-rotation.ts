@@ -1,7 +1,7 @@
 /** Renames the log files of a server each hour, as RDS does, and deletes old ones. */
-import { rename, stat } from 'node:fs/promises'
-import { join } from 'node:path'
+
 import { setTimeout as pause } from 'node:timers/promises'
+import { below, moveEntry, statEntry } from '../../../system/confined-files.ts'
 import { deleteExpiredLogs } from '../../log-expiry.ts'
 import { withSession } from '../sql/session.ts'
 import { CURRENT_LOGS, EARLIER_LOG } from './log-files.ts'
@@ -40,7 +40,7 @@ export function dueRenames(
 
 async function writtenFiles(folder: string): Promise<readonly WrittenFile[]> {
   const files = CURRENT_LOGS.map(async (name) => {
-    const found = await stat(join(folder, name)).catch(() => undefined)
+    const found = await statEntry(below(folder, name)).catch(() => undefined)
     return found === undefined ? [] : [{ name, bytes: found.size, writtenMs: found.mtimeMs }]
   })
   return (await Promise.all(files)).flat()
@@ -54,7 +54,7 @@ export async function rotateLogs(
   nowMs: number,
 ): Promise<void> {
   const renames = dueRenames(await writtenFiles(folder), checkedMs, nowMs)
-  for (const [name, next] of renames) await rename(join(folder, name), join(folder, next))
+  for (const [name, next] of renames) await moveEntry(below(folder, name), below(folder, next))
   if (renames.size > 0) await reopen()
   await deleteExpiredLogs(folder, EARLIER_LOG, nowMs)
 }

@@ -7,10 +7,22 @@
  *
  * `log_output` also applies to the slow query log, whose table is discarded unless users want it.
  */
-import { constants } from 'node:fs'
-import { type FileHandle, lstat, open, readdir, rename, rm, stat, symlink } from 'node:fs/promises'
+
+import { type FileHandle, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Account } from '../../../system/account.ts'
+import {
+  below,
+  type ConfinedPath,
+  createLink,
+  inItsFolder,
+  listNames,
+  moveEntry,
+  openFile,
+  removeEntry,
+  statEntry,
+  withEntry,
+} from '../../../system/confined-files.ts'
 import { createOwned, replaceOwned } from '../../../system/owned-files.ts'
 import type { EnginePaths } from '../../database-engine.ts'
 
@@ -24,16 +36,17 @@ type TablePaths = Pick<EnginePaths, 'data' | 'run'>
 
 type LogTable = 'general_log' | 'slow_log'
 
-const linkOf = ({ data }: TablePaths, table: LogTable): string => join(data, 'mysql', `${table}.CSV`)
+const linkOf = ({ data }: TablePaths, table: LogTable, suffix = ''): ConfinedPath =>
+  below(data, 'mysql', `${table}.CSV${suffix}`)
 
 const FILE = /^general-log\.\d+\.csv$/
 const fileOf = ({ run }: TablePaths, number: number): string => join(run, `general-log.${number}.csv`)
 
 async function replaceLink(paths: TablePaths, table: LogTable, target: string): Promise<void> {
-  const link = linkOf(paths, table)
-  await rm(`${link}.new`, { force: true })
-  await symlink(target, `${link}.new`)
-  await rename(`${link}.new`, link)
+  const next = linkOf(paths, table, '.new')
+  await removeEntry(next)
+  await createLink(target, next)
+  await moveEntry(next, linkOf(paths, table))
 }
 
 export interface TableFile {
@@ -49,7 +62,7 @@ export async function redirectTable(
 ): Promise<TableFile> {
   const path = fileOf(paths, number)
   await (await createOwned(path, account)).close()
-  const handle = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW)
+  const handle = await openFile(inItsFolder(path))
   try {
     await replaceLink(paths, 'general_log', path)
     return { handle, path }
@@ -64,7 +77,8 @@ export const discardSlowLog = (paths: TablePaths): Promise<void> => replaceLink(
 
 /** Whether the table still leads to a file: the server replaces the link when it repairs the table. */
 export async function isRedirected(paths: TablePaths, { handle }: TableFile): Promise<boolean> {
-  const [now, own] = await Promise.all([stat(linkOf(paths, 'general_log')), handle.stat()])
+  // The link is followed only to compare the identity of its target.
+  const [now, own] = await Promise.all([withEntry(linkOf(paths, 'general_log'), (link) => stat(link)), handle.stat()])
   return now.ino === own.ino && now.dev === own.dev
 }
 
@@ -75,14 +89,14 @@ export async function restoreTables(
   tables: readonly LogTable[] = ['general_log', 'slow_log'],
 ): Promise<void> {
   for (const table of tables) {
-    const found = await lstat(linkOf(paths, table)).catch(() => undefined)
+    const found = await statEntry(linkOf(paths, table)).catch(() => undefined)
     if (found?.isSymbolicLink()) await replaceOwned(linkOf(paths, table), '', account)
   }
 }
 
 /** Call this before a server starts. After a crash, it repairs the tables, which only replaces files that are not empty. */
 export async function prepareTables(paths: TablePaths, account: Account | undefined): Promise<void> {
-  for (const name of await readdir(paths.run).catch(() => []))
-    if (FILE.test(name)) await rm(join(paths.run, name), { force: true })
+  for (const name of await listNames(below(paths.run)).catch(() => []))
+    if (FILE.test(name)) await removeEntry(below(paths.run, name))
   await restoreTables(paths, account)
 }

@@ -1,19 +1,11 @@
 /** Why a server ended, from its error log. */
-import { open } from 'node:fs/promises'
+import { inItsFolder, readTail } from '../../../system/confined-files.ts'
 
 const TAIL_BYTES = 64 * 1024
 
 async function tail(path: string): Promise<readonly string[]> {
-  const file = await open(path).catch(() => undefined)
-  if (file === undefined) return []
-  try {
-    const { size } = await file.stat()
-    const length = Math.min(size, TAIL_BYTES)
-    const { buffer, bytesRead } = await file.read(Buffer.alloc(length), 0, length, size - length)
-    return buffer.toString('utf8', 0, bytesRead).split('\n')
-  } finally {
-    await file.close()
-  }
+  const text = await readTail(inItsFolder(path), TAIL_BYTES).catch(() => undefined)
+  return text?.split('\n') ?? []
 }
 
 /** `2026-12-20T07:40:13.201190Z 1 [ERROR] [MY-013577] [InnoDB] Text` */

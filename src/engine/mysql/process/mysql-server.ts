@@ -1,10 +1,11 @@
 /** A MySQL server process on a data directory: its start, its end, and sessions with it. */
 
 import type { ChildProcess } from 'node:child_process'
-import { readFile, realpath, rm } from 'node:fs/promises'
+import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Account } from '../../../system/account.ts'
+import { below, inItsFolder, removeEntry, resolveFolder } from '../../../system/confined-files.ts'
 import { createOwned } from '../../../system/owned-files.ts'
 import { isAlive, processesIn } from '../../../system/processes.ts'
 import { messageOf } from '../../../system/user-error.ts'
@@ -101,13 +102,13 @@ export class MysqlServer {
 
   async #spawn(): Promise<ChildProcess> {
     const { installation, paths, account, cgroup } = this.#options
-    const data = await realpath(paths.data)
+    const data = await resolveFolder(below(paths.data))
     const users = processesIn(data).filter(isAlive)
     if (users.length > 0) throw new EngineError('InUse', `${data} is in use by process ${users.join(', ')}`)
     // Left by a server that was killed.
-    await rm(join(data, PROCESS_FILE), { force: true })
+    await removeEntry(below(data, PROCESS_FILE))
     const socket = socketFile(paths.run)
-    for (const path of [socket, `${socket}.lock`]) await rm(path, { force: true })
+    for (const path of [socket, `${socket}.lock`]) await removeEntry(inItsFolder(path))
     const log = await createOwned(startupLog(paths.logs), undefined, 0o640)
     try {
       const command = [...installation.server, `--defaults-file=${optionFile(paths.run)}`]

@@ -1,6 +1,9 @@
 /** The supervisor's side of the proxy. */
+
 import { type ChildProcess, spawn } from 'node:child_process'
 import { join } from 'node:path'
+import { messageOf } from '../../../system/user-error.ts'
+import { checkRoomFor, parseSqlRequest } from '../../engine-messages.ts'
 import type { Crash } from '../../fault-request.ts'
 import type { SqlAnswer, SqlRequest } from '../../sql-request.ts'
 import type { FromProxy, ProxySettings, ToProxy } from './proxy-messages.ts'
@@ -19,6 +22,11 @@ export interface ProxyEvents {
   onError(what: string, error: unknown): void
   onCrashRequest(what: Crash): void
 }
+
+const contentOf = (sent: ServiceCall | CausedFault): object =>
+  'fault' in sent
+    ? { fault: sent.fault }
+    : { call: { service: sent.service, arguments: Buffer.from(JSON.stringify(sent.arguments)).toString('base64') } }
 
 export class ProxyProcess {
   readonly #events: ProxyEvents
@@ -87,16 +95,18 @@ export class ProxyProcess {
     this.#events.onChange()
   }
 
-  #request(request: ServiceCall | CausedFault): void {
-    const { id } = request
-    if ('fault' in request) {
-      if (request.fault.kind === 'crash') this.#events.onCrashRequest(request.fault.what)
-      else this.#requests.set(id, { id, untilMs: Date.now() + BEGIN_MS_MAX, fault: request.fault })
-      return
+  /** Users choose the values of a request in their statements. */
+  #request(sent: ServiceCall | CausedFault): void {
+    try {
+      const request = parseSqlRequest({ id: sent.id, untilMs: Date.now() + BEGIN_MS_MAX, ...contentOf(sent) })
+      if ('fault' in request && request.fault.kind === 'crash') this.#events.onCrashRequest(request.fault.what)
+      else {
+        checkRoomFor(request, this.requests)
+        this.#requests.set(request.id, request)
+      }
+    } catch (error) {
+      this.#send({ is: 'answer', id: sent.id, answer: { problem: messageOf(error) } })
     }
-    const { service, arguments: args } = request
-    const call = { service, arguments: Buffer.from(JSON.stringify(args)).toString('base64') }
-    this.#requests.set(id, { id, untilMs: Date.now() + BEGIN_MS_MAX, call })
   }
 
   answer(id: string, answer: SqlAnswer): void {

@@ -1,7 +1,8 @@
 /** Requests of the proxy to the region, which has access to S3. They travel with the reports of the instance (`sql-request.ts`). */
+
 import { randomUUID } from 'node:crypto'
-import { readdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
+import { below, listNames, removeEntry, statEntry } from '../../../system/confined-files.ts'
 import type { RequestedFault } from '../../fault-request.ts'
 import type { Service, SqlAnswer } from '../../sql-request.ts'
 import { topologyFile } from '../../topology-file.ts'
@@ -52,7 +53,7 @@ export class RegionCalls {
   }
 
   async removeFile(id: string): Promise<void> {
-    await rm(this.path(id), { force: true })
+    await removeEntry(below(this.#folder, id))
     this.#files.delete(id)
   }
 
@@ -66,11 +67,11 @@ export class RegionCalls {
    * @param keptMs files that were written within this time stay, as statements may still write them
    */
   async removeLeftFiles(keptMs: number): Promise<void> {
-    for (const name of await readdir(this.#folder)) {
+    for (const name of await listNames(below(this.#folder))) {
       if (name.startsWith(MEMBERS_FILE) || this.#files.has(name.replace(WORKING, ''))) continue
-      const path = join(this.#folder, name)
-      const { mtimeMs } = await stat(path).catch(() => ({ mtimeMs: Date.now() }))
-      if (Date.now() - mtimeMs >= keptMs) await rm(path, { recursive: true, force: true })
+      const path = below(this.#folder, name)
+      const mtimeMs = (await statEntry(path))?.mtimeMs ?? Date.now()
+      if (Date.now() - mtimeMs >= keptMs) await removeEntry(path)
     }
   }
 
@@ -97,12 +98,12 @@ export class RegionCalls {
 
   /** @returns the result as JSON @throws Error with the reason for a user */
   async call(service: Service, args: object, id: string = randomUUID()): Promise<string> {
-    const working = this.path(id) + WORKING
+    const working = below(this.#folder, id + WORKING)
     const startedMs = Date.now()
     const { promise, resolve } = Promise.withResolvers<SqlAnswer>()
     this.#waiting.set(id, resolve)
     const check = setInterval(async () => {
-      const { mtimeMs } = await stat(working).catch(() => ({ mtimeMs: startedMs }))
+      const mtimeMs = (await statEntry(working).catch(() => undefined))?.mtimeMs ?? startedMs
       if (Date.now() - Math.max(mtimeMs, startedMs) > SILENT_MS_MAX) resolve({ problem: 'the region does not answer' })
     }, CHECK_MS)
     try {
@@ -114,7 +115,7 @@ export class RegionCalls {
       clearInterval(check)
       this.#waiting.delete(id)
       this.#end(id)
-      await rm(working, { force: true })
+      await removeEntry(working)
     }
   }
 }

@@ -2,8 +2,10 @@
  * Runs Aurora's statements for S3. The server itself reads and writes a file on this machine, in the session of the client: privileges,
  * `sql_mode`, transactions, triggers and errors are those of any other statement.
  */
-import { stat, statfs } from 'node:fs/promises'
+
+import { statfs } from 'node:fs/promises'
 import { dirname } from 'node:path'
+import { inItsFolder, statEntry } from '../../../system/confined-files.ts'
 import { messageOf } from '../../../system/user-error.ts'
 import { checkUsage } from '../../temporary-usage.ts'
 import { literal, type Query } from '../sql/session.ts'
@@ -117,7 +119,7 @@ function limitFile(
 ): NodeJS.Timeout {
   return setInterval(async () => {
     try {
-      const bytes = new Map([[sessionId, (await stat(path)).size]])
+      const bytes = new Map([[sessionId, (await statEntry(inItsFolder(path)))?.size ?? 0]])
       const { bavail, bsize } = await statfs(dirname(path))
       const { level } = checkUsage({ bytes, freeBytes: bavail * bsize }, reservedDiskBytes)
       if (level === 'too-large') await asAdministrator(`KILL QUERY ${sessionId}`)

@@ -1,5 +1,7 @@
 /** Sessions of the supervisor with its server, over the local socket, as the administrator and without a password. */
-import { createConnection, type Socket } from 'node:net'
+
+import type { Socket } from 'node:net'
+import { ConfinedSocket } from '../../../system/confined-socket.ts'
 import { EngineError } from '../../engine-error.ts'
 import { socketFile } from '../files/socket-file.ts'
 import { LoginReply, MysqlError, PacketReader, type Progress, QueryReply, queryPacket, type Row } from './packets.ts'
@@ -65,7 +67,7 @@ class Connection {
   #isPrepared = false
 
   constructor(path: string) {
-    this.#socket = createConnection(path)
+    this.#socket = new ConfinedSocket().connect(path)
     this.#socket.on('error', (error) => this.destroy(error))
     this.#socket.on('close', () =>
       this.destroy(Object.assign(new Error('the server ended the session'), { code: 'ECONNRESET' })),

@@ -3,9 +3,11 @@
  * joins and large transactions have no names, so they are found among the open files of the server; which session has written them
  * is not known, so it is derived from when the largest was created.
  */
+
 import { readdirSync, readlinkSync } from 'node:fs'
-import { readdir, stat } from 'node:fs/promises'
+import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
+import { below, listNames, statEntry } from '../../../system/confined-files.ts'
 import type { Row } from '../sql/session.ts'
 import { OWN_USERS } from './own-users.ts'
 
@@ -45,10 +47,10 @@ export async function unnamedFiles(pid: number, folder: string): Promise<Unnamed
 
 /** Sizes of files with names, such as `temp_7.ibt`. */
 export async function namedFiles(folder: string): Promise<ReadonlyMap<string, number>> {
-  const names = await readdir(folder).catch(() => [])
+  const names = await listNames(below(folder)).catch(() => [])
   const sizes = await Promise.all(
     names.map(async (name) => {
-      const found = await stat(join(folder, name)).catch(() => undefined)
+      const found = await statEntry(below(folder, name)).catch(() => undefined)
       return [name, found?.size ?? 0] as const
     }),
   )

@@ -2,14 +2,25 @@
  * Creates and checks a data directory, and removes what a dead engine has left in it. The directory may be on a mount that
  * this process serves itself, so all calls must be asynchronous: a blocking one would wait for itself.
  */
+
 import { randomBytes } from 'node:crypto'
-import { open, readdir, readFile, realpath, rm, stat } from 'node:fs/promises'
-import { join } from 'node:path'
+import { constants } from 'node:fs'
+import { realpath } from 'node:fs/promises'
 import type { Account } from '../../../system/account.ts'
+import {
+  below,
+  listNames,
+  readBytes,
+  readText,
+  removeEntry,
+  statEntry,
+  withFile,
+} from '../../../system/confined-files.ts'
 import { createOwned } from '../../../system/owned-files.ts'
 import { isAlive, processesIn } from '../../../system/processes.ts'
 import { copyDatabase, UNFINISHED } from '../../database-copy.ts'
 import { EngineError } from '../../engine-error.ts'
+import { findWal } from '../replication/reader-wal.ts'
 import { removeAbandonedTimelines } from '../replication/timelines.ts'
 import type { PostgresVersion } from '../versions.ts'
 import {
@@ -51,27 +62,20 @@ export async function createDataDirectory(
   directory: string,
   account: Account | undefined,
 ): Promise<void> {
-  const identifiers = newIdentifiers(await readFile(join(template, CONTROL_FILE)))
+  const identifiers = newIdentifiers(await readControlFile(template))
   const change = (path: string, content: Buffer): Buffer => replaceIdentifier(path, content, identifiers)
   await copyDatabase({ template, directory, account, change, syncedFile: CONTROL_FILE })
 }
 
-const exists = (path: string): Promise<boolean> =>
-  stat(path).then(
-    () => true,
-    (error: NodeJS.ErrnoException) => {
-      if (error.code === 'ENOENT') return false
-      throw error
-    },
-  )
+export const readControlFile = (directory: string): Promise<Buffer> => readBytes(below(directory, CONTROL_FILE))
 
 /** @throws EngineError if an engine of this version cannot use the directory */
 export async function checkDataDirectory(directory: string, version: PostgresVersion): Promise<void> {
-  const content = await readFile(join(directory, VERSION_FILE), 'utf8').catch((cause: NodeJS.ErrnoException) => {
+  const content = await readText(below(directory, VERSION_FILE)).catch((cause: NodeJS.ErrnoException) => {
     const what = cause.code === 'ENOENT' || cause.code === 'ENOTDIR' ? 'contains no PostgreSQL data' : 'cannot be read'
     throw new EngineError('NotADataDirectory', `${directory} ${what} (${VERSION_FILE}: ${cause.code})`, { cause })
   })
-  if (await exists(join(directory, UNFINISHED))) {
+  if ((await statEntry(below(directory, UNFINISHED))) !== undefined) {
     throw new EngineError('NotADataDirectory', `${directory} is an incomplete copy: create it again`)
   }
   if (content.trim() !== `${version.major}`) {
@@ -91,20 +95,17 @@ export async function clearStalePid(directory: string): Promise<void> {
   if (users.length > 0) {
     throw new EngineError('InUse', `${directory} is in use by process ${users.sort((a, b) => a - b).join(', ')}`)
   }
-  await rm(join(directory, POSTMASTER_FILE), { force: true })
+  await removeEntry(below(directory, POSTMASTER_FILE))
 }
 
 /** Makes a standby replay all WAL in the directory, on the timeline of its data. */
-async function replayAllWal(directory: string): Promise<void> {
-  const file = await open(join(directory, CONTROL_FILE), 'r+')
-  try {
-    const content = await file.readFile()
-    await removeAbandonedTimelines(join(directory, 'pg_wal'), lastCheckpoint(content))
-    // PostgreSQL writes it in a single write, too.
-    if (clearMinRecoveryPoint(content)) await file.write(content, 0, content.length, 0)
-  } finally {
-    await file.close()
-  }
+async function replayAllWal(directory: string, temporary: string | undefined): Promise<void> {
+  const content = await readControlFile(directory)
+  const { folder, linkedFiles } = await findWal(directory, temporary)
+  await removeAbandonedTimelines(folder, lastCheckpoint(content), linkedFiles)
+  if (!clearMinRecoveryPoint(content)) return
+  // PostgreSQL writes it in a single write, too.
+  await withFile(below(directory, CONTROL_FILE), constants.O_RDWR, (file) => file.write(content, 0, content.length, 0))
 }
 
 /**
@@ -112,11 +113,17 @@ async function replayAllWal(directory: string): Promise<void> {
  * all WAL in the directory. This has to be ensured at every start, not only at the first one with a copy: since 15, the
  * background writer and the checkpointer run during the crash recovery, and a process that writes a page then never updates
  * `minRecoveryPoint` again (`UpdateMinRecoveryPoint`).
+ * @param temporary `EnginePaths.temporary`, where a reader has its WAL
  */
-export async function setStandby(directory: string, standby: boolean, account: Account | undefined): Promise<void> {
-  const path = join(directory, STANDBY_SIGNAL)
-  if (!standby) return rm(path, { force: true })
-  await replayAllWal(directory)
+export async function setStandby(
+  directory: string,
+  standby: boolean,
+  account: Account | undefined,
+  temporary?: string,
+): Promise<void> {
+  const path = below(directory, STANDBY_SIGNAL)
+  if (!standby) return removeEntry(path)
+  await replayAllWal(directory, temporary)
   await (await createOwned(path, account)).close()
 }
 
@@ -125,14 +132,14 @@ export async function setStandby(directory: string, standby: boolean, account: A
  * also dead rows on the primary because of `hot_standby_feedback`.
  */
 export async function removeSlots(directory: string): Promise<void> {
-  const folder = join(directory, 'pg_replslot')
-  for (const name of await readdir(folder)) await rm(join(folder, name), { recursive: true })
+  const folder = below(directory, 'pg_replslot')
+  for (const name of await listNames(folder)) await removeEntry(below(folder, name))
 }
 
 /** Whether a primary has written its shutdown checkpoint; undefined if the control file cannot be read. */
 export async function hasShutDown(directory: string): Promise<boolean | undefined> {
   try {
-    return wasShutDown(await readFile(join(directory, CONTROL_FILE)))
+    return wasShutDown(await readControlFile(directory))
   } catch {
     return undefined
   }
@@ -148,7 +155,7 @@ export const mayRecoverByPromotion = async (directory: string): Promise<boolean>
 /** The size of WAL files; undefined if the control file is invalid: the engine reports that. */
 export async function walFileBytesOf(directory: string): Promise<number | undefined> {
   try {
-    return walFileBytes(await readFile(join(directory, CONTROL_FILE)))
+    return walFileBytes(await readControlFile(directory))
   } catch {
     return undefined
   }
@@ -163,7 +170,7 @@ const STATUS_LINE = 7
  * write a line to the engine's log for each refusal.
  */
 export async function postmasterStatus(directory: string, pid: number): Promise<string | undefined> {
-  const content = await readFile(join(directory, POSTMASTER_FILE), 'utf8').catch((error: NodeJS.ErrnoException) => {
+  const content = await readText(below(directory, POSTMASTER_FILE)).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return ''
     throw error
   })

@@ -3,9 +3,11 @@
  * directory. In the volume, the kernel would have to send each page to the file server at once. The link is relative, so it is
  * valid for every instance that opens the volume.
  */
-import { readlink, rm, statfs, symlink } from 'node:fs/promises'
+
+import { readlink, statfs } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
 import type { Account } from '../../../system/account.ts'
+import { below, createLink, pathText, removeEntry, withEntry } from '../../../system/confined-files.ts'
 import { makeOwnedFolder } from '../../../system/owned-files.ts'
 import type { EnginePaths } from '../../database-engine.ts'
 import { WAL_FOLDER } from './data-directory-names.ts'
@@ -25,16 +27,16 @@ export async function prepareTemporaryFiles(
   { instance, run, data, temporary }: Pick<EnginePaths, 'instance' | 'run' | 'data' | 'temporary'>,
   account: Account | undefined,
 ): Promise<number> {
-  for (const name of FORMER_FOLDERS) await rm(join(run, name), { recursive: true, force: true })
+  for (const name of FORMER_FOLDERS) await removeEntry(below(run, name))
   const local = temporaryFilesFolder(temporary)
-  await rm(local, { recursive: true, force: true })
+  await removeEntry(below(local))
   for (const folder of [temporary, local]) await makeOwnedFolder(folder, account)
-  const link = join(data, LINK)
-  const target = relative(dirname(link), local)
-  if ((await readlink(link).catch(() => undefined)) !== target) {
+  const link = below(data, LINK)
+  const target = relative(dirname(pathText(link)), local)
+  if ((await withEntry(link, (entry) => readlink(entry)).catch(() => undefined)) !== target) {
     // There may be a folder that PostgreSQL created itself.
-    await rm(link, { recursive: true, force: true })
-    await symlink(target, link)
+    await removeEntry(link)
+    await createLink(target, link)
   }
   const { bavail, bsize } = await statfs(instance)
   return Math.floor(bavail * bsize * PROCESS_SHARE)

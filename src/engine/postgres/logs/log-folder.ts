@@ -1,6 +1,7 @@
 /** Finds the reason why an engine ended in its log files, and deletes old ones. */
-import { open, readdir } from 'node:fs/promises'
+
 import { join } from 'node:path'
+import { below, inItsFolder, listNames, readTail } from '../../../system/confined-files.ts'
 import { deleteExpiredLogs } from '../../log-expiry.ts'
 
 /** The engine's messages before its log collector runs. Emptied at each start. */
@@ -9,21 +10,14 @@ export const startupLog = (folder: string): string => join(folder, 'startup.log'
 export const LOG_FILE = /^postgresql\.log\./
 const TAIL_BYTES = 64 * 1024
 
-async function tail(path: string): Promise<string[]> {
-  const file = await open(path).catch(() => undefined)
-  if (file === undefined) return []
-  try {
-    const { size } = await file.stat()
-    const length = Math.min(size, TAIL_BYTES)
-    const { buffer, bytesRead } = await file.read(Buffer.alloc(length), 0, length, size - length)
-    return buffer.toString('utf8', 0, bytesRead).split('\n')
-  } finally {
-    await file.close()
-  }
-}
+const tail = (path: string): Promise<string[]> =>
+  readTail(inItsFolder(path), TAIL_BYTES).then(
+    (text) => text.split('\n'),
+    () => [],
+  )
 
 async function newestLog(folder: string): Promise<string | undefined> {
-  const names = await readdir(folder).catch(() => [])
+  const names = await listNames(below(folder)).catch(() => [])
   // Sorted by name, they are sorted by time.
   const name = names
     .filter((each) => LOG_FILE.test(each) && !/\.(?:csv|json)$/.test(each))

@@ -2,11 +2,12 @@
  * Writes PostgreSQL's configuration files. They are in the instance's folder and not in the data directory, because readers,
  * clones and restored volumes open the same data with another address, memory size and certificate.
  */
-import { rm } from 'node:fs/promises'
+
 import { userInfo } from 'node:os'
 import { join } from 'node:path'
 import type { Account } from '../../../system/account.ts'
 import { type Certified, replicationName } from '../../../system/certificates.ts'
+import { inItsFolder, removeEntry } from '../../../system/confined-files.ts'
 import { makeOwnedFolder, replaceOwned } from '../../../system/owned-files.ts'
 import { EngineError } from '../../engine-error.ts'
 import { writePrivateKey } from '../../private-key.ts'
@@ -250,7 +251,7 @@ export async function writeConfiguration(
     await write(readerCertificateFile(run), configuration.primary.credentials.certificate)
     await writeKey(readerKeyFile(run), configuration.primary.credentials.key)
   } else {
-    for (const path of [readerCertificateFile(run), readerKeyFile(run)]) await rm(path, { force: true })
+    for (const path of [readerCertificateFile(run), readerKeyFile(run)]) await removeEntry(inItsFolder(path))
   }
   const { tlsOnly, localUser, iamLogins, isClosed = false } = configuration
   await write(hbaFile(run), isClosed ? CLOSED_HBA : hbaText(tlsOnly, localUser, iamLogins))

@@ -1,8 +1,9 @@
 /** Tests the parameters of an instance in a trial engine with an empty database, and with the same version and memory. */
-import { readdir, readFile } from 'node:fs/promises'
+
 import { join } from 'node:path'
+import { below, listNames } from '../../../system/confined-files.ts'
 import type { EngineInstance } from '../../database-engine.ts'
-import { CONTROL_FILE } from '../files/data-directory-names.ts'
+import { readControlFile } from '../files/data-directory.ts'
 import type { ServerOptions } from '../process/postgres-server.ts'
 import { FORCE_SSL } from './force-ssl.ts'
 import { engineParameters } from './parameter-catalog.ts'
@@ -60,8 +61,8 @@ export async function openTriedParameters(
         use,
       ),
     withNeeds: async (parameters) => {
-      const slots = await readdir(join(dataDirectory, 'pg_replslot'))
-      return withNeedsOfData(parameters, await readFile(join(dataDirectory, CONTROL_FILE)), slots.length)
+      const slots = await listNames(below(dataDirectory, 'pg_replslot'))
+      return withNeedsOfData(parameters, await readControlFile(dataDirectory), slots.length)
     },
     onError: onError,
   })

@@ -3,9 +3,11 @@
  * parameters prevent a start, without an interruption of the instance: for example a library that cannot be loaded, too much
  * memory, or contradictory values. It does not show conflicts with the instance's data.
  */
-import { chmod, mkdir, rm } from 'node:fs/promises'
+
+import { chmod, mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { letThrough } from '../../../system/account.ts'
+import { below, removeEntry } from '../../../system/confined-files.ts'
 import { EngineError } from '../../engine-error.ts'
 import { createDataDirectory } from '../files/data-directory.ts'
 import { ensureTemplate } from '../installation/template.ts'
@@ -34,7 +36,7 @@ const OWN_FOLDER = 0o700
 /** Removes the folder of a trial, which may have been interrupted. */
 export async function removeTrial(folder: string): Promise<void> {
   await chmod(folder, OWN_FOLDER).catch(() => {})
-  await rm(folder, { recursive: true, force: true })
+  await removeEntry(below(folder))
 }
 
 /** An engine must not have more shared memory than the instance's size allows, as other instances would lack it. */

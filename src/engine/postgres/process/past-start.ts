@@ -4,9 +4,9 @@
  * A standby accepts no session while a transaction with more than 64 subtransactions was running at the end of its WAL, and
  * without a primary that never ends. Then the recovery is completed as a primary first, which ends all transactions.
  */
-import { readdir, readFile } from 'node:fs/promises'
-import { join } from 'node:path'
+
 import { setTimeout as pause } from 'node:timers/promises'
+import { below, listNames, readText } from '../../../system/confined-files.ts'
 import type { Configuration } from '../parameters/configuration.ts'
 import type { PostgresServer } from './postgres-server.ts'
 
@@ -21,7 +21,7 @@ const STOP_MS_MAX = 30_000
 const RECOVERY_PARAMETERS = { autovacuum: 'off', max_logical_replication_workers: '0' }
 
 async function isConsistent(logs: string): Promise<boolean> {
-  const texts = await Promise.all((await readdir(logs)).map((name) => readFile(join(logs, name), 'utf8')))
+  const texts = await Promise.all((await listNames(below(logs))).map((name) => readText(below(logs, name))))
   return texts.some((text) => text.includes(CONSISTENT))
 }
 

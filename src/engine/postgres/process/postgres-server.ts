@@ -1,8 +1,9 @@
 /** Starts, stops and configures a PostgreSQL server on a data directory. */
-import { realpath, rm } from 'node:fs/promises'
+
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Account } from '../../../system/account.ts'
+import { below, inItsFolder, removeEntry, resolveFolder } from '../../../system/confined-files.ts'
 import { messageOf } from '../../../system/user-error.ts'
 import { EngineError } from '../../engine-error.ts'
 import { mayBecome } from '../../engine-transitions.ts'
@@ -212,7 +213,7 @@ export class PostgresServer {
   ): Promise<{ readonly postmaster: Postmaster; readonly promotion: Promotion | undefined }> {
     const { binaries, folders, account, cgroup, onPlan } = this.#options
     await checkDataDirectory(this.#options.dataDirectory, binaries.version)
-    const dataDirectory = await realpath(this.#options.dataDirectory)
+    const dataDirectory = await resolveFolder(below(this.#options.dataDirectory))
     await clearStalePid(dataDirectory)
     this.#walFileBytes = await walFileBytesOf(dataDirectory)
     this.#extensions = await creatableExtensions(binaries.extensions)
@@ -222,10 +223,10 @@ export class PostgresServer {
     await this.#writeConfiguration(configuration)
     const isStandby = configuration.primary !== undefined
     const isPromoted = !isStandby && this.#mayPromote && (await mayRecoverByPromotion(dataDirectory))
-    await setStandby(dataDirectory, isStandby || isPromoted, account)
+    await setStandby(dataDirectory, isStandby || isPromoted, account, folders.temporary)
     // `clearStalePid` has ensured that no engine uses these files.
     const socket = socketFile(folders, configuration.port)
-    for (const path of [socket, `${socket}.lock`]) await rm(path, { force: true })
+    for (const path of [socket, `${socket}.lock`]) await removeEntry(inItsFolder(path))
     await checkReachable([binaries.postgres, dataDirectory, join(folders.run, '.'), folders.logs], account)
     await pruneLogs(folders.logs, Date.now())
     this.#packageRequests?.close()

@@ -8,8 +8,8 @@
  * a process and a TLS handshake to refuse each of them, and on a small machine, clients that reconnect repeatedly would take
  * most of the processor time from the recovery. The postmaster has nothing else to do during that time.
  */
-import { stat, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { below, statEntry } from '../../../system/confined-files.ts'
+import { createOwned } from '../../../system/owned-files.ts'
 import { childrenOf, isAlive, signal, titleOf } from '../../../system/processes.ts'
 import type { Major } from '../versions.ts'
 import type { Postmaster } from './postmaster.ts'
@@ -77,19 +77,13 @@ export class Promotion {
   async #requestPromotion(startupProcess: number): Promise<void> {
     const sinceMs = performance.now() - (this.#requestedAtMs ?? Number.NEGATIVE_INFINITY)
     if (sinceMs < REQUEST_MS) return
-    const path = join(this.#directory, PROMOTE_FILE)
-    if (!(await fileExists(path))) {
+    const path = below(this.#directory, PROMOTE_FILE)
+    if ((await statEntry(path)) === undefined) {
       if (sinceMs < REPEAT_MS) return
-      await writeFile(path, '')
+      await (await createOwned(path, undefined, 0o644)).close()
     }
     this.#requestedAtMs = performance.now()
     // Normally the postmaster sends this signal, but it is suspended.
     signal(startupProcess, 'SIGUSR2')
   }
 }
-
-const fileExists = (path: string): Promise<boolean> =>
-  stat(path).then(
-    () => true,
-    () => false,
-  )

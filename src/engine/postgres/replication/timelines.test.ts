@@ -3,6 +3,7 @@ import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
+import { below } from '../../../system/confined-files.ts'
 import { isAbandoned, removeAbandonedTimelines } from './timelines.ts'
 
 const HISTORY = '1\t0/2000000\tno recovery target specified\n\n2\t1/A0\tno recovery target specified\n'
@@ -28,9 +29,9 @@ describe('a timeline', () => {
       const kept = ['00000001000000000000002A', '00000002.history', '00000002000000000000002A', 'archive_status']
       const removed = ['00000003.history', '00000003000000000000002A']
       for (const name of [...kept, ...removed]) await writeFile(join(folder, name), name.endsWith('y') ? HISTORY : '')
-      await removeAbandonedTimelines(folder, at(0x1_0000_009fn, 2))
+      await removeAbandonedTimelines(below(folder), at(0x1_0000_009fn, 2))
       assert.deepEqual((await readdir(folder)).sort(), [...kept, ...removed].sort())
-      await removeAbandonedTimelines(folder, at(0x1_0000_00a0n, 2))
+      await removeAbandonedTimelines(below(folder), at(0x1_0000_00a0n, 2))
       assert.deepEqual((await readdir(folder)).sort(), kept.sort())
     } finally {
       await rm(folder, { recursive: true })

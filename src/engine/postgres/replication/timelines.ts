@@ -3,8 +3,14 @@
  * to. When a crash recovery then goes on with the timeline before, a standby that looks for the newest one still takes the
  * abandoned one, and cannot start ("requested timeline is not a child of this server's history").
  */
-import { readdir, readFile, rm } from 'node:fs/promises'
-import { join } from 'node:path'
+import {
+  below,
+  type ConfinedPath,
+  listNames,
+  readText,
+  removeEntry,
+  statEntry,
+} from '../../../system/confined-files.ts'
 import type { LastCheckpoint } from '../files/control-file.ts'
 
 const HISTORY_FILE = /^([0-9A-F]{8})\.history$/
@@ -28,15 +34,24 @@ export function isAbandoned(history: string, { lsn, timeline, latestTimeline }: 
   return end === undefined || end <= lsn || !ends.has(latestTimeline)
 }
 
-/** @param folder of the WAL; no engine runs. */
-export async function removeAbandonedTimelines(folder: string, checkpoint: LastCheckpoint): Promise<void> {
-  const names = await readdir(folder)
+/**
+ * No engine may run.
+ * @param folder of the WAL
+ * @param linkedFiles the folder with the files for which it has links
+ */
+export async function removeAbandonedTimelines(
+  folder: ConfinedPath,
+  checkpoint: LastCheckpoint,
+  linkedFiles = folder,
+): Promise<void> {
+  const names = await listNames(folder)
   for (const name of names) {
     const id = HISTORY_FILE.exec(name)?.[1]
     if (id === undefined || Number.parseInt(id, 16) <= checkpoint.latestTimeline) continue
-    if (!isAbandoned(await readFile(join(folder, name), 'latin1'), checkpoint)) continue
+    const isLink = (await statEntry(below(folder, name)))?.isSymbolicLink()
+    if (!isAbandoned(await readText(below(isLink ? linkedFiles : folder, name)), checkpoint)) continue
     // Its history goes last: without one nothing of it is found.
-    for (const each of names) if (WAL_FILE.exec(each)?.[1] === id) await rm(join(folder, each), { force: true })
-    await rm(join(folder, name), { force: true })
+    for (const each of names) if (WAL_FILE.exec(each)?.[1] === id) await removeEntry(below(folder, each))
+    await removeEntry(below(folder, name))
   }
 }

@@ -2,9 +2,10 @@
  * Rebuilds indexes of text after a change of the libraries that define its order (libc and ICU), because PostgreSQL would not find
  * rows in them any more. This happens when a cluster is restored in a home with a later build than the one that wrote it.
  */
-import { readFile } from 'node:fs/promises'
+
 import { join } from 'node:path'
 import type { Account } from '../../../system/account.ts'
+import { below, readText } from '../../../system/confined-files.ts'
 import { replaceOwned } from '../../../system/owned-files.ts'
 import { messageOf } from '../../../system/user-error.ts'
 import { EngineError } from '../../engine-error.ts'
@@ -87,7 +88,7 @@ export interface CollationOptions {
 }
 
 const librariesOf = async (dataDirectory: string): Promise<string> =>
-  (await readFile(join(dataDirectory, LIBRARIES_FILE), 'utf8').catch(() => '')).trim()
+  (await readText(below(dataDirectory, LIBRARIES_FILE)).catch(() => '')).trim()
 
 /** Whether the indexes agree with these libraries. */
 export async function hasLibraries(dataDirectory: string, libraries: string): Promise<boolean> {

@@ -1,8 +1,10 @@
 /** The instance's own sessions: over the local socket, as the superuser, without a password. */
+
 import { once } from 'node:events'
-import { createConnection, Socket } from 'node:net'
+import type { Socket } from 'node:net'
 import { join } from 'node:path'
 import pg from 'pg'
+import { ConfinedSocket } from '../../../system/confined-socket.ts'
 import { EngineError } from '../../engine-error.ts'
 import { SUPERUSER } from './role-names.ts'
 
@@ -74,7 +76,7 @@ export function newClient({ folder, port, database = 'postgres' }: SessionAddres
   readonly client: pg.Client
   readonly stream: Socket
 } {
-  const stream = new Socket()
+  const stream = new ConfinedSocket()
   const client = new pg.Client({
     host: folder,
     port,
@@ -171,7 +173,7 @@ const SSL_REQUEST = Buffer.from([0, 0, 0, 8, 0x04, 0xd2, 0x16, 0x2f])
  * This writes nothing to the log. @throws EngineError `TimedOut`; or an error of the connection
  */
 export async function probePostmaster(place: SessionAddress, deadlineMs: number): Promise<void> {
-  const socket = createConnection(join(place.folder, `.s.PGSQL.${place.port}`))
+  const socket = new ConfinedSocket().connect(join(place.folder, `.s.PGSQL.${place.port}`))
   try {
     await withDeadline(socket, deadlineMs, async () => {
       socket.write(SSL_REQUEST)

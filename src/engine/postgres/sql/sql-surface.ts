@@ -2,8 +2,10 @@
  * Provides Aurora's SQL functions while the engine runs: installs them in every database of a writer, and handles the faults that
  * they request. The instance injects crashes itself; other faults are reported to the control plane.
  */
+
 import type { Account } from '../../../system/account.ts'
 import type { EngineEvents } from '../../database-engine.ts'
+import { checkRoomFor } from '../../engine-messages.ts'
 import type { SqlAnswer, SqlRequest } from '../../sql-request.ts'
 import { RequestMailbox } from './aurora-requests.ts'
 import { AuroraSurface } from './aurora-surface.ts'
@@ -56,7 +58,9 @@ export class SqlSurface {
   }
 
   #add(request: SqlRequest): void {
-    this.#requests = [...this.#requests, request]
+    const waiting = this.sqlRequests
+    checkRoomFor(request, waiting)
+    this.#requests = [...waiting, request]
     this.#events.onReport()
   }
 

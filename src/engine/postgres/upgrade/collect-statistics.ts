@@ -2,8 +2,7 @@
  * Collects the planner's statistics after an upgrade to another major version, which does not carry all of them over. First rough
  * ones, which take little time for each table, and then complete ones.
  */
-import { rm, stat } from 'node:fs/promises'
-import { join } from 'node:path'
+import { below, removeEntry, statEntry } from '../../../system/confined-files.ts'
 import { type SessionAddress, withSession } from '../sql/session.ts'
 import { databaseNames } from './upgrade-check.ts'
 
@@ -27,12 +26,8 @@ export const collectRoughStatistics = (socket: SessionAddress): Promise<void> =>
 
 /** Does nothing unless the data was upgraded. If the server ends meanwhile, the next writer begins again. */
 export async function completeStatistics(dataDirectory: string, socket: SessionAddress): Promise<void> {
-  const path = join(dataDirectory, STATISTICS_FILE)
-  const isMissing = await stat(path).then(
-    () => false,
-    () => true,
-  )
-  if (isMissing) return
+  const path = below(dataDirectory, STATISTICS_FILE)
+  if ((await statEntry(path)) === undefined) return
   await analyze(socket, undefined)
-  await rm(path, { force: true })
+  await removeEntry(path)
 }

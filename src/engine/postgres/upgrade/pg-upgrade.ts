@@ -1,6 +1,7 @@
 /** Converts a data directory with `initdb` and `pg_upgrade` of the new release. */
-import { readFile } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+
+import { dirname, join, relative } from 'node:path'
+import { below, readText } from '../../../system/confined-files.ts'
 import { EngineError } from '../../engine-error.ts'
 import type { PostgresBinaries } from '../installation/binaries.ts'
 import { SUPERUSER } from '../sql/role-names.ts'
@@ -120,6 +121,8 @@ export async function convert(
     { ...options, deadlineMs: UPGRADE_MS_MAX },
   )
   if (status === 0) return
-  const reason = await failureReason(output, (path) => readFile(path, 'utf8').catch(() => ''))
+  // The output contains names and messages that users choose, so it may name any file.
+  const read = (path: string) => readText(below(options.folder, relative(options.folder, path))).catch(() => '')
+  const reason = await failureReason(output, read)
   throw new EngineError('OperationFailed', `pg_upgrade failed: ${reason || `status ${status}`}`)
 }

@@ -2,7 +2,10 @@
  * What `pg_upgrade` does not carry over, as dumps do not contain it: our functions in `pg_catalog`, on which views of users can
  * depend, event triggers, which call one of them, and the owners of extensions.
  */
-import { writeFile } from 'node:fs/promises'
+
+import { relative } from 'node:path'
+import { below } from '../../../system/confined-files.ts'
+import { replaceOwned } from '../../../system/owned-files.ts'
 import { EngineError } from '../../engine-error.ts'
 import type { PostgresBinaries } from '../installation/binaries.ts'
 import { surfaceForTemplate } from '../sql/aurora-surface.ts'
@@ -79,7 +82,8 @@ export async function addFunctions(
 ): Promise<void> {
   const input = `${directory}/borealis.functions`
   // With -j, a statement ends with a semicolon and an empty line.
-  await writeFile(input, `${surfaceForTemplate().replace(/\n\s*\n/g, '\n')};\n\n`, { mode: 0o644 })
+  const statements = `${surfaceForTemplate().replace(/\n\s*\n/g, '\n')};\n\n`
+  await replaceOwned(below(options.folder, relative(options.folder, input)), statements, options.account)
   const command = [programOf(binaries, 'postgres'), '--single', '-O', '-j', '-D', directory, 'template0'] as const
   const { status, output } = await runUpgradeProcess([...command], { ...options, input, deadlineMs: MS_MAX })
   const error = /\b(?:ERROR|FATAL|PANIC): .*/.exec(output)?.[0]

@@ -7,14 +7,23 @@
  * 3. The new directory replaces the old one.
  * 4. After the first start with the new release, `completeUpgrade` does what needs a running server.
  */
-import { chown, mkdir, readFile, rename, rm } from 'node:fs/promises'
+
+import { mkdir } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { createOwned, replaceOwned } from '../../../system/owned-files.ts'
+import {
+  below,
+  type ConfinedPath,
+  moveEntry,
+  readBytes,
+  readText,
+  removeEntry,
+} from '../../../system/confined-files.ts'
+import { createOwned, makeOwnedFolder, replaceOwned } from '../../../system/owned-files.ts'
 import type { EngineInstance } from '../../database-engine.ts'
 import { EngineError } from '../../engine-error.ts'
 import { walFileBytes } from '../files/control-file.ts'
-import { removeSlots } from '../files/data-directory.ts'
-import { CONTROL_FILE, VERSION_FILE } from '../files/data-directory-names.ts'
+import { readControlFile, removeSlots } from '../files/data-directory.ts'
+import { VERSION_FILE } from '../files/data-directory-names.ts'
 import type { PostgresBinaries } from '../installation/binaries.ts'
 import { NEEDED_PACKAGES } from '../installation/package-requests.ts'
 import { STUB } from '../installation/template.ts'
@@ -76,7 +85,7 @@ async function examine(
   target: PostgresBinaries,
 ): Promise<EarlierData> {
   const { name, paths, account, cgroup, address, memoryBytes, credentials, authorityCertificate, volume } = instance
-  const controlFile = await readFile(join(paths.data, CONTROL_FILE))
+  const controlFile = await readControlFile(paths.data)
   const server = new PostgresServer({ binaries, dataDirectory: paths.data, folders: paths, account, cgroup })
   const parameters = withPrimarySettings({}, primarySettings(controlFile))
   await server.start({
@@ -115,13 +124,13 @@ async function openToOwner(directory: string, account: EngineInstance['account']
 }
 
 /** Makes the result look like a copy of the template (`template.ts`). */
-async function complete(from: string, to: string, { account }: EngineInstance): Promise<void> {
-  for (const name of ['pg_hba.conf', 'pg_ident.conf', 'borealis.functions']) await rm(join(to, name), { force: true })
-  const packages = await readFile(join(from, NEEDED_PACKAGES)).catch(() => undefined)
-  if (packages !== undefined) await replaceOwned(join(to, NEEDED_PACKAGES), packages, account)
-  await replaceOwned(join(to, 'postgresql.conf'), STUB, account)
-  await replaceOwned(join(to, LIBRARIES_FILE), `${UNKNOWN_LIBRARIES}\n`, account)
-  await replaceOwned(join(to, STATISTICS_FILE), '', account)
+async function complete(from: string, to: ConfinedPath, { account }: EngineInstance): Promise<void> {
+  for (const name of ['pg_hba.conf', 'pg_ident.conf', 'borealis.functions']) await removeEntry(below(to, name))
+  const packages = await readBytes(below(from, NEEDED_PACKAGES)).catch(() => undefined)
+  if (packages !== undefined) await replaceOwned(below(to, NEEDED_PACKAGES), packages, account)
+  await replaceOwned(below(to, 'postgresql.conf'), STUB, account)
+  await replaceOwned(below(to, LIBRARIES_FILE), `${UNKNOWN_LIBRARIES}\n`, account)
+  await replaceOwned(below(to, STATISTICS_FILE), '', account)
 }
 
 /**
@@ -136,13 +145,13 @@ export async function upgradeData(
   const { home, paths, account, cgroup } = instance
   const folder = join(dirname(paths.data), WORK_FOLDER)
   const earlier = await earlierPrograms(home, from, account)
-  const found = (await readFile(join(paths.data, VERSION_FILE), 'utf8')).trim()
+  const found = (await readText(below(paths.data, VERSION_FILE))).trim()
   if (found !== `${earlier.binaries.version.major}`)
     throw new EngineError('WrongVersion', `the data is of PostgreSQL ${found}, as an earlier upgrade was interrupted`)
   await mkdir(folder, { mode: 0o700 }).catch((cause: unknown) => {
     throw new EngineError('WrongState', 'an earlier upgrade of this data was interrupted', { cause })
   })
-  if (account !== undefined) await chown(folder, account.uid, account.gid)
+  await makeOwnedFolder(folder, account)
   const data = await examine(instance, earlier, target)
   // Physical slots belong to readers, which start anew; there are no logical ones.
   await removeSlots(paths.data)
@@ -153,9 +162,9 @@ export async function upgradeData(
   await openToOwner(paths.data, account)
   const libraries = PRELOADED.filter((library) => data.extensions.some(({ name }) => name === library))
   await convert(target, earlier, { from: paths.data, to }, libraries, options)
-  await complete(paths.data, to, instance)
-  await rename(paths.data, join(folder, 'earlier'))
-  await rename(to, paths.data)
-  await rm(folder, { recursive: true })
+  await complete(paths.data, below(folder, 'data'), instance)
+  await moveEntry(below(paths.data), below(folder, 'earlier'))
+  await moveEntry(below(folder, 'data'), below(paths.data))
+  await removeEntry(below(folder))
   return data
 }

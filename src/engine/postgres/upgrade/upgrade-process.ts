@@ -2,10 +2,11 @@
  * Runs `initdb`, `pg_upgrade` and a single-user server, which need a user with a name. The user ids of engines have none, so the
  * program gets its own view of `/etc/passwd`. It also gets its own process ids: when it ends, so do the servers that it has started.
  */
-import { readFile, rm } from 'node:fs/promises'
-import { join } from 'node:path'
+
+import { dirname, join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Account } from '../../../system/account.ts'
+import { inItsFolder, readText, removeEntry } from '../../../system/confined-files.ts'
 import { createOwned } from '../../../system/owned-files.ts'
 import { EngineError } from '../../engine-error.ts'
 import { spawnEngine } from '../../engine-process.ts'
@@ -50,7 +51,8 @@ export async function runUpgradeProcess(
   command: readonly [string, ...string[]],
   { account, cgroup, folder, runFolder, deadlineMs, input = '/dev/null' }: UpgradeProcessOptions,
 ): Promise<UpgradeProcessEnd> {
-  const users = join(runFolder, USERS_FILE)
+  // Not in a folder of the engine: `mount` follows links.
+  const users = join(dirname(runFolder), USERS_FILE)
   if (account !== undefined) {
     const file = await createOwned(users, undefined, 0o644)
     await file.writeFile(`engine:x:${account.uid}:${account.gid}::/:/bin/sh\n`)
@@ -77,9 +79,9 @@ export async function runUpgradeProcess(
     if (isLate) child.kill('SIGKILL')
     const status = await ended
     if (isLate) throw new EngineError('TimedOut', `${command[0]} did not end within ${deadlineMs / 1000} s`)
-    return { status, output: await readFile(path, 'utf8') }
+    return { status, output: await readText(inItsFolder(path)) }
   } finally {
     await output.close()
-    for (const each of [users, path]) await rm(each, { force: true })
+    for (const each of [users, path]) await removeEntry(inItsFolder(each))
   }
 }
