@@ -205,9 +205,15 @@ export const PROTOCOL_MUTANTS: readonly Mutant[] = [
     replace: 'vdl = vcl',
   }),
   recovery({
+    name: 'recovery needs the end of a record',
+    rule: 'A recovery can begin inside a record.',
+    find: 'maxLsn(summary.prevVolume, durable)',
+    replace: 'summary.prevVolume',
+  }),
+  recovery({
     name: 'recovery restores annulled records',
     rule: 'Records annulled by one recovery stay annulled.',
-    find: ' && !isAnnulled(truncations, summary.lsn)',
+    find: ' || isAnnulled(truncations, summary.lsn)',
     replace: '',
   }),
   truncation({

@@ -33,11 +33,17 @@ const cuts = of('segment/segment.ts', 'src/storage/node/truncations.test.ts')
 const retired = of('segment/node-volume.ts', 'test/features/retirement.test.ts')
 
 export const STORAGE_MUTANTS: readonly Mutant[] = [
+  retention({
+    name: 'pin taken for the VDL',
+    rule: 'The VDL of a node is the end of a record.',
+    find: 'volume.learnDurable(manifest.completeTo)',
+    replace: 'volume.learnVdl(manifest.completeTo)',
+  }),
   retired({
     name: 'pins not known as durable',
     rule: 'The end of a retired volume is readable after all nodes were restarted.',
-    find: 'pins.reduce(maxLsn, maxLsn(maxLsn(this.#vdl, this.#branchedAt), cutoff))',
-    replace: 'maxLsn(maxLsn(this.#vdl, this.#branchedAt), cutoff)',
+    find: 'pins.reduce(maxLsn, maxLsn(maxLsn(this.#vdl, this.#durableTo), cutoff))',
+    replace: 'maxLsn(maxLsn(this.#vdl, this.#durableTo), cutoff)',
   }),
   logFiles({
     name: 'spare file used without a sync',

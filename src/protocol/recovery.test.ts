@@ -22,6 +22,15 @@ describe('the end of a log', () => {
     }
   })
 
+  it('is the same from every durable LSN, also from inside a record', () => {
+    for (let seed = 0; seed < 300; seed++) {
+      const random = new Random(seed)
+      const log = someLog(random, 0, 12, 3)
+      const { lsn: end } = log.at(-1) as Written
+      assert.deepEqual(findLogEnd(lsn(random.below(end)), random.shuffled(log), []), { vcl: end, vdl: end })
+    }
+  })
+
   it('skips records that earlier openings annulled, and continues behind them', () => {
     const record = (at: number, prevVolume: number): RecordSummary => ({
       lsn: lsn(at),
@@ -31,6 +40,7 @@ describe('the end of a log', () => {
     const cut = [{ epoch: 2, from: lsn(100), to: lsn(1_000) }]
     const summaries = [record(100, 0), record(200, 100), record(300, 200), record(1_060, 100)]
     assert.deepEqual(findLogEnd(lsn(0), summaries, cut), { vcl: 1_060, vdl: 1_060 })
+    assert.deepEqual(findLogEnd(lsn(250), summaries, cut), { vcl: 1_060, vdl: 1_060 })
     assert.deepEqual(findLogEnd(lsn(0), summaries.slice(0, 3), cut), { vcl: 100, vdl: 100 })
   })
 

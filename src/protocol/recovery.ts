@@ -5,7 +5,7 @@
  * quorum has them. The last record is the VCL, the last consistency point up to it the VDL. Everything above is
  * annulled.
  */
-import type { Lsn } from './lsn.ts'
+import { type Lsn, maxLsn } from './lsn.ts'
 import type { RecordSummary } from './message.ts'
 import { isAnnulled, type Truncation } from './truncation.ts'
 
@@ -15,11 +15,10 @@ export interface LogEnd {
 }
 
 /**
- * @param durable an announced VDL: everything up to it is on a write quorum
+ * @param durable everything up to it is on a write quorum. It may be inside a record, as pins and cutoffs can be any LSN
  * @param summaries the records above `durable` of each group, from the most complete member of a read quorum
  * @param truncations ranges annulled by earlier openings; copies that missed an opening may still hold their records
  */
-
 export function findLogEnd(
   durable: Lsn,
   summaries: Iterable<RecordSummary>,
@@ -27,7 +26,9 @@ export function findLogEnd(
 ): LogEnd {
   const next = new Map<Lsn, RecordSummary>()
   for (const summary of summaries) {
-    if (summary.lsn > durable && !isAnnulled(truncations, summary.lsn)) next.set(summary.prevVolume, summary)
+    if (summary.lsn <= durable || isAnnulled(truncations, summary.lsn)) continue
+    // The first record follows `durable` or contains it.
+    next.set(maxLsn(summary.prevVolume, durable), summary)
   }
   let vcl = durable
   let vdl = durable

@@ -23,8 +23,8 @@ export class NodeVolume {
   #fencedEpoch: number
   /** The highest durable point that was announced to this node, directly or by a peer. */
   #vdl: Lsn = ZERO_LSN
-  /** The highest LSN of a branch, which is durable, but not always a consistency point. */
-  #branchedAt: Lsn = ZERO_LSN
+  /** The highest other LSN that is known to be durable. It may be inside a record. */
+  #durableTo: Lsn = ZERO_LSN
   #sequence = 0
   /** The writer's connection, which is told when gossip makes progress. */
   writer: number | undefined
@@ -76,7 +76,7 @@ export class NodeVolume {
     return this.#fencedEpoch
   }
 
-  /** A consistency point, at which a recovery can begin to look for the end of the log. */
+  /** The end of a durable record, at which a recovery can begin to look for the end of the log. */
   get vdl(): Lsn {
     return this.#vdl
   }
@@ -87,7 +87,7 @@ export class NodeVolume {
    */
   get durable(): Lsn {
     const { cutoff, pins } = this.#state
-    return pins.reduce(maxLsn, maxLsn(maxLsn(this.#vdl, this.#branchedAt), cutoff))
+    return pins.reduce(maxLsn, maxLsn(maxLsn(this.#vdl, this.#durableTo), cutoff))
   }
 
   /** Whether appends of this epoch are accepted; otherwise the reason. */
@@ -162,9 +162,9 @@ export class NodeVolume {
     this.#vdl = maxLsn(this.#vdl, vdl)
   }
 
-  /** A branch starts at this LSN. */
-  learnBranch(at: Lsn): void {
-    this.#branchedAt = maxLsn(this.#branchedAt, at)
+  /** Notes a durable LSN that may be inside a record, such as the start of a branch. */
+  learnDurable(at: Lsn): void {
+    this.#durableTo = maxLsn(this.#durableTo, at)
   }
 
   /**

@@ -74,7 +74,7 @@ export class SegmentTable {
    * parent is durable, and without a writer nothing else tells it.
    */
   #learnDurableStart({ parent }: VolumeState): void {
-    if (parent !== null) this.volumes.get(parent.volume)?.learnBranch(parent.lsn)
+    if (parent !== null) this.volumes.get(parent.volume)?.learnDurable(parent.lsn)
   }
 
   get(volume: VolumeId, group: GroupIndex): Segment | undefined {

@@ -128,8 +128,9 @@ export class Segment {
     const manifest = readManifest(node.disk, segmentFolder(volume.state.volume, group))
     if (manifest === undefined) return undefined
     const segment = new Segment(node, volume, group, manifest)
-    // Layers contain only durable records.
-    volume.learnVdl(maxLsn(manifest.completeTo, manifest.flushed))
+    // Layers contain only durable records. Completeness may have been proved up to a pin, which can be inside a record.
+    volume.learnVdl(manifest.flushed)
+    volume.learnDurable(manifest.completeTo)
     segment.layers.removeStrayFiles()
     return segment
   }

@@ -45,6 +45,14 @@ describe('opening', () => {
     assert.throws(() => recordTruncation(opened, { epoch: 1, from: lsn(3), to: lsn(2) }), hasCode('BadRequest'))
   })
 
+  it('stops instead of annulling log that a pin or the cutoff proves to be durable', () => {
+    const cut = { epoch: 1, from: lsn(100), to: lsn(200) }
+    const pinned = (at: number): VolumeRecord => addPin(opened, { id: 'a', kind: 'pin', lsn: lsn(at) })
+    assert.deepEqual(recordTruncation(pinned(100), cut).truncations, [cut])
+    assert.throws(() => recordTruncation(pinned(101), cut), hasCode('Invariant'))
+    assert.throws(() => recordTruncation({ ...opened, cutoff: lsn(101) }, cut), hasCode('Invariant'))
+  })
+
   it('keeps the newest truncations, and the epoch from which on they are complete', () => {
     const full = reopened(TRUNCATIONS_MAX)
     assert.deepEqual([full.truncations.length, full.truncationsFromEpoch], [TRUNCATIONS_MAX, 1])

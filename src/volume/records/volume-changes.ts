@@ -2,8 +2,8 @@
  * Changes of a volume's record when it is opened, gets a protection group, is detached from its parent, or is deleted.
  * Pure functions that return a new record.
  */
-import { VolumeError } from '../../protocol/errors.ts'
-import { type GroupIndex, volumeName } from '../../protocol/lsn.ts'
+import { invariant, VolumeError } from '../../protocol/errors.ts'
+import { type GroupIndex, maxLsn, volumeName } from '../../protocol/lsn.ts'
 import type { Truncation } from '../../protocol/truncation.ts'
 import type { GroupStage, VolumeRecord } from './volume-record.ts'
 
@@ -43,7 +43,7 @@ export const withOrderKey = (volume: VolumeRecord, key: string | undefined): Vol
 
 /**
  * Annuls the range above the end of the log that the opening with `truncation.epoch` found. Idempotent.
- * @throws VolumeError `Fenced` when the volume was opened again
+ * @throws VolumeError `Fenced` when the volume was opened again, `Invariant` when the range has a pin or the cutoff
  */
 export function recordTruncation(volume: VolumeRecord, truncation: Truncation): VolumeRecord {
   const { epoch, from, to } = truncation
@@ -54,6 +54,11 @@ export function recordTruncation(volume: VolumeRecord, truncation: Truncation): 
     if (last.from === from && last.to === to) return volume
     throw new VolumeError('BadRequest', `epoch ${epoch} has already annulled (${last.from}, ${last.to}]`)
   }
+  const durable = volume.pins.reduce((highest, pin) => maxLsn(highest, pin.lsn), volume.cutoff)
+  invariant(
+    from >= durable,
+    () => `the copies of ${nameOf(volume)} have lost log: it ends at ${from}, but was durable up to ${durable}`,
+  )
   const all = [...volume.truncations, { epoch, from, to }]
   const truncations = all.slice(-TRUNCATIONS_MAX)
   const dropped = all.at(-TRUNCATIONS_MAX - 1)
