@@ -49,6 +49,21 @@ describe('a writer', () => {
 })
 
 describe('a node with too little memory', () => {
+  it('writes small memtables to layers when those of many volumes fill it', async () => {
+    using fleet = await LocalFleet.start({ node: { memoryBytesMax: 2_048, flushBytes: 64 * 1024 } })
+    const client = fleet.client()
+    let volumes = 0
+    const writing = (async () => {
+      for (; volumes < 20; volumes++) await writeDurably(await openNew(fleet, client), put(1, 1), put(2, 2))
+    })()
+    await fleet.until('all volumes are written', () => volumes === 20)
+    await writing
+    await fleet.announced()
+    await fleet.until('memory is free', () =>
+      [...fleet.nodes.values()].every(({ node }) => node.work.memoryBytes <= 2_048),
+    )
+  })
+
   it('refuses records for a while, so that writes slow down and nothing is lost', async () => {
     using fleet = await LocalFleet.start({ node: { memoryBytesMax: 256 * 1024, flushBytes: 64 * 1024 } })
     const client = fleet.client()

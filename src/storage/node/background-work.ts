@@ -160,6 +160,7 @@ export class BackgroundWork {
     }
     this.#memoryBytes = memory
     const { memoryBytesMax, flushBytes, scrubBytesPerSecond } = this.#node.options
+    if (memory > memoryBytesMax) this.#flushLargest(memory - memoryBytesMax)
     const unapplied = Math.max(0, memory - Math.max(memoryBytesMax / 2, flushBytes * 2)) + waiting
     this.#applyDelayMs = Math.min(0xffff_ffff, Math.round(unapplied / this.#bytesPerMs))
     this.#scrubBudget = Math.min(
@@ -171,6 +172,19 @@ export class BackgroundWork {
     if (now >= this.#scrubNextMs && this.#scrub === undefined && this.#scrubQueue.length === 0) {
       this.#scrubNextMs = now + this.#node.options.scrubEveryMs
       this.#scrubQueue = [...this.#table.all()].filter((segment) => segment.kind === 'full')
+    }
+  }
+
+  /** Requests flushes that free this much memory. Small memtables count too: those of many volumes can fill it. */
+  #flushLargest(bytes: number): void {
+    const flushable = [...this.#table.all()].filter(
+      ({ state, memory, canFlush }) => state !== 'rebuilding' && (memory.frozen === undefined || canFlush),
+    )
+    let freed = 0
+    for (const segment of flushable.sort((a, b) => b.memory.bytes - a.memory.bytes)) {
+      if (freed >= bytes || segment.memory.bytes === 0) return
+      this.requestFlush(segment)
+      freed += segment.memory.bytes
     }
   }
 
@@ -269,14 +283,13 @@ export class BackgroundWork {
     )
   }
 
-  /** Freezes the memtable when it is large, was requested, or memory is short. @returns whether it can be written now */
+  /** Freezes the memtable when it is large, or a flush was requested. @returns whether it can be written now */
   #mustFlush(segment: Segment): boolean {
-    const { flushBytes, memoryBytesMax } = this.#node.options
+    const { flushBytes } = this.#node.options
     if (segment.memory.frozen === undefined) {
-      const short = this.#memoryBytes > memoryBytesMax && segment.memory.active.bytes > flushBytes / 4
       const wanted = this.#flushRequests.has(segment)
       if (wanted && segment.memory.active.maxLsn === 0) this.#flushRequests.delete(segment)
-      if (!(segment.memory.active.bytes >= flushBytes || segment.memory.active.full || short || wanted)) return false
+      if (!(segment.memory.active.bytes >= flushBytes || segment.memory.active.full || wanted)) return false
       segment.memory.freeze()
     }
     return segment.canFlush
