@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { VolumeError } from '../../src/protocol/errors.ts'
-import { blockNumber, type Lsn, lsn, type VolumeId, volumeName } from '../../src/protocol/lsn.ts'
+import { blockNumber, groupIndex, type Lsn, lsn, type VolumeId, volumeName } from '../../src/protocol/lsn.ts'
 import type { Volumes } from '../../src/volume/volumes.ts'
 import type { VolumeWriter } from '../../src/volume/writing/writer.ts'
 import { LocalFleet, SMALL } from '../local-fleet.ts'
@@ -37,6 +37,23 @@ describe('a branch', () => {
     assert.deepEqual(await valuesIn(parent, [1, 2, 70, 200, 300, 400]), [1, 3, 1, 3, 0, 3])
     const again = await volumes.open(id)
     assert.deepEqual(await valuesIn(again, [1, 2, 70, 200, 300, 400]), [2, 1, 2, 0, 2, 0])
+  })
+
+  it('stays readable for its writer and its views when it is detached, and its parent and history are deleted', async () => {
+    using fleet = await LocalFleet.start()
+    const { volumes } = fleet.client()
+    const parent = await volumeWith(fleet, volumes, { 1: 1, 70: 1, 200: 1 })
+    const id = await volumes.branch(idOf(parent))
+    const branch = await volumes.open(id)
+    const end = await writeDurably(branch, put(1, 2))
+    await fleet.announced()
+    const [view, other] = [await volumes.view(id), await volumes.view(id)]
+    await volumes.detach(id)
+    await volumes.delete(idOf(parent))
+    assert.equal(await volumes.collect(id, end), end)
+    assert.deepEqual(await valuesIn(view, [1, 70, 200]), [2, 1, 1])
+    assert.equal((await other.digests(groupIndex(1), 0, 64)).length, 1)
+    assert.deepEqual(await valuesIn(branch, [1, 70, 200]), [2, 1, 1])
   })
 
   it('can be detached when all that it changed had been trimmed in its parent', async () => {

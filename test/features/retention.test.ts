@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { VolumeError } from '../../src/protocol/errors.ts'
 import { blockNumber, groupIndex, type Lsn, lsn } from '../../src/protocol/lsn.ts'
+import { MessageType } from '../../src/protocol/message.ts'
 import type { VolumeWriter } from '../../src/volume/writing/writer.ts'
 import { type LocalClient, LocalFleet } from '../local-fleet.ts'
 import { fullNodes, hasCode, openNew, put, trim, valueIn, writeDurably } from './blocks.ts'
@@ -120,6 +121,22 @@ describe('the history of a volume', () => {
     assert.equal(await valueIn(await client.volumes.view(id), 5), 5)
   })
 
+  it('may be collected while a read of the writer is under way', async () => {
+    using fleet = await LocalFleet.start()
+    const { volumes } = fleet.client()
+    const first = await openNew(fleet)
+    await writeDurably(first, put(1, 1))
+    const writer = await volumes.open(first.volume.volume)
+    fleet.drop = ({ type }) => type === MessageType.READ
+    const read = valueIn(writer, 1)
+    const end = await writeDurably(writer, put(2, 2))
+    // Directly, so that no time passes before the next full copy is asked.
+    for (const { node } of fleet.nodes.values())
+      node.table.volumes.get(first.volume.volume)?.adoptGrant({ cutoff: end, pins: [], grantVersion: 1_000 })
+    fleet.drop = undefined
+    assert.equal(await read, 1)
+  })
+
   it('is also collected on nodes that were down meanwhile', async () => {
     using fleet = await LocalFleet.start()
     const client = fleet.client()
@@ -151,6 +168,30 @@ describe('a pin', () => {
     writer.close()
     for (const name of fleet.nodes.keys()) fleet.node(name).kill()
     for (const name of fleet.nodes.keys()) fleet.node(name).start()
+    assert.equal(await valueIn(await volumes.open(id), 1), 2)
+  })
+
+  it('between two records does not end a recovery after nodes have stored that they are complete up to it', async () => {
+    using fleet = await LocalFleet.start({ node: { gossipMs: 50 } })
+    const writer = await openNew(fleet)
+    const { volume: id } = writer.volume
+    await writeDurably(writer, put(1, 1))
+    const end = await writeDurably(writer, put(1, 2))
+    const { volumes } = fleet.client()
+    await volumes.pin(id, 'between', lsn(end - 1))
+    await volumes.collect(id, lsn(0))
+    writer.close()
+    const restart = (): void => {
+      for (const node of fleet.nodes.values()) node.kill()
+      for (const node of fleet.nodes.values()) node.start()
+    }
+    restart()
+    const segments = [...fleet.nodes.values()].flatMap(({ node }) => node.table.of(id))
+    await fleet.until('gossip has proved it', () => segments.every(({ completeTo }) => completeTo === end - 1))
+    // As with every flush, merge and change of the membership.
+    for (const segment of segments) segment.persist()
+    restart()
+    for (const { node } of fleet.nodes.values()) assert.notEqual(node.table.volumes.get(id)?.vdl, end - 1)
     assert.equal(await valueIn(await volumes.open(id), 1), 2)
   })
 
@@ -230,6 +271,38 @@ describe('a lease', () => {
     assert.equal(await valueIn(next, 5), 4)
     await next.close()
     await assert.rejects(volumes.view(id, at[3], { isFixed: true }), hasCode('ReadPointTooOld'))
+  })
+
+  it('that began at a pin below the cutoff keeps the history of a view that has followed the head', async () => {
+    using fleet = await LocalFleet.start()
+    const writer = await openNew(fleet)
+    const id = writer.volume.volume
+    const at = await versions(fleet, writer, 5, 5)
+    const { volumes } = fleet.client()
+    await volumes.pin(id, 'old', at[0])
+    await volumes.collect(id, at[2] as Lsn)
+    const view = await volumes.view(id, at[0])
+    assert.equal(await view.follow(), at[4])
+    const [, later] = await versions(fleet, writer, 5, 2)
+    await fleet.pass(90_000)
+    assert.equal(await volumes.collect(id, later as Lsn), at[4])
+    assert.equal(await valueIn(view, 5), 5)
+    await view.close()
+    assert.equal(await volumes.collect(id, later as Lsn), later)
+  })
+
+  it('that ends during a read is the reason for its failure', async () => {
+    using fleet = await LocalFleet.start()
+    const writer = await openNew(fleet)
+    const at = await versions(fleet, writer, 5, 5)
+    const { volumes } = fleet.client()
+    const view = await volumes.view(writer.volume.volume, at[0])
+    fleet.drop = ({ type }) => type === MessageType.READ
+    const refused = assert.rejects(view.read(blockNumber(5)), hasCode('Closed'))
+    await view.close()
+    await volumes.collect(writer.volume.volume, at[4] as Lsn)
+    fleet.drop = undefined
+    await refused
   })
 
   it('ends with its view', async () => {

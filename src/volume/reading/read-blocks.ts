@@ -7,7 +7,7 @@ import type { GroupConfig } from '../../protocol/group.ts'
 import { type BlockNumber, type GroupIndex, groupIndex, type Lsn, minLsn, type VolumeId } from '../../protocol/lsn.ts'
 import { type BlockRun, READ_BLOCKS_MAX } from '../../protocol/pages.ts'
 import { type AncestorRecord, readAncestors } from '../records/ancestors.ts'
-import { readGroup, readVolume } from '../records/registry-cells.ts'
+import { readGroup, readVolume, type Versioned } from '../records/registry-cells.ts'
 import type { VolumeRecord } from '../records/volume-record.ts'
 import type { VolumeDependencies } from '../volume-dependencies.ts'
 import { mayHaveOldMembership } from './block-reader.ts'
@@ -25,18 +25,56 @@ export const READ_PAUSE_MS = 20
 
 /** Finds the volume that has the data of a group, which may be an ancestor, and caches the groups' memberships. */
 export class GroupLocator {
-  readonly record: VolumeRecord
-  readonly ancestors: readonly AncestorRecord[]
+  #record: VolumeRecord
+  #ancestors: readonly AncestorRecord[]
+  #version: number
   readonly #configs = new Map<GroupIndex, GroupConfig>()
 
-  constructor(record: VolumeRecord, ancestors: readonly AncestorRecord[]) {
-    this.record = record
-    this.ancestors = ancestors
+  private constructor({ record, version }: Versioned<VolumeRecord>, ancestors: readonly AncestorRecord[]) {
+    this.#record = record
+    this.#version = version
+    this.#ancestors = ancestors
   }
 
-  static async load(dependencies: VolumeDependencies, id: VolumeId): Promise<GroupLocator> {
-    const { record } = await readVolume(dependencies.registry, id)
-    return new GroupLocator(record, await readAncestors(dependencies.registry, record))
+  static async load({ registry }: VolumeDependencies, id: VolumeId): Promise<GroupLocator> {
+    for (let volume = await readVolume(registry, id); ; ) {
+      try {
+        return new GroupLocator(volume, await readAncestors(registry, volume.record))
+      } catch (error) {
+        if (!(error instanceof VolumeError) || error.code !== 'NotFound') throw error
+        // The parent may have been deleted after the volume was detached from it.
+        volume = await readVolume(registry, id)
+        if (volume.record.parent !== null) throw error
+      }
+    }
+  }
+
+  get record(): VolumeRecord {
+    return this.#record
+  }
+
+  get ancestors(): readonly AncestorRecord[] {
+    return this.#ancestors
+  }
+
+  /** Reads the volume's record again, which may have new groups, a later cutoff, or no parent any more. */
+  async refresh({ registry }: VolumeDependencies): Promise<void> {
+    const { record, version } = await readVolume(registry, this.#record.id)
+    if (version <= this.#version) return
+    this.#record = record
+    this.#version = version
+    if (record.parent === null) this.#ancestors = []
+  }
+
+  /**
+   * Call it when a read from a location has failed. A branch that is detached while it is read gets all inherited data,
+   * and its ancestors may then delete theirs.
+   * @returns whether the volume has the data itself now
+   */
+  async wasDetached(dependencies: VolumeDependencies, { volume }: BlockLocation): Promise<boolean> {
+    if (volume === this.#record.id) return false
+    if (this.#record.parent !== null) await this.refresh(dependencies)
+    return this.#record.parent === null
   }
 
   async locate(
@@ -113,7 +151,7 @@ export async function readBlocks(
     } else if (wanted > 1) {
       // The error may be caused by another block.
       countMax = 1
-    } else {
+    } else if (!(await locator.wasDetached(dependencies, location))) {
       if (!error.retryable || tries === READ_TRIES_MAX) throw error
       tries++
       if (mayHaveOldMembership(error)) locator.forget(group)

@@ -6,8 +6,9 @@
  */
 import type { Calls } from '../../protocol/calls.ts'
 import { VolumeError } from '../../protocol/errors.ts'
-import type { GroupConfig } from '../../protocol/group.ts'
+import { type GroupConfig, type Member, readQuorum } from '../../protocol/group.ts'
 import { type GroupIndex, type Lsn, maxLsn, type VolumeId, volumeName, ZERO_LSN } from '../../protocol/lsn.ts'
+import { isSatisfied } from '../../protocol/quorum.ts'
 import { decodeRecords, type RedoRecord } from '../../protocol/record.ts'
 import { readGroup, readVolume } from '../records/registry-cells.ts'
 import type { VolumeDependencies } from '../volume-dependencies.ts'
@@ -15,11 +16,19 @@ import type { VolumeDependencies } from '../volume-dependencies.ts'
 /** The log that one node sends at a time. It does nothing else meanwhile. */
 const PULL_BYTES_MAX = 1 << 20
 
+/**
+ * When the members that answer have deleted the next records, the others are waited for this long: they may have them, and
+ * may be restarting. Waiting for ever would stop backups for as long as a zone is down.
+ */
+const SILENT_MEMBERS_MS_MAX = 10_000
+
 interface GroupProgress {
   /** All records up to here were received. */
   end: Lsn
   /** Counts the members that were asked. */
   asked: number
+  /** Since when a read quorum has answered that it lacks the next records, and the other members have not answered. */
+  missingSinceMs?: number | undefined
 }
 
 export class VolumeLog {
@@ -107,7 +116,7 @@ export class VolumeLog {
     progress: GroupProgress,
     volumeEpoch: number,
   ): Promise<{ readonly attachment: Uint8Array }> {
-    const { client } = this.#dependencies
+    const { client, clock } = this.#dependencies
     // Tail segments serve no reads, and keep more log. A member that has nothing new may be behind, so the next one is asked later.
     const members = [...config.members].sort((a, b) => Number(a.kind === 'full') - Number(b.kind === 'full'))
     const argument: Calls['pull']['argument'] = {
@@ -119,25 +128,33 @@ export class VolumeLog {
       bytesMax: PULL_BYTES_MAX,
     }
     let failure: VolumeError | undefined
+    const lacking = new Set<Member>()
     for (let tries = 0; tries < members.length; tries++) {
-      const { address } = members[progress.asked % members.length]!
+      const member = members[progress.asked % members.length]!
+      const { address } = member
       try {
         const { value, attachment } = await client.call(address, 'pull', argument)
         if (!value.report.suspect && value.logFrom <= progress.end) {
           this.#durable = maxLsn(this.#durable, value.vdl)
+          progress.missingSinceMs = undefined
           if (attachment.length === 0) progress.asked++
           return { attachment }
         }
         if (value.report.suspect) failure ??= new VolumeError('SuspectSegment', `${address} may lack log`)
+        else lacking.add(member)
       } catch (error) {
         if (!(error instanceof VolumeError)) throw error
         failure ??= error
       }
       progress.asked++
     }
-    throw (
-      failure ??
-      new VolumeError('LogCollected', `the log of ${volumeName(this.#volume)} after ${progress.end} was deleted`)
-    )
+    if (failure !== undefined) {
+      if (!isSatisfied(readQuorum(config), (index) => lacking.has(config.members[index] as Member))) throw failure
+      progress.missingSinceMs ??= clock.now()
+      if (clock.now() - progress.missingSinceMs < SILENT_MEMBERS_MS_MAX) throw failure
+    }
+    throw new VolumeError('LogCollected', `the log of ${volumeName(this.#volume)} after ${progress.end} was deleted`, {
+      cause: failure,
+    })
   }
 }

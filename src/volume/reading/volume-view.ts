@@ -94,13 +94,23 @@ interface NodeAnswer {
 
 export type ViewState = 'open' | 'expired' | 'closed'
 
+const newLease = ({ random, clock }: VolumeDependencies, kind: Pin['kind'], at: Lsn): Pin => ({
+  id: `lease-${Math.floor(random() * 2 ** 48).toString(16)}`,
+  kind,
+  lsn: at,
+  expiresAtMs: Math.floor(clock.wallClock()) + LEASE_MS,
+})
+
 export class VolumeView {
   readonly #dependencies: VolumeDependencies
   readonly #isFixed: boolean
-  readonly #lease: string
-  /** The LSN of the lease. Everything from there on is kept for this view. */
+  /** The IDs of its leases: one, or two for a view that was opened below the cutoff and has followed the head. */
+  readonly #leases: string[]
+  /** The LSN at which the view was opened. */
   readonly #leaseLsn: Lsn
-  #locator: GroupLocator
+  /** Whether a lease keeps later LSNs too. One below the cutoff keeps only its own, like the pin that it was created at. */
+  #stopsCutoff: boolean
+  readonly #locator: GroupLocator
   #readPoint: Lsn
   #state: ViewState = 'open'
   #renewAtMs: number
@@ -114,7 +124,8 @@ export class VolumeView {
     this.#dependencies = dependencies
     this.#locator = locator
     this.#isFixed = kind === 'point'
-    this.#lease = id
+    this.#leases = [id]
+    this.#stopsCutoff = readPoint >= locator.record.cutoff
     this.#leaseLsn = readPoint
     this.#readPoint = readPoint
     this.#renewAtMs = dependencies.clock.now() + RENEW_MS
@@ -135,12 +146,7 @@ export class VolumeView {
     checkLive(record)
     if (!isRestoring) await checkRestored(dependencies.registry, id)
     const readPoint = await requireDurable(dependencies, record, at)
-    const lease: Pin = {
-      id: `lease-${Math.floor(dependencies.random() * 2 ** 48).toString(16)}`,
-      kind: isFixed ? 'point' : 'lease',
-      lsn: readPoint,
-      expiresAtMs: Math.floor(dependencies.clock.wallClock()) + LEASE_MS,
-    }
+    const lease = newLease(dependencies, isFixed ? 'point' : 'lease', readPoint)
     await changeVolume(dependencies.registry, id, (volume) => addPin(volume, lease))
     // Read again, as the record now contains all groups that were created up to the read point.
     return new VolumeView(dependencies, await GroupLocator.load(dependencies, id), lease)
@@ -187,8 +193,8 @@ export class VolumeView {
         'BadRequest',
         `${at} is not between the view's read points ${this.#leaseLsn} and ${this.#readPoint}`,
       )
-    await readBlocks(this.#dependencies, this.#locator, first, count, at, take)
-    this.#check()
+    // History may be deleted once the view has ended, so this is the cause of any error meanwhile.
+    await readBlocks(this.#dependencies, this.#locator, first, count, at, take).finally(() => this.#check())
   }
 
   /** The groups that may have blocks that are not zeros, ascending. */
@@ -245,7 +251,10 @@ export class VolumeView {
         this.#check()
         return { next: value.next, attachment }
       } catch (error) {
-        if (!(error instanceof VolumeError) || !error.retryable || tries === READ_TRIES_MAX) throw error
+        this.#check()
+        if (!(error instanceof VolumeError)) throw error
+        if (await this.#locator.wasDetached(this.#dependencies, location)) continue
+        if (!error.retryable || tries >= READ_TRIES_MAX) throw error
         if (mayHaveOldMembership(error)) this.#locator.forget(group)
         await this.#dependencies.pause(READ_PAUSE_MS)
       }
@@ -260,14 +269,24 @@ export class VolumeView {
   async follow(): Promise<Lsn> {
     this.#check()
     if (this.#isFixed) throw new VolumeError('BadRequest', 'a fixed view cannot follow the volume')
-    const { id, geometryEpoch } = this.#locator.record
     const head = await findDurableLsn(this.#dependencies, this.#locator.record)
     if (head <= this.#readPoint) return this.#readPoint
+    if (!this.#stopsCutoff) await this.#stopCutoff(head)
     // A new group is in the record before any of its data is durable.
-    const { record } = await readVolume(this.#dependencies.registry, id)
-    if (record.geometryEpoch !== geometryEpoch) this.#locator = new GroupLocator(record, this.#locator.ancestors)
-    this.#readPoint = head
-    return head
+    await this.#locator.refresh(this.#dependencies)
+    this.#readPoint = maxLsn(this.#readPoint, head)
+    return this.#readPoint
+  }
+
+  /** @throws VolumeError `Conflict` when the cutoff has passed `at` meanwhile */
+  async #stopCutoff(at: Lsn): Promise<void> {
+    const lease = newLease(this.#dependencies, 'lease', at)
+    await changeVolume(this.#dependencies.registry, this.record.id, (volume) => {
+      if (at < volume.cutoff) throw new VolumeError('Conflict', `the cutoff has passed ${at}: follow the volume again`)
+      return addPin(volume, lease)
+    })
+    this.#leases.push(lease.id)
+    this.#stopsCutoff = true
   }
 
   /** Renews the lease. Call it about every second. */
@@ -276,7 +295,7 @@ export class VolumeView {
     this.#renewing = true
     const nowMs = Math.floor(this.#dependencies.clock.wallClock())
     changeVolume(this.#dependencies.registry, this.record.id, (volume) =>
-      renewLease(volume, this.#lease, nowMs + LEASE_MS, nowMs),
+      this.#leases.reduce((each, id) => renewLease(each, id, nowMs + LEASE_MS, nowMs), volume),
     ).then(
       () => {
         this.#renewing = false
@@ -285,7 +304,6 @@ export class VolumeView {
       (error: unknown) => {
         this.#renewing = false
         // After other errors, the next tick tries again.
-
         if (error instanceof VolumeError && (error.code === 'LeaseExpired' || error.code === 'NotFound'))
           this.#state = 'expired'
       },
@@ -295,6 +313,6 @@ export class VolumeView {
   async close(): Promise<void> {
     if (this.#state === 'closed') return
     this.#state = 'closed'
-    await changeVolume(this.#dependencies.registry, this.record.id, (volume) => removePin(volume, this.#lease))
+    await changeVolume(this.#dependencies.registry, this.record.id, (volume) => this.#leases.reduce(removePin, volume))
   }
 }

@@ -254,7 +254,8 @@ export class BlockReads {
     if (outcome === 'stale' || !(outcome instanceof VolumeError)) return this.read(block, take)
     if (outcome.code === 'StaleVolumeEpoch') fenced()
     check()
-    const isRetryable = outcome.retryable || outcome.code === 'StaleMembership'
+    // The cutoff may have passed the VDL of a slow request. The next one has a later VDL.
+    const isRetryable = outcome.retryable || outcome.code === 'ReadPointTooOld'
     if (!isRetryable || tries >= readTriesMax) throw outcome
     await replication.prepareReadRetry(this.#groupOf(block), outcome)
     check()

@@ -1,7 +1,8 @@
 /** The writer's operations on the registry, outside of the data path. */
-import type { VolumeId } from '../../protocol/lsn.ts'
+import { VolumeError } from '../../protocol/errors.ts'
+import { type BlockNumber, blockNumber, type VolumeId } from '../../protocol/lsn.ts'
 import { configureNode, createVolumeGroup } from '../fleet/volume-groups.ts'
-import { GroupLocator, readBlocks } from '../reading/read-blocks.ts'
+import { GroupLocator, readBlocks, type TakeBlock } from '../reading/read-blocks.ts'
 import { readGroup, readVolume } from '../records/registry-cells.ts'
 import { checkLive } from '../records/volume-changes.ts'
 import { volumeState } from '../records/volume-record.ts'
@@ -23,9 +24,32 @@ export function createWriterControl(dependencies: VolumeDependencies, id: Volume
       if (record.epoch === epoch) await client.order(address, record, 'seal', { state: volumeState(record, version) })
     },
     configure: (address, config) => configureNode(dependencies, id, config.group, address),
-    readInherited: async (first, count, take) => {
-      const locator = await GroupLocator.load(dependencies, id)
-      await readBlocks(dependencies, locator, first, count, locator.record.base, take)
-    },
+    readInherited: (first, count, take) => readInherited(dependencies, id, first, count, take),
+  }
+}
+
+/**
+ * Reads blocks of groups that the writer has never written, so that every LSN has the same content. When the branch is
+ * detached, it gets these groups itself, and only LSNs from its cutoff on can be read.
+ */
+async function readInherited(
+  dependencies: VolumeDependencies,
+  id: VolumeId,
+  first: BlockNumber,
+  count: number,
+  take: TakeBlock,
+): Promise<void> {
+  const locator = await GroupLocator.load(dependencies, id)
+  for (let done = 0; done < count; ) {
+    const { cutoff } = locator.record
+    try {
+      await readBlocks(dependencies, locator, blockNumber(first + done), count - done, cutoff, (bytes) =>
+        take(bytes, done++),
+      )
+    } catch (error) {
+      if (!(error instanceof VolumeError) || error.code !== 'ReadPointTooOld') throw error
+      await locator.refresh(dependencies)
+      if (locator.record.cutoff === cutoff) throw error
+    }
   }
 }
