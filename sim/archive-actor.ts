@@ -291,11 +291,16 @@ export class ArchiveActor {
     return new ArchivingProcess(this.#simulation, client, home, store, random)
   }
 
+  /** False between the end of a process and the start of the next one. */
+  get #isRunning(): boolean {
+    return this.#process.client.state === 'up' && this.#process !== this.#suspended
+  }
+
   #workLater(): void {
     this.#simulation.events.after(INTERVAL_US, () => {
       if (this.#state === 'over') return
       if (this.#state === 'running' && this.#random.chance(KILL_CHANCE)) this.#end(this.#process)
-      if (this.#process.client.state === 'up' && this.#process !== this.#suspended) {
+      if (this.#isRunning) {
         this.#process.work()
         if (this.#random.chance(0.3)) this.#suspended?.work()
         return this.#workLater()
@@ -324,7 +329,7 @@ export class ArchiveActor {
     const end = simulation.oracle.volume(this.#volume).acknowledged
     await simulation.require(
       'a backup catches up after the faults',
-      () => this.#process !== this.#suspended && this.#process.isCompleteTo(end),
+      () => this.#isRunning && this.#process.isCompleteTo(end),
       COMPLETE_US_MAX,
       () => `${volumeName(this.#volume)} to ${end}: ${JSON.stringify(this.#process.home.record)}`,
     )

@@ -4,7 +4,7 @@
  */
 import type { GroupIndex, Lsn, VolumeId } from '../src/protocol/lsn.ts'
 import { volumeName } from '../src/protocol/lsn.ts'
-import { type Timeline, Violation, type VolumeModel } from './oracle.ts'
+import { Stall, type Timeline, Violation, type VolumeModel } from './oracle.ts'
 
 /** The failure of a run, with the data to investigate it. */
 export class SimFailure extends Error {
@@ -149,6 +149,6 @@ export class OpenOperations {
     if (this.#open.size === 0) return
     const oldest = [...this.#open.values()].slice(0, 5)
     const list = oldest.map(({ what, sinceMs }) => `${what} for ${Math.round(nowMs - sinceMs)} ms`).join(', ')
-    throw new Violation('there is progress once faults stop', `${this.#open.size} operations did not end: ${list}`)
+    throw new Stall('there is progress once faults stop', `${this.#open.size} operations did not end: ${list}`)
   }
 }

@@ -11,7 +11,7 @@ import { checkCopies, checkRead, checkSameScl, type FullCopy } from './checks.ts
 import { blocksLost } from './disk-observer.ts'
 import { calm } from './network.ts'
 import type { NodeHost } from './node-host.ts'
-import { Violation, type VolumeModel } from './oracle.ts'
+import { Stall, Violation, type VolumeModel } from './oracle.ts'
 import { groupName } from './registry-watch.ts'
 import { CALM_REGISTRY } from './sim-registry.ts'
 import type { Simulation } from './simulation.ts'
@@ -26,6 +26,15 @@ const ANNOUNCED_US = 30_000
 const POINTS_MAX = 10
 
 export async function converge(simulation: Simulation): Promise<void> {
+  try {
+    await recoverAndCheck(simulation)
+  } catch (error) {
+    if (!(error instanceof Stall && simulation.fleet.hasGroupLostToEarlierDamage)) throw error
+    simulation.count('group lost to damage that is older than its copies')
+  }
+}
+
+async function recoverAndCheck(simulation: Simulation): Promise<void> {
   simulation.trace.line('simulation', 'faults end')
   simulation.faults.stop()
   simulation.network.options = calm(simulation.swarm.network)
@@ -117,7 +126,7 @@ async function writeAll(simulation: Simulation): Promise<void> {
       !(await simulation.runUntil(() => actor.isOpen || actor.client.state === 'down', OPERATIONS_US_MAX)) ||
       !actor.isOpen
     ) {
-      throw new Violation('every volume can be opened after the faults', volumeName(id))
+      throw new Stall('every volume can be opened after the faults', volumeName(id))
     }
     actor.perform('the last write', async () => {
       await actor.writeMany()
@@ -185,7 +194,7 @@ async function waitForRecovery(simulation: Simulation): Promise<void> {
   const limitUs = simulation.events.nowUs + CONVERGE_US_MAX
   for (let why = findIncompleteCopy(simulation); why !== undefined; why = findIncompleteCopy(simulation)) {
     if (simulation.events.nowUs > limitUs) {
-      throw new Violation('all copies recover after the faults', why)
+      throw new Stall('all copies recover after the faults', why)
     }
     await simulation.runUntil(() => false, LOOK_US)
   }

@@ -169,6 +169,13 @@ export class DiskTree {
     return found
   }
 
+  /** The size of all files that the process sees. */
+  usedBytes(folder = this.root): number {
+    let used = 0
+    for (const node of folder.entries.values()) used += node instanceof Folder ? this.usedBytes(node) : node.size
+    return used
+  }
+
   /** All files that exist now or may exist after a power cut. */
   reachable(): Set<Inode> {
     const found = new Set<Inode>()

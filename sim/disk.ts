@@ -53,6 +53,8 @@ export class SimDisk {
   ballastBytes = 0
   /** Whether the next write that reaches the disk is misdirected. */
   #misdirect = false
+  /** Saves the search of all files, which checks of the fault limits repeat often. */
+  #mayHaveDamage = false
 
   constructor(random: Random, options: DiskOptions) {
     this.#random = random
@@ -86,9 +88,7 @@ export class SimDisk {
   }
 
   usedBytes(): number {
-    let used = 0
-    for (const [, inode] of this.tree.files()) used += inode.size
-    return used
+    return this.tree.usedBytes()
   }
 
   freeBytes(): number {
@@ -100,6 +100,7 @@ export class SimDisk {
    * @param counts selects files by path; the path is empty for a removed file that a power cut may restore
    */
   damage(counts: (path: string) => boolean = () => true): Damage[] {
+    if (!this.#mayHaveDamage) return []
     const damaged = [...this.tree.reachable()].filter((inode) => inode.damage.length > 0)
     if (damaged.length === 0) return []
     const paths = new Map(this.tree.files().map(([path, inode]) => [inode, path]))
@@ -133,6 +134,7 @@ export class SimDisk {
     chooses: (path: string) => boolean,
     damage: (inode: Inode) => (() => void) | undefined,
   ): DamageReport | undefined {
+    this.#mayHaveDamage = true
     const files = this.tree.files().filter(([path, inode]) => inode.size > 0 && chooses(path))
     for (const [path, inode] of this.#random.shuffled(files)) {
       // Most of a preallocated file is unused, so try several positions.
@@ -158,6 +160,7 @@ export class SimDisk {
     const first = (sectors[0] as number) * SECTOR_BYTES
     const last = ((sectors.at(-1) as number) + 1) * SECTOR_BYTES
     const bytes = inode.view(first, Math.min(last, inode.size)).slice()
+    this.#mayHaveDamage = true
     inode.misplace(sectors)
     // To free space, the same file, or another file.
     const where = this.#random.weighted({ nowhere: 1, same: 2, other: 2 })

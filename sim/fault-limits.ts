@@ -10,6 +10,9 @@
  *
  * A copy is not good after it was damaged or lost acknowledged log, until it has recovered. A new member is not good
  * until it has caught up. A copy on a node that is down, isolated or slow is still good.
+ *
+ * Limits cannot protect a group that does not exist yet: it may be placed on disks with damage that no node has found.
+ * Such a group need not recover (`isLostToEarlierDamage`), but must not return wrong data either.
  */
 import { type GroupConfig, isJoint, readQuorum } from '../src/protocol/group.ts'
 import type { NodeId } from '../src/protocol/lsn.ts'
@@ -69,6 +72,8 @@ export class FaultLimits {
   readonly #canCatchUp: CanCatchUp
   /** Copies that are not good, by `copyKey`. */
   readonly #bad = new Set<string>()
+  /** Copies that were created on a disk with hidden damage, by `copyKey`. */
+  readonly #damagedBefore = new Set<string>()
   /** The maximum number of bad copies in a group. A run may use a lower limit than a quorum would allow. */
   readonly #badMax: number
 
@@ -154,9 +159,21 @@ export class FaultLimits {
     this.#bad.add(copyKey(groupName, copy))
   }
 
-  /** Call it for a new, empty member. */
-  markNew(groupName: string, copy: Copy): void {
+  /** Call it for a new, empty member. @param isSound false if its disk has hidden damage */
+  markNew(groupName: string, copy: Copy, isSound = true): void {
     this.markSegmentDamaged(groupName, copy)
+    if (!isSound) this.#damagedBefore.add(copyKey(groupName, copy))
+  }
+
+  /**
+   * Whether a group has lost its read quorum, and would have one without damage that is older than its copies.
+   * @param counts whether a copy exists and counts in quorums
+   */
+  isLostToEarlierDamage({ name, config }: WatchedGroup, counts: (copy: Copy) => boolean): boolean {
+    const current = readQuorum({ ...config, sets: config.sets.slice(0, 1) })
+    const hasQuorum = (has: (copy: Copy) => boolean): boolean =>
+      isSatisfied(current, (member) => has(config.members[member] as Copy))
+    return !hasQuorum(counts) && hasQuorum((copy) => counts(copy) || this.#damagedBefore.has(copyKey(name, copy)))
   }
 
   /** Call it when a copy is undamaged, active, and has all acknowledged log. */

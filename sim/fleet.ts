@@ -179,6 +179,16 @@ export class SimFleet {
     })
   }
 
+  /** Whether a group cannot recover, because too many of its copies were created on damaged disks. */
+  get hasGroupLostToEarlierDamage(): boolean {
+    return this.#options.watch.groups().some((group) =>
+      this.#options.faultLimits().isLostToEarlierDamage(group, (copy) => {
+        const segment = this.#segmentOf(group.segment, copy)
+        return segment !== undefined && segment.state !== 'suspect'
+      }),
+    )
+  }
+
   /** The segment of a copy; undefined while its node is down. */
   #segmentOf({ volume, group }: SegmentIdentity, { node, incarnation }: Copy): Segment | undefined {
     const found = this.nodeOf(this.hostOf(node))

@@ -16,6 +16,9 @@ export class Violation extends Error {
   }
 }
 
+/** A broken rule of liveness: nothing wrong was seen, but something did not happen. */
+export class Stall extends Violation {}
+
 export interface ModelMtr {
   /** The LSN of the previous record. */
   readonly after: Lsn

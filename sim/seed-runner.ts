@@ -4,8 +4,10 @@ import type { CopyCount } from '../src/protocol/group.ts'
 import { SimFailure } from './checks.ts'
 import type { RunResult } from './scenario.ts'
 
-/** A seed takes about 0.2 s, so one that takes this long is in an endless loop. */
-const SEED_MS_MAX = 60_000
+/** For endless loops within one event. A seed takes about 0.3 s, the longest ones a minute on a busy machine. */
+const SEED_MS_MAX = 300_000
+/** Most objects of a run are short-lived, so a larger young generation saves collections. */
+const RESOURCE_LIMITS = { maxYoungGenerationSizeMb: 192 }
 
 export interface SeedFailure {
   readonly seed: number
@@ -74,7 +76,10 @@ async function runWorker(task: WorkerTask, options: SeedsOptions): Promise<void>
 
 function runUntilEnd(task: WorkerTask, { passed, failed, seedMsMax = SEED_MS_MAX }: SeedsOptions): Promise<void> {
   return new Promise((resolve, reject) => {
-    const worker = new Worker(new URL('./seed-worker.ts', import.meta.url), { workerData: task })
+    const worker = new Worker(new URL('./seed-worker.ts', import.meta.url), {
+      workerData: task,
+      resourceLimits: RESOURCE_LIMITS,
+    })
     let current: number | undefined
     let limit: NodeJS.Timeout | undefined
     const lose = (message: string): void => {

@@ -121,6 +121,8 @@ export class SimRegistry implements Registry {
 }
 
 function shown(result: unknown): string {
-  const text = JSON.stringify(result) ?? 'nothing'
+  if (result === undefined) return 'nothing'
+  if (typeof result === 'object' && result !== null && 'version' in result) return `version ${result.version}`
+  const text = String(result)
   return text.length <= 100 ? text : `${text.slice(0, 100)}...`
 }

@@ -210,7 +210,9 @@ export class Simulation {
   /** New members may be empty, so they are not good copies until they have caught up. */
   #membersAdded(volume: VolumeId, config: GroupConfig, nodes: readonly string[]): void {
     for (const member of config.members) {
-      if (nodes.includes(member.node)) this.faultLimits.markNew(groupName(volume, config.group), member)
+      if (!nodes.includes(member.node)) continue
+      const isSound = this.fleet.isSound(this.fleet.hostOf(member.node))
+      this.faultLimits.markNew(groupName(volume, config.group), member, isSound)
     }
     this.fleet.updateGoodCopies()
   }

@@ -2,6 +2,7 @@
  * A program that writes a volume. It reports its writes and every acknowledgement to the model, and compares its reads
  * with the model.
  */
+import { VolumeError } from '../src/protocol/errors.ts'
 import { blockNumber, type Lsn, type VolumeId, volumeName } from '../src/protocol/lsn.ts'
 import type { Change } from '../src/volume/writing/change.ts'
 import type { VolumeWriter } from '../src/volume/writing/writer.ts'
@@ -81,19 +82,18 @@ export class WriterActor {
       frameBytes: swarm.writer.frameBytes,
       compressBytesMin: swarm.writer.packBytesMin,
     })
-    if (this.client.state === 'down') return
     const { epoch } = writer.volume
     const timeline = this.#model.timelineOf(epoch)
     if (timeline === undefined)
       throw new Violation('every recovery is recorded', `${volumeName(this.volume)} epoch ${epoch}`)
     this.#simulation.ledger.addWriter(this.volume, epoch, this.client.name)
+    // Also if the process has crashed while it sent its first messages: they told some nodes that the start is durable.
     timeline.acknowledge(timeline.start)
+    if (this.client.state === 'down') return
     this.#timeline = timeline
     this.#writer = writer
     this.#simulation.count('writer opened')
-    writer.onDurable((vdl) => {
-      if (this.client.state === 'up') timeline.acknowledge(vdl)
-    })
+    writer.onDurable((vdl) => timeline.acknowledge(vdl))
   }
 
   /** Reports records that the volume writes by itself (wall clock). */
@@ -232,11 +232,19 @@ export class WriterActor {
     this.#noteProgress()
     const from = timeline.head
     const blocks = new Map<number, Uint8Array>()
-    await writer.readRun(blockNumber(first), count, (bytes, index) => {
-      if (blocks.has(index))
-        throw new Violation('a read passes on each block once', `${timeline} block ${first + index}`)
-      blocks.set(index, bytes.slice())
-    })
+    try {
+      await writer.readRun(blockNumber(first), count, (bytes, index) => {
+        if (blocks.has(index))
+          throw new Violation('a read passes on each block once', `${timeline} block ${first + index}`)
+        blocks.set(index, bytes.slice())
+      })
+    } catch (error) {
+      const record = this.#simulation.watch.records.get(this.volume)
+      const isCurrent = record?.stage === 'live' && record.epoch === timeline.epoch
+      if (isCurrent && error instanceof VolumeError && error.code === 'ReadPointTooOld')
+        throw new Violation('what a writer reads is kept', `${timeline} block ${first}: ${error.message}`)
+      throw error
+    }
     if (this.client.state === 'down') return
     for (let i = 0; i < count; i++) this.#checkHead(timeline, from, first + i, blocks.get(i))
     this.#simulation.count('read at the head')

@@ -51,10 +51,11 @@ const tests = (name: string, what: string, ...groups: readonly TestFiles[]): Sta
 
 const simulation: Stage = {
   name: 'sim',
-  what: 'seeded runs of the storage protocol under faults',
+  what: 'the storage protocol under faults, with the seeds of this commit',
   run: async () => {
     if (existsSync('sim/main.ts')) {
-      return checkWithTally(['npm', 'run', '--silent', 'sim', '--', '--seeds', `${seeds()}`], 15 * MINUTE_MS)
+      const options = ['--seeds', `${seeds()}`, '--from', 'new']
+      return checkWithTally(['npm', 'run', '--silent', 'sim', '--', ...options], 15 * MINUTE_MS)
     }
     console.log('there is no sim/main.ts')
     return ONE_FAILED
