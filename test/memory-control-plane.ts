@@ -362,7 +362,7 @@ export class MemoryControlPlane implements ControlPlane {
 
   restoreSnapshot(spec: RestoreSpec, snapshot: string): Cluster {
     const { engine, engineVersion, masterUser, databaseName } = this.snapshots.available(snapshot).cluster
-    return this.createCluster({ ...spec, engine, engineVersion, masterUser, databaseName, masterPassword: '' })
+    return this.createCluster({ engineVersion, ...spec, engine, masterUser, databaseName, masterPassword: '' })
   }
 
   restoreRetained(spec: RestoreSpec, resourceId: string): Cluster {

@@ -1,4 +1,5 @@
 /** Creates a volume whose blocks come from a backup store. */
+import { setTimeout as pause } from 'node:timers/promises'
 import { blockNumber, type VolumeId } from '../protocol/lsn.ts'
 import type { VolumeGeometry, Volumes } from '../volume/volumes.ts'
 import type { VolumeWriter } from '../volume/writing/writer.ts'
@@ -8,6 +9,8 @@ import { RestoringVolume } from './restoring-volume.ts'
 
 /** Blocks are written once, so the writer does not need them again. */
 const CACHE_BYTES = 1 << 20
+/** How long a copy continues that is no longer wanted. */
+const CHECK_MS = 200
 
 /** The volume to create. */
 export interface RestoreTarget {
@@ -54,6 +57,30 @@ export async function beginRestore<T>(
     await volume.sync()
     return result
   } finally {
+    writer.close()
+  }
+}
+
+/**
+ * Copies the blocks that a volume still lacks, while no instance uses it. A repeated call continues the work.
+ * @returns false if `isWanted` has ended it
+ * @throws StoreError, VolumeError
+ */
+export async function completeRestore(volumes: Volumes, id: VolumeId, isWanted: () => boolean): Promise<boolean> {
+  if ((await volumes.restoreState(id)) === undefined) return true
+  const writer = await volumes.open(id, { cacheBytes: CACHE_BYTES })
+  let volume: RestoringVolume | undefined
+  const copied = RestoringVolume.resume(volumes, writer).then(async (resumed) => {
+    volume = resumed
+    await volume?.copyAll()
+    return true
+  })
+  try {
+    // The store may not answer for a long time.
+    while (!(await Promise.race([copied, pause(CHECK_MS, false)]))) if (!isWanted()) return false
+    return true
+  } finally {
+    volume?.stop()
     writer.close()
   }
 }

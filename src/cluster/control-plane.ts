@@ -163,8 +163,9 @@ export interface ClusterSpec extends Owned {
   readonly isTemporary?: true
 }
 
-/** Engine version, users and databases come with the data of the source cluster. */
-export type RestoreSpec = Pick<ClusterSpec, 'name' | 'account' | 'zones' | 'settings' | 'storageKey'>
+/** Users and databases come with the data of the source cluster. Only snapshots can get another engine version. */
+export type RestoreSpec = Pick<ClusterSpec, 'name' | 'account' | 'zones' | 'settings' | 'storageKey'> &
+  Partial<Pick<ClusterSpec, 'engineVersion'>>
 
 export interface InstanceSpec {
   readonly name: string
@@ -273,6 +274,7 @@ export interface ControlPlane {
   restoreCluster(spec: RestoreSpec, from: BranchPoint): Cluster
   /**
    * Creates a cluster from a snapshot. It is `creating` until its data can be used.
+   * @param spec with a later `engineVersion` than the snapshot's, the first instance upgrades the data
    * @throws ControlPlaneError `ClusterExists`, `ClusterQuota`, `SnapshotNotFound`, `SnapshotState`
    */
   restoreSnapshot(spec: RestoreSpec, snapshot: string): Cluster

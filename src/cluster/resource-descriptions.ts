@@ -127,7 +127,9 @@ export function describeCluster(
     zones,
     settings,
     pending:
-      upgrade !== undefined && 'to' in upgrade ? { ...cluster.pending, engineVersion: upgrade.to } : cluster.pending,
+      upgrade !== undefined && 'to' in upgrade && upgrade.to !== engineVersion
+        ? { ...cluster.pending, engineVersion: upgrade.to }
+        : cluster.pending,
     writerEndpoint: endpointName('writer', name, names),
     readerEndpoint: endpointName('reader', name, names),
     volume: { bytesUsed: report?.bytesUsed ?? null, ...restorableTimes(cluster, nowMs) },

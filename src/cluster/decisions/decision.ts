@@ -136,6 +136,7 @@ export function stateAfter(state: DesiredState, decision: Decision, nowMs: numbe
     case 'volume-retired':
     case 'backtrack-completed':
       return afterBacktrackDecision(state, decision, nowMs, (each) => nextRun(each, 'backtracked', 'kill'))
+    case 'upgrade-restored-data':
     case 'upgrade':
     case 'upgrade-branched':
     case 'data-upgraded':

@@ -13,6 +13,7 @@ import type { SeenInstance } from '../../host/seen-instance.ts'
 import type { InstanceReport } from '../../instance/instance-report.ts'
 import type { VolumeId } from '../../protocol/lsn.ts'
 import { clusterStatus, instanceStatus } from '../resource-descriptions.ts'
+import { sourceOf } from '../snapshots/snapshot-source.ts'
 import type { ClusterRecord } from '../store/cluster-records.ts'
 import { planCluster } from './cluster-plan.ts'
 import type { DesiredState } from './cluster-state.ts'
@@ -158,5 +159,56 @@ describe('an upgrade to another major version', () => {
       assert.equal(next[0]?.do, 'discard-branch')
       assert.equal(next.filter((step) => step.do === 'start').length, instances.length)
     }
+  })
+})
+
+describe('a snapshot that is restored into a later version', () => {
+  const BRANCH = 2 as VolumeId
+  function restored(engineVersion: string): DesiredState {
+    const { settings } = clusterRecord()
+    const own = { ...settings, parameterGroup: 'own', iamAuthentication: true }
+    const instances = ['demo-1', 'demo-2'].map((name) => {
+      const instance = instanceRecord(name, { wasAvailable: false, availableRun: 0 })
+      return { ...instance, settings: { ...instance.settings, parameterGroup: name } }
+    })
+    return { cluster: clusterRecord({ engineVersion, dataVersion: VERSION, hasData: false, settings: own }), instances }
+  }
+  const after = (state: DesiredState, ...decisions: Parameters<typeof stateAfter>[1][]): DesiredState =>
+    decisions.reduce((before, decision) => stateAfter(before, decision, 0), state)
+  const BEGIN = { kind: 'upgrade-restored-data' } as const
+  const converting = () =>
+    after(restored('18.6'), BEGIN, { kind: 'upgrade', volume: BRANCH }, { kind: 'upgrade-branched' })
+  const groupsOf = ({ cluster, instances }: DesiredState) =>
+    [cluster, ...instances].map((each) => each.settings.parameterGroup)
+
+  it('is available without instances, and its snapshots have the version of the data', () => {
+    const state = { cluster: { ...restored('18.6').cluster, writer: null }, instances: [] }
+    assert.deepEqual([plan(state), statusOf(state)], [[], 'available'])
+    const { engineVersion, hasData, settings } = sourceOf(state.cluster)
+    assert.deepEqual([engineVersion, hasData, settings.parameterGroup], [VERSION, true, 'default.aurora-postgresql17'])
+  })
+
+  it('starts no instance before the upgrade, and then only the writer', () => {
+    assert.deepEqual(plan(restored(NEXT)), [{ do: 'decide', decision: BEGIN }])
+    assert.deepEqual(plan(after(restored(NEXT), BEGIN)), [{ do: 'install-engine' }])
+    const minor = after(restored(NEXT), BEGIN, { kind: 'upgrade' })
+    assert.deepEqual(minor.cluster.upgrade, { is: 'restarting', from: VERSION })
+    for (const state of [minor, converting()]) assert.deepEqual(plan(state), [{ do: 'start', instance: 'demo-1' }])
+  })
+
+  it('keeps the parameter groups that it was created with', () => {
+    const state = after(converting(), { kind: 'data-upgraded' })
+    const { engineVersion, dataVersion, volume, formerVolumes } = state.cluster
+    assert.deepEqual([engineVersion, dataVersion, volume], ['18.6', undefined, BRANCH])
+    assert.equal(formerVolumes?.[0]?.engineVersion, VERSION)
+    assert.deepEqual(groupsOf(state), ['own', 'demo-1', 'demo-2'])
+  })
+
+  it("gets the snapshot's version, and settings that work with it, when the upgrade fails", () => {
+    const state = after(converting(), { kind: 'upgrade-failed', why: 'reg* types' }, { kind: 'upgrade-discarded' })
+    const { engineVersion, dataVersion, settings } = state.cluster
+    assert.deepEqual([engineVersion, dataVersion, settings.iamAuthentication], [VERSION, undefined, false])
+    assert.deepEqual(groupsOf(state), new Array(3).fill('default.aurora-postgresql17'))
+    assert.deepEqual(plan(state)[0], { do: 'start', instance: 'demo-1' })
   })
 })

@@ -23,9 +23,14 @@
  * | `retiring` | the cluster has the new version and the branch, and the earlier volume gets its last epoch | both are repeated |
  * | `restarting` | the writer starts, then the readers | as after any restart |
  * | `returning` | after a failure: the instances start with the earlier version, and the branch is deleted | it is repeated |
+ *
+ * A snapshot that is restored into a later version goes through the same states when the cluster has a writer. The cluster has the
+ * later version and its parameter groups from the start, and `dataVersion` says what the data is. No instance accepts clients
+ * before the upgrade has ended. If it fails, the cluster gets the version of its data.
  */
 import type { VolumeId } from '../../protocol/lsn.ts'
 import type { ClusterRecord, InstanceRecord, Upgrade } from '../store/cluster-records.ts'
+import { needsConversion, withDataVersion } from '../store/inherited.ts'
 import { isAvailable } from './availability.ts'
 import { addFormer } from './backtrack.ts'
 import type { ClusterState, DesiredState } from './cluster-state.ts'
@@ -33,6 +38,8 @@ import { failureOf } from './instance-health.ts'
 import { failsToStart } from './start-failures.ts'
 
 export type UpgradeDecision =
+  /** A cluster that was restored into a later version has a writer. */
+  | { readonly kind: 'upgrade-restored-data' }
   /** The programs are installed: the cluster uses them from now on. @param volume for the branch; only for another major version */
   | { readonly kind: 'upgrade'; readonly volume?: VolumeId }
   /** No instance runs, and the branch exists. */
@@ -55,16 +62,39 @@ function withUpgrade({ upgrade: _, ...cluster }: ClusterRecord, upgrade?: Upgrad
   return upgrade === undefined ? cluster : { ...cluster, upgrade }
 }
 
+const withoutDataVersion = ({ dataVersion: _, ...cluster }: ClusterRecord): ClusterRecord => cluster
+
+function upgradeRestoredData(state: DesiredState): DesiredState {
+  const { cluster, instances } = state
+  const writer = writerOf(state)
+  if (writer === undefined) return state
+  const groups = { cluster: cluster.settings.parameterGroup, instance: writer.settings.parameterGroup }
+  const upgrade = { is: 'installing', to: cluster.engineVersion, ...(needsConversion(cluster) && { groups }) } as const
+  return { cluster: withUpgrade(cluster, upgrade), instances }
+}
+
+/** Only for restored data: other clusters still have their earlier version when an upgrade fails. */
+function returnToDataVersion({ cluster, instances }: DesiredState): DesiredState {
+  const earlier = withDataVersion(cluster)
+  if (!needsConversion(cluster)) return { cluster: earlier, instances }
+  // The default groups of clusters and instances have the same name.
+  const { parameterGroup } = earlier.settings
+  return {
+    cluster: earlier,
+    instances: instances.map((each) => ({ ...each, settings: { ...each.settings, parameterGroup } })),
+  }
+}
+
 /** The cluster uses the programs of the new release, or stops for a new major version. */
 function begin(state: DesiredState, volume: VolumeId | undefined, nextRun: NextRun): DesiredState {
   const { cluster } = state
-  const { upgrade, engineVersion } = cluster
+  const { upgrade, engineVersion, dataVersion: from = engineVersion } = cluster
   if (upgrade?.is !== 'installing') return state
   const { to, groups } = upgrade
   const instances = state.instances.map((each) => nextRun(each, 'stop'))
   if (groups === undefined)
     return {
-      cluster: { ...withUpgrade(cluster, { is: 'restarting', from: engineVersion }), engineVersion: to },
+      cluster: { ...withUpgrade(withoutDataVersion(cluster), { is: 'restarting', from }), engineVersion: to },
       instances,
     }
   if (volume === undefined) return state
@@ -74,12 +104,13 @@ function begin(state: DesiredState, volume: VolumeId | undefined, nextRun: NextR
 /** The cluster continues on the branch. */
 function switchVolume(state: DesiredState, nowMs: number, nextRun: NextRun): DesiredState {
   const { cluster, instances } = state
-  const { upgrade, engineVersion, volume, formerVolumes = [], settings } = cluster
+  const { upgrade, dataVersion, volume, formerVolumes = [], settings } = cluster
+  const engineVersion = dataVersion ?? cluster.engineVersion
   if (upgrade?.is !== 'converting') return state
   const former = addFormer(formerVolumes, cluster, nowMs)
   return {
     cluster: {
-      ...withUpgrade(cluster, { is: 'retiring', volume }),
+      ...withUpgrade(withoutDataVersion(cluster), { is: 'retiring', volume }),
       engineVersion: upgrade.to,
       volume: upgrade.volume,
       formerVolumes: former.map((each) => ({ engineVersion, ...each })),
@@ -88,7 +119,7 @@ function switchVolume(state: DesiredState, nowMs: number, nextRun: NextRun): Des
     },
     instances: instances.map((each) => ({
       ...nextRun(each, 'stop'),
-      settings: { ...each.settings, parameterGroup: upgrade.groups.instance },
+      ...(dataVersion === undefined && { settings: { ...each.settings, parameterGroup: upgrade.groups.instance } }),
     })),
   }
 }
@@ -122,6 +153,8 @@ export function afterUpgradeDecision(
   const { cluster, instances } = state
   const { upgrade } = cluster
   switch (decision.kind) {
+    case 'upgrade-restored-data':
+      return upgradeRestoredData(state)
     case 'upgrade':
       return begin(state, decision.volume, nextRun)
     case 'upgrade-branched': {
@@ -135,7 +168,7 @@ export function afterUpgradeDecision(
     case 'earlier-volume-retired':
       return upgrade?.is === 'retiring' ? { cluster: withUpgrade(cluster, { is: 'restarting' }), instances } : state
     case 'upgrade-failed':
-      return giveUp(state, nextRun)
+      return giveUp(returnToDataVersion(state), nextRun)
     case 'upgrade-discarded':
     case 'upgrade-completed':
       return { cluster: withUpgrade(cluster), instances }
@@ -195,10 +228,12 @@ function planRestarted(state: ClusterState, from: string | undefined): UpgradeSt
 
 /** For a cluster that exists. One that is stopped completes its upgrade when it is started. */
 export function planUpgrade(state: ClusterState): UpgradeStep[] {
-  const { upgrade } = state.cluster
+  const { upgrade, dataVersion, wanted } = state.cluster
   switch (upgrade?.is) {
     case undefined:
-      return []
+      return dataVersion !== undefined && wanted === 'running' && writerOf(state)?.stage === 'live'
+        ? decide({ kind: 'upgrade-restored-data' })
+        : []
     case 'installing':
       return [{ do: 'install-engine' }]
     case 'stopping':
@@ -229,7 +264,7 @@ export function waitsForUpgrade({ name }: InstanceRecord, { cluster, instances, 
     case 'restarting':
       return name !== cluster.writer || instances.some(runsEarlierRelease)
     default:
-      return false
+      return cluster.dataVersion !== undefined
   }
 }
 

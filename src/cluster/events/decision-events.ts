@@ -101,6 +101,8 @@ export function eventsOfDecision(
       const { name, engineVersion: version } = cluster
       return [{ kind: 'upgradeFailed', of: 'cluster', name, details: { version, reason: decision.why } }]
     }
+    case 'upgrade-restored-data':
+      return [{ kind: 'clusterUpgradeStarted', of: 'cluster', name: cluster.name }]
     case 'upgrade-completed':
       return [{ kind: 'clusterUpgraded', of: 'cluster', name: cluster.name }]
     case 'key-refused': {

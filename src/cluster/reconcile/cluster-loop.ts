@@ -3,9 +3,11 @@
  * whenever something has changed and at least twice a second in any case. Decisions are committed before any step that follows
  * from them. All other steps can be repeated or interrupted, and are planned again.
  */
+
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
+import { completeRestore } from '../../backup/snapshot-restore.ts'
 import { ADDRESS_IN_USE, type InstanceHosts } from '../../host/host-agent.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { lsn, type VolumeId, volumeName } from '../../protocol/lsn.ts'
@@ -17,6 +19,7 @@ import { planCluster, type Step, stalledReaders } from '../decisions/cluster-pla
 import type { ClusterState, DesiredState } from '../decisions/cluster-state.ts'
 import { type Decision, decisionAfterRemoval } from '../decisions/decision.ts'
 import type { ClusterRecord, InstanceRecord, RestoreSource } from '../store/cluster-records.ts'
+import { needsConversion } from '../store/inherited.ts'
 import { requireSecret } from '../store/secret-texts.ts'
 import { removeVolume } from '../volumes/volume-removal.ts'
 import type { InstanceObserver } from './instance-observer.ts'
@@ -360,13 +363,17 @@ export class ClusterLoop {
 
   /** Whatever goes wrong, the cluster continues with its present release. */
   async #installUpgrade(cluster: ClusterRecord): Promise<void> {
-    const { engine, engineVersion: from, upgrade, writer, settings, isRestoring } = cluster
+    const { engine, engineVersion: from, upgrade, writer, settings, isRestoring, dataVersion } = cluster
     if (upgrade?.is !== 'installing') return
-    const { hosts, volumes } = this.#dependencies
+    const { hosts, store, volumes } = this.#dependencies
     const { to, groups } = upgrade
+    const isWanted = (): boolean => !this.#isStopped && store.cluster(this.name)?.stage === 'live'
+    // Only a complete volume can be branched, and no writer runs that would copy the rest.
+    if (needsConversion(cluster) && !(await completeRestore(volumes, cluster.volume, isWanted))) return
     try {
       await hosts.install(engine, to)
-      if (groups !== undefined) {
+      // Restored data has its snapshot, and is checked by the instance that converts it.
+      if (groups !== undefined && dataVersion === undefined) {
         if (writer === null) throw new Error('the cluster has no instance')
         if (isRestoring === true) throw new Error('its data is still being restored')
         await hosts.prepareUpgrade({ name: writer, engine, from, to, port: settings.port })

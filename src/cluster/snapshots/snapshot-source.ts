@@ -6,6 +6,7 @@ import { ControlPlaneError } from '../control-plane.ts'
 import { parameterGroup, parameterValues } from '../parameters/parameter-groups.ts'
 import { type ArnScope, arnOf } from '../resources/arn.ts'
 import type { ClusterRecord } from '../store/cluster-records.ts'
+import { withDataVersion } from '../store/inherited.ts'
 import { tagsOf } from '../store/tags.ts'
 import type { SnapshotCluster } from './snapshot.ts'
 
@@ -17,7 +18,8 @@ export interface SnapshotSource extends Omit<SnapshotCluster, 'parameterGroup' |
 }
 
 /** @throws ControlPlaneError `ClusterState` while its volume does not exist */
-export function sourceOf(cluster: ClusterRecord): SnapshotSource {
+export function sourceOf(record: ClusterRecord): SnapshotSource {
+  const cluster = withDataVersion(record)
   const { name, resourceId, createdMs, engine, engineVersion, masterUser, masterPassword, databaseName } = cluster
   const { hasData, settings, volume, stage, wanted, storageKey, account } = cluster
   if (stage !== 'live')

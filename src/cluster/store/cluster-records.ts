@@ -159,6 +159,8 @@ export interface ClusterRecord extends Owned {
   /** When a branch is deleted; undefined: never. */
   readonly expiresMs?: number
   readonly restoredFrom?: RestoreSource
+  /** The version of the snapshot, until its data is upgraded to `engineVersion` (`decisions/upgrade.ts`). */
+  readonly dataVersion?: string
   /** Its data is still being copied from the backup, while it is used. */
   readonly isRestoring?: boolean
   /** It belongs to an export: users do not see it, and nothing in it changes. */

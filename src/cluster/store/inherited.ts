@@ -1,8 +1,9 @@
+import { engineNamed } from '../../engine/engines.ts'
 import type { ClusterSpec } from '../control-plane.ts'
 import { parameterFamily } from '../parameters/parameter-family.ts'
 import { defaultGroupName } from '../parameters/parameter-groups.ts'
 import type { ClusterSettings } from '../settings/cluster-settings.ts'
-import type { BranchPoint } from './cluster-records.ts'
+import type { BranchPoint, ClusterRecord } from './cluster-records.ts'
 
 /** What a cluster has with data from before an upgrade to another major version: that version, and its default parameters. */
 export function withVersion<
@@ -11,6 +12,24 @@ export function withVersion<
   if (engineVersion === undefined) return cluster
   const parameterGroup = defaultGroupName(parameterFamily({ engine: cluster.engine, engineVersion }))
   return { ...cluster, engineVersion, settings: { ...cluster.settings, parameterGroup } }
+}
+
+/** Whether a cluster was restored into another major version, and its data is not converted yet. */
+export const needsConversion = ({ engine, engineVersion, dataVersion = engineVersion }: ClusterRecord): boolean =>
+  parameterFamily({ engine, engineVersion }) !== parameterFamily({ engine, engineVersion: dataVersion })
+
+/** Gives a cluster that was restored into a later version the version of its data, and settings that work with that. */
+export function withDataVersion(record: ClusterRecord): ClusterRecord {
+  const { dataVersion: engineVersion, ...cluster } = record
+  if (engineVersion === undefined) return record
+  const { settings } = needsConversion(record) ? withVersion(cluster, { engineVersion }) : cluster
+  const { acceptsIamTokens = false } = engineNamed(cluster.engine).selectVersion(engineVersion)
+  return {
+    ...cluster,
+    engineVersion,
+    hasData: true,
+    settings: { ...settings, iamAuthentication: settings.iamAuthentication && acceptsIamTokens },
+  }
 }
 
 /** What comes with the data of a cluster. */

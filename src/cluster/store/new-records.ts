@@ -47,16 +47,22 @@ export const newCluster = (
   ...chosen,
 })
 
-/** @param restored the snapshot that a new cluster's data comes from, and whether that contains a database */
-export const withRestoredData = (
+/** The backup that a new cluster's data comes from. */
+export interface RestoredData extends RestoreSource {
+  /** Whether it contains a database. */
+  readonly hasData: boolean
+  /** The engine version of that database; default: that of the cluster. */
+  readonly dataVersion?: string
+}
+
+export function withRestoredData(
   cluster: ClusterRecord,
-  { hasData, ...restoredFrom }: RestoreSource & { readonly hasData: boolean },
-): ClusterRecord => ({
-  ...cluster,
-  restoredFrom,
-  hasData,
-  ...(hasData ? { dataSinceMs: cluster.createdMs } : {}),
-})
+  { hasData, dataVersion = cluster.engineVersion, ...restoredFrom }: RestoredData,
+): ClusterRecord {
+  // Readers, clones and backups have to wait for the upgrade, as they wait for the first start of a new cluster.
+  if (hasData && dataVersion !== cluster.engineVersion) return { ...cluster, restoredFrom, dataVersion, hasData: false }
+  return { ...cluster, restoredFrom, hasData, ...(hasData ? { dataSinceMs: cluster.createdMs } : {}) }
+}
 
 export const newInstance = (
   { name, cluster, settings }: InstanceSpec,

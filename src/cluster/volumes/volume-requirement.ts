@@ -1,6 +1,7 @@
 /** Refuses what databases cannot do whose data is in ordinary folders (`host/data-place.ts`). */
 import { ControlPlaneError } from '../control-plane.ts'
-import type { BranchPoint } from '../store/cluster-records.ts'
+import type { ClusterChange } from '../settings/cluster-settings.ts'
+import type { BranchPoint, ClusterRecord } from '../store/cluster-records.ts'
 
 /**
  * @param databases the folder with the data of all databases; undefined: it is in volumes
@@ -18,4 +19,13 @@ export function requirePresentVersion(cluster: string, { engineVersion }: Pick<B
   if (engineVersion === undefined) return
   const problem = `${cluster} had version ${engineVersion} then, and cannot return to it`
   throw new ControlPlaneError('NotRestorable', `${problem}: create a clone or a restored cluster of that time`)
+}
+
+/** @throws ControlPlaneError `ClusterState` if the data cannot get the version that a change asks for */
+export function requireUpgradable(databases: string | undefined, cluster: ClusterRecord, change: ClusterChange): void {
+  if (change.upgradeGroups !== undefined) requireVolume(databases, 'upgrades to another major version')
+  const { name, engineVersion, dataVersion } = cluster
+  if (dataVersion === undefined || (change.engineVersion ?? engineVersion) === engineVersion) return
+  const problem = `The restored data of ${name} is not upgraded from ${dataVersion} to ${engineVersion} yet`
+  throw new ControlPlaneError('ClusterState', `${problem}: create an instance first.`)
 }
