@@ -1,5 +1,6 @@
 /** `borealis up`: checks the arguments. Only the process that runs the region loads its modules. */
 
+import { offerAddedServers } from '../engine/added-servers.ts'
 import type { EngineKind } from '../engine/engine.ts'
 import { ENGINES, engineNamed } from '../engine/engines.ts'
 import type { Home } from '../host/home.ts'
@@ -29,6 +30,7 @@ export async function run(home: Home, { values }: Input<typeof definition>): Pro
   const copies = values.copies === undefined ? undefined : parseCopies(values.copies)
   const engine = engineNamed(values.engine)
   if (values['engine-path'] !== undefined) process.env[pathVariableOf(engine)] = parsePath(values['engine-path'])
+  offerAddedServers(home.root)
   const options: UpOptions = {
     home,
     demo: !values['no-demo'],

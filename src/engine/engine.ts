@@ -9,6 +9,7 @@
  * To add an engine: implement `EngineKind` in a folder of its own, and add it to the list in `engines.ts`.
  */
 import type { ActivityLog } from './activity-log.ts'
+import type { AddedServers } from './added-servers.ts'
 import type { DatabaseEngine, EngineEvents, EngineInstance } from './database-engine.ts'
 import type { FileRules } from './file-rules.ts'
 import type { InvalidValue, ParameterDefinitions } from './parameter-definition.ts'
@@ -26,6 +27,8 @@ export interface EngineVersion {
   readonly description: string
   /** Whether users can log in with tokens of IAM. */
   readonly acceptsIamTokens?: boolean
+  /** When the user has added its server. What is known about an earlier server does not apply to this one. */
+  readonly addedMs?: number
 }
 
 /** `EngineVersion.name` */
@@ -119,6 +122,8 @@ export interface EngineKind {
   readonly client: ClientProgram
   /** The environment variable that names an installed server to use instead of packages. `up --engine-path` sets it. */
   readonly pathVariable?: string
+  /** Only engines to which users can add their own servers have it. */
+  readonly addedServers?: () => Promise<AddedServers>
   /**
    * Whether the first bytes of a connection are a request to cancel a query in another session, which load balancers have to
    * send to all members of an endpoint. It must be false for clients of other engines.

@@ -23,10 +23,14 @@ export async function makeTemporaryFolder(path: string): Promise<string> {
   return realpath(await mkdtemp(join(parent, TEMPORARY)))
 }
 
+/** Writes the file system of a folder to its disk: a power cut must not leave names without content. */
+export async function syncFolder(folder: string): Promise<void> {
+  await runProgram('sync', ['-f', folder], { deadlineMs: SYNC_DEADLINE_MS })
+}
+
 /** Renames a complete folder to its path. If another process was faster, its folder has the same content and stays. */
 export async function moveIntoPlace(finished: string, path: string): Promise<void> {
-  // A power cut must not leave names without content.
-  await runProgram('sync', ['-f', finished], { deadlineMs: SYNC_DEADLINE_MS })
+  await syncFolder(finished)
   try {
     await rename(finished, path)
   } catch (error) {

@@ -36,13 +36,14 @@ export class EngineParameters {
     this.#home = home
   }
 
-  /** The engine is queried once for each family. @throws EngineError */
+  /** The engine is queried once for each family, and again when the user has replaced its server. @throws EngineError */
   definitions(family: string): Promise<ParameterDefinitions> {
-    const known = this.#definitions.get(family)
+    const key = `${family} ${findFamily(family)?.version.addedMs}`
+    const known = this.#definitions.get(key)
     if (known !== undefined) return known
     const loading = this.#load(family)
-    this.#definitions.set(family, loading)
-    loading.catch(() => this.#definitions.delete(family))
+    this.#definitions.set(key, loading)
+    loading.catch(() => this.#definitions.delete(key))
     return loading
   }
 

@@ -1,6 +1,9 @@
 /** MySQL as an engine of clusters. What takes time to load is imported by the functions that need it. */
+import { statSync } from 'node:fs'
+import { homeOfAddedServers } from '../added-servers.ts'
 import type { EngineKind, EngineVersion } from '../engine.ts'
 import { MYSQL_CLIENT } from './client-program.ts'
+import { addedFolder } from './installation/server-records.ts'
 import { MYSQL_ACTIVITY } from './logs/activity-log.ts'
 import { MYSQL_LOG_EXPORTS } from './logs/log-exports.ts'
 import { logCategory } from './logs/log-files.ts'
@@ -12,12 +15,19 @@ import { availableVersions, type MysqlVersion, selectVersion } from './versions.
 
 const NAME = 'aurora-mysql'
 
+function timeOfAddition(series: string): Pick<EngineVersion, 'addedMs'> {
+  const home = homeOfAddedServers()
+  const stats = home === undefined ? undefined : statSync(addedFolder(home, series), { throwIfNoEntry: false })
+  return stats === undefined ? {} : { addedMs: stats.ctimeMs }
+}
+
 const shown = ({ series, name }: MysqlVersion): EngineVersion => ({
   name,
   major: series,
   family: `${NAME}${series}`,
   description: `Aurora MySQL (compatible with MySQL ${series})`,
   acceptsIamTokens: true,
+  ...timeOfAddition(series),
 })
 
 async function installed(home: string, version: string) {
@@ -39,6 +49,7 @@ export const MYSQL: EngineKind = {
   defaultDatabase: null,
   client: MYSQL_CLIENT,
   pathVariable: 'BOREALIS_MYSQL',
+  addedServers: async () => (await import('./installation/added-servers.ts')).MYSQL_SERVERS,
   // Clients of MySQL cancel queries with `KILL QUERY` in another session.
   isCancelRequest: () => false,
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { hostServer, packagedSeries, parseServerVersion, seriesOf, versionOf } from './versions.ts'
+import { hostServer, packagedSeries, parseServerRelease, seriesOf, versionOf } from './versions.ts'
 
 describe('versions of MySQL', () => {
   it('have the name of an Aurora release only for 8.0', () => {
@@ -15,13 +15,14 @@ describe('versions of MySQL', () => {
     assert.equal(packagedSeries({ ids: ['debian'], release: '12' }), '9.7')
   })
 
-  it('are read from the server, which must be MySQL 8.0 or later', () => {
+  it('are read from the server, which must be MySQL 8.0.30 or later', () => {
     const output = (version: string) => `/usr/sbin/mysqld  Ver ${version} for Linux on x86_64 (MySQL Community Server)`
-    assert.equal(parseServerVersion(output('8.0.43')), '8.0')
-    assert.equal(parseServerVersion(output('8.4.6-6')), '8.4')
-    assert.throws(() => parseServerVersion(output('5.7.44')), { code: 'NotInstalled' })
-    assert.throws(() => parseServerVersion(output('10.11.18-MariaDB')), { code: 'NotInstalled' })
-    assert.throws(() => parseServerVersion('bash'), { code: 'NotInstalled' })
+    assert.equal(parseServerRelease(output('8.0.43')), '8.0.43')
+    assert.equal(parseServerRelease(output('8.4.6-6')), '8.4.6')
+    assert.throws(() => parseServerRelease(output('8.0.29')), /8\.0\.30 or later is needed, not MySQL 8\.0\.29/)
+    assert.throws(() => parseServerRelease(output('5.7.44')), { code: 'NotInstalled' })
+    assert.throws(() => parseServerRelease(output('10.11.18-MariaDB')), { code: 'NotInstalled' })
+    assert.throws(() => parseServerRelease('bash'), { code: 'NotInstalled' })
   })
 
   it('are not read from a program that fails', () => {

@@ -1,13 +1,16 @@
 /**
- * The versions of MySQL that this host can run: the one of its distribution's packages, and that of a server which is already
- * there (`BOREALIS_MYSQL`). A version is a release series, such as 9.7: package repositories only have its latest release, and
+ * The versions of MySQL that this host can run: the one of its distribution's packages, and those of servers that the user has
+ * added or named (`BOREALIS_MYSQL`). A version is a release series, such as 9.7: package repositories only have its latest release, and
  * MySQL opens data of earlier releases of a series.
  */
 import { spawnSync } from 'node:child_process'
-import { existsSync, readFileSync, statSync } from 'node:fs'
+import { closeSync, existsSync, openSync, readFileSync, readSync, statSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
+import type { Account } from '../../system/account.ts'
+import { homeOfAddedServers } from '../added-servers.ts'
 import { EngineError } from '../engine-error.ts'
 import { type Distribution, parseDistribution } from '../packages/package-source.ts'
+import { type HostServer, seriesInHome } from './installation/server-records.ts'
 
 /** `9.7` */
 export type Series = string
@@ -25,6 +28,12 @@ export const versionOf = (series: Series): MysqlVersion => ({
   series,
   name: series === '8.0' ? `${series}.mysql_aurora.${AURORA_RELEASE}` : series,
 })
+
+/** Compares releases or series: negative when `a` is earlier. */
+export function compareReleases(a: string, b: string): number {
+  const [first, second] = [a, b].map((each) => each.split('.').map(Number))
+  return first!.map((part, i) => part - (second![i] ?? 0)).find((difference) => difference !== 0) ?? 0
+}
 
 /** @param name `EngineVersion.name` of this or an earlier release of Borealis */
 export const seriesOf = (name: string): Series => name.split('.').slice(0, 2).join('.')
@@ -48,37 +57,66 @@ export function hostDistribution(): Distribution {
 const hasPackageClient = (): boolean =>
   (process.env.PATH ?? '').split(delimiter).some((folder) => existsSync(join(folder, 'apt-get')))
 
-/** A server that the user has installed. */
-export interface HostServer {
-  readonly program: string
-  readonly series: Series
-}
+const isFile = (path: string): boolean => existsSync(path) && statSync(path).isFile()
 
-/** @param path of mysqld, or of the folder that MySQL is installed in */
+/** @param folder that MySQL is installed in */
+export const serverProgramIn = (folder: string): string | undefined =>
+  ['bin/mysqld', 'sbin/mysqld', 'libexec/mysqld'].map((name) => join(folder, name)).find(isFile)
+
+/** @param path of mysqld, of its folder, or of the folder that MySQL is installed in @throws EngineError `NotInstalled` */
 export function findServerProgram(path: string): string {
-  const candidates = [path, ...['bin/mysqld', 'sbin/mysqld', 'libexec/mysqld'].map((name) => join(path, name))]
-  const program = candidates.find((each) => statSync(each, { throwIfNoEntry: false })?.isFile())
-  if (program === undefined) throw new EngineError('NotInstalled', `BOREALIS_MYSQL: there is no mysqld in ${path}`)
+  const program = [path, join(path, 'mysqld')].find(isFile) ?? serverProgramIn(path)
+  if (program === undefined) throw new EngineError('NotInstalled', `there is no mysqld in ${path}`)
   return program
 }
 
+/** The first release with `innodb_redo_log_capacity`, which every instance sets. */
+const RELEASE_MIN = '8.0.30'
+
 /** @param output of `mysqld --version`: `/usr/sbin/mysqld  Ver 8.0.43 for Linux on x86_64 (MySQL Community Server - GPL)` */
-export function parseServerVersion(output: string): Series {
-  const [, series] = /\bVer (\d+\.\d+)\.\d+/.exec(output) ?? []
-  if (series === undefined || /mariadb/i.test(output) || Number(series) < 8)
-    throw new EngineError('NotInstalled', `BOREALIS_MYSQL: MySQL 8.0 or later is needed, not ${output.trim()}`)
-  return series
+export function parseServerRelease(output: string): string {
+  const [, release, suffix = ''] = /\bVer (\d+\.\d+\.\d+)(.*)/.exec(output) ?? []
+  const isMariadb = /mariadb/i.test(suffix)
+  if (release !== undefined && !isMariadb && compareReleases(release, RELEASE_MIN) >= 0) return release
+  const found = release === undefined ? 'another program' : `${isMariadb ? 'MariaDB' : 'MySQL'} ${release}`
+  throw new EngineError('NotInstalled', `MySQL ${RELEASE_MIN} or later is needed, not ${found}`)
 }
 
-/** @throws EngineError `NotInstalled` for a file that is no program, or whose libraries are missing */
-function versionOutput(program: string): string {
-  const { error, status, stdout, stderr } = spawnSync(program, ['--no-defaults', '--version'], {
+/** @throws EngineError `NotInstalled` for a file that is no server for this machine, or whose libraries are missing */
+export function serverRelease([program, ...first]: readonly [string, ...string[]], account?: Account): string {
+  const { error, status, stdout, stderr } = spawnSync(program, [...first, '--no-defaults', '--version'], {
     encoding: 'utf8',
     timeout: VERSION_DEADLINE_MS,
+    killSignal: 'SIGKILL',
+    cwd: '/',
+    ...account,
   })
-  if (status === 0) return stdout
-  const problem = error?.message ?? (stderr.trim().split('\n')[0] || `it exited with status ${status}`)
-  throw new EngineError('NotInstalled', `BOREALIS_MYSQL: ${program} cannot run: ${problem}`)
+  if (status === 0) return parseServerRelease(stdout)
+  const [line = ''] = (error?.message ?? stderr).trim().split('\n')
+  const [, library] = /shared libraries: (\S+): cannot open/.exec(line) ?? []
+  const problem =
+    library === undefined
+      ? (foreignFormat(program) ?? (line || `it exited with status ${status}`))
+      : `install the library ${library}`
+  throw new EngineError('NotInstalled', `${program} cannot run: ${problem}`)
+}
+
+/** `e_machine` of ELF files, by `process.arch`. */
+const MACHINES: Readonly<Record<string, number>> = { x64: 62, arm64: 183 }
+
+/** @returns why a program is not for this machine; the kernel's refusal only shows as a syntax error of the shell */
+function foreignFormat(program: string): string | undefined {
+  const header = Buffer.alloc(20)
+  const file = openSync(program, 'r')
+  try {
+    readSync(file, header)
+  } finally {
+    closeSync(file)
+  }
+  const start = header.toString('latin1', 0, 4)
+  if (start.startsWith('#!') || (start === '\x7fELF' && header.readUInt16LE(18) === MACHINES[process.arch]))
+    return undefined
+  return `it is no program for Linux on ${process.arch}`
 }
 
 let known: { readonly path: string; readonly server: HostServer } | undefined
@@ -86,18 +124,24 @@ let known: { readonly path: string; readonly server: HostServer } | undefined
 /** @returns undefined unless `BOREALIS_MYSQL` is set @throws EngineError `NotInstalled` when there is no such server */
 export function hostServer(path = process.env.BOREALIS_MYSQL): HostServer | undefined {
   if (path === undefined || path === '') return undefined
-  if (known?.path !== path) {
+  if (known?.path === path) return known.server
+  try {
     const program = findServerProgram(path)
-    known = { path, server: { program, series: parseServerVersion(versionOutput(program)) } }
+    known = { path, server: { program, series: seriesOf(serverRelease([program])) } }
+    return known.server
+  } catch (cause) {
+    throw new EngineError('NotInstalled', `BOREALIS_MYSQL: ${(cause as Error).message}`, { cause })
   }
-  return known.server
 }
+
+/** undefined: this host cannot install packages. */
+const seriesOfPackages = (): Series | undefined => (hasPackageClient() ? packagedSeries(hostDistribution()) : undefined)
 
 /** Oldest first. @throws EngineError when `BOREALIS_MYSQL` is wrong */
 function knownVersions(): readonly MysqlVersion[] {
-  const packaged = hasPackageClient() ? [packagedSeries(hostDistribution())] : []
-  const series = new Set([...packaged, ...[hostServer()?.series ?? []].flat()])
-  return [...series].sort((a, b) => Number(a) - Number(b)).map(versionOf)
+  const home = homeOfAddedServers()
+  const all = [seriesOfPackages(), hostServer()?.series, ...(home === undefined ? [] : seriesInHome(home))]
+  return [...new Set(all.filter((series) => series !== undefined))].sort(compareReleases).map(versionOf)
 }
 
 export function availableVersions(): readonly MysqlVersion[] {
@@ -109,14 +153,14 @@ export function availableVersions(): readonly MysqlVersion[] {
   }
 }
 
-const HOW_TO_INSTALL = 'install MySQL 8.0 or later, and set BOREALIS_MYSQL to the path of its mysqld'
+const HOW_TO_INSTALL = 'add a server with borealis engine add mysql --from FILE_OR_FOLDER'
 
-/** @param wanted a name or series; the host's own server, or else that of the packages, when it is not given */
+/** @param wanted a name or series; without it, that of `BOREALIS_MYSQL`, or of the packages, or the latest one */
 export function selectVersion(wanted?: string): MysqlVersion {
   const available = knownVersions()
   const found =
     wanted === undefined
-      ? (available.find(({ series }) => series === hostServer()?.series) ?? available.at(-1))
+      ? (available.find(({ series }) => series === (hostServer()?.series ?? seriesOfPackages())) ?? available.at(-1))
       : available.find(({ series, name }) => wanted === series || wanted === name)
   if (found !== undefined) return found
   if (available.length === 0) throw new EngineError('UnknownVersion', `MySQL is not available: ${HOW_TO_INSTALL}`)

@@ -1,5 +1,5 @@
 /** Gives servers the variables `aurora_version` and `aurora_server_id`, by which clients recognise Aurora. */
-import { existsSync } from 'node:fs'
+import { existsSync, statSync } from 'node:fs'
 import { rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { runProgram } from '../../program.ts'
@@ -13,8 +13,9 @@ const VERSION_DEADLINE_MS = 30_000
 /** @returns whether the plugin is in the folder, where it is created if necessary. Several processes may do so at once */
 async function ensurePlugin({ server }: MysqlInstallation, folder: string): Promise<boolean> {
   const path = join(folder, FILE)
-  if (existsSync(path)) return true
   const [program, ...first] = server
+  // The plugin is made for one release, and an installed server may have been updated.
+  if (existsSync(path) && statSync(path).mtimeMs >= statSync(program).ctimeMs) return true
   const { output } = await runProgram(program, [...first, '--no-defaults', '--version'], {
     deadlineMs: VERSION_DEADLINE_MS,
   })
@@ -31,7 +32,7 @@ async function ensurePlugin({ server }: MysqlInstallation, folder: string): Prom
 }
 
 /**
- * Options for a server of the installation. A server that the user has installed has no such variables, since its plugin folder
+ * Options for a server of the installation. A server that `BOREALIS_MYSQL` names has no such variables, since its plugin folder
  * is not ours.
  */
 export async function auroraVariables(

@@ -1,33 +1,32 @@
 /**
- * MySQL's programs: installed from packages into `<home>/engines/mysql-SERIES`, or those of a server that the user has
- * installed, whose path is then recorded there. Afterwards no network is needed.
+ * MySQL's programs: installed from packages, or those of a server that the user has added or named (`server-records.ts`).
+ * Afterwards no network is needed.
  */
 import { existsSync } from 'node:fs'
-import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { mkdir, readdir, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { Account } from '../../../system/account.ts'
 import { EngineError } from '../../engine-error.ts'
-import { enginesFolder } from '../../engines-folder.ts'
 import { makeTemporaryFolder, moveIntoPlace } from '../../installation-folder.ts'
 import { PackageClient } from '../../packages/package-client.ts'
 import { debianSource, HOST_REPOSITORIES, hostRepositories, type PackageSource } from '../../packages/package-source.ts'
 import { PrivatePrograms } from '../../packages/private-programs.ts'
 import { runProgram } from '../../program.ts'
 import { checkReachable } from '../../reachable-paths.ts'
-import { type HostServer, hostDistribution, hostServer, type MysqlVersion, seriesOf } from '../versions.ts'
+import { hostDistribution, hostServer, type MysqlVersion, seriesOf } from '../versions.ts'
+import { addedInstallation, presentRelease } from './added-installation.ts'
+import type { CommandLine, MysqlInstallation } from './mysql-installation.ts'
+import {
+  addedFolder,
+  addedServer,
+  HOST_SERVER_FILE,
+  type HostServer,
+  recordedHostServer,
+  seriesFolder,
+} from './server-records.ts'
 
-export interface MysqlInstallation {
-  readonly version: MysqlVersion
-  /** In the home. */
-  readonly folder: string
-  /** The command line of mysqld, to which options are appended. */
-  readonly server: readonly [string, ...string[]]
-  /** Options that say where its files are. */
-  readonly options: Readonly<Record<string, string>>
-}
+export type { MysqlInstallation }
 
-/** Where a server of the user is recorded. */
-const HOST_SERVER_FILE = 'host-server.json'
 const SERVER = 'usr/sbin/mysqld'
 
 /** Only scripts that are not used here need it. */
@@ -36,13 +35,6 @@ const OMITTED_PACKAGES = ['perl']
 const PROGRAMS_FOLDER = 'usr/bin'
 /** The others are not used here, and take 90 MB. */
 const CLIENT_PROGRAMS = ['innochecksum', 'mysql', 'mysql_tzinfo_to_sql', 'mysqlbinlog', 'mysqlcheck', 'mysqldump']
-
-const CLIENT_OPTIONS: Readonly<Record<string, readonly string[]>> = {
-  // Recent releases refuse commands such as `\G` otherwise; earlier ones do not know the option.
-  mysql: ['--loose-commands=1'],
-  // Otherwise a dump turns the binary log off, which the master user of another cluster must not do.
-  mysqldump: ['--set-gtid-purged=OFF'],
-}
 
 export async function packageSource(): Promise<PackageSource> {
   if (hostDistribution().ids[0] === 'ubuntu') return HOST_REPOSITORIES
@@ -93,17 +85,24 @@ async function recordHostServer(folder: string, server: HostServer): Promise<voi
   }
 }
 
-async function recordedServer(folder: string): Promise<HostServer | undefined> {
-  const text = await readFile(join(folder, HOST_SERVER_FILE), 'utf8').catch(() => undefined)
-  return text === undefined ? undefined : (JSON.parse(text) as HostServer)
+function hostInstallation(folder: string, { program }: HostServer, version: MysqlVersion): MysqlInstallation {
+  const findProgram = (name: string): CommandLine | undefined => {
+    const path = join(dirname(program), '..', 'bin', name)
+    return existsSync(path) ? [path] : undefined
+  }
+  return { version, folder, cacheKey: version.series, server: [program], findProgram, options: {} }
 }
 
 function privateInstallation(folder: string, version: MysqlVersion): MysqlInstallation {
   const share = join(folder, 'usr', 'share', 'mysql')
+  const programs = new PrivatePrograms(folder)
   return {
     version,
     folder,
-    server: new PrivatePrograms(folder).command(SERVER),
+    cacheKey: version.series,
+    server: programs.command(SERVER),
+    findProgram: (name) =>
+      existsSync(join(folder, PROGRAMS_FOLDER, name)) ? programs.command(join(PROGRAMS_FOLDER, name)) : undefined,
     options: {
       basedir: join(folder, 'usr'),
       'lc-messages-dir': share,
@@ -111,6 +110,33 @@ function privateInstallation(folder: string, version: MysqlVersion): MysqlInstal
       'plugin-dir': join(folder, 'usr', 'lib', 'mysql', 'plugin'),
     },
   }
+}
+
+/** @returns the server that the home has for the version, whatever `BOREALIS_MYSQL` says; undefined: it has none */
+export function findInstallation(home: string, version: MysqlVersion): MysqlInstallation | undefined {
+  const { series } = version
+  const added = addedServer(home, series)
+  if (added !== undefined) return addedInstallation(addedFolder(home, series), added, version)
+  const folder = seriesFolder(home, series)
+  const recorded = recordedHostServer(home, series)
+  if (recorded !== undefined) return hostInstallation(folder, recorded, version)
+  return existsSync(join(folder, SERVER)) ? privateInstallation(folder, version) : undefined
+}
+
+async function ensureInstallation(home: string, version: MysqlVersion): Promise<MysqlInstallation> {
+  const { series } = version
+  const folder = seriesFolder(home, series)
+  const named = hostServer()
+  if (named?.series === series) {
+    if (named.program !== recordedHostServer(home, series)?.program) await recordHostServer(folder, named)
+    return hostInstallation(folder, named, version)
+  }
+  const added = addedServer(home, series)
+  if (added !== undefined) await presentRelease(addedFolder(home, series), added)
+  const found = findInstallation(home, version)
+  if (found !== undefined) return found
+  await installPackages(folder, version)
+  return privateInstallation(folder, version)
 }
 
 /**
@@ -124,37 +150,28 @@ export async function installMysql(
   name: string,
   account: Account | undefined,
 ): Promise<MysqlInstallation> {
-  const version = { series: seriesOf(name), name }
-  const folder = join(enginesFolder(home), `mysql-${version.series}`)
-  const wanted = hostServer()
-  const recorded = await recordedServer(folder)
-  if (wanted?.series === version.series && wanted.program !== recorded?.program) await recordHostServer(folder, wanted)
-  const server = wanted?.series === version.series ? wanted : recorded
-  if (server !== undefined) {
-    if (!existsSync(server.program))
-      throw new EngineError('NotInstalled', `${server.program} no longer exists: set BOREALIS_MYSQL to another mysqld`)
-    await checkReachable([server.program], account)
-    return { version, folder, server: [server.program], options: {} }
-  }
-  if (!existsSync(join(folder, SERVER))) await installPackages(folder, version)
-  await checkReachable([join(folder, SERVER)], account)
-  return privateInstallation(folder, version)
+  const installation = await ensureInstallation(home, { series: seriesOf(name), name })
+  const [program] = installation.server
+  if (!existsSync(program))
+    throw new EngineError('NotInstalled', `${program} no longer exists: set BOREALIS_MYSQL to another mysqld`)
+  await checkReachable([program], account)
+  return installation
 }
 
+/** Options that depend on the client's release, each with the text by which its help shows that it knows the option. */
+const CLIENT_OPTIONS = [
+  { option: '--ssl-mode=VERIFY_IDENTITY', known: '--ssl-mode' },
+  // Recent releases refuse commands such as `\G` otherwise.
+  { option: '--commands=1', known: '--commands' },
+  // Otherwise a dump turns the binary log off, which the master user of another cluster must not do.
+  { option: '--set-gtid-purged=OFF', known: '--set-gtid-purged' },
+]
+
 /** @param name `EngineVersion.name` @returns the command line of a client program of the server's version; undefined: there is none */
-export async function installedClient(
-  home: string,
-  name: string,
-  program: string,
-): Promise<readonly [string, ...string[]] | undefined> {
-  const folder = join(enginesFolder(home), `mysql-${seriesOf(name)}`)
-  const server = await recordedServer(folder)
-  if (server !== undefined) {
-    const path = join(dirname(server.program), '..', 'bin', program)
-    return existsSync(path) ? [path] : undefined
-  }
-  const path = join(PROGRAMS_FOLDER, program)
-  if (!existsSync(join(folder, path))) return undefined
-  const options = CLIENT_OPTIONS[program] ?? []
-  return [...new PrivatePrograms(folder).command(path), '--ssl-mode=VERIFY_IDENTITY', ...options]
+export async function installedClient(home: string, name: string, program: string): Promise<CommandLine | undefined> {
+  const command = findInstallation(home, { series: seriesOf(name), name })?.findProgram(program)
+  if (command === undefined) return undefined
+  const [path, ...first] = command
+  const { output } = await runProgram(path, [...first, '--no-defaults', '--help'], { deadlineMs: 30_000 })
+  return [...command, ...CLIENT_OPTIONS.filter(({ known }) => output.includes(known)).map(({ option }) => option)]
 }

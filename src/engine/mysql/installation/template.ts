@@ -84,7 +84,7 @@ export async function ensureTemplate(installation: MysqlInstallation, hasLowerCa
   const hash = createHash('sha256')
     .update(JSON.stringify([fixedOptions(hasLowerCaseNames), FIRST_STATEMENTS]))
     .digest('hex')
-  const folder = join(dirname(installation.folder), `mysql-template-${installation.version.series}-${hash.slice(0, 8)}`)
+  const folder = join(dirname(installation.folder), `mysql-template-${installation.cacheKey}-${hash.slice(0, 8)}`)
   if (existsSync(join(folder, DATABASE_FILE))) return folder
   const temporary = await makeTemporaryFolder(folder)
   try {

@@ -1,7 +1,6 @@
 /** Fills MySQL's tables of time zones from those of the host, so that names such as `Europe/Berlin` work. */
 import { existsSync } from 'node:fs'
-import { dirname, join } from 'node:path'
-import { PrivatePrograms } from '../../packages/private-programs.ts'
+import { engineAccount } from '../../../system/account.ts'
 import { runProgram } from '../../program.ts'
 import type { MysqlInstallation } from './installation.ts'
 
@@ -24,19 +23,13 @@ export function withoutRepeatedZones(statements: string): string {
   return text.trimEnd().endsWith('COMMIT;') ? text : `${text}COMMIT;\n`
 }
 
-function programOf({ folder, options, server }: MysqlInstallation): readonly [string, ...string[]] | undefined {
-  const isPrivate = options.basedir !== undefined
-  const path = isPrivate ? join('usr/bin', PROGRAM) : join(dirname(server[0]), '..', 'bin', PROGRAM)
-  if (!existsSync(isPrivate ? join(folder, path) : path)) return undefined
-  return isPrivate ? new PrivatePrograms(folder).command(path) : [path]
-}
-
 /** @returns statements for the schema `mysql`; none if the host has no time zones */
 export async function timeZoneStatements(installation: MysqlInstallation): Promise<string> {
-  const command = programOf(installation)
+  const command = installation.findProgram(PROGRAM)
   if (command === undefined || !existsSync(ZONES)) return ''
   const [program, ...first] = command
   const { status, output } = await runProgram(program, [...first, ZONES], {
+    account: engineAccount(),
     deadlineMs: DEADLINE_MS,
     outputCharsMax: OUTPUT_CHARS_MAX,
   })

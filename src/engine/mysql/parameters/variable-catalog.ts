@@ -134,7 +134,7 @@ async function inspect(installation: MysqlInstallation, folder: string): Promise
 
 /** @throws EngineError */
 export async function serverVariables(installation: MysqlInstallation): Promise<readonly ServerVariable[]> {
-  const path = join(dirname(installation.folder), `mysql-variables-${installation.version.series}-${FORMAT}`)
+  const path = join(dirname(installation.folder), `mysql-variables-${installation.cacheKey}-${FORMAT}`)
   const file = 'variables.json'
   const known = await readFile(join(path, file), 'utf8').catch(() => undefined)
   if (known !== undefined) return JSON.parse(known) as readonly ServerVariable[]

@@ -1,0 +1,44 @@
+import { ENGINES } from '../../engine/engines.ts'
+import type { GroupDefinition } from '../usage/definition.ts'
+import { choiceText } from '../usage/suggestion.ts'
+
+/** The engines to which users can add servers. */
+export const ADDABLE = ENGINES.filter(({ addedServers }) => addedServers !== undefined).map(
+  ({ shortName }) => shortName,
+)
+
+const ENGINE = { name: 'ENGINE', text: choiceText(ADDABLE.map((name) => `\`${name}\``)), completes: ADDABLE } as const
+const page = 'mysql.md#other-versions'
+
+export const definition = {
+  summary: 'add, list and remove versions of database engines',
+  subcommands: {
+    add: {
+      summary: 'add a version from an archive or an installed server',
+      details:
+        'The server is tried first. A running region offers it at once. It replaces another release of the same version, whose clusters must be stopped for that.',
+      arguments: [ENGINE],
+      options: {
+        from: {
+          value: 'FILE_OR_FOLDER',
+          text: 'an official archive for Linux, which is unpacked into the home, or the folder or program of an installed server, which stays where it is',
+          isRequired: true,
+          completes: 'path',
+        },
+      },
+      examples: [
+        'engine add mysql --from mysql-8.0.43-linux-glibc2.28-x86_64.tar.xz',
+        'engine add mysql --from /opt/mysql-8.4',
+      ],
+      page,
+    },
+    list: { summary: 'list the versions that clusters can have', examples: ['engine list'], page },
+    remove: {
+      summary: 'remove a version that no cluster or backup needs',
+      details: 'Only files in the home are deleted.',
+      arguments: [ENGINE, { name: 'VERSION', text: 'a version or release, as `engine list` shows it' }],
+      examples: ['engine remove mysql 8.0'],
+      page,
+    },
+  },
+} as const satisfies GroupDefinition

@@ -1,0 +1,46 @@
+/** The interface by which users add their own builds of an engine's server to a home: `borealis engine`. */
+
+/** Names of a version, as in `EngineVersion`. */
+export interface AddedVersion {
+  readonly name: string
+  readonly major: string
+}
+
+export interface ServerOrigin {
+  /** `8.0.43`; undefined: it is not known without running or installing the server. */
+  readonly release: string | undefined
+  /** The archive or program that it comes from; undefined: packages. */
+  readonly path: string | undefined
+}
+
+export interface Addition {
+  /** An archive, a folder in which a server is installed, or its program. */
+  readonly from: string
+  readonly signal: AbortSignal
+  say(line: string): void
+  /**
+   * Throws if the server must not become that of its version. Is called early, and again immediately before the change.
+   * @param laterRelease the release that the version has now, if that is later than the new one
+   */
+  check(version: AddedVersion, laterRelease: string | undefined): Promise<void>
+}
+
+/** A version has one server. Operations that throw have changed nothing. */
+export interface AddedServers {
+  /** @param version `EngineVersion.name` */
+  originOf(home: string, version: string): ServerOrigin
+  /** Tries the server, and replaces the one that its version had. @throws EngineError */
+  add(home: string, addition: Addition): Promise<AddedVersion>
+  /** Deletes the server's files in the home. The caller has checked that nothing needs the version. @throws EngineError */
+  remove(home: string, version: string): Promise<void>
+}
+
+let offeredHome: string | undefined
+
+/** Makes `EngineKind.versions` include the servers that were added to this home. A process serves one home. */
+export function offerAddedServers(home: string): void {
+  offeredHome = home
+}
+
+/** undefined: this process knows no added servers. */
+export const homeOfAddedServers = (): string | undefined => offeredHome

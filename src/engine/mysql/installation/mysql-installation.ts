@@ -1,0 +1,17 @@
+import type { MysqlVersion } from '../versions.ts'
+
+/** A program with its first arguments, to which others are appended. */
+export type CommandLine = readonly [string, ...string[]]
+
+export interface MysqlInstallation {
+  readonly version: MysqlVersion
+  /** In the home. */
+  readonly folder: string
+  /** Part of the names of its templates and its list of variables, which other builds cannot use. */
+  readonly cacheKey: string
+  readonly server: CommandLine
+  /** @param name such as `mysqldump` @returns undefined when the installation does not have the program */
+  findProgram(name: string): CommandLine | undefined
+  /** Options that say where its files are. */
+  readonly options: Readonly<Record<string, string>>
+}
