@@ -18,7 +18,7 @@ import { engineHome } from './postgres-instance.ts'
 const mysql = engineNamed('mysql')
 
 const validity = { nowMs: Date.now(), days: 1 }
-const authority = createAuthority('Borealis tests', validity)
+export const authority = createAuthority('Borealis tests', validity)
 const ADDRESS = `127.${128 + (process.pid % 64)}.${(process.pid >> 6) % 256}.1`
 const PORT = 13_306
 /** For clients that cannot verify an address. */

@@ -4,10 +4,13 @@ import { after, before, describe, it } from 'node:test'
 import { LoginServer } from '../src/api/rds-db/login-server.ts'
 import { refusalOfLogin } from '../src/api/rds-db/login-token.ts'
 import { accessKeys } from '../src/cluster/store/account.ts'
+import { LOGIN_SERVER_HOST } from '../src/engine/login-server-address.ts'
 import { loginServerSettings, MYSQL_PROXY } from '../src/engine/mysql/proxy/proxy-settings.ts'
+import { issueServer } from '../src/system/certificates.ts'
+import { falseServers, withFalseServer } from './false-login-servers.ts'
 import { loginToken } from './login-token.ts'
 import { MemoryControlPlane } from './memory-control-plane.ts'
-import type { MysqlInstance } from './mysql-instance.ts'
+import { authority, type MysqlInstance } from './mysql-instance.ts'
 import { until } from './waiting.ts'
 
 const CLUSTER = 'cluster-TOKENS'
@@ -24,7 +27,8 @@ export function testMysqlTokens(instance: () => MysqlInstance): void {
     before(async () => {
       const check = (login: Parameters<typeof refusalOfLogin>[1]) =>
         refusalOfLogin(plane, login, new Set([HOST]), Date.now())
-      logins = await LoginServer.start(0, check, (line) => assert.fail(line))
+      const certificate = issueServer(authority, [LOGIN_SERVER_HOST], { nowMs: Date.now(), days: 1 })
+      logins = await LoginServer.start({ port: 0, certificate: () => certificate, check, log: assert.fail })
       const parameters = { ...MYSQL_PROXY.settings, ...loginServerSettings(logins.port, CLUSTER) }
       await instance().engine.configure({ parameters, tokenPassword: 'password-of-the-region' })
       await until('the proxy accepts clients', () => instance().engine.report.proxy === true, 60_000)
@@ -84,6 +88,18 @@ export function testMysqlTokens(instance: () => MysqlInstance): void {
       await run("ALTER USER jane IDENTIFIED WITH 'AWSAuthenticationPlugin' AS 'RDS'")
       await instance().engine.configure({ tokenPassword: 'password-of-another-region' })
       assert.equal(await asJane(await token('jane')), 'jane@%')
+    })
+
+    it('fail while the region does not answer, whoever has its port, and passwords work', async () => {
+      const { port } = logins
+      await logins.stop()
+      const onlyPasswordsWork = async (): Promise<void> => {
+        await assert.rejects(asJane(await token('jane')), /Access denied for user 'jane'/)
+        assert.match(await run('SELECT CURRENT_USER()'), /^admin@/)
+      }
+      await onlyPasswordsWork()
+      for (const each of falseServers(authority))
+        assert.doesNotMatch(await withFalseServer(each, port, onlyPasswordsWork), /DBUser/, each.name)
     })
   })
 }

@@ -18,6 +18,8 @@ export interface EngineProcessOptions {
   readonly deathSignal: 'QUIT' | 'KILL'
   /** The descriptor of the file for its output. */
   readonly output: number
+  /** Variables besides `PATH` and `TZ`. */
+  readonly environment?: Readonly<Record<string, string>> | undefined
 }
 
 /**
@@ -40,7 +42,7 @@ export async function spawnEngine(options: EngineProcessOptions): Promise<ChildP
       'WrongState',
       'an engine must not be started by a worker thread, as it would end with the thread',
     )
-  const { command, account, cgroup, deathSignal, output } = options
+  const { command, account, cgroup, deathSignal, output, environment } = options
   const user = account && ['--reuid', `${account.uid}`, '--regid', `${account.gid}`, '--clear-groups']
   // If an ordinary user mounts in its own namespaces, this process has privileges there that the engine must not have.
   const privileges = [...(user ?? []), '--pdeathsig', deathSignal, '--ambient-caps', '-all', '--']
@@ -51,7 +53,7 @@ export async function spawnEngine(options: EngineProcessOptions): Promise<ChildP
     detached: true,
     stdio: ['ignore', output, output],
     // Our environment is not passed on, as it may contain credentials and variables that engines read.
-    env: { PATH: process.env.PATH, TZ: 'UTC' },
+    env: { PATH: process.env.PATH, TZ: 'UTC', ...environment },
   })
   await new Promise<void>((resolve, reject) => {
     child.once('spawn', resolve)

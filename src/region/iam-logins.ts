@@ -4,6 +4,7 @@
  */
 import type { DatabaseSync } from 'node:sqlite'
 import type { LoginServer } from '../api/rds-db/login-server.ts'
+import type { Authority } from '../cluster/authority.ts'
 import { exportRefusedLogin } from '../cluster/logs/log-exports.ts'
 import type { RegionControl } from '../cluster/region-control.ts'
 import type { ClusterRecord } from '../cluster/store/cluster-records.ts'
@@ -11,9 +12,11 @@ import type { ControlStore } from '../cluster/store/control-store.ts'
 import { engineNamed } from '../engine/engines.ts'
 import { type EndpointNamespace, endpointName } from '../gateway/endpoint-name.ts'
 import { messageOf } from '../system/user-error.ts'
+import { loginCertificate } from './login-certificate.ts'
 
 export interface IamLoginsOptions {
   readonly store: ControlStore
+  readonly authority: Authority
   readonly names: EndpointNamespace
   readonly control: () => RegionControl
   readonly say: (line: string) => void
@@ -80,14 +83,15 @@ export class IamLogins {
   }
 
   async #start(): Promise<LoginServer> {
-    const { store, names, control, say } = this.#options
+    const { store, authority, names, control, say } = this.#options
     const [{ LoginServer }, { refusalOfLogin }] = await Promise.all([
       import('../api/rds-db/login-server.ts'),
       import('../api/rds-db/login-token.ts'),
     ])
-    const server = await LoginServer.start(
-      recordedPort(store.database),
-      async (login) => {
+    const server = await LoginServer.start({
+      port: recordedPort(store.database),
+      certificate: loginCertificate(authority),
+      check: async (login) => {
         const cluster = store.clusters().find(({ resourceId }) => resourceId === login.cluster)
         if (cluster === undefined) return 'there is no such cluster'
         const reason = await refusalOfLogin(
@@ -99,8 +103,8 @@ export class IamLogins {
         if (reason !== undefined) this.#logRefusal(cluster, login.user, reason)
         return reason
       },
-      say,
-    )
+      log: say,
+    })
     recordPort(store.database, server.port)
     return server
   }

@@ -129,7 +129,13 @@ export class Region {
     this.#parameters = new EngineParameters(home.root)
     this.authority = new Authority(home, store.database)
     secrets.onOpen(() => this.authority.sealKeys())
-    this.#logins = new IamLogins({ store, names: names.namespace, control: () => this.control, say })
+    this.#logins = new IamLogins({
+      store,
+      authority: this.authority,
+      names: names.namespace,
+      control: () => this.control,
+      say,
+    })
     const { namespace: space } = names
     const orders = new InstanceOrders({
       store,

@@ -1,6 +1,6 @@
 /**
- * The two messages of LDAP (RFC 4511) that a login needs: a simple bind and its answer. Messages are in BER: a tag, a length and a
- * value, which may contain other elements.
+ * The messages of LDAP (RFC 4511) that a login needs: StartTLS, a simple bind, and their answers. Messages are in BER: a tag, a length
+ * and a value, which may contain other elements.
  */
 
 export interface BindRequest {
@@ -17,7 +17,11 @@ const ENUMERATED = 0x0a
 const SEQUENCE = 0x30
 const BIND_REQUEST = 0x60
 const BIND_RESPONSE = 0x61
+const EXTENDED_REQUEST = 0x77
+const EXTENDED_RESPONSE = 0x78
 const SIMPLE_PASSWORD = 0x80
+const REQUEST_NAME = 0x80
+const START_TLS = '1.3.6.1.4.1.1466.20037'
 
 /** A login has some 2,000 bytes. */
 export const MESSAGE_BYTES_MAX = 65_536
@@ -47,7 +51,7 @@ function readElement(bytes: Buffer): Element | undefined {
 /** @throws RangeError unless the first element has this tag and is complete */
 function need(bytes: Buffer, tag: number): Element {
   const element = readElement(bytes)
-  if (element?.tag !== tag) throw new RangeError('the message is not a simple bind')
+  if (element?.tag !== tag) throw new RangeError('the message is not the expected one')
   return element
 }
 
@@ -75,6 +79,17 @@ export function readMessage(
   return { request, rest: message.rest }
 }
 
+/** @returns the number of the message; undefined while it is incomplete @throws RangeError unless the bytes are only StartTLS */
+export function readStartTls(bytes: Buffer): number | undefined {
+  if (readElement(bytes) === undefined) return undefined
+  const message = need(bytes, SEQUENCE)
+  const id = need(message.value, INTEGER)
+  const name = need(need(id.rest, EXTENDED_REQUEST).value, REQUEST_NAME)
+  if (name.value.toString() !== START_TLS || message.rest.length > 0)
+    throw new RangeError('the message is not StartTLS')
+  return integerOf(id)
+}
+
 function element(tag: number, value: Buffer): Buffer {
   const { length } = value
   const head = length < 0x80 ? [length] : [0x82, length >> 8, length & 0xff]
@@ -87,14 +102,16 @@ function integer(value: number): Buffer {
   return bytes
 }
 
-export function bindResponse(id: number, code: number, message: string): Buffer {
+function response(tag: number, id: number, code: number, message: string): Buffer {
   const result = [
     element(ENUMERATED, Buffer.from([code])),
     element(OCTET_STRING, Buffer.alloc(0)),
     element(OCTET_STRING, Buffer.from(message)),
   ]
-  return element(
-    SEQUENCE,
-    Buffer.concat([element(INTEGER, integer(id)), element(BIND_RESPONSE, Buffer.concat(result))]),
-  )
+  return element(SEQUENCE, Buffer.concat([element(INTEGER, integer(id)), element(tag, Buffer.concat(result))]))
 }
+
+export const bindResponse = (id: number, code: number, message: string): Buffer =>
+  response(BIND_RESPONSE, id, code, message)
+
+export const startTlsResponse = (id: number): Buffer => response(EXTENDED_RESPONSE, id, ResultCode.success, '')

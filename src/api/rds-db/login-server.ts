@@ -1,45 +1,63 @@
 /**
  * Lets PostgreSQL, and the proxy of MySQL, verify IAM tokens: they send user and token to this LDAP server, as a simple bind. Of the
  * methods that PostgreSQL has, only LDAP passes on passwords of 2,000 bytes. The server listens on a loopback address. Whoever connects
- * can only ask whether a token is valid.
+ * can only ask whether a token is valid. While the region does not run, any program can take the port, so connections must begin with
+ * StartTLS, and clients verify the certificate.
  */
 import { createServer, type Server, type Socket } from 'node:net'
-import { bindResponse, MESSAGE_BYTES_MAX, ResultCode, readMessage } from './ldap-message.ts'
+import { createSecureContext, type SecureContext, TLSSocket } from 'node:tls'
+import { LOGIN_ANSWER_SECONDS_MAX, LOGIN_SERVER_HOST } from '../../engine/login-server-address.ts'
+import type { Certified } from '../../system/certificates.ts'
+import { messageOf } from '../../system/user-error.ts'
+import {
+  bindResponse,
+  MESSAGE_BYTES_MAX,
+  ResultCode,
+  readMessage,
+  readStartTls,
+  startTlsResponse,
+} from './ldap-message.ts'
 import type { DatabaseLogin } from './login-token.ts'
 
 /** @returns why the login is refused; undefined: it is allowed */
 export type CheckLogin = (login: DatabaseLogin) => Promise<string | undefined>
 
-const HOST = '127.0.0.1'
+export interface LoginServerOptions {
+  /** Used if it is free; otherwise any other. */
+  readonly port: number
+  /** Called for each connection, as the certificate changes when its authority is deleted. */
+  readonly certificate: () => Certified
+  readonly check: CheckLogin
+  readonly log: (line: string) => void
+}
+
 const CONNECTIONS_MAX = 1000
-/** PostgreSQL sends its request at once, and closes the connection after the answer. */
-const IDLE_MS_MAX = 10_000
-/** It sends one. */
+/** Clients send their request at once, and do not wait longer for the answer. */
+const CONNECTION_MS_MAX = LOGIN_ANSWER_SECONDS_MAX * 1000
+/** PostgreSQL sends one. */
 const REQUESTS_MAX = 10
 
 export class LoginServer {
   readonly #server: Server
-  readonly #check: CheckLogin
-  readonly #log: (line: string) => void
+  readonly #options: LoginServerOptions
+  #tls: { readonly certified: Certified; readonly context: SecureContext } | undefined
 
-  private constructor(check: CheckLogin, log: (line: string) => void) {
-    this.#check = check
-    this.#log = log
-    this.#server = createServer((socket) => this.#serve(socket))
+  private constructor(options: LoginServerOptions) {
+    this.#options = options
+    this.#server = createServer({ noDelay: true }, (socket) => this.#accept(socket))
     this.#server.maxConnections = CONNECTIONS_MAX
   }
 
-  /** @param port if it is free; otherwise any other */
-  static async start(port: number, check: CheckLogin, log: (line: string) => void): Promise<LoginServer> {
-    const server = new LoginServer(check, log)
-    await server.#listen(port).catch(() => server.#listen(0))
+  static async start(options: LoginServerOptions): Promise<LoginServer> {
+    const server = new LoginServer(options)
+    await server.#listen(options.port).catch(() => server.#listen(0))
     return server
   }
 
   #listen(port: number): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#server.once('error', reject)
-      this.#server.listen({ host: HOST, port }, () => {
+      this.#server.listen({ host: LOGIN_SERVER_HOST, port }, () => {
         this.#server.removeListener('error', reject)
         resolve()
       })
@@ -51,12 +69,48 @@ export class LoginServer {
     return typeof address === 'object' && address !== null ? address.port : 0
   }
 
+  #secureContext(): SecureContext {
+    const certified = this.#options.certificate()
+    if (this.#tls?.certified !== certified) {
+      const { certificate: cert, key } = certified
+      this.#tls = { certified, context: createSecureContext({ cert, key, minVersion: 'TLSv1.2' }) }
+    }
+    return this.#tls.context
+  }
+
+  #accept(socket: Socket): void {
+    const deadline = setTimeout(() => socket.destroy(), CONNECTION_MS_MAX)
+    socket.on('close', () => clearTimeout(deadline))
+    socket.on('error', () => {})
+    let received = Buffer.alloc(0)
+    const receive = (bytes: Buffer): void => {
+      received = Buffer.concat([received, bytes])
+      try {
+        const id = readStartTls(received)
+        if (id !== undefined) this.#startTls(socket.off('data', receive), id)
+      } catch {
+        socket.destroy()
+      }
+    }
+    socket.on('data', receive)
+  }
+
+  #startTls(socket: Socket, id: number): void {
+    try {
+      const secureContext = this.#secureContext()
+      socket.write(startTlsResponse(id))
+      this.#serve(new TLSSocket(socket, { isServer: true, secureContext }))
+    } catch (error) {
+      this.#options.log(`logins with IAM are not possible: ${messageOf(error)}`)
+      socket.destroy()
+    }
+  }
+
   #serve(socket: Socket): void {
     let received = Buffer.alloc(0)
     let answered = Promise.resolve()
     let requests = 0
-    socket.setTimeout(IDLE_MS_MAX, () => socket.destroy())
-    socket.on('error', () => {})
+    socket.on('error', () => socket.destroy())
     socket.on('data', (bytes: Buffer) => {
       received = Buffer.concat([received, bytes])
       try {
@@ -82,9 +136,9 @@ export class LoginServer {
     const login = { user: name.slice(0, end), cluster: name.slice(end + 1), token: password }
     let refusal: string | undefined = 'the login could not be checked'
     try {
-      refusal = await this.#check(login)
+      refusal = await this.#options.check(login)
     } catch (error) {
-      this.#log(`checking a login with IAM: ${error instanceof Error ? error.message : error}`)
+      this.#options.log(`checking a login with IAM: ${messageOf(error)}`)
     }
     const code = refusal === undefined ? ResultCode.success : ResultCode.invalidCredentials
     if (!socket.destroyed) socket.write(bindResponse(id, code, refusal ?? ''))

@@ -1,6 +1,7 @@
 /** The settings with which a host starts an instance: they follow from the records of the instance and its cluster. */
 import { hostname, networkInterfaces, totalmem } from 'node:os'
 import { engineNamed } from '../../engine/engines.ts'
+import { LOGIN_SERVER_HOST } from '../../engine/login-server-address.ts'
 import { type EndpointNamespace, endpointName } from '../../gateway/endpoint-name.ts'
 import type { InstanceOrder } from '../../host/host-agent.ts'
 import { instanceClass } from '../../instance/instance-classes.ts'
@@ -53,7 +54,7 @@ function certificateNames(
     ...(proxy === undefined ? [] : [proxy.address(instance.address)]),
     readerAddress,
     ...custom.map(({ address }) => address),
-    ...machineNames(),
+    ...machineNames().filter((each) => each !== LOGIN_SERVER_HOST),
   ]
 }
 

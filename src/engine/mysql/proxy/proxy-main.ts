@@ -33,11 +33,12 @@ function contextFrom(settings: ProxySettings, region: RegionCalls): ProxyContext
   }
   const asAdministrator = <T>(use: (query: Query) => Promise<T>): Promise<T> =>
     withSession(runFolder, ADMINISTRATOR_MS_MAX, use)
+  const trusted = createSecureContext({ ca: authority })
   return {
     server,
-    tokens: tokens === null ? undefined : new TokenLogins({ ...tokens, asAdministrator }),
+    tokens: tokens === null ? undefined : new TokenLogins({ ...tokens, authority: trusted, asAdministrator }),
     certificate: createSecureContext({ cert: certificate, key, minVersion: 'TLSv1.2' }),
-    authority: createSecureContext({ ca: authority }),
+    authority: trusted,
     injectFault: (session, fault) => injectFault(session, fault, region),
     runS3Statement: (session, statement, sessionId) => runS3Statement(session, statement, sessionId, s3),
   }

@@ -1,13 +1,14 @@
-/** Asks the region whether a token of IAM is valid, as PostgreSQL does: by a simple bind of LDAP (RFC 4511). */
+/** Asks the region whether a token of IAM is valid, as PostgreSQL does: by a simple bind of LDAP (RFC 4511) after StartTLS. */
 import { connect } from 'node:net'
+import { connect as connectTls, type SecureContext } from 'node:tls'
 import { element, integer, octets, sequence, tagged } from '../../../system/der.ts'
+import { LOGIN_ANSWER_SECONDS_MAX, LOGIN_SERVER_HOST } from '../../login-server-address.ts'
 
-const HOST = '127.0.0.1'
-const ANSWER_MS_MAX = 10_000
 const SEQUENCE = 0x30
 const INTEGER = 0x02
 const BIND_REQUEST = 0x60
 const BIND_RESPONSE = 0x61
+const EXTENDED_REQUEST = 0x77
 const RESULT_CODE = 0x0a
 
 export interface LoginServer {
@@ -16,9 +17,14 @@ export interface LoginServer {
   readonly cluster: string
 }
 
+const START_TLS = sequence(
+  integer(Buffer.of(1)),
+  element(EXTENDED_REQUEST, tagged(0, 'primitive', Buffer.from('1.3.6.1.4.1.1466.20037'))),
+)
+
 const bindRequest = (name: string, password: string): Buffer =>
   sequence(
-    integer(Buffer.of(1)),
+    integer(Buffer.of(2)),
     element(
       BIND_REQUEST,
       integer(Buffer.of(3)),
@@ -45,18 +51,33 @@ export function isSuccess(answer: Buffer): boolean {
   return enter(RESULT_CODE) === 1 && answer[at] === 0
 }
 
-/** @returns false also when the region does not answer */
-export function isValidToken({ port, cluster }: LoginServer, user: string, token: string): Promise<boolean> {
+/**
+ * @param authority trusts the region's authorities, and no others
+ * @returns false also when the region does not answer, or another program does
+ */
+export function isValidToken(
+  { port, cluster }: LoginServer,
+  authority: SecureContext,
+  user: string,
+  token: string,
+): Promise<boolean> {
   return new Promise((resolve) => {
-    const socket = connect(port, HOST)
+    const socket = connect(port, LOGIN_SERVER_HOST)
     const end = (isValid: boolean): void => {
       resolve(isValid)
+      clearTimeout(deadline)
       socket.destroy()
     }
-    socket.setTimeout(ANSWER_MS_MAX, () => end(false))
+    const deadline = setTimeout(() => end(false), LOGIN_ANSWER_SECONDS_MAX * 1000)
     socket.on('error', () => end(false))
     socket.on('close', () => end(false))
-    socket.once('data', (answer: Buffer) => end(isSuccess(answer)))
-    socket.write(bindRequest(`${user} ${cluster}`, token))
+    // What the first answer says does not matter, as anybody may have sent it.
+    socket.once('data', () => {
+      const secure = connectTls({ socket, host: LOGIN_SERVER_HOST, secureContext: authority, rejectUnauthorized: true })
+      secure.on('error', () => end(false))
+      secure.once('data', (answer: Buffer) => end(isSuccess(answer)))
+      secure.once('secureConnect', () => secure.write(bindRequest(`${user} ${cluster}`, token)))
+    })
+    socket.write(START_TLS)
   })
 }

@@ -1,6 +1,7 @@
 /** Which users log in with tokens of IAM, and the login of such a user to the server. */
 import { randomBytes } from 'node:crypto'
 import type { Duplex } from 'node:stream'
+import type { SecureContext } from 'node:tls'
 import { packet } from '../sql/packets.ts'
 import type { Query } from '../sql/session.ts'
 import { tokenAuthentication, tokenUsers } from '../sql/token-users.ts'
@@ -11,6 +12,8 @@ import { isValidToken, type LoginServer } from './token-check.ts'
 
 export interface TokenLoginOptions {
   readonly server: LoginServer
+  /** Verifies the certificate of that server. */
+  readonly authority: SecureContext
   /** Of all accounts that log in with tokens. */
   readonly password: string
   readonly asAdministrator: <T>(use: (query: Query) => Promise<T>) => Promise<T>
@@ -72,8 +75,8 @@ export class TokenLogins {
     client.write(packet(sequence + 1, TOKEN_QUESTION))
     const reply = await readPacket(client)
     const token = reply.payload.toString('utf8').replace(/\0$/, '')
-    const { server: loginServer, password } = this.#options
-    const isValid = token !== '' && (await isValidToken(loginServer, user, token))
+    const { server: loginServer, authority, password } = this.#options
+    const isValid = token !== '' && (await isValidToken(loginServer, authority, user, token))
     const server = connect()
     const used = isValid ? password : randomBytes(32).toString('hex')
     server.write(packet(sequence, withPassword(login, used, scramble)))

@@ -134,7 +134,7 @@ describe('client authentication', () => {
   it('asks for a token of IAM from members of rds_iam, and never for their password', () => {
     const iamLines = (users?: string[]): string[] =>
       hbaText(true, undefined, { port: 4000, cluster: 'cluster-X', users }).split('\n').slice(-6)
-    const server = 'ldap ldapserver=127.0.0.1 ldapport=4000 ldapsuffix=" cluster-X"'
+    const server = 'ldap ldaptls=1 ldapserver=127.21.0.1 ldapport=4000 ldapsuffix=" cluster-X"'
     assert.deepEqual(iamLines(['a "b"', '/regular', 'two\nlines']).slice(1), [
       '# Members of `rds_iam`, who log in with tokens.',
       `hostssl all "a ""b""" all ${server}`,

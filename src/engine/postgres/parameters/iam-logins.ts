@@ -1,8 +1,10 @@
 /**
- * Logins with tokens of IAM instead of passwords: PostgreSQL asks the region, over LDAP, whether a token is valid. This concerns
+ * Logins with tokens of IAM instead of passwords: PostgreSQL asks the region, over LDAP with TLS, whether a token is valid. This concerns
  * the members of `rds_iam`. Their names are in `pg_hba.conf`, because `+rds_iam` there would also mean the master user, who only
  * has the admin option of the role.
  */
+import { LOGIN_ANSWER_SECONDS_MAX, LOGIN_SERVER_HOST } from '../../login-server-address.ts'
+
 /** The setting by which an instance learns where tokens are verified: the port of the server, and the cluster's resource id. */
 export const IAM_LOGIN_SERVER = 'borealis.iam_login_server'
 
@@ -22,6 +24,19 @@ export function iamLogins(
   return cluster === '' ? undefined : { port: Number(port), cluster, users }
 }
 
+/**
+ * Variables for the engine. `pg_hba.conf` has no options for the verification of a server: OpenLDAP's library takes them from the
+ * host's `ldap.conf`, which these override (ldap.conf(5)). Each session reads the authorities anew.
+ */
+export const ldapEnvironment = (authorityFile: string): Readonly<Record<string, string>> => ({
+  LDAPTLS_REQCERT: 'demand',
+  LDAPTLS_REQSAN: 'demand',
+  LDAPTLS_CACERT: authorityFile,
+  LDAPTLS_CACERTDIR: '',
+  // It applies to answers, not to the handshake. So connections use StartTLS: `ldaps` would wait for ever for a frozen region.
+  LDAPTIMEOUT: `${LOGIN_ANSWER_SECONDS_MAX}`,
+})
+
 /** Whether `pg_hba.conf` can contain a name: a line break ends the entry, and a slash at the start means a regular expression. */
 const canBeListed = (name: string): boolean => !/^\/|[\r\n]/.test(name)
 
@@ -29,7 +44,7 @@ const quoted = (name: string): string => `"${name.replaceAll('"', '""')}"`
 
 /** The lines of pg_hba.conf, before those for passwords. */
 export function iamLoginLines({ port, cluster, users }: IamLogins): string[] {
-  const server = `ldap ldapserver=127.0.0.1 ldapport=${port} ldapsuffix=" ${cluster}"`
+  const server = `ldap ldaptls=1 ldapserver=${LOGIN_SERVER_HOST} ldapport=${port} ldapsuffix=" ${cluster}"`
   const only = (who: string): string[] => [`hostssl all ${who} all ${server}`, `host all ${who} all reject`]
   // Until the members are known, passwords of possible members are not accepted either.
   if (users === undefined) return ['hostssl all +rds_superuser all scram-sha-256', ...only('+rds_iam')]

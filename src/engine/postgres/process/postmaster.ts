@@ -3,6 +3,7 @@
  * kernel sends it SIGQUIT, which makes it end at once with all its children (`PR_SET_PDEATHSIG`, set by util-linux's `setpriv`).
  */
 import type { ChildProcess } from 'node:child_process'
+import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Account } from '../../../system/account.ts'
 import { createOwned } from '../../../system/owned-files.ts'
@@ -12,6 +13,7 @@ import type { LogRotation } from '../logs/log-files.ts'
 import { lastLogMessage, startupLog } from '../logs/log-folder.ts'
 import { LogPipes } from '../logs/log-pipe.ts'
 import { maskOldLogs } from '../logs/unmasked-logs.ts'
+import { ldapEnvironment } from '../parameters/iam-logins.ts'
 import type { PlanEntry } from '../plans/captured-plan.ts'
 
 export interface PostmasterOptions {
@@ -102,6 +104,7 @@ export class Postmaster {
         cgroup: options.cgroup,
         deathSignal: 'QUIT',
         output: log.fd,
+        environment: ldapEnvironment(join(options.runFolder, 'authority.crt')),
       })
       return new Postmaster(child, child.pid!, startedMs, options, logPipes)
     } catch (error) {

@@ -1,0 +1,10 @@
+/** Where engines ask the region whether a token of IAM is valid. */
+
+/**
+ * Clients verify that the server's certificate has this address. It is the server's alone: with 127.0.0.1, which is in the
+ * certificates of all instances, the engine of any cluster could answer in its place.
+ */
+export const LOGIN_SERVER_HOST = '127.21.0.1'
+
+/** A login fails after this time without an answer, so that it does not hold a connection that a password could use. */
+export const LOGIN_ANSWER_SECONDS_MAX = 10
