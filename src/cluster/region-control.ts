@@ -8,6 +8,7 @@ import { type ControlAccountsOptions, controlAccounts } from './accounts/control
 import { ownerOf } from './accounts/owner.ts'
 import type { RegionAccounts } from './accounts/region-accounts.ts'
 import { RegionArchives } from './archives/region-archives.ts'
+import { retainedPartAt } from './archives/retained-part.ts'
 import { volumeBackups } from './archives/volume-backups.ts'
 import type {
   Cluster,
@@ -185,7 +186,7 @@ export class RegionControl extends RegionResources implements ControlPlane {
   }
 
   restoreRetained(spec: RestoreSpec, resourceId: string, timeMs: number | null): Cluster {
-    const { cluster, archive } = this.findRetained(resourceId)
+    const { cluster, archive } = retainedPartAt(this.findRetained(resourceId), timeMs)
     const { name: snapshot, hasData } = cluster
     const origin = { snapshot, hasData, id: volumeName(archive.volume), store: archive.store, foreign: null }
     return this.createClusterFrom({ ...spec, ...inheritedFrom(cluster) }, null, { ...origin, archive: { timeMs } })

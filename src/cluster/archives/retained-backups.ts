@@ -4,28 +4,33 @@ import { type Owned, ownedBy } from '../accounts/owner.ts'
 import type { SnapshotCluster } from '../snapshots/snapshot.ts'
 import { type ArchiveRecord, archiveRecords } from './archive-records.ts'
 
-export interface RetainedBackup extends Owned {
-  /** What it was at the end. */
+/** One archive. A cluster begins another one with each major upgrade, backtrack and change of the backup store. */
+export interface RetainedPart {
+  /** What the cluster was at the end, with the engine version of this data. */
   readonly cluster: SnapshotCluster
   readonly earliestMs: number
   readonly latestMs: number
   readonly archive: Pick<ArchiveRecord, 'volume' | 'store'>
 }
 
-/** Of a cluster that has used several volumes, the last one counts. */
+/** The last part, with the earliest time of all parts. */
+export interface RetainedBackup extends RetainedPart, Owned {
+  /** Oldest first. */
+  readonly parts: readonly RetainedPart[]
+}
+
 export function retainedBackups(database: DatabaseSync): RetainedBackup[] {
-  const backups = new Map<string, RetainedBackup>()
-  for (const { account, cluster, state, earliestMs, latestMs, volume, store } of archiveRecords(database)) {
-    if (state.is !== 'ended' || !state.isDeleted || earliestMs === null || latestMs === null) continue
-    const other = backups.get(cluster.resourceId)
-    if (other === undefined || other.latestMs < latestMs)
-      backups.set(cluster.resourceId, {
-        ...ownedBy(account),
-        cluster,
-        earliestMs,
-        latestMs,
-        archive: { volume, store },
-      })
-  }
-  return [...backups.values()]
+  const ended = archiveRecords(database).filter(({ state }) => state.is === 'ended')
+  return [...Map.groupBy(ended, ({ cluster }) => cluster.resourceId).values()].flatMap((records) => {
+    const deleted = records.find(({ state }) => state.is === 'ended' && state.isDeleted)
+    const parts = records
+      .flatMap(({ cluster, earliestMs, latestMs, volume, store }) =>
+        earliestMs === null || latestMs === null ? [] : [{ cluster, earliestMs, latestMs, archive: { volume, store } }],
+      )
+      .sort((a, b) => a.latestMs - b.latestMs)
+    const last = parts.at(-1)
+    if (deleted === undefined || last === undefined) return []
+    const earliestMs = Math.min(...parts.map((part) => part.earliestMs))
+    return [{ ...ownedBy(deleted.account), ...last, earliestMs, parts }]
+  })
 }

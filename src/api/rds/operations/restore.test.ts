@@ -11,6 +11,8 @@ import {
   waitUntilDBClusterDeleted,
 } from '@aws-sdk/client-rds'
 import { suiteApi } from '../../../../test/api-server.ts'
+import { archiveRecords, deleteArchiveRecord, putArchiveRecord } from '../../../cluster/archives/archive-records.ts'
+import type { VolumeId } from '../../../protocol/lsn.ts'
 
 describe('a restored or cloned cluster', () => {
   const api = suiteApi()
@@ -140,6 +142,29 @@ describe('a restored or cloned cluster', () => {
     })
     const { DBCluster } = await api.client.send(new RestoreDBClusterToPointInTimeCommand(restore))
     assert.deepEqual([DBCluster?.Status, DBCluster?.MasterUsername, DBCluster?.Port], ['creating', 'boss', 6000])
+    // The cluster was upgraded.
+    const [last = assert.fail()] = archiveRecords(api.plane.database)
+    const old = { volume: (last.volume + 100) as VolumeId, earliestMs: 1000, latestMs: 5000 }
+    const state = { is: 'ended', atMs: 5000, isDeleted: false } as const
+    putArchiveRecord(api.plane.database, {
+      ...last,
+      ...old,
+      state,
+      cluster: { ...last.cluster, engineVersion: '14.19' },
+    })
+    const { DBClusterAutomatedBackups: [longer] = [] } = await api.client.send(describeBackups)
+    assert.deepEqual(longer?.RestoreWindow, { ...backup?.RestoreWindow, EarliestTime: new Date(1000) })
+    const at = (ms: number) =>
+      api.client.send(
+        new RestoreDBClusterToPointInTimeCommand({
+          ...early,
+          DBClusterIdentifier: 'older',
+          RestoreToTime: new Date(ms),
+        }),
+      )
+    await assert.rejects(at(6000), { name: 'InvalidRestoreFault', message: /can be restored from .*, and from / })
+    assert.equal((await at(3000)).DBCluster?.DBClusterParameterGroup, 'default.aurora-postgresql14')
+    deleteArchiveRecord(api.plane.database, { ...last, ...old })
     const deleted = await api.client.send(new DeleteDBClusterAutomatedBackupCommand({ DbClusterResourceId: id }))
     assert.equal(deleted.DBClusterAutomatedBackup?.Status, 'deleting')
     await assert.rejects(api.client.send(describeBackups), { name: 'DBClusterAutomatedBackupNotFoundFault' })

@@ -7,6 +7,8 @@ import type {
   RestoreDBClusterToPointInTimeMessage,
   RestoreDBClusterToPointInTimeResult,
 } from '@aws-sdk/client-rds'
+import type { RetainedBackup } from '../../../cluster/archives/retained-backups.ts'
+import { retainedPartAt } from '../../../cluster/archives/retained-part.ts'
 import type { Cluster } from '../../../cluster/control-plane.ts'
 import type { NewStorageKey } from '../../../cluster/keys/storage-keys.ts'
 import { parameterFamily } from '../../../cluster/parameters/parameter-family.ts'
@@ -32,8 +34,8 @@ interface RestoreOrigin {
   readonly source: Pick<Cluster, 'name' | 'engine' | 'engineVersion' | 'settings'>
   readonly earliestMs: number | null
   readonly latestMs: number | null
-  /** The resource id of a deleted cluster with a retained backup. */
-  readonly retained?: string
+  /** The backup of a deleted cluster. */
+  readonly retained?: RetainedBackup
   newStorageKey(kmsKey: string | undefined): Promise<NewStorageKey | null>
 }
 
@@ -58,7 +60,7 @@ function findOrigin(call: Call, input: RestoreDBClusterToPointInTimeMessage): Re
   if (retained === undefined) throw fault('DBClusterNotFoundFault', `DBCluster ${id} not found.`)
   const { cluster, earliestMs, latestMs } = retained
   const newStorageKey = (kmsKey: string | undefined) => restoredStorageKey(call, cluster.kmsKey, kmsKey)
-  return { source: cluster, earliestMs, latestMs, retained: id, newStorageKey }
+  return { source: cluster, earliestMs, latestMs, retained, newStorageKey }
 }
 
 const isoTime = (ms: number): string => new Date(ms).toISOString()
@@ -115,8 +117,10 @@ export const restoreDBClusterToPointInTime: Operation<
 > = async (input, call) => {
   const name = parseIdentifier('DBClusterIdentifier', input.DBClusterIdentifier ?? '')
   const origin = findOrigin(call, input)
-  const { source, retained } = origin
+  const { retained } = origin
   const timeMs = parseRestoreTime(input, origin)
+  // Before an upgrade, the cluster had another version.
+  const source = retained === undefined ? origin.source : retainedPartAt(retained, timeMs).cluster
   const settings = restoredSettings(call, name, source, input)
   const tags = parseTags(input.Tags)
   const { plane } = call
@@ -130,5 +134,5 @@ export const restoreDBClusterToPointInTime: Operation<
     })
   return retained === undefined
     ? plane.atRestorePoint(source.name, timeMs, (point) => restore(() => plane.restoreCluster(spec, point)))
-    : restore(() => plane.restoreRetained(spec, retained, timeMs))
+    : restore(() => plane.restoreRetained(spec, retained.cluster.resourceId, timeMs))
 }
