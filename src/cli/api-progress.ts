@@ -152,6 +152,11 @@ export async function waitForClusterDeletion(
   })
 }
 
+async function snapshotFailure(home: Home, rds: RDS, name: string): Promise<string> {
+  const { Events = [] } = await rds.describeEvents({ SourceIdentifier: name, SourceType: 'db-cluster-snapshot' })
+  return /has failed: (.*)\.$/s.exec(Events.at(-1)?.Message ?? '')?.[1] ?? `see ${home.logs}`
+}
+
 /** Waits until the snapshot can be restored. @throws UserError when it fails or is deleted */
 export async function waitForSnapshot(home: Home, rds: RDS, name: string): Promise<void> {
   const progress = new Progress()
@@ -162,7 +167,8 @@ export async function waitForSnapshot(home: Home, rds: RDS, name: string): Promi
     // In steps, so that a large snapshot does not print a hundred lines.
     const tenths = Math.floor((percent ?? 0) / 10) * 10
     progress.print(`snapshot ${name}`, status === 'creating' && tenths > 0 ? `${status}, ${tenths} %` : status)
-    if (status === 'failed') throw new UserError(`snapshot ${name} has failed: see ${home.logs}`)
+    if (status === 'failed')
+      throw new UserError(`snapshot ${name} has failed: ${await snapshotFailure(home, rds, name)}`)
     if (status === 'available') return true
     await printProblem(home, progress)
     return undefined

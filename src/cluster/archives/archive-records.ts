@@ -4,14 +4,15 @@ import type { ArchivePoint } from '../../backup/archive/archive-objects.ts'
 import type { VolumeId } from '../../protocol/lsn.ts'
 import { parseJson } from '../../system/json-fields.ts'
 import { statement } from '../../system/sqlite-statements.ts'
-import type { Owned } from '../accounts/owner.ts'
+import { type Owned, ownedBy } from '../accounts/owner.ts'
 import type { SnapshotCluster } from '../snapshots/snapshot.ts'
 import { readBackup, sealBackup } from '../store/secret-texts.ts'
 
 /**
  *     active -> ended -> deleting
  *
- * `ended`: nothing is added, because the cluster was deleted, or uses another volume or another store.
+ * `ended`: nothing is added, because the cluster was deleted, or uses another volume or another store. It becomes
+ * active again when the region returns to its store.
  */
 export type ArchiveState =
   | { readonly is: 'active' }
@@ -45,6 +46,17 @@ export interface ArchiveRecord extends Owned {
   /** What was wrong then; null when nothing was, and after a complete copy has repaired it. */
   readonly problem?: string | null
 }
+
+export const newArchiveRecord = ({
+  account,
+  ...source
+}: Pick<ArchiveRecord, 'account' | 'volume' | 'store' | 'cluster'>): ArchiveRecord => ({
+  ...ownedBy(account),
+  ...source,
+  state: { is: 'active' },
+  ...{ point: null, wantedBase: null, base: null, baseBytes: 0, logBytes: 0 },
+  ...{ earliestMs: null, latestMs: null, verifiedMs: null },
+})
 
 export function createArchiveTable(database: DatabaseSync): void {
   database.exec(`

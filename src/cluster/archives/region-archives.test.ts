@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, 
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
-import { clusterRecord } from '../../../test/cluster-records.ts'
+import { clusterRecord, VERSION } from '../../../test/cluster-records.ts'
 import { openNew, put, valueIn, writeDurably } from '../../../test/features/blocks.ts'
 import { type LocalClient, LocalFleet } from '../../../test/local-fleet.ts'
 import { until } from '../../../test/waiting.ts'
@@ -19,12 +19,14 @@ import { createResourceTables } from '../store/resource-tables.ts'
 import { type ArchiveRecord, putArchiveRecord } from './archive-records.ts'
 import { RegionArchives } from './region-archives.ts'
 import { retainedBackups } from './retained-backups.ts'
+import { retainedPartAt } from './retained-part.ts'
 
 const STEP_MS = 1000
 
 class TestHome implements AsyncDisposable {
   readonly root = mkdtempSync(join(tmpdir(), 'borealis-archives-'))
-  readonly place = join(this.root, 'elsewhere')
+  /** `BOREALIS_BACKUP_STORE` */
+  place = join(this.root, 'elsewhere')
   readonly store = ControlStore.open(':memory:')
   readonly errors: string[] = []
   readonly fleet: LocalFleet
@@ -71,6 +73,23 @@ class TestHome implements AsyncDisposable {
 
   get record(): ArchiveRecord {
     return this.archives.records()[0] ?? assert.fail('there is no archive')
+  }
+
+  get events(): string[] {
+    return eventsBetween(this.store.database, 0, Date.now()).map(({ message }) => message)
+  }
+
+  /** Paths of objects in the store. */
+  files(keys: RegExp): string[] {
+    const all = readdirSync(this.place, { recursive: true, encoding: 'utf8' })
+    return all.filter((key) => keys.test(key)).map((key) => join(this.place, key))
+  }
+
+  /** Runs the daily check. */
+  async check(): Promise<void> {
+    putArchiveRecord(this.store.database, { ...this.record, checkedMs: 0 })
+    this.snapshots.wake()
+    await until('the archive is checked', () => this.record.checkedMs !== 0)
   }
 
   /** What the region does each second. */
@@ -205,6 +224,88 @@ describe('the continuous backup of a cluster', () => {
     assert.equal(await home.valueAt(null), 1)
     for (const file of files) assert.notEqual(readFileSync(file).at(-1), 7)
   })
+
+  const flipByte = (file: string): void => {
+    const bytes = readFileSync(file)
+    writeFileSync(file, bytes.with(20, (bytes[20] ?? 0) ^ 1))
+  }
+  for (const [what, keys, damage] of [
+    ['one byte of its blocks is changed', /^data\/\w+\/\w+$/, flipByte],
+    ['one byte of its log is changed', /\/log-/, flipByte],
+    ['one byte of its complete copy’s manifest is changed', /\/base-/, flipByte],
+    ['one byte of its cluster’s description is changed', /\/cluster-/, flipByte],
+    ['a piece of its log is lost', /\/log-/, rmSync],
+  ] as const)
+    it(`is reported as damaged and is repaired, when ${what}`, async () => {
+      await using home = await TestHome.create()
+      await writeDurably(home.writer, put(3, 7), put(4, 7))
+      await writeDurably(home.writer, put(4, 0))
+      await home.archived(1)
+      await home.check()
+      assert.deepEqual([home.events, home.errors], [[], []])
+      damage(home.files(keys)[0] ?? assert.fail())
+      await home.check()
+      const time = await home.archived(2)
+      await home.check()
+      assert.equal(home.events.length, 2)
+      assert.match(home.events.join('\n'), /backup is damaged, and begins again.*\n.*backup is repaired/)
+      assert.equal(await home.valueAt(time), 2)
+    })
+
+  it('continues when its store has moved', async () => {
+    await using home = await TestHome.create()
+    const before = await home.archived(1)
+    const { base } = home.record
+    await home.stop()
+    renameSync(home.place, `${home.place}-new`)
+    home.place += '-new'
+    home.start()
+    const after = await home.archived(2)
+    assert.deepEqual([await home.valueAt(before), await home.valueAt(after)], [1, 2])
+    assert.deepEqual(
+      home.archives.records().map((each) => [each.store, each.state.is, each.base]),
+      [[home.place, 'active', base]],
+    )
+    assert.deepEqual([home.events, home.errors], [[], []])
+  })
+
+  it('continues when the region returns to its store', async () => {
+    await using home = await TestHome.create()
+    const before = await home.archived(1)
+    // As after a start without the store.
+    putArchiveRecord(home.store.database, {
+      ...home.record,
+      state: { is: 'ended', atMs: Date.now(), isDeleted: false },
+    })
+    const after = await home.archived(2)
+    assert.deepEqual([await home.valueAt(before), await home.valueAt(after)], [1, 2])
+    assert.match(home.events.join(), /has run without this backup store/)
+  })
+
+  for (const isSoon of [false, true])
+    it(`keeps the times before an upgrade when the cluster is deleted ${isSoon ? 'at once' : 'later'}`, async () => {
+      await using home = await TestHome.create()
+      const time = await home.archived(1)
+      await writeDurably(home.writer, put(1, 2))
+      const { volumes } = home.client
+      const old = home.writer.volume.volume
+      await volumes.retire(old)
+      const volume = await volumes.branch(old)
+      const formerVolumes = [{ volume: old, untilMs: home.fleet.wallClockMs, engineVersion: VERSION }]
+      home.store.putCluster(clusterRecord({ volume, engineVersion: '18.6', formerVolumes }))
+      if (!isSoon) await home.archives.runSchedule(home.fleet.wallClockMs)
+      await until('the new volume has a complete copy', async () => {
+        await home.pass(5)
+        return home.archives.records().some((each) => each.volume === volume && each.base !== null)
+      })
+      for (const each of [volume, old]) await home.archives.releaseVolume(each)
+      home.store.removeCluster('demo')
+      await until('all log is stored', async () => (await home.valueAt(null)) === 2)
+      const [backup = assert.fail(), ...others] = retainedBackups(home.store.database)
+      assert.deepEqual([others, backup.earliestMs < time, backup.cluster.engineVersion], [[], true, '18.6'])
+      const { cluster, archive } = retainedPartAt(backup, time)
+      assert.deepEqual([cluster.engineVersion, archive.volume], [VERSION, old])
+    })
 
   it('has everything until a backtrack, and continues with the new volume', async () => {
     await using home = await TestHome.create()

@@ -6,25 +6,26 @@ import { checkArchive } from '../../backup/archive/archive-check.ts'
 import { findExpired, parseObjectName } from '../../backup/archive/archive-objects.ts'
 import { VolumeArchive } from '../../backup/archive/volume-archive.ts'
 import { StoreError } from '../../backup/store-error.ts'
-import { deleteUnusedContent } from '../../backup/unused-content.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { type Lsn, parseVolumeName, type VolumeId, volumeName } from '../../protocol/lsn.ts'
 import type { Volumes } from '../../volume/volumes.ts'
-import { ownedBy, ownerOf } from '../accounts/owner.ts'
-import { recordEvent } from '../events/event-log.ts'
-import { type ArnScope, arnOf } from '../resources/arn.ts'
+import { ownedBy } from '../accounts/owner.ts'
+import { volumesOf } from '../decisions/backtrack.ts'
+import type { EventKind } from '../events/event-catalog.ts'
+import type { ArnScope } from '../resources/arn.ts'
+import { recordBackupEvent } from '../snapshots/backup-events.ts'
 import { type BackupStores, FREE_BYTES_MIN } from '../snapshots/backup-stores.ts'
 import { type Job, JobLane } from '../snapshots/job-lane.ts'
-import { parseManifest } from '../snapshots/snapshot-manifest.ts'
 import { describeSource, sourceOf } from '../snapshots/snapshot-source.ts'
+import { deleteUnusedData } from '../snapshots/unused-data.ts'
 import { type ClusterRecord, isRestoredFrom } from '../store/cluster-records.ts'
 import type { ControlStore } from '../store/control-store.ts'
 import {
   type ArchiveRecord,
   archiveRecord,
   archiveRecords,
-  createArchiveTable,
   deleteArchiveRecord,
+  newArchiveRecord,
   putArchiveRecord,
 } from './archive-records.ts'
 import { UnsentObjects } from './unsent-objects.ts'
@@ -68,7 +69,6 @@ export class RegionArchives {
 
   constructor(options: RegionArchivesOptions) {
     this.#options = options
-    createArchiveTable(options.store.database)
     this.#lane = new JobLane((isDue) => this.#nextUpload(isDue), options.logError)
   }
 
@@ -96,10 +96,12 @@ export class RegionArchives {
   async follow(nowMs: number): Promise<void> {
     const { store, stores, databases, logError } = this.#options
     if (!stores.isConfigured || databases !== undefined || this.#stopped.signal.aborted) return
+    if (this.#mayHaveMoved()) return
     const unsent = await this.#openUnsent()
     for (const cluster of store.clusters()) {
       const isUsable = cluster.stage === 'live' && cluster.hasData && cluster.isRestoring !== true
       if (!isUsable || cluster.keyProblem !== undefined || cluster.isTemporary === true) continue
+      this.#activate(cluster)
       const following = this.#following(cluster, unsent)
       following.running ??= following.archiving
         .step(nowMs)
@@ -113,6 +115,21 @@ export class RegionArchives {
     }
   }
 
+  #hasOtherStore(): boolean {
+    return this.records().some(({ store, state }) => state.is === 'active' && store !== this.#options.stores.current)
+  }
+
+  /** Whether the current store may turn out to be that of active archives, at another location. */
+  #mayHaveMoved(): boolean {
+    return !this.#options.stores.isIdentified && this.#hasOtherStore()
+  }
+
+  #event(kind: EventKind, record: ArchiveRecord, details: Readonly<Record<string, string>> = {}): void {
+    const { scope, store } = this.#options
+    const { name } = this.#clusterOf(record) ?? record.cluster
+    recordBackupEvent({ scope, database: store.database }, kind, { ...ownedBy(record.account), name }, details)
+  }
+
   #openUnsent(): Promise<UnsentObjects> {
     this.#unsent ??= this.#loadUnsent()
     return this.#unsent
@@ -122,11 +139,32 @@ export class RegionArchives {
   async #loadUnsent(): Promise<UnsentObjects> {
     const { stores } = this.#options
     const unsent = await UnsentObjects.open(stores.unsentFolder, FREE_BYTES_MIN)
-    const hasOther = this.records().some(({ store, state }) => state.is === 'active' && store !== stores.current)
-    if (hasOther) for (let key = unsent.next; key !== undefined; key = unsent.next) await unsent.remove(key)
+    if (this.#hasOtherStore())
+      for (let key = unsent.next; key !== undefined; key = unsent.next) await unsent.remove(key)
     this.#queue = unsent
     this.#lane.wake()
     return unsent
+  }
+
+  /** Creates the archive of a cluster, or continues one that has ended because the region ran without this store. */
+  #activate(cluster: ClusterRecord): void {
+    const { scope, store, stores } = this.#options
+    const record = archiveRecord(store.database, cluster.volume, stores.current)
+    if (record === undefined) {
+      const described = describeSource({ scope, database: store.database }, sourceOf(cluster))
+      this.#put(
+        newArchiveRecord({
+          account: cluster.account,
+          volume: cluster.volume,
+          store: stores.current,
+          cluster: described,
+        }),
+      )
+    }
+    if (record?.state.is !== 'ended') return
+    this.#put({ ...record, state: { is: 'active' }, point: null })
+    const since = new Date(record.latestMs ?? cluster.createdMs).toISOString()
+    this.#event('backupGap', record, { since, reason: 'the region has run without this backup store' })
   }
 
   #following(cluster: ClusterRecord, unsent: UnsentObjects): Following {
@@ -134,9 +172,8 @@ export class RegionArchives {
     const existing = this.#followed.get(volume)
     if (existing !== undefined) return existing
     const { database } = this.#options.store
-    const { stores, volumes, scope } = this.#options
+    const { stores, volumes } = this.#options
     const location = stores.current
-    if (archiveRecord(database, volume, location) === undefined) this.#put(this.#newRecord(cluster))
     const record = (): ArchiveRecord | undefined => archiveRecord(database, volume, location)
     const archiving = new VolumeArchiving({
       volumes,
@@ -156,28 +193,13 @@ export class RegionArchives {
         if (before !== undefined) this.#put({ ...before, ...change })
       },
       onGap: (sinceMs, reason) => {
-        const { name } = record()?.cluster ?? cluster
-        const details = { since: new Date(sinceMs).toISOString(), reason }
-        const owner = ownerOf(scope, database, cluster)
-        recordEvent(owner.database, Date.now(), 'backupGap', { name, arn: arnOf(owner, 'cluster', name) }, details)
+        const now = record()
+        if (now !== undefined) this.#event('backupGap', now, { since: new Date(sinceMs).toISOString(), reason })
       },
     })
     const following: Following = { archiving, running: undefined }
     this.#followed.set(volume, following)
     return following
-  }
-
-  #newRecord(cluster: ClusterRecord): ArchiveRecord {
-    const { scope, store, stores } = this.#options
-    return {
-      ...ownedBy(cluster.account),
-      volume: cluster.volume,
-      store: stores.current,
-      cluster: describeSource({ scope, database: store.database }, sourceOf(cluster)),
-      state: { is: 'active' },
-      ...{ point: null, wantedBase: null, base: null, baseBytes: 0, logBytes: 0 },
-      ...{ earliestMs: null, latestMs: null, verifiedMs: null },
-    }
   }
 
   #put(record: ArchiveRecord): void {
@@ -190,9 +212,11 @@ export class RegionArchives {
   // -------------------------------------------------------------- storing the log
 
   #nextUpload(isDue: (key: string) => boolean): Job | undefined {
-    const { stores } = this.#options
-    const key = `storing the log of clusters in ${stores.current}`
-    return this.#queue?.next !== undefined && isDue(key) ? { key, run: () => this.#upload() } : undefined
+    const { stores, onChange } = this.#options
+    const job = stores.isOpen
+      ? { key: `storing the log of clusters in ${stores.current}`, run: () => this.#upload() }
+      : { key: `opening the backup store ${stores.current}`, run: () => stores.openCurrent().finally(onChange) }
+    return (!stores.isOpen || this.#queue?.next !== undefined) && isDue(job.key) ? job : undefined
   }
 
   async #upload(): Promise<void> {
@@ -223,6 +247,7 @@ export class RegionArchives {
   async runSchedule(nowMs: number): Promise<void> {
     const { scope, store, stores } = this.#options
     const { database } = store
+    if (this.#mayHaveMoved()) return
     const clusters = new Map(store.clusters().map((cluster) => [cluster.volume, cluster]))
     for (const record of this.records()) {
       if (record.state.is !== 'active') continue
@@ -279,6 +304,7 @@ export class RegionArchives {
 
   /** Jobs that must not run beside an upload of a snapshot. */
   slowJobs(): readonly Job[] {
+    if (this.#mayHaveMoved()) return []
     const records = this.records()
     // Volumes that cannot be decrypted at present can be read later.
     const readable = records.filter((record) => this.#clusterOf(record)?.keyProblem === undefined)
@@ -312,7 +338,8 @@ export class RegionArchives {
     ]
   }
 
-  async #storeBase({ volume, store: location }: ArchiveRecord): Promise<void> {
+  async #storeBase(record: ArchiveRecord): Promise<void> {
+    const { volume, store: location } = record
     const { volumes, stores, store } = this.#options
     const { repository, owner } = await stores.writable(location)
     const state: ArchiveState = {
@@ -329,6 +356,7 @@ export class RegionArchives {
     } catch (error) {
       if (!signal.aborted) throw error
     }
+    if (typeof record.problem === 'string' && state.record()?.problem === null) this.#event('backupRepaired', record)
   }
 
   /** Once a day, as soon as there is something to restore. */
@@ -341,12 +369,15 @@ export class RegionArchives {
     const { repository } = await stores.writable(record.store)
     const archive = new VolumeArchive(repository, volumeName(record.volume))
     try {
-      const point = await checkArchive(volumes, record.volume, archive)
+      // While a chain begins, its log may be stored before its complete copy.
+      const storedUntilMs = record.point === null || record.wantedBase !== null ? 0 : (record.latestMs ?? 0)
+      const point = await checkArchive(volumes, record.volume, archive, Math.random, storedUntilMs)
       this.#change(record, { checkedMs: Date.now(), problem: null, ...(point && { verifiedMs: point.timeMs }) })
     } catch (error) {
       if (!(error instanceof StoreError) || error.retryable) throw error
       // The next complete copy repairs what cannot be restored.
       this.#change(record, { checkedMs: Date.now(), problem: error.message, point: null, base: null })
+      this.#event('backupDamaged', record, { reason: error.message })
       logError(`the continuous backup of ${record.cluster.name} is damaged, and begins again`, error)
     }
   }
@@ -360,9 +391,12 @@ export class RegionArchives {
     const { stores, store } = this.#options
     // A restore may need what is about to expire.
     const isInUse = (volume: string): boolean => store.clusters().some((each) => isRestoredFrom(each, volume))
-    for (const record of this.records()) {
+    const records = this.records().toSorted((a, b) => (a.latestMs ?? 0) - (b.latestMs ?? 0))
+    for (const record of records) {
       const name = volumeName(record.volume)
-      const days = record.cluster.settings.backupRetentionDays
+      // The period may have been changed since an earlier archive of the cluster ended.
+      const newest = records.findLast(({ cluster }) => cluster.resourceId === record.cluster.resourceId) ?? record
+      const days = newest.cluster.settings.backupRetentionDays
       const sinceMs = nowMs - days * DAY_MS
       if (record.state.is === 'deleting' || isInUse(name)) continue
       if (record.state.is === 'ended' && record.state.atMs < sinceMs) {
@@ -393,8 +427,8 @@ export class RegionArchives {
   }
 
   async #free(location: string): Promise<void> {
-    const { repository, owner } = await this.#options.stores.writable(location)
-    await deleteUnusedContent(repository, owner, (manifest) => parseManifest(manifest).contents)
+    const { scope, store, stores } = this.#options
+    await deleteUnusedData({ scope, database: store.database }, stores, location)
     this.#unused.delete(location)
   }
 
@@ -421,13 +455,19 @@ export class RegionArchives {
   /** Completes the archive of a volume that nothing writes to any more, and that is about to be deleted. */
   async releaseVolume(volume: VolumeId): Promise<void> {
     const { stores, store } = this.#options
+    const own = (): ArchiveRecord[] => this.records().filter((each) => each.volume === volume)
+    if (own().some(({ state, store }) => state.is === 'active' && store !== stores.current)) await stores.identify()
+    // Archives from before an upgrade, a backtrack or another store are retained, too.
+    for (const { state, ...ended } of own())
+      if (state.is === 'ended') this.#put({ ...ended, state: { ...state, isDeleted: true } })
+      else if (state.is === 'active' && ended.store !== stores.current) this.#end({ ...ended, state }, Date.now(), true)
     const record = archiveRecord(store.database, volume, stores.current)
     if (record?.state.is !== 'active') return
     // The region may have started after the deletion was requested.
-    const cluster = this.#clusterOf(record)
+    const cluster = store.clusters().find((each) => volumesOf(each).includes(volume))
     // What is not in the store yet cannot be read any more.
     if (cluster?.keyProblem !== undefined) return this.#end(record, Date.now(), true)
-    const following = cluster && this.#following(cluster, await this.#openUnsent())
+    const following = cluster && this.#following({ ...cluster, volume }, await this.#openUnsent())
     await following?.running
     await following?.archiving.finish(await this.#findEnd(volume), Date.now())
     const now = archiveRecord(store.database, volume, stores.current)

@@ -106,6 +106,37 @@ export const EVENTS = {
     'backup',
     'Changes since {since} are missing in the continuous backup, until the next complete copy is stored: {reason}.',
   ),
+  backupDamaged: event(
+    'BOREALIS-EVENT-0040',
+    'db-cluster',
+    'backup',
+    'The continuous backup is damaged, and begins again with a complete copy: {reason}.',
+  ),
+  backupRepaired: event(
+    'BOREALIS-EVENT-0041',
+    'db-cluster',
+    'backup',
+    'The continuous backup is repaired: a verified complete copy is stored.',
+  ),
+  backupUnreadable: event(
+    'BOREALIS-EVENT-0042',
+    'db-cluster',
+    'backup',
+    'No space is freed in the backup store until {key} of the continuous backup can be read, or has expired: {reason}.',
+  ),
+  snapshotUnreadable: event(
+    'BOREALIS-EVENT-0043',
+    'db-cluster-snapshot',
+    'backup',
+    'No space is freed in the backup store until snapshot {name} ({key}) can be read, or is deleted with borealis snapshot delete: {reason}.',
+  ),
+  unknownBackupUnreadable: event(
+    'BOREALIS-EVENT-0044',
+    'db-cluster-snapshot',
+    'backup',
+    'No space is freed in the backup store until {key}, which belongs to no backup of this region, can be read, or is removed from the store: {reason}.',
+  ),
+  snapshotFailed: event('BOREALIS-EVENT-0045', 'db-cluster-snapshot', 'backup', 'The snapshot has failed: {reason}.'),
   activityStreamStarted: event(
     'BOREALIS-EVENT-0020',
     'db-cluster',

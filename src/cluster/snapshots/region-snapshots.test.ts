@@ -1,6 +1,6 @@
 /** Snapshots from request to deletion, with real storage nodes in memory and a backup store in a folder. */
 import assert from 'node:assert/strict'
-import { appendFileSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { appendFileSync, cpSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
@@ -13,6 +13,7 @@ import type { CopyCount } from '../../protocol/group.ts'
 import { parseVolumeName } from '../../protocol/lsn.ts'
 import { MessageType } from '../../protocol/message.ts'
 import type { VolumeWriter } from '../../volume/writing/writer.ts'
+import { eventsBetween } from '../events/event-log.ts'
 import { ControlStore } from '../store/control-store.ts'
 import { createResourceTables } from '../store/resource-tables.ts'
 import { removeVolume } from '../volumes/volume-removal.ts'
@@ -22,7 +23,7 @@ import { snapshotRecords } from './snapshot-records.ts'
 
 class TestHome implements AsyncDisposable {
   readonly root = mkdtempSync(join(tmpdir(), 'borealis-snapshots-'))
-  readonly store = ControlStore.open(':memory:')
+  store = ControlStore.open(':memory:')
   readonly errors: string[] = []
   readonly fleet: LocalFleet
   readonly client: LocalClient
@@ -67,6 +68,41 @@ class TestHome implements AsyncDisposable {
   async restart(): Promise<void> {
     await this.snapshots.stop()
     this.snapshots = this.#start()
+  }
+
+  /** Continues with another backup store. @param name of a folder, which is created if it is missing */
+  async useStore(name: string): Promise<string> {
+    this.configured = join(this.root, name)
+    mkdirSync(this.configured, { recursive: true })
+    await this.restart()
+    return this.configured
+  }
+
+  /** Copies the records of the home. @returns a function with which the copy replaces the original */
+  copyRecords(): () => Promise<void> {
+    const path = join(this.root, 'copy.sqlite')
+    this.store.database.prepare('VACUUM INTO ?').run(path)
+    return async () => {
+      await this.snapshots.stop()
+      this.store.close()
+      this.store = ControlStore.open(path)
+    }
+  }
+
+  get events(): string[] {
+    return eventsBetween(this.store.database, 0, Date.now()).map(({ message }) => message)
+  }
+
+  async removed(name: string): Promise<void> {
+    this.snapshots.delete(name)
+    await until(`${name} is deleted`, () => snapshotRecords(this.store.database).every((each) => each.name !== name))
+  }
+
+  /** Creates a snapshot with a value in block 1. */
+  async stored(name: string, value: number): Promise<void> {
+    await writeDurably(this.writer, put(1, value))
+    await this.create(name)
+    await this.available(name)
   }
 
   get backups(): string {
@@ -296,5 +332,129 @@ describe('a snapshot', () => {
     await home.available('last')
     assert.equal(await home.snapshots.releaseVolume(volume), true)
     assert.equal(await home.valueIn('last'), 2)
+  })
+})
+
+const objectsIn = (folder: string): string[] =>
+  readdirSync(folder, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map(({ name }) => name)
+    .sort()
+
+describe('a manifest that cannot be read', () => {
+  for (const [what, damage] of [
+    ['damaged', (file: string) => appendFileSync(file, 'x')],
+    ['lost', rmSync],
+  ] as const)
+    it(`keeps all data, is reported after an hour, and can be deleted, when it is ${what}`, async (context) => {
+      await using home = await TestHome.start(1)
+      const place = await home.useStore('store')
+      await writeDurably(home.writer, put(1, 1))
+      await home.snapshots.runSchedule(Date.now())
+      const { name } = home.snapshots.all()[0] ?? assert.fail()
+      await home.available(name)
+      await home.stored('other', 2)
+      damage(join(place, 'snapshots/one', home.snapshots.available(name).id))
+      const data = objectsIn(join(place, 'data'))
+      const reports = (): string[] => home.events.filter((message) => message.startsWith('No space is freed'))
+      home.snapshots.delete('other')
+      await until('it is noticed', () => /nothing is deleted while/.test(home.snapshots.problem ?? ''))
+      assert.deepEqual(reports(), [])
+      const laterMs = Date.now() + 3_600_000
+      context.mock.method(Date, 'now', () => laterMs)
+      for (let starts = 0; starts < 2; starts++) {
+        await home.restart()
+        await until('it is noticed again', () => home.snapshots.problem !== null)
+      }
+      assert.equal(reports().length, 1)
+      assert.match(reports().join(), new RegExp(`snapshot ${name} .* borealis snapshot delete`))
+      assert.deepEqual(objectsIn(join(place, 'data')), data)
+      await home.removed(name)
+      assert.deepEqual(objectsIn(join(place, 'data')), [])
+    })
+})
+
+describe('a backup store at another location', () => {
+  it('is recognised by its content, also when it moves out of the home and back', async () => {
+    await using home = await TestHome.start(1)
+    await home.stored('first', 1)
+    renameSync(home.backups, join(home.root, 'disk'))
+    const place = await home.useStore('disk')
+    assert.equal(await home.valueIn('first'), 1)
+    await home.stored('second', 2)
+    await home.removed('first')
+    renameSync(place, home.backups)
+    home.configured = undefined
+    await home.restart()
+    await home.stored('third', 3)
+    assert.deepEqual([await home.valueIn('second'), await home.valueIn('third')], [2, 3])
+    assert.deepEqual(home.errors, [])
+  })
+
+  it('is the only one that a home changes that was copied together with it', async () => {
+    await using home = await TestHome.start(1)
+    const original = await home.useStore('original')
+    await home.stored('first', 1)
+    await home.stored('second', 2)
+    await home.snapshots.stop()
+    home.snapshots.delete('first')
+    const before = objectsIn(original)
+    cpSync(original, join(home.root, 'copy'), { recursive: true })
+    const copy = await home.useStore('copy')
+    await until('the deletion is complete', () => snapshotRecords(home.store.database).length === 1)
+    assert.equal(await home.valueIn('second'), 2)
+    await home.removed('second')
+    assert.deepEqual([objectsIn(original), objectsIn(join(copy, 'data'))], [before, []])
+  })
+
+  it('does not get the snapshots that it lacks', async () => {
+    await using home = await TestHome.start(1)
+    const original = await home.useStore('original')
+    await home.stored('first', 1)
+    cpSync(original, join(home.root, 'copy'), { recursive: true })
+    await home.stored('second', 2)
+    await home.useStore('copy')
+    await home.stored('third', 3)
+    assert.deepEqual(await Promise.all(['first', 'second', 'third'].map((name) => home.valueIn(name))), [1, 2, 3])
+  })
+
+  for (const name of ['store', 'moved'])
+    it(`is refused for a copy of the home after the original has used it as "store", now "${name}"`, async () => {
+      await using home = await TestHome.start(1)
+      const original = await home.useStore('store')
+      await home.stored('first', 1)
+      const useCopy = home.copyRecords()
+      await home.restart()
+      await home.stored('second', 2)
+      const before = objectsIn(original)
+      await useCopy()
+      renameSync(original, join(home.root, name))
+      const place = await home.useStore(name)
+      await home.create('refused')
+      await until('it has failed', () => home.snapshots.find('refused')?.status === 'failed')
+      assert.match(home.events.at(-1) ?? '', /snapshot has failed: another copy of this region/)
+      await until('it needs no data', async () => (await home.pins()) === 0)
+      await home.removed('refused')
+      assert.deepEqual(objectsIn(place), before)
+    })
+})
+
+describe('a backup store that needs an action of its operator', () => {
+  it('fails a snapshot that can be requested again, but not the last one of a cluster', async () => {
+    await using home = await TestHome.start(1)
+    const place = await home.useStore('store')
+    await home.stored('first', 1)
+    renameSync(place, `${place}-away`)
+    await home.create('second')
+    await until('it has failed', () => home.snapshots.find('second')?.status === 'failed')
+    assert.match(home.events.at(-1) ?? '', /does not exist/)
+    home.snapshots.requestFinal('last', 'demo')
+    const { volume } = home.writer.volume
+    home.store.putCluster(clusterRecord({ volume, stage: 'deleting' }))
+    await home.snapshots.releaseVolume(volume)
+    await until('it waits', () => /uploading snapshot last/.test(home.snapshots.problem ?? ''))
+    assert.equal(await home.snapshots.releaseVolume(volume), false)
+    renameSync(`${place}-away`, place)
+    await home.available('last')
   })
 })

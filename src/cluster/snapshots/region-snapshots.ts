@@ -2,10 +2,12 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { restoreArchive } from '../../backup/archive/archive-restore.ts'
 import { VolumeArchive } from '../../backup/archive/volume-archive.ts'
+import { formatRestoreState, parseRestoreState } from '../../backup/restore-state.ts'
 import { checkSnapshot } from '../../backup/snapshot-check.ts'
 import { removeSnapshotPin } from '../../backup/snapshot-pin.ts'
 import { beginRestore } from '../../backup/snapshot-restore.ts'
 import type { Lsn, VolumeId } from '../../protocol/lsn.ts'
+import { messageOf } from '../../system/user-error.ts'
 import type { Volumes } from '../../volume/volumes.ts'
 import { ControlPlaneError } from '../control-plane.ts'
 import type { RestoredVolume } from '../reconcile/cluster-loop.ts'
@@ -64,12 +66,14 @@ export class RegionSnapshots extends SnapshotControl {
   readonly #options: RegionSnapshotsOptions
   readonly #worker: SnapshotWorker
   readonly #stopped = Promise.withResolvers<undefined>()
+  #rulesProblem: string | undefined
 
   constructor(options: RegionSnapshotsOptions) {
     const { scope, store, volumes, stores, logError, otherJobs = () => [] } = options
     const { database } = store
     const worker = new SnapshotWorker({
       ...{ scope, database, volumes, stores, logError, otherJobs },
+      isLive: (volume) => store.clusters().some((each) => each.volume === volume && each.stage === 'live'),
       onChange: () => worker.wake(),
     })
     super({
@@ -102,6 +106,20 @@ export class RegionSnapshots extends SnapshotControl {
 
   start(): void {
     this.#worker.start()
+    void this.#checkRules(Date.now())
+  }
+
+  /** Nothing waits for this, as the store may not answer. */
+  async #checkRules(nowMs: number): Promise<void> {
+    const { stores, logError } = this.#options
+    try {
+      const warning = await stores.checkRules(nowMs)
+      if (warning !== undefined) logError('backups', warning)
+    } catch (error) {
+      const problem = messageOf(error)
+      if (problem !== this.#rulesProblem) logError('it is unknown whether lifecycle rules destroy backups', error)
+      this.#rulesProblem = problem
+    }
   }
 
   /** To be called when there may be another job of `otherJobs`. */
@@ -121,9 +139,19 @@ export class RegionSnapshots extends SnapshotControl {
 
   /** Notes which restored clusters no longer need their backup. To be called every few seconds. */
   async completeRestores(nowMs: number): Promise<void> {
-    const { store, volumes } = this.#options
-    for (const { name, volume, isRestoring } of store.clusters()) {
-      if (isRestoring !== true || (await volumes.restoreState(volume)) !== undefined) continue
+    const { store, volumes, stores } = this.#options
+    for (const { name, volume, isRestoring, restoredFrom } of store.clusters()) {
+      if (isRestoring !== true) continue
+      const state = await volumes.restoreState(volume)
+      if (state !== undefined) {
+        const location = restoredFrom && stores.locationOf(restoredFrom.store)
+        // The store has moved, perhaps as a part of the home. The next start of the writer finds it there.
+        if (location !== undefined && location !== parseRestoreState(state).location)
+          await volumes.changeRestoreState(volume, (json) =>
+            json === undefined ? null : formatRestoreState({ ...parseRestoreState(json), location }),
+          )
+        continue
+      }
       const cluster = store.cluster(name)
       // Its history begins when all data is there.
       if (cluster?.volume === volume) store.putCluster({ ...cluster, isRestoring: false, pastSinceMs: nowMs })
@@ -134,6 +162,7 @@ export class RegionSnapshots extends SnapshotControl {
   async runSchedule(nowMs: number): Promise<void> {
     const { store, stores, databases, logError } = this.#options
     if (!stores.isConfigured || databases !== undefined) return
+    void this.#checkRules(nowMs)
     const clusters = store.clusters().map((cluster) => ({
       ...cluster,
       isReady:

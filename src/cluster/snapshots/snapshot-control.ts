@@ -6,12 +6,11 @@ import type { VolumeId } from '../../protocol/lsn.ts'
 import { messageOf } from '../../system/user-error.ts'
 import { type Owner, ownedBy, ownerOf } from '../accounts/owner.ts'
 import { ControlPlaneError, type ControlPlaneErrorCode } from '../control-plane.ts'
-import type { EventKind } from '../events/event-catalog.ts'
-import { recordEvent } from '../events/event-log.ts'
 import { DEFAULT_KMS_KEY } from '../keys/storage-keys.ts'
 import { type ArnScope, arnOf } from '../resources/arn.ts'
 import { MANUAL_SNAPSHOTS_MAX } from '../resources/quotas.ts'
 import { replaceTags } from '../store/tags.ts'
+import { recordBackupEvent } from './backup-events.ts'
 import type { ForeignSnapshot } from './foreign-snapshots.ts'
 import type { Snapshot, Snapshots } from './snapshot.ts'
 import {
@@ -152,12 +151,6 @@ export class SnapshotControl implements Snapshots {
     return now
   }
 
-  #event(kind: EventKind, record: SnapshotRecord): void {
-    const { name } = record
-    const owner = this.#owner(record)
-    recordEvent(owner.database, Date.now(), kind, { name, arn: arnOf(owner, 'cluster-snapshot', name) })
-  }
-
   request(name: string, cluster: string): Snapshot {
     return this.#request(name, cluster, 'manual', false)
   }
@@ -190,7 +183,11 @@ export class SnapshotControl implements Snapshots {
         copyOf: null,
         state: { is: 'requested', isFinal },
       })
-      this.#event(type === 'manual' ? 'snapshotCreating' : 'automatedSnapshotCreating', record)
+      recordBackupEvent(
+        this.#dependencies,
+        type === 'manual' ? 'snapshotCreating' : 'automatedSnapshotCreating',
+        record,
+      )
       return this.#describe(record)
     })
   }
@@ -290,7 +287,8 @@ export class SnapshotControl implements Snapshots {
 
   delete(name: string): Snapshot {
     const record = this.#find(name) ?? refuse('SnapshotNotFound', `DBClusterSnapshot ${name} not found.`)
-    if (record.type === 'automated')
+    // A damaged one may prevent the deletion of unused data.
+    if (record.type === 'automated' && record.isDamaged !== true)
       refuse('SnapshotState', `Only manual snapshots may be deleted, and ${name} is an automated one.`)
     return this.#delete(record)
   }
@@ -308,7 +306,9 @@ export class SnapshotControl implements Snapshots {
     const owner = this.#owner(record)
     return this.#dependencies.transaction(() => {
       replaceTags(owner.database, arnOf(owner, 'cluster-snapshot', name), [])
-      return this.#describe(this.#put({ ...record, state: { is: 'deleting' } }))
+      const state: SnapshotState =
+        record.state.is === 'failed' ? { is: 'deleting', hasFailed: true } : { is: 'deleting' }
+      return this.#describe(this.#put({ ...record, state }))
     })
   }
 }

@@ -22,7 +22,7 @@ export type SnapshotState =
   | { readonly is: 'available' }
   | { readonly is: 'failed'; readonly reason: string }
   /** Its manifest may still be in the backup store. */
-  | { readonly is: 'deleting' }
+  | { readonly is: 'deleting'; readonly hasFailed?: true }
   /** It does not exist any more, but objects that only it used do. */
   | { readonly is: 'removed' }
 
@@ -52,7 +52,7 @@ export interface SnapshotRecord extends SnapshotDetails, Owned {
   } | null
   /** Accounts, or `all`; undefined: none. */
   readonly sharedWith?: readonly string[]
-  /** A check has found damage. The next snapshot of the same volume repairs what both contain. */
+  /** A check, or the search for unused data, has found damage. The next snapshot of the same volume repairs what both contain. */
   readonly isDamaged?: boolean
   readonly state: SnapshotState
 }

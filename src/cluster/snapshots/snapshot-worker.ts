@@ -10,15 +10,12 @@ import type { SnapshotContents } from '../../backup/snapshot-contents.ts'
 import { copySnapshot } from '../../backup/snapshot-copy.ts'
 import { removeSnapshotPin } from '../../backup/snapshot-pin.ts'
 import { uploadVolume } from '../../backup/snapshot-upload.ts'
-import { StoreError } from '../../backup/store-error.ts'
-import { deleteUnusedContent } from '../../backup/unused-content.ts'
+import { isRefusal, StoreError } from '../../backup/store-error.ts'
 import { VolumeError } from '../../protocol/errors.ts'
-import { lsn } from '../../protocol/lsn.ts'
+import { lsn, type VolumeId } from '../../protocol/lsn.ts'
 import type { Volumes } from '../../volume/volumes.ts'
-import { ownerOf } from '../accounts/owner.ts'
-import type { EventKind } from '../events/event-catalog.ts'
-import { recordEvent } from '../events/event-log.ts'
-import { type ArnScope, arnOf } from '../resources/arn.ts'
+import type { ArnScope } from '../resources/arn.ts'
+import { recordBackupEvent } from './backup-events.ts'
 import type { BackupStores, OwnRepository } from './backup-stores.ts'
 import { type Job, JobLane } from './job-lane.ts'
 import { formatManifest, parseManifest } from './snapshot-manifest.ts'
@@ -31,12 +28,15 @@ import {
   snapshotRecord,
   snapshotRecords,
 } from './snapshot-records.ts'
+import { deleteUnusedData } from './unused-data.ts'
 
 export interface SnapshotWorkerDependencies {
   readonly scope: ArnScope
   readonly database: DatabaseSync
   readonly volumes: Volumes
   readonly stores: BackupStores
+  /** Whether a cluster that is not being deleted uses the volume. */
+  isLive(volume: VolumeId): boolean
   /** Called when a snapshot has another state. */
   readonly onChange: () => void
   /** Jobs of others that must not run beside an upload. */
@@ -109,15 +109,16 @@ export class SnapshotWorker {
 
   /** For a record that may have changed, or been deleted, since the job began. */
   #finish({ id, state: { is } }: SnapshotRecord, state: SnapshotState): void {
-    const { database, scope } = this.#dependencies
-    const record = snapshotRecord(database, id)
+    const record = snapshotRecord(this.#dependencies.database, id)
     if (record?.state.is !== is) return
     this.#put(record, state)
-    const { name, type } = record
-    const event: EventKind = type === 'manual' ? 'snapshotCreated' : 'automatedSnapshotCreated'
+    if (state.is === 'failed') recordBackupEvent(this.#dependencies, 'snapshotFailed', record, { reason: state.reason })
     if (state.is !== 'available') return
-    const owner = ownerOf(scope, database, record)
-    recordEvent(owner.database, Date.now(), event, { name, arn: arnOf(owner, 'cluster-snapshot', name) })
+    recordBackupEvent(
+      this.#dependencies,
+      record.type === 'manual' ? 'snapshotCreated' : 'automatedSnapshotCreated',
+      record,
+    )
   }
 
   #nextQuickJob(isDue: (key: string) => boolean): Job | undefined {
@@ -158,10 +159,17 @@ export class SnapshotWorker {
       const isLost =
         (error instanceof VolumeError && (error.code === 'NotFound' || error.code === 'ReadPointTooOld')) ||
         (error instanceof StoreError && error.code === 'NotFound')
-      if (!isLost) throw error
+      if (!isLost && !(isRefusal(error) && this.#canBeRepeated(record))) throw error
+      const { volumes, logError } = this.#dependencies
       this.#finish(record, { is: 'failed', reason: error.message })
-      this.#dependencies.logError(`snapshot ${record.name} has failed`, error)
+      logError(`snapshot ${record.name} has failed`, error)
+      if (record.volume !== null) await removeSnapshotPin(volumes, record.volume, snapshotPin(record))
     }
+  }
+
+  /** Whether a user can request the snapshot again. Others wait for the store: they may hold the last copy of a cluster's data. */
+  #canBeRepeated({ type, volume }: SnapshotRecord): boolean {
+    return type === 'manual' && (volume === null || this.#dependencies.isLive(volume))
   }
 
   // -------------------------------------------------------------- uploading
@@ -274,19 +282,24 @@ export class SnapshotWorker {
   }
 
   async #delete(record: SnapshotRecord): Promise<void> {
-    const { stores, volumes } = this.#dependencies
+    const { stores, volumes, database } = this.#dependencies
     if (this.#upload?.id === record.id) await this.#upload.ended
     if (record.volume !== null) await removeSnapshotPin(volumes, record.volume, snapshotPin(record))
-    const { repository, owner } = await stores.writable(record.store)
-    await owner.check()
-    await repository.deleteManifest(record.id)
+    try {
+      const { repository, owner } = await stores.writable(record.store)
+      await owner.check()
+      await repository.deleteManifest(record.id)
+    } catch (error) {
+      // The store has refused to take this snapshot, too.
+      if (!isRefusal(error) || record.state.is !== 'deleting' || record.state.hasFailed !== true) throw error
+      return deleteSnapshotRecord(database, record.id)
+    }
     this.#finish(record, { is: 'removed' })
   }
 
   async #free(location: string, removed: readonly SnapshotRecord[]): Promise<void> {
     const { stores, database } = this.#dependencies
-    const { repository, owner } = await stores.writable(location)
-    await deleteUnusedContent(repository, owner, (manifest) => parseManifest(manifest).contents)
+    await deleteUnusedData(this.#dependencies, stores, location)
     for (const { id } of removed) deleteSnapshotRecord(database, id)
   }
 }
