@@ -1,4 +1,5 @@
 /** Resources of every kind in one account, and requests that name them, for tests that use the credentials of another account. */
+
 import { setTimeout as pause } from 'node:timers/promises'
 import * as monitoring from '@aws-sdk/client-cloudwatch'
 import * as logs from '@aws-sdk/client-cloudwatch-logs'
@@ -10,6 +11,7 @@ import * as sts from '@aws-sdk/client-sts'
 import { accountTables } from '../src/cluster/accounts/account-tables.ts'
 import { accessKeys } from '../src/cluster/store/account.ts'
 import type { TestApi } from './api-server.ts'
+import { Ec2Client } from './ec2-client.ts'
 import type { Signing } from './signed-request.ts'
 
 export const SERVICES = { rds, iam, kms, secrets, logs, monitoring, sts } as const
@@ -19,6 +21,17 @@ export type ServiceName = keyof typeof SERVICES
 export function signingOf({ endpoint, region, plane }: TestApi, member?: string): Signing {
   const [key] = accessKeys(accountTables(plane.database, member))
   return { endpoint, region, credentials: { accessKeyId: key?.id ?? '', secretAccessKey: key?.secret ?? '' } }
+}
+
+/** Creates a user of the first account. @returns its credentials */
+export async function userWithPolicy(api: TestApi, UserName: string, Statement: readonly object[]): Promise<Signing> {
+  using root = new AccountClients(signingOf(api))
+  await root.call('iam', 'CreateUser', { UserName })
+  const PolicyDocument = JSON.stringify({ Version: '2012-10-17', Statement })
+  await root.call('iam', 'PutUserPolicy', { UserName, PolicyName: 'own', PolicyDocument })
+  const { AccessKeyId = '', SecretAccessKey = '' } = (await root.call('iam', 'CreateAccessKey', { UserName }))
+    .AccessKey as iam.AccessKey
+  return { ...signingOf(api), credentials: { accessKeyId: AccessKeyId, secretAccessKey: SecretAccessKey } }
 }
 
 type Input = Readonly<Record<string, unknown>>
@@ -117,7 +130,7 @@ export async function createResources(api: TestApi, word: string, member?: strin
   await own.call('rds', 'CreateDBSubnetGroup', {
     DBSubnetGroupName: `${word}-subnets`,
     DBSubnetGroupDescription: word,
-    SubnetIds: ['subnet-a', 'subnet-b'],
+    SubnetIds: ['subnet-local-1a', 'subnet-local-1b'],
   })
   const user = { Engine: ENGINE, MasterUsername: `${word}user`, MasterUserPassword: 'correct-horse' }
   const cluster = { DBClusterIdentifier: `${word}-cluster` }
@@ -174,12 +187,21 @@ export async function createResources(api: TestApi, word: string, member?: strin
     { metric: 'CPUUtilization', unit: 'Percent', dimensions: { DBInstanceIdentifier: `${word}-instance-1` } },
     50,
   )
+  await own.call('monitoring', 'PutMetricAlarm', {
+    ...{ AlarmName: `${word}-alarm`, AlarmDescription: word, Namespace: 'AWS/RDS', MetricName: 'CPUUtilization', Tags },
+    ...{
+      Dimensions: [{ Name: 'DBInstanceIdentifier', Value: `${word}-instance-1` }],
+      Statistic: 'Average',
+      Period: 60,
+    },
+    ...{ EvaluationPeriods: 1, ComparisonOperator: 'GreaterThanThreshold', Threshold: 90 },
+  })
   if (member === undefined)
     await own.call('rds', 'StartExportTask', {
       ...{ ExportTaskIdentifier: `${word}-export`, S3BucketName: 'exports', IamRoleArn: GranteePrincipal },
       ...{ SourceArn: `arn:aws:rds:${api.region}:${account}:cluster:${word}-cluster`, KmsKeyId: keyId },
     })
-  const securityGroup = await createSecurityGroup(signingOf(api, member), word)
+  const securityGroup = await new Ec2Client(signingOf(api, member)).createGroup(`${word}-sg`)
   await settled()
   return {
     ...{ account, word, keyId, securityGroup },
@@ -190,13 +212,4 @@ export async function createResources(api: TestApi, word: string, member?: strin
     secretArn: String(ARN),
     accessKeyId: (AccessKey as iam.AccessKey).AccessKeyId ?? '',
   }
-}
-
-async function createSecurityGroup(signing: Signing, word: string): Promise<string> {
-  const { send } = await import('./signed-request.ts')
-  const form = new URLSearchParams({
-    ...{ Action: 'CreateSecurityGroup', Version: '2016-11-15', GroupName: `${word}-sg`, GroupDescription: word },
-  })
-  const { text } = await send(signing, form.toString(), { service: 'ec2' })
-  return /<groupId>([^<]*)</.exec(text)?.[1] ?? ''
 }

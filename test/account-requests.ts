@@ -43,6 +43,9 @@ export function requestsFor(named: Named, fresh: () => string): Requests {
       arn('subgrp', 'subnets'),
       arn('cluster-endpoint', 'endpoint'),
     ].map((ResourceName) => ({ ResourceName, ...more }))
+  const alarm = `${word}-alarm`
+  const alarms = { AlarmNames: [alarm] }
+  const alarmArn = { ResourceARN: `arn:aws:cloudwatch:local-1:${account}:alarm:${alarm}` }
   const role = `arn:aws:iam::${account}:role/${word}-role`
   const policy = `arn:aws:iam::${account}:policy/${word}-policy`
   const identity = (member: string, more: Input = {}): Input[] => [
@@ -123,6 +126,7 @@ export function requestsFor(named: Named, fresh: () => string): Requests {
       CreateDBCluster: [
         { ...newCluster(), DBClusterParameterGroupName: `${word}-group` },
         { ...newCluster(), DBSubnetGroupName: `${word}-subnets` },
+        { ...newCluster(), DBClusterIdentifier: `${word}-guarded`, VpcSecurityGroupIds: [named.securityGroup] },
         ...key().map(({ KeyId }) => ({ ...newCluster(), StorageEncrypted: true, KmsKeyId: KeyId })),
         ...key().map(({ KeyId }) => ({
           ...{ ...newCluster(), ManageMasterUserPassword: true, MasterUserSecretKmsKeyId: KeyId },
@@ -162,7 +166,7 @@ export function requestsFor(named: Named, fresh: () => string): Requests {
       }),
       ResetDBClusterParameterGroup: clusterGroup({ ResetAllParameters: true }),
       ResetDBParameterGroup: group({ ResetAllParameters: true }),
-      ModifyDBSubnetGroup: subnets({ SubnetIds: ['subnet-c', 'subnet-d'] }),
+      ModifyDBSubnetGroup: subnets({ SubnetIds: ['subnet-local-1b', 'subnet-local-1c'] }),
       ModifyDBClusterSnapshotAttribute: snapshot({ AttributeName: 'restore', ValuesToAdd: ['111122223333'] }),
       ModifyDBInstance: instance({ PromotionTier: 5 }),
       ModifyDBCluster: cluster({ CopyTagsToSnapshot: true }),
@@ -325,6 +329,16 @@ export function requestsFor(named: Named, fresh: () => string): Requests {
       DeleteLogGroup: [{ logGroupName: logGroup }],
     },
     monitoring: {
+      DescribeAlarms: [{}, alarms, { AlarmNamePrefix: word }],
+      DescribeAlarmsForMetric: [metric],
+      DescribeAlarmHistory: [{}, { AlarmName: alarm }],
+      ListTagsForResource: [alarmArn],
+      TagResource: [{ ...alarmArn, Tags: TAGS }],
+      UntagResource: [{ ...alarmArn, TagKeys: ['of'] }],
+      SetAlarmState: [{ AlarmName: alarm, StateValue: 'ALARM', StateReason: 'changed' }],
+      DisableAlarmActions: [alarms],
+      EnableAlarmActions: [alarms],
+      DeleteAlarms: [alarms],
       ListMetrics: [{}, { Dimensions: metric.Dimensions }],
       GetMetricStatistics: [{ ...metric, ...time, Statistics: ['Average'] }],
       GetMetricData: [
@@ -361,5 +375,6 @@ export const WITHOUT_RESOURCES: Readonly<Partial<Record<ServiceName, readonly st
   kms: ['CreateKey', 'GenerateRandom'],
   secrets: ['CreateSecret', 'GetRandomPassword'],
   logs: ['CreateLogGroup', ...operationsOf(absentOfLogs)],
+  monitoring: ['PutMetricAlarm'],
   sts: ['GetAccessKeyInfo', 'GetCallerIdentity', 'GetSessionToken'],
 }

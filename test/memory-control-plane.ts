@@ -7,6 +7,7 @@ import { DatabaseSync } from 'node:sqlite'
 import { type Owned, type Owner, ownedBy, ownerOf } from '../src/cluster/accounts/owner.ts'
 import { RegionAccounts } from '../src/cluster/accounts/region-accounts.ts'
 import { ActivityStreams } from '../src/cluster/activity/activity-streams.ts'
+import { createAlarmTables } from '../src/cluster/alarms/alarm-records.ts'
 import { createArchiveTable, deleteArchiveRecord, putArchiveRecord } from '../src/cluster/archives/archive-records.ts'
 import { type RetainedBackup, retainedBackups } from '../src/cluster/archives/retained-backups.ts'
 import { AWS_AUTHORITIES, type CertificateAuthorities, type CertificateAuthority } from '../src/cluster/authority.ts'
@@ -29,10 +30,10 @@ import { createEventTable, recordEvent } from '../src/cluster/events/event-log.t
 import { createIdentityTables } from '../src/cluster/iam/identity-records.ts'
 import { createKeyTables } from '../src/cluster/keys/key-records.ts'
 import { LogStore } from '../src/cluster/logs/log-store.ts'
+import { createNetworkTables } from '../src/cluster/network/network.ts'
 import { createParameterGroupTables } from '../src/cluster/parameters/parameter-groups.ts'
 import { arnOf } from '../src/cluster/resources/arn.ts'
 import { createAssociatedRoleTable } from '../src/cluster/resources/associated-roles.ts'
-import { createSecurityGroupTable } from '../src/cluster/resources/security-groups.ts'
 import { createSubnetGroupTable } from '../src/cluster/resources/subnet-groups.ts'
 import { createSecretTables } from '../src/cluster/secrets/secret-records.ts'
 import { SecurityServices } from '../src/cluster/security-services.ts'
@@ -149,7 +150,8 @@ export class MemoryControlPlane implements ControlPlane {
     for (const migrate of [
       createParameterGroupTables,
       createSubnetGroupTable,
-      createSecurityGroupTable,
+      createNetworkTables,
+      createAlarmTables,
       createTagTable,
       createEventTable,
       createSnapshotTable,

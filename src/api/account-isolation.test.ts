@@ -1,6 +1,6 @@
 /**
  * No account can read, change or notice the resources of another one. For each operation of AWS's schemas, a request that names an
- * existing resource of another account must get the same answer as one that names a resource that does not exist.
+ * existing resource of another account must get the same answer as one that names a resource that does not exist. `ec2/ec2-access.test.ts` does the same for EC2.
  */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
@@ -15,8 +15,6 @@ import {
 } from '../../test/account-fixture.ts'
 import { requestsFor, WITHOUT_RESOURCES } from '../../test/account-requests.ts'
 import { suiteApi, type TestApi } from '../../test/api-server.ts'
-import { type Signing, send } from '../../test/signed-request.ts'
-import * as securityGroups from './ec2/security-groups.ts'
 import { type OperationShape, operationShapes, type Shape, type Structure } from './query/shapes.ts'
 
 type Input = Readonly<Record<string, unknown>>
@@ -97,31 +95,6 @@ const isImplemented = async (
     (await answerTo(clients, service, name, requiredOf(input))).text,
   )
 
-/** Lists and questions about the network have no resources of an account. */
-const EC2_OPERATIONS = [
-  ...Object.keys(securityGroups).filter((name) => name !== 'DeleteSecurityGroup'),
-  'DeleteSecurityGroup',
-]
-
-/** Sends everything that any of the operations reads. */
-async function answerOfEc2(signing: Signing, operation: string, { securityGroup, word }: Named): Promise<string> {
-  const rule = { IpProtocol: 'tcp', FromPort: '5432', ToPort: '5432', 'IpRanges.1.CidrIp': '10.0.0.0/8' }
-  const form = new URLSearchParams({
-    ...{
-      Action: operation,
-      Version: '2016-11-15',
-      [operation === 'DescribeSecurityGroups' ? 'GroupId.1' : 'GroupId']: securityGroup,
-    },
-    ...{ 'ResourceId.1': securityGroup, 'Tag.1.Key': 'changed', 'Tag.1.Value': 'yes' },
-    ...{ 'Filter.1.Name': 'group-id', 'Filter.1.Value.1': securityGroup, GroupDescription: 'new' },
-    ...Object.fromEntries(Object.entries(rule).map(([name, value]) => [`IpPermissions.1.${name}`, value])),
-    ...(operation === 'CreateSecurityGroup' ? { GroupName: `${word}-sg` } : {}),
-  })
-  const { status, text } = await send(signing, form.toString(), { service: 'ec2' })
-  const ids = new RegExp(`${securityGroup}|${word}|(sg|sgr)-[0-9a-f]{17}|<requestid>[^<]*`, 'gi')
-  return `${status} ${text.replace(ids, '?')}`
-}
-
 describe('accounts', () => {
   const api = suiteApi()
 
@@ -166,12 +139,6 @@ describe('accounts', () => {
                 `${service} ${operation} ${JSON.stringify(input, bytesAsText).slice(0, 500)}\n  ${answer.text}\n  ${other.text}`,
               )
           }
-      for (const operation of EC2_OPERATIONS) {
-        const [answer, other] = await Promise.all(
-          [named, unknown].map((each) => answerOfEc2(signingOf(api, visitor), operation, each)),
-        )
-        if (answer !== other) differences.push(`ec2 ${operation}\n  ${answer}\n  ${other}`)
-      }
       assert.deepEqual(differences, [])
       assert.equal(stateOf(api, of), before)
       if (of !== undefined) return
@@ -188,11 +155,8 @@ describe('accounts', () => {
           }
           if (!isReached) unreached.push(`${service} ${operation}`)
         }
-      for (const operation of EC2_OPERATIONS) {
-        const other = await answerOfEc2(signingOf(api, of), operation, unknown)
-        if ((await answerOfEc2(signingOf(api, of), operation, named)) === other) unreached.push(`ec2 ${operation}`)
-      }
-      // Root users assume no roles.
-      assert.deepEqual(unreached, ['sts AssumeRole'])
+      // Some answers are the same for all names of alarms, and root users assume no roles.
+      const silent = ['DisableAlarmActions', 'EnableAlarmActions', 'DeleteAlarms'].map((name) => `monitoring ${name}`)
+      assert.deepEqual(unreached, [...silent, 'sts AssumeRole'])
     })
 })

@@ -6,11 +6,10 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import * as rds from '@aws-sdk/client-rds'
 import { suiteApi } from '../../test/api-server.ts'
-import { send } from '../../test/signed-request.ts'
+import { Ec2Client } from '../../test/ec2-client.ts'
 
 const NAME = 'shop'
 const TAGS = [{ Key: 'Terraform', Value: 'true' }]
-const SUBNETS = ['subnet-0a1b2c3d4e5f60001', 'subnet-0a1b2c3d4e5f60002', 'subnet-0a1b2c3d4e5f60003']
 const WAIT = { maxWaitTime: 20, minDelay: 1, maxDelay: 1 }
 
 /** What the configuration sets for the cluster. Names that answers spell differently are mapped below. */
@@ -41,13 +40,6 @@ const INSTANCE = {
 describe('Terraform with the module for Aurora and its defaults', () => {
   const api = suiteApi()
 
-  async function ec2(action: string, parameters: Readonly<Record<string, string>>): Promise<string> {
-    const form = new URLSearchParams({ Action: action, Version: '2016-11-15', ...parameters })
-    const { status, text } = await send(api, form.toString(), { service: 'ec2' })
-    assert.equal(status, 200, text)
-    return text
-  }
-
   async function readCluster(): Promise<rds.DBCluster> {
     const found = await api.client.send(new rds.DescribeDBClustersCommand({ DBClusterIdentifier: NAME }))
     const cluster = found.DBClusters?.[0] ?? {}
@@ -58,19 +50,20 @@ describe('Terraform with the module for Aurora and its defaults', () => {
   }
 
   it('creates everything, finds no differences afterwards, changes and destroys it', async () => {
+    const ec2 = new Ec2Client(api)
+    const { VpcId, subnets: SubnetIds } = await ec2.createVpc()
     const group = { GroupName: 'shop-20261220', GroupDescription: 'Control traffic to/from RDS Aurora shop' }
-    const created = await ec2('CreateSecurityGroup', { ...group, VpcId: 'vpc-default' })
-    const GroupId = /<groupId>([^<]+)</.exec(created)?.[1] ?? ''
+    const GroupId = await ec2.value('groupId', 'CreateSecurityGroup', { ...group, VpcId })
     const everything = { 'IpPermissions.1.IpProtocol': '-1', 'IpPermissions.1.IpRanges.1.CidrIp': '0.0.0.0/0' }
-    await ec2('RevokeSecurityGroupEgress', { GroupId, ...everything })
+    await ec2.call('RevokeSecurityGroupEgress', { GroupId, ...everything })
     const ingress = {
       ...{ GroupId, 'IpPermissions.1.IpProtocol': 'tcp', 'IpPermissions.1.FromPort': '5432' },
       ...{ 'IpPermissions.1.ToPort': '5432', 'IpPermissions.1.IpRanges.1.CidrIp': '10.0.0.0/16' },
     }
-    await ec2('AuthorizeSecurityGroupIngress', ingress)
+    await ec2.call('AuthorizeSecurityGroupIngress', ingress)
 
     const subnets = { DBSubnetGroupName: NAME, DBSubnetGroupDescription: 'For Aurora cluster shop' }
-    await api.client.send(new rds.CreateDBSubnetGroupCommand({ ...subnets, SubnetIds: SUBNETS, Tags: TAGS }))
+    await api.client.send(new rds.CreateDBSubnetGroupCommand({ ...subnets, SubnetIds, Tags: TAGS }))
     await api.client.send(
       new rds.CreateDBClusterCommand({
         ...CLUSTER,
@@ -119,8 +112,8 @@ describe('Terraform with the module for Aurora and its defaults', () => {
     const last = { SkipFinalSnapshot: false, FinalDBSnapshotIdentifier: 'final-shop-0a1b2c3d' }
     await client.send(new rds.DeleteDBClusterCommand({ DBClusterIdentifier: NAME, ...last }))
     await rds.waitUntilDBClusterDeleted({ client, ...WAIT }, { DBClusterIdentifier: NAME })
-    await ec2('DescribeNetworkInterfaces', { 'Filter.1.Name': 'group-id', 'Filter.1.Value.1': GroupId })
-    await ec2('DeleteSecurityGroup', { GroupId })
+    await ec2.call('DescribeNetworkInterfaces', { 'Filter.1.Name': 'group-id', 'Filter.1.Value.1': GroupId })
+    await ec2.call('DeleteSecurityGroup', { GroupId })
     await client.send(new rds.DeleteDBSubnetGroupCommand({ DBSubnetGroupName: NAME }))
     const snapshots = await client.send(new rds.DescribeDBClusterSnapshotsCommand({ DBClusterIdentifier: NAME }))
     assert.deepEqual(

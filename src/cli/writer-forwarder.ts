@@ -1,7 +1,7 @@
 /** `borealis up --listen`: the writer of a cluster at an address that clients on other machines can reach. */
-import { accountTables } from '../cluster/accounts/account-tables.ts'
+import { ownerOf } from '../cluster/accounts/owner.ts'
 import { clientAddress, engineProxy } from '../cluster/endpoints/engine-proxy.ts'
-import { allowsConnection, isPrivateAddress, securityGroup } from '../cluster/resources/security-groups.ts'
+import { mayConnect } from '../cluster/network/connection-rules.ts'
 import type { ClusterRecord, InstanceRecord } from '../cluster/store/cluster-records.ts'
 import { Forwarder } from '../gateway/forwarder.ts'
 import { formatSocketAddress, type SocketAddress } from '../gateway/socket-address.ts'
@@ -16,21 +16,14 @@ function portProblem({ store }: Region, { address, port }: SocketAddress): strin
   return cluster ? `cluster ${cluster.name} uses port ${port} at its own addresses` : undefined
 }
 
-/**
- * Security groups restrict connections only if they exist in this region. Older configurations name some that do not. Then clients at
- * public addresses are refused as well, unless the writer is `PubliclyAccessible`.
- */
 function isAllowed(
-  { store }: Region,
-  { account, settings }: ClusterRecord,
+  { store, control }: Region,
+  cluster: ClusterRecord,
   writer: InstanceRecord,
   client: string,
 ): boolean {
-  const tables = accountTables(store.database, account)
-  const groups = settings.securityGroups.flatMap((id) => securityGroup(tables, id) ?? [])
-  if (groups.length === 0) return true
-  const isReachable = writer.settings.publiclyAccessible || isPrivateAddress(client)
-  return isReachable && allowsConnection(groups, client, settings.port)
+  const owner = { ...ownerOf(control, store.database, cluster), zones: control.zones }
+  return mayConnect(owner, { ...cluster.settings, publiclyAccessible: writer.settings.publiclyAccessible }, client)
 }
 
 const REPORT_MS = 60_000

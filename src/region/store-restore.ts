@@ -54,7 +54,7 @@ export async function startStoreRestore(region: Region, restore: StoreRestore): 
   // The KMS of this region may not have the key that the cluster had.
   const storageKey = cluster.kmsKey === undefined ? null : await control.security.storageKeys.generate(null)
   control.transaction(() => {
-    const restored = restoreSettings(control.database, cluster, { zones: control.zones, port })
+    const restored = restoreSettings(control, cluster, port)
     const user = { masterUser, masterPassword, databaseName, zones: null, storageKey }
     control.createClusterFrom({ name, engine, engineVersion, ...user, settings: restored }, null, {
       ...{ snapshot: backup, id, store: restore.store, foreign: { region: restore.region, key } },

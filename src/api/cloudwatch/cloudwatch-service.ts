@@ -1,4 +1,4 @@
-/** The read operations of CloudWatch. Its clients use three protocols: query, JSON and CBOR. */
+/** CloudWatch's metrics and alarms. Its clients use three protocols: query, JSON and CBOR. */
 import * as cloudwatch from '@aws-sdk/client-cloudwatch'
 import { ApiError } from '../api-error.ts'
 import { authorize } from '../authorization.ts'
@@ -6,8 +6,8 @@ import { exportedOperations } from '../query/exported-operations.ts'
 import { type QueryApi, respondToQuery, respondWithQueryError } from '../query/protocol.ts'
 import { operationShapes } from '../query/shapes.ts'
 import { parseRpcRequest, respondToRpc, respondWithRpcError } from '../rpc/protocol.ts'
-import type { Service } from '../service.ts'
-import type { MetricsCall } from './operations.ts'
+import type { RequestContext, Service } from '../service.ts'
+import * as alarmOperations from './alarm-operations.ts'
 import * as operations from './operations.ts'
 
 const TARGET = 'GraniteServiceVersion20100801'
@@ -18,14 +18,18 @@ const CLOUDWATCH: QueryApi = {
   shapes: operationShapes(cloudwatch),
 }
 
-type AnyOperation = (input: never, call: MetricsCall) => object
+type AnyOperation = (input: never, context: RequestContext) => object | undefined
 
 const OPERATIONS = new Map(exportedOperations<AnyOperation>([operations], CLOUDWATCH.shapes))
+/** They check rights themselves, by the ARNs of alarms. */
+const ALARM_OPERATIONS = new Map(exportedOperations<AnyOperation>([alarmOperations], CLOUDWATCH.shapes))
 
 export const cloudWatchService: Service = {
   name: 'monitoring',
   respond: (request, context) => {
-    const run = async (name: string, input: Readonly<Record<string, unknown>>): Promise<object> => {
+    const run = async (name: string, input: Readonly<Record<string, unknown>>): Promise<object | undefined> => {
+      const onAlarms = ALARM_OPERATIONS.get(name)
+      if (onAlarms !== undefined) return context.plane.transaction(() => onAlarms(input as never, context))
       const operation = OPERATIONS.get(name)
       if (operation === undefined)
         throw new ApiError('InvalidAction', 400, `The action ${name} is not supported in this region.`)

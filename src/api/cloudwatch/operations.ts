@@ -12,10 +12,17 @@ import type {
   MetricDataQuery,
   MetricDataResult,
 } from '@aws-sdk/client-cloudwatch'
-import { DAY_MS, type MetricHistory, type MetricSeries, type Statistics } from '../../cluster/metrics/metric-history.ts'
+import {
+  DAY_MS,
+  type MetricHistory,
+  type MetricSeries,
+  METRICS_NAMESPACE as NAMESPACE,
+  STATISTIC_NAMES,
+  STATISTICS,
+  type Statistics,
+} from '../../cluster/metrics/metric-history.ts'
 import { ApiError, invalidCombination, invalidValue, missingParameter } from '../api-error.ts'
 
-const NAMESPACE = 'AWS/RDS'
 const MINUTE_SECONDS = 60
 
 export interface MetricsCall {
@@ -46,36 +53,11 @@ export function listMetrics(input: ListMetricsInput, { metrics, nowMs }: Metrics
   return { Metrics: found.map(describeMetric) }
 }
 
-const STATISTICS: Readonly<Record<string, (statistics: Statistics) => number>> = {
-  Average: ({ sum, count }) => sum / count,
-  Sum: ({ sum }) => sum,
-  Minimum: ({ least }) => least,
-  Maximum: ({ most }) => most,
-  SampleCount: ({ count }) => count,
-}
-
-function statisticNamed(name: string): (statistics: Statistics) => number {
-  const statistic = Object.hasOwn(STATISTICS, name) ? STATISTICS[name] : undefined
-  if (statistic === undefined)
-    throw invalidValue(`The statistic ${name} is not supported. Use one of ${Object.keys(STATISTICS).join(', ')}.`)
-  return statistic
-}
-
-/** @returns the series that has exactly these dimensions */
-function seriesOf(
-  { metrics, nowMs }: MetricsCall,
-  metric: string,
-  dimensions: readonly Dimension[],
-): MetricSeries | undefined {
-  const wanted = new Map(dimensions.map(({ Name, Value }) => [Name, Value]))
-  return metrics
-    .series(nowMs - DAY_MS)
-    .find(
-      (series) =>
-        series.metric === metric &&
-        Object.keys(series.dimensions).length === wanted.size &&
-        Object.entries(series.dimensions).every(([name, value]) => wanted.get(name) === value),
-    )
+function statisticNamed(given: string): (statistics: Statistics) => number {
+  const name = STATISTIC_NAMES.find((each) => each === given)
+  if (name === undefined)
+    throw invalidValue(`The statistic ${given} is not supported. Use one of ${STATISTIC_NAMES.join(', ')}.`)
+  return STATISTICS[name]
 }
 
 interface StatisticsRequest {
@@ -91,7 +73,9 @@ function queryStatistics(call: MetricsCall, { metric, dimensions, period, from, 
     throw invalidValue(`The period ${period} is not supported. It must be a multiple of ${MINUTE_SECONDS} seconds.`)
   if (from === undefined || to === undefined) throw missingParameter(from === undefined ? 'StartTime' : 'EndTime')
   if (from >= to) throw invalidCombination('The parameter StartTime must be less than the parameter EndTime.')
-  const series = seriesOf(call, metric, dimensions)
+  call.metrics.deleteBefore(call.nowMs - DAY_MS)
+  const wanted = Object.fromEntries(dimensions.map(({ Name = '', Value = '' }) => [Name, Value]))
+  const series = call.metrics.find({ metric, dimensions: wanted })
   const found = series && call.metrics.statistics(series, from.getTime(), to.getTime(), period * 1000)
   return { unit: series?.unit, statistics: found ?? [] }
 }

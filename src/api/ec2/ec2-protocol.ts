@@ -1,6 +1,6 @@
 /**
  * The query protocol of EC2. It differs from that of other services: lists have no element of their own in requests, and all names in
- * answers begin with a lower-case letter. The SDK's package with EC2's schema is larger than all others together, so the few
+ * answers begin with a lower-case letter. The SDK's package with EC2's schema is larger than all others together, so the
  * operations here read and write their values without it.
  */
 import type { FormNode } from '../query/form.ts'
@@ -8,6 +8,8 @@ import { escapeXml } from '../query/response-xml.ts'
 import type { Shape } from '../query/shapes.ts'
 
 export type Value = string | number | boolean | null | undefined | readonly Value[] | { readonly [name: string]: Value }
+
+export type Output = { readonly [name: string]: Value }
 
 const NAMESPACE = 'http://ec2.amazonaws.com/doc/2016-11-15/'
 
@@ -47,7 +49,7 @@ function element(name: string, value: Value): string {
   return `<${name}>${members.map(([member, each]) => element(member, each)).join('')}</${name}>`
 }
 
-export function responseXml(operation: string, requestId: string, output: { readonly [name: string]: Value }): string {
+export function responseXml(operation: string, requestId: string, output: Output): string {
   const members = Object.entries({ requestId, ...output }).map(([name, value]) => element(name, value))
   return `<?xml version="1.0" encoding="UTF-8"?>\n<${operation}Response xmlns="${NAMESPACE}">${members.join('')}</${operation}Response>`
 }

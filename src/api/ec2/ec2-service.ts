@@ -1,17 +1,12 @@
-/** The operations of EC2 that infrastructure tools call for databases: security groups, and questions about the network. */
-import { type ApiError, malformed } from '../api-error.ts'
-import { authorize } from '../authorization.ts'
+/** The operations of EC2 that infrastructure tools call for databases: VPCs and what belongs to them. */
+import { ApiError, malformed } from '../api-error.ts'
 import { respondForMissingService } from '../missing-service.ts'
 import { formValue, parseForm } from '../query/form.ts'
 import type { HttpResponse, RequestContext, Service } from '../service.ts'
 import type { ReceivedRequest } from '../signature/verify.ts'
-import { type Ec2Operation, ec2Arn, ec2Error } from './ec2-call.ts'
+import { Ec2Call } from './ec2-call.ts'
+import { ec2Error, flagOf } from './ec2-input.ts'
 import { responseXml, shapeOf, toObject } from './ec2-protocol.ts'
-
-const loadOperations = async (): Promise<Readonly<Record<string, Ec2Operation>>> => ({
-  ...(await import('./network.ts')),
-  ...(await import('./security-groups.ts')),
-})
 
 export const EC2 = 'ec2'
 
@@ -22,13 +17,20 @@ async function respond(request: ReceivedRequest, context: RequestContext): Promi
   const name = formValue(input, 'Action')
   if (name === undefined) throw malformed('The request has no Action.')
   for (const each of ['Action', 'Version']) input.delete(each)
-  const operations = await loadOperations()
-  const operation = Object.hasOwn(operations, name) ? operations[name] : undefined
-  if (operation === undefined) throw ec2Error('InvalidAction', `This region does not support ${name.slice(0, 80)}`)
+  const operation = (await import('./ec2-operations.ts')).EC2_OPERATIONS.get(name)
+  if (operation === undefined)
+    throw ec2Error(
+      'InvalidAction',
+      `This region does not support ${name.slice(0, 80)}. Of EC2 it has VPCs, subnets, security groups, route tables, network ACLs, internet and NAT gateways, and VPC endpoints (docs/networks.md)`,
+    )
   context.onCall({ shape: { name, input: shapeOf(input, name), output: null }, input: toObject(input) })
-  const group = formValue(input, 'GroupId')
-  authorize(context, { action: `ec2:${name}`, resource: group === undefined ? '*' : ec2Arn(context, group) })
-  const output = context.plane.transaction(() => operation(input, context))
+  const output = context.plane.transaction(() => {
+    const result = operation(input, new Ec2Call(context, name, input))
+    // The error rolls the changes back.
+    if (flagOf(input, 'DryRun'))
+      throw new ApiError('DryRunOperation', 412, 'Request would have succeeded, but DryRun flag is set.')
+    return result
+  })
   return { status: 200, contentType: 'text/xml', body: responseXml(name, context.requestId, output) }
 }
 

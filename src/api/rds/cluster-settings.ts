@@ -28,12 +28,6 @@ function storageType(given: string): ClusterSettings['storageType'] {
   return found
 }
 
-function securityGroups(given: readonly string[]): readonly string[] {
-  const wrong = given.find((id) => !/^sg-[\w-]+$/.test(id))
-  if (wrong !== undefined) throw invalidValue(`Invalid security group, groupId= ${wrong}`)
-  return given
-}
-
 /** For instances: the cluster decides which logs are exported. */
 export function refuseLogExports(exports: CloudwatchLogsExportConfiguration | undefined): void {
   if (exports?.EnableLogTypes?.length)
@@ -57,7 +51,7 @@ export function clusterSettingsFrom(given: ClusterSettingsInput): Partial<Cluste
     ...(given.PreferredMaintenanceWindow && {
       maintenanceWindow: parseMaintenanceWindow(given.PreferredMaintenanceWindow),
     }),
-    ...(given.VpcSecurityGroupIds?.length && { securityGroups: securityGroups(given.VpcSecurityGroupIds) }),
+    ...(given.VpcSecurityGroupIds?.length && { securityGroups: [...new Set(given.VpcSecurityGroupIds)] }),
     ...(given.DeletionProtection !== undefined && { deletionProtection: given.DeletionProtection }),
     ...(given.CopyTagsToSnapshot !== undefined && { copyTagsToSnapshot: given.CopyTagsToSnapshot }),
     ...versionPolicyFrom(given),

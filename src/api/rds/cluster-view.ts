@@ -1,10 +1,12 @@
 /** Clusters in the format of `DescribeDBClusters`. */
+
 import type { DBCluster } from '@aws-sdk/client-rds'
 import type { Cluster, CustomEndpoint, Instance } from '../../cluster/control-plane.ts'
 import { associatedRoles } from '../../cluster/resources/associated-roles.ts'
 import type { ManagedStatus } from '../../cluster/secrets/managed-passwords.ts'
 import { allTags, type Tag, tagsOf } from '../../cluster/store/tags.ts'
 import { showActivityStream } from './activity-stream-view.ts'
+import { showSecurityGroups } from './cluster-network.ts'
 import { arn, awsTags, type Call } from './operation.ts'
 import { showEncryption } from './storage-encryption.ts'
 import { showVersionPolicy } from './version-policy.ts'
@@ -79,7 +81,7 @@ function show(call: Call, cluster: Cluster, related: RelatedResources): DBCluste
       DBClusterParameterGroupStatus: clusterParameterStatus,
       PromotionTier: promotionTier,
     })),
-    VpcSecurityGroups: settings.securityGroups.map((id) => ({ VpcSecurityGroupId: id, Status: 'active' })),
+    VpcSecurityGroups: showSecurityGroups(call, settings),
     HostedZoneId: call.plane.hash.toUpperCase(),
     ...showEncryption(cluster.storageKey?.kmsKey),
     DbClusterResourceId: cluster.resourceId,

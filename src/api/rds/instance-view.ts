@@ -1,8 +1,10 @@
 /** Instances in the format of `DescribeDBInstances`. */
+
 import type { DBInstance, DBSubnetGroup } from '@aws-sdk/client-rds'
 import type { Cluster, Instance } from '../../cluster/control-plane.ts'
 import { allTags, type Tag, tagsOf } from '../../cluster/store/tags.ts'
 import { engineNamed } from '../../engine/engines.ts'
+import { showSecurityGroups } from './cluster-network.ts'
 import { arn, awsTags, type Call } from './operation.ts'
 import { defaultOptionGroup } from './operations/option-groups.ts'
 import { showSubnetGroups } from './operations/subnet-groups.ts'
@@ -62,7 +64,7 @@ function show(call: Call, instance: Instance, { own, cluster, tags, group }: Rel
     PreferredBackupWindow: cluster?.settings.backupWindow,
     BackupRetentionPeriod: cluster?.settings.backupRetentionDays,
     DBSecurityGroups: [],
-    VpcSecurityGroups: cluster?.settings.securityGroups.map((id) => ({ VpcSecurityGroupId: id, Status: 'active' })),
+    VpcSecurityGroups: cluster && showSecurityGroups(call, cluster.settings),
     DBParameterGroups: [
       { DBParameterGroupName: settings.parameterGroup, ParameterApplyStatus: instance.parameterStatus },
     ],

@@ -58,7 +58,7 @@ const REQUESTS: Readonly<Record<string, Request>> = {
   CreateDBSubnetGroup: {
     DBSubnetGroupName: NEW_NAME,
     DBSubnetGroupDescription: NEW_NAME,
-    SubnetIds: ['subnet-a', 'subnet-b'],
+    SubnetIds: ['subnet-local-1a', 'subnet-local-1b'],
   },
   // Refused at the end, because it has instances.
   DeleteDBCluster: { ...CLUSTER, SkipFinalSnapshot: true },
@@ -87,7 +87,7 @@ const REQUESTS: Readonly<Record<string, Request>> = {
   ModifyDBClusterSnapshotAttribute: { ...SNAPSHOT, AttributeName: 'restore' },
   ModifyDBInstance: { DBInstanceIdentifier: 'shop-1' },
   ModifyDBParameterGroup: { DBParameterGroupName: 'own', Parameters: [] },
-  ModifyDBSubnetGroup: { DBSubnetGroupName: 'own', SubnetIds: ['subnet-a', 'subnet-b'] },
+  ModifyDBSubnetGroup: { DBSubnetGroupName: 'own', SubnetIds: ['subnet-local-1a', 'subnet-local-1b'] },
   RebootDBInstance: { DBInstanceIdentifier: 'shop-1' },
   RemoveRoleFromDBCluster: { ...CLUSTER, RoleArn: `arn:aws:iam::${ACCOUNT}:role/shop`, FeatureName: 's3Import' },
   RemoveTagsFromResource: { ResourceName: clusterArn, TagKeys: ['stage'] },

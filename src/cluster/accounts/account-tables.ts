@@ -10,7 +10,7 @@ const OWN: ReadonlySet<string> = new Set([
   ...['access_key', 'iam_identity', 'iam_policy', 'iam_access_key', 'iam_session_key'],
   ...['kms_key', 'kms_material', 'kms_alias', 'kms_grant', 'secret', 'secret_version'],
   ...['parameter_group', 'parameter_value', 'subnet_group', 'security_group', 'associated_role'],
-  ...['tag', 'event', 'event_by_time'],
+  ...['tag', 'event', 'event_by_time', 'network_resource', 'alarm', 'alarm_history'],
 ])
 
 /** The keys of all accounts are encrypted with the region's root key. */

@@ -1,17 +1,19 @@
 /** What an account still owns, so that it cannot be deleted. */
+
+import { alarmCount } from '../alarms/alarm-records.ts'
 import type { ControlPlane } from '../control-plane.ts'
 import { identities, managedPolicies } from '../iam/identity-records.ts'
 import { keyRecords } from '../keys/key-records.ts'
+import { Network } from '../network/network.ts'
+import { DEFAULT_VPC, defaultGroupId } from '../network/vpc-defaults.ts'
 import { parameterGroups } from '../parameters/parameter-groups.ts'
-import { securityGroups } from '../resources/security-groups.ts'
 import { DEFAULT_SUBNET_GROUP, subnetGroups } from '../resources/subnet-groups.ts'
 import { secretRecords } from '../secrets/secret-records.ts'
 
-const DEFAULT_SECURITY_GROUP = 'default'
-
 /** @returns the number of resources of each kind: `2 clusters`, `1 secret` */
 export function ownedResources(plane: ControlPlane): string[] {
-  const { database } = plane
+  const { database, account } = plane
+  const network = new Network(plane)
   const counts: readonly (readonly [string, number])[] = [
     ['cluster', plane.clusters().length],
     ['snapshot', plane.snapshots.all().length],
@@ -32,7 +34,12 @@ export function ownedResources(plane: ControlPlane): string[] {
       (['cluster', 'instance'] as const).flatMap((kind) => parameterGroups(database, kind, [])).length,
     ],
     ['subnet group', subnetGroups(database, []).filter(({ name }) => name !== DEFAULT_SUBNET_GROUP).length],
-    ['security group', securityGroups(database).filter(({ name }) => name !== DEFAULT_SECURITY_GROUP).length],
+    [
+      'security group',
+      network.all('security-group').filter(({ id, vpc }) => id !== defaultGroupId(account, vpc)).length,
+    ],
+    ['VPC', network.all('vpc').filter(({ id }) => id !== DEFAULT_VPC).length],
+    ['alarm', alarmCount(database)],
     ['log group', plane.logGroups.groups().length],
   ]
   return counts.filter(([, count]) => count > 0).map(([kind, count]) => `${count} ${plural(kind, count)}`)

@@ -2,13 +2,23 @@
 import type { ManagedPolicy } from './identity-records.ts'
 
 const READ_METRICS = ['cloudwatch:GetMetricData', 'cloudwatch:GetMetricStatistics', 'cloudwatch:ListMetrics']
+const READ_ALARMS = ['cloudwatch:Describe*', 'cloudwatch:ListTagsForResource']
+const USE_ALARMS = ['cloudwatch:DescribeAlarms', 'cloudwatch:PutMetricAlarm', 'cloudwatch:DeleteAlarms']
+const READ_NETWORK = [
+  ...['ec2:DescribeAccountAttributes', 'ec2:DescribeAvailabilityZones', 'ec2:DescribeInternetGateways'],
+  ...['ec2:DescribeSecurityGroups', 'ec2:DescribeSubnets', 'ec2:DescribeVpcAttribute', 'ec2:DescribeVpcs'],
+]
 const READ_LOGS = ['logs:DescribeLogStreams', 'logs:GetLogEvents']
 const READ_RDS = ['rds:Describe*', 'rds:ListTagsForResource', 'rds:DownloadDBLogFilePortion']
 
 const ACTIONS: Readonly<Record<string, readonly string[]>> = {
   AdministratorAccess: ['*'],
-  AmazonRDSFullAccess: ['rds:*', ...READ_METRICS, ...READ_LOGS],
-  AmazonRDSReadOnlyAccess: [...READ_RDS, ...READ_METRICS, ...READ_LOGS],
+  AmazonRDSFullAccess: ['rds:*', ...READ_METRICS, ...READ_LOGS, ...READ_NETWORK, ...USE_ALARMS],
+  AmazonRDSReadOnlyAccess: [...READ_RDS, ...READ_METRICS, ...READ_LOGS, ...READ_NETWORK],
+  // A region has only the part of EC2 that concerns networks.
+  AmazonVPCFullAccess: ['ec2:*'],
+  AmazonVPCReadOnlyAccess: ['ec2:Describe*'],
+  CloudWatchFullAccess: ['cloudwatch:*', 'logs:*'],
   CloudWatchLogsFullAccess: ['logs:*'],
   CloudWatchLogsReadOnlyAccess: ['logs:Describe*', 'logs:Get*', 'logs:List*', 'logs:FilterLogEvents'],
   IAMFullAccess: ['iam:*'],
@@ -16,6 +26,8 @@ const ACTIONS: Readonly<Record<string, readonly string[]>> = {
   ReadOnlyAccess: [
     ...READ_RDS,
     ...READ_METRICS,
+    ...READ_ALARMS,
+    'ec2:Describe*',
     ...['iam:Get*', 'iam:List*', 'kms:Describe*', 'kms:Get*', 'kms:List*'],
     ...['logs:Describe*', 'logs:Get*', 'logs:List*', 'logs:FilterLogEvents'],
     ...['secretsmanager:DescribeSecret', 'secretsmanager:GetResourcePolicy', 'secretsmanager:List*'],

@@ -65,6 +65,7 @@ describe('metrics', () => {
         'AuroraReplicaLagMaximum demo',
         'AuroraReplicaLagMinimum demo',
         'AuroraReplicaLag demo-2',
+        'AuroraReplicaLag demo',
         'AuroraReplicaLag demo READER',
         'AuroraReplicaLag demo-3',
       ],

@@ -19,7 +19,20 @@ export interface Statistics {
   readonly most: number
 }
 
-const MINUTE_MS = 60_000
+export const METRICS_NAMESPACE = 'AWS/RDS'
+
+export const STATISTICS = {
+  Average: ({ sum, count }: Statistics) => sum / count,
+  Sum: ({ sum }: Statistics) => sum,
+  Minimum: ({ least }: Statistics) => least,
+  Maximum: ({ most }: Statistics) => most,
+  SampleCount: ({ count }: Statistics) => count,
+} as const
+
+export type StatisticName = keyof typeof STATISTICS
+export const STATISTIC_NAMES = Object.keys(STATISTICS) as readonly StatisticName[]
+
+export const MINUTE_MS = 60_000
 const KEPT_MINUTES = 24 * 60
 
 interface Kept {
@@ -28,7 +41,7 @@ interface Kept {
   readonly minutes: Statistics[]
 }
 
-const keyOf = ({ metric, dimensions }: MetricSeries): string =>
+const keyOf = ({ metric, dimensions }: Omit<MetricSeries, 'unit'>): string =>
   JSON.stringify([metric, Object.entries(dimensions).sort(([a], [b]) => (a < b ? -1 : 1))])
 
 const merged = (a: Statistics, b: Omit<Statistics, 'atMs'>): Statistics => ({
@@ -66,15 +79,26 @@ export class MetricHistory {
     return [...this.#kept.values()].map(({ series }) => series)
   }
 
+  /** @returns the series that has exactly these dimensions */
+  find(wanted: Omit<MetricSeries, 'unit'>): MetricSeries | undefined {
+    return this.#kept.get(keyOf(wanted))?.series
+  }
+
   /**
    * Oldest first, without empty periods.
-   * @param periodMs whole minutes; periods start at its multiples
+   * @param periodMs whole minutes; periods start at its multiples after `originMs`
    */
-  statistics(series: MetricSeries, fromMs: number, toMs: number, periodMs: number): readonly Statistics[] {
+  statistics(
+    series: MetricSeries,
+    fromMs: number,
+    toMs: number,
+    periodMs: number,
+    originMs = 0,
+  ): readonly Statistics[] {
     const periods = new Map<number, Statistics>()
     for (const minute of this.#kept.get(keyOf(series))?.minutes ?? []) {
       if (minute.atMs < fromMs || minute.atMs >= toMs) continue
-      const atMs = minute.atMs - (minute.atMs % periodMs)
+      const atMs = minute.atMs - ((minute.atMs - originMs) % periodMs)
       const period = periods.get(atMs)
       periods.set(atMs, period === undefined ? { ...minute, atMs } : merged(period, minute))
     }

@@ -125,7 +125,7 @@ export class MetricSampler {
     this.#activities = new Map(instances.flatMap(({ name, activity }) => (activity === null ? [] : [[name, activity]])))
   }
 
-  /** CloudWatch has each metric per instance, and per role in the cluster. */
+  /** CloudWatch has each metric per instance, per role in the cluster, and for all instances of the cluster together. */
   #sampleInstance(
     history: MetricHistory,
     nowMs: number,
@@ -148,6 +148,7 @@ export class MetricSampler {
         : []),
     ]
     record(history, nowMs, { DBInstanceIdentifier: name }, measured)
+    record(history, nowMs, { DBClusterIdentifier: cluster }, measured)
     record(history, nowMs, { DBClusterIdentifier: cluster, Role: role.toUpperCase() }, measured)
   }
 }

@@ -1,9 +1,9 @@
-/**
- * Subnet groups: the zones that a cluster can use. The region has no virtual network, so a subnet is only a name, which stands
- * for one of the region's zones. They have a table in the control plane's database.
- */
+/** Subnet groups, which place clusters in a VPC. They have a table in the control plane's database. */
+
 import type { DatabaseSync } from 'node:sqlite'
 import { statement } from '../../system/sqlite-statements.ts'
+import type { Network } from '../network/network.ts'
+import { DEFAULT_VPC, defaultSubnetId } from '../network/vpc-defaults.ts'
 
 export interface SubnetGroup {
   readonly name: string
@@ -21,16 +21,24 @@ export function createSubnetGroupTable(database: DatabaseSync): void {
   `)
 }
 
-/** A subnet whose name ends with the name of a zone stands for that one. The others are assigned to the zones in turn. */
-export function zonesOfSubnets(subnets: readonly string[], zones: readonly string[]): string[] {
+/**
+ * Earlier versions accepted subnets that do not exist. Such a subnet is in the zone that its name ends with; the others are assigned
+ * to the zones in turn.
+ */
+export function zonesOfSubnets(network: Network, subnets: readonly string[], zones: readonly string[]): string[] {
   let turn = 0
-  return subnets.map((subnet) => zones.find((zone) => subnet.endsWith(zone)) ?? zones[turn++ % zones.length] ?? '')
+  const assumed = (id: string): string => zones.find((zone) => id.endsWith(zone)) ?? zones[turn++ % zones.length] ?? ''
+  return subnets.map((id) => network.find('subnet', id)?.zone ?? assumed(id))
 }
+
+/** All subnets of a group are in one VPC; those that do not exist are in the default one. */
+export const vpcOfSubnets = (network: Network, [first = '']: readonly string[]): string =>
+  network.find('subnet', first)?.vpc ?? DEFAULT_VPC
 
 const defaultGroup = (zones: readonly string[]): SubnetGroup => ({
   name: DEFAULT_SUBNET_GROUP,
   description: 'default',
-  subnets: zones.map((zone) => `subnet-${zone}`),
+  subnets: zones.map(defaultSubnetId),
 })
 
 const groupOf = ({ name, description, subnets }: Record<string, unknown>): SubnetGroup => ({

@@ -13,6 +13,9 @@ export interface ClusterSettings extends VersionPolicy {
   /** Name of a DB cluster parameter group. A new one takes effect when each instance is rebooted. */
   readonly parameterGroup: string
   readonly subnetGroup: string
+  /** The VPC of the subnet group, which snapshots still name when that is deleted; undefined: the default VPC. */
+  readonly vpc?: string
+  /** Empty: the default group of the VPC. */
   readonly securityGroups: readonly string[]
   /** All endpoints listen on it. Changing it restarts all instances. */
   readonly port: number

@@ -1,7 +1,7 @@
 /** The settings of a cluster that is restored in another region, which may lack what they refer to. */
-import type { DatabaseSync } from 'node:sqlite'
+import { Network, type NetworkOwner } from '../network/network.ts'
 import { createParameterGroup, parameterGroup, setParameters } from '../parameters/parameter-groups.ts'
-import { DEFAULT_SUBNET_GROUP, subnetGroup } from '../resources/subnet-groups.ts'
+import { DEFAULT_SUBNET_GROUP, subnetGroup, vpcOfSubnets } from '../resources/subnet-groups.ts'
 import type { ClusterSettings } from '../settings/cluster-settings.ts'
 import type { SnapshotCluster } from './snapshot.ts'
 
@@ -10,15 +10,19 @@ import type { SnapshotCluster } from './snapshot.ts'
  * Call it in a transaction.
  */
 export function restoreSettings(
-  database: DatabaseSync,
+  owner: NetworkOwner,
   { settings, parameterGroup: group }: SnapshotCluster,
-  { zones, port }: { readonly zones: readonly string[]; readonly port: number },
+  port: number,
 ): ClusterSettings {
+  const { database, zones } = owner
   if (group !== null && parameterGroup(database, 'cluster', group.name, []) === undefined) {
     const { name, family, description, values } = group
     createParameterGroup(database, { kind: 'cluster', name, family, description })
     setParameters(database, 'cluster', name, values)
   }
-  const hasSubnets = subnetGroup(database, settings.subnetGroup, zones) !== undefined
-  return { ...settings, port, subnetGroup: hasSubnets ? settings.subnetGroup : DEFAULT_SUBNET_GROUP }
+  const subnets = subnetGroup(database, settings.subnetGroup, zones)
+  const network = new Network(owner)
+  const vpc = vpcOfSubnets(network, subnets?.subnets ?? [])
+  const securityGroups = settings.securityGroups.filter((id) => network.find('security-group', id)?.vpc === vpc)
+  return { ...settings, port, subnetGroup: subnets?.name ?? DEFAULT_SUBNET_GROUP, vpc, securityGroups }
 }

@@ -1,13 +1,14 @@
 /** The tables beside clusters, instances and endpoints, each of which belongs to another file. */
 import type { DatabaseSync } from 'node:sqlite'
 import { createActivityTables } from '../activity/activity-records.ts'
+import { createAlarmTables } from '../alarms/alarm-records.ts'
 import { createEventTable } from '../events/event-log.ts'
 import { createExportTables } from '../exports/export-records.ts'
 import { createIdentityTables } from '../iam/identity-records.ts'
 import { createKeyTables } from '../keys/key-records.ts'
+import { createNetworkTables } from '../network/network.ts'
 import { createParameterGroupTables } from '../parameters/parameter-groups.ts'
 import { createAssociatedRoleTable } from '../resources/associated-roles.ts'
-import { createSecurityGroupTable } from '../resources/security-groups.ts'
 import { createSubnetGroupTable } from '../resources/subnet-groups.ts'
 import { createSecretTables } from '../secrets/secret-records.ts'
 import { createSnapshotTable } from '../snapshots/snapshot-records.ts'
@@ -17,6 +18,7 @@ import { createTagTable } from './tags.ts'
 /** Creates those that each account has, if they are missing. */
 export function createAccountTables(database: DatabaseSync): void {
   createAccessKeyTable(database)
+  createAlarmTables(database)
   createAssociatedRoleTable(database)
   createEventTable(database)
   createIdentityTables(database)
@@ -24,7 +26,7 @@ export function createAccountTables(database: DatabaseSync): void {
   createParameterGroupTables(database)
   createSecretTables(database)
   createSubnetGroupTable(database)
-  createSecurityGroupTable(database)
+  createNetworkTables(database)
   createTagTable(database)
 }
 

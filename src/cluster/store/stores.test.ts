@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { DatabaseSync } from 'node:sqlite'
 import { describe, it } from 'node:test'
 import { createEventTable, eventsBetween, recordEvent } from '../events/event-log.ts'
+import { createNetworkTables, Network } from '../network/network.ts'
 import {
   createParameterGroup,
   createParameterGroupTables,
@@ -104,9 +105,10 @@ describe('parameter groups', () => {
 describe('subnet groups', () => {
   const database = open(createSubnetGroupTable)
   const zones = ['local-1a', 'local-1b', 'local-1c']
+  const network = new Network({ database: open(createNetworkTables), account: '111122223333', zones })
   it('include a default group with all zones', () => {
     const subnets = subnetGroup(database, 'default', zones)?.subnets ?? []
-    assert.deepEqual(zonesOfSubnets(subnets, zones), zones)
+    assert.deepEqual(zonesOfSubnets(network, subnets, zones), zones)
   })
   it('can be created, changed and deleted', () => {
     putSubnetGroup(database, { name: 'mine', description: 'd', subnets: ['subnet-1'] })
@@ -115,8 +117,8 @@ describe('subnet groups', () => {
     deleteSubnetGroup(database, 'mine')
     assert.equal(subnetGroups(database, zones).length, 1)
   })
-  it('assign subnets to zones in turn, unless their names contain a zone', () => {
-    assert.deepEqual(zonesOfSubnets(['subnet-1', 'subnet-local-1a', 'subnet-2'], zones), [
+  it('assign unknown subnets to zones in turn, unless their names contain a zone', () => {
+    assert.deepEqual(zonesOfSubnets(network, ['subnet-1', 'subnet-db-local-1a', 'subnet-2'], zones), [
       'local-1a',
       'local-1a',
       'local-1b',

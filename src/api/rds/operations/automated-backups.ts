@@ -2,6 +2,7 @@
  * Automated backups: the history that each cluster's volume keeps for the retention period, and the continuous backups of deleted
  * clusters.
  */
+
 import type {
   DBClusterAutomatedBackup,
   DBClusterAutomatedBackupMessage,
@@ -9,6 +10,7 @@ import type {
   DeleteDBClusterAutomatedBackupResult,
   DescribeDBClusterAutomatedBackupsMessage,
 } from '@aws-sdk/client-rds'
+import { vpcOf } from '../../../cluster/network/connection-rules.ts'
 import type { SnapshotCluster } from '../../../cluster/snapshots/snapshot.ts'
 import { engineNamed } from '../../../engine/engines.ts'
 import { fault } from '../../api-error.ts'
@@ -55,6 +57,7 @@ function describeBackup(
     LicenseModel: engineNamed(cluster.engine).licenseModel,
     MasterUsername: cluster.masterUser,
     Port: settings.port,
+    VpcId: vpcOf(settings),
     AvailabilityZones: [...call.plane.zones],
     AllocatedStorage: 1,
     ...showEncryption(cluster.kmsKey),

@@ -1,4 +1,5 @@
 /** Operations on snapshots of clusters. */
+
 import type {
   CopyDBClusterSnapshotMessage,
   CopyDBClusterSnapshotResult,
@@ -17,11 +18,13 @@ import type {
   RestoreDBClusterFromSnapshotResult,
 } from '@aws-sdk/client-rds'
 import { EVERYONE } from '../../../cluster/accounts/account-snapshots.ts'
+import { vpcOf } from '../../../cluster/network/connection-rules.ts'
 import { arnOf, parseArn } from '../../../cluster/resources/arn.ts'
 import type { Snapshot } from '../../../cluster/snapshots/snapshot.ts'
 import { replaceTags, tagsOf } from '../../../cluster/store/tags.ts'
 import { engineNamed } from '../../../engine/engines.ts'
 import { fault, invalidCombination, invalidValue } from '../../api-error.ts'
+import { placeInVpc } from '../cluster-network.ts'
 import { showCluster } from '../cluster-view.ts'
 import { parseEngine, parseVersion } from '../engine-versions.ts'
 import { parseIdentifier } from '../identifiers.ts'
@@ -74,6 +77,7 @@ function describeSnapshot(call: Call, snapshot: Snapshot): DBClusterSnapshot {
     LicenseModel: engineNamed(cluster.engine).licenseModel,
     MasterUsername: cluster.masterUser,
     Port: settings.port,
+    VpcId: vpcOf(settings),
     ...showEncryption(cluster.kmsKey),
     StorageType: settings.storageType,
     IAMDatabaseAuthenticationEnabled: settings.iamAuthentication,
@@ -213,7 +217,7 @@ export const restoreDBClusterFromSnapshot: Operation<
   if (plane.cluster(name) !== undefined) throw fault('DBClusterAlreadyExistsFault', 'DB Cluster already exists')
   const storageKey = await snapshotStorageKey(call, source, input.KmsKeyId)
   return plane.transaction(() => {
-    const cluster = plane.restoreSnapshot({ name, zones, settings, storageKey }, snapshot.name)
+    const cluster = plane.restoreSnapshot(placeInVpc(call, { name, zones, settings, storageKey }), snapshot.name)
     replaceTags(plane.database, arn(call, 'cluster', name), tags)
     return { DBCluster: showCluster(call, cluster) }
   })

@@ -1,4 +1,5 @@
 /** Operations on clusters. */
+
 import type {
   CreateDBClusterMessage,
   CreateDBClusterResult,
@@ -16,6 +17,7 @@ import type {
   StopDBClusterResult,
 } from '@aws-sdk/client-rds'
 import type { Cluster } from '../../../cluster/control-plane.ts'
+import { vpcOf } from '../../../cluster/network/connection-rules.ts'
 import { parameterFamily } from '../../../cluster/parameters/parameter-family.ts'
 import type { ClusterChange, ClusterSettings } from '../../../cluster/settings/cluster-settings.ts'
 import { defaultClusterSettings } from '../../../cluster/settings/defaults.ts'
@@ -23,6 +25,7 @@ import { replaceTags } from '../../../cluster/store/tags.ts'
 import type { EngineKind } from '../../../engine/engine.ts'
 import { engineNamed } from '../../../engine/engines.ts'
 import { fault, invalidCombination } from '../../api-error.ts'
+import { checkSecurityGroups, placeInVpc } from '../cluster-network.ts'
 import { clusterSettingsFrom } from '../cluster-settings.ts'
 import { showCluster, showClusters } from '../cluster-view.ts'
 import { parseEngine, parseVersion } from '../engine-versions.ts'
@@ -102,7 +105,7 @@ export const createDBCluster: Operation<CreateDBClusterMessage, CreateDBClusterR
   } as const
   await requireAuthority(call, input.CACertificateIdentifier)
   return call.plane.transaction(() => {
-    const cluster = call.plane.createCluster(spec)
+    const cluster = call.plane.createCluster(placeInVpc(call, spec))
     if (managed !== undefined) call.plane.security.passwords.manage(cluster.resourceId, managed, true)
     replaceTags(call.plane.database, arn(call, 'cluster', name), tags)
     return { DBCluster: showCluster(call, cluster) }
@@ -149,6 +152,8 @@ export const modifyDBCluster: Operation<ModifyDBClusterMessage, ModifyDBClusterR
   const management = await passwordManagement(call, cluster, input)
   await requireAuthority(call, input.CACertificateIdentifier)
   const changed = call.plane.transaction(() => {
+    const { settings } = clusterNamed(call, cluster.name)
+    checkSecurityGroups(call, vpcOf(settings), change.securityGroups ?? [], settings.securityGroups)
     const modified = call.plane.modifyCluster(cluster.name, change, input.ApplyImmediately ?? false)
     applyPasswordManagement(call, cluster, management)
     return modified

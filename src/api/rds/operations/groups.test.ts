@@ -245,12 +245,14 @@ describe('groups', () => {
     const own = { DBSubnetGroupName: 'Net' }
     const create = (...SubnetIds: string[]) =>
       api.client.send(new CreateDBSubnetGroupCommand({ ...own, DBSubnetGroupDescription: 'd', SubnetIds }))
-    await assert.rejects(create('subnet-1'), { name: 'DBSubnetGroupDoesNotCoverEnoughAZs' })
+    await assert.rejects(create('subnet-local-1a'), { name: 'DBSubnetGroupDoesNotCoverEnoughAZs' })
     await assert.rejects(create('net-1', 'subnet-2'), { name: 'InvalidSubnet' })
-    const { DBSubnetGroup } = await create('subnet-1', 'subnet-2')
+    const { DBSubnetGroup } = await create('subnet-local-1a', 'subnet-local-1b')
     assert.equal(DBSubnetGroup?.DBSubnetGroupName, 'net')
     assert.equal(DBSubnetGroup.SubnetGroupStatus, 'Complete')
-    await api.client.send(new ModifyDBSubnetGroupCommand({ ...own, SubnetIds: ['subnet-3', 'subnet-4', 'subnet-5'] }))
+    await api.client.send(
+      new ModifyDBSubnetGroupCommand({ ...own, SubnetIds: api.plane.zones.map((zone) => `subnet-${zone}`) }),
+    )
     const { DBSubnetGroups: [found] = [] } = await api.client.send(new DescribeDBSubnetGroupsCommand(own))
     assert.deepEqual(
       found?.Subnets?.map(({ SubnetAvailabilityZone }) => SubnetAvailabilityZone?.Name),

@@ -9,7 +9,7 @@ import type {
   ModifyDBSubnetGroupMessage,
   ModifyDBSubnetGroupResult,
 } from '@aws-sdk/client-rds'
-import { VPC } from '../../../cluster/resources/security-groups.ts'
+import { Network } from '../../../cluster/network/network.ts'
 import {
   DEFAULT_SUBNET_GROUP,
   deleteSubnetGroup,
@@ -17,19 +17,30 @@ import {
   type SubnetGroup,
   subnetGroup,
   subnetGroups,
+  vpcOfSubnets,
   zonesOfSubnets,
 } from '../../../cluster/resources/subnet-groups.ts'
 import { replaceTags } from '../../../cluster/store/tags.ts'
 import { fault, invalidValue } from '../../api-error.ts'
-import { parseGroupName } from '../identifiers.ts'
 import { arn, type Call, type Operation, parseTags, resourceName } from '../operation.ts'
 import { applyFilters, paginate } from '../pagination.ts'
 
-/** AWS's quota for an account. */
+/** AWS's quotas. */
 const GROUPS_MAX = 50
+const SUBNETS_MAX = 20
 const ZONES_MIN = 2
 
-function groupNamed(call: Call, given: string | undefined): SubnetGroup {
+function parseName(given = ''): string {
+  if (!/^[a-z][\w. -]{0,254}$/i.test(given))
+    throw invalidValue(
+      'The parameter DBSubnetGroupName must begin with a letter, and have at most 255 letters, digits, periods, underscores, spaces and hyphens.',
+    )
+  const name = given.toLowerCase()
+  if (name === DEFAULT_SUBNET_GROUP) throw invalidValue('The parameter DBSubnetGroupName must not be Default.')
+  return name
+}
+
+export function subnetGroupNamed(call: Call, given: string | undefined): SubnetGroup {
   const name = resourceName(call, 'subgrp', given ?? '')
   const group = subnetGroup(call.plane.database, name, call.plane.zones)
   if (group === undefined) throw fault('DBSubnetGroupNotFoundFault', `DB subnet group '${name}' does not exist.`)
@@ -41,11 +52,12 @@ export const showSubnetGroups = (call: Call): ReadonlyMap<string, DBSubnetGroup>
   new Map(subnetGroups(call.plane.database, call.plane.zones).map((group) => [group.name, show(call, group)]))
 
 function show(call: Call, { name, description, subnets }: SubnetGroup): DBSubnetGroup {
-  const zones = zonesOfSubnets(subnets, call.plane.zones)
+  const network = new Network(call.plane)
+  const zones = zonesOfSubnets(network, subnets, call.plane.zones)
   return {
     DBSubnetGroupName: name,
     DBSubnetGroupDescription: description,
-    VpcId: VPC,
+    VpcId: vpcOfSubnets(network, subnets),
     SubnetGroupStatus: 'Complete',
     Subnets: subnets.map((subnet, index) => ({
       SubnetIdentifier: subnet,
@@ -58,11 +70,28 @@ function show(call: Call, { name, description, subnets }: SubnetGroup): DBSubnet
   }
 }
 
-function parseSubnets({ plane }: Call, given: readonly string[] | undefined): readonly string[] {
+/** @param current the subnets that the group has. They may stay although they do not exist, and decide the VPC */
+function parseSubnets(
+  { plane }: Call,
+  given: readonly string[] | undefined,
+  current: readonly string[] = [],
+): readonly string[] {
   const subnets = [...new Set(given)]
-  const wrong = subnets.find((subnet) => !/^subnet-[\w-]+$/.test(subnet))
-  if (wrong !== undefined) throw fault('InvalidSubnet', `The subnet ID '${wrong}' does not exist`)
-  const zones = new Set(zonesOfSubnets(subnets, plane.zones))
+  const added = subnets.filter((id) => !current.includes(id))
+  if (added.length > 0 && subnets.length > SUBNETS_MAX)
+    throw fault('DBSubnetQuotaExceededFault', `A DB subnet group can have ${SUBNETS_MAX} subnets.`)
+  const network = new Network(plane)
+  const vpc = vpcOfSubnets(network, [...current, ...added])
+  for (const id of added) {
+    const subnet = network.find('subnet', id)
+    if (subnet === undefined)
+      throw fault('InvalidSubnet', `The subnet ID '${id}' does not exist. DescribeSubnets of EC2 lists the subnets.`)
+    if (subnet.vpc !== vpc)
+      throw invalidValue(
+        `The subnets of a DB subnet group must be in one VPC: ${id} is in ${subnet.vpc}, not in ${vpc}.`,
+      )
+  }
+  const zones = new Set(zonesOfSubnets(network, subnets, plane.zones))
   if (zones.size < ZONES_MIN)
     throw fault(
       'DBSubnetGroupDoesNotCoverEnoughAZs',
@@ -72,7 +101,7 @@ function parseSubnets({ plane }: Call, given: readonly string[] | undefined): re
 }
 
 export const createDBSubnetGroup: Operation<CreateDBSubnetGroupMessage, CreateDBSubnetGroupResult> = (input, call) => {
-  const name = parseGroupName('DBSubnetGroupName', input.DBSubnetGroupName ?? '')
+  const name = parseName(input.DBSubnetGroupName)
   const group = {
     name,
     description: input.DBSubnetGroupDescription ?? '',
@@ -93,16 +122,17 @@ export const createDBSubnetGroup: Operation<CreateDBSubnetGroupMessage, CreateDB
 
 export const describeDBSubnetGroups: Operation<DescribeDBSubnetGroupsMessage, DBSubnetGroupMessage> = (input, call) => {
   const { DBSubnetGroupName: named } = input
-  const groups = named === undefined ? subnetGroups(call.plane.database, call.plane.zones) : [groupNamed(call, named)]
+  const groups =
+    named === undefined ? subnetGroups(call.plane.database, call.plane.zones) : [subnetGroupNamed(call, named)]
   const { items, marker } = paginate(applyFilters(groups, input, {}), input, ({ name }) => name)
   return { Marker: marker, DBSubnetGroups: items.map((group) => show(call, group)) }
 }
 
 export const modifyDBSubnetGroup: Operation<ModifyDBSubnetGroupMessage, ModifyDBSubnetGroupResult> = (input, call) => {
-  const subnets = parseSubnets(call, input.SubnetIds)
   return call.plane.transaction(() => {
-    const group = groupNamed(call, input.DBSubnetGroupName)
+    const group = subnetGroupNamed(call, input.DBSubnetGroupName)
     if (group.name === DEFAULT_SUBNET_GROUP) throw invalidValue('The default DB subnet group cannot be modified.')
+    const subnets = parseSubnets(call, input.SubnetIds, group.subnets)
     const changed = { ...group, subnets, description: input.DBSubnetGroupDescription ?? group.description }
     putSubnetGroup(call.plane.database, changed)
     return { DBSubnetGroup: show(call, changed) }
@@ -111,7 +141,7 @@ export const modifyDBSubnetGroup: Operation<ModifyDBSubnetGroupMessage, ModifyDB
 
 export const deleteDBSubnetGroup: Operation<DeleteDBSubnetGroupMessage, undefined> = (input, call) =>
   call.plane.transaction(() => {
-    const { name } = groupNamed(call, input.DBSubnetGroupName)
+    const { name } = subnetGroupNamed(call, input.DBSubnetGroupName)
     const user = call.plane.clusters().find(({ settings }) => settings.subnetGroup === name)
     if (name === DEFAULT_SUBNET_GROUP || user !== undefined)
       throw fault(

@@ -1,0 +1,50 @@
+/** The VPC and the security groups of clusters. */
+import type { VpcSecurityGroupMembership } from '@aws-sdk/client-rds'
+import { securityGroupIds, vpcOf } from '../../cluster/network/connection-rules.ts'
+import { Network } from '../../cluster/network/network.ts'
+import { vpcOfSubnets } from '../../cluster/resources/subnet-groups.ts'
+import type { ClusterSettings } from '../../cluster/settings/cluster-settings.ts'
+import { invalidCombination, invalidValue } from '../api-error.ts'
+import type { Call } from './operation.ts'
+import { subnetGroupNamed } from './operations/subnet-groups.ts'
+
+/** AWS's largest quota for a network interface. */
+const GROUPS_MAX = 16
+
+/**
+ * Checks the groups that a request chooses. Call it in the transaction that stores them, so that none is deleted meanwhile.
+ * @param current those that the cluster has; earlier versions accepted the ids of groups that do not exist
+ */
+export function checkSecurityGroups(
+  { plane }: Call,
+  vpc: string,
+  ids: readonly string[],
+  current: readonly string[] = [],
+): void {
+  const added = ids.filter((id) => !current.includes(id))
+  if (added.length > 0 && ids.length > GROUPS_MAX)
+    throw invalidValue(`A DB cluster can have ${GROUPS_MAX} security groups.`)
+  const network = new Network(plane)
+  for (const id of added) {
+    const group = network.find('security-group', id)
+    if (group === undefined)
+      throw invalidValue(
+        `Invalid security group, groupId= ${id}: it does not exist. Create one with CreateSecurityGroup of EC2.`,
+      )
+    if (group.vpc !== vpc)
+      throw invalidCombination(
+        `The DB cluster and EC2 security group are in different VPCs. The DB cluster is in ${vpc} and the EC2 security group ${id} is in ${group.vpc}.`,
+      )
+  }
+}
+
+/** Puts a new cluster into the VPC of its subnet group. Call it in the transaction that creates the cluster. */
+export function placeInVpc<T extends { readonly settings: ClusterSettings }>(call: Call, spec: T): T {
+  const { subnets } = subnetGroupNamed(call, spec.settings.subnetGroup)
+  const settings = { ...spec.settings, vpc: vpcOfSubnets(new Network(call.plane), subnets) }
+  checkSecurityGroups(call, vpcOf(settings), settings.securityGroups)
+  return { ...spec, settings }
+}
+
+export const showSecurityGroups = ({ plane }: Call, settings: ClusterSettings): VpcSecurityGroupMembership[] =>
+  securityGroupIds(plane.account, settings).map((id) => ({ VpcSecurityGroupId: id, Status: 'active' }))

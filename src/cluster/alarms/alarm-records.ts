@@ -1,0 +1,145 @@
+/** The alarms of an account and their history. They have tables in the control plane's database. */
+import type { DatabaseSync } from 'node:sqlite'
+import { statement } from '../../system/sqlite-statements.ts'
+import { DAY_MS, type StatisticName } from '../metrics/metric-history.ts'
+import type { AlarmCondition, AlarmState } from './alarm-evaluation.ts'
+
+export interface AlarmDefinition extends AlarmCondition {
+  readonly name: string
+  readonly description?: string | undefined
+  readonly actionsEnabled: boolean
+  readonly namespace: string
+  readonly metric: string
+  readonly dimensions: Readonly<Record<string, string>>
+  /** undefined: any. */
+  readonly unit?: string | undefined
+  readonly statistic: StatisticName
+  readonly periodSeconds: number
+}
+
+export interface AlarmStatus {
+  readonly state: AlarmState
+  readonly reason: string
+  /** JSON. */
+  readonly reasonData?: string | undefined
+  readonly sinceMs: number
+}
+
+export interface Alarm {
+  readonly definition: AlarmDefinition
+  readonly definedMs: number
+  readonly status: AlarmStatus
+}
+
+export interface AlarmHistoryItem {
+  /** Increases with each item. */
+  readonly id: number
+  readonly alarm: string
+  readonly atMs: number
+  readonly type: 'ConfigurationUpdate' | 'StateUpdate'
+  readonly summary: string
+  /** JSON. */
+  readonly data: string
+}
+
+/** As on AWS. The history outlives its alarm. */
+const HISTORY_MS = 30 * DAY_MS
+/** Alarms that change every minute must not fill the disk. */
+const HISTORY_ITEMS_MAX = 50_000
+
+export function createAlarmTables(database: DatabaseSync): void {
+  database.exec(`
+    CREATE TABLE IF NOT EXISTS alarm (name TEXT PRIMARY KEY, record TEXT NOT NULL) STRICT, WITHOUT ROWID;
+    CREATE TABLE IF NOT EXISTS alarm_history (
+      id INTEGER PRIMARY KEY, name TEXT NOT NULL, at_ms INTEGER NOT NULL, type TEXT NOT NULL, summary TEXT NOT NULL, data TEXT NOT NULL
+    ) STRICT;
+  `)
+}
+
+const alarmOf = ({ record }: Record<string, unknown>): Alarm => JSON.parse(String(record)) as Alarm
+
+export const alarms = (database: DatabaseSync): Alarm[] =>
+  statement(database, 'SELECT record FROM alarm').all().map(alarmOf)
+
+export const alarmCount = (database: DatabaseSync): number =>
+  Number(statement(database, 'SELECT count(*) AS count FROM alarm').get()?.count)
+
+export function findAlarm(database: DatabaseSync, name: string): Alarm | undefined {
+  const row = statement(database, 'SELECT record FROM alarm WHERE name = ?').get(name)
+  return row === undefined ? undefined : alarmOf(row)
+}
+
+function putAlarm(database: DatabaseSync, alarm: Alarm): void {
+  statement(database, 'INSERT OR REPLACE INTO alarm VALUES (?, ?)').run(alarm.definition.name, JSON.stringify(alarm))
+}
+
+function addHistory(database: DatabaseSync, item: Omit<AlarmHistoryItem, 'id' | 'data'>, data: object): void {
+  const { lastInsertRowid: id } = statement(database, 'INSERT INTO alarm_history VALUES (NULL, ?, ?, ?, ?, ?)').run(
+    ...[item.alarm, item.atMs, item.type, item.summary, JSON.stringify({ version: '1.0', ...data })],
+  )
+  statement(database, 'DELETE FROM alarm_history WHERE id <= ?').run(Number(id) - HISTORY_ITEMS_MAX)
+}
+
+// Call the functions that change alarms in a transaction.
+
+/** Creates an alarm, or replaces its definition and keeps its state. */
+export function defineAlarm(database: DatabaseSync, definition: AlarmDefinition, nowMs: number): void {
+  const { name } = definition
+  const before = findAlarm(database, name)
+  const status = before?.status ?? {
+    state: 'INSUFFICIENT_DATA',
+    reason: 'Unchecked: Initial alarm creation',
+    sinceMs: nowMs,
+  }
+  putAlarm(database, { definition, definedMs: nowMs, status })
+  const summary = `Alarm "${name}" ${before === undefined ? 'created' : 'updated'}`
+  const data =
+    before === undefined
+      ? { type: 'Create', createdAlarm: definition }
+      : { type: 'Update', originalAlarm: before.definition, updatedAlarm: definition }
+  addHistory(database, { alarm: name, atMs: nowMs, type: 'ConfigurationUpdate', summary }, data)
+}
+
+export function deleteAlarm(database: DatabaseSync, { definition }: Alarm, nowMs: number): void {
+  const { name } = definition
+  statement(database, 'DELETE FROM alarm WHERE name = ?').run(name)
+  const item = { alarm: name, atMs: nowMs, type: 'ConfigurationUpdate', summary: `Alarm "${name}" deleted` } as const
+  addHistory(database, item, { type: 'Delete', deletedAlarm: definition })
+}
+
+const historyState = ({ state, reason, reasonData }: AlarmStatus): object => ({
+  stateValue: state,
+  stateReason: reason,
+  stateReasonData: reasonData === undefined ? undefined : JSON.parse(reasonData),
+})
+
+/** Does nothing if the alarm has that state already. */
+export function changeAlarmState(database: DatabaseSync, alarm: Alarm, status: AlarmStatus): void {
+  if (status.state === alarm.status.state) return
+  putAlarm(database, { ...alarm, status })
+  const summary = `Alarm updated from ${alarm.status.state} to ${status.state}`
+  const data = { oldState: historyState(alarm.status), newState: historyState(status) }
+  addHistory(database, { alarm: alarm.definition.name, atMs: status.sinceMs, type: 'StateUpdate', summary }, data)
+}
+
+export interface HistoryQuery {
+  readonly alarm: string | undefined
+  readonly type: string | undefined
+  readonly fromMs: number
+  readonly toMs: number
+  readonly isOldestFirst: boolean
+  /** The id of the last item of the page before. */
+  readonly after: number | undefined
+  readonly limit: number
+}
+
+export function alarmHistory(database: DatabaseSync, query: HistoryQuery, nowMs: number): AlarmHistoryItem[] {
+  const { alarm = null, type = null, fromMs, toMs, isOldestFirst, after = null, limit } = query
+  const sql = `
+    SELECT id, name AS alarm, at_ms AS atMs, type, summary, data FROM alarm_history
+    WHERE (?1 IS NULL OR name = ?1) AND (?2 IS NULL OR type = ?2) AND at_ms BETWEEN ?3 AND ?4
+      AND (?5 IS NULL OR id ${isOldestFirst ? '>' : '<'} ?5)
+    ORDER BY id ${isOldestFirst ? 'ASC' : 'DESC'} LIMIT ?6`
+  const rows = statement(database, sql).all(alarm, type, Math.max(fromMs, nowMs - HISTORY_MS), toMs, after, limit)
+  return rows as unknown as AlarmHistoryItem[]
+}
