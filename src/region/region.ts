@@ -2,12 +2,14 @@
  * The region: it connects hosts, storage, the control plane, endpoints and the API. It starts all of them, and stops them in
  * order: instances first, as they need storage to stop. Whatever a killed region has left running continues undisturbed.
  */
+
 import { once } from 'node:events'
 import { chmodSync } from 'node:fs'
 import { ApiServer } from '../api/server.ts'
 import { ActivityDelivery } from '../cluster/activity/activity-delivery.ts'
 import { ActivityStreams } from '../cluster/activity/activity-streams.ts'
 import { configuredTarget } from '../cluster/activity/configured-target.ts'
+import { startAlarmMonitor } from '../cluster/alarms/alarm-monitor.ts'
 import { Authority } from '../cluster/authority.ts'
 import { deleteExpiredBranches } from '../cluster/branches.ts'
 import { shouldRun } from '../cluster/decisions/key-problem.ts'
@@ -105,6 +107,7 @@ export class Region {
   readonly #stopped = new AbortController()
   #api: ApiServer | undefined
   #stopSampling = (): void => {}
+  #stopAlarms = (): void => {}
   #state: RegionState = 'starting'
 
   private constructor(
@@ -320,6 +323,7 @@ export class Region {
     const { accounts } = this.control
     const { host, port } = this.#options.api
     this.#stopSampling = startSampling(this.control, (member) => accounts.of(member).metrics)
+    this.#stopAlarms = startAlarmMonitor(accounts, this.#options.say)
     try {
       this.#api = await ApiServer.start({
         plane: this.control,
@@ -396,6 +400,7 @@ export class Region {
     const maintenanceEnded = this.#maintenance.stop()
     this.#topology.stop()
     this.#stopSampling()
+    this.#stopAlarms()
     this.storageNodes.stop()
     await this.#api?.stop()
     this.#calls.close()

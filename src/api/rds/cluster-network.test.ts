@@ -122,6 +122,8 @@ describe('the network of a cluster', () => {
       const target = { DBClusterIdentifier: 'refused', VpcSecurityGroupIds: [id] }
       await assert.rejects(create('refused', target), { name })
       await assert.rejects(assign('source', id), { name })
+      const clone = { ...target, SourceDBClusterIdentifier: 'source', UseLatestRestorableTime: true }
+      await assert.rejects(api.client.send(new rds.RestoreDBClusterToPointInTimeCommand(clone)), { name })
       const restore = new rds.RestoreDBClusterFromSnapshotCommand({ ...target, SnapshotIdentifier: 'one', Engine })
       await assert.rejects(api.client.send(restore), { name })
     }

@@ -2,6 +2,7 @@
  * Restores and clones clusters. Both create a branch of the source's volume. The data of a deleted cluster comes from its retained
  * backup.
  */
+
 import type {
   RestoreDBClusterFromSnapshotMessage,
   RestoreDBClusterToPointInTimeMessage,
@@ -16,6 +17,7 @@ import type { ClusterSettings } from '../../../cluster/settings/cluster-settings
 import { replaceTags } from '../../../cluster/store/tags.ts'
 import { engineNamed } from '../../../engine/engines.ts'
 import { fault, invalidCombination, invalidValue } from '../../api-error.ts'
+import { placeInVpc } from '../cluster-network.ts'
 import { clusterSettingsFrom } from '../cluster-settings.ts'
 import { showCluster } from '../cluster-view.ts'
 import { checkOptionGroup, parameterGroupFor, subnetGroupFor } from '../group-choice.ts'
@@ -133,6 +135,8 @@ export const restoreDBClusterToPointInTime: Operation<
       return { DBCluster: showCluster(call, cluster) }
     })
   return retained === undefined
-    ? plane.atRestorePoint(source.name, timeMs, (point) => restore(() => plane.restoreCluster(spec, point)))
-    : restore(() => plane.restoreRetained(spec, retained.cluster.resourceId, timeMs))
+    ? plane.atRestorePoint(source.name, timeMs, (point) =>
+        restore(() => plane.restoreCluster(placeInVpc(call, spec), point)),
+      )
+    : restore(() => plane.restoreRetained(placeInVpc(call, spec), retained.cluster.resourceId, timeMs))
 }
