@@ -57,14 +57,14 @@ import {
 import type { BackupStores } from './snapshots/backup-stores.ts'
 import { RegionSnapshots } from './snapshots/region-snapshots.ts'
 import { accountId, recordRegion } from './store/account.ts'
-import type { Backtrack, BranchPoint, InstanceRecord, RestoreSource } from './store/cluster-records.ts'
+import type { Backtrack, BranchPoint, InstanceRecord, RestoredData } from './store/cluster-records.ts'
 import { inheritedFrom, withVersion } from './store/inherited.ts'
 import { leastUsedZone, newBacktrack, newCluster, newInstance, withRestoredData } from './store/new-records.ts'
 import { createResourceTables } from './store/resource-tables.ts'
 import { moveTags } from './store/tags.ts'
 import { withLongerHistory } from './volumes/history-retention.ts'
 import { withRestorePoint } from './volumes/restore-point.ts'
-import { requirePresentVersion, requireVolume } from './volumes/volume-requirement.ts'
+import { requirePresentVersion, requireUpgradable, requireVolume } from './volumes/volume-requirement.ts'
 
 export interface RegionControlOptions
   extends RegionResourcesOptions,
@@ -168,8 +168,9 @@ export class RegionControl extends RegionResources implements ControlPlane {
 
   restoreSnapshot(spec: RestoreSpec, name: string): Cluster {
     const { id, store, cluster } = this.snapshots.available(name)
-    const origin = { snapshot: name, id, store, foreign: null, hasData: cluster.hasData }
-    return this.createClusterFrom({ ...spec, ...inheritedFrom(cluster) }, null, origin)
+    const { hasData, engineVersion: dataVersion } = cluster
+    const origin = { snapshot: name, id, store, foreign: null, hasData, dataVersion }
+    return this.createClusterFrom({ ...inheritedFrom(cluster), ...spec }, null, origin)
   }
 
   get canEncrypt(): boolean {
@@ -219,11 +220,7 @@ export class RegionControl extends RegionResources implements ControlPlane {
    * @param branchOf where the data starts; null: the cluster starts empty
    * @param restored the snapshot that the data comes from, and whether that contains a database
    */
-  createClusterFrom(
-    spec: ClusterSpec,
-    branchOf: BranchPoint | null,
-    restored?: RestoreSource & { readonly hasData: boolean },
-  ): Cluster {
+  createClusterFrom(spec: ClusterSpec, branchOf: BranchPoint | null, restored?: RestoredData): Cluster {
     const { name } = spec
     if (this.store.cluster(name) !== undefined) refuse('ClusterExists', `DB Cluster ${name} already exists.`)
     if (branchOf !== null || restored !== undefined)
@@ -242,7 +239,7 @@ export class RegionControl extends RegionResources implements ControlPlane {
 
   modifyCluster(name: string, change: ClusterChange, applyImmediately: boolean): Cluster {
     const { newName, masterPassword } = change
-    if (change.upgradeGroups !== undefined) requireVolume(this.#options.databases, 'upgrades to another major version')
+    requireUpgradable(this.#options.databases, this.findCluster(name), change)
     const record = this.requireCluster(name, changeableStatuses(change))
     // The password is sent once, so the writer must be able to receive it.
     if (masterPassword !== undefined && record.writer !== null) this.requireInstance(record.writer)
@@ -379,7 +376,9 @@ export class RegionControl extends RegionResources implements ControlPlane {
 
   createInstance(spec: InstanceSpec): Instance {
     const { name, cluster, zone } = spec
-    const record = this.requireCluster(cluster, ['available', 'creating', 'failing-over'])
+    // Tools create all instances of a restored cluster at once, and the first one may upgrade its data.
+    const upgrading = this.findCluster(cluster).hasData ? [] : (['upgrading'] as const)
+    const record = this.requireCluster(cluster, ['available', 'creating', 'failing-over', ...upgrading])
     this.#checkNewInstance(name)
     const others = this.store.instancesOf(cluster)
     if (others.length > 0) requireVolume(this.#options.databases, 'readers')

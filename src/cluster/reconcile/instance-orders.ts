@@ -18,6 +18,7 @@ import type { EngineParameters, InstanceCapacity } from '../parameters/engine-pa
 import type { ClusterRecord, InstanceRecord } from '../store/cluster-records.ts'
 import type { ControlStore } from '../store/control-store.ts'
 import { requireSecret } from '../store/secret-texts.ts'
+import { ServerKeys } from './server-keys.ts'
 
 const MIB = 1 << 20
 /** No engine gets more than this part of the machine's memory, whatever its class. */
@@ -60,7 +61,7 @@ function certificateNames(
 
 /** An instance that converts data for another major version runs as if the cluster had that version already. */
 function forUpgrade(cluster: ClusterRecord, instance: InstanceRecord) {
-  const { upgrade, engineVersion } = cluster
+  const { upgrade, engineVersion, dataVersion = engineVersion } = cluster
   if (upgrade?.is !== 'converting' || upgrade.instance !== instance.name) return { cluster, instance }
   const { to, volume, groups } = upgrade
   return {
@@ -69,7 +70,7 @@ function forUpgrade(cluster: ClusterRecord, instance: InstanceRecord) {
       settings: { ...cluster.settings, parameterGroup: groups.cluster },
     },
     instance: { ...instance, settings: { ...instance.settings, parameterGroup: groups.instance } },
-    upgradesFrom: { upgradesFrom: engineVersion },
+    upgradesFrom: { upgradesFrom: dataVersion },
   }
 }
 
@@ -93,6 +94,7 @@ export const configureCommand = (order: InstanceOrder): InstanceCommand => {
 
 export class InstanceOrders {
   readonly #options: InstanceOrdersOptions
+  readonly #serverKeys = new ServerKeys()
   readonly #certificateUntilMs = new Map<string, number>()
 
   constructor(options: InstanceOrdersOptions) {
@@ -113,6 +115,7 @@ export class InstanceOrders {
     const { certificate, key, untilMs } = authority.issue(
       certificateNames(store, cluster, instance, names),
       settings.caIdentifier,
+      await this.#serverKeys.keyFor(instance, authority.resolve(settings.caIdentifier)),
     )
     this.#certificateUntilMs.set(name, untilMs)
     const capacity = this.#capacityOf(cluster, settings.instanceClass)

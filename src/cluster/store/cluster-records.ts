@@ -39,6 +39,14 @@ export interface RestoreSource {
   readonly parent?: VolumeId
 }
 
+/** A backup, and what it contains. */
+export interface RestoredData extends RestoreSource {
+  /** Whether it contains a database. */
+  readonly hasData: boolean
+  /** The engine version of that database; default: that of the cluster. */
+  readonly dataVersion?: string
+}
+
 /** Whether the cluster needs a backup. @param id as in `RestoreSource` */
 export const isRestoredFrom = (
   { stage, isRestoring, restoredFrom }: Pick<ClusterRecord, 'stage' | 'isRestoring' | 'restoredFrom'>,

@@ -4,7 +4,7 @@ import type { VolumeId } from '../../protocol/lsn.ts'
 import { ownedBy } from '../accounts/owner.ts'
 import type { ClusterSpec, InstanceSpec } from '../control-plane.ts'
 import { newResourceId } from '../resources/resource-id.ts'
-import type { Backtrack, BranchPoint, ClusterRecord, InstanceRecord, RestoreSource } from './cluster-records.ts'
+import type { Backtrack, BranchPoint, ClusterRecord, InstanceRecord, RestoredData } from './cluster-records.ts'
 
 export const newCluster = (
   {
@@ -46,14 +46,6 @@ export const newCluster = (
   ...(isTemporary === true ? { isTemporary } : {}),
   ...chosen,
 })
-
-/** The backup that a new cluster's data comes from. */
-export interface RestoredData extends RestoreSource {
-  /** Whether it contains a database. */
-  readonly hasData: boolean
-  /** The engine version of that database; default: that of the cluster. */
-  readonly dataVersion?: string
-}
 
 export function withRestoredData(
   cluster: ClusterRecord,
