@@ -48,6 +48,8 @@ function reportHasChanged(before: InstanceReport | null, now: InstanceReport | n
     before.rebuild !== now.rebuild ||
     // A reader that wants to be replaced waits until it has no connections.
     (now.rebuild !== null && (before.rebuildWhen !== now.rebuildWhen || before.connections !== now.connections)) ||
+    // Endpoints lead to the proxy while it accepts clients.
+    before.proxy !== now.proxy ||
     before.primary?.host !== now.primary?.host ||
     before.enginePid !== now.enginePid ||
     before.serverPid !== now.serverPid ||
