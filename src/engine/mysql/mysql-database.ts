@@ -43,12 +43,12 @@ import { hasProxy, loginServer, MYSQL_PROXY, S3_ROLE } from './proxy/proxy-setti
 import { stallApplier } from './replication/applier-stall.ts'
 import { replicateFrom } from './replication/source.ts'
 import { SourceOrders } from './replication/source-orders.ts'
-import { installAuroraSurface } from './sql/aurora-surface.ts'
 import { resumeReplication } from './sql/external-source.ts'
 import { setFileAccess } from './sql/s3-access.ts'
 import { type Query, withSession } from './sql/session.ts'
 import { ensureTokenUsers } from './sql/token-users.ts'
-import { ensureMaster, ensureUsers } from './sql/users.ts'
+import { prepareWriter, restoreAccounts, setMasterLogin } from './sql/writer-setup.ts'
+import { AccountWatch } from './supervision/account-watch.ts'
 import { ActivityWatch } from './supervision/activity-watch.ts'
 import { NO_FIGURES, type ServerFigures, ServerWatch, StartWatch } from './supervision/server-watch.ts'
 import { TemporaryLimit } from './supervision/temporary-limit.ts'
@@ -79,6 +79,7 @@ interface Watches {
   readonly activity: ActivityWatch
   readonly logs: LogRotation
   readonly temporaryFiles: TemporaryLimit
+  readonly accounts?: AccountWatch
 }
 
 export class MysqlDatabase implements DatabaseEngine {
@@ -106,6 +107,7 @@ export class MysqlDatabase implements DatabaseEngine {
   #isRetryingStart = false
   /** Changes of the configuration and of the source are made one after the other. */
   #changed: Promise<void> = Promise.resolve()
+  readonly #onError: EngineEvents['onError'] = (what, error) => this.#events.onError(what, error)
 
   private constructor(instance: EngineInstance, events: EngineEvents, installation: MysqlInstallation) {
     this.#instance = instance
@@ -204,6 +206,7 @@ export class MysqlDatabase implements DatabaseEngine {
         { name, pid: state.pid, runFolder: run, temporaryFolder: temporaryFilesFolder(paths), reservedDiskBytes },
         this.#events,
       ),
+      ...(this.#isReader ? {} : { accounts: this.#watchAccounts() }),
     }
     // The writer may have been replaced during the start.
     if (this.#replicated !== this.#source)
@@ -265,11 +268,17 @@ export class MysqlDatabase implements DatabaseEngine {
       if (this.#instance.isPast) return this.#setPastPassword(query)
       return this.#replicate(query)
     }
-    await ensureUsers(query, { master, database, volume })
-    await installAuroraSurface(query)
+    await prepareWriter(query, { master, database, volume }, this.#onError)
     await this.#prepareProxyUsers(query)
     await resumeReplication(query).catch((error: unknown) =>
       this.#events.onError('replication from the external source', error),
+    )
+  }
+
+  #watchAccounts(): AccountWatch {
+    const { master, paths } = this.#instance
+    return new AccountWatch(paths.run, this.#onError, (query, options) =>
+      restoreAccounts(query, { ...options, master: master.name }, () => hasProxy(this.#changes.parameters)),
     )
   }
 
@@ -282,7 +291,7 @@ export class MysqlDatabase implements DatabaseEngine {
   /** Nobody else can turn `super_read_only` off. */
   async #setPastPassword(query: Query): Promise<void> {
     await query('SET GLOBAL super_read_only = OFF')
-    await ensureMaster(query, this.#instance.master)
+    await setMasterLogin(query, this.#instance.master, this.#onError)
     await query('SET GLOBAL super_read_only = ON')
   }
 
@@ -431,7 +440,7 @@ export class MysqlDatabase implements DatabaseEngine {
   }
 
   async setPassword(login: EngineLogin): Promise<void> {
-    await this.#server.session((query) => ensureMaster(query, login), CHANGE_DEADLINE_MS)
+    await this.#server.session((query) => setMasterLogin(query, login, this.#onError), CHANGE_DEADLINE_MS)
   }
 
   setMembers(members: readonly ClusterMember[]): Promise<void> {

@@ -5,6 +5,8 @@ import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import type { ClusterMember } from '../../../src/engine/database-engine.ts'
 import { hourOf, REOPEN_LOGS, rotateLogs } from '../../../src/engine/mysql/logs/log-rotation.ts'
+import { testMysqlAccounts } from '../../mysql-accounts.ts'
+import { testEarlierSql } from '../../mysql-earlier-sql.ts'
 import { MysqlInstance } from '../../mysql-instance.ts'
 import { mysqlProblem } from '../../mysql-packages.ts'
 import { testMysqlS3 } from '../../mysql-s3.ts'
@@ -158,7 +160,7 @@ describe("Aurora's SQL in MySQL", { skip: problem ?? false }, () => {
     await mysql.engine.configure({ parameters })
     await mysql.engine.stop('clean', 60_000)
     await mysql.engine.start()
-    assert.equal(await mysql.run('SELECT @@autocommit, @@max_user_connections'), '0\t1')
+    assert.equal(await mysql.run('SET max_execution_time = 0; SELECT @@autocommit, @@max_user_connections'), '0\t1')
     assert.deepEqual(mysql.engine.report.refusedParameters, [])
     const startedMs = performance.now()
     await until('both checks succeed', () => (mysql.engine.report.answeredAtMs ?? 0) > startedMs + WATCHED_MS)
@@ -166,7 +168,7 @@ describe("Aurora's SQL in MySQL", { skip: problem ?? false }, () => {
     assert.notEqual(mysql.engine.report.activity, null)
     const expiring =
       "SELECT count(*) FROM mysql.user WHERE user LIKE 'rds%' AND account_locked = 'N' AND password_lifetime IS NULL"
-    assert.equal(await mysql.run(expiring), '0')
+    assert.equal(await mysql.run(`SET max_execution_time = 0; ${expiring}`), '0')
     assert.doesNotMatch(readFileSync(join(mysql.logs, 'mysql-slowquery.log'), 'utf8'), /rdsadmin/)
     await mysql.engine.configure({ parameters: { sql_require_primary_key: '1' } })
     await mysql.run('CALL mysql.rds_rotate_slow_log')
@@ -286,6 +288,8 @@ describe("Aurora's SQL in MySQL", { skip: problem ?? false }, () => {
       )
   })
 
+  testEarlierSql(() => mysql)
+  testMysqlAccounts(() => mysql)
   testMysqlS3(() => mysql)
   testMysqlTokens(() => mysql)
 

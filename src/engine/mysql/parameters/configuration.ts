@@ -14,7 +14,9 @@ import { TRANSFER_FOLDER } from '../../sql-request.ts'
 import { BINARY_LOG, PROCESS_FILE } from '../files/data-directory.ts'
 import { socketFile } from '../files/socket-file.ts'
 import { errorLog, slowQueryLog } from '../logs/log-files.ts'
+import { seriesOf } from '../versions.ts'
 import { serverSettings } from './settings.ts'
+import { startStatements, startStatementsFile } from './start-statements.ts'
 
 export const optionFile = (runFolder: string): string => join(runFolder, 'mysql.cnf')
 
@@ -69,6 +71,7 @@ function instanceSettings(instance: EngineInstance): Readonly<Record<string, str
     server_id: `${serverId(address)}`,
     report_host: address.host,
     mysqlx: 'OFF',
+    init_file: startStatementsFile(run),
     // The administrator is `localhost`, which then only means the socket.
     skip_name_resolve: 'ON',
     log_error: errorLog(logs),
@@ -121,15 +124,14 @@ export function optionText(
 ): string {
   const { memoryBytes, role } = instance
   const isReader = role === 'reader'
+  const isDisposable = isReader || instance.isDisposable === true
   const lines = (values: Readonly<Record<string, string>>): string[] =>
     Object.entries(values).map(([name, value]) => optionLine(optionName(name.replaceAll('-', '_')), value))
   const withReason = ({ name, value, reason }: Setting): string => `# ${reason}\n${optionLine(name, value)}`
   return [
     '# Written at each start: changes are lost. Use the parameters of the cluster or of the instance.',
     '[mysqld]',
-    ...serverSettings({ memoryBytes, isReader, isDisposable: isReader || instance.isDisposable === true }).map(
-      withReason,
-    ),
+    ...serverSettings({ memoryBytes, isReader, isDisposable, series: seriesOf(instance.version) }).map(withReason),
     '\n# Parameters.',
     ...lines(parameters),
     '\n# Settings of the instance, which win over parameters.',
@@ -167,5 +169,6 @@ export async function writeConfiguration(
   for (const folder of [paths.run, paths.logs, paths.temporary, temporaryFilesFolder(paths), readableFolder(paths.run)])
     await makeOwnedFolder(folder, account)
   await writeCertificates(instance, changes)
+  await replaceOwned(startStatementsFile(paths.run), startStatements(seriesOf(instance.version)), account)
   await replaceOwned(optionFile(paths.run), optionText(instance, changes.parameters, programOptions), account)
 }

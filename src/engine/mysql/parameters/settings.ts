@@ -3,6 +3,7 @@
  * after both.
  */
 import type { Setting } from '../../setting.ts'
+import type { Series } from '../versions.ts'
 
 const MIB = 1 << 20
 
@@ -12,6 +13,8 @@ export interface SettingsOptions {
   readonly isReader: boolean
   /** `EngineInstance.isDisposable` */
   readonly isDisposable?: boolean
+  /** Leaves out variables that a server of this series may lack. Default: none is left out. */
+  readonly series?: Series
 }
 
 /** What a server without sessions uses besides its buffers: 150 MB were measured with 9.7. */
@@ -49,10 +52,21 @@ const forDisposable: readonly Setting[] = [
   { name: 'innodb_flush_log_at_trx_commit', value: '2', reason: 'as above' },
 ]
 
+/** Defaults of MySQL 8.0, on which Aurora MySQL 3 is based, that a later series has changed. */
+const AS_IN_AURORA: readonly (Setting & { readonly since: number })[] = [
+  {
+    ...{ name: 'restrict_fk_on_non_standard_key', value: 'OFF', since: 8.4 },
+    reason: 'foreign keys can refer to keys that are not unique',
+  },
+  { name: 'explain_format', value: 'TRADITIONAL', since: 9, reason: 'tools read the columns of EXPLAIN' },
+  { name: 'explain_json_format_version', value: '1', since: 9, reason: 'tools read EXPLAIN FORMAT=JSON' },
+]
+
 export const serverSettings = ({
   memoryBytes,
   isReader,
   isDisposable = isReader,
+  series,
 }: SettingsOptions): readonly Setting[] => [
   { name: 'innodb_buffer_pool_size', value: `${bufferPoolBytes(memoryBytes)}`, reason: 'three quarters of the memory' },
   { name: 'max_connections', value: `${connectionsMax(memoryBytes)}`, reason: 'follows from the memory' },
@@ -73,4 +87,5 @@ export const serverSettings = ({
   },
   { name: 'require_secure_transport', value: 'ON', reason: 'passwords and data are encrypted on the network' },
   { name: 'activate_all_roles_on_login', value: 'ON', reason: 'the master user has its privileges by a role' },
+  ...AS_IN_AURORA.filter(({ since }) => series === undefined || Number(series) >= since),
 ]

@@ -13,6 +13,7 @@
 import type { Crash, RequestedFault } from '../../fault-request.ts'
 import type { InvalidStatement } from './s3-statement.ts'
 import { type Token, tokensOf } from './sql-tokens.ts'
+import { applyEdits, type Edit } from './statement-edits.ts'
 import { TokenReader } from './token-reader.ts'
 
 export interface FaultStatement {
@@ -94,31 +95,12 @@ function takeShow(reader: TokenReader): string | undefined {
   return isReadOnly ? SHOW_READ_ONLY : undefined
 }
 
-/** What the server gets instead of some tokens. */
-interface Replacement {
-  readonly text: string
-  readonly tokens: number
-}
-
-function expressionFor(tokens: readonly Token[], i: number): Replacement | undefined {
-  const [name, open, close] = tokens.slice(i, i + 3).map(({ source }) => source)
-  if (READ_ONLY.test(name ?? '')) return { text: READ_ONLY_HERE, tokens: 1 }
-  return name === 'AURORA_VERSION' && open === '(' && close === ')'
-    ? { text: '@@aurora_version', tokens: 3 }
-    : undefined
-}
-
-function replacementFor(tokens: readonly Token[], i: number, statement: string): Replacement | undefined {
-  const { kind, source, start } = tokens[i]!
-  if (kind !== 'word') return undefined
-  if (HOST_STATUS.test(source)) return { text: HOST_STATUS_VIEW, tokens: 1 }
-  const expression = expressionFor(tokens, i)
-  if (expression === undefined) return undefined
-  const after = i + expression.tokens
-  // A column without a name is called like its expression.
-  const isColumn = i === 1 && tokens[0]?.source === 'SELECT' && [undefined, ';', ','].includes(tokens[after]?.source)
-  const name = isColumn ? ` AS \`${statement.slice(start, tokens[after - 1]!.end)}\`` : ''
-  return { ...expression, text: expression.text + name }
+function editsAt(tokens: readonly Token[], i: number): readonly Edit[] {
+  const [{ source, start, end }, open, close] = [tokens[i]!, tokens[i + 1], tokens[i + 2]]
+  if (HOST_STATUS.test(source)) return [{ start, end, text: HOST_STATUS_VIEW }]
+  if (READ_ONLY.test(source)) return [{ start, end, text: READ_ONLY_HERE }]
+  const isVersion = source === 'AURORA_VERSION' && open?.source === '(' && close?.source === ')'
+  return isVersion ? [{ start, end: close.end, text: '@@aurora_version' }] : []
 }
 
 /** @returns undefined for statements that the server runs as they are */
@@ -135,15 +117,9 @@ export function parseAuroraStatement(statement: string): AuroraStatement | undef
     const isEnd = reader.next === undefined || reader.next.source === ';'
     return isEnd ? { kind: 'fault', fault } : invalid('nothing else can follow')
   }
-  let at = 0
-  let replaced = ''
-  for (const [i, token] of tokens.entries()) {
-    const replacement = replacementFor(tokens, i, statement)
-    if (replacement === undefined) continue
-    replaced += statement.slice(at, token.start) + replacement.text
-    at = tokens[i + replacement.tokens - 1]!.end
-  }
-  return at === 0 ? undefined : { kind: 'replaced', statement: replaced + statement.slice(at) }
+  const edits = tokens.flatMap((_, i) => editsAt(tokens, i))
+  const replaced = applyEdits(statement, tokens, edits)
+  return replaced === undefined ? undefined : { kind: 'replaced', statement: replaced }
 }
 
 /** Whether a statement may be one of these. They are short. */

@@ -7,11 +7,22 @@ import type { Duplex } from 'node:stream'
 import { connect as connectTls, type SecureContext, TLSSocket } from 'node:tls'
 import type { RequestedFault } from '../../fault-request.ts'
 import { packet } from '../sql/packets.ts'
+import { accountStatementProblem } from './account-statement.ts'
 import { mayBeAuroraStatement, parseAuroraStatement } from './aurora-statement.ts'
-import { CAPABILITY, capabilitiesOf, isTlsRequest, readGreeting, syntaxError } from './client-protocol.ts'
+import {
+  CAPABILITY,
+  COMMAND,
+  capabilitiesOf,
+  isTlsRequest,
+  readGreeting,
+  refusal,
+  syntaxError,
+} from './client-protocol.ts'
+import { ColumnRenamer } from './column-renamer.ts'
 import { CommandReader } from './command-reader.ts'
 import { scrambleOf } from './login-packet.ts'
 import { readPacket } from './packet-stream.ts'
+import { earlierColumnName, translateRemovedSyntax } from './removed-syntax.ts'
 import { parseS3Statement, type S3Statement } from './s3-statement.ts'
 import { SessionCommands } from './session-commands.ts'
 import type { TokenLogins } from './token-logins.ts'
@@ -33,12 +44,17 @@ export interface ProxyContext {
 
 /** Runs a statement of a client. @returns the packet with the answer */
 type RunStatement = (session: SessionCommands) => Promise<Buffer>
-/** A packet: the server runs another statement instead. */
-type ReplacedStatement = Buffer
+
+/** The server gets another packet instead. */
+interface ReplacedStatement {
+  readonly packet: Buffer
+  /** @see Translation */
+  readonly renamesColumns: boolean
+}
 
 /** As MySQL's `connect_timeout`. */
 const LOGIN_MS_MAX = 10_000
-/** Statements about the cluster are short. */
+/** Statements about the cluster or accounts, and those that are translated, are short. */
 const AURORA_STATEMENT_BYTES_MAX = 4096
 /** The beginning of `AWSAuthenticationPlugin`, as users write it. */
 const TOKEN_BEGINNINGS = ['AWSA', 'awsa', 'AwsA']
@@ -51,7 +67,7 @@ const isLoopback = (address: string | undefined): address is string => address?.
 
 /** Bytes before the text: the command and, if the client sends attributes, that there are none. */
 const textOffset = (query: Buffer, hasAttributes: boolean): number | undefined => {
-  if (!hasAttributes) return 1
+  if (!hasAttributes || query[0] === COMMAND.prepare) return 1
   return query[1] === 0 && query[2] === 1 ? 3 : undefined
 }
 
@@ -59,6 +75,8 @@ export class ClientConnection {
   readonly #context: ProxyContext
   readonly #client: Socket
   readonly #server: Socket
+  /** `Greeting.series` */
+  #series = 0
 
   constructor(client: Socket, context: ProxyContext) {
     this.#context = context
@@ -90,6 +108,7 @@ export class ClientConnection {
         this.#client.end(packet(first.sequence, first.payload))
         return
       }
+      this.#series = greeting.series
       this.#client.write(packet(first.sequence, greeting.packet))
       await this.#login(greeting.session, scrambleOf(first.payload))
     } catch {
@@ -129,30 +148,45 @@ export class ClientConnection {
     hasAttributes: boolean,
     sessionId: number,
   ): RunStatement | ReplacedStatement | undefined {
-    const { tokens, runS3Statement, injectFault } = this.#context
-    if (query.length < AURORA_STATEMENT_BYTES_MAX) {
-      const offset = textOffset(query, hasAttributes)
-      const text = offset === undefined ? '' : query.toString('latin1', offset)
-      const statement = mayBeAuroraStatement(text) ? parseAuroraStatement(text) : undefined
-      if (statement?.kind === 'invalid') return async () => syntaxError(statement.problem)
-      if (statement?.kind === 'fault') return (session) => injectFault(session, statement.fault)
-      if (statement?.kind === 'replaced')
-        return Buffer.concat([query.subarray(0, offset), Buffer.from(statement.statement, 'latin1')])
-    }
+    const { tokens, runS3Statement } = this.#context
+    const isPrepared = query[0] === COMMAND.prepare
+    const short = query.length < AURORA_STATEMENT_BYTES_MAX ? this.#shortStatement(query, hasAttributes) : undefined
+    if (typeof short === 'function') return short
+    if (isPrepared) return short
     // Most statements contain none of these, so they need not become a text.
+    const { packet: sent = query } = short ?? {}
     const isForS3 = query.includes('S3') || query.includes('s3')
     const isForTokens = tokens !== undefined && TOKEN_BEGINNINGS.some((text) => query.includes(text))
     const offset = isForS3 || isForTokens ? textOffset(query, hasAttributes) : undefined
-    if (offset === undefined) return undefined
-    const text = query.toString('latin1', offset)
+    if (offset === undefined) return short
+    const text = sent.toString('latin1', offset)
     const s3Statement = isForS3 ? parseS3Statement(text) : undefined
     if (s3Statement !== undefined) return (session) => runS3Statement(session, s3Statement, sessionId)
     const changed = isForTokens ? parseTokenStatement(text) : undefined
-    if (changed === undefined) return undefined
+    if (changed === undefined) return short
     return async (session) => {
       const authentication = await tokens?.authentication()
       return (await session.run(authentication === undefined ? text : changed(authentication))).packet
     }
+  }
+
+  #shortStatement(query: Buffer, hasAttributes: boolean): RunStatement | ReplacedStatement | undefined {
+    const offset = textOffset(query, hasAttributes)
+    if (offset === undefined) return undefined
+    const text = query.toString('latin1', offset)
+    const isPrepared = query[0] === COMMAND.prepare
+    const problem = accountStatementProblem(text)
+    if (problem !== undefined) return async () => refusal(problem)
+    const aurora = mayBeAuroraStatement(text) ? parseAuroraStatement(text) : undefined
+    if (aurora?.kind === 'invalid') return async () => syntaxError(aurora.problem)
+    if (aurora?.kind === 'fault')
+      return isPrepared ? undefined : (session) => this.#context.injectFault(session, aurora.fault)
+    const translated = translateRemovedSyntax(aurora?.statement ?? text, this.#series)
+    const { renamesColumns = false } = translated ?? {}
+    const statement = (translated ?? aurora)?.statement
+    // A prepared statement has its columns in later answers.
+    if (statement === undefined || (isPrepared && renamesColumns)) return undefined
+    return { packet: Buffer.concat([query.subarray(0, offset), Buffer.from(statement, 'latin1')]), renamesColumns }
   }
 
   #acceptTls(): Duplex {
@@ -181,6 +215,7 @@ export class ClientConnection {
     const session = new SessionCommands((bytes) => server.write(bytes), capabilities)
     /** While the proxy runs a statement: what the client has sent meanwhile. */
     let waiting: Buffer | undefined
+    let renamer: ColumnRenamer | undefined
 
     const receive = (bytes: Buffer): void => {
       if (waiting !== undefined) {
@@ -194,8 +229,9 @@ export class ClientConnection {
         server.once('drain', () => client.resume())
       }
       if (taken === undefined || statement === undefined) return
-      if (Buffer.isBuffer(statement)) {
-        server.write(packet(0, statement))
+      if (typeof statement !== 'function') {
+        if (statement.renamesColumns) renamer = new ColumnRenamer(earlierColumnName)
+        server.write(packet(0, statement.packet))
         reader.replaced()
         if (rest !== undefined && rest.length > 0) receive(rest)
         return
@@ -215,7 +251,9 @@ export class ClientConnection {
     server.on('data', (bytes: Buffer) => {
       if (session.isWaiting) return session.receive(bytes)
       reader.answered()
-      if (client.write(bytes)) return
+      const passed = renamer?.push(bytes) ?? bytes
+      if (renamer?.isDone) renamer = undefined
+      if (client.write(passed)) return
       server.pause()
       client.once('drain', () => server.resume())
     })

@@ -20,6 +20,8 @@ export const ERROR = 0xff
 export interface Greeting {
   /** The server's id of the session. */
   readonly session: number
+  /** The release series of the server, such as 9.7. */
+  readonly series: number
   /** Without what the proxy cannot pass on. */
   readonly packet: Buffer
 }
@@ -34,7 +36,8 @@ export function readGreeting(original: Buffer): Greeting | undefined {
   if (session === 0 || packet.length < upper + 2) throw new RangeError('the server sent no greeting')
   packet.writeUInt16LE(packet.readUInt16LE(lower) & ~REMOVED & 0xffff, lower)
   packet.writeUInt16LE(packet.readUInt16LE(upper) & ~(REMOVED >>> 16) & 0xffff, upper)
-  return { session: packet.readUInt32LE(session), packet }
+  const series = Number.parseFloat(packet.toString('latin1', 1, session))
+  return { session: packet.readUInt32LE(session), series, packet }
 }
 
 /** A request for TLS has the same beginning as a login, and nothing else. */
@@ -59,5 +62,6 @@ export const syntaxError = (problem: string): Buffer =>
 
 const ACCESS_DENIED = 1227
 
-export const accessDenied = (needed: string): Buffer =>
-  errorPacket(ACCESS_DENIED, '42000', `Access denied; you need ${needed} for this operation`)
+export const refusal = (reason: string): Buffer => errorPacket(ACCESS_DENIED, '42000', `Access denied; ${reason}`)
+
+export const accessDenied = (needed: string): Buffer => refusal(`you need ${needed} for this operation`)

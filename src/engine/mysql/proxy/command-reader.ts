@@ -31,7 +31,7 @@ export class CommandReader {
   #passing = 0
   #isCommandExpected = false
 
-  /** @param isForProxy gets each packet of a statement, without its header */
+  /** @param isForProxy gets each packet that runs or prepares a statement, without its header */
   constructor(isForProxy: (query: Buffer) => boolean) {
     this.#isForProxy = isForProxy
   }
@@ -62,7 +62,7 @@ export class CommandReader {
       if (bytes[at + 3] === 0 && this.#isCommandExpected && length > 0) {
         if (left === HEADER_BYTES) break
         const command = bytes[at + HEADER_BYTES]!
-        if (command === COMMAND.query && length <= STATEMENT_BYTES_MAX) {
+        if ((command === COMMAND.query || command === COMMAND.prepare) && length <= STATEMENT_BYTES_MAX) {
           const end = at + HEADER_BYTES + length
           if (bytes.length < end) break
           const packet = bytes.subarray(at + HEADER_BYTES, end)

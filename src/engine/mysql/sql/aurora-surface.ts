@@ -39,14 +39,10 @@ const TABLES: readonly string[] = [
   ...S3_TABLES,
 ]
 
-const createRoutine = (
-  { kind, name, parameters, returns, body, users }: Routine,
-  comment: string,
-): readonly string[] => [
+const createRoutine = ({ kind, name, parameters, returns, body }: Routine, comment: string): readonly string[] => [
   `DROP ${kind} IF EXISTS mysql.${name}`,
   `CREATE ${DEFINER} ${kind} mysql.${name}(${parameters}) ${returns === undefined ? '' : `RETURNS ${returns} READS SQL DATA`}
     SQL SECURITY DEFINER COMMENT ${literal(comment)} ${body}`,
-  ...(users === undefined ? [] : [`GRANT EXECUTE ON ${kind} mysql.${name} TO ${identifier(users)}`]),
 ]
 
 const VIEWS = MEMBER_VIEWS.map((view) => `CREATE OR REPLACE ${DEFINER} ${view}`)
@@ -62,12 +58,21 @@ const LAST_ROUTINE = ROUTINES.at(-1)!.name
 const INSTALLED = `SELECT routine_comment AS stamp FROM information_schema.routines
   WHERE routine_schema = 'mysql' AND routine_name = '${LAST_ROUTINE}'`
 
+/** Lets roles call their routines. A role that was dropped, or a routine that was replaced, has lost this. */
+export async function grantRoutines(query: Query): Promise<void> {
+  for (const { kind, name, users } of ROUTINES)
+    if (users !== undefined) await query(`GRANT EXECUTE ON ${kind} mysql.${name} TO ${identifier(users)}`)
+}
+
 /** Called at each start of a writer. */
 export async function installAuroraSurface(query: Query): Promise<void> {
   const [installed] = await query(INSTALLED)
   if (installed?.stamp !== STAMP) {
     const [members, ...procedures] = ROUTINES.map((routine) => createRoutine(routine, STAMP))
+    const last = procedures.pop()!
     for (const statement of [...TABLES, ...members!, ...VIEWS, ...procedures.flat()]) await query(statement)
+    await grantRoutines(query)
+    for (const statement of last) await query(statement)
   }
   await applyRetention(query)
 }

@@ -8,7 +8,7 @@
  */
 import { type Routine, signal } from './service-procedures.ts'
 import { identifier, literal, type Query } from './session.ts'
-import { MASTER_ROLE, PRIVILEGE_CHECKS_USER } from './user-names.ts'
+import { PRIVILEGE_CHECKS_USER } from './user-names.ts'
 
 const STATUS_TABLE = 'mysql.rds_replication_status'
 const ACTIONS = {
@@ -27,10 +27,6 @@ export const REPLICATION_TABLES: readonly string[] = [
   `CREATE TABLE IF NOT EXISTS ${STATUS_TABLE} (
     action_timestamp TIMESTAMP NOT NULL PRIMARY KEY, called_by_user VARCHAR(300) NOT NULL, action VARCHAR(20) NOT NULL,
     mysql_version VARCHAR(50) NOT NULL, master_host VARCHAR(255), master_port INT)`,
-  `CREATE USER IF NOT EXISTS ${CHECKED_ACCOUNT} ACCOUNT LOCK`,
-  `GRANT REPLICATION_APPLIER ON *.* TO ${CHECKED_ACCOUNT}`,
-  `GRANT ${identifier(MASTER_ROLE)} TO ${CHECKED_ACCOUNT}`,
-  `SET DEFAULT ROLE ${identifier(MASTER_ROLE)} TO ${CHECKED_ACCOUNT}`,
 ]
 
 /** A reader replicates from its writer, which must not be stopped. */

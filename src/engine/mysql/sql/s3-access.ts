@@ -5,10 +5,8 @@
  */
 import type { Routine } from './service-procedures.ts'
 import { identifier, literal, type Query } from './session.ts'
-import { MASTER_ROLE } from './user-names.ts'
+import { LOAD_ROLE, SELECT_ROLE } from './user-names.ts'
 
-export const LOAD_ROLE = 'AWS_LOAD_S3_ACCESS'
-export const SELECT_ROLE = 'AWS_SELECT_S3_ACCESS'
 const ROLES = [LOAD_ROLE, SELECT_ROLE]
 
 export const accessFunction = (role: string): string => role.toLowerCase()
@@ -26,8 +24,6 @@ export const S3_TABLES: readonly string[] = [
   `CREATE TABLE IF NOT EXISTS mysql.aurora_s3_load_history (
     load_prefix VARCHAR(1100) NOT NULL, file_name VARCHAR(1100) NOT NULL, version_number VARCHAR(1024),
     bytes_loaded BIGINT UNSIGNED NOT NULL, load_timestamp TIMESTAMP NOT NULL DEFAULT CURRENT_TIMESTAMP)`,
-  `CREATE ROLE IF NOT EXISTS ${ROLES.map(identifier).join(', ')}`,
-  `GRANT ${ROLES.map(identifier).join(', ')} TO ${identifier(MASTER_ROLE)}`,
 ]
 
 /** Without a proxy, the roles need no access to files. */

@@ -34,8 +34,6 @@ export async function ensureTokenUsers(query: Query, password: string): Promise<
   const accounts = await query(
     `SELECT user, host FROM mysql.user WHERE user <> ${literal(TOKEN_USER)} AND HEX(authentication_string) = ${literal(hash ?? '')} AND ${literal(hash ?? '')} <> ''`,
   )
-  await query(`CREATE USER IF NOT EXISTS ${ACCOUNT} ACCOUNT LOCK`)
-  await query(`GRANT SYSTEM_USER ON *.* TO ${ACCOUNT}`)
   await query(`ALTER USER ${ACCOUNT} IDENTIFIED WITH ${AUTHENTICATION} BY ${literal(password)} PASSWORD EXPIRE NEVER`)
   const authentication = await tokenAuthentication(query)
   for (const { user, host } of accounts)

@@ -10,19 +10,30 @@ export const PRIVILEGE_CHECKS_USER = 'rdsrepladmin_priv_checks_user'
 export const TOKEN_USER = 'rdsiam'
 /** The role that has the master user's privileges, as in Aurora MySQL 3. */
 export const MASTER_ROLE = 'rds_superuser_role'
+/** Roles for Aurora's statements for S3 (`s3-access.ts`). */
+export const LOAD_ROLE = 'AWS_LOAD_S3_ACCESS'
+export const SELECT_ROLE = 'AWS_SELECT_S3_ACCESS'
+
+export const RESERVED_PREFIX = 'rds'
+
+/**
+ * A condition for rows of `information_schema.processlist` that do not belong to clients. Users can create accounts of the same names,
+ * but their sessions have a port.
+ */
+export const isOwnSession = (table: string): string => `(CAST(${table}.user AS BINARY) = '${REPLICATION_USER}'
+  OR ${table}.user IN ('${ADMINISTRATOR}', 'event_scheduler', 'system user') AND ${table}.host NOT LIKE '%:%')`
 
 /** MySQL's limit for names of accounts is 32 characters; RDS allows the master user 16. */
 const NAME = /^[a-z][a-z0-9_]{0,15}$/i
 
-/** Accounts of MySQL and of the service. */
-const RESERVED = [
-  ...['root', 'mysql', 'event_scheduler', 'system_user', 'public', 'none'],
-  ...[ADMINISTRATOR, REPLICATION_USER, MASTER_ROLE, 'rdsproxyadmin', 'rdstopmgr'],
-]
+/** Names that MySQL uses itself. */
+const RESERVED = ['root', 'mysql', 'event_scheduler', 'system_user', 'public', 'none']
 
 /** @returns why a new cluster cannot have a master user of this name; undefined when it can */
 export function masterNameProblem(name: string): string | undefined {
   if (!NAME.test(name)) return 'it must begin with a letter, and contain 1 to 16 alphanumeric characters or underscores'
   const word = name.toLowerCase()
-  return RESERVED.includes(word) || word.startsWith('rds') ? 'it is a reserved word used by the engine' : undefined
+  return RESERVED.includes(word) || word.startsWith(RESERVED_PREFIX)
+    ? 'it is a reserved word used by the engine'
+    : undefined
 }

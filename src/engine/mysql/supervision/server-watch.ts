@@ -5,7 +5,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { type LagState, lagOf, readReplicaStatus } from '../replication/replica-status.ts'
 import { KeptSession, MysqlError, withSession } from '../sql/session.ts'
-import { OWN_USERS } from './own-users.ts'
+import { isOwnSession } from '../sql/user-names.ts'
 
 export interface ServerFigures {
   /** The transactions that it has. */
@@ -30,7 +30,7 @@ const QUERIES_PER_CONNECTION = 2
 
 /** None of this reads files: a server that waits for them still answers, and the storage is watched separately. */
 const STATUS = `SELECT @@GLOBAL.gtid_executed AS position,
-  (SELECT COUNT(*) FROM information_schema.processlist WHERE user NOT IN (${OWN_USERS.join(', ')})) AS connections`
+  (SELECT COUNT(*) FROM information_schema.processlist p WHERE NOT ${isOwnSession('p')}) AS connections`
 
 /** A server that refuses a session, because it has too many, has answered. */
 async function connect(runFolder: string): Promise<void> {

@@ -9,7 +9,7 @@ import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { below, listNames, statEntry } from '../../../system/confined-files.ts'
 import type { Row } from '../sql/session.ts'
-import { OWN_USERS } from './own-users.ts'
+import { isOwnSession } from '../sql/user-names.ts'
 
 const UNNAMED = / \(deleted\)$/
 
@@ -60,7 +60,7 @@ export async function namedFiles(folder: string): Promise<ReadonlyMap<string, nu
 /** The sessions that have tablespaces, and those that execute statements of users. */
 export const SESSIONS = `SELECT p.id, p.time, p.command, t.path
   FROM information_schema.processlist p LEFT JOIN information_schema.innodb_session_temp_tablespaces t ON t.id = p.id
-  WHERE p.user NOT IN (${OWN_USERS.join(', ')})`
+  WHERE NOT ${isOwnSession('p')}`
 
 /** `processlist.time` has whole seconds. */
 const TIME_ERROR_MS = 1000
