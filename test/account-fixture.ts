@@ -157,6 +157,9 @@ export async function createResources(api: TestApi, word: string, member?: strin
   const { KeyMetadata } = await own.call('kms', 'CreateKey', { Description: word })
   const { KeyId: keyId = '' } = KeyMetadata as kms.KeyMetadata
   await own.call('kms', 'CreateAlias', { AliasName: `alias/${word}`, TargetKeyId: keyId })
+  const { account: _, ...trust } = { account, Principal: { AWS: account } }
+  const AssumeRolePolicyDocument = ALLOW_ALL(trust).replace('"*"', '"sts:AssumeRole"')
+  await own.call('iam', 'CreateRole', { RoleName: `${word}-role`, AssumeRolePolicyDocument, Tags })
   const GranteePrincipal = `arn:aws:iam::${account}:role/${word}-role`
   const { GrantId } = await own.call('kms', 'CreateGrant', {
     ...{ KeyId: keyId, GranteePrincipal, RetiringPrincipal: GranteePrincipal, Operations: ['Decrypt'] },
@@ -167,9 +170,6 @@ export async function createResources(api: TestApi, word: string, member?: strin
   await own.call('iam', 'CreateUser', { UserName, Tags })
   const { AccessKey } = await own.call('iam', 'CreateAccessKey', { UserName })
   await own.call('iam', 'CreateGroup', { GroupName: `${word}-group` })
-  const { account: _, ...trust } = { account, Principal: { AWS: account } }
-  const AssumeRolePolicyDocument = ALLOW_ALL(trust).replace('"*"', '"sts:AssumeRole"')
-  await own.call('iam', 'CreateRole', { RoleName: `${word}-role`, AssumeRolePolicyDocument, Tags })
   const PolicyDocument = ALLOW_ALL({ Resource: '*' })
   await own.call('iam', 'CreatePolicy', { PolicyName: `${word}-policy`, PolicyDocument })
   for (const [what, name] of [

@@ -1,4 +1,5 @@
 /** Who may use a key: its policy decides, together with the policies of the caller, or a grant. */
+import { storedPrincipal } from '../../cluster/iam/named-principals.ts'
 import { aliases, type GrantRecord, grantsOf, type KeyRecord } from '../../cluster/keys/key-records.ts'
 import type { EncryptionContext, KeyService } from '../../cluster/keys/key-service.ts'
 import { accessDenied, authorize, type ConditionKeys, foreignRefusal, ownerOfArn, refusalOf } from '../authorization.ts'
@@ -37,9 +38,10 @@ function meetsConstraints({ constraints }: GrantRecord, context: EncryptionConte
 }
 
 /** Whether a grant names the caller, or the role of the caller's session. */
-export function isPrincipal({ caller }: RequestContext, arn: string | undefined): boolean {
-  const { principal } = caller.identity
-  return arn !== undefined && (arn === principal.arn || arn === principal.role)
+export function isPrincipal({ caller }: RequestContext, grant: GrantRecord, as: 'grantee' | 'retiring'): boolean {
+  const { arn, id, roleId } = caller.identity.principal
+  const stored = grant[as] && storedPrincipal(grant[as], grant.principalIds)
+  return stored !== undefined && [arn, id, roleId].includes(stored)
 }
 
 /**
@@ -67,12 +69,12 @@ export function authorizeKey(context: RequestContext, service: KeyService, use: 
       ...use.keys,
     },
   }
-  const policy = { document: key.policy, type: 'resource' } as const
+  const policy = { document: key.policy, type: 'resource', ids: key.principalIds } as const
   const refusal = refusalOf(context, { ...access, policy, needsResourcePolicy: true })
   if (refusal === undefined) return
   const isGranted = grantsOf(service.database, key.id).some(
     (grant) =>
-      isPrincipal(context, grant.grantee) &&
+      isPrincipal(context, grant, 'grantee') &&
       grant.operations.includes(action) &&
       // Describing a key has no encryption context.
       (action === 'DescribeKey' || meetsConstraints(grant, encryptionContext)),

@@ -119,7 +119,7 @@ describe('KMS, with AWS’s client', () => {
     const grant = new kms.CreateGrantCommand({
       KeyId: key,
       Name: 'g',
-      GranteePrincipal: `arn:aws:iam::${api.plane.account}:role/app`,
+      GranteePrincipal: `arn:aws:iam::${api.plane.account}:root`,
       Operations: ['Decrypt'],
     })
     const { GrantId, GrantToken } = await client.send(grant)

@@ -44,7 +44,7 @@ export function anySecret(call: SecretsCall, id = '', keys: ConditionKeys = {}):
       ...taggedKeys('secretsmanager:ResourceTag', tagsOf(secrets.database, arn)),
       ...keys,
     },
-    policy: policy === undefined ? undefined : { document: policy, type: 'resource' },
+    policy: policy === undefined ? undefined : { document: policy, type: 'resource', ids: secret.principalIds },
   })
   return secret
 }

@@ -124,7 +124,7 @@ function assumeRole(input: AssumeRoleRequest, context: RequestContext): AssumeRo
   const role = identity(owner.database, 'role', arn.slice(arn.lastIndexOf('/') + 1))
   // As on AWS, the answer does not reveal whether a role exists.
   if (role?.role === undefined || identities.arn('role', role) !== arn) throw notAuthorized(context, arn)
-  const policy = { document: role.role.trust, type: 'trust' } as const
+  const policy = { document: role.role.trust, type: 'trust', ids: role.role.principalIds } as const
   const keys = { 'sts:ExternalId': externalId, 'sts:RoleSessionName': sessionName, ...requestedTagKeys(tags) }
   for (const action of ['sts:AssumeRole', ...(tags.length > 0 ? ['sts:TagSession'] : [])]) {
     const access = { action, resource: arn, keys, policy, needsResourcePolicy: true }

@@ -2,6 +2,7 @@
  * The accounts of a region. The first one exists since the region was created. The operator adds member accounts, each with a root
  * user of its own. No account sees what another one has (`account-plane.ts`).
  */
+
 import { UserError } from '../../system/user-error.ts'
 import type { ControlPlane } from '../control-plane.ts'
 import type { Credential, CredentialProblem } from '../iam/identity-service.ts'
@@ -9,7 +10,7 @@ import type { KeyService } from '../keys/key-service.ts'
 import type { LogStore } from '../logs/log-store.ts'
 import { MetricHistory } from '../metrics/metric-history.ts'
 import type { SecurityServices } from '../security-services.ts'
-import { accountId, createAccessKey, newAccountId } from '../store/account.ts'
+import { accountId, createAccessKey, newAccountId, recordedRegion } from '../store/account.ts'
 import { createAccountTables } from '../store/resource-tables.ts'
 import { AccountPlane } from './account-plane.ts'
 import { accountTables, dropAccountTables } from './account-tables.ts'
@@ -23,6 +24,7 @@ import {
 } from './member-accounts.ts'
 import { ownedResources } from './owned-resources.ts'
 import { type Owner, ownerOf } from './owner.ts'
+import { storePrincipalIds } from './principal-migration.ts'
 
 /** Far more than an organization of AWS has at first. Each unknown access key is looked up in all accounts. */
 export const MEMBERS_MAX = 100
@@ -60,6 +62,7 @@ export class RegionAccounts {
     createMemberTable(database)
     // A new version may need more tables.
     for (const { id } of this.members()) createAccountTables(accountTables(database, id))
+    options.region.transaction(() => storePrincipalIds(database, recordedRegion(database), Date.now()))
   }
 
   members(): readonly MemberAccount[] {

@@ -1,5 +1,9 @@
 /** The kinds of events, with the identifiers, categories and texts of RDS. */
-export type EventSource = 'db-cluster' | 'db-instance' | 'db-parameter-group' | 'db-cluster-snapshot' | 'db-snapshot'
+type RdsSource = 'db-cluster' | 'db-instance' | 'db-parameter-group' | 'db-cluster-snapshot' | 'db-snapshot'
+
+/** The source of events about policies of keys, secrets and roles, for which RDS has none. */
+export const POLICY_SOURCE = 'iam-policy'
+export type EventSource = RdsSource | typeof POLICY_SOURCE
 
 interface EventTraits {
   readonly id: string
@@ -271,6 +275,12 @@ export const EVENTS = {
     'configuration change',
     'Updated parameter {name} to {value} with apply method {method}',
   ),
+  principalsMissing: event(
+    'BOREALIS-EVENT-0060',
+    POLICY_SOURCE,
+    'security',
+    'The {what} names principals that do not exist, and allows them nothing even if they are created later: {principals}.',
+  ),
 } as const satisfies Record<string, EventTraits>
 
 export type EventKind = keyof typeof EVENTS
@@ -279,7 +289,7 @@ export const eventText = (kind: EventKind, details: Readonly<Record<string, stri
   EVENTS[kind].text.replace(/\{(\w+)\}/g, (_, name: string) => details[name] ?? '')
 
 /** By type of source, as `DescribeEventCategories` returns them. */
-export const EVENT_CATEGORIES: Readonly<Record<EventSource, readonly string[]>> = {
+export const EVENT_CATEGORIES: Readonly<Record<RdsSource, readonly string[]>> = {
   'db-cluster': [
     ...['configuration change', 'creation', 'deletion', 'failover', 'failure', 'global failover'],
     ...['maintenance', 'migration', 'notification', 'serverless'],

@@ -10,6 +10,9 @@ export interface Principal {
   readonly arn: string
   /** For the session of a role. */
   readonly role?: string
+  /** The unique id of the user or the session, and that of a session's role. */
+  readonly id?: string
+  readonly roleId?: string
 }
 
 export interface AccessRequest {
@@ -74,9 +77,9 @@ const allows = (policy: Policy, request: AccessRequest): boolean =>
  */
 type Naming = 'itself' | 'role' | 'account' | null
 
-function namingOf(value: string, { arn, role, account }: Principal): Naming {
-  if (value === arn) return 'itself'
-  if (value === role || value === '*') return 'role'
+function namingOf(value: string, { arn, id, role, roleId, account }: Principal): Naming {
+  if (value === arn || value === id) return 'itself'
+  if (value === role || value === roleId || value === '*') return 'role'
   return value === account || value === `arn:aws:iam::${account}:root` ? 'account' : null
 }
 

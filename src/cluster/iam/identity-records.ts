@@ -1,8 +1,10 @@
 /** Users, groups, roles, managed policies and access keys of users. They have tables in the control plane's database. */
+
 import type { DatabaseSync } from 'node:sqlite'
 import { parseJson } from '../../system/json-fields.ts'
 import { statement } from '../../system/sqlite-statements.ts'
 import { readSecret, sealSecret } from '../store/secret-texts.ts'
+import type { PrincipalIds } from './named-principals.ts'
 
 export type IdentityKind = 'user' | 'group' | 'role'
 
@@ -25,6 +27,7 @@ export interface IdentityRecord {
   /** For a role. */
   readonly role?: {
     readonly trust: string
+    readonly principalIds?: PrincipalIds
     readonly description: string
     readonly maxSessionSeconds: number
   }
@@ -82,6 +85,11 @@ export const identities = (database: DatabaseSync, kind: IdentityKind): Identity
 /** @param name in any case */
 export function identity(database: DatabaseSync, kind: IdentityKind, name: string): IdentityRecord | undefined {
   const row = statement(database, 'SELECT name, record FROM iam_identity WHERE kind = ? AND name = ?').get(kind, name)
+  return row && identityOf(row)
+}
+
+export function identityWithId(database: DatabaseSync, id: string): IdentityRecord | undefined {
+  const row = statement(database, "SELECT name, record FROM iam_identity WHERE record ->> '$.id' = ?").get(id)
   return row && identityOf(row)
 }
 

@@ -1,4 +1,5 @@
 /** Finds out who sends a request, and what that identity may do. */
+
 import type { DatabaseSync } from 'node:sqlite'
 import type { ArnScope } from '../resources/arn.ts'
 import { secretOf } from '../store/account.ts'
@@ -7,6 +8,7 @@ import { tagsOf } from '../store/tags.ts'
 import { builtinPolicy } from './builtin-policies.ts'
 import { type AccessDecision, type ApplicablePolicies, evaluateAccess, type Principal } from './evaluation.ts'
 import { type IdentityKind, type IdentityRecord, identity, managedPolicy, userKey } from './identity-records.ts'
+import { type PrincipalIds, withIds } from './named-principals.ts'
 import { type Policy, type PolicyType, parsePolicy } from './policy-document.ts'
 import { readSession, type Session } from './session-tokens.ts'
 
@@ -37,7 +39,9 @@ export interface Access {
   readonly resource: string
   readonly keys?: ConditionKeys
   /** Of the resource, as JSON. */
-  readonly policy?: { readonly document: string; readonly type: PolicyType } | undefined
+  readonly policy?:
+    | { readonly document: string; readonly type: PolicyType; readonly ids: PrincipalIds | undefined }
+    | undefined
   /** @see ApplicablePolicies.needsResourcePolicy */
   readonly needsResourcePolicy?: boolean
   /** Whether another account of the region owns the resource. */
@@ -96,7 +100,7 @@ export class IdentityService {
   }
 
   #user(record: IdentityRecord, session?: Session): CallerIdentity {
-    const principal = { account: this.account, arn: this.arn('user', record) }
+    const principal = { account: this.account, arn: this.arn('user', record), id: record.id }
     return { of: 'user', principal, userId: record.id, record, ...(session && { session }) }
   }
 
@@ -104,8 +108,8 @@ export class IdentityService {
     const { account } = this
     const name = session.sessionName ?? ''
     const arn = `arn:aws:sts::${account}:assumed-role/${record.name}/${name}`
-    const principal = { account, arn, role: this.arn('role', record) }
-    return { of: 'role', principal, userId: `${record.id}:${name}`, record, session }
+    const principal = { account, arn, id: `${record.id}:${name}`, role: this.arn('role', record), roleId: record.id }
+    return { of: 'role', principal, userId: principal.id, record, session }
   }
 
   /** @param arn of a user or role @returns it as a caller, to find out what it may do */
@@ -115,7 +119,12 @@ export class IdentityService {
     if (user !== undefined && this.arn('user', user) === arn) return this.#user(user)
     const role = this.find('role', name)
     if (role === undefined || this.arn('role', role) !== arn) return undefined
-    return { of: 'role', principal: { account: this.account, arn, role: arn }, userId: role.id, record: role }
+    return {
+      of: 'role',
+      principal: { account: this.account, arn, role: arn, roleId: role.id },
+      userId: role.id,
+      record: role,
+    }
   }
 
   /** @param token the session token of the request */
@@ -175,7 +184,7 @@ export class IdentityService {
             ? { hasVariables: false, statements: [] }
             : parsePolicy(boundary, 'identity'),
       session: session?.policies?.map((document) => parsePolicy(document, 'identity')),
-      resource: policy && parsePolicy(policy.document, policy.type),
+      resource: policy && withIds(parsePolicy(policy.document, policy.type), policy.ids),
       needsResourcePolicy: needsResourcePolicy || (isForeign && !isShared),
       needsBoth: isForeign,
     }

@@ -1,7 +1,9 @@
 /** Keys of the built-in KMS, their material, aliases and grants. They have tables in the control plane's database. */
+
 import type { DatabaseSync } from 'node:sqlite'
 import { parseJson } from '../../system/json-fields.ts'
 import { statement } from '../../system/sqlite-statements.ts'
+import type { PrincipalIds } from '../iam/named-principals.ts'
 
 export interface Rotation {
   readonly periodDays: number
@@ -24,6 +26,7 @@ export interface KeyRecord {
   readonly rotation: Rotation | null
   /** JSON, as the user wrote it. */
   readonly policy: string
+  readonly principalIds?: PrincipalIds
 }
 
 export interface MaterialRecord {
@@ -51,6 +54,7 @@ export interface GrantRecord {
   readonly name?: string
   readonly grantee: string
   readonly retiring?: string
+  readonly principalIds?: PrincipalIds
   readonly operations: readonly string[]
   readonly constraints?: {
     readonly EncryptionContextSubset?: Readonly<Record<string, string>>
@@ -161,7 +165,7 @@ export const grants = (database: DatabaseSync): GrantRecord[] =>
   statement(database, 'SELECT id, record FROM kms_grant ORDER BY id').all().map(grantOf)
 
 export const putGrant = (database: DatabaseSync, grant: GrantRecord): unknown =>
-  database.prepare('INSERT INTO kms_grant VALUES (?, ?, ?)').run(grant.id, grant.key, JSON.stringify(grant))
+  database.prepare('INSERT OR REPLACE INTO kms_grant VALUES (?, ?, ?)').run(grant.id, grant.key, JSON.stringify(grant))
 
 export const deleteGrant = (database: DatabaseSync, id: string): unknown =>
   database.prepare('DELETE FROM kms_grant WHERE id = ?').run(id)

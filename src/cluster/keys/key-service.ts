@@ -184,7 +184,7 @@ export class KeyService {
     return JSON.stringify({ Version: '2012-10-17', Id: 'key-default-1', Statement: [statement] }, undefined, 2)
   }
 
-  #create(root: Buffer, spec: Pick<KeyRecord, 'description' | 'manager' | 'policy'>): KeyRecord {
+  #create(root: Buffer, spec: Pick<KeyRecord, 'description' | 'manager' | 'policy' | 'principalIds'>): KeyRecord {
     if (keyRecords(this.database).length >= KEYS_MAX)
       throw new KeyError('LimitExceededException', `A region can have at most ${KEYS_MAX} keys.`)
     const key: KeyRecord = {
@@ -201,7 +201,10 @@ export class KeyService {
   }
 
   /** @param recorded is called in the same transaction, with the new key */
-  async create<T>(spec: Pick<KeyRecord, 'description' | 'policy'>, recorded: (key: KeyRecord) => T): Promise<T> {
+  async create<T>(
+    spec: Pick<KeyRecord, 'description' | 'policy' | 'principalIds'>,
+    recorded: (key: KeyRecord) => T,
+  ): Promise<T> {
     const root = await this.#root()
     try {
       return this.transaction(() => recorded(this.#create(root, { ...spec, manager: 'CUSTOMER' })))

@@ -1,7 +1,9 @@
 /** Secrets and their versions. They have tables in the control plane's database. */
+
 import type { DatabaseSync } from 'node:sqlite'
 import { parseJson } from '../../system/json-fields.ts'
 import { statement } from '../../system/sqlite-statements.ts'
+import type { PrincipalIds } from '../iam/named-principals.ts'
 
 export interface SecretRecord {
   /** With the six random characters at the end, by which a secret differs from an earlier one of the same name. */
@@ -18,6 +20,7 @@ export interface SecretRecord {
   readonly deletionMs: number | null
   /** JSON */
   readonly policy?: string
+  readonly principalIds?: PrincipalIds
   /** For the password of a master user. */
   readonly managed?: ManagedSecret
 }

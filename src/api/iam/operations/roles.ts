@@ -13,7 +13,7 @@ import type {
   UpdateRoleRequest,
 } from '@aws-sdk/client-iam'
 import { deleteIdentity, type IdentityRecord, identities, putIdentity } from '../../../cluster/iam/identity-records.ts'
-import { parsePolicy } from '../../../cluster/iam/policy-document.ts'
+import { PrincipalDirectory } from '../../../cluster/iam/principal-directory.ts'
 import { newIamId } from '../../../cluster/store/account.ts'
 import { replaceTags } from '../../../cluster/store/tags.ts'
 import {
@@ -39,11 +39,10 @@ const TRUST_CHARS_MAX = 4096
 const DESCRIPTION_CHARS_MAX = 1000
 const SESSION_SECONDS = { min: 3600, max: 43_200 }
 
-function parseTrust(document = ''): string {
+function parseTrust({ database }: IamCall, document = '') {
   if (document.length > TRUST_CHARS_MAX)
     throw limitExceeded(`Cannot exceed quota for ACLSizePerRole: ${TRUST_CHARS_MAX}`)
-  parsePolicy(document, 'trust')
-  return document
+  return { trust: document, principalIds: new PrincipalDirectory(database).idsIn(document, 'trust') }
 }
 
 function parseDetails(description = '', maxSessionSeconds: number = SESSION_SECONDS.min) {
@@ -57,13 +56,14 @@ function parseDetails(description = '', maxSessionSeconds: number = SESSION_SECO
 
 function show(call: IamCall, role: IdentityRecord, hasDetails = true): Role {
   const Arn = call.identities.arn('role', role)
+  const trust = role.role && new PrincipalDirectory(call.database).showPolicy(role.role.trust, role.role.principalIds)
   return {
     Path: role.path,
     RoleName: role.name,
     RoleId: role.id,
     Arn,
     CreateDate: date(role.createdMs),
-    AssumeRolePolicyDocument: encodeDocument(role.role?.trust ?? ''),
+    AssumeRolePolicyDocument: encodeDocument(trust ?? ''),
     Description: role.role?.description || undefined,
     MaxSessionDuration: role.role?.maxSessionSeconds,
     ...(hasDetails && { PermissionsBoundary: showBoundary(role), Tags: showTags(call, Arn), RoleLastUsed: {} }),
@@ -74,14 +74,14 @@ export const createRole: IamOperation<CreateRoleRequest, CreateRoleResponse> = (
   const name = parseName('RoleName', input.RoleName, NAME_CHARS_MAX)
   const path = parsePath(input.Path)
   const tags = parseTags(input.Tags)
-  const trust = parseTrust(input.AssumeRolePolicyDocument)
+  const trust = parseTrust(call, input.AssumeRolePolicyDocument)
   if (call.identities.find('role', name) !== undefined) throw alreadyExists(`Role with name ${name} already exists.`)
   if (identities(call.database, 'role').length >= ROLES_MAX)
     throw limitExceeded(`Cannot exceed quota for RolesPerAccount: ${ROLES_MAX}`)
   const role = putIdentity(call.database, {
     ...{ kind: 'role', name, path, id: newIamId('AROA'), createdMs: call.nowMs },
     ...{ inline: {}, attached: [] },
-    role: { trust, ...parseDetails(input.Description, input.MaxSessionDuration) },
+    role: { ...trust, ...parseDetails(input.Description, input.MaxSessionDuration) },
     ...attachedBoundary(call, input.PermissionsBoundary),
   })
   replaceTags(call.database, call.identities.arn('role', role), tags)
@@ -102,14 +102,14 @@ export const updateRole: IamOperation<UpdateRoleRequest, object> = (input, call)
   const record = identityNamed(call, 'role', input.RoleName)
   const { trust = '', description, maxSessionSeconds } = record.role ?? {}
   const details = parseDetails(input.Description ?? description, input.MaxSessionDuration ?? maxSessionSeconds)
-  putIdentity(call.database, { ...record, role: { trust, ...details } })
+  putIdentity(call.database, { ...record, role: { ...record.role, trust, ...details } })
   return {}
 }
 
 export const updateAssumeRolePolicy: IamOperation<UpdateAssumeRolePolicyRequest, undefined> = (input, call) => {
   const record = identityNamed(call, 'role', input.RoleName)
-  const trust = parseTrust(input.PolicyDocument)
-  putIdentity(call.database, { ...record, role: { ...parseDetails(), ...record.role, trust } })
+  const trust = parseTrust(call, input.PolicyDocument)
+  putIdentity(call.database, { ...record, role: { ...parseDetails(), ...record.role, ...trust } })
   return undefined
 }
 

@@ -1,4 +1,5 @@
 /** Grants: rights to use a key, without a change of its policy. */
+
 import { createHash, randomBytes } from 'node:crypto'
 import type {
   CreateGrantRequest,
@@ -10,6 +11,8 @@ import type {
   RetireGrantRequest,
   RevokeGrantRequest,
 } from '@aws-sdk/client-kms'
+import type { PrincipalIds } from '../../../cluster/iam/named-principals.ts'
+import { PrincipalDirectory, UnknownPrincipal } from '../../../cluster/iam/principal-directory.ts'
 import { deleteGrant, type GrantRecord, grants, grantsOf, putGrant } from '../../../cluster/keys/key-records.ts'
 import { isPrincipal } from '../key-access.ts'
 import { authorizeAll, date, type KmsCall, type KmsOperation, keyNamed, ownKey, page, refuse } from '../kms-call.ts'
@@ -39,6 +42,15 @@ function parsePrincipal(arn: string): string {
   return arn
 }
 
+function idsOf({ keys }: KmsCall, principals: readonly string[]): PrincipalIds {
+  try {
+    return new PrincipalDirectory(keys.database).idsOf(principals)
+  } catch (error) {
+    if (error instanceof UnknownPrincipal) return refuse('InvalidArnException', error.message)
+    throw error
+  }
+}
+
 const isSame = (one: GrantRecord, other: GrantRecord): boolean =>
   JSON.stringify({ ...one, id: '', createdMs: 0 }) === JSON.stringify({ ...other, id: '', createdMs: 0 })
 
@@ -62,6 +74,7 @@ export const createGrant: KmsOperation<CreateGrantRequest, CreateGrantResponse> 
     ...(retiring !== undefined && { retiring: parsePrincipal(retiring) }),
     operations: [...new Set(operations)].sort(),
     ...(constraints !== undefined && { constraints: constraints as NonNullable<GrantRecord['constraints']> }),
+    principalIds: idsOf(call, [grantee, retiring ?? []].flat()),
   }
   const existing = grantsOf(call.keys.database, key.id)
   // A named grant can be requested again.
@@ -73,6 +86,16 @@ export const createGrant: KmsOperation<CreateGrantRequest, CreateGrantResponse> 
   if (same === undefined) putGrant(call.keys.database, grant)
   const { id } = same ?? grant
   return { GrantId: id, GrantToken: tokenOf(id) }
+}
+
+/** Returns grants with their principals as they are called now. */
+function withPresentNames({ keys }: KmsCall, stored: readonly GrantRecord[]): readonly GrantRecord[] {
+  const directory = new PrincipalDirectory(keys.database)
+  return stored.map(({ grantee, retiring, ...grant }) => ({
+    ...grant,
+    grantee: directory.show(grantee, grant.principalIds),
+    ...(retiring !== undefined && { retiring: directory.show(retiring, grant.principalIds) }),
+  }))
 }
 
 const show = ({ keys }: KmsCall, grant: GrantRecord): GrantListEntry => ({
@@ -94,7 +117,7 @@ function list(call: KmsCall, found: readonly GrantRecord[], input: ListGrantsReq
 
 export const listGrants: KmsOperation<ListGrantsRequest, ListGrantsResponse> = async (input, call) => {
   const key = await keyNamed(call, input.KeyId)
-  const found = grantsOf(call.keys.database, key.id).filter(
+  const found = withPresentNames(call, grantsOf(call.keys.database, key.id)).filter(
     ({ id, grantee }) =>
       (input.GrantId === undefined || input.GrantId === id) &&
       (input.GranteePrincipal === undefined || input.GranteePrincipal === grantee),
@@ -104,7 +127,9 @@ export const listGrants: KmsOperation<ListGrantsRequest, ListGrantsResponse> = a
 
 export const listRetirableGrants: KmsOperation<ListRetirableGrantsRequest, ListGrantsResponse> = (input, call) => {
   authorizeAll(call)
-  const found = grants(call.keys.database).filter(({ retiring }) => retiring === input.RetiringPrincipal)
+  const found = withPresentNames(call, grants(call.keys.database)).filter(
+    ({ retiring }) => retiring === input.RetiringPrincipal,
+  )
   return list(call, found, input)
 }
 
@@ -125,8 +150,8 @@ export const retireGrant: KmsOperation<RetireGrantRequest, undefined> = async (i
     token === undefined ? id === GrantId && of === key?.id : tokenOf(id) === token,
   )
   if (found === undefined) return refuse('NotFoundException', 'The grant is not found.')
-  const mayGiveBack = isPrincipal(call.context, found.grantee) && found.operations.includes('RetireGrant')
-  if (!mayGiveBack && !isPrincipal(call.context, found.retiring)) await keyNamed(call, found.key)
+  const mayGiveBack = isPrincipal(call.context, found, 'grantee') && found.operations.includes('RetireGrant')
+  if (!mayGiveBack && !isPrincipal(call.context, found, 'retiring')) await keyNamed(call, found.key)
   if (input.DryRun)
     refuse('DryRunOperationException', 'The request would have succeeded, but the DryRun option is set.')
   deleteGrant(call.keys.database, found.id)

@@ -80,8 +80,8 @@ export const createKey: KmsOperation<CreateKeyRequest, CreateKeyResponse> = asyn
   const tags = parseKeyTags(input.Tags)
   for (const action of ['kms:CreateKey', ...(tags.length > 0 ? ['kms:TagResource'] : [])])
     authorize(call.context, { action, resource: '*', keys: requestedTagKeys(tags) })
-  const policy = input.Policy === undefined ? keys.defaultPolicy() : parsePolicy(call, input.Policy, input)
-  const spec = { description: parseDescription(input.Description), policy }
+  const policy = input.Policy === undefined ? { policy: keys.defaultPolicy() } : parsePolicy(call, input.Policy, input)
+  const spec = { description: parseDescription(input.Description), ...policy }
   return keys.create(spec, (key) => {
     putTags(keys.database, keys.keyArn(key), tags)
     return { KeyMetadata: describe(call, key) }

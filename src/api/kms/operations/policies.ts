@@ -1,4 +1,5 @@
 /** Key policies. A key has one, which is called `default`. */
+
 import type {
   GetKeyPolicyRequest,
   GetKeyPolicyResponse,
@@ -7,7 +8,8 @@ import type {
   PutKeyPolicyRequest,
 } from '@aws-sdk/client-kms'
 import { PolicyError } from '../../../cluster/iam/policy-document.ts'
-import { putKey } from '../../../cluster/keys/key-records.ts'
+import { PrincipalDirectory, UnknownPrincipal } from '../../../cluster/iam/principal-directory.ts'
+import { type KeyRecord, putKey } from '../../../cluster/keys/key-records.ts'
 import { refusalOf } from '../../authorization.ts'
 import { type KmsCall, type KmsOperation, keyNamed, ownKey, refuse } from '../kms-call.ts'
 
@@ -23,20 +25,26 @@ export function parsePolicy(
   { context, keys }: KmsCall,
   document: string,
   options: { readonly BypassPolicyLockoutSafetyCheck?: boolean | undefined },
-): string {
+): Pick<KeyRecord, 'policy' | 'principalIds'> {
   if (Buffer.byteLength(document) > POLICY_BYTES_MAX)
     refuse('LimitExceededException', `A key policy can have at most ${POLICY_BYTES_MAX} bytes.`)
-  const policy = { document, type: 'resource' } as const
-  const access = { action: 'kms:PutKeyPolicy', resource: keys.arn('key/*'), policy, needsResourcePolicy: true }
   try {
+    const principalIds = new PrincipalDirectory(keys.database).idsIn(document, 'resource')
+    const policy = { document, type: 'resource', ids: principalIds } as const
+    const access = { action: 'kms:PutKeyPolicy', resource: keys.arn('key/*'), policy, needsResourcePolicy: true }
     const isLockedOut = refusalOf(context, access) !== undefined
     if (isLockedOut && !options.BypassPolicyLockoutSafetyCheck)
       refuse(
         'MalformedPolicyDocumentException',
         'The new key policy will not allow you to update the key policy in the future.',
       )
-    return document
+    return { policy: document, principalIds }
   } catch (error) {
+    if (error instanceof UnknownPrincipal)
+      refuse(
+        'MalformedPolicyDocumentException',
+        `Policy contains a statement with one or more invalid principals. ${error.message}`,
+      )
     if (error instanceof PolicyError) return refuse('MalformedPolicyDocumentException', error.message)
     throw error
   }
@@ -48,13 +56,14 @@ function checkName(name = NAME): void {
 
 export const getKeyPolicy: KmsOperation<GetKeyPolicyRequest, GetKeyPolicyResponse> = async (input, call) => {
   checkName(input.PolicyName)
-  return { Policy: (await keyNamed(call, input.KeyId)).policy, PolicyName: NAME }
+  const { policy, principalIds } = await keyNamed(call, input.KeyId)
+  return { Policy: new PrincipalDirectory(call.keys.database).showPolicy(policy, principalIds), PolicyName: NAME }
 }
 
 export const putKeyPolicy: KmsOperation<PutKeyPolicyRequest, undefined> = async (input, call) => {
   checkName(input.PolicyName)
   const key = await ownKey(call, input.KeyId)
-  putKey(call.keys.database, { ...key, policy: parsePolicy(call, input.Policy ?? '', input) })
+  putKey(call.keys.database, { ...key, ...parsePolicy(call, input.Policy ?? '', input) })
   return undefined
 }
 

@@ -6,7 +6,7 @@ import {
   type EventsMessage,
   SourceType,
 } from '@aws-sdk/client-rds'
-import { EVENT_CATEGORIES } from '../../../cluster/events/event-catalog.ts'
+import { EVENT_CATEGORIES, POLICY_SOURCE } from '../../../cluster/events/event-catalog.ts'
 import { eventsBetween } from '../../../cluster/events/event-log.ts'
 import { invalidCombination, invalidValue } from '../../api-error.ts'
 import type { Operation } from '../operation.ts'
@@ -18,7 +18,7 @@ const MINUTES_MAX = 14 * 24 * 60
 
 /** Accepts all of AWS's source types, including those of resources that this region does not support. */
 function parseSourceType(given: string | undefined): string | undefined {
-  if (given !== undefined && !Object.values<string>(SourceType).includes(given))
+  if (given !== undefined && ![...Object.values<string>(SourceType), POLICY_SOURCE].includes(given))
     throw invalidValue(`Invalid event source type: ${given}`)
   return given
 }
@@ -60,7 +60,7 @@ export const describeEvents: Operation<DescribeEventsMessage, EventsMessage> = (
     Marker: marker,
     Events: items.map((event) => ({
       SourceIdentifier: event.source,
-      SourceType: event.sourceType,
+      SourceType: event.sourceType as SourceType,
       Message: event.message,
       EventCategories: [...event.categories],
       Date: new Date(event.atMs),

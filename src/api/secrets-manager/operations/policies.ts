@@ -1,4 +1,5 @@
 /** Policies of secrets. */
+
 import type {
   DeleteResourcePolicyRequest,
   DeleteResourcePolicyResponse,
@@ -7,20 +8,25 @@ import type {
   PutResourcePolicyRequest,
   PutResourcePolicyResponse,
 } from '@aws-sdk/client-secrets-manager'
-import { PolicyError, parsePolicy } from '../../../cluster/iam/policy-document.ts'
+import { PolicyError } from '../../../cluster/iam/policy-document.ts'
+import { PrincipalDirectory, UnknownPrincipal } from '../../../cluster/iam/principal-directory.ts'
 import { putSecret } from '../../../cluster/secrets/secret-records.ts'
-import { anySecret, refuse, type SecretsOperation, secretNamed } from '../secrets-call.ts'
+import { anySecret, refuse, type SecretsCall, type SecretsOperation, secretNamed } from '../secrets-call.ts'
 
 /** AWS's limit. */
 const POLICY_CHARS_MAX = 20_480
 
-function parseResourcePolicy(text = ''): string {
+function parseResourcePolicy({ secrets }: SecretsCall, text = '') {
   if (text.length > POLICY_CHARS_MAX)
     refuse('InvalidParameterException', `A resource policy can have at most ${POLICY_CHARS_MAX} characters.`)
   try {
-    parsePolicy(text, 'resource')
-    return text
+    return { policy: text, principalIds: new PrincipalDirectory(secrets.database).idsIn(text, 'resource') }
   } catch (error) {
+    if (error instanceof UnknownPrincipal)
+      refuse(
+        'MalformedPolicyDocumentException',
+        `This resource policy contains an unsupported principal. ${error.message}`,
+      )
     if (error instanceof PolicyError) return refuse('MalformedPolicyDocumentException', error.message)
     throw error
   }
@@ -30,17 +36,18 @@ export const getResourcePolicy: SecretsOperation<GetResourcePolicyRequest, GetRe
   { SecretId },
   call,
 ) => {
-  const { arn, name, policy } = anySecret(call, SecretId)
-  return { ARN: arn, Name: name, ResourcePolicy: policy }
+  const { arn, name, policy, principalIds } = anySecret(call, SecretId)
+  const shown = policy && new PrincipalDirectory(call.secrets.database).showPolicy(policy, principalIds)
+  return { ARN: arn, Name: name, ResourcePolicy: shown }
 }
 
 export const putResourcePolicy: SecretsOperation<PutResourcePolicyRequest, PutResourcePolicyResponse> = (
   input,
   call,
 ) => {
-  const policy = parseResourcePolicy(input.ResourcePolicy)
   const secret = secretNamed(call, input.SecretId)
-  putSecret(call.secrets.database, { ...secret, policy })
+  const policy = parseResourcePolicy(call, input.ResourcePolicy)
+  putSecret(call.secrets.database, { ...secret, ...policy })
   return { ARN: secret.arn, Name: secret.name }
 }
 
@@ -48,7 +55,7 @@ export const deleteResourcePolicy: SecretsOperation<DeleteResourcePolicyRequest,
   { SecretId },
   call,
 ) => {
-  const { policy: _, ...secret } = secretNamed(call, SecretId)
+  const { policy: _, principalIds: __, ...secret } = secretNamed(call, SecretId)
   putSecret(call.secrets.database, secret)
   return { ARN: secret.arn, Name: secret.name }
 }
