@@ -57,7 +57,7 @@ export async function findInstance(rds: RDS, name: string): Promise<DBInstance |
   return (await undefinedOnFault('DBInstanceNotFoundFault', request))?.DBInstances?.[0]
 }
 
-async function findCluster(rds: RDS, name: string): Promise<DBCluster | undefined> {
+export async function findCluster(rds: RDS, name: string): Promise<DBCluster | undefined> {
   const request = rds.describeDBClusters({ DBClusterIdentifier: name })
   return (await undefinedOnFault('DBClusterNotFoundFault', request))?.DBClusters?.[0]
 }
@@ -118,7 +118,13 @@ export async function waitForUpgrade(home: Home, rds: RDS, upgrading: DBCluster)
     progress.print(`cluster ${name}`, isUpgrading ? `upgrading to version ${version}` : (cluster.Status ?? ''))
     return isUpgrading ? undefined : cluster
   })
-  if (version === undefined || now.EngineVersion === version) return undefined
+  return version === undefined ? undefined : upgradeProblem(rds, now, version)
+}
+
+/** @returns why a cluster does not have the version that was requested; undefined when it has */
+export async function upgradeProblem(rds: RDS, now: DBCluster, version: string): Promise<string | undefined> {
+  const { DBClusterIdentifier: name } = now
+  if (now.EngineVersion === version) return undefined
   const { Events = [] } = await rds.describeEvents({
     SourceIdentifier: name,
     SourceType: 'db-cluster',

@@ -11,7 +11,13 @@ import type { Home } from '../host/home.ts'
 import { ask } from '../region/control-socket.ts'
 import { sizeText } from '../system/size-text.ts'
 import { UserError } from '../system/user-error.ts'
-import { waitForInstances, waitForSnapshot, waitForSnapshotDeletion } from './api-progress.ts'
+import {
+  findCluster,
+  upgradeProblem,
+  waitForInstances,
+  waitForSnapshot,
+  waitForSnapshotDeletion,
+} from './api-progress.ts'
 import { parseNewClusterName } from './arguments.ts'
 import { findWriter } from './cluster-writer.ts'
 import { COMMAND } from './command-name.ts'
@@ -112,11 +118,14 @@ async function restore(home: Home, { values, positionals }: Input['restore']): P
     const Engine = await engineOf(rds, snapshot)
     const cluster = { DBClusterIdentifier: name, Engine }
     const KmsKeyId = values['kms-key']
-    await rds.restoreDBClusterFromSnapshot({ ...cluster, SnapshotIdentifier: snapshot, KmsKeyId })
+    const request = { ...cluster, SnapshotIdentifier: snapshot, KmsKeyId, EngineVersion: values['engine-version'] }
+    const { DBCluster: { EngineVersion: version = '' } = {} } = await rds.restoreDBClusterFromSnapshot(request)
     const instance = `${name}-1`
     await rds.createDBInstance({ ...cluster, DBInstanceIdentifier: instance, DBInstanceClass })
     if (values['no-wait']) return print(`cluster ${name} is being restored`)
     await waitForInstances(home, rds, [instance])
+    const problem = await upgradeProblem(rds, (await findCluster(rds, name)) ?? {}, version)
+    if (problem !== undefined) throw new UserError(problem)
     const { engine, host, port } = await findWriter(home, name)
     print(`cluster ${name} is available at ${host}:${port}: ${COMMAND} ${engine.client.name} ${name}`)
   })

@@ -42,6 +42,11 @@ export const definition = {
       arguments: [SNAPSHOT, { ...NEW_CLUSTER, name: 'CLUSTER' }],
       options: {
         ...INSTANCE_CLASS,
+        'engine-version': {
+          value: 'VERSION',
+          text: 'upgrade the data to this later version',
+          defaultText: "the snapshot's version",
+        },
         'kms-key': { value: 'KEY', text: 'encrypt the storage with this KMS key', defaultText: "the snapshot's key" },
         ...NO_WAIT,
       },

@@ -133,6 +133,15 @@ describe('snapshots of a cluster', () => {
       )
   })
 
+  it('can be restored into a later version, with the parameters of that', async () => {
+    const later = { DBClusterIdentifier: 'later', SnapshotIdentifier: 'first', Engine, EngineVersion: '18' }
+    const withGroup = { ...later, DBClusterParameterGroupName: 'default.aurora-postgresql17' }
+    await assert.rejects(api.client.send(new RestoreDBClusterFromSnapshotCommand(withGroup)), /aurora-postgresql18/)
+    const { DBCluster } = await api.client.send(new RestoreDBClusterFromSnapshotCommand(later))
+    assert.match(DBCluster?.EngineVersion ?? '', /^18\./)
+    assert.equal(DBCluster?.DBClusterParameterGroup, 'default.aurora-postgresql18')
+  })
+
   it('are created before a cluster is deleted', async () => {
     await createCluster('short')
     const short = { DBClusterIdentifier: 'short' }

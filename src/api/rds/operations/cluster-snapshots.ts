@@ -26,7 +26,7 @@ import { engineNamed } from '../../../engine/engines.ts'
 import { fault, invalidCombination, invalidValue } from '../../api-error.ts'
 import { placeInVpc } from '../cluster-network.ts'
 import { showCluster } from '../cluster-view.ts'
-import { parseEngine, parseVersion } from '../engine-versions.ts'
+import { parseEngine, parseUpgrade } from '../engine-versions.ts'
 import { parseIdentifier } from '../identifiers.ts'
 import { arn, awsTags, type Call, type Operation, parseTags, resourceName } from '../operation.ts'
 import { applyFilters, paginate } from '../pagination.ts'
@@ -208,16 +208,16 @@ export const restoreDBClusterFromSnapshot: Operation<
   const engine = parseEngine(input.Engine)
   if (engine.name !== source.engine)
     throw invalidCombination(`The engine ${engine.name} does not match the snapshot's engine ${source.engine}.`)
-  if (input.EngineVersion !== undefined && parseVersion(engine, input.EngineVersion).name !== source.engineVersion)
-    throw invalidCombination(`The snapshot can only be restored with version ${source.engineVersion}.`)
+  const engineVersion = parseUpgrade(engine, source.engineVersion, input.EngineVersion) ?? source.engineVersion
   const zones = checkZones(call, input.AvailabilityZones)
-  const settings = restoredSettings(call, name, source, input)
+  const settings = restoredSettings(call, name, { ...source, engineVersion }, input)
   const tags = parseTags(input.Tags)
   const { plane } = call
   if (plane.cluster(name) !== undefined) throw fault('DBClusterAlreadyExistsFault', 'DB Cluster already exists')
   const storageKey = await snapshotStorageKey(call, source, input.KmsKeyId)
   return plane.transaction(() => {
-    const cluster = plane.restoreSnapshot(placeInVpc(call, { name, zones, settings, storageKey }), snapshot.name)
+    const spec = placeInVpc(call, { name, zones, settings, storageKey, engineVersion })
+    const cluster = plane.restoreSnapshot(spec, snapshot.name)
     replaceTags(plane.database, arn(call, 'cluster', name), tags)
     return { DBCluster: showCluster(call, cluster) }
   })
