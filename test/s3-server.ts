@@ -16,8 +16,56 @@ const BUCKET = 'backups'
 /** Small, so that tests have several pages. */
 const PAGE_KEYS = 3
 
-/** `lost`: the request takes effect, but the answer does not arrive. `cut`: only a part of the answer arrives. */
-export type S3Fault = 'busy' | 'lost' | 'cut'
+/** Answers without an effect: of a service that is overloaded, and of a proxy in front of one that restarts. */
+const FAULT_ANSWERS = {
+  busy: [503, 'application/xml', '<Error><Code>SlowDown</Code></Error>'],
+  'no bucket': [404, 'application/xml', '<Error><Code>NoSuchBucket</Code></Error>'],
+  'empty 404': [404, 'text/plain', ''],
+  'text 404': [404, 'text/plain', '404 page not found'],
+  'page 404': [404, 'text/html', '<html><body><h1>404 Not Found</h1><hr>NoSuchKey</body></html>'],
+  'page 200': [200, 'text/html', '<html><body>Back in a minute</body></html>'],
+} as const
+
+/**
+ * `lost`: the request takes effect, but the answer does not arrive. `cut`: only a part of the answer arrives. `stalled`: the same, and
+ * the connection stays open.
+ */
+export type S3Fault = keyof typeof FAULT_ANSWERS | 'lost' | 'cut' | 'stalled'
+
+interface S3Request {
+  readonly method: string
+  readonly query: URLSearchParams
+  readonly headers: IncomingMessage['headers']
+}
+
+type Refusal = readonly [status: number, code: string]
+
+const hasSdkChecksum = ({ headers }: S3Request): boolean =>
+  Object.keys(headers).some((name) => /^x-amz-(?:checksum-|sdk-checksum-|trailer)/.test(name))
+
+/** What real services and buckets refuse. */
+export const S3_SERVICES = {
+  'Amazon S3': () => undefined,
+  'Backblaze B2': (request) => {
+    if (request.method === 'PUT' && 'if-none-match' in request.headers) return [501, 'NotImplemented']
+    return hasSdkChecksum(request) ? [400, 'InvalidArgument'] : undefined
+  },
+  'a bucket with Object Lock': (request) =>
+    request.method === 'PUT' && !('content-md5' in request.headers) && !hasSdkChecksum(request)
+      ? [400, 'InvalidRequest']
+      : undefined,
+  // s3:PutObject*, s3:GetObject*, s3:DeleteObject*, s3:ListBucket and s3:GetBucketLocation.
+  'AWS’s policy for exports': ({ method, query }) =>
+    query.has('lifecycle') ||
+    (method === 'GET' && (query.has('uploads') || query.has('uploadId'))) ||
+    (method === 'DELETE' && query.has('uploadId'))
+      ? [403, 'AccessDenied']
+      : undefined,
+  'a bucket whose uploads cannot be aborted': ({ method, query }) =>
+    method === 'DELETE' && query.has('uploadId') ? [403, 'AccessDenied'] : undefined,
+} satisfies Record<string, (request: S3Request) => Refusal | undefined>
+
+export type S3Service = keyof typeof S3_SERVICES
 
 const escapeXml = (text: string): string => text.replaceAll('&', '&amp;').replaceAll('<', '&lt;')
 
@@ -26,7 +74,10 @@ const tagOf = (body: Buffer): string => `"${createHash('md5').update(body).diges
 export class S3Server implements AsyncDisposable {
   readonly objects = new Map<string, Buffer>()
   /** Returns the fault of the next request, if any. */
-  fault: (method: string) => S3Fault | undefined = () => undefined
+  fault: (method: string, url: string) => S3Fault | undefined = () => undefined
+  service: S3Service = 'Amazon S3'
+  /** The `Rule` elements of the bucket's lifecycle configuration. */
+  lifecycleRules = ''
   /** Each object is returned after this time. */
   readMs = 0
   requests = 0
@@ -34,8 +85,9 @@ export class S3Server implements AsyncDisposable {
   readonly uploads = new Map<string, { readonly key: string; readonly parts: Map<string, Buffer> }>()
   readonly #server = createServer((request, response) => void this.#handle(request, response))
 
-  static async start(): Promise<S3Server> {
+  static async start(service: S3Service = 'Amazon S3'): Promise<S3Server> {
     const server = new S3Server()
+    server.service = service
     await once(server.#server.listen(0, '127.0.0.1'), 'listening')
     return server
   }
@@ -59,14 +111,17 @@ export class S3Server implements AsyncDisposable {
     this.requests++
     const { method = '', url = '', headers } = request
     const body = await buffer(request)
-    const fault = this.fault(method)
-    if (fault === 'busy') return void response.writeHead(503).end('<Error><Code>SlowDown</Code></Error>')
+    const fault = this.fault(method, url)
+    if (fault !== undefined && fault in FAULT_ANSWERS) {
+      const [status, type, page] = FAULT_ANSWERS[fault as keyof typeof FAULT_ANSWERS]
+      return void response.writeHead(status, { 'content-type': type }).end(page)
+    }
     const { status, text } = await this.#answer(method, url, headers, body)
     if (method === 'GET' && status === 200 && this.readMs > 0) await pause(this.readMs)
     if (fault === 'lost') return void request.socket.destroy()
     response.writeHead(status, { 'content-length': text.length, etag: tagOf(body) })
-    if (fault !== 'cut' || text.length < 2) return void response.end(text)
-    response.write(text.subarray(0, text.length / 2), () => request.socket.destroy())
+    if (fault === undefined || text.length < 2) return void response.end(text)
+    response.write(text.subarray(0, text.length / 2), () => fault === 'cut' && request.socket.destroy())
   }
 
   async #answer(method: string, url: string, headers: IncomingMessage['headers'], body: Buffer) {
@@ -86,9 +141,18 @@ export class S3Server implements AsyncDisposable {
       return answer(403, '<Error><Code>SignatureDoesNotMatch</Code></Error>')
     }
     const { pathname, searchParams } = new URL(url, this.endpoint)
-    if (pathname === `/${BUCKET}` && searchParams.has('uploads')) return answer(200, this.#listUploads(searchParams))
-    if (pathname === `/${BUCKET}`) return answer(200, this.#list(searchParams))
+    const refuse = (...[status, code]: Refusal) => answer(status, `<Error><Code>${code}</Code></Error>`)
+    const refusal: Refusal | undefined = S3_SERVICES[this.service]({ method, query: searchParams, headers })
+    if (refusal !== undefined) return refuse(...refusal)
+    const md5 = headers['content-md5']
+    if (md5 !== undefined && md5 !== createHash('md5').update(body).digest('base64')) return refuse(400, 'BadDigest')
     const key = decodeURIComponent(pathname.slice(`/${BUCKET}/`.length))
+    if (searchParams.has('lifecycle'))
+      return this.lifecycleRules === ''
+        ? refuse(404, 'NoSuchLifecycleConfiguration')
+        : answer(200, `<LifecycleConfiguration>${this.lifecycleRules}</LifecycleConfiguration>`)
+    if (key === '')
+      return answer(200, searchParams.has('uploads') ? this.#listUploads(searchParams) : this.#list(searchParams))
     if (searchParams.has('uploads') || searchParams.has('uploadId')) {
       const { status, text } = this.#upload(method, key, searchParams, body)
       return answer(status, text)
@@ -130,19 +194,22 @@ export class S3Server implements AsyncDisposable {
     this.uploads.delete(id)
     if (method === 'DELETE') return { status: 204, text: '' }
     const parts = [...upload.parts].sort(([a], [b]) => Number(a) - Number(b)).map(([, part]) => part)
-    if (!parts.every((part) => body.includes(tagOf(part))))
+    if (!parts.every((part) => body.includes(tagOf(part).slice(1, -1))))
       return { status: 400, text: '<Error><Code>InvalidPart</Code></Error>' }
     this.objects.set(key, Buffer.concat(parts))
-    return { status: 200, text: '<CompleteMultipartUploadResult></CompleteMultipartUploadResult>' }
+    return { status: 200, text: '<CompleteMultipartUploadResult><ETag>tag</ETag></CompleteMultipartUploadResult>' }
   }
 
   #listUploads(query: URLSearchParams): string {
     const prefix = query.get('prefix') ?? ''
-    const uploads = [...this.uploads].filter(([, { key }]) => key.startsWith(prefix)).slice(0, PAGE_KEYS)
-    const items = uploads.map(
-      ([id, { key }]) => `<Upload><Key>${escapeXml(key)}</Key><UploadId>${id}</UploadId></Upload>`,
-    )
-    return `<ListMultipartUploadsResult>${items.join('')}</ListMultipartUploadsResult>`
+    const after = `${query.get('key-marker') ?? ''} ${query.get('upload-id-marker') ?? ''}`
+    const uploads = [...this.uploads]
+      .filter(([id, { key }]) => key.startsWith(prefix) && `${key} ${id}` > after)
+      .sort(([a, first], [b, second]) => (`${first.key} ${a}` < `${second.key} ${b}` ? -1 : 1))
+    const items = uploads
+      .slice(0, PAGE_KEYS)
+      .map(([id, { key }]) => `<Upload><Key>${escapeXml(key)}</Key><UploadId>${id}</UploadId></Upload>`)
+    return `<ListMultipartUploadsResult><IsTruncated>${uploads.length > PAGE_KEYS}</IsTruncated>${items.join('')}</ListMultipartUploadsResult>`
   }
 
   #list(query: URLSearchParams): string {

@@ -123,6 +123,52 @@ describe('requests to an S3 service', () => {
     server.fault = () => undefined
   })
 
+  for (const fault of ['empty 404', 'text 404', 'page 404', 'no bucket', 'page 200'] as const)
+    it(`take "${fault}" neither for a missing object nor for success`, async (context) => {
+      context.after(() => {
+        server.fault = () => undefined
+      })
+      const store = s3Store()
+      const requests = {
+        create: () => store.create('proxy/a', Buffer.from('content')),
+        list: async () => assert.deepEqual(await listed(store, 'proxy/'), ['proxy/a']),
+        // A page with status 200 is only recognised after the request, and is not an object.
+        ...(fault !== 'page 200' && {
+          read: async () => assert.equal(`${await store.read('proxy/a')}`, 'content'),
+          delete: () => store.delete(['proxy/a']),
+        }),
+      }
+      for (const request of Object.values(requests)) {
+        server.fault = () => fault
+        await assert.rejects(request(), { retryable: true })
+        await assert.rejects(store.read('proxy/a'), { retryable: true })
+        let faults = 1
+        server.fault = () => (faults-- > 0 ? fault : undefined)
+        await request()
+      }
+      assert.equal(server.objects.delete('some/prefix/proxy/a'), fault === 'page 200')
+    })
+
+  for (const timing of [{ silentMsMax: 200 }, { requestMsMax: 200 }])
+    it(`end when an answer stalls, with ${Object.keys(timing)}`, async () => {
+      await using stalling = await S3Server.start()
+      stalling.objects.set('some/prefix/a', Buffer.from('content'))
+      stalling.fault = () => 'stalled'
+      const store = new S3Store(parseS3Location(stalling.location, {}), S3_CREDENTIALS, { ...timing, triesMax: 1 })
+      await assert.rejects(store.read('a'), hasCode('Unavailable'))
+      await assert.rejects(listed(store, ''), hasCode('Unavailable'))
+    })
+
+  for (const service of ['Backblaze B2', 'a bucket with Object Lock'] as const)
+    it(`are accepted by ${service}`, async () => {
+      await using other = await S3Server.start(service)
+      const store = new S3Store(parseS3Location(other.location, {}), S3_CREDENTIALS, { pauseMs: 1 })
+      for (const key of ['a/1', 'a/2', 'a/2']) await store.create(key, Buffer.from(key))
+      await store.replace('a/1', Buffer.from('again'))
+      await store.delete(['a/2'])
+      assert.deepEqual([await listed(store, 'a/'), `${await store.read('a/1')}`], [['a/1'], 'again'])
+    })
+
   it('fail after several attempts', async () => {
     server.fault = () => 'busy'
     const { requests } = server

@@ -2,7 +2,7 @@
 import { isAbsolute, normalize } from 'node:path'
 import { FolderStore, type FolderStoreOptions } from './folder-store.ts'
 import type { ObjectStore } from './object-store.ts'
-import type { S3Credentials } from './s3/s3-client.ts'
+import type { S3Credentials } from './s3/s3-connection.ts'
 import { parseS3Location } from './s3/s3-location.ts'
 import { StoreError } from './store-error.ts'
 
@@ -22,12 +22,13 @@ export function s3Credentials(location: string, env: NodeJS.ProcessEnv = process
     AWS_SECRET_ACCESS_KEY: secretAccessKey,
     AWS_SESSION_TOKEN: sessionToken,
   } = env
-  if (!accessKeyId || !secretAccessKey)
-    throw new StoreError(
-      'Forbidden',
-      `backup store ${location} needs credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY`,
-    )
-  return { accessKeyId, secretAccessKey, ...(sessionToken ? { sessionToken } : {}) }
+  if (accessKeyId && secretAccessKey) return { accessKeyId, secretAccessKey, ...(sessionToken ? { sessionToken } : {}) }
+  // The search sends requests to the network, so the operator has to ask for it.
+  if (env.AWS_EC2_METADATA_DISABLED === 'false') return 'search'
+  throw new StoreError(
+    'Forbidden',
+    `backup store ${location} needs credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_EC2_METADATA_DISABLED=false for the role of this machine`,
+  )
 }
 
 /** Nothing is sent before the first request. @throws StoreError `BadLocation`, `Forbidden` */

@@ -5,7 +5,7 @@ import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
-import { S3_CREDENTIALS, S3Server } from '../../test/s3-server.ts'
+import { S3_CREDENTIALS, S3_SERVICES, S3Server, type S3Service } from '../../test/s3-server.ts'
 import { parseS3Location } from '../backup/s3/s3-location.ts'
 import type { CsvRows, ExportTable, TableReader } from '../engine/table-reader.ts'
 import type { DuckDbConnection } from './duckdb.ts'
@@ -151,6 +151,19 @@ describe('an export to S3', () => {
     assert.deepEqual(keys(server), FILES)
     assert.equal(server.uploads.size, 0)
   })
+
+  for (const service of Object.keys(S3_SERVICES) as S3Service[])
+    it(`continues after an interruption with ${service}`, { timeout: 60_000 }, async () => {
+      await using server = await S3Server.start(service)
+      using run = new Export()
+      // An earlier process was killed.
+      for (let i = 0; i < 5; i++)
+        server.uploads.set(`old-${i}`, { key: `some/prefix/db/public.one/1/${i}`, parts: new Map() })
+      await assert.rejects(run.run(open(server), broken), /the connection is broken/)
+      await run.run(open(server))
+      assert.deepEqual(keys(server), FILES)
+      assert.equal(server.uploads.size > 0, /policy|aborted/.test(service))
+    })
 
   it('never has a part of a table', async () => {
     await using server = await S3Server.start()

@@ -1,111 +1,78 @@
 /**
  * Exports to S3 or a compatible service. Files are stored by multipart uploads, which are completed when all files of the table are
  * there: until then, they are not objects.
+ *
+ * AWS's documented policy for exports allows neither listing nor aborting uploads, so an export does not depend on that.
  */
 import { readFile, rm } from 'node:fs/promises'
-import { codeText, S3Client, type S3Credentials, type S3Request } from '../backup/s3/s3-client.ts'
+import { hasS3Code, type MultipartUpload, S3Connection, type S3Credentials } from '../backup/s3/s3-connection.ts'
 import type { S3Location } from '../backup/s3/s3-location.ts'
-import { elements, S3Store } from '../backup/s3/s3-store.ts'
 import { StoreError } from '../backup/store-error.ts'
 import type { ExportTarget } from './export-target.ts'
 
-interface Upload {
-  readonly key: string
-  readonly id: string
-  readonly tag: string
+/** An upload that remains only takes space, so it is not worth a long wait. */
+const ABORT_TRIES_MAX = 3
+
+function ignoreStoreError(error: unknown): void {
+  if (!(error instanceof StoreError)) throw error
 }
 
-const escapeXml = (text: string): string => text.replaceAll('&', '&amp;').replaceAll('<', '&lt;')
-
 export class S3Target implements ExportTarget {
-  readonly #client: S3Client
-  readonly #store: S3Store
-  readonly #place: S3Location
+  readonly #connection: S3Connection
+  readonly #aborting: S3Connection
+  readonly #prefix: string
   /** By table. */
-  readonly #uploads = new Map<string, Upload[]>()
+  readonly #files = new Map<string, { readonly upload: MultipartUpload; readonly tag: string }[]>()
+  /** Uploads of this process that are not complete. */
+  readonly #incomplete = new Set<MultipartUpload>()
 
   /** @param place of the export itself */
   constructor(place: S3Location, credentials: S3Credentials) {
-    this.#place = place
-    this.#client = new S3Client(place, credentials)
-    this.#store = new S3Store(place, credentials)
-  }
-
-  async #send(request: S3Request, what: string): Promise<{ readonly text: string; readonly tag: string }> {
-    const answer = await this.#client.send(request)
-    const { status, body, tag = '' } = answer
-    const text = body.toString()
-    // The completion of an upload may fail after the status was sent.
-    if (status < 300 && !text.includes('<Error>')) return { text, tag }
-    const code = status === 404 ? 'NotFound' : status === 401 || status === 403 ? 'Forbidden' : 'Unavailable'
-    const { bucket, prefix } = this.#place
-    throw new StoreError(code, `s3://${bucket}/${prefix} refuses to ${what}: HTTP status ${status}${codeText(answer)}`)
+    this.#prefix = place.prefix
+    this.#connection = new S3Connection(place, credentials)
+    this.#aborting = new S3Connection(place, credentials, { triesMax: ABORT_TRIES_MAX })
   }
 
   async clear(folder: string): Promise<void> {
-    this.#uploads.delete(folder)
-    await this.#abort(`${folder}/`)
-    const keys: string[] = []
-    for await (const key of this.#store.list(`${folder}/`)) keys.push(key)
-    await this.#store.delete(keys)
-  }
-
-  /** Deletes uploads that were not completed, also those of an earlier process. */
-  async #abort(folder: string): Promise<void> {
-    const prefix = this.#place.prefix + folder
-    for (;;) {
-      const { text } = await this.#send({ method: 'GET', key: '', query: { uploads: '', prefix } }, 'list uploads')
-      const keys = elements(text, 'Key')
-      const ids = elements(text, 'UploadId')
-      if (keys.length === 0) return
-      for (const [i, key] of keys.entries())
-        await this.#client.send({ method: 'DELETE', key, query: { uploadId: ids[i] ?? '' } })
-    }
+    this.#files.delete(folder)
+    for (const key of await Array.fromAsync(this.#connection.list(`${this.#prefix}${folder}/`)))
+      await this.#connection.delete(key)
   }
 
   async add(folder: string, name: string, localFile: string): Promise<void> {
-    const key = `${this.#place.prefix}${folder}/${name}`
-    const what = 'store an object'
-    const { text } = await this.#send({ method: 'POST', key, query: { uploads: '' } }, what)
-    const id = elements(text, 'UploadId')[0] ?? ''
-    const body = await readFile(localFile)
-    const { tag } = await this.#send({ method: 'PUT', key, query: { partNumber: '1', uploadId: id }, body }, what)
+    const upload = await this.#connection.beginUpload(`${this.#prefix}${folder}/${name}`)
+    this.#incomplete.add(upload)
+    const tag = await this.#connection.uploadPart(upload, 1, await readFile(localFile))
     await rm(localFile)
-    this.#uploads.set(folder, [...(this.#uploads.get(folder) ?? []), { key, id, tag }])
+    this.#files.set(folder, [...(this.#files.get(folder) ?? []), { upload, tag }])
   }
 
   async publish(folder: string, markers: readonly string[]): Promise<void> {
-    for (const upload of this.#uploads.get(folder) ?? []) await this.#complete(upload)
-    this.#uploads.delete(folder)
-    for (const marker of markers) await this.#store.create(`${folder}/${marker}`, Buffer.alloc(0))
+    for (const { upload, tag } of this.#files.get(folder) ?? []) await this.#complete(upload, tag)
+    this.#files.delete(folder)
+    for (const marker of markers) await this.describe(`${folder}/${marker}`, '')
   }
 
-  async #complete({ key, id, tag }: Upload): Promise<void> {
-    const part = `<Part><PartNumber>1</PartNumber><ETag>${escapeXml(tag)}</ETag></Part>`
-    const body = Buffer.from(`<CompleteMultipartUpload>${part}</CompleteMultipartUpload>`)
+  async #complete(upload: MultipartUpload, tag: string): Promise<void> {
     try {
-      await this.#send({ method: 'POST', key, query: { uploadId: id }, body }, 'complete an upload')
+      await this.#connection.completeUpload(upload, [tag])
     } catch (error) {
-      // The request was repeated because its first answer was lost.
-      const isDone = error instanceof StoreError && error.code === 'NotFound' && (await this.#exists(key))
-      if (!isDone) throw error
+      if (!hasS3Code(error, 'NoSuchUpload')) throw error
+      // The request may have been repeated because its first answer was lost. Names of files are never used again.
+      if (!(await Array.fromAsync(this.#connection.list(upload.Key))).includes(upload.Key)) throw error
     }
+    this.#incomplete.delete(upload)
   }
 
-  async #exists(key: string): Promise<boolean> {
-    const name = key.slice(this.#place.prefix.length)
-    for await (const each of this.#store.list(name)) if (each === name) return true
-    return false
+  describe(name: string, content: string): Promise<void> {
+    return this.#connection.put(this.#prefix + name, Buffer.from(content))
   }
 
-  async describe(name: string, content: string): Promise<void> {
-    await this.#send(
-      { method: 'PUT', key: this.#place.prefix + name, body: Buffer.from(content) },
-      'store a description',
-    )
-  }
-
+  /** Tries once to abort each upload that is not complete, also those of an earlier process. */
   async cleanUp(): Promise<void> {
-    await this.#abort('')
+    const listed = await Array.fromAsync(this.#aborting.listUploads(this.#prefix)).catch(ignoreStoreError)
+    const uploads = new Map([...this.#incomplete, ...(listed ?? [])].map((upload) => [upload.UploadId, upload]))
+    this.#incomplete.clear()
+    for (const upload of uploads.values()) await this.#aborting.abortUpload(upload).catch(ignoreStoreError)
   }
 }

@@ -1,21 +1,9 @@
 /** A backup store in S3 or a compatible service. */
 import type { ObjectStore } from '../object-store.ts'
 import { StoreError } from '../store-error.ts'
-import { codeText, type S3Answer, S3Client, type S3Credentials, type S3Timing } from './s3-client.ts'
+import { harmfulRules } from './lifecycle-rules.ts'
+import { hasS3Code, hasStatus, S3Connection, type S3Credentials, type S3Timing } from './s3-connection.ts'
 import type { S3Location } from './s3-location.ts'
-
-const ENTITIES: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" }
-
-function decodeXml(text: string): string {
-  return text.replace(/&(?:#(\d+)|#x([\da-f]+)|(\w+));/gi, (entity, decimal, hex, name) => {
-    if (name !== undefined) return ENTITIES[name] ?? entity
-    return String.fromCodePoint(decimal === undefined ? Number.parseInt(hex, 16) : Number(decimal))
-  })
-}
-
-/** The texts of all elements with a name. */
-export const elements = (xml: string, name: string): string[] =>
-  [...xml.matchAll(new RegExp(`<${name}>([^<]*)</${name}>`, 'g'))].map(([, text = '']) => decodeXml(text))
 
 /** Requests that delete objects at the same time. */
 const DELETES_MAX = 8
@@ -23,67 +11,63 @@ const DELETES_MAX = 8
 export class S3Store implements ObjectStore {
   readonly location: string
   readonly #prefix: string
-  readonly #client: S3Client
+  readonly #connection: S3Connection
+  /** Backblaze B2 and others answer 501 to `If-None-Match`. Nothing relies on it: it saves versions of repeated writes. */
+  #hasConditions = true
 
   constructor(place: S3Location, credentials: S3Credentials, timing?: Partial<S3Timing>) {
-    this.location = `s3://${place.bucket}/${place.prefix}`
+    this.#connection = new S3Connection(place, credentials, timing)
+    this.location = this.#connection.location
     this.#prefix = place.prefix
-    this.#client = new S3Client(place, credentials, timing)
-  }
-
-  #failure(answer: S3Answer, what: string): StoreError {
-    const { status } = answer
-    const code = status === 404 ? 'NotFound' : status === 401 || status === 403 ? 'Forbidden' : 'Unavailable'
-    return new StoreError(
-      code,
-      `backup store ${this.location} refuses to ${what}: HTTP status ${status}${codeText(answer)}`,
-    )
   }
 
   async create(key: string, content: Uint8Array): Promise<'created' | 'exists'> {
-    const headers = { 'if-none-match': '*' }
-    const answer = await this.#client.send({ method: 'PUT', key: this.#prefix + key, headers, body: content })
-    if (answer.status === 200) return 'created'
-    // Also after a repeated request whose first answer was lost.
-    if (answer.status === 412) return 'exists'
-    throw this.#failure(answer, 'store an object')
+    if (this.#hasConditions)
+      try {
+        await this.#connection.put(this.#prefix + key, content, { IfNoneMatch: '*' })
+        return 'created'
+      } catch (error) {
+        // Also after a repeated request whose first answer was lost.
+        if (hasStatus(error, 412)) return 'exists'
+        if (!hasStatus(error, 501) && !hasS3Code(error, 'NotImplemented')) throw error
+        this.#hasConditions = false
+      }
+    await this.replace(key, content)
+    return 'created'
   }
 
-  async replace(key: string, content: Uint8Array): Promise<void> {
-    const answer = await this.#client.send({ method: 'PUT', key: this.#prefix + key, body: content })
-    if (answer.status !== 200) throw this.#failure(answer, 'replace an object')
+  replace(key: string, content: Uint8Array): Promise<void> {
+    return this.#connection.put(this.#prefix + key, content)
   }
 
   async read(key: string): Promise<Uint8Array> {
-    const answer = await this.#client.send({ method: 'GET', key: this.#prefix + key })
-    if (answer.status === 200) return answer.body
-    throw this.#failure(answer, `return ${key}`)
+    try {
+      const { bytes, contentType } = await this.#connection.get(this.#prefix + key)
+      // The page of a proxy would count as a damaged object.
+      if (contentType?.startsWith('text/html'))
+        throw new StoreError('Unavailable', `backup store ${this.location} returns a web page instead of ${key}`)
+      return bytes
+    } catch (cause) {
+      if (!hasS3Code(cause, 'NoSuchKey')) throw cause
+      throw new StoreError('NotFound', `backup store ${this.location} does not have ${key}`, { cause })
+    }
   }
 
   async *list(folder: string): AsyncIterable<string> {
-    for (let token: string | undefined, isLast = false; !isLast; ) {
-      const query = { 'list-type': '2', prefix: this.#prefix + folder }
-      const more = token === undefined ? {} : { 'continuation-token': token }
-      const answer = await this.#client.send({ method: 'GET', key: '', query: { ...query, ...more } })
-      if (answer.status !== 200) throw this.#failure(answer, 'list objects')
-      const xml = answer.body.toString()
-      for (const key of elements(xml, 'Key')) yield key.slice(this.#prefix.length)
-      token = elements(xml, 'NextContinuationToken')[0]
-      isLast = elements(xml, 'IsTruncated')[0] !== 'true'
-      if (!isLast && token === undefined)
-        throw new StoreError('Corrupt', `${this.location} returned an incomplete list`)
-    }
+    for await (const key of this.#connection.list(this.#prefix + folder)) yield key.slice(this.#prefix.length)
   }
 
   async delete(keys: readonly string[]): Promise<void> {
     const left = [...keys]
     const deleteNext = async (): Promise<void> => {
-      for (let key = left.pop(); key !== undefined; key = left.pop()) {
-        const answer = await this.#client.send({ method: 'DELETE', key: this.#prefix + key })
-        if (answer.status !== 204 && answer.status !== 200 && answer.status !== 404)
-          throw this.#failure(answer, 'delete an object')
-      }
+      for (let key = left.pop(); key !== undefined; key = left.pop()) await this.#connection.delete(this.#prefix + key)
     }
-    await Promise.all(Array.from({ length: Math.min(DELETES_MAX, keys.length) }, deleteNext))
+    // No deletion may continue after an error: the caller goes on to store objects, perhaps the same ones.
+    const results = await Promise.allSettled(Array.from({ length: Math.min(DELETES_MAX, keys.length) }, deleteNext))
+    for (const result of results) if (result.status === 'rejected') throw result.reason
+  }
+
+  async harmfulRules(): Promise<readonly string[]> {
+    return harmfulRules(await this.#connection.lifecycleRules(), this.#prefix)
   }
 }

@@ -53,7 +53,10 @@ export class FolderBucket implements Bucket {
       // Does not wait for a writer if it is a named pipe.
       file = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK)
     } catch (cause) {
-      throw new MissingObject(this.#name, key, { cause })
+      const { code = '' } = cause as NodeJS.ErrnoException
+      // Symbolic links are no objects. A manifest may skip a missing object, but not one that cannot be read.
+      if (['ENOENT', 'ENOTDIR', 'ELOOP'].includes(code)) throw new MissingObject(this.#name, key, { cause })
+      throw new UserError(`"${key}" of ${this.#name} cannot be read: ${code}`, { cause })
     }
     try {
       if (!(await file.stat()).isFile()) throw new UserError(`"${key}" of ${this.#name} is no file`)

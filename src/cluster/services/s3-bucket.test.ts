@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { after, before, describe, it } from 'node:test'
 import { S3_CREDENTIALS, S3Server } from '../../../test/s3-server.ts'
 import { parseS3Location } from '../../backup/s3/s3-location.ts'
+import { MissingObject } from './bucket.ts'
 import { S3Bucket } from './s3-bucket.ts'
 
 const MIB = 1 << 20
@@ -29,6 +30,30 @@ describe('a bucket in S3', () => {
       assert.ok(Buffer.concat(await Array.fromAsync(bucket.read(key))).equals(content))
       assert.equal(server.uploads.size, 0)
     })
+
+  for (const service of ['Backblaze B2', 'a bucket with Object Lock'] as const)
+    it(`writes small and large objects to ${service}`, async (context) => {
+      server.service = service
+      context.after(() => {
+        server.service = 'Amazon S3'
+      })
+      for (const content of [Buffer.alloc(1, service), Buffer.alloc(8 * MIB + 1, service)]) {
+        await write('some/prefix/again', content)
+        assert.ok(Buffer.concat(await Array.fromAsync(bucket.read('some/prefix/again'))).equals(content))
+      }
+      assert.deepEqual(await Array.fromAsync(bucket.list('some/prefix/a')), ['some/prefix/again'])
+    })
+
+  it('does not take the 404 of a proxy for a missing object', async () => {
+    await write('some/prefix/there', Buffer.from('content'))
+    let faults = 1
+    server.fault = () => (faults-- > 0 ? 'text 404' : undefined)
+    assert.equal(`${await Array.fromAsync(bucket.read('some/prefix/there'))}`, 'content')
+    await assert.rejects(Array.fromAsync(bucket.read('some/prefix/missing')), MissingObject)
+  })
+
+  it('refuses keys that may lead out of its prefix', () =>
+    assert.rejects(write('some/prefix/../other', Buffer.alloc(1)), /cannot be a key/))
 
   it('leaves no incomplete upload when the data cannot be read', async () => {
     const read = async (at: number): Promise<Uint8Array> => {
