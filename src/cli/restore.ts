@@ -30,8 +30,14 @@ interface StoredBackups {
 /** @throws UserError when the key opens none of them */
 async function readBackups(location: string, key: string): Promise<StoredBackups> {
   const store = await openStore(location)
-  const { snapshots, count } = await readStoredSnapshots(store, key)
-  const archives = await listStoredArchives(store, key)
+  const unopened: { readonly region: string; readonly error: Error }[] = []
+  const note = (region: string, error: Error): void => void unopened.push({ region, error })
+  const { snapshots, count } = await readStoredSnapshots(store, key, note)
+  const archives = await listStoredArchives(store, key, note)
+  // A region has one key. Without the warning, an older backup would pass for the newest one.
+  const regions = new Set([...snapshots, ...archives].map(({ region }) => region))
+  for (const { region, error } of unopened)
+    if (regions.has(region)) print(`warning: a backup is left out: ${error.message}`)
   if (snapshots.length === 0 && archives.length === 0 && count > 0)
     throw new UserError(
       `the recovery key opens none of the ${count} snapshots in ${location}: use the key of the region that created them`,

@@ -36,6 +36,7 @@ export function statusText({
   copies,
   copiesWarning = null,
   backupStore = null,
+  snapshotsWarning = null,
   snapshotsProblem = null,
   secretsProblem = null,
 }: RegionStatus): string {
@@ -91,6 +92,7 @@ export function statusText({
   if (durabilityProblem !== null) tables.push(durabilityProblem)
   if (storage?.advice != null) tables.push(storage.advice)
   if (backupStore !== null) tables.push(backupText(backupStore))
+  if (backupStore !== null && snapshotsWarning !== null) tables.push(snapshotsWarning)
   if (snapshotsProblem !== null) tables.push(snapshotsProblem)
   if (secretsProblem !== null) tables.push(secretsProblem)
   const nowMs = Date.now()

@@ -2,7 +2,7 @@
 
 import type { Stats } from 'node:fs'
 import { basename } from 'node:path'
-import { below, listNames, openFile, statEntry } from '../system/confined-files.ts'
+import { below, errorCode, listNames, openFile, statEntry } from '../system/confined-files.ts'
 import type { HostLogFile } from './host-agent.ts'
 
 /** A new file may get the inode of a deleted one. */
@@ -10,7 +10,11 @@ const fileId = ({ ino, birthtimeMs }: Stats): string => `${ino}-${birthtimeMs}`
 
 /** @returns the files of a folder, the one written last at the end */
 export async function listLogFiles(folder: string): Promise<readonly HostLogFile[]> {
-  const names = await listNames(below(folder)).catch(() => [])
+  const names = await listNames(below(folder)).catch((error: unknown) => {
+    // After an empty list, exports of logs forget their positions, and would send all entries again.
+    if (errorCode(error) !== 'ENOENT' && errorCode(error) !== 'ENOTDIR') throw error
+    return []
+  })
   const files = await Promise.all(
     names.map(async (name) => {
       const stats = await statEntry(below(folder, name))

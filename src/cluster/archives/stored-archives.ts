@@ -5,6 +5,7 @@ import type { ObjectStore } from '../../backup/object-store.ts'
 import type { RecoveryKey } from '../../backup/recovery-key.ts'
 import { listArchiveKeys, Repository } from '../../backup/repository.ts'
 import { StoreError } from '../../backup/store-error.ts'
+import type { OnUnopened } from '../snapshots/foreign-snapshots.ts'
 import type { SnapshotCluster } from '../snapshots/snapshot.ts'
 import { parseSnapshotCluster } from '../snapshots/snapshot-manifest.ts'
 
@@ -36,7 +37,11 @@ async function describeFrom(
 }
 
 /** Those that the key opens. @throws StoreError */
-export async function listStoredArchives(store: ObjectStore, key: RecoveryKey): Promise<StoredArchive[]> {
+export async function listStoredArchives(
+  store: ObjectStore,
+  key: RecoveryKey,
+  onUnopened?: OnUnopened,
+): Promise<StoredArchive[]> {
   const volumes = new Set((await listArchiveKeys(store)).map(({ region, volume }) => `${region}/${volume}`))
   const archives: StoredArchive[] = []
   for (const each of volumes) {
@@ -52,6 +57,7 @@ export async function listStoredArchives(store: ObjectStore, key: RecoveryKey): 
     } catch (error) {
       // It was encrypted with the key of another region, or deleted meanwhile.
       if (!(error instanceof StoreError) || (error.code !== 'Corrupt' && error.code !== 'NotFound')) throw error
+      if (error.code === 'Corrupt') onUnopened?.(region, error)
     }
   }
   return archives.sort((a, b) => (a.ranges.at(-1)?.toMs ?? 0) - (b.ranges.at(-1)?.toMs ?? 0))

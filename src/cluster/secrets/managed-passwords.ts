@@ -130,7 +130,8 @@ export class ManagedPasswords {
   #versionAt(secret: SecretRecord, stage: string): VersionRecord | undefined {
     try {
       return this.#secrets.version(secret, { stage })
-    } catch {
+    } catch (error) {
+      if (!(error instanceof SecretError)) throw error
       return undefined
     }
   }

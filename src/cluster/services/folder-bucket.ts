@@ -55,7 +55,8 @@ export class FolderBucket implements Bucket {
     } catch (cause) {
       const { code = '' } = cause as NodeJS.ErrnoException
       // Symbolic links are no objects. A manifest may skip a missing object, but not one that cannot be read.
-      if (['ENOENT', 'ENOTDIR', 'ELOOP'].includes(code)) throw new MissingObject(this.#name, key, { cause })
+      if (['ENOENT', 'ENOTDIR', 'ENAMETOOLONG', 'ELOOP'].includes(code))
+        throw new MissingObject(this.#name, key, { cause })
       throw new UserError(`"${key}" of ${this.#name} cannot be read: ${code}`, { cause })
     }
     try {

@@ -15,10 +15,14 @@ export interface StoredSnapshot extends SnapshotManifest {
   readonly id: string
 }
 
+/** Called for an object that is damaged, or was encrypted with another key. @param region the one that has written it */
+export type OnUnopened = (region: string, error: StoreError) => void
+
 /** Oldest first. @returns those that the key opens, and how many there are */
 export async function readStoredSnapshots(
   store: ObjectStore,
   key: string,
+  onUnopened?: OnUnopened,
 ): Promise<{ readonly snapshots: readonly StoredSnapshot[]; readonly count: number }> {
   const snapshots: StoredSnapshot[] = []
   const keys = await listSnapshotKeys(store)
@@ -29,6 +33,7 @@ export async function readStoredSnapshots(
     } catch (error) {
       // It was encrypted with the key of another region, or deleted meanwhile.
       if (!(error instanceof StoreError) || (error.code !== 'Corrupt' && error.code !== 'NotFound')) throw error
+      if (error.code === 'Corrupt') onUnopened?.(region, error)
     }
   }
   return { snapshots: snapshots.sort((a, b) => a.details.createdMs - b.details.createdMs), count: keys.length }

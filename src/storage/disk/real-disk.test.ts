@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
-import { existsSync, mkdtempSync, openSync, readFileSync, rmSync, statSync } from 'node:fs'
+import { existsSync, mkdtempSync, openSync, readFileSync, rmSync, statSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
@@ -35,6 +35,14 @@ for (const place of places) {
     after(() => {
       disk.close()
       rmSync(root, { recursive: true })
+    })
+
+    it('does not call a file missing that it cannot examine', () => {
+      const loop = join(root, 'deep', 'node', 'loop')
+      symlinkSync('loop', loop)
+      assert.throws(() => disk.exists('loop'), { code: 'ELOOP' })
+      rmSync(loop)
+      assert.equal(disk.exists('loop'), false)
     })
 
     it('reads ordinary and durable writes, in any combination', () => {

@@ -6,7 +6,6 @@
  */
 import {
   closeSync,
-  existsSync,
   fsyncSync,
   mkdirSync,
   openSync,
@@ -14,6 +13,7 @@ import {
   renameSync,
   rmSync,
   statfsSync,
+  statSync,
   unlinkSync,
 } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
@@ -83,7 +83,8 @@ export class RealDisk implements Disk {
   }
 
   exists(path: string): boolean {
-    return existsSync(this.#at(path))
+    // A file that cannot be examined is not missing: a node would forget the state in it.
+    return onDisk(path, () => statSync(this.#at(path), { throwIfNoEntry: false }) !== undefined)
   }
 
   rename(from: string, to: string): void {

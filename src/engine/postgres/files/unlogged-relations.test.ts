@@ -20,6 +20,8 @@ describe('unlogged relations', () => {
         assert.equal(await hasUnloggedRelations(directory), true)
         await rm(join(directory, name))
       }
+      await writeFile(join(directory, 'base/7'), 'not a folder')
+      assert.equal(await hasUnloggedRelations(directory), true)
     } finally {
       await rm(directory, { recursive: true })
     }

@@ -14,8 +14,13 @@ async function databaseFolders(directory: string): Promise<ConfinedPath[]> {
   return folders.flat().filter(({ names }) => DATABASE.test(names.at(-1) ?? ''))
 }
 
+/** @returns true also when the directory cannot be read, for example because a database is dropped meanwhile */
 export async function hasUnloggedRelations(directory: string): Promise<boolean> {
-  for (const folder of await databaseFolders(directory))
-    if ((await listNames(folder)).some((name) => INIT_FORK.test(name))) return true
-  return false
+  try {
+    for (const folder of await databaseFolders(directory))
+      if ((await listNames(folder)).some((name) => INIT_FORK.test(name))) return true
+    return false
+  } catch {
+    return true
+  }
 }
