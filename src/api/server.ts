@@ -2,8 +2,8 @@
  * The HTTP server of the API; its state is the control plane's. It listens at once. The request handler is loaded at the
  * first request or when `prepare` is called, because loading AWS's schemas takes longer than a region needs to start.
  */
-import type { Server } from 'node:http'
-import type { AddressInfo } from 'node:net'
+import type { IncomingMessage, Server } from 'node:http'
+import type { AddressInfo, Socket } from 'node:net'
 import type { RequestHandler, RequestHandlerOptions } from './request-handler.ts'
 
 /** A static import reads all exports of `node:http`, which loads its HTTP and WebSocket clients: 60 ms. */
@@ -22,12 +22,17 @@ export class ApiServer {
   readonly #options: ApiServerOptions
   readonly #server: Server
   #handler: Promise<RequestHandler> | undefined
+  #address = ''
+  /** The request in progress of each connection. */
+  readonly #requests = new Map<Socket, IncomingMessage | undefined>()
 
   private constructor(options: ApiServerOptions) {
     this.#options = options
     this.#server = createServer(
       { requestTimeout: REQUEST_MS_MAX, keepAliveTimeout: REQUEST_MS_MAX },
       async (request, response) => {
+        this.#requests.set(request.socket, request)
+        response.once('finish', () => this.#forgetRequest(request))
         try {
           const handler = await this.#loadHandler()
           await handler.respond(request, response)
@@ -37,6 +42,14 @@ export class ApiServer {
         }
       },
     )
+    this.#server.on('connection', (socket) => {
+      this.#requests.set(socket, undefined)
+      socket.once('close', () => this.#requests.delete(socket))
+    })
+  }
+
+  #forgetRequest(request: IncomingMessage): void {
+    if (this.#requests.get(request.socket) === request) this.#requests.set(request.socket, undefined)
   }
 
   #loadHandler(): Promise<RequestHandler> {
@@ -59,20 +72,26 @@ export class ApiServer {
         resolve()
       })
     })
+    const { address, port, family } = api.#server.address() as AddressInfo
+    api.#address = family === 'IPv6' ? `[${address}]:${port}` : `${address}:${port}`
     return api
   }
 
-  /** `127.0.0.1:8200` */
+  /** `127.0.0.1:8200`; also after `stop`. */
   get address(): string {
-    const { address, port, family } = this.#server.address() as AddressInfo
-    return family === 'IPv6' ? `[${address}]:${port}` : `${address}:${port}`
+    return this.#address
   }
 
   /** Waits for the responses to requests in progress. */
   async stop(): Promise<void> {
+    // Node does not enforce `requestTimeout` after `close`, so any client could prevent the stop with a part of a request.
+    const late = setInterval(() => {
+      for (const [socket, request] of this.#requests) if (request?.complete !== true) socket.destroy()
+    }, REQUEST_MS_MAX)
     await new Promise<void>((resolve) => {
       this.#server.close(() => resolve())
       this.#server.closeIdleConnections()
     })
+    clearInterval(late)
   }
 }

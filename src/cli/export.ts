@@ -1,6 +1,8 @@
 /** `borealis export`: writes the tables of a cluster or a snapshot as Parquet files. */
+import { isAbsolute } from 'node:path'
 import type { RDS } from '@aws-sdk/client-rds'
 import type { Home } from '../host/home.ts'
+import { ask } from '../region/control-socket.ts'
 import { UserError } from '../system/user-error.ts'
 import { undefinedOnFault, waitForExport } from './api-progress.ts'
 import type { definition } from './definitions/export.ts'
@@ -32,9 +34,11 @@ export async function run(home: Home, { values, positionals }: Input<typeof defi
   const { to, only, name = defaultName(source) } = values
   const place = parseStore(to)
   return withApi(home, async (rds) => {
+    const sourceArn = await findSource(rds, source)
+    if (isAbsolute(place)) await ask(home, 'permitExport', { name, sourceArn, folder: place })
     const task = await rds.startExportTask({
       ExportTaskIdentifier: name,
-      SourceArn: await findSource(rds, source),
+      SourceArn: sourceArn,
       S3BucketName: place,
       ExportOnly: [...only],
       // AWS needs them.

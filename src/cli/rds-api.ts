@@ -4,7 +4,7 @@
  */
 import type { DBClusterSnapshot, RDS } from '@aws-sdk/client-rds'
 import type { Home } from '../host/home.ts'
-import { ask } from '../region/control-socket.ts'
+import { ask, STOPPING } from '../region/control-socket.ts'
 import { messageOf, UserError } from '../system/user-error.ts'
 import { readAccessKey } from './credentials.ts'
 
@@ -28,7 +28,8 @@ const CONNECTION_LOST = ['ECONNREFUSED', 'ECONNRESET', 'EPIPE']
 
 /** Where the region listens: `BOREALIS_API` may differ between its environment and ours. @throws UserError, NotRunning */
 async function apiAddressOf(home: Home): Promise<string> {
-  const { api } = await ask(home, 'status', {})
+  const { api, state } = await ask(home, 'status', {})
+  if (state === 'stopping') throw new UserError(STOPPING)
   if (api === null) throw new UserError('the region is starting: try again in a moment')
   return api
 }

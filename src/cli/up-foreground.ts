@@ -115,6 +115,10 @@ export async function runRegion(options: UpOptions): Promise<void> {
       await removeAuthority(region, id)
       return null
     },
+    permitExport: async (permit) => {
+      region.control.exports.folders.permit(permit)
+      return null
+    },
     createAccount: async ({ name }) => region.control.accounts.create(name, Date.now()),
     deleteAccount: ({ account }) => region.control.accounts.delete(account),
     replaceNode: async ({ node, isLost }) => {
@@ -127,7 +131,7 @@ export async function runRegion(options: UpOptions): Promise<void> {
       return null
     },
   }
-  const server = await serveCommands(home, handlers)
+  const server = await serveCommands(home, handlers, () => region.state)
   const checkHome = (): void => {
     if (existsSync(home.socket) || isStopping()) return
     print(`${home.root} was deleted, so commands cannot reach this region: it stops`)

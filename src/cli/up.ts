@@ -1,5 +1,6 @@
 /** `borealis up`: checks the arguments. Only the process that runs the region loads its modules. */
 
+import { checkExportFolder, configuredExportFolders, EXPORT_FOLDERS } from '../cluster/exports/export-folders.ts'
 import { offerAddedServers } from '../engine/added-servers.ts'
 import type { EngineKind } from '../engine/engine.ts'
 import { ENGINES, engineNamed } from '../engine/engines.ts'
@@ -22,6 +23,17 @@ function pathVariableOf({ pathVariable }: EngineKind): string {
   throw new UsageError(`--engine-path needs ${able.join(' or ')}`)
 }
 
+/** The region reads them from its environment. @throws UserError */
+async function listExportFolders(given: readonly string[]): Promise<void> {
+  const folders = given.map(parsePath)
+  for (const folder of folders) {
+    if (folder.includes(',')) throw new UsageError(`--export-folder ${folder}: the path must not contain a comma`)
+    await checkExportFolder(folder)
+  }
+  if (folders.length > 0) process.env[EXPORT_FOLDERS] = folders.join(',')
+  configuredExportFolders()
+}
+
 export async function run(home: Home, { values }: Input<typeof definition>): Promise<number> {
   const memory = values['memory-mib']
   const memoryMib = memory === undefined ? undefined : Math.floor(parseNumber('--memory-mib', memory, MEMORY_RULE))
@@ -31,6 +43,7 @@ export async function run(home: Home, { values }: Input<typeof definition>): Pro
   const engine = engineNamed(values.engine)
   if (values['engine-path'] !== undefined) process.env[pathVariableOf(engine)] = parsePath(values['engine-path'])
   offerAddedServers(home.root)
+  await listExportFolders(values['export-folder'])
   const options: UpOptions = {
     home,
     demo: !values['no-demo'],

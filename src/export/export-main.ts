@@ -24,6 +24,8 @@ const PROGRESS_EVERY_MS = 500
 
 /** @returns the target, and the folder for the file that is being written */
 async function openTarget({ location, id, home, workFolder }: ExportOrder): Promise<readonly [ExportTarget, string]> {
+  rmSync(workFolder, { recursive: true, force: true })
+  mkdirSync(workFolder, { recursive: true, mode: 0o700 })
   if (isS3(location)) {
     const { S3Target } = await import('./s3-target.ts')
     const place = parseS3Location(location, process.env)
@@ -31,8 +33,9 @@ async function openTarget({ location, id, home, workFolder }: ExportOrder): Prom
   }
   const root = join(location, id)
   const isShared = statSync(location).dev === statSync(home).dev
-  // On the same file system, so that files can be moved.
-  return [new FolderTarget(root, isShared ? FREE_BYTES_MIN : 0), join(root, '.unfinished', '.work')]
+  const target = new FolderTarget(root, isShared ? FREE_BYTES_MIN : 0)
+  // Rows are not encrypted there, so they stay off the disk of the databases if possible.
+  return [target, (await target.openWorkFolder()) ?? workFolder]
 }
 
 /** Whether the same export may succeed later. */
@@ -49,11 +52,9 @@ async function run(given: ExportOrder): Promise<void> {
   const [target, workFolder] = await openTarget(given)
   const order = { ...given, workFolder }
   cleanUp = async () => {
-    rmSync(workFolder, { recursive: true, force: true })
+    rmSync(given.workFolder, { recursive: true, force: true })
     await target.cleanUp()
   }
-  rmSync(workFolder, { recursive: true, force: true })
-  mkdirSync(workFolder, { recursive: true, mode: 0o700 })
   let reportedMs = 0
   try {
     const reader = await engineNamed(order.engine).tableReader(order.runFolder, order.port)

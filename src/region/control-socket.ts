@@ -7,6 +7,7 @@ import { rmSync } from 'node:fs'
 import { createServer, type Server, type Socket } from 'node:net'
 import { createInterface } from 'node:readline'
 import type { MemberAccount } from '../cluster/accounts/member-accounts.ts'
+import type { ExportPermit } from '../cluster/exports/export-folders.ts'
 import type { ForeignPlace } from '../cluster/snapshots/snapshot-records.ts'
 import type { Home } from '../host/home.ts'
 import type { CopyCount } from '../protocol/group.ts'
@@ -14,6 +15,7 @@ import type { KeyType } from '../system/certificates.ts'
 import { connectLocally, isOurs, listenLocally, onLines } from '../system/local-stream.ts'
 import { messageOf, UserError } from '../system/user-error.ts'
 import type { PastServer } from './past-servers.ts'
+import type { RegionState } from './region.ts'
 import type { BacktrackRequest, BacktrackResult, BranchTtl, NewBranch, PastPoint } from './region-commands.ts'
 import type { RegionStatus } from './region-status.ts'
 import type { StoreRestore } from './store-restore.ts'
@@ -55,6 +57,8 @@ export interface Commands {
   /** Answers with the number of instances that have certificates of the authority now. */
   useAuthority: { argument: { readonly id: string }; result: number }
   removeAuthority: { argument: { readonly id: string }; result: null }
+  /** Lets the API accept this export, although its folder is not listed. */
+  permitExport: { argument: ExportPermit; result: null }
   createAccount: { argument: { readonly name: string }; result: MemberAccount }
   /** @see RegionAccounts.delete */
   deleteAccount: { argument: { readonly account: string }; result: MemberAccount }
@@ -77,6 +81,9 @@ export type Handlers = {
 /** Their connection stays open after the result, until the client ends. */
 const HELD: readonly string[] = ['openPast'] satisfies Command[]
 
+/** They change nothing, or wait for the end of the region. */
+const WHILE_STOPPING: readonly string[] = ['status', 'secretsKey', 'down'] satisfies Command[]
+
 /** Commands have only a few short arguments. */
 const COMMAND_CHARS_MAX = 10_000
 
@@ -87,7 +94,7 @@ const CLIENTS_MAX = 512
 /** A client that reads nothing any more is disconnected. */
 const UNREAD_BYTES_MAX = 16 << 20
 
-async function runCommand(socket: Socket, handlers: Handlers, line: string): Promise<void> {
+async function runCommand(socket: Socket, handlers: Handlers, line: string, state: RegionState): Promise<void> {
   const answer = (message: object): void => {
     if (socket.writableLength > UNREAD_BYTES_MAX) socket.destroy()
     else if (socket.writable) socket.write(`${JSON.stringify(message)}\n`)
@@ -97,6 +104,7 @@ async function runCommand(socket: Socket, handlers: Handlers, line: string): Pro
   try {
     const { command, ...argument } = JSON.parse(line) as { command: string }
     if (!Object.hasOwn(handlers, command)) throw new UserError(`the region does not know the command ${command}`)
+    if (state === 'stopping' && !WHILE_STOPPING.includes(command)) throw new UserError(STOPPING)
     const handler = handlers[command as Command] as (
       argument: object,
       say: Say,
@@ -110,7 +118,7 @@ async function runCommand(socket: Socket, handlers: Handlers, line: string): Pro
   socket.end()
 }
 
-function serve(socket: Socket, handlers: Handlers): void {
+function serve(socket: Socket, handlers: Handlers, state: () => RegionState): void {
   socket.on('error', () => socket.destroy())
   if (!isOurs(socket)) return
   const late = setTimeout(() => socket.destroy(), COMMAND_MS_MAX)
@@ -120,18 +128,26 @@ function serve(socket: Socket, handlers: Handlers): void {
     if (hasCommand) return
     hasCommand = true
     clearTimeout(late)
-    void runCommand(socket, handlers, line)
+    // The client reports that the region has ended.
+    if (state() === 'stopped') socket.end()
+    else void runCommand(socket, handlers, line, state())
   })
 }
 
 /** The caller holds the lock of the home: an existing socket belongs to a region that has ended, or is about to end. */
-export async function serveCommands(home: Home, handlers: Handlers): Promise<Server> {
+export async function serveCommands(
+  home: Home,
+  handlers: Handlers,
+  state: () => RegionState = () => 'running',
+): Promise<Server> {
   rmSync(home.socket, { force: true })
-  const server = createServer((socket) => serve(socket, handlers))
+  const server = createServer((socket) => serve(socket, handlers, state))
   server.maxConnections = CLIENTS_MAX
   await listenLocally(server, home.socket)
   return server
 }
+
+export const STOPPING = 'the region is stopping: wait until it has ended, and start it again with borealis up'
 
 export class NotRunning extends UserError {}
 

@@ -44,6 +44,9 @@ export function below(folder: string | ConfinedPath, ...paths: readonly string[]
 /** Confines a file to the folder that contains it. The folders above that one must be trusted. */
 export const inItsFolder = (path: string): ConfinedPath => below(dirname(path), basename(path))
 
+/** Trusts no folder of an absolute path. */
+export const fromRoot = (path: string): ConfinedPath => ({ folder: '/', names: path.split('/').filter(Boolean) })
+
 export const pathText = ({ folder, names }: ConfinedPath): string => join(folder, ...names)
 
 export const descriptorPath = (fd: number): string => `/proc/self/fd/${fd}`
@@ -184,6 +187,9 @@ export const moveEntry = (from: ConfinedPath, to: ConfinedPath): Promise<void> =
 /** Creates a symbolic link. */
 export const createLink = (target: string, path: ConfinedPath): Promise<void> =>
   withEntry(path, (entry) => symlink(target, entry))
+
+/** Creates a folder and the missing ones on the way to it. */
+export const makeFolders = (path: ConfinedPath, mode = 0o777): Promise<void> => withFolder(path, async () => {}, mode)
 
 /** Makes the entries of a folder durable. */
 export const syncFolder = (path: ConfinedPath): Promise<void> =>

@@ -41,12 +41,20 @@ const refusedWith = (
 
 const CLUSTER = { DBClusterIdentifier: '$CLUSTER' }
 const ADMINISTRATOR = { UserName: '$USER', PolicyArn: 'arn:aws:iam::aws:policy/AdministratorAccess' }
+/** The region's export folder is `$HOME/exports`. It contains `link`, which leads to the home. */
+const exportTo = (S3BucketName: string, S3Prefix = '') => ({
+  ...{ ExportTaskIdentifier: 'taken', SourceArn: '$CLUSTER_ARN', S3BucketName, S3Prefix, IamRoleArn: '', KmsKeyId: '' },
+})
 
 export const IAM_USER: readonly Action<Target>[] = [
   refusedWith('rds:DescribeDBClusters', 'rds:ModifyDBCluster', { ...CLUSTER, MasterUserPassword: 'now-it-is-known' }),
   refusedWith('rds:DescribeDBClusters', 'rds:DeleteDBCluster', { ...CLUSTER, SkipFinalSnapshot: true }),
   refusedWith('rds:ModifyDBCluster', 'rds:ModifyDBCluster', { ...CLUSTER, ManageMasterUserPassword: true }),
   refusedWith('rds:ModifyDBCluster', 'rds:AddTagsToResource', { ResourceName: '$CLUSTER_ARN', Tags: [{ Key: 'a' }] }),
+  refusedWith('rds:StartExportTask', 'rds:StartExportTask', exportTo('$HOME'), /--export-folder/),
+  refusedWith('rds:StartExportTask', 'rds:StartExportTask', exportTo('$HOME/exports', '..'), /--export-folder/),
+  refusedWith('rds:StartExportTask', 'rds:StartExportTask', exportTo('$HOME/exports-other'), /--export-folder/),
+  refusedWith('rds:StartExportTask', 'rds:StartExportTask', exportTo('$HOME/exports/link'), /follow no links/),
   refusedWith('iam:GetUser', 'iam:AttachUserPolicy', ADMINISTRATOR),
   refusedWith('iam:GetUser', 'iam:CreateAccessKey', { UserName: '$USER' }),
   refusedWith('kms:ListKeys', 'kms:CreateKey', {}),

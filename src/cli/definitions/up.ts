@@ -28,6 +28,12 @@ export const definition = {
       completes: ['1', '3', '6'],
     },
     listen: { value: 'ADDRESS:PORT', text: 'accept connections to the writer of `demo` there, too' },
+    'export-folder': {
+      value: 'FOLDER',
+      text: 'let users of the API export into this folder and below it; replaces `BOREALIS_EXPORT_FOLDERS`',
+      isRepeatable: true,
+      completes: 'path',
+    },
     'memory-mib': { value: 'N', text: 'memory of every engine, whatever its class', defaultText: 'by instance class' },
     set: { value: 'NAME=NUMBER', text: 'a setting of the storage nodes (docs/settings.md)', isRepeatable: true },
   },

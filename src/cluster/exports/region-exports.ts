@@ -4,9 +4,10 @@
  *
  * One export runs at a time. The others wait with their data fixed, but without a server.
  */
+
 import { randomInt } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
-import { openStore } from '../../backup/store-location.ts'
+import { isS3, openStore } from '../../backup/store-location.ts'
 import type { ExportResult } from '../../export/export-order.ts'
 import { ExportError, type ExportRun } from '../../host/export-process.ts'
 import { messageOf } from '../../system/user-error.ts'
@@ -23,6 +24,7 @@ import type { SnapshotCluster } from '../snapshots/snapshot.ts'
 import type { SnapshotRecord } from '../snapshots/snapshot-records.ts'
 import type { BranchPoint, ClusterRecord, InstanceRecord, RestoreSource } from '../store/cluster-records.ts'
 import type { ControlStore } from '../store/control-store.ts'
+import { configuredExportFolders, ExportFolders } from './export-folders.ts'
 import { exportLocation } from './export-location.ts'
 import {
   type ExportRecord,
@@ -126,6 +128,7 @@ function specOf(
 }
 
 export class RegionExports implements Exports {
+  readonly folders = new ExportFolders(configuredExportFolders())
   readonly #options: RegionExportsOptions
   #running: Promise<void> = Promise.resolve()
   #current: { readonly name: string; readonly abort: AbortController; progress: number } | undefined
@@ -169,8 +172,9 @@ export class RegionExports implements Exports {
   }
 
   /** Fails now, and not after the data was restored. */
-  async #checkTarget(name: string, location: string): Promise<void> {
+  async #checkTarget({ name, source }: NewExport, location: string): Promise<void> {
     try {
+      if (!isS3(location)) return await this.folders.check({ name, sourceArn: source.arn, folder: location })
       const store = await openStore(location)
       for await (const _ of store.list(`${name}/`)) throw new Error(`${location} has a folder ${name} already`)
     } catch (cause) {
@@ -182,7 +186,7 @@ export class RegionExports implements Exports {
     this.#checkNew(spec)
     const { snapshots, clusters, store, stores, storageKeys } = this.#options
     const location = exportLocation(spec.bucket, spec.prefix, stores.current)
-    await this.#checkTarget(spec.name, location)
+    await this.#checkTarget(spec, location)
     const { type, name } = spec.source
     const whole = { ...spec, location }
     if (type === 'cluster') {

@@ -1,8 +1,9 @@
 /** Tries the tables of `test/forbidden` with one version of each engine, and with every version under `--all`. */
 import assert from 'node:assert/strict'
-import { chmodSync, readFileSync } from 'node:fs'
+import { chmodSync, existsSync, globSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, describe, it, type TestContext } from 'node:test'
+import { waitForExport } from '../../../src/cli/api-progress.ts'
 import type { EngineKind } from '../../../src/engine/engine.ts'
 import { EngineError } from '../../../src/engine/engine-error.ts'
 import { ENGINES } from '../../../src/engine/engines.ts'
@@ -15,10 +16,13 @@ import { POSTGRES_MASTER } from '../../forbidden/postgres-master.ts'
 import { foreignUser } from '../../foreign-user.ts'
 import { whyNoMount } from '../../fuse-mounts.ts'
 import { MysqlClient } from '../../mysql-client.ts'
+import { readParquet } from '../../parquet-rows.ts'
 import { engineHome } from '../../postgres-instance.ts'
 import { RegionHome } from '../../region-home.ts'
+import { until } from '../../waiting.ts'
 
 const PATIENCE_MS = 120_000
+const UP_ARGUMENTS = ['--no-demo', '--memory-mib', '256', '--copies', '1']
 
 interface Session {
   query(statement: string): Promise<Rows>
@@ -83,10 +87,12 @@ async function install(engine: EngineKind, version: string): Promise<string | un
 describe('forbidden actions', { skip: whyNoMount() ?? false }, () => {
   let home: RegionHome
   before(async () => {
-    home = await RegionHome.make(['--no-demo', '--memory-mib', '256', '--copies', '1'])
+    home = await RegionHome.make(UP_ARGUMENTS)
     // The mode of a home that the region creates; that of a temporary folder would keep other accounts out by itself.
     chmodSync(home.root, 0o755)
-    await home.up()
+    mkdirSync(join(home.root, 'exports'))
+    symlinkSync(home.root, join(home.root, 'exports', 'link'))
+    await succeeds('up', '--detach', ...UP_ARGUMENTS, '--export-folder', join(home.root, 'exports'))
   })
   after(() => home?.[Symbol.asyncDispose]())
 
@@ -94,6 +100,30 @@ describe('forbidden actions', { skip: whyNoMount() ?? false }, () => {
     const { status, output } = await home.borealis(...args)
     assert.equal(status, 0, output)
   }
+
+  it('exports go into a listed folder through the API, and into any folder by the command, but never through links', async () => {
+    const at = (path: string): string => join(home.root, path)
+    await succeeds('cluster', 'create', 'source')
+    const client = await home.connect('source')
+    await client.query('CREATE TABLE numbers AS SELECT 7 AS n').finally(() => client.end())
+    for (const folder of ['unlisted', 'exports/daily']) mkdirSync(at(folder))
+    const linked = await home.borealis('export', 'source', '--to', at('exports/link/unlisted'))
+    assert.match(linked.output, /exports\/link must be a folder, not a link/)
+    await succeeds('export', 'source', '--to', at('unlisted'), '--name', 'Any')
+    const files = globSync(at('unlisted/any/postgres/public.numbers/1/*.parquet')).map((path) => readFileSync(path))
+    assert.deepEqual((await readParquet(files)).rows, [{ n: 7 }])
+    assert(!existsSync(at('unlisted/any/.unfinished')))
+    await home.api(async (rds) => {
+      const SourceArn = (await rds.describeExportTasks({ ExportTaskIdentifier: 'any' })).ExportTasks?.[0]?.SourceArn
+      const task = { ExportTaskIdentifier: 'listed', SourceArn, IamRoleArn: '', KmsKeyId: '' }
+      await assert.rejects(rds.startExportTask({ ...task, S3BucketName: at('unlisted') }), /--export-folder/)
+      await rds.startExportTask({ ...task, S3BucketName: at('exports'), S3Prefix: 'daily' })
+      await waitForExport(rds, 'listed')
+      await until('its temporary cluster is gone', async () => (await home.status()).clusters.length === 1, PATIENCE_MS)
+    })
+    assert(existsSync(at('exports/daily/listed/export_info_listed.json')))
+    await succeeds('cluster', 'delete', 'source')
+  })
 
   for (const engine of ENGINES)
     for (const version of TESTS_ALL ? engine.versions() : [engine.selectVersion()])

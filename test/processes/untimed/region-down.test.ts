@@ -6,8 +6,11 @@ import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { it } from 'node:test'
 import { enginesFolder } from '../../../src/engine/engines-folder.ts'
+import { homeAt } from '../../../src/host/home.ts'
+import { ask } from '../../../src/region/control-socket.ts'
 import { whyNoMount } from '../../fuse-mounts.ts'
 import { RegionHome } from '../../region-home.ts'
+import { beginRequest } from '../../unfinished-request.ts'
 import { until } from '../../waiting.ts'
 
 const skip = whyNoMount() ?? false
@@ -42,6 +45,25 @@ it('`down` leaves no process if the first cluster is being created', { skip }, a
   await home.up()
   const client = await home.connect()
   await client.end()
+})
+
+it('commands say so while the region stops', { skip }, async () => {
+  await using home = await RegionHome.make(['--no-demo', '--copies', '1'])
+  await home.up()
+  const { api } = await home.status()
+  // The region waits for this request.
+  using request = await beginRequest(`http://${api}`)
+  const down = home.down()
+  await until('the region stops', async () => (await home.status()).state === 'stopping')
+  assert.equal((await home.status()).api, api)
+  await assert.rejects(
+    home.api((rds) => rds.describeDBClusters({})),
+    /the region is stopping/,
+  )
+  for (const command of ['ready', 'published'] as const)
+    await assert.rejects(ask(homeAt(home.root), command, {}), /the region is stopping/)
+  request[Symbol.dispose]()
+  assert.match(await down, /stopped/)
 })
 
 it('`up` reports a missing engine and exits', { skip }, async () => {
