@@ -3,7 +3,7 @@
  * index, the downloads and the list of installed packages are in folders of our own. No root is needed. `apt-get` verifies the
  * signature of the index and the hash of each package. Scripts of packages are not run.
  */
-import { mkdir, readdir, rm, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { EngineError } from '../engine-error.ts'
 import { type ProgramEnd, runProgram } from '../program.ts'
@@ -120,8 +120,9 @@ export class PackageClient {
     return client
   }
 
-  async #run(program: string, args: readonly string[]): Promise<string> {
+  async #run(program: string, args: readonly string[], folder = this.#folder): Promise<string> {
     const end = await runProgram(program, args, {
+      folder,
       environment: { ...process.env, APT_CONFIG: join(this.#folder, 'apt.conf'), LC_ALL: 'C' },
       deadlineMs: DOWNLOAD_DEADLINE_MS,
     })
@@ -133,6 +134,34 @@ export class PackageClient {
   async findPackages(prefix: string): Promise<readonly string[]> {
     const names = await this.#run('apt-cache', ['pkgnames', prefix])
     return names.split('\n').filter(Boolean).sort()
+  }
+
+  /** Whether a package is in the folder. */
+  has(name: string): boolean {
+    return packageNames(this.#installed).includes(name)
+  }
+
+  /** Lets `install` take an installed package for the latest version, on which other packages depend. */
+  async assumeLatest(name: string): Promise<void> {
+    const latest = /^Version: .*$/m.exec(await this.#run('apt-cache', ['show', '--no-all-versions', name]))?.[0]
+    if (latest === undefined) return
+    const path = join(this.#folder, 'state', 'status')
+    const entries = (await readFile(path, 'utf8')).split('\n\n')
+    const changed = entries.map((entry) =>
+      packageNames(entry).includes(name)
+        ? entry.replace(/^Version: .*$/m, latest)
+        : entry.replaceAll(` ${name} (= `, ` ${name} (>= `),
+    )
+    await writeFile(path, changed.join('\n\n'))
+  }
+
+  /** Unpacks packages without what they depend on. They do not count as installed. @see install */
+  async unpackAlone(names: readonly string[], prefix: string, unused: readonly string[]): Promise<void> {
+    if (names.length === 0) return
+    const folder = await mkdtemp(join(this.#folder, 'alone-'))
+    await this.#run('apt-get', ['--quiet', 'download', ...names], folder)
+    for (const name of await readdir(folder))
+      await this.#unpack(join(folder, name), prefix, [...UNUSED_FILES, ...unused])
   }
 
   /**

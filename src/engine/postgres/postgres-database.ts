@@ -28,7 +28,7 @@ import {
 } from './files/data-directory.ts'
 import { prepareTemporaryFiles } from './files/temporary-files-folder.ts'
 import { hasUnloggedRelations } from './files/unlogged-relations.ts'
-import { installPostgres } from './installation/binaries.ts'
+import { completeInstallation, installPostgres, type PostgresBinaries } from './installation/binaries.ts'
 import { ensureTemplate } from './installation/template.ts'
 import type { Configuration, Primary } from './parameters/configuration.ts'
 import { type DataNeed, readDataNeeds, withDataNeeds } from './parameters/data-needs.ts'
@@ -154,7 +154,16 @@ export class PostgresDatabase implements DatabaseEngine {
     const server = new PostgresServer({ ...place, onPlan }, (state) => database.#changedState(state))
     const tried = await openTriedParameters(instance, place, (error) => events.onError('testing parameters', error))
     const database = new PostgresDatabase(instance, events, { server, tried, temporaryBytesMax, carried })
+    if (!instance.isPast)
+      database.#addExtensions(binaries).catch((error: unknown) => events.onError('adding extensions', error))
     return database
+  }
+
+  /** Runs in the background, as a start must not wait for a download. If it fails, the next start tries again. */
+  async #addExtensions(binaries: PostgresBinaries): Promise<void> {
+    if (!(await completeInstallation(binaries))) return
+    await this.#server.readExtensions()
+    await this.#reconfigure()
   }
 
   get state(): EngineState {

@@ -8,8 +8,9 @@ import { enginesFolder } from '../../engines-folder.ts'
 import { makeTemporaryFolder } from '../../installation-folder.ts'
 import { checkReachable } from '../../reachable-paths.ts'
 import { availableVersions, avoidDebianBuilds, type PostgresVersion, selectVersion } from '../versions.ts'
-import { installDebianBuild, programFolder } from './debian-build.ts'
+import { completeDebianBuild, hasAllExtensions, installDebianBuild } from './debian-build.ts'
 import { trustExtensions } from './extensions.ts'
+import { programFolder, updateLaunchers } from './launchers.ts'
 import { installNpmBuild } from './npm-build.ts'
 import { addOwnExtensions } from './own-extensions.ts'
 
@@ -99,8 +100,19 @@ export async function installPostgres(
   const folder = installationFolder(home, version)
   const binaries = binariesIn(folder, version)
   if (!existsSync(binaries.postgres)) await install(version, folder)
+  if (version.packages.from === 'debian') await updateLaunchers(folder, version)
   await trustExtensions(binaries.extensions)
   await addOwnExtensions(home, version.major, binaries)
   await checkReachable([binaries.postgres], account)
   return binaries
+}
+
+/**
+ * Downloads the extensions that an installation by an earlier version of Borealis lacks. Servers may run meanwhile.
+ * @returns whether there are new ones @throws EngineError
+ */
+export async function completeInstallation({ version, folder }: PostgresBinaries): Promise<boolean> {
+  if (version.packages.from !== 'debian' || hasAllExtensions(folder)) return false
+  await completeDebianBuild(version, folder)
+  return true
 }

@@ -7,7 +7,8 @@ import { enginesFolder } from '../../engines-folder.ts'
 import { makeTemporaryFolder } from '../../installation-folder.ts'
 import { runProgram } from '../../program.ts'
 import { availableVersions, type PostgresVersion, selectVersion } from '../versions.ts'
-import { installDebianClient, programFolder } from './debian-build.ts'
+import { installDebianClient } from './debian-build.ts'
+import { programFolder } from './launchers.ts'
 
 const VERSION_DEADLINE_MS = 10_000
 

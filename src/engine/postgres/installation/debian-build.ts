@@ -2,8 +2,9 @@
  * Installs Debian's build of PostgreSQL with its libraries, extensions and locales into a folder of the home. The host may be
  * another release or another distribution, as the programs use the dynamic loader and the libraries in this folder.
  */
-import { chmod, link, mkdir, readdir, readFile, realpath, rename, rm, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { existsSync } from 'node:fs'
+import { glob, link, mkdir, readdir, readFile, realpath, rename, rm, symlink, writeFile } from 'node:fs/promises'
+import { dirname, join, relative } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { type FolderLock, lockFolder } from '../../../system/folder-lock.ts'
 import { SystemError } from '../../../system/system-error.ts'
@@ -11,30 +12,32 @@ import { EngineError } from '../../engine-error.ts'
 import { makeTemporaryFolder, moveIntoPlace } from '../../installation-folder.ts'
 import { PackageClient, packageNames } from '../../packages/package-client.ts'
 import { debianSource, HOST_REPOSITORIES, hasDebianKeys, hostRepositories } from '../../packages/package-source.ts'
-import { PrivatePrograms } from '../../packages/private-programs.ts'
 import { runProgram } from '../../program.ts'
 import type { PostgresVersion } from '../versions.ts'
-import { EXTENSION_PACKAGES, LATER_PACKAGES } from './extension-packages.ts'
+import { EXTENSION_PACKAGES, LATER_PACKAGES, type LaterPackage, packageName } from './extension-packages.ts'
 import { requestPackage } from './extension-scripts.ts'
+import { adaptExtensions } from './extensions.ts'
+import { addLaunchers, LOCALES, programFolder } from './launchers.ts'
 
 /** Needed by scripts that are not run, or by the compiler for queries, which takes 35 MB and is off in Aurora as well. */
 const OMITTED_PACKAGES = [
   ...['adduser', 'debconf', 'libllvm14', 'libllvm19', 'netbase', 'openssl', 'passwd', 'perl', 'perl-base'],
   ...['postgresql-client-common', 'postgresql-common', 'postgresql-common-dev', 'procps', 'python3'],
   ...['python3-psycopg2', 'readline-common', 'sensible-utils', 'ssl-cert', 'tzdata'],
+  'default-libmysqlclient-dev',
 ]
 
 const UNUSED_FILES = [
   ...['*/bitcode', '*/llvmjit*', '*--unpackaged*', './usr/bin/*', './usr/include', './usr/sbin/*', './etc', './var'],
+  '*/pglogical_create_subscriber',
 ]
 
 /** dpkg's list of what is in the folder. */
 const PACKAGE_LIST = 'installed-packages'
-const LOCALES = 'usr/lib/locale'
+/** Marks an installation with all extensions. Change the number when `extension-packages.ts` has more. */
+const COMPLETE = 'extensions-2'
 
 const DEBIAN_KEYS_PACKAGE = 'debian-archive-keyring'
-
-export const programFolder = ({ major }: PostgresVersion): string => `usr/lib/postgresql/${major}/bin`
 
 /** Other distributions than Debian have Debian's keys in a package, which is signed by keys that the host already trusts. */
 async function debianKeys(temporary: string): Promise<string | undefined> {
@@ -45,50 +48,6 @@ async function debianKeys(temporary: string): Promise<string | undefined> {
   const client = await PackageClient.open({ folder: index, source: HOST_REPOSITORIES, omitted: [] })
   await client.install([DEBIAN_KEYS_PACKAGE], folder)
   return join(folder, 'usr/share/keyrings', `${DEBIAN_KEYS_PACKAGE}.gpg`)
-}
-
-/** The server shows what a process does in place of its path, which must be long enough for the name of an instance. */
-const TITLE_ROOM = './'.repeat(80)
-
-const SERVER_PROGRAMS = ['initdb', 'postgres']
-/** Client programs use the locales and settings of the user. */
-const SERVER_ENVIRONMENT = `export LOCPATH="$root/${LOCALES}" OPENSSL_CONF=/dev/null
-export PROJ_DATA="$root/usr/share/proj" GDAL_DATA="$root/usr/share/gdal"
-`
-
-/**
- * PostgreSQL's programs start each other by their paths, and find their other files from there. So each path is a script that
- * starts the program with the loader, the libraries and the data of this installation.
- */
-const launcher = (name: string, loader: string, libraries: readonly string[]): string => `#!/bin/sh
-root=\${0%/usr/lib/postgresql/*}
-bin=\${0%/*}
-${SERVER_PROGRAMS.includes(name) ? SERVER_ENVIRONMENT : ''}exec "$root/${loader}" --inhibit-cache --library-path "${libraries.map((each) => `$root/${each}`).join(':')}" \\
-  --argv0 "$bin/${name === 'postgres' ? TITLE_ROOM : ''}${name}" "$bin/../programs/${name}" "$@"
-`
-
-/** The program that PostgreSQL asks for the names of locales when a database is created: the host's would list others. */
-const LOCALE_PROGRAM = `#!/bin/sh
-ls "$LOCPATH"
-`
-
-/** Folders of libraries to which scripts of their packages would make links. */
-const ALTERNATIVES = ['blas', 'lapack']
-
-async function addLaunchers(prefix: string, version: PostgresVersion): Promise<void> {
-  const folder = join(prefix, programFolder(version))
-  await rename(folder, join(folder, '..', 'programs'))
-  await mkdir(folder)
-  const { loader, libraries } = new PrivatePrograms(prefix).relativePaths
-  const more = [...libraries.flatMap((each) => ALTERNATIVES.map((name) => join(each, name))), 'usr/lib']
-  // The loader does not look again into a folder that was missing when the server started.
-  for (const each of more) await mkdir(join(prefix, each), { recursive: true })
-  const names = await readdir(join(folder, '..', 'programs'))
-  const scripts = names.map((name) => [name, launcher(name, loader, [...libraries, ...more])] as const)
-  for (const [name, content] of [...scripts, ['locale', LOCALE_PROGRAM] as const]) {
-    await writeFile(join(folder, name), content)
-    await chmod(join(folder, name), 0o755)
-  }
 }
 
 /** Languages whose locales are kept: all would take 150 MB more, as many have their own order of characters. */
@@ -134,7 +93,7 @@ async function renameControlFiles(prefix: string, version: PostgresVersion): Pro
 async function addPackageRequests(prefix: string, version: PostgresVersion): Promise<void> {
   const folder = extensionFolder(prefix, version)
   const files = await readdir(folder)
-  for (const [name, extensions] of Object.entries(LATER_PACKAGES)) {
+  for (const [name, { extensions }] of Object.entries(LATER_PACKAGES)) {
     const scripts = files.filter((file) => {
       const [extension = '', , to] = file.split('--')
       return extensions.includes(extension) && to === undefined && file.endsWith('.sql')
@@ -144,6 +103,30 @@ async function addPackageRequests(prefix: string, version: PostgresVersion): Pro
       await writeFile(path, requestPackage(name) + (await readFile(path, 'utf8')))
     }
   }
+}
+
+async function prepareScripts(prefix: string, version: PostgresVersion): Promise<void> {
+  await renameControlFiles(prefix, version)
+  await addPackageRequests(prefix, version)
+}
+
+/**
+ * Installs the extensions that the suite has, and of later packages only the scripts.
+ * @param base further packages @returns the list of installed packages
+ */
+async function installExtensions(
+  client: PackageClient,
+  { major }: PostgresVersion,
+  prefix: string,
+  base: readonly string[] = [],
+): Promise<string> {
+  const available = await client.findPackages('postgresql-')
+  const exists = (name: string): boolean => available.includes(name)
+  const missing = EXTENSION_PACKAGES.map((name) => `postgresql-${major}-${name}`).filter((name) => !client.has(name))
+  const installed = await client.install([...base, ...missing.filter(exists)], prefix, UNUSED_FILES)
+  const withScripts = Object.values(LATER_PACKAGES).flatMap((each) => (each.hasScripts ? packageName(each, major) : []))
+  await client.unpackAlone(withScripts.filter(exists), prefix, [...UNUSED_FILES, './usr/lib'])
+  return installed
 }
 
 /** @returns versions of the libraries that define the order of text: `libc6 2.41, libicu76 76.1` */
@@ -182,18 +165,15 @@ async function openPackages(
 export async function installDebianBuild(version: PostgresVersion, temporary: string, folder: string): Promise<void> {
   const { major } = version
   const client = await openPackages(version, temporary)
-  const available = await client.findPackages(`postgresql-${major}-`)
-  const extensions = EXTENSION_PACKAGES.map((name) => `postgresql-${major}-${name}`)
   // The locale C.UTF-8 is in `libc-bin`.
   const base = [`postgresql-${major}`, 'locales-all', 'libc-bin']
-  const wanted = [...base, ...extensions.filter((name) => available.includes(name))]
   const prefix = join(temporary, 'prefix')
-  const installed = await client.install(wanted, prefix, UNUSED_FILES)
+  const installed = await installExtensions(client, version, prefix, base)
   await writeFile(join(prefix, PACKAGE_LIST), installed)
   await addLaunchers(prefix, version)
   await selectLocales(prefix)
-  await renameControlFiles(prefix, version)
-  await addPackageRequests(prefix, version)
+  await prepareScripts(prefix, version)
+  await writeFile(join(prefix, COMPLETE), '')
   await checkRelease(prefix, version, 'postgres')
   await moveIntoPlace(prefix, folder)
 }
@@ -230,36 +210,85 @@ async function waitForLock(path: string): Promise<FolderLock> {
   }
 }
 
-/**
- * Adds packages to an installation, which may be in use.
- * @param folder `PostgresBinaries.folder` @param names as in `LATER_PACKAGES` @throws EngineError
- */
-export async function addDebianPackages(
-  version: PostgresVersion,
-  folder: string,
-  names: readonly string[],
-): Promise<void> {
-  const list = join(folder, PACKAGE_LIST)
-  const findMissing = async (): Promise<readonly string[]> => {
-    const installed = packageNames(await readFile(list, 'utf8'))
-    return names.map((name) => `postgresql-${version.major}-${name}`).filter((name) => !installed.includes(name))
+/** Creates the links of a package among its files. */
+async function addLinks(prefix: string, { links = {} }: LaterPackage): Promise<void> {
+  for (const [path, pattern] of Object.entries(links)) {
+    const [target] = await Array.fromAsync(glob(pattern, { cwd: prefix }))
+    if (target === undefined) throw new EngineError('NotInstalled', `packages cannot be added: ${pattern} is missing`)
+    await mkdir(dirname(join(prefix, path)), { recursive: true })
+    await rm(join(prefix, path), { force: true })
+    await symlink(relative(dirname(path), target), join(prefix, path))
   }
-  if ((await findMissing()).length === 0) return
+}
+
+interface Addition {
+  /** @param installed the names of packages */
+  isNeeded(installed: readonly string[]): boolean
+  /** Puts the files into `added`, which has the place of `/`. @returns the new list of packages */
+  prepare(client: PackageClient, added: string): Promise<string>
+  /** Packages whose links are created. */
+  readonly linked?: readonly LaterPackage[]
+  /** A file that is created last. */
+  readonly mark?: string
+}
+
+/** Adds files to an installation, which may be in use. An addition that was interrupted is repeated by the next call. */
+async function extendInstallation(version: PostgresVersion, folder: string, addition: Addition): Promise<void> {
+  const list = join(folder, PACKAGE_LIST)
+  const isNeeded = async (): Promise<boolean> => addition.isNeeded(packageNames(await readFile(list, 'utf8')))
+  if (!(await isNeeded())) return
   const lock = await waitForLock(join(folder, 'lock'))
   const temporary = await makeTemporaryFolder(folder)
   try {
-    const missing = await findMissing()
-    if (missing.length === 0) return
+    if (!(await isNeeded())) return
     const client = await openPackages(version, temporary, await readFile(list, 'utf8'))
+    // Languages depend on the exact release of the server, but work with others of the same major version.
+    await client.assumeLatest(`postgresql-${version.major}`)
     const added = join(temporary, 'added')
-    const installed = await client.install(missing, added, UNUSED_FILES)
-    // After a power cut, listed packages must have their content.
-    await runProgram('sync', ['-f', added], { deadlineMs: COPY_DEADLINE_MS })
+    const installed = await addition.prepare(client, added)
     await linkFiles(added, folder)
-    await writeFile(`${list}.new`, installed, { mode: 0o644 })
+    for (const each of addition.linked ?? []) await addLinks(folder, each)
+    // After a power cut, listed packages must have their content.
+    await runProgram('sync', ['-f', folder], { deadlineMs: COPY_DEADLINE_MS })
+    await writeFile(`${list}.new`, installed, { mode: 0o644, flush: true })
     await rename(`${list}.new`, list)
+    if (addition.mark !== undefined) await writeFile(join(folder, addition.mark), '')
   } finally {
     lock.release()
     await rm(temporary, { recursive: true, force: true })
   }
+}
+
+/** @param folder `PostgresBinaries.folder` @param names keys of `LATER_PACKAGES` @throws EngineError */
+export function addDebianPackages(version: PostgresVersion, folder: string, names: readonly string[]): Promise<void> {
+  const wanted = names.flatMap((name) => LATER_PACKAGES[name] ?? [])
+  const packages = wanted.map((each) => packageName(each, version.major))
+  return extendInstallation(version, folder, {
+    isNeeded: (installed) => packages.some((name) => !installed.includes(name)),
+    async prepare(client, added) {
+      const libraries = wanted.flatMap((each) => each.libraries ?? [])
+      // The installation has these scripts already, with additions.
+      const scripts = wanted.flatMap(({ hasScripts }) => (hasScripts ? ['./usr/share/postgresql/*/extension'] : []))
+      return client.install([...packages, ...libraries], added, [...UNUSED_FILES, ...scripts])
+    },
+    linked: wanted,
+  })
+}
+
+/** Whether an installation has all extensions that a new one would get. */
+export const hasAllExtensions = (folder: string): boolean => existsSync(join(folder, COMPLETE))
+
+/** Adds the extensions that an installation by an earlier version of Borealis lacks. @throws EngineError */
+export async function completeDebianBuild(version: PostgresVersion, folder: string): Promise<void> {
+  await extendInstallation(version, folder, {
+    isNeeded: () => !hasAllExtensions(folder),
+    async prepare(client, added) {
+      const installed = await installExtensions(client, version, added)
+      await mkdir(extensionFolder(added, version), { recursive: true })
+      await prepareScripts(added, version)
+      await adaptExtensions(extensionFolder(added, version), extensionFolder(folder, version))
+      return installed
+    },
+    mark: COMPLETE,
+  })
 }

@@ -10,7 +10,7 @@ const ROLE = 'rds_superuser'
  * The user chooses the schema that comes first in `search_path`, so it must not be there while these statements run.
  * @param body of a block in PL/pgSQL
  */
-const safeBlock = (body: string, declarations = ''): string => `
+export const safeBlock = (body: string, declarations = ''): string => `
 DO $borealis$
 DECLARE
   path text := pg_catalog.current_setting('search_path');
@@ -24,7 +24,7 @@ $borealis$;
 `
 
 /** For statements that need Aurora's roles. */
-const block = (body: string, declarations = ''): string =>
+export const block = (body: string, declarations = ''): string =>
   safeBlock(
     `
   IF to_regrole('${ROLE}') IS NOT NULL THEN

@@ -16,14 +16,23 @@ import {
   giveTables,
   grantObjects,
   REQUIRE_MEMBERSHIP,
+  requestPackage,
   SHARE_CRON_TABLES,
   SHARE_REPACK_TABLES,
 } from './extension-scripts.ts'
+import {
+  SHARE_MYSQL_WRAPPER,
+  SHARE_PGLOGICAL_PROVIDER,
+  SHARE_TDS_WRAPPER,
+  TAKE_PGLOGICAL_SCHEMA,
+} from './restricted-extensions.ts'
 
 /** What is added to the script of an extension. */
 interface Additions {
   readonly first?: string
   readonly last?: string
+  /** Whether earlier versions cannot be created, as they are not safe without `last`. */
+  readonly isLatestOnly?: boolean
 }
 
 const NOTHING: Additions = {}
@@ -65,6 +74,7 @@ const MADE_TRUSTED: Readonly<Record<string, Additions>> = {
   hll: MEMBERS_ONLY,
   hypopg: MEMBERS_ONLY,
   ip4r: MEMBERS_ONLY,
+  mysql_fdw: { ...MEMBERS_ONLY, last: SHARE_MYSQL_WRAPPER },
   // Its functions for files only use folders that a superuser has listed.
   orafce: MEMBERS_ONLY,
   pg_cron: { ...MEMBERS_ONLY, last: SHARE_CRON_TABLES },
@@ -74,6 +84,8 @@ const MADE_TRUSTED: Readonly<Record<string, Additions>> = {
   pg_repack: { ...MEMBERS_ONLY, last: SHARE_REPACK_TABLES },
   pg_similarity: MEMBERS_ONLY,
   pgaudit: MEMBERS_ONLY,
+  pglogical: { first: REQUIRE_MEMBERSHIP + TAKE_PGLOGICAL_SCHEMA, last: SHARE_PGLOGICAL_PROVIDER, isLatestOnly: true },
+  pgrouting: MEMBERS_ONLY,
   plpgsql_check: MEMBERS_ONLY,
   postgis: { ...MEMBERS_ONLY, last: giveTables('postgis') },
   postgis_raster: MEMBERS_ONLY,
@@ -81,14 +93,22 @@ const MADE_TRUSTED: Readonly<Record<string, Additions>> = {
   prefix: MEMBERS_ONLY,
   roaringbitmap: MEMBERS_ONLY,
   rum: MEMBERS_ONLY,
+  tds_fdw: { ...MEMBERS_ONLY, last: SHARE_TDS_WRAPPER },
   vector: MEMBERS_ONLY,
 }
 
 /** In the control files of extensions whose scripts run as the user who creates them. */
 const FOR_USERS = /^superuser\s*=\s*false/m
 
-/** Languages whose interpreters are not installed, and extensions for them. */
-const WITHOUT_INTERPRETER = /(?:plperl|plpython3|pltcl)u?\.control$/
+/** Control files of languages with interpreters, and of extensions for them. */
+const LANGUAGE = /(plperl|plpython3|pltcl)u?\.control$/
+
+/** Only Debian's builds can get an interpreter: the script of the language requests it. @param control matches `LANGUAGE` */
+async function hasInterpreter(folder: string, control: string): Promise<boolean> {
+  const language = LANGUAGE.exec(control)?.[1] ?? ''
+  const script = join(folder, `${language}--1.0.sql`)
+  return existsSync(script) && (await readFile(script, 'utf8')).includes(requestPackage(language))
+}
 
 /** Replaces a file atomically, as an engine may be reading it. */
 async function replace(path: string, text: string): Promise<void> {
@@ -118,16 +138,15 @@ const MARK = 'borealis-6'
 const isCreatable = (control: string): boolean => /^trusted\s*=\s*true/m.test(control) || FOR_USERS.test(control)
 
 /**
- * Changes the files of an installation once, and adds AWS's extensions. Removes the control files of extensions that no user can
- * create, so that `pg_available_extensions` does not list them. @param folder `PostgresBinaries.extensions`
+ * Changes the files of extensions. Removes the control files of those that no user can create, so that `pg_available_extensions` does
+ * not list them.
+ * @param installation `PostgresBinaries.extensions`, which is `folder` or will get its files
  */
-export async function trustExtensions(folder: string): Promise<void> {
-  await writeAwsExtensions(folder)
-  if (existsSync(join(folder, MARK))) return
+export async function adaptExtensions(folder: string, installation = folder): Promise<void> {
   const files = await readdir(folder)
-  for (const name of files.filter((each) => WITHOUT_INTERPRETER.test(each)))
-    await rm(join(folder, name), { force: true })
-  for (const [name, { first, last }] of Object.entries(MADE_TRUSTED)) {
+  for (const name of files.filter((each) => LANGUAGE.test(each)))
+    if (!(await hasInterpreter(folder, name))) await rm(join(folder, name), { force: true })
+  for (const [name, { first, last, isLatestOnly = false }] of Object.entries(MADE_TRUSTED)) {
     const control = `${name}.control`
     if (!files.includes(control)) continue
     const settings = await readFile(join(folder, control), 'utf8')
@@ -136,6 +155,10 @@ export async function trustExtensions(folder: string): Promise<void> {
     const scripts = files.filter((file) => file.startsWith(`${name}--`) && file.endsWith('.sql'))
     for (const script of scripts) {
       const [, from, to] = script.slice(0, -'.sql'.length).split('--')
+      if (isLatestOnly && to === undefined && from !== version) {
+        await rm(join(folder, script), { force: true })
+        continue
+      }
       // Several scripts may be needed to reach a version: one that creates the extension, and updates.
       const additions = {
         ...(to === undefined && first !== undefined ? { first } : {}),
@@ -145,14 +168,21 @@ export async function trustExtensions(folder: string): Promise<void> {
     }
     await extend(join(folder, control), { last: 'trusted = true\n' })
   }
-  if (files.includes('pg_hint_plan.control'))
-    for (const name of files.filter((file) => file.endsWith('.sql')))
+  if (existsSync(join(installation, 'pg_hint_plan.control')))
+    for (const name of (await readdir(folder)).filter((file) => file.endsWith('.sql')))
       await extend(join(folder, name), { first: SCRIPT_SETTINGS })
   const created = await creatableExtensions(folder)
   const hidden = (await readdir(folder)).filter(
     (name) => name.endsWith('.control') && !created.includes(name.slice(0, -'.control'.length)),
   )
   for (const name of hidden) await rm(join(folder, name), { force: true })
+}
+
+/** Changes the files of an installation once, and adds AWS's extensions. @param folder `PostgresBinaries.extensions` */
+export async function trustExtensions(folder: string): Promise<void> {
+  await writeAwsExtensions(folder)
+  if (existsSync(join(folder, MARK))) return
+  await adaptExtensions(folder)
   await writeFile(join(folder, MARK), '')
 }
 

@@ -2,9 +2,8 @@
  * Keeps parameters at the values without which PostgreSQL refuses the data of a writer. A clone or a restored cluster has the slots
  * and prepared transactions of its source, but may have another parameter group.
  */
-import { readdir, readFile } from 'node:fs/promises'
-import { join } from 'node:path'
-import { CONTROL_FILE } from '../files/data-directory-names.ts'
+import { below, listNames } from '../../../system/confined-files.ts'
+import { readControlFile } from '../files/data-directory.ts'
 import { storedSlots } from '../files/replication-slots.ts'
 import { DEFAULT_SLOTS, primarySettings } from './primary-settings.ts'
 import type { AcceptedParameters } from './tried-parameters.ts'
@@ -23,8 +22,8 @@ export interface DataNeed {
 export async function readDataNeeds(directory: string): Promise<readonly DataNeed[]> {
   const slots = await storedSlots(directory)
   const logical = slots.filter(({ isLogical }) => isLogical).map(({ name }) => name)
-  const prepared = (await readdir(join(directory, 'pg_twophase'))).length
-  const limits = primarySettings(await readFile(join(directory, CONTROL_FILE)))
+  const prepared = (await listNames(below(directory, 'pg_twophase'))).length
+  const limits = primarySettings(await readControlFile(directory))
   return [
     {
       name: 'wal_level',

@@ -88,6 +88,23 @@ const PG_CRON = [
   }),
 ]
 
+/** They only concern subscriptions, but configurations for providers often have them. */
+const PGLOGICAL = [
+  parameter('pglogical.batch_inserts', 'Batch inserts if possible.', { ...ON, context: 'postmaster' }),
+  parameter('pglogical.conflict_log_level', 'Sets the log level of resolved conflicts.', {
+    type: 'enum',
+    choices: LOG_LEVELS,
+    defaultValue: 'log',
+  }),
+  parameter('pglogical.conflict_resolution', 'Sets the method that resolves conflicts.', {
+    type: 'enum',
+    choices: ['error', 'apply_remote', 'keep_local', 'last_update_wins', 'first_update_wins'],
+    defaultValue: 'apply_remote',
+  }),
+  parameter('pglogical.synchronous_commit', 'Applied changes wait for the disk.', { ...OFF, context: 'postmaster' }),
+  parameter('pglogical.use_spi', 'Applies changes with SQL statements.', { ...OFF, context: 'postmaster' }),
+]
+
 /** A setting of AWS's extension in SQL, which PostgreSQL does not define. */
 const AWS_LAMBDA = [
   parameter('aws_lambda.request_timeout_ms', 'Maximum time that aws_lambda.invoke waits for a function.', {
@@ -132,7 +149,13 @@ const APG_PLAN_MGMT = [
   }),
 ]
 
-const EXTENSION_PARAMETERS: readonly EngineParameter[] = [...PG_STAT_STATEMENTS, ...PGAUDIT, ...PG_CRON, ...AWS_LAMBDA]
+const EXTENSION_PARAMETERS: readonly EngineParameter[] = [
+  ...PG_STAT_STATEMENTS,
+  ...PGAUDIT,
+  ...PG_CRON,
+  ...PGLOGICAL,
+  ...AWS_LAMBDA,
+]
 
 /** @param engine the parameters that the engine has reported, which take precedence */
 export function withExtensionParameters(engine: readonly EngineParameter[], major: number): readonly EngineParameter[] {

@@ -9,7 +9,7 @@ import { engineParameters } from './parameter-catalog.ts'
 
 const PARAMETER = 'output_plugin_libraries'
 /** Plugins in packages of their own. */
-const PACKAGED = ['wal2json']
+const PACKAGED = ['pglogical_output', 'wal2json']
 
 /** @returns the value of `output_plugin_libraries`; undefined: its default is enough, or an earlier release does not know it */
 export async function outputPluginLibraries(binaries: PostgresBinaries): Promise<string | undefined> {

@@ -8,7 +8,7 @@ import type { PostgresBinaries } from '../installation/binaries.ts'
 import { availableVersions } from '../versions.ts'
 
 /** In Debian's packages. */
-const LIBRARIES_OF_EXTENSIONS: readonly string[] = ['pg_cron', 'pg_hint_plan', 'pg_partman_bgw', 'pgaudit']
+const LIBRARIES_OF_EXTENSIONS: readonly string[] = ['pg_cron', 'pg_hint_plan', 'pg_partman_bgw', 'pgaudit', 'pglogical']
 
 export const PRELOAD_LIBRARIES: readonly string[] = [
   'auto_explain',

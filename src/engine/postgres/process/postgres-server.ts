@@ -216,8 +216,7 @@ export class PostgresServer {
     const dataDirectory = await resolveFolder(below(this.#options.dataDirectory))
     await clearStalePid(dataDirectory)
     this.#walFileBytes = await walFileBytesOf(dataDirectory)
-    this.#extensions = await creatableExtensions(binaries.extensions)
-    this.#outputPlugins = await outputPluginLibraries(binaries)
+    await this.readExtensions()
     this.#startParameters = configuration.parameters
     this.#newLibraries = configuration.primary === undefined ? await this.#findNewLibraries() : undefined
     await this.#writeConfiguration(configuration)
@@ -244,6 +243,13 @@ export class PostgresServer {
       settings: isPromoted ? promotionSettings(binaries.version.major) : {},
     })
     return { postmaster, promotion: isPromoted ? new Promotion(dataDirectory, postmaster) : undefined }
+  }
+
+  /** Finds the installed extensions and plugins, which the next configuration lists. */
+  async readExtensions(): Promise<void> {
+    const { binaries } = this.#options
+    this.#extensions = await creatableExtensions(binaries.extensions)
+    this.#outputPlugins = await outputPluginLibraries(binaries)
   }
 
   #settingsOptions({ memoryBytes, sortBytesMax, slotWalBytesMax, primary }: Configuration): SettingsOptions {

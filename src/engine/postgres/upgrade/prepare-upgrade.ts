@@ -1,7 +1,7 @@
 /** Prepares an upgrade to another major version while the database is used. */
 import type { Account } from '../../../system/account.ts'
 import type { VersionChange } from '../../engine.ts'
-import { installPostgres } from '../installation/binaries.ts'
+import { completeInstallation, installPostgres } from '../installation/binaries.ts'
 import { addDebianPackages } from '../installation/debian-build.ts'
 import { ensureTemplate } from '../installation/template.ts'
 import type { SessionAddress } from '../sql/session.ts'
@@ -18,6 +18,8 @@ export async function prepareUpgrade(
 ): Promise<void> {
   const target = await installPostgres(home, selectVersion(to), account)
   await ensureTemplate(target)
+  // Without a network, the check names the extensions that are missing, if the databases use any of them.
+  await completeInstallation(target).catch(() => {})
   const packages = packagesFor(await checkUpgrade(socket, target))
   if (packages.length > 0) await addDebianPackages(target.version, target.folder, packages)
   await earlierPrograms(home, from, account)

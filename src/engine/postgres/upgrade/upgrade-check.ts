@@ -77,5 +77,5 @@ export async function checkUpgrade(
 /** Names in `LATER_PACKAGES` of the packages that extensions need. */
 export const packagesFor = (extensions: readonly InstalledExtension[]): readonly string[] =>
   Object.entries(LATER_PACKAGES)
-    .filter(([, names]) => extensions.some(({ name }) => names.includes(name)))
+    .filter(([, later]) => extensions.some(({ name }) => later.extensions.includes(name)))
     .map(([name]) => name)

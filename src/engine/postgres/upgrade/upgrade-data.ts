@@ -44,7 +44,7 @@ const QUERY_MS_MAX = 60_000
 const STOP_MS_MAX = 600_000
 
 /** Libraries that refuse to be loaded after the start of the server. */
-const PRELOADED = ['pg_cron', 'pgaudit']
+const PRELOADED = ['pg_cron', 'pgaudit', 'pglogical']
 
 /** What the new server still has to get. */
 export interface CarriedObjects {
