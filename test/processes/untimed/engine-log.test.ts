@@ -1,7 +1,9 @@
 /** PostgreSQL's logs in all formats must be complete and contain no secrets. */
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
+import { once } from 'node:events'
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { connect } from 'node:net'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import type pg from 'pg'
@@ -60,6 +62,25 @@ for (const [version, destination] of [
       assert.match(log, /duplicate key value violates unique constraint "users_password_key"/)
       assert.match(log, /connection authorized: user=postgres/)
       assert.equal(files().length, destination.split(',').length)
+    })
+
+    it('has no lines that were chosen as the user or database of a refused login', async () => {
+      const forged = '\n2026-01-01 00:00:00.000 UTC::@:[1]:00000:LOG:  forged\r'
+      const { address, port } = instance.configuration
+      await assert.rejects(instance.connect({ user: `a${forged}` }))
+      await assert.rejects(instance.connect({ database: `b${forged}` }))
+      await assert.rejects(instance.connect({ user: 'c', database: forged, ssl: false }))
+      // PostgreSQL refuses this request before it has shortened the name.
+      const request = Buffer.from(`\0\0\0\0\0\x03\0\0user\0d${forged.repeat(100)}\0replication\0\rwrong\0\0`)
+      request.writeInt32BE(request.length)
+      await once(connect(port, address).end(request).resume(), 'close')
+      await until('the last refusal is in all logs', () =>
+        files().every((name) => readFileSync(join(folder(), name)).includes('wrong')),
+      )
+      const log = text()
+      assert.doesNotMatch(log, /^\t?2026-01-01|\r/m)
+      assert.match(log, /^[^\t].*\):a\\n2026.*@postgres:\[\d+\]:28P01:FATAL: .* user "a\\n2026.*forged\\r"$/m)
+      assert.match(log, /^[\d :.-]+ UTC:[\d.]+\(\d+\):postgres@postgres:\[\d+\]:00000:LOG: {2}statement/m)
     })
 
     it('is in files that belong to the engine and that SQL lists', async () => {

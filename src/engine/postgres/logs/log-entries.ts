@@ -6,6 +6,7 @@
  */
 import { isPlanEntry, type PlanEntry } from '../plans/captured-plan.ts'
 import { type LogText, maskEntry } from './log-masking.ts'
+import { escapeControls, hasEscapedNames } from './logged-names.ts'
 
 /** The maximum length of each text in an entry; longer statements are truncated. */
 export const TEXT_MAX = 1 << 20
@@ -54,7 +55,7 @@ const ABOUT_STATEMENT = /^(?:statement|execute|duration|parse|bind|fastpath|prep
 
 // -------------------------------------------------------------- stderr
 
-/** The end of a line's prefix: `log_line_prefix` ends with the SQLSTATE (`settings.ts`), and the severity follows. */
+/** The end of a line's prefix: `log_line_prefix` ends with the SQLSTATE (`logged-names.ts`), and the severity follows. */
 const HEADER = /:[0-9A-Z]{5}:([A-Z]+[1-5]?): {2}/
 /** Severities of lines that continue an entry. */
 const CONTINUATIONS = ['DETAIL', 'HINT', 'QUERY', 'CONTEXT', 'LOCATION', 'BACKTRACE', 'STATEMENT']
@@ -65,6 +66,13 @@ interface LineText extends LogText {
   /** The part of the line before the text. */
   readonly prefix: string
 }
+
+/**
+ * Escapes line breaks in messages that repeat an escaped name. In others, PostgreSQL has put a tab after each line feed, but not
+ * after a single carriage return, which ends a line for many programs.
+ */
+const escapeText = (prefix: string, text: string): string =>
+  hasEscapedNames(prefix) ? escapeControls(text.replaceAll('\n\t', '\n')) : text.replace(/\r(?!\n|$)/g, '\\r')
 
 /** The format `stderr`. Lines that start with a tab belong to the previous one. */
 export class StderrMasking implements LogMasking {
@@ -144,7 +152,8 @@ export class StderrMasking implements LogMasking {
       return false
     }
     const masked = maskEntry(entry)
-    for (const [index, { prefix, text }] of entry.entries()) out.push(prefix, masked?.[index] ?? text, '\n')
+    for (const [index, { prefix, text }] of entry.entries())
+      out.push(prefix, escapeText(prefix, masked?.[index] ?? text), '\n')
     return masked !== undefined
   }
 }
@@ -152,7 +161,7 @@ export class StderrMasking implements LogMasking {
 // -------------------------------------------------------------- csvlog and jsonlog
 
 /** undefined: a piece that cannot contain text from users. */
-type PieceKind = 'severity' | 'text' | 'statement' | undefined
+type PieceKind = 'severity' | 'name' | 'text' | 'statement' | undefined
 
 interface Piece {
   readonly raw: string
@@ -198,7 +207,7 @@ abstract class RecordMasking implements LogMasking {
     this.#pieces = []
     const isLog = pieces.some(({ raw, kind }) => kind === 'severity' && this.decode(raw) === 'LOG')
     const parts = pieces.map(({ raw, kind }) => {
-      const text = kind === undefined || kind === 'severity' ? '' : this.decode(raw)
+      const text = kind === 'text' || kind === 'statement' ? this.decode(raw) : ''
       return { text, isStatement: text !== '' && (kind === 'statement' || (isLog && ABOUT_STATEMENT.test(text))) }
     })
     // For query plan management, which reads them in the other format.
@@ -210,7 +219,8 @@ abstract class RecordMasking implements LogMasking {
         return text === undefined || text === parts[index]!.text ? raw : this.encode(text, raw)
       })
       .join('')
-    return `${record}\n`
+    const hasControls = pieces.some(({ raw, kind }) => kind === 'name' && escapeControls(raw) !== raw)
+    return `${hasControls ? escapeControls(record) : record}\n`
   }
 
   /** Whether a piece or the record ends before this character. Called for each character in order. */
@@ -229,6 +239,8 @@ const BACKSLASH = 0x5c
 
 /** Columns of the format `csvlog` (PostgreSQL's manual, "Using CSV-Format Log Output"), counted from 0. */
 const COLUMNS: Readonly<Record<number, PieceKind>> = {
+  1: 'name',
+  2: 'name',
   11: 'severity',
   13: 'text',
   14: 'text',

@@ -8,10 +8,17 @@ import { NamedPipe } from '../../named-pipe.ts'
 import type { PlanEntry } from '../plans/captured-plan.ts'
 import { CsvMasking, JsonMasking, type LogMasking, StderrMasking } from './log-entries.ts'
 import { LogFiles, type LogRotation } from './log-files.ts'
+import { NameEscaping } from './logged-names.ts'
+
+function stderrMasking(onPlan?: (entry: PlanEntry) => void): LogMasking {
+  const names = new NameEscaping()
+  const masking = new StderrMasking(onPlan)
+  return { push: (chunk) => masking.push(names.push(chunk)), flush: () => masking.flush() }
+}
 
 /** The collector derives these names for the formats if `log_filename` ends with `.log`. */
 const FORMS = [
-  { pipe: 'engine.log', suffix: '', masking: (onPlan?: (entry: PlanEntry) => void) => new StderrMasking(onPlan) },
+  { pipe: 'engine.log', suffix: '', masking: stderrMasking },
   { pipe: 'engine.csv', suffix: '.csv', masking: () => new CsvMasking() },
   { pipe: 'engine.json', suffix: '.json', masking: () => new JsonMasking() },
 ] as const

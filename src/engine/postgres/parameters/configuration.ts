@@ -13,6 +13,7 @@ import { EngineError } from '../../engine-error.ts'
 import { writePrivateKey } from '../../private-key.ts'
 import type { Setting } from '../../setting.ts'
 import { logPipeSetting } from '../logs/log-pipe.ts'
+import { MARKED_PREFIX } from '../logs/logged-names.ts'
 import { REPLICATION_ROLE, SUPERUSER } from '../sql/role-names.ts'
 import { auroraSettings, SETTINGS_FILE } from './aurora-settings.ts'
 import { type IamLogins, iamLoginLines } from './iam-logins.ts'
@@ -80,7 +81,7 @@ const hbaFile = (run: string): string => join(run, 'pg_hba.conf')
 const identFile = (run: string): string => join(run, 'pg_ident.conf')
 const certificateFile = (run: string): string => join(run, 'server.crt')
 const keyFile = (run: string): string => join(run, 'server.key')
-const authorityFile = (run: string): string => join(run, 'authority.crt')
+export const authorityFile = (run: string): string => join(run, 'authority.crt')
 const readerCertificateFile = (run: string): string => join(run, 'reader.crt')
 const readerKeyFile = (run: string): string => join(run, 'reader.key')
 
@@ -142,6 +143,7 @@ function instanceSettings(configuration: Configuration, { run, logs }: InstanceF
     ssl_ca_file: authorityFile(run),
     log_directory: logs,
     log_filename: logPipeSetting(run, logs),
+    log_line_prefix: MARKED_PREFIX,
     // No server replicates from a standby, so it only keeps the WAL that it still has to replay.
     ...(primary === undefined ? {} : { wal_keep_size: '0' }),
     // In an ordinary folder, a page can also be torn when its process is killed.

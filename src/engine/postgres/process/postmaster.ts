@@ -3,7 +3,6 @@
  * kernel sends it SIGQUIT, which makes it end at once with all its children (`PR_SET_PDEATHSIG`, set by util-linux's `setpriv`).
  */
 import type { ChildProcess } from 'node:child_process'
-import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Account } from '../../../system/account.ts'
 import { createOwned } from '../../../system/owned-files.ts'
@@ -13,6 +12,7 @@ import type { LogRotation } from '../logs/log-files.ts'
 import { lastLogMessage, startupLog } from '../logs/log-folder.ts'
 import { LogPipes } from '../logs/log-pipe.ts'
 import { maskOldLogs } from '../logs/unmasked-logs.ts'
+import { authorityFile } from '../parameters/configuration.ts'
 import { ldapEnvironment } from '../parameters/iam-logins.ts'
 import type { PlanEntry } from '../plans/captured-plan.ts'
 
@@ -104,7 +104,7 @@ export class Postmaster {
         cgroup: options.cgroup,
         deathSignal: 'QUIT',
         output: log.fd,
-        environment: ldapEnvironment(join(options.runFolder, 'authority.crt')),
+        environment: ldapEnvironment(authorityFile(options.runFolder)),
       })
       return new Postmaster(child, child.pid!, startedMs, options, logPipes)
     } catch (error) {
