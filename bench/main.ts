@@ -7,6 +7,9 @@ import { availableParallelism, cpus, release, totalmem } from 'node:os'
 import { basename, dirname, join } from 'node:path'
 import { type Bench, type BenchTable, formatTable, ratios } from './table.ts'
 
+// Benchmarks connect as the superuser, whose own `search_path` has no schema for tables.
+process.env.PGOPTIONS ??= '-c search_path=public'
+
 const NOT_BENCHMARKS = ['main.ts', 'table.ts']
 
 const names = (): string[] =>

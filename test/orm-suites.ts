@@ -13,7 +13,7 @@ import { parseArgs } from 'node:util'
 import pg from 'pg'
 import { SUPERUSER } from '../src/engine/postgres/sql/role-names.ts'
 import { runProgram } from './fuse-mounts.ts'
-import { installed, PostgresInstance } from './postgres-instance.ts'
+import { installed, PostgresInstance, USUAL_SEARCH_PATH } from './postgres-instance.ts'
 import { RegionHome } from './region-home.ts'
 import { leaveDatabasesAsTheyAre, letEverybodyIn } from './regression-suite.ts'
 
@@ -131,6 +131,7 @@ async function runSuite(name: string, folder: string, server: Server, only: stri
       PGHOST: server.host,
       PGPORT: `${server.port}`,
       PGUSER: server.user,
+      PGOPTIONS: USUAL_SEARCH_PATH,
       PGPASSWORD: server.password,
       ...(server.authority === undefined
         ? { PGSSLMODE: 'disable' }

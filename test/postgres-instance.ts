@@ -41,9 +41,18 @@ export const MASTER = 'postgres'
 /** All instances of a test belong to one cluster. */
 export const VOLUME = 'vol-0000002a'
 
+/** Gives a session of the superuser the `search_path` of other users, so that it can create and find their tables. */
+export const USUAL_SEARCH_PATH = '-c search_path="$user",\\ public'
+
 /** @param folder the folder of the engine's socket */
 export async function connectAsSuperuser(folder: string, port: number): Promise<pg.Client> {
-  const client = new pg.Client({ host: folder, port, user: SUPERUSER, database: 'postgres' })
+  const client = new pg.Client({
+    host: folder,
+    port,
+    user: SUPERUSER,
+    database: 'postgres',
+    options: USUAL_SEARCH_PATH,
+  })
   client.on('error', () => {})
   await client.connect()
   return client

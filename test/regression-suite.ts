@@ -18,6 +18,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { SUPERUSER } from '../src/engine/postgres/sql/role-names.ts'
 import { runProgram } from './fuse-mounts.ts'
+import { USUAL_SEARCH_PATH } from './postgres-instance.ts'
 
 /** The files of `src/test/regress` that the tests need, besides programs and libraries. */
 const INPUTS = ['sql', 'expected', 'data', 'input', 'output', 'parallel_schedule', 'resultmap']
@@ -89,7 +90,11 @@ export class RegressionSuite implements Disposable {
       {
         uid,
         gid,
-        env: { PATH: process.env.PATH, LD_LIBRARY_PATH: join(this.#tree, 'src', 'interfaces', 'libpq') },
+        env: {
+          PATH: process.env.PATH,
+          PGOPTIONS: USUAL_SEARCH_PATH,
+          LD_LIBRARY_PATH: join(this.#tree, 'src', 'interfaces', 'libpq'),
+        },
       },
     )
     const { passed, failed } = resultsOf(finished.output)

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import type pg from 'pg'
+import { ensurePredefinedRoles } from '../../../src/engine/postgres/sql/predefined-roles.ts'
 import { installed, MASTER, PostgresInstance } from '../../postgres-instance.ts'
 
 // CREATEROLE permits granting most roles up to version 15, but not from version 16 on.
@@ -45,6 +46,51 @@ for (const version of ['14', '17']) {
       for (const role of ['pg_execute_server_program', 'pg_read_server_files', 'pg_write_server_files'])
         await assert.rejects(client.query(`GRANT ${role} TO ${MASTER}`), { code: '42501' })
       await assert.rejects(client.query(`COPY (SELECT 1) TO PROGRAM 'cat'`), { code: '42501' })
+    })
+
+    it('cannot change the role of readers', async () => {
+      for (const statement of [
+        'ALTER ROLE rdsrepladmin RENAME TO other',
+        'ALTER ROLE rdsrepladmin NOLOGIN',
+        'ALTER ROLE rdsrepladmin SET search_path = public',
+        'DROP ROLE rdsrepladmin',
+        `GRANT rdsrepladmin TO ${MASTER}`,
+      ])
+        await assert.rejects(client.query(statement), { code: '42501' }, statement)
+    })
+
+    if (version === '14')
+      it('gains nothing from a function that it gave to the role of readers in an earlier version', async () => {
+        await instance.engine.session((query) => query('ALTER ROLE rdsrepladmin NOSUPERUSER'))
+        await client.query(`
+          GRANT rdsrepladmin TO ${MASTER};
+          CREATE FUNCTION public.has_rights() RETURNS boolean LANGUAGE sql SECURITY DEFINER
+            AS 'SELECT rolsuper OR rolreplication FROM pg_roles WHERE rolname = current_user';
+          ALTER FUNCTION public.has_rights OWNER TO rdsrepladmin`)
+        await instance.ensureUsers()
+        assert.deepEqual((await client.query('SELECT public.has_rights() AS has')).rows, [{ has: false }])
+        await assert.rejects(client.query('SET ROLE rdsrepladmin'), { code: '42501' })
+      })
+
+    it('cannot drop predefined roles, nor keep other names for them', async () => {
+      const ensureRoles = () => instance.engine.session(ensurePredefinedRoles)
+      const ids = async () =>
+        (await client.query(`SELECT 'rds_superuser'::regrole::oid AS a, 'rds_iam'::regrole::oid AS b`)).rows
+      // Earlier versions have recorded no ids.
+      await instance.engine.session((query) => query('ALTER DATABASE template0 RESET ALL'))
+      await client.query('ALTER ROLE rds_superuser RENAME TO earlier')
+      await ensureRoles()
+      const before = await ids()
+      await client.query(`
+        ALTER ROLE rds_iam RENAME TO "Other name";
+        ALTER ROLE rds_superuser RENAME TO rds_iam;
+        CREATE ROLE rds_superuser`)
+      await ensureRoles()
+      assert.deepEqual(await ids(), before)
+      for (const role of ['rds_superuser', 'rds_iam', 'rds_password', 'rds_replication'])
+        await assert.rejects(client.query(`DROP ROLE ${role}`), { code: '2BP01' }, role)
+      await assert.rejects(client.query('DROP OWNED BY rds_superuser; DROP ROLE rds_superuser'), { code: '2BP01' })
+      await client.query('CREATE ROLE app; GRANT rds_superuser, rds_iam TO app')
     })
 
     it('cannot load code or change how the engine starts', async () => {

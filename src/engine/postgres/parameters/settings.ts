@@ -7,6 +7,7 @@
  */
 
 import type { Setting } from '../../setting.ts'
+import { LOG_LINE_PREFIX } from '../logs/logged-names.ts'
 import type { Major } from '../versions.ts'
 
 export interface SettingsOptions {
@@ -320,12 +321,13 @@ const operation = ({ major, outputPlugins }: SettingsOptions): Setting[] => [
   { name: 'log_destination', value: 'stderr', reason: 'the format of log files in RDS' },
   { name: 'log_rotation_age', value: '1h', reason: 'as RDS' },
   { name: 'log_rotation_size', value: '100MB', reason: 'limits the size of a file' },
-  { name: 'log_line_prefix', value: '%m:%r:%u@%d:[%p]:%e:', reason: 'as RDS, with milliseconds and SQLSTATE' },
+  { name: 'log_line_prefix', value: LOG_LINE_PREFIX, reason: 'as RDS, with milliseconds and SQLSTATE' },
   { name: 'log_timezone', value: 'UTC', reason: 'the same time zone in all logs' },
   { name: 'log_checkpoints', value: 'on', reason: 'recovery time depends on checkpoints' },
   { name: 'log_lock_waits', value: 'on', reason: 'a common cause of slow queries' },
   { name: 'log_autovacuum_min_duration', value: '10s', reason: 'as Aurora' },
   { name: 'shared_preload_libraries', value: '', reason: 'none; users can add libraries by a parameter' },
+  { name: 'cron.enable_superuser_jobs', value: 'off', reason: 'users write the table that names the role of a job' },
   { name: 'cron.use_background_workers', value: 'on', reason: 'jobs of pg_cron need no connection and no password' },
   {
     name: 'restart_after_crash',

@@ -17,8 +17,8 @@ const CHECK_MS = 250
 /** Nobody is connected. */
 const STOP_MS_MAX = 30_000
 
-/** The data must not change, and subscriptions belong to the cluster. */
-const RECOVERY_PARAMETERS = { autovacuum: 'off', max_logical_replication_workers: '0' }
+/** The data must not change, and subscriptions and the workers of libraries belong to the cluster. */
+const RECOVERY_PARAMETERS = { autovacuum: 'off', max_logical_replication_workers: '0', shared_preload_libraries: '' }
 
 async function isConsistent(logs: string): Promise<boolean> {
   const texts = await Promise.all((await listNames(below(logs))).map((name) => readText(below(logs, name))))

@@ -8,9 +8,11 @@ import { SERVER_SETTING, settingsView } from '../parameters/aurora-settings.ts'
 import { resetUnusedHintTables } from '../plans/unused-hint-tables.ts'
 import { FAULT_FUNCTIONS, faultPrivileges } from './aurora-faults.ts'
 import { AURORA_FUNCTIONS, createFunction } from './aurora-functions.ts'
+import { PROTECT_EXTENSION_TABLES } from './extension-tables.ts'
 import { GRANT_SYSTEM_FUNCTIONS, restrictFunction } from './function-privileges.ts'
 import { MASTER_FUNCTIONS, masterFunctionPrivileges } from './master-functions.ts'
 import { grantMasterPrivileges } from './master-privileges.ts'
+import { ensurePredefinedRoles } from './predefined-roles.ts'
 import { REGION_CALL } from './region-calls.ts'
 import { REPLICATION_ROLE } from './role-names.ts'
 import { type Query, type SessionAddress, withSession } from './session.ts'
@@ -20,9 +22,6 @@ import { STATISTICS_FUNCTIONS } from './statistics-functions.ts'
 const LOCK_MS_MAX = 500
 const CHECK_MS_MAX = 5_000
 const INSTALL_MS_MAX = 30_000
-
-/** Roles that scripts for Aurora grant to users. */
-const ROLES = ['rds_iam', 'rds_password', 'rds_replication'] as const
 
 /** Overrides settings of the database that would change the role or the meaning of names in this session. */
 const SESSION_SETTINGS = `
@@ -45,6 +44,7 @@ const EVERYTHING = [
   masterFunctionPrivileges(),
   GRANT_SYSTEM_FUNCTIONS,
   restrictFunction(REGION_CALL, true),
+  `DO $borealis$ BEGIN${PROTECT_EXTENSION_TABLES} END $borealis$;`,
 ].join('')
 
 /** Identifies the installed functions. If another version of Borealis has installed others, they are replaced. */
@@ -97,7 +97,7 @@ export class AuroraSurface {
   readonly #onError: (what: string, error: unknown) => void
   /** Versions of the databases in which everything is installed, by name. */
   readonly #installed = new Map<string, string>()
-  #hasRoles = false
+  #hasPrivileges = false
   #installing: Promise<void> | undefined
 
   /** @param onError logs an error; `install` tries again at its next call */
@@ -123,10 +123,11 @@ export class AuroraSurface {
   async #installOnce(): Promise<void> {
     const databases = await withSession(this.#place, CHECK_MS_MAX, async (query) => {
       const found = await query(DATABASES)
-      if (found.length > 0 && !this.#hasRoles) {
-        await ensureRoles(query)
+      if (found.length > 0)
+        await ensurePredefinedRoles(query).catch((error: unknown) => this.#onError("checking Aurora's roles", error))
+      if (found.length > 0 && !this.#hasPrivileges) {
         await grantMasterPrivileges(query)
-        this.#hasRoles = true
+        this.#hasPrivileges = true
       }
       if (found.length > 0) for (const { change } of await query(WRONG_REPLICATORS)) await query(`${change}`)
       if (found.length > 0) await resetUnusedHintTables(this.#place, query)
@@ -149,23 +150,4 @@ export class AuroraSurface {
 async function install(query: Query): Promise<void> {
   const [installed] = await query(CURRENT_STAMP)
   if (installed?.body !== STAMP_BODY) await query(INSTALLATION)
-}
-
-/**
- * Creates the roles that users can be members of. Users with `CREATEROLE` can grant them. Since 16, this requires the admin
- * option, which `rds_superuser` gets without inheriting from the roles: members of `rds_iam` would have to log in with a token.
- */
-async function ensureRoles(query: Query): Promise<void> {
-  await query(`${SESSION_SETTINGS}
-DO $borealis$
-DECLARE role text;
-BEGIN
-  FOREACH role IN ARRAY ARRAY['${ROLES.join("', '")}'] LOOP
-    CONTINUE WHEN EXISTS (SELECT FROM pg_roles WHERE rolname = role);
-    EXECUTE format('CREATE ROLE %I NOLOGIN', role);
-    CONTINUE WHEN current_setting('server_version_num')::integer < 160000;
-    EXECUTE format('GRANT %I TO rds_superuser WITH ADMIN TRUE, INHERIT FALSE, SET FALSE', role);
-  END LOOP;
-END
-$borealis$`)
 }

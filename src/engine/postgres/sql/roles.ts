@@ -1,7 +1,9 @@
 /** Creates the roles of a cluster. As in Aurora, the master user is not a superuser, but a member of `rds_superuser`. */
 import { EngineError } from '../../engine-error.ts'
 import { scramVerifier } from './passwords.ts'
-import { existingMasterNameProblem, MASTER_GROUP, REPLICATION_ROLE, SUPERUSER } from './role-names.ts'
+import { ensurePredefinedRoles } from './predefined-roles.ts'
+import { existingMasterNameProblem, MASTER_GROUP, REPLICATION_ROLE } from './role-names.ts'
+import { ensureServiceSettings } from './service-settings.ts'
 import type { Query } from './session.ts'
 
 export interface Login {
@@ -22,16 +24,6 @@ const MASTER_PRIVILEGES = [
 
 /** Roles whose members can access the machine as the engine's user. */
 const SERVER_ACCESS_ROLES = ['pg_execute_server_program', 'pg_read_server_files', 'pg_write_server_files']
-
-/**
- * Settings of the instance's own sessions from 17 on. They are not in the options of these sessions, because earlier versions do
- * not have them and would refuse the session.
- */
-const SUPERUSER_SETTINGS = {
-  transaction_timeout: '0',
-  // They would run functions of users. In earlier versions, `session_replication_role` disables them.
-  event_triggers: 'off',
-} as const
 
 const quoted = (name: string): string => `"${name.toLowerCase()}"`
 const literal = (text: string): string => `'${text.replaceAll("'", "''")}'`
@@ -67,6 +59,8 @@ export async function grantAdminOptions(query: Query, master: string): Promise<v
 export async function ensureMaster(query: Query, { name, password }: Login, database?: string): Promise<void> {
   const problem = existingMasterNameProblem(name)
   if (problem !== undefined) throw new EngineError('BadParameter', problem)
+  // If the group was renamed a moment ago, the next statement would create a second one.
+  await ensurePredefinedRoles(query)
   await ensureRole(query, MASTER_GROUP, 'NOLOGIN CREATEDB CREATEROLE')
   await grantMasterRoles(query)
   await ensureRole(query, name, `LOGIN CREATEDB CREATEROLE PASSWORD ${literal(scramVerifier(password))}`)
@@ -89,14 +83,7 @@ export async function protectServerRoles(query: Query): Promise<void> {
     DELETE FROM pg_auth_members WHERE roleid IN (SELECT oid FROM guarded)`,
     [SERVER_ACCESS_ROLES],
   )
-  const missing = await query(
-    `SELECT name, value FROM unnest($2::text[], $3::text[]) AS wanted (name, value)
-      WHERE current_setting(name, true) IS NOT NULL
-        AND NOT EXISTS (SELECT FROM pg_db_role_setting
-          WHERE setrole = $1::regrole AND setdatabase = 0 AND name || '=' || value = ANY (setconfig))`,
-    [SUPERUSER, Object.keys(SUPERUSER_SETTINGS), Object.values(SUPERUSER_SETTINGS)],
-  )
-  for (const { name, value } of missing) await query(`ALTER ROLE ${SUPERUSER} SET ${name} = ${value}`)
+  await ensureServiceSettings(query)
 }
 
 async function ensureDatabase(query: Query, name: string, owner: string): Promise<void> {
@@ -105,13 +92,38 @@ async function ensureDatabase(query: Query, name: string, owner: string): Promis
 }
 
 /**
+ * A role that users could change does not become a superuser, as it may own their functions. It is dropped, or renamed if it
+ * has objects or privileges.
+ */
+const RETIRE_REPLICATION_ROLE = `
+DO $borealis$
+BEGIN
+  DROP ROLE IF EXISTS ${REPLICATION_ROLE};
+EXCEPTION WHEN dependent_objects_still_exist THEN
+  ALTER ROLE ${REPLICATION_ROLE} NOLOGIN NOREPLICATION;
+  EXECUTE format('ALTER ROLE ${REPLICATION_ROLE} RENAME TO %I', '${REPLICATION_ROLE}_' || '${REPLICATION_ROLE}'::regrole::oid);
+END
+$borealis$;`
+
+/**
  * Creates or corrects the role for replication. Called at each start; writes nothing if everything is correct. Readers
  * authenticate by certificate, so the role has no password. One from an earlier version is removed.
+ *
+ * Up to 15 it is a superuser, because users with `CREATEROLE` can rename, drop and join all other roles. `pg_hba.conf` only lets it
+ * replicate, so it runs no SQL.
  */
 export async function ensureReplicationRole(query: Query): Promise<void> {
-  const found = await query(
-    'SELECT FROM pg_authid WHERE rolname = $1 AND rolreplication AND rolcanlogin AND rolpassword IS NULL',
+  const [found] = await query(
+    `SELECT current_setting('server_version_num')::int < 160000 AS "needsSuperuser", rolsuper AS "isSuperuser",
+        rolreplication AND rolcanlogin AND rolpassword IS NULL AS "canReplicate"
+      FROM (SELECT) AS one LEFT JOIN pg_authid ON rolname = $1`,
     [REPLICATION_ROLE],
   )
-  if (found.length === 0) await ensureRole(query, REPLICATION_ROLE, 'LOGIN REPLICATION PASSWORD NULL')
+  const { needsSuperuser, isSuperuser, canReplicate } = found ?? {}
+  if (canReplicate === true && isSuperuser === needsSuperuser) return
+  const options = `LOGIN REPLICATION PASSWORD NULL ${needsSuperuser === true ? 'SUPERUSER' : 'NOSUPERUSER'}`
+  if (needsSuperuser === true && isSuperuser !== true)
+    await query(`${RETIRE_REPLICATION_ROLE} CREATE ROLE ${REPLICATION_ROLE} ${options}`)
+  else await ensureRole(query, REPLICATION_ROLE, options)
+  await ensureServiceSettings(query)
 }

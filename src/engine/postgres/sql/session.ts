@@ -14,9 +14,9 @@ const APPLICATION = 'borealis'
 /**
  * Settings of these sessions, which override those that the owner of a database has set for all sessions in it. Otherwise, these
  * sessions could run the owner's functions and operators with the superuser's privileges, or always fail, for example because of
- * a short timeout or a missing library.
+ * a short timeout or a missing library. They also apply to data whose roles lack `service-settings.ts`.
  */
-const OPTIONS = Object.entries({
+export const SESSION_OPTIONS = Object.entries({
   // Members of pg_monitor could otherwise read the verifiers in statements that set passwords.
   'pg_stat_statements.track_utility': 'off',
   search_path: 'pg_catalog,pg_temp',
@@ -29,6 +29,8 @@ const OPTIONS = Object.entries({
   lock_timeout: '0',
   idle_in_transaction_session_timeout: '0',
   idle_session_timeout: '0',
+  // A password that the API has confirmed must not be lost.
+  synchronous_commit: 'on',
   // Members of rds_superuser could change settings while these sessions plan queries.
   'pg_hint_plan.enable_hint': 'off',
   'pg_hint_plan.enable_hint_table': 'off',
@@ -84,7 +86,7 @@ export function newClient({ folder, port, database = 'postgres' }: SessionAddres
     database,
     stream: () => stream,
     application_name: APPLICATION,
-    options: OPTIONS,
+    options: SESSION_OPTIONS,
     // Sockets have no TLS. Otherwise `PGSSLMODE` in the environment of the region would apply.
     ssl: false,
   })

@@ -10,6 +10,7 @@ import { inItsFolder, readText, removeEntry } from '../../../system/confined-fil
 import { createOwned } from '../../../system/owned-files.ts'
 import { EngineError } from '../../engine-error.ts'
 import { spawnEngine } from '../../engine-process.ts'
+import { SESSION_OPTIONS } from '../sql/session.ts'
 
 export interface UpgradeProcessOptions {
   readonly account: Account | undefined
@@ -68,6 +69,7 @@ export async function runUpgradeProcess(
       cgroup,
       deathSignal: 'KILL',
       output: output.fd,
+      environment: { PGOPTIONS: SESSION_OPTIONS },
     })
     const ended = new Promise<number | null>((resolve) => child.once('exit', resolve))
     const timer = new AbortController()
