@@ -33,6 +33,8 @@ function configuration(folder: string, source: PackageSource): string {
     'Acquire::http::Timeout': '20',
     'Acquire::https::Timeout': '20',
     'APT::Install-Recommends': 'false',
+    // Otherwise a package that needs `libpq5` upgrades everything else from the source of PostgreSQL.
+    'APT::Get::Upgrade-By-Source-Package': 'false',
     ...(source.list === undefined
       ? {}
       : {
