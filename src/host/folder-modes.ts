@@ -30,8 +30,8 @@ const foldersTo = (folder: string): string[] =>
 export async function openFolders(changes: HostChanges, path: string): Promise<void> {
   if (process.getuid?.() !== 0) return
   for (const folder of new Set([...foldersTo(path), ...foldersTo(realpathSync(path))])) {
-    if ((statSync(folder).mode & OTHERS_SEARCH) !== 0) continue
     try {
+      // Also for an open folder: another home may have opened it, and must not close it when it stops.
       await changes.apply(FOLDER_MODE, folder, (now) => {
         const mode = Number.parseInt(now, 8)
         return (mode & OTHERS_SEARCH) === 0 ? text(mode | OTHERS_SEARCH) : undefined
