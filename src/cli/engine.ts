@@ -1,10 +1,12 @@
 /** `borealis engine`: adds, lists and removes versions of engines, whether or not the region runs. */
-import { existsSync } from 'node:fs'
+import { existsSync, mkdirSync } from 'node:fs'
 import { type VersionUse, versionUses } from '../cluster/version-uses.ts'
 import { type AddedServers, type AddedVersion, offerAddedServers } from '../engine/added-servers.ts'
 import type { EngineKind } from '../engine/engine.ts'
 import { ENGINES, engineNamed } from '../engine/engines.ts'
+import { enginesFolder } from '../engine/engines-folder.ts'
 import type { Home } from '../host/home.ts'
+import { withOpenFolders } from '../host/host-change-kinds.ts'
 import { ask, NotRunning } from '../region/control-socket.ts'
 import { UsageError, UserError } from '../system/user-error.ts'
 import { COMMAND } from './command-name.ts'
@@ -80,12 +82,10 @@ async function add(home: Home, { values, positionals: [name] }: Input['add']): P
   }
   const interruption = new AbortController()
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => interruption.abort())
-  const version = await servers.add(home.root, {
-    from: parsePath(values.from),
-    signal: interruption.signal,
-    say: print,
-    check,
-  })
+  const addition = { from: parsePath(values.from), signal: interruption.signal, say: print, check }
+  const engines = enginesFolder(home.root)
+  mkdirSync(engines, { recursive: true, mode: 0o755 })
+  const version = await withOpenFolders(engines, () => servers.add(home.root, addition))
   const options = `--engine ${engine.shortName} --engine-version ${version.major}`
   print(`${engine.productName} ${version.major} is available: ${COMMAND} cluster create NAME ${options}`)
 }
