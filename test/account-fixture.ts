@@ -1,5 +1,4 @@
 /** Resources of every kind in one account, and requests that name them, for tests that use the credentials of another account. */
-
 import { setTimeout as pause } from 'node:timers/promises'
 import * as monitoring from '@aws-sdk/client-cloudwatch'
 import * as logs from '@aws-sdk/client-cloudwatch-logs'

@@ -2,7 +2,6 @@
  * The region: it connects hosts, storage, the control plane, endpoints and the API. It starts all of them, and stops them in
  * order: instances first, as they need storage to stop. Whatever a killed region has left running continues undisturbed.
  */
-
 import { once } from 'node:events'
 import { chmodSync } from 'node:fs'
 import { ApiServer } from '../api/server.ts'

@@ -62,6 +62,11 @@ describe('EC2', () => {
       assert.equal((await call('AuthorizeSecurityGroupIngress', { GroupId, ...permission(values) })).status, 400)
   })
 
+  it('accepts a rule for ping, whose type is greater than its code', async () => {
+    const ping = { GroupName: 'default', IpProtocol: 'icmp', FromPort: '8', ToPort: '0', CidrIp: '10.0.0.0/8' }
+    assert.equal((await call('AuthorizeSecurityGroupIngress', ping)).status, 200)
+  })
+
   it('describes the network', async () => {
     assert.match((await call('DescribeVpcs')).text, /<vpcId>vpc-default<\/vpcId>/)
     assert.match(

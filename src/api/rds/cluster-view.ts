@@ -1,5 +1,4 @@
 /** Clusters in the format of `DescribeDBClusters`. */
-
 import type { DBCluster } from '@aws-sdk/client-rds'
 import type { Cluster, CustomEndpoint, Instance } from '../../cluster/control-plane.ts'
 import { associatedRoles } from '../../cluster/resources/associated-roles.ts'

@@ -1,5 +1,4 @@
 /** Instances in the format of `DescribeDBInstances`. */
-
 import type { DBInstance, DBSubnetGroup } from '@aws-sdk/client-rds'
 import type { Cluster, Instance } from '../../cluster/control-plane.ts'
 import { allTags, type Tag, tagsOf } from '../../cluster/store/tags.ts'

@@ -1,5 +1,4 @@
 /** What an account still owns, so that it cannot be deleted. */
-
 import { alarmCount } from '../alarms/alarm-records.ts'
 import type { ControlPlane } from '../control-plane.ts'
 import { identities, managedPolicies } from '../iam/identity-records.ts'

@@ -1,5 +1,4 @@
 /** Subnet groups, which place clusters in a VPC. They have a table in the control plane's database. */
-
 import type { DatabaseSync } from 'node:sqlite'
 import { statement } from '../../system/sqlite-statements.ts'
 import type { Network } from '../network/network.ts'

@@ -171,6 +171,15 @@ function portOf(form: FormNode, name: string, protocol: string): number {
   return port
 }
 
+/** For ICMP, the two numbers are a type and a code. */
+const ICMP = ['icmp', 'icmpv6', '1', '58']
+
+function portsOf(form: FormNode, protocol: string): Pick<SecurityRule, 'fromPort' | 'toPort'> {
+  const [fromPort, toPort] = [portOf(form, 'FromPort', protocol), portOf(form, 'ToPort', protocol)]
+  if (fromPort > toPort && !ICMP.includes(protocol)) throw invalidValue(`Invalid port range: ${fromPort} to ${toPort}`)
+  return { fromPort, toPort }
+}
+
 const sourceOf = (kind: AddressFamily, cidr: string): RuleSource => ({ kind, cidr: checkRange(kind, cidr) })
 
 /** Groups of other VPCs cannot be sources, because VPCs cannot be peered. */
@@ -212,8 +221,7 @@ function requestedRules(input: FormNode, isEgress: boolean, groups = anyGroup): 
     cidr === undefined ? [] : [new Map([...input, ['IpRanges', new Map([['1', new Map([['CidrIp', cidr]])]])]])]
   const rules = [...nodesOf(input, 'IpPermissions'), ...own].flatMap((form) => {
     const protocol = needValue(form, 'IpProtocol').toLowerCase()
-    const ports = { fromPort: portOf(form, 'FromPort', protocol), toPort: portOf(form, 'ToPort', protocol) }
-    if (ports.fromPort > ports.toPort) throw invalidValue(`Invalid port range: ${ports.fromPort} to ${ports.toPort}`)
+    const ports = portsOf(form, protocol)
     return sourcesOf(form, groups).map((each) => ({ isEgress, protocol, ...ports, ...each }))
   })
   if (rules.length === 0) throw ec2Error('MissingParameter', 'The request must contain the parameter ipPermissions')
@@ -319,7 +327,7 @@ export const ModifySecurityGroupRules: Ec2Operation = (input, call) => {
           : v6 !== undefined
             ? sourceOf('ipv6', v6)
             : groupSource(call, group, referenced ?? '')
-      const ports = { fromPort: portOf(form, 'FromPort', protocol), toPort: portOf(form, 'ToPort', protocol) }
+      const ports = portsOf(form, protocol)
       return [id, { ...before, protocol, ...ports, source, description: descriptionOf(form) }]
     }),
   )

@@ -1,5 +1,4 @@
 /** Operations on snapshots of clusters. */
-
 import type {
   CopyDBClusterSnapshotMessage,
   CopyDBClusterSnapshotResult,

@@ -1,5 +1,4 @@
 /** Operations on clusters. */
-
 import type {
   CreateDBClusterMessage,
   CreateDBClusterResult,

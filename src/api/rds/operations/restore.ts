@@ -2,7 +2,6 @@
  * Restores and clones clusters. Both create a branch of the source's volume. The data of a deleted cluster comes from its retained
  * backup.
  */
-
 import type {
   RestoreDBClusterFromSnapshotMessage,
   RestoreDBClusterToPointInTimeMessage,
