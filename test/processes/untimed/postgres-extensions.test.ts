@@ -119,7 +119,7 @@ for (const release of TESTS_ALL ? ['15.20', '17.12', '18.6'] : ['17.12']) {
       const mysql = await MysqlInstance.running()
       try {
         await mysql.run(`CREATE DATABASE shop; CREATE TABLE shop.items (id int PRIMARY KEY, name text);
-          INSERT INTO shop.items VALUES (1, 'tea')`)
+          INSERT INTO shop.items VALUES (1, 'tea'); ALTER USER ${mysql.master.name} REQUIRE SSL`)
         await master.query(`CREATE EXTENSION IF NOT EXISTS mysql_fdw;
           CREATE SERVER shop FOREIGN DATA WRAPPER mysql_fdw
             OPTIONS (host '${mysql.address.host}', port '${mysql.address.port}', ssl_cipher 'HIGH');
