@@ -25,6 +25,8 @@ import { walFileBytes } from '../files/control-file.ts'
 import { readControlFile, removeSlots } from '../files/data-directory.ts'
 import { VERSION_FILE } from '../files/data-directory-names.ts'
 import type { PostgresBinaries } from '../installation/binaries.ts'
+import { completeInstallation } from '../installation/binaries.ts'
+import { addDebianPackages } from '../installation/debian-build.ts'
 import { NEEDED_PACKAGES } from '../installation/package-requests.ts'
 import { STUB } from '../installation/template.ts'
 import { primarySettings, withPrimarySettings } from '../parameters/primary-settings.ts'
@@ -35,7 +37,7 @@ import { STATISTICS_FILE } from './collect-statistics.ts'
 import { type EarlierPrograms, earlierPrograms } from './earlier-programs.ts'
 import { convert, createEmpty, type DatabaseFormat } from './pg-upgrade.ts'
 import { addFunctions, type EventTrigger, takeEventTriggers } from './platform-objects.ts'
-import { checkUpgrade, databaseNames, type InstalledExtension } from './upgrade-check.ts'
+import { checkUpgrade, databaseNames, type InstalledExtension, packagesFor } from './upgrade-check.ts'
 
 const MIB = 1 << 20
 /** In the root of the file system, next to the data directory. */
@@ -152,7 +154,11 @@ export async function upgradeData(
     throw new EngineError('WrongState', 'an earlier upgrade of this data was interrupted', { cause })
   })
   await makeOwnedFolder(folder, account)
+  // Restored data has not been prepared as in `prepareUpgrade`, so the packages of its extensions may be missing.
+  await completeInstallation(target).catch(() => {})
   const data = await examine(instance, earlier, target)
+  const packages = packagesFor(data.extensions)
+  if (packages.length > 0) await addDebianPackages(target.version, target.folder, packages)
   // Physical slots belong to readers, which start anew; there are no logical ones.
   await removeSlots(paths.data)
   const to = join(folder, 'data')
