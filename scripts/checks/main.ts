@@ -1,9 +1,10 @@
 /**
- * Runs all checks: `npm test [-- --only STAGE[,STAGE]] [--all] [PART-OF-A-PATH ...]`. Started by `scripts/test.mjs`.
+ * Runs the checks: `npm test [-- --only STAGE[,STAGE]] [--all] [PART-OF-A-PATH ...]`. Started by `scripts/test.mjs`.
  * A stage that fails does not stop those after it. The last line is `N passed, N failed[, N skipped]`.
  */
 import { parseArgs } from 'node:util'
-import { STAGES, type Stage } from './stages.ts'
+import { DueTests } from './due-tests.ts'
+import { type Selection, STAGES, type Stage } from './stages.ts'
 import { addTallies, NOTHING, ONE_FAILED, type Tally, tallyLine } from './tally.ts'
 
 const USAGE = `npm test -- [--only STAGE[,STAGE]] [--all] [PART-OF-A-PATH ...], where STAGE is one of ${STAGES.map((s) => s.name).join(', ')}`
@@ -13,7 +14,7 @@ function wrongUsage(message: string): never {
   process.exit(2)
 }
 
-function readArguments(): { stages: readonly Stage[]; only: readonly string[] } {
+function readArguments(): { stages: readonly Stage[] } & Omit<Selection, 'due'> {
   let parsed: { values: { only?: string[]; all?: boolean }; positionals: string[] }
   try {
     parsed = parseArgs({
@@ -28,7 +29,9 @@ function readArguments(): { stages: readonly Stage[]; only: readonly string[] } 
   if (unknown !== undefined) wrongUsage(`unknown stage ${unknown}`)
   // Why: test/cases.ts.
   if (parsed.values.all) process.env.BOREALIS_TEST_ALL = '1'
-  return { stages: STAGES.filter(({ name }) => names?.includes(name) ?? true), only: parsed.positionals }
+  const only = parsed.positionals
+  const tests = parsed.values.all ? 'all' : names === undefined && only.length === 0 ? 'due' : 'named'
+  return { stages: STAGES.filter(({ name }) => names?.includes(name) ?? true), tests, only }
 }
 
 interface Result {
@@ -37,12 +40,12 @@ interface Result {
   readonly seconds: number
 }
 
-async function runStage(stage: Stage, only: readonly string[]): Promise<Result> {
+async function runStage(stage: Stage, selection: Selection): Promise<Result> {
   console.log(`\n== ${stage.name}: ${stage.what}`)
   const startedMs = performance.now()
   let tally: Tally
   try {
-    tally = await stage.run(only)
+    tally = await stage.run(selection)
   } catch (error) {
     console.log(error)
     tally = ONE_FAILED
@@ -52,11 +55,12 @@ async function runStage(stage: Stage, only: readonly string[]): Promise<Result> 
   return { name: stage.name, tally, seconds }
 }
 
-const { stages, only } = readArguments()
+const { stages, tests, only } = readArguments()
+const due = new DueTests(process.cwd(), (path) => !path.startsWith('test/processes/'))
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => process.exit(1))
 
 const results: Result[] = []
-for (const stage of stages) results.push(await runStage(stage, only))
+for (const stage of stages) results.push(await runStage(stage, { tests, only, due }))
 const total = results.reduce((sum, { tally }) => addTallies(sum, tally), NOTHING)
 // A selection without tests counts as a failure.
 const nothingRan = total.passed + total.failed + total.skipped === 0

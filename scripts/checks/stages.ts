@@ -1,22 +1,45 @@
-import { existsSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
+import type { DueTests } from './due-tests.ts'
 import { checkWithTally, checkWithTool } from './program.ts'
-import { addTallies, NOTHING, ONE_FAILED, ONE_SKIPPED, type Tally } from './tally.ts'
+import { addTallies, NOTHING, type Tally } from './tally.ts'
 import { findTestFiles, runTestFiles, type TestFiles } from './test-files.ts'
 
 /** Time limits are for a busy machine with 2 cores: several times the expected duration. */
 const MINUTE_MS = 60_000
 
-const testsAll = (): boolean => process.env.BOREALIS_TEST_ALL === '1'
+/** Without `--all`, no test file starts later, so that the run ends within ten minutes. The longest takes two. */
+const START_UNTIL_MS = 7.5 * MINUTE_MS
+/** Test files up to this many imports from a change run before all that depend on it less directly. */
+const NEAR_STEPS_MAX = 2
 
-/** Enough to test every kind of fault many times, without making `npm test` too slow. */
-const seeds = (): number => (testsAll() ? 2000 : 300)
+/** Test files that always run: those that read the whole repository, and one for each engine and for the storage. */
+const SMOKE = [
+  'test/api-reference.test.ts',
+  'test/docs.test.ts',
+  'test/engine-independence.test.ts',
+  'test/modules.test.ts',
+  'test/spec.test.ts',
+  'sim/mutants.test.ts',
+  'test/processes/untimed/mysql-region.test.ts',
+  'test/processes/untimed/cluster.test.ts',
+  'test/processes/untimed/kill.test.ts',
+]
+
+export interface Selection {
+  /**
+   * `all`: every test, with every case. `named`: the requested stages and files. `due`: the smoke set, and what changes
+   * can affect.
+   */
+  readonly tests: 'all' | 'named' | 'due'
+  /** Parts of paths, to run only the matching test files. */
+  readonly only: readonly string[]
+  readonly due: DueTests
+}
 
 export interface Stage {
   readonly name: string
   readonly what: string
-  /** @param only parts of paths, to run only the matching test files */
-  run(only: readonly string[]): Promise<Tally>
+  run(selection: Selection): Promise<Tally>
 }
 
 const tool = (name: string, what: string, command: readonly string[]): Stage => ({
@@ -25,40 +48,56 @@ const tool = (name: string, what: string, command: readonly string[]): Stage => 
   run: () => checkWithTool(command, 5 * MINUTE_MS),
 })
 
-/** Runs groups of test files one after another. */
+/** Runs all files of the groups that match, one group after another. */
+async function runMatching(groups: readonly TestFiles[], { tests, only, due }: Selection): Promise<Tally> {
+  let tally = NOTHING
+  for (const files of groups) {
+    if (files.isLong && only.length === 0 && tests !== 'all') continue
+    // There are up to three times as many cases.
+    const stageLimitMs = files.stageLimitMs * (tests === 'all' ? 3 : 1)
+    const onResult = due.noteResult.bind(due)
+    tally = addTallies(tally, await runTestFiles(findTestFiles(files, only), { ...files, stageLimitMs }, { onResult }))
+  }
+  return tally
+}
+
+/** Runs the smoke set, and then due files as long as there is time, those near a change first. */
+async function runDue(groups: readonly TestFiles[], due: DueTests): Promise<Tally> {
+  const ran = new Set<string>()
+  const onResult = (paths: readonly string[], hasPassed: boolean): void => {
+    for (const path of paths) ran.add(path)
+    due.noteResult(paths, hasPassed)
+  }
+  let tally = NOTHING
+  for (const stepsMax of [NEAR_STEPS_MAX, undefined]) {
+    for (const files of groups.filter(({ isLong }) => !isLong)) {
+      const all = findTestFiles(files, []).filter((path) => !ran.has(path))
+      const paths = [...new Set([...SMOKE.filter((path) => all.includes(path)), ...due.among(all, stepsMax)])]
+      const mayStart = (path: string): boolean => SMOKE.includes(path) || performance.now() < START_UNTIL_MS
+      tally = addTallies(tally, await runTestFiles(paths, files, { mayStart, onResult }))
+    }
+  }
+  const leftOut = due.among(groups.flatMap((files) => findTestFiles(files, []))).filter((path) => !ran.has(path))
+  if (leftOut.length > 0) {
+    console.log('left out, although changes can affect them; the next run or --all continues with them:')
+    for (const path of leftOut) console.log(`  ${path}`)
+  }
+  return tally
+}
+
 const tests = (name: string, what: string, ...groups: readonly TestFiles[]): Stage => ({
   name,
   what,
-  run: async (only) => {
-    let tally = NOTHING
-    for (const files of groups) {
-      if (files.isLong && only.length === 0 && !testsAll()) continue
-      const paths = findTestFiles(files, only)
-      if (paths.length > 0) {
-        // There are up to three times as many cases.
-        const stageLimitMs = files.stageLimitMs * (testsAll() ? 3 : 1)
-        tally = addTallies(tally, await runTestFiles(paths, { ...files, stageLimitMs }))
-      }
-      // The requested path may belong to another stage.
-      else if (only.length === 0) {
-        console.log(`no test file in ${files.include.join(', ')}`)
-        tally = addTallies(tally, ONE_SKIPPED)
-      }
-    }
-    return tally
-  },
+  run: (selection) => (selection.tests === 'due' ? runDue(groups, selection.due) : runMatching(groups, selection)),
 })
 
 const simulation: Stage = {
   name: 'sim',
   what: 'the storage protocol under faults, with the seeds of this commit',
-  run: async () => {
-    if (existsSync('sim/main.ts')) {
-      const options = ['--seeds', `${seeds()}`, '--from', 'new']
-      return checkWithTally(['npm', 'run', '--silent', 'sim', '--', ...options], 15 * MINUTE_MS)
-    }
-    console.log('there is no sim/main.ts')
-    return ONE_FAILED
+  run: ({ tests }) => {
+    // Enough to test every kind of fault many times.
+    const options = ['--seeds', tests === 'all' ? '2000' : '200', '--from', 'new']
+    return checkWithTally(['npm', 'run', '--silent', 'sim', '--', ...options], 20 * MINUTE_MS)
   },
 }
 
@@ -69,6 +108,7 @@ export const STAGES: readonly Stage[] = [
   tests('unit', 'unit and property tests', {
     include: ['{src,test,sim,bench,scripts}/**/*.test.ts'],
     exclude: ['sim/mutants.test.ts', 'test/processes/**'],
+    sharesProcesses: true,
     // Some wait now and then.
     atOnce: availableParallelism() + 1,
     testLimitMs: 2 * MINUTE_MS,

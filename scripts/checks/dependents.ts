@@ -1,0 +1,41 @@
+/** Finds the files that a change can affect: by imports, and by names of programs and data files in the code. */
+import { basename, dirname, join } from 'node:path'
+import type { SourceFile } from '../../test/source-file.ts'
+
+/** A text that ends with the name of a file, as in `join(folder, '..', 'zone-main.ts')`. */
+const NAMED_FILE = /['"`]([\w./-]+\.\w+)['"`]/g
+/** `bin/borealis` hands over to this program. */
+const COMMAND = { named: /'bin', 'borealis'|bin\/borealis'/, program: 'src/cli/main.ts' }
+/** Every file depends on these. */
+const PACKAGES = ['package.json', 'package-lock.json']
+
+/** The files that each file uses. */
+export type Uses = ReadonlyMap<string, ReadonlySet<string>>
+
+/** @param paths all files of the repository, with those that were deleted */
+export function findUses(sources: readonly SourceFile[], paths: readonly string[]): Uses {
+  const all = new Set(paths)
+  const byName = Map.groupBy(paths, (path) => basename(path))
+  const usedBy = ({ path, code }: SourceFile): string[] => [
+    ...[...code.matchAll(NAMED_FILE)].flatMap(([, named = '']) => {
+      const beside = join(dirname(path), named)
+      return all.has(beside) ? [beside] : all.has(named) ? [named] : (byName.get(basename(named)) ?? [])
+    }),
+    ...(COMMAND.named.test(code) ? [COMMAND.program] : []),
+    ...PACKAGES,
+  ]
+  return new Map(sources.map((source) => [source.path, new Set(usedBy(source))]))
+}
+
+/** @returns the changed files and all that use them, each with the number of steps to the nearest changed one */
+export function findDependents(uses: Uses, changed: readonly string[]): Map<string, number> {
+  const users = Map.groupBy(
+    [...uses].flatMap(([user, used]) => [...used].map((path) => ({ user, path }))),
+    ({ path }) => path,
+  )
+  const steps = new Map(changed.map((path) => [path, 0]))
+  // A map also iterates over entries that are added meanwhile, which makes this a breadth-first search.
+  for (const [path, count] of steps)
+    for (const { user } of users.get(path) ?? []) if (!steps.has(user)) steps.set(user, count + 1)
+  return steps
+}

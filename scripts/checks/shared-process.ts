@@ -1,0 +1,27 @@
+/** Runs several test files in one process, which saves starting Node and loading the same modules for each. */
+import { readFileSync } from 'node:fs'
+import { pathToFileURL } from 'node:url'
+
+/** Small enough that the processes end at about the same time. */
+const FILES_MAX = 20
+
+/** Signs that a file uses the machine, or changes what other files in its process would see. */
+const NEEDS_OWN_PROCESS = [
+  /'node:(child_process|dgram|fs|fs\/promises|http|https|net|os|timers\/promises|tls|worker_threads)'/,
+  /\bprocess\.|\bmock\.|\bglobalThis\b|\brunSeed\b|\bawait import\(/,
+  // Hooks and statements outside of a suite would apply to all files, or delay them.
+  /^((before|after)(Each)?\(|(const .* = )?await )/m,
+]
+
+export const canShareProcess = (code: string): boolean => !NEEDS_OWN_PROCESS.some((sign) => sign.test(code))
+
+/** Divides test files among processes. Neighbouring files share one, as they load the same modules. */
+export function divideFiles(paths: readonly string[]): string[][] {
+  const sharing = paths.filter((path) => canShareProcess(readFileSync(path, 'utf8'))).sort()
+  const shared = Map.groupBy(sharing, (_, index) => Math.floor(index / FILES_MAX))
+  return [...shared.values(), ...paths.filter((path) => !sharing.includes(path)).map((path) => [path])]
+}
+
+export const SHARED_PROCESS = import.meta.filename
+
+if (import.meta.main) for (const path of process.argv.slice(2)) await import(pathToFileURL(path).href)
