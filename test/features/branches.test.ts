@@ -56,6 +56,18 @@ describe('a branch', () => {
     assert.deepEqual(await valuesIn(branch, [1, 70, 200]), [2, 1, 1])
   })
 
+  it('does not show a replaced writer what its successor has written to an inherited group', async () => {
+    using fleet = await LocalFleet.start()
+    const { volumes } = fleet.client()
+    const id = await volumes.branch(idOf(await volumeWith(fleet, volumes, { 70: 1 })))
+    const replaced = await fleet.client().volumes.open(id)
+    const end = await writeDurably(await volumes.open(id), put(70, 2))
+    await fleet.announced()
+    assert.equal(await valueIn(replaced, 70), 1)
+    await volumes.collect(id, end)
+    await assert.rejects(valueIn(replaced, 70), hasCode('ReadPointTooOld'))
+  })
+
   it('can be detached when all that it changed had been trimmed in its parent', async () => {
     using fleet = await LocalFleet.start()
     const { volumes } = fleet.client()

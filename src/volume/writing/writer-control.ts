@@ -1,6 +1,6 @@
 /** The writer's operations on the registry, outside of the data path. */
 import { VolumeError } from '../../protocol/errors.ts'
-import { type BlockNumber, blockNumber, type VolumeId } from '../../protocol/lsn.ts'
+import { type BlockNumber, blockNumber, type Lsn, type VolumeId } from '../../protocol/lsn.ts'
 import { configureNode, createVolumeGroup } from '../fleet/volume-groups.ts'
 import { GroupLocator, readBlocks, type TakeBlock } from '../reading/read-blocks.ts'
 import { readGroup, readVolume } from '../records/registry-cells.ts'
@@ -24,7 +24,7 @@ export function createWriterControl(dependencies: VolumeDependencies, id: Volume
       if (record.epoch === epoch) await client.order(address, record, 'seal', { state: volumeState(record, version) })
     },
     configure: (address, config) => configureNode(dependencies, id, config.group, address),
-    readInherited: (first, count, take) => readInherited(dependencies, id, first, count, take),
+    readInherited: (first, count, take) => readInherited(dependencies, id, epoch, first, count, take),
   }
 }
 
@@ -35,21 +35,24 @@ export function createWriterControl(dependencies: VolumeDependencies, id: Volume
 async function readInherited(
   dependencies: VolumeDependencies,
   id: VolumeId,
+  epoch: number,
   first: BlockNumber,
   count: number,
   take: TakeBlock,
 ): Promise<void> {
   const locator = await GroupLocator.load(dependencies, id)
+  // After another opening, the cutoff may include what the next writer has written.
+  const readPoint = (): Lsn => (locator.record.epoch === epoch ? locator.record.cutoff : locator.record.base)
   for (let done = 0; done < count; ) {
-    const { cutoff } = locator.record
+    const at = readPoint()
     try {
-      await readBlocks(dependencies, locator, blockNumber(first + done), count - done, cutoff, (bytes) =>
+      await readBlocks(dependencies, locator, blockNumber(first + done), count - done, at, (bytes) =>
         take(bytes, done++),
       )
     } catch (error) {
       if (!(error instanceof VolumeError) || error.code !== 'ReadPointTooOld') throw error
       await locator.refresh(dependencies)
-      if (locator.record.cutoff === cutoff) throw error
+      if (readPoint() <= at) throw error
     }
   }
 }
