@@ -60,6 +60,26 @@ describe('core code gets clock, randomness, disk and network as arguments', () =
   }
 })
 
+describe('code that works in the folders of an engine follows no links', () => {
+  /** Functions of `node:fs` that follow links, and read or change something. `src/system/confined-files.ts` replaces them. */
+  const FOLLOWS_LINKS =
+    /\b(?:(?:read|write|append|copy)File|create(?:Read|Write)Stream|(?:rm|cp|open|rename|truncate|chown|unlink))(?:Sync)?\b/
+  /** These use installed programs and templates, files of the supervisor, `/proc`, or check what they have opened. */
+  const EXEMPT =
+    /installation|\/packages\/|\/(?:database-copy|named-pipe|versions|variable-catalog|mysql-server|extension-files|parameter-catalog|tried-parameters|earlier-programs)\.ts$/
+
+  it('src/engine', () => {
+    const importsOf = (code: string): string => code.match(/^import [^']*'node:fs(?:\/promises)?'/gm)?.join() ?? ''
+    const found = filesOf('engine').filter(
+      ({ path, code }) => !EXEMPT.test(path) && FOLLOWS_LINKS.test(importsOf(code)),
+    )
+    assert.deepEqual(
+      found.map(({ path }) => path),
+      [],
+    )
+  })
+})
+
 describe('files have one subject', () => {
   it(`no file in src is over ${LINES_MAX} lines`, () => {
     assert.deepEqual(

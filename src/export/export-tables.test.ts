@@ -1,9 +1,9 @@
 /** Exports with a database and a DuckDB that are imitated: their files contain the rows as they are. */
 import assert from 'node:assert/strict'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { describe, it } from 'node:test'
 import { S3_CREDENTIALS, S3_SERVICES, S3Server, type S3Service } from '../../test/s3-server.ts'
 import { parseS3Location } from '../backup/s3/s3-location.ts'
@@ -126,6 +126,18 @@ describe('an export to a folder', () => {
     const after = await filesIn(root)
     assert.deepEqual(shape(after), FILES)
     assert.ok(before.every((path) => after.includes(path)))
+  })
+
+  it('follows no link', async () => {
+    for (const link of ['first', 'first/.unfinished', 'first/db', 'first/.unfinished/db']) {
+      using run = new Export()
+      const outside = join(run.folder, 'outside')
+      mkdirSync(outside)
+      mkdirSync(dirname(join(run.folder, link)), { recursive: true })
+      symlinkSync(outside, join(run.folder, link))
+      await assert.rejects(run.run(new FolderTarget(join(run.folder, 'first'), 0)), { code: 'Forbidden' }, link)
+      assert.deepEqual(await readdir(outside), [])
+    }
   })
 
   it('fails when nothing has the chosen name, or the disk has too little space', async () => {

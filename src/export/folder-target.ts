@@ -20,9 +20,8 @@ import { createOwned } from '../system/owned-files.ts'
 import { sizeText } from '../system/size-text.ts'
 import { messageOf } from '../system/user-error.ts'
 import type { ExportTarget } from './export-target.ts'
+import { UNFINISHED } from './layout.ts'
 
-/** Tools for data in folders ignore names that begin with a dot. */
-const UNFINISHED = '.unfinished'
 const WORK = '.work'
 
 const CODES: Readonly<Record<string, StoreErrorCode>> = {

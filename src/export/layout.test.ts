@@ -21,6 +21,10 @@ describe('folders of exported tables', () => {
     assert.equal(partPath(0, 12, 'uuid'), '1/part-00012-uuid-c000.gz.parquet')
   })
 
+  it('are not the one that is deleted at the end', () => {
+    assert.deepEqual(foldersOf(table('.unfinished', 's', 't')), ['_unfinished/s.t'])
+  })
+
   it('differ, although several characters are replaced by one', () => {
     assert.deepEqual(foldersOf(table('d', 's', 'a b'), table('d', 's', 'a_b'), table('d', 's', 'a/b')), [
       'd/s.a_b',

@@ -9,8 +9,13 @@ import { type ExportTable, tableTarget } from '../engine/table-reader.ts'
 const NAME_BYTES_MAX = 200
 const HASH_CHARS = 12
 
+/** The folder of an export with what is not complete. Tools for data in folders ignore names that begin with a dot. */
+export const UNFINISHED = '.unfinished'
+
 /** AWS replaces the first four. The others cannot be part of a file's name, or would be hidden or another folder. */
 function fileName(name: string): string {
+  // It is deleted at the end.
+  if (name === UNFINISHED) return name.replace('.', '_')
   const safe = name.replace(/[\\`" /\p{Cc}]/gu, '_').replace(/^\.+$/, (dots) => '_'.repeat(dots.length))
   if (Buffer.byteLength(safe) <= NAME_BYTES_MAX) return safe
   const hash = createHash('sha256').update(name).digest('hex').slice(0, HASH_CHARS)

@@ -2,9 +2,19 @@
  * A bucket in a folder of the host: objects are files, and keys their paths. Users choose the keys, so no key may lead out of the
  * folder, also not through symbolic links that it contains.
  */
+
 import { constants } from 'node:fs'
-import { type FileHandle, mkdir, open, readdir, realpath, rename, rm } from 'node:fs/promises'
+import { type FileHandle, open, readdir, realpath } from 'node:fs/promises'
 import { basename, dirname, join, relative, sep } from 'node:path'
+import {
+  below,
+  type ConfinedPath,
+  makeFolders,
+  moveEntry,
+  removeEntry,
+  withEntry,
+} from '../../system/confined-files.ts'
+import { createOwned } from '../../system/owned-files.ts'
 import { UserError } from '../../system/user-error.ts'
 import { type Bucket, MissingObject, type ObjectContent } from './bucket.ts'
 
@@ -13,13 +23,13 @@ const KEY_BYTES_MAX = 1024
 /** The name of an object that is being written. */
 const UNFINISHED = /^\..*\.[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/
 
-/** The longest existing part of a path, without symbolic links. */
-async function realParent(path: string): Promise<string> {
+/** Resolves the symbolic links in the part of a path that exists. */
+async function resolveLinks(path: string): Promise<string> {
   try {
     return await realpath(path)
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
-    return realParent(dirname(path))
+    return join(await resolveLinks(dirname(path)), basename(path))
   }
 }
 
@@ -32,18 +42,21 @@ export class FolderBucket implements Bucket {
     this.#folder = folder
   }
 
-  /** @returns the path of an object, whose folder may not exist yet @throws UserError */
-  async #path(key: string): Promise<string> {
+  /**
+   * @returns the path of an object, whose folder may not exist yet. Links that are created after this check are not followed.
+   * @throws UserError
+   */
+  async #path(key: string): Promise<ConfinedPath> {
     const parts = key.split('/')
     const isValid = parts.every((part) => part !== '' && part !== '.' && part !== '..') && !key.includes('\0')
     if (!isValid || Buffer.byteLength(key) > KEY_BYTES_MAX)
       throw new UserError(`"${key}" cannot be a key of ${this.#name}`)
     const root = await realpath(this.#folder)
     const path = join(root, ...parts)
-    const parent = await realParent(dirname(path))
+    const parent = await resolveLinks(dirname(path))
     if (parent !== root && !parent.startsWith(root + sep))
       throw new UserError(`"${key}" is not in the folder of ${this.#name}`)
-    return path
+    return below(root, relative(root, join(parent, basename(path))))
   }
 
   async *read(key: string): AsyncIterable<Uint8Array> {
@@ -51,7 +64,9 @@ export class FolderBucket implements Bucket {
     let file: FileHandle
     try {
       // Does not wait for a writer if it is a named pipe.
-      file = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK)
+      file = await withEntry(path, (entry) =>
+        open(entry, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK),
+      )
     } catch (cause) {
       const { code = '' } = cause as NodeJS.ErrnoException
       // Symbolic links are no objects. A manifest may skip a missing object, but not one that cannot be read.
@@ -84,9 +99,10 @@ export class FolderBucket implements Bucket {
 
   async write(key: string, content: ObjectContent): Promise<void> {
     const path = await this.#path(key)
-    await mkdir(dirname(path), { recursive: true })
-    const temporary = join(dirname(path), `.${basename(path).slice(0, 100)}.${crypto.randomUUID()}`)
-    const file = await open(temporary, 'wx', 0o644)
+    const parent = { ...path, names: path.names.slice(0, -1) }
+    await makeFolders(parent)
+    const temporary = below(parent, `.${basename(key).slice(0, 100)}.${crypto.randomUUID()}`)
+    const file = await createOwned(temporary, undefined, 0o644)
     try {
       for (let at = 0; at < content.bytes; ) {
         const part = await content.read(at, PART_BYTES)
@@ -95,9 +111,9 @@ export class FolderBucket implements Bucket {
         at += part.length
       }
       await file.sync()
-      await rename(temporary, path)
+      await moveEntry(temporary, path)
     } catch (error) {
-      await rm(temporary, { force: true })
+      await removeEntry(temporary)
       throw error
     } finally {
       await file.close()
