@@ -1,16 +1,18 @@
 // npm runs this program when the package is packed or installed from git. It creates JavaScript and type declarations in
 // dist/, because Node does not run TypeScript in node_modules. A clone runs its source, so `npm ci` skips the build.
 import { spawnSync } from 'node:child_process'
-import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 
 const root = join(import.meta.dirname, '..')
 const dist = join(root, 'dist')
+const PARAMETER_LISTS = join('engine', 'parameter-lists')
 
 if (process.env.npm_command !== 'ci') {
   rmSync(dist, { recursive: true, force: true })
   compile('tsconfig.build.json')
   renamePrograms()
+  cpSync(join(root, 'src', PARAMETER_LISTS), join(dist, PARAMETER_LISTS), { recursive: true })
   // What other projects import is CommonJS: some test runners load nothing else, and everything else loads it, too.
   compile('tsconfig.library.json')
   writeFileSync(join(dist, 'library', 'package.json'), '{ "type": "commonjs" }\n')

@@ -180,6 +180,10 @@ export interface EngineKind {
   install(home: string, version: string): Promise<void>
   /** All parameters of a version. Installs the engine if necessary. @throws EngineError */
   parameterDefinitions(home: string, version: string): Promise<ParameterDefinitions>
+  /** Whether the home has programs of the version's family, so that questions about parameters need no download. */
+  isInstalled(home: string, version: string): Promise<boolean>
+  /** The parameters of a version without asking the engine (`parameter-lists.ts`); undefined: they are not listed. */
+  listedParameters(version: string): Promise<ParameterDefinitions | undefined>
   /** Lets the engine's program check the values. @returns the first value that it does not accept @throws EngineError */
   findInvalidValue(
     home: string,

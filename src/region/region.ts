@@ -18,6 +18,7 @@ import { LogExports } from '../cluster/logs/log-exports.ts'
 import { LogStore } from '../cluster/logs/log-store.ts'
 import { startSampling } from '../cluster/metrics/metric-sampler.ts'
 import { EngineParameters } from '../cluster/parameters/engine-parameters.ts'
+import { RequestParameters } from '../cluster/parameters/request-parameters.ts'
 import { InstanceObserver } from '../cluster/reconcile/instance-observer.ts'
 import { InstanceOrders } from '../cluster/reconcile/instance-orders.ts'
 import { RegionControl } from '../cluster/region-control.ts'
@@ -327,7 +328,7 @@ export class Region {
       this.#api = await ApiServer.start({
         plane: this.control,
         accounts,
-        parameters: this.#parameters,
+        parameters: new RequestParameters(this.home.root, this.#parameters),
         host,
         port,
         log: (line) => this.#options.say(`api: ${line}`),

@@ -21,7 +21,8 @@ const MIB = 1 << 20
 /** Hosts pass the memory to instances in MiB, so formulas and the instance's own defaults give the same results. */
 const wholeMebibytes = (bytes: number): number => Math.floor(bytes / MIB) * MIB
 
-function engineOf(family: string): { readonly engine: EngineKind; readonly version: EngineVersion } {
+/** @throws EngineError `UnknownVersion` */
+export function engineOf(family: string): { readonly engine: EngineKind; readonly version: EngineVersion } {
   const found = findFamily(family)
   if (found === undefined) throw new EngineError('UnknownVersion', `parameter group family ${family} is not supported`)
   return found

@@ -8,10 +8,11 @@ import { MYSQL_ACTIVITY } from './logs/activity-log.ts'
 import { MYSQL_LOG_EXPORTS } from './logs/log-exports.ts'
 import { logCategory } from './logs/log-files.ts'
 import { auditSettings } from './parameters/audit-parameters.ts'
+import type { ServerVariable } from './parameters/variable-catalog.ts'
 import { loginServerSettings, MYSQL_PROXY } from './proxy/proxy-settings.ts'
 import { comparePositions } from './replication/gtid-set.ts'
 import { masterNameProblem } from './sql/user-names.ts'
-import { availableVersions, type MysqlVersion, selectVersion } from './versions.ts'
+import { availableVersions, hostServer, type MysqlVersion, selectVersion, seriesOf } from './versions.ts'
 
 const NAME = 'aurora-mysql'
 
@@ -80,6 +81,21 @@ export const MYSQL: EngineKind = {
       import('./parameters/parameter-definitions.ts'),
     ])
     return parameterDefinitions(await serverVariables(await installed(home, version)))
+  },
+
+  async isInstalled(home, name) {
+    const { findInstallation } = await import('./installation/installation.ts')
+    const series = seriesOf(name)
+    return hostServer()?.series === series || findInstallation(home, { series, name }) !== undefined
+  },
+
+  async listedParameters(version) {
+    const [{ readParameterList }, { parameterDefinitions }] = await Promise.all([
+      import('../parameter-lists.ts'),
+      import('./parameters/parameter-definitions.ts'),
+    ])
+    const variables = await readParameterList<ServerVariable>(`mysql-${seriesOf(version)}`)
+    return variables && parameterDefinitions(variables)
   },
 
   async findInvalidValue(home, version, values) {

@@ -31,13 +31,16 @@ async function ensureInstalled(home: string, version: string) {
   return installPostgres(home, selectVersion(version), engineAccount())
 }
 
-/** For questions about a major version: any build that is installed, or else the one that new clusters get. */
-async function ensureAnyInstalled(home: string, name: string) {
+/** Any build of a version's major version that is installed. */
+async function findInstalled(home: string, name: string): Promise<PostgresVersion | undefined> {
   const { isInstalled } = await import('./installation/binaries.ts')
   const { major } = selectVersion(name)
-  const installed = availableVersions().findLast((each) => each.major === major && isInstalled(home, each))
-  return ensureInstalled(home, installed?.name ?? `${major}`)
+  return availableVersions().findLast((each) => each.major === major && isInstalled(home, each))
 }
+
+/** For questions about a major version: any build that is installed, or else the one that new clusters get. */
+const ensureAnyInstalled = async (home: string, name: string) =>
+  ensureInstalled(home, (await findInstalled(home, name))?.name ?? `${selectVersion(name).major}`)
 
 export const POSTGRES: EngineKind = {
   name: NAME,
@@ -87,6 +90,13 @@ export const POSTGRES: EngineKind = {
     const binaries = await ensureAnyInstalled(home, version)
     const libraries = allowedPreloadLibraries(binaries)
     return parameterDefinitions(binaries.version.major, await engineParameters(binaries), libraries)
+  },
+
+  isInstalled: async (home, version) => (await findInstalled(home, version)) !== undefined,
+
+  async listedParameters(version) {
+    const { listedParameters } = await import('./parameters/listed-parameters.ts')
+    return listedParameters(selectVersion(version).major)
   },
 
   async findInvalidValue(home, version, values) {

@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { PostgresBinaries } from '../installation/binaries.ts'
-import { availableVersions } from '../versions.ts'
+import { availableVersions, type Major } from '../versions.ts'
 
 /** In Debian's packages. */
 const LIBRARIES_OF_EXTENSIONS: readonly string[] = ['pg_cron', 'pg_hint_plan', 'pg_partman_bgw', 'pgaudit', 'pglogical']
@@ -23,16 +23,24 @@ export const PRELOAD_LIBRARIES: readonly string[] = [
 export const installedPreloadLibraries = (folder: string): string[] =>
   PRELOAD_LIBRARIES.filter((name) => existsSync(join(folder, `${name}.so`)))
 
+function withExtensions(major: Major, installed: readonly string[]): readonly string[] {
+  const hasExtensions = availableVersions().some((each) => each.major === major && each.packages.from === 'debian')
+  return PRELOAD_LIBRARIES.filter(
+    (name) => installed.includes(name) || (hasExtensions && LIBRARIES_OF_EXTENSIONS.includes(name)),
+  )
+}
+
 /**
  * The libraries that a parameter group of the major version can name. A cluster whose build lacks one starts without it, and reports
  * the parameter as incompatible.
  */
-export function allowedPreloadLibraries({ version, libraries }: PostgresBinaries): readonly string[] {
-  const hasExtensions = availableVersions().some(
-    ({ major, packages }) => major === version.major && packages.from === 'debian',
-  )
-  const installed = installedPreloadLibraries(libraries)
-  return PRELOAD_LIBRARIES.filter(
-    (name) => installed.includes(name) || (hasExtensions && LIBRARIES_OF_EXTENSIONS.includes(name)),
-  )
+export const allowedPreloadLibraries = ({ version, libraries }: PostgresBinaries): readonly string[] =>
+  withExtensions(version.major, installedPreloadLibraries(libraries))
+
+const OVEREXPLAIN_SINCE = 18
+
+/** The same for a version that is not installed yet. */
+export function expectedPreloadLibraries(major: Major): readonly string[] {
+  const own = PRELOAD_LIBRARIES.filter((name) => !LIBRARIES_OF_EXTENSIONS.includes(name))
+  return withExtensions(major, major >= OVEREXPLAIN_SINCE ? own : own.filter((name) => name !== 'pg_overexplain'))
 }
