@@ -9,6 +9,7 @@ const NOW_MS = Date.parse('2026-12-20T12:00:00Z')
 const cluster = (name: string, rest: Partial<ClusterStatus>): ClusterStatus => ({
   ...{ name, engine: 'postgres', engineVersion: '17.10', status: 'available', storage: 'ok', master: 'postgres' },
   volume: { id: 'vol-1', epoch: 1, vdl: 1, bytesUsed: 1, ownBytes: 3 << 20 },
+  proxy: false,
   branchOf: null,
   createdAt: '2026-12-20T10:30:00Z',
   expiresAt: null,

@@ -10,6 +10,7 @@ import { UserError } from '../system/user-error.ts'
 import { waitForClusterDeletion, waitForClusterStatus, waitForInstances, waitForUpgrade } from './api-progress.ts'
 import { parseNewClusterName, parseReaders } from './arguments.ts'
 import { branchesText, parseTtl } from './branches.ts'
+import { chooseProxy, proxyTags, waitForProxy } from './cluster-proxy.ts'
 import { findWriter } from './cluster-writer.ts'
 import { COMMAND } from './command-name.ts'
 import type { definition } from './definitions/cluster.ts'
@@ -27,6 +28,7 @@ async function create(home: Home, { values, positionals }: Input['create']): Pro
   const { parseInstanceClass } = await import('./instance-class.ts')
   const DBInstanceClass = parseInstanceClass(values.class ?? defaultInstanceClass())
   const name = parseNewClusterName(positionals[0])
+  const Tags = values.proxy ? proxyTags(engine) : undefined
   await withApi(home, async (rds) => {
     await rds.createDBCluster({
       DBClusterIdentifier: name,
@@ -34,6 +36,7 @@ async function create(home: Home, { values, positionals }: Input['create']): Pro
       EngineVersion: values['engine-version'],
       MasterUsername: engine.defaultMasterUser,
       MasterUserPassword: generatePassword(),
+      Tags,
     })
     const instances = Array.from({ length: 1 + readers }, (_, i) => `${name}-${i + 1}`)
     for (const DBInstanceIdentifier of instances)
@@ -47,6 +50,8 @@ async function create(home: Home, { values, positionals }: Input['create']): Pro
     await waitForInstances(home, rds, instances)
     const { host, port } = await findWriter(home, name)
     print(`cluster ${name} is available at ${host}:${port}: ${COMMAND} ${engine.client.name} ${name}`)
+    if (engine.proxy !== undefined && !values.proxy && readers > 0)
+      print(`drivers for Aurora only recognise its readers with the proxy: ${COMMAND} cluster modify ${name} --proxy`)
   })
 }
 
@@ -116,6 +121,7 @@ async function describe(home: Home, { positionals: [name] }: Input['describe']):
 
 async function modify(home: Home, { values, positionals }: Input['modify']): Promise<void> {
   const [name] = positionals
+  if (values.proxy && values['no-proxy']) throw new UserError('use either --proxy or --no-proxy')
   if (values.ttl !== undefined || values['no-ttl']) {
     // AWS has no such setting.
     await ask(home, 'setTtl', { name, ttlMs: values.ttl === undefined ? null : parseTtl(values.ttl) })
@@ -135,11 +141,15 @@ async function modify(home: Home, { values, positionals }: Input['modify']): Pro
     ApplyImmediately: true,
   }
   await withApi(home, async (rds) => {
+    const changesProxy = values.proxy || values['no-proxy']
+    const tags = values.proxy ? proxyTags(engineNamed((await describeCluster(rds, name)).Engine ?? '')) : undefined
     const { DBCluster: changed = {} } = await rds.modifyDBCluster(change)
+    if (changesProxy) await chooseProxy(rds, changed, tags)
     if (!values['no-wait']) {
       const problem = changed.Status === 'upgrading' ? await waitForUpgrade(home, rds, changed) : undefined
       const now = await describeCluster(rds, changed.DBClusterIdentifier ?? name)
       if (now.Status !== 'stopped') await waitForInstances(home, rds, membersOf(now))
+      if (changesProxy) await waitForProxy(home, now.DBClusterIdentifier ?? name, values.proxy)
       if (problem !== undefined) throw new UserError(problem)
     }
     print(`cluster ${changed.DBClusterIdentifier} is changed`)

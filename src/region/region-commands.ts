@@ -3,6 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { setExpiry, setSource, sourceOf } from '../cluster/branches.ts'
 import type { ClusterSpec } from '../cluster/control-plane.ts'
 import { failsToStart } from '../cluster/decisions/start-failures.ts'
+import { inheritProxyChoice } from '../cluster/endpoints/engine-proxy.ts'
 import { parameterFamily } from '../cluster/parameters/parameter-family.ts'
 import { CLUSTER_NAME_RULE, isClusterName } from '../cluster/resources/cluster-name.ts'
 import { defaultClusterSettings, defaultInstanceSettings } from '../cluster/settings/defaults.ts'
@@ -292,6 +293,8 @@ export class RegionCommands {
         { ...spec, ...rest, settings: defaultClusterSettings({ engine, engineVersion }, port) },
         branchOf,
       )
+      const source = branchOf === null ? undefined : store.cluster(branchOf.cluster)
+      if (source !== undefined) inheritProxyChoice(store, source, name)
       if (ttlMs !== null) setExpiry(control, name, Date.now() + ttlMs)
       for (let i = 1; i <= 1 + readers; i++) {
         const settings = defaultInstanceSettings({ engine, engineVersion })

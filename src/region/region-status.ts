@@ -20,6 +20,8 @@ export interface ClusterStatus {
   }
   readonly storage: string
   readonly master: string
+  /** Whether it uses the proxy of its engine. */
+  readonly proxy: boolean
   /** Its continuous backup, with times in ISO 8601; null while there is none. */
   readonly backup: {
     /** The times that can be restored from the backup store. */
@@ -64,6 +66,8 @@ export interface InstanceStatus {
   readonly enginePid: number | null
   readonly host: string
   readonly port: number
+  /** Whether its proxy accepts clients. */
+  readonly proxy: boolean
   /** How far a reader is behind; null when unknown. */
   readonly lagMs: number | null
   /** 0 to 15: instances with a lower number are promoted first. */

@@ -1,6 +1,7 @@
 /** The type of RDS operations, and functions that many of them use. */
 import type { Tag as AwsTag, Filter } from '@aws-sdk/client-rds'
 import type { ControlPlane } from '../../cluster/control-plane.ts'
+import { PROXY_TAG, parseProxyTag } from '../../cluster/endpoints/proxy-tag.ts'
 import type { FamilyParameters } from '../../cluster/parameters/engine-parameters.ts'
 import { type ArnType, arnOf, parseArn } from '../../cluster/resources/arn.ts'
 import type { Tag } from '../../cluster/store/tags.ts'
@@ -46,6 +47,8 @@ export function parseTags(tags: readonly AwsTag[] | undefined): Tag[] {
     if (/^(aws|rds):/i.test(key)) throw invalidValue(`Tag keys must not start with aws: or rds:, as ${key} does.`)
     if (value.length > TAG_VALUE_CHARS_MAX)
       throw invalidValue(`Tag values can have at most ${TAG_VALUE_CHARS_MAX} characters.`)
+    if (key === PROXY_TAG && parseProxyTag(value) === undefined)
+      throw invalidValue(`The value of the tag ${PROXY_TAG} must be on or off.`)
   }
   const keys = new Set(given.map(({ key }) => key))
   if (keys.size < given.length) throw invalidValue('Tag keys must be unique.')

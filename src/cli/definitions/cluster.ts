@@ -3,6 +3,12 @@ import type { GroupDefinition } from '../usage/definition.ts'
 import { engineOption } from './engine-option.ts'
 import { AT, CLUSTER_NAME, INSTANCE_CLASS, NEW_CLUSTER, NO_WAIT } from './shared-arguments.ts'
 
+const PROXY = {
+  proxy: {
+    text: 'MySQL: add the proxy, with which readers are recognised and more SQL of Aurora works (docs/mysql.md)',
+  },
+} as const
+
 export const definition = {
   summary: 'create, branch, show, change and delete clusters',
   subcommands: {
@@ -18,6 +24,7 @@ export const definition = {
         },
         readers: { value: 'N', text: `number of readers, 0 to ${CLUSTER_READERS_MAX}`, default: '0' },
         ...INSTANCE_CLASS,
+        ...PROXY,
         ...NO_WAIT,
       },
       examples: ['cluster create shop --readers 1', 'cluster create blog --engine-version 16 --class db.t4g.medium'],
@@ -61,6 +68,8 @@ export const definition = {
         'allow-major-version-upgrade': { text: 'allow `--engine-version` to name another major version' },
         'deletion-protection': { text: 'refuse to delete the cluster' },
         'no-deletion-protection': { text: 'allow the cluster to be deleted' },
+        ...PROXY,
+        'no-proxy': { text: 'remove the proxy, unless IAM needs it; its sessions end' },
         ttl: { value: 'DURATION', text: 'delete the branch after this time, such as `2h`' },
         'no-ttl': { text: 'keep the branch until it is deleted' },
         ...NO_WAIT,

@@ -1,16 +1,35 @@
-/** Which clusters use the proxy of their engine (`EngineKind.proxy`): those with a feature that the server does not have. */
+/** Which clusters use the proxy of their engine (`EngineKind.proxy`): those that choose it, or have a feature that needs it. */
 import type { EngineProxy } from '../../engine/engine.ts'
 import { engineNamed } from '../../engine/engines.ts'
 import type { SeenInstance } from '../../host/seen-instance.ts'
+import { ownerOf } from '../accounts/owner.ts'
+import { arnOf } from '../resources/arn.ts'
 import { associatedRoles } from '../resources/associated-roles.ts'
+import { accountId, recordedRegion } from '../store/account.ts'
 import type { ClusterRecord } from '../store/cluster-records.ts'
 import type { ControlStore } from '../store/control-store.ts'
+import { replaceTags, tagsOf } from '../store/tags.ts'
+import { PROXY_TAG, parseProxyTag } from './proxy-tag.ts'
+
+function tagsPlace({ database }: ControlStore, cluster: Pick<ClusterRecord, 'name' | 'account'>) {
+  const owner = ownerOf({ region: recordedRegion(database), account: accountId(database) }, database, cluster)
+  return [owner.database, arnOf(owner, 'cluster', cluster.name)] as const
+}
+
+const choosesProxy = (store: ControlStore, cluster: ClusterRecord): boolean =>
+  tagsOf(...tagsPlace(store, cluster)).some(({ key, value }) => key === PROXY_TAG && parseProxyTag(value))
+
+/** Lets a new branch understand the same statements as its source. */
+export function inheritProxyChoice(store: ControlStore, source: ClusterRecord, branch: string): void {
+  const tags = choosesProxy(store, source) ? [{ key: PROXY_TAG, value: 'on' }] : []
+  replaceTags(...tagsPlace(store, { ...source, name: branch }), tags)
+}
 
 export function engineProxy(store: ControlStore, cluster: ClusterRecord): EngineProxy | undefined {
   const { proxy } = engineNamed(cluster.engine)
   if (proxy === undefined) return undefined
   const isNeeded = cluster.settings.iamAuthentication || associatedRoles(store.database, cluster.resourceId).length > 0
-  return isNeeded ? proxy : undefined
+  return isNeeded || choosesProxy(store, cluster) ? proxy : undefined
 }
 
 /**

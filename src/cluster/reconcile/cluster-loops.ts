@@ -43,6 +43,8 @@ export class ClusterLoops {
     // One after the other, so that earlier settings do not arrive last.
     this.#configured = this.#configured
       .then(async () => {
+        // Endpoints stop leading to a proxy before it ends.
+        this.#handleChange()
         for (const { name } of this.#dependencies.store.instancesOf(cluster))
           await configureInstance(this.#dependencies, name)
       })

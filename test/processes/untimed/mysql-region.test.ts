@@ -11,6 +11,7 @@ import { onServer } from '../../mysql-load.ts'
 import { mysqlProblem } from '../../mysql-packages.ts'
 import { PlainMysql } from '../../plain-mysql.ts'
 import { findPlainText, temporaryFilesWith } from '../../plain-text.ts'
+import { checkProxyChoice } from '../../proxy-choice.ts'
 import { RegionHome } from '../../region-home.ts'
 import { addBuckets, checkS3, checkTokens } from '../../region-proxy.ts'
 import { pause, until } from '../../waiting.ts'
@@ -87,6 +88,8 @@ describe('a MySQL cluster', { skip: (await mysqlProblem()) ?? false }, () => {
       await assert.rejects(run(statement), /denied|--secure-file-priv/, statement)
     await run("CREATE USER app IDENTIFIED BY 'secret-of-app'; GRANT ALL ON shop.* TO app")
   })
+
+  it('has a proxy when it is chosen, to which the endpoints lead at once', () => checkProxyChoice(home, run))
 
   const onSource = (...statements: readonly string[]) =>
     source.query(async (query) => {

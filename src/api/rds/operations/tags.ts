@@ -5,6 +5,7 @@ import type {
   RemoveTagsFromResourceMessage,
   TagListMessage,
 } from '@aws-sdk/client-rds'
+import { PROXY_TAG } from '../../../cluster/endpoints/proxy-tag.ts'
 import { parseArn } from '../../../cluster/resources/arn.ts'
 import { putTags, removeTags, tagsOf } from '../../../cluster/store/tags.ts'
 import { fault, invalidValue } from '../../api-error.ts'
@@ -41,6 +42,12 @@ function resource(call: Call, given = ''): string {
   return given.slice(0, given.length - parsed.name.length) + parsed.name.toLowerCase()
 }
 
+/** Starts or ends the proxies of a cluster whose choice may have changed. */
+function applyTags({ plane }: Call, arn: string, keys: readonly string[]): void {
+  const { type, name = '' } = parseArn(plane, arn) ?? {}
+  if (type === 'cluster' && keys.includes(PROXY_TAG)) void plane.reconfigureInstances(name)
+}
+
 export const addTagsToResource: Operation<AddTagsToResourceMessage, undefined> = (input, call) =>
   call.plane.transaction(() => {
     const arn = resource(call, input.ResourceName)
@@ -49,12 +56,19 @@ export const addTagsToResource: Operation<AddTagsToResourceMessage, undefined> =
     const keys = new Set([...tagsOf(database, arn), ...tags].map(({ key }) => key))
     if (keys.size > TAGS_MAX) throw invalidValue(`A resource can have at most ${TAGS_MAX} tags.`)
     putTags(database, arn, tags)
+    applyTags(
+      call,
+      arn,
+      tags.map(({ key }) => key),
+    )
     return undefined
   })
 
 export const removeTagsFromResource: Operation<RemoveTagsFromResourceMessage, undefined> = (input, call) =>
   call.plane.transaction(() => {
-    removeTags(call.plane.database, resource(call, input.ResourceName), input.TagKeys ?? [])
+    const [arn, keys] = [resource(call, input.ResourceName), input.TagKeys ?? []]
+    removeTags(call.plane.database, arn, keys)
+    applyTags(call, arn, keys)
     return undefined
   })
 
