@@ -1,5 +1,5 @@
 /** Lists the sockets on which processes listen, from /proc. */
-import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
+import { globSync, readFileSync, readlinkSync } from 'node:fs'
 
 export interface ListeningSocket {
   readonly kind: 'tcp' | 'udp' | 'unix'
@@ -7,7 +7,8 @@ export interface ListeningSocket {
   readonly address: string
 }
 
-const TCP_LISTEN = '0A'
+/** A UDP socket that is connected, such as that for statistics in PostgreSQL 14, receives nothing from others. */
+const LISTENING = { tcp: '0A', udp: '07' } as const
 /** SO_ACCEPTCON */
 const ACCEPTS = 0x10000
 
@@ -26,7 +27,7 @@ function internetSockets(kind: 'tcp' | 'udp', inodes: ReadonlySet<string>): List
       .split('\n')
       .slice(1)
       .map((line) => line.trim().split(/\s+/))
-      .filter(([, , , state, , , , , , inode = '']) => inodes.has(inode) && (kind === 'udp' || state === TCP_LISTEN))
+      .filter(([, , , state, , , , , , inode = '']) => inodes.has(inode) && state === LISTENING[kind])
       .map(([, local = '']) => ({ kind, address: addressOf(local) })),
   )
 }
@@ -45,7 +46,8 @@ function unixSockets(inodes: ReadonlySet<string>): ListeningSocket[] {
 export function listeningSockets(pids: readonly number[]): ListeningSocket[] {
   const inodes = new Set<string>()
   for (const pid of pids) {
-    for (const fd of readdirSync(`/proc/${pid}/fd`)) {
+    // A process may have ended meanwhile.
+    for (const fd of globSync('*', { cwd: `/proc/${pid}/fd` })) {
       try {
         const [, inode] = /^socket:\[(\d+)\]$/.exec(readlinkSync(`/proc/${pid}/fd/${fd}`)) ?? []
         if (inode !== undefined) inodes.add(inode)

@@ -6,8 +6,10 @@ import { IAM } from '@aws-sdk/client-iam'
 import { readAccessKey } from '../src/cli/credentials.ts'
 import { homeAt } from '../src/host/home.ts'
 import type { InstanceStatus } from '../src/region/region-status.ts'
+import { foreignUser } from './foreign-user.ts'
 import { loginToken } from './login-token.ts'
 import type { RegionHome } from './region-home.ts'
+import { socketProblems, unusedSocketRows } from './security-page.ts'
 import { until } from './waiting.ts'
 
 const trust = (Service: string) => ({
@@ -62,6 +64,8 @@ export async function checkTokens(
     )
   assert.match((await logIn(token)).output, /^7$/m)
   assert.match((await logIn(token.replace('jane', 'joe'))).output, /Access denied for user 'jane'/)
+  assert.deepEqual(await socketProblems(home, foreignUser()), [])
+  assert(!(await unusedSocketRows(home)).includes('TCP 127.84.*.*:*'), 'the proxy is found')
 
   const isReader = (instance: InstanceStatus) => run('SELECT @@innodb_read_only', instance).catch(() => 'none')
   const roles = async () =>

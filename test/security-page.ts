@@ -1,8 +1,9 @@
 /** Compares the tables of `docs/security.md` with a running region, as seen by another user of the machine. */
 import { lstatSync, readdirSync, readFileSync, type Stats } from 'node:fs'
 import { join, relative } from 'node:path'
+import { childrenOf } from '../src/system/processes.ts'
 import { type Ability, abilitiesOf, type Target } from './foreign-user.ts'
-import { listeningSockets } from './listening-sockets.ts'
+import { type ListeningSocket, listeningSockets } from './listening-sockets.ts'
 import type { RegionHome } from './region-home.ts'
 
 const PAGE = join(import.meta.dirname, '..', 'docs', 'security.md')
@@ -81,33 +82,47 @@ function fileProblems(home: RegionHome, user: number): string[] {
   return problems
 }
 
-async function socketProblems(home: RegionHome, user: number): Promise<string[]> {
-  const { api, pid, instances } = await home.status()
-  const pids = [...home.processes(), pid, ...instances.flatMap(({ enginePid }) => enginePid ?? [])]
+/** Sockets of all processes of a region, each with its row of the page. */
+async function socketsOf(home: RegionHome): Promise<(ListeningSocket & { row: readonly string[] | undefined })[]> {
+  const { api, pid } = await home.status()
+  const pids = new Set([...home.processes(), pid])
+  // Engines and proxies do not have the home in their arguments. The loop also visits what it adds.
+  for (const parent of pids) for (const child of childrenOf(parent)) pids.add(child)
   const rows = tableOf('Sockets')
-  const sockets = listeningSockets(pids)
-  if (!sockets.some(({ kind }) => kind === 'unix')) return ['the region has no sockets']
-  const problems: string[] = []
-  const targets = sockets.filter(({ kind }) => kind !== 'udp')
-  const abilities = abilitiesOf(
-    user,
-    targets.map(({ kind, address }) => ({ path: address, kind: kind === 'unix' ? 'socket' : 'tcp' })),
-  )
-  for (const { kind, address } of sockets) {
+  return listeningSockets([...pids]).map(({ kind, address }) => {
     const name = kind === 'unix' ? relative(home.root, address) : address
     const row = rows.find(
       ([of = '', pattern = '']) =>
         of.toLowerCase() === kind && (pattern === 'BOREALIS_API' ? name === api : matches(name, pattern)),
     )
-    if (row === undefined) {
-      problems.push(`${kind} ${name} is in no row`)
-      continue
-    }
-    const target = targets.findIndex((each) => each.address === address && each.kind === kind)
-    const isOpen = abilities[target]?.includes('connect') === true
-    if (isOpen && row[3] !== 'everyone') problems.push(`others can connect to ${kind} ${name}`)
-  }
-  return problems
+    return { kind, address, row }
+  })
+}
+
+/** @returns kind and address of the rows for which the region has no socket */
+export async function unusedSocketRows(home: RegionHome): Promise<string[]> {
+  const nameOf = (row: readonly string[] = []): string => row.slice(0, 2).join(' ')
+  const used = (await socketsOf(home)).map(({ row }) => nameOf(row))
+  return tableOf('Sockets')
+    .map(nameOf)
+    .filter((name) => !used.includes(name))
+}
+
+/** @param user another user than that of the region; undefined: only the addresses are compared */
+export async function socketProblems(home: RegionHome, user: number | undefined): Promise<string[]> {
+  const sockets = await socketsOf(home)
+  if (!sockets.some(({ kind }) => kind === 'unix')) return ['the region has no sockets']
+  const unlisted = sockets.filter(({ row }) => row === undefined)
+  const closed = sockets.filter(({ kind, row }) => kind !== 'udp' && row !== undefined && row[3] !== 'everyone')
+  const targets = closed.map(
+    ({ kind, address }): Target => ({ path: address, kind: kind === 'unix' ? 'socket' : 'tcp' }),
+  )
+  const abilities = user === undefined ? [] : abilitiesOf(user, targets)
+  const open = closed.filter((_, i) => abilities[i]?.includes('connect'))
+  return [
+    ...unlisted.map(({ kind, address }) => `${kind} ${address} is in no row`),
+    ...open.map(({ kind, address }) => `others can connect to ${kind} ${address}`),
+  ]
 }
 
 /** @param user another user than that of the region @returns the differences from the page */

@@ -4,6 +4,7 @@ import { globSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { type Ability, abilitiesOf, asForeigner, type Target as Probe } from '../foreign-user.ts'
 import { runProgram } from '../fuse-mounts.ts'
+import { socketProblems } from '../security-page.ts'
 import { type Action, cannot, type Target } from './action.ts'
 
 export interface LocalAccount extends Target {
@@ -50,6 +51,9 @@ export const LOCAL_ACCOUNT: readonly Action<LocalAccount>[] = [
   noAccess('pass', 'zones'),
   noAccess('write', 'authority.crt'),
   noAccess('write', 'instances'),
+  cannot('find a socket that docs/security.md lacks', async ({ home, uid }) =>
+    assert.deepEqual(await socketProblems(home, uid), []),
+  ),
   cannot('send signals to the engine', signalEngine),
   cannot('call the API without a signature', callWithoutSignature),
 ]

@@ -42,6 +42,7 @@ import type { AcceptedParameters, TriedParameters } from './parameters/tried-par
 import type { PlanEntry } from './plans/captured-plan.ts'
 import { startPast } from './process/past-start.ts'
 import { PostgresServer } from './process/postgres-server.ts'
+import { protectWorkers } from './process/worker-protection.ts'
 import { prepareReaderWal } from './replication/reader-wal.ts'
 import { stallReplay } from './replication/replay-stall.ts'
 import { WAL_COPIES } from './replication/wal-copier.ts'
@@ -103,7 +104,7 @@ export class PostgresDatabase implements DatabaseEngine {
   #readsWalCopies = false
   /** Whether the latest start has created the master user: it was the first one of this database. */
   #isNew = false
-  /** A past state may need several starts (`past-start.ts`). */
+  /** Set while the engine may be stopped for another start (`past-start.ts`, `worker-protection.ts`). */
   #isRestarting = false
   /** Counts changes of the configuration. */
   #changeCount = 0
@@ -342,7 +343,10 @@ export class PostgresDatabase implements DatabaseEngine {
     this.#parametersAtStart = this.#parameters()
     try {
       const prepare = role === 'writer' ? (query: Query) => this.#ensureUsers(query) : undefined
-      if (this.#instance.isPast) await this.#startPast()
+      const { paths, account, isPast } = this.#instance
+      const data = { dataDirectory: paths.data, account }
+      if (role === 'writer') await this.#withRestarts(() => protectWorkers(this.#server, this.#configuration(), data))
+      if (isPast) await this.#withRestarts(() => startPast(this.#server, this.#configuration(), paths.logs))
       else await this.#server.start(this.#configuration(), prepare)
       if (this.#carried !== undefined) await this.#completeUpgrade(this.#carried)
     } catch (error) {
@@ -363,10 +367,10 @@ export class PostgresDatabase implements DatabaseEngine {
     await completeUpgrade({ folder: paths.run, port: address.port }, master.name, carried, onError)
   }
 
-  async #startPast(): Promise<void> {
+  async #withRestarts(start: () => Promise<void>): Promise<void> {
     this.#isRestarting = true
     try {
-      await startPast(this.#server, this.#configuration(), this.#instance.paths.logs)
+      await start()
     } finally {
       this.#isRestarting = false
     }

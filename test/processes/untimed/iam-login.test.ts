@@ -7,15 +7,18 @@ import {
   CreateDBClusterCommand,
   CreateDBInstanceCommand,
   DescribeDBClustersCommand,
+  ModifyDBInstanceCommand,
   RDSClient,
   waitUntilDBInstanceAvailable,
 } from '@aws-sdk/client-rds'
 import pg from 'pg'
 import { EngineError } from '../../../src/engine/engine-error.ts'
 import { checkActivityStream } from '../../activity-stream-check.ts'
+import { foreignUser } from '../../foreign-user.ts'
 import { loginToken } from '../../login-token.ts'
 import { installed } from '../../postgres-instance.ts'
 import { RegionHome } from '../../region-home.ts'
+import { socketProblems, unusedSocketRows } from '../../security-page.ts'
 import { until } from '../../waiting.ts'
 
 /** From Debian, as the builds from npm have no LDAP. */
@@ -51,8 +54,8 @@ it('a user with rds_iam logs in with a token, and not with a password or a token
     const endpoint = DBClusters[0]?.Endpoint ?? ''
 
     const { host, port } = await home.writer('shop')
-    const ssl = { ca: readFileSync(join(home.root, 'authority.crt'), 'utf8'), servername: endpoint }
     const ask = async (name: string, password: string, text: string): Promise<unknown> => {
+      const ssl = { ca: readFileSync(join(home.root, 'authority.crt'), 'utf8'), servername: endpoint }
       const session = new pg.Client({ host, port, ssl, user: name, password, database: 'postgres' })
       await session.connect()
       try {
@@ -88,6 +91,38 @@ it('a user with rds_iam logs in with a token, and not with a password or a token
       ])
         assert.match(found, expected)
       assert.doesNotMatch(found, /not-to-be-streamed/)
+    })
+
+    await t.test('docs/security.md lists the sockets of the region, and no others', async () => {
+      assert.deepEqual(await socketProblems(home, foreignUser()), [])
+      assert.deepEqual(await unusedSocketRows(home), ['TCP 127.84.*.*:*', 'TCP --listen'])
+    })
+
+    await t.test('tokens work in each step of a rotation of the authority', async () => {
+      const succeeds = async (...args: string[]): Promise<void> => {
+        const { status, output } = await home.borealis('certificate', ...args)
+        assert.equal(status, 0, output)
+      }
+      const CACertificateIdentifier = 'rds-ca-rsa2048-g1'
+      for (const step of [
+        () =>
+          client.send(new ModifyDBInstanceCommand({ ...instance, CACertificateIdentifier, ApplyImmediately: true })),
+        () => succeeds('use', CACertificateIdentifier),
+        () => succeeds('delete', 'rds-ca-ecc256-g1'),
+      ]) {
+        await step()
+        await until('the engine has read its certificate', () => ask('boss', PASSWORD, 'SELECT').catch(() => undefined))
+        assert.deepEqual(await ask('app', token, 'SELECT 1 AS one'), { one: 1 })
+      }
+    })
+
+    await t.test('only passwords work while the region does not run', async () => {
+      process.kill((await home.status()).pid, 'SIGKILL')
+      await assert.rejects(ask('app', token, 'SELECT 1'), /authentication failed/)
+      await assert.rejects(ask('app', PASSWORD, 'SELECT 1'), /authentication failed/)
+      await ask('boss', PASSWORD, 'SELECT 1')
+      await home.up()
+      await until('the token is accepted again', () => ask('app', token, 'SELECT 1').catch(() => undefined))
     })
   } finally {
     client.destroy()

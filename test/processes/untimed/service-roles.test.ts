@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { EngineError } from '../../../src/engine/engine-error.ts'
 import { protectWorkers } from '../../../src/engine/postgres/process/worker-protection.ts'
+import { grantMasterPrivileges } from '../../../src/engine/postgres/sql/master-privileges.ts'
 import { TESTS_ALL } from '../../cases.ts'
 import { installed, MASTER, PostgresInstance } from '../../postgres-instance.ts'
 import { until } from '../../waiting.ts'
@@ -28,6 +29,7 @@ for (const version of TESTS_ALL ? ['15.20', '17.12', '18.6'] : ['17.12'])
     await instance.create()
     await engine.start(configuration)
     await instance.ensureUsers()
+    await engine.session(grantMasterPrivileges)
     await instance.query(`
       CREATE EXTENSION pg_cron;
       CREATE SCHEMA own;
@@ -37,6 +39,13 @@ for (const version of TESTS_ALL ? ['15.20', '17.12', '18.6'] : ['17.12'])
       ALTER DATABASE postgres SET search_path = own, pg_catalog;
       ALTER DATABASE postgres SET role = ${MASTER};
       ALTER DATABASE postgres SET session_authorization = ${MASTER}`)
+    await assert.rejects(
+      instance.query(`INSERT INTO cron.job (schedule, command, nodename, nodeport, database, username)
+        VALUES ('* * * * *', 'SELECT 1', '', 0, 'postgres', 'rdsrepladmin')`),
+      /no_service_role/,
+    )
+    await instance.query(`SET search_path = public; CREATE EXTENSION orafce; GRANT pg_write_all_data TO ${MASTER}`)
+    await assert.rejects(instance.query(`INSERT INTO utl_file.utl_file_dir VALUES ('/nowhere')`), /no_folders/)
     await engine.session((query) => query('ALTER ROLE rdsadmin RESET ALL'))
     await engine.stop('fast', 60_000)
 

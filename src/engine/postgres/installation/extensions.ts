@@ -12,6 +12,7 @@ import { join } from 'node:path'
 import { writeAwsExtensions } from '../aws/extension-files.ts'
 import { HINT_VIEW } from '../plans/hint-view.ts'
 import { SCRIPT_SETTINGS } from '../sql/definer-settings.ts'
+import { PROTECT_EXTENSION_TABLES } from '../sql/extension-tables.ts'
 import {
   giveTables,
   grantObjects,
@@ -19,6 +20,7 @@ import {
   requestPackage,
   SHARE_CRON_TABLES,
   SHARE_REPACK_TABLES,
+  safeBlock,
 } from './extension-scripts.ts'
 import {
   SHARE_MYSQL_WRAPPER,
@@ -75,9 +77,9 @@ const MADE_TRUSTED: Readonly<Record<string, Additions>> = {
   hypopg: MEMBERS_ONLY,
   ip4r: MEMBERS_ONLY,
   mysql_fdw: { ...MEMBERS_ONLY, last: SHARE_MYSQL_WRAPPER },
-  // Its functions for files only use folders that a superuser has listed.
-  orafce: MEMBERS_ONLY,
-  pg_cron: { ...MEMBERS_ONLY, last: SHARE_CRON_TABLES },
+  // Its functions for files only use the folders in a table, which stays empty.
+  orafce: { ...MEMBERS_ONLY, last: safeBlock(PROTECT_EXTENSION_TABLES) },
+  pg_cron: { ...MEMBERS_ONLY, last: SHARE_CRON_TABLES + safeBlock(PROTECT_EXTENSION_TABLES) },
   pg_hint_plan: { ...MEMBERS_ONLY, last: HINT_VIEW },
   // Later versions belong to the user who creates them.
   pg_partman: { ...MEMBERS_ONLY, last: giveTables('pg_partman') },
@@ -132,7 +134,7 @@ async function extend(path: string, { first = '', last = '' }: Additions): Promi
 }
 
 /** Marks an installation with changed files. Change the number when the changes below are different. */
-const MARK = 'borealis-6'
+const MARK = 'borealis-7'
 
 /** Whether the master user may create an extension. @param control the text of its control file */
 const isCreatable = (control: string): boolean => /^trusted\s*=\s*true/m.test(control) || FOR_USERS.test(control)

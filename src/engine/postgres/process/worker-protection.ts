@@ -10,7 +10,7 @@ import type { Configuration } from '../parameters/configuration.ts'
 import { ensureServiceSettings, SERVICE_SETTINGS_TEXT } from '../sql/service-settings.ts'
 import type { PostgresServer, ServerOptions } from './postgres-server.ts'
 
-export const SERVICE_SETTINGS_FILE = 'borealis.service-settings'
+const SERVICE_SETTINGS_FILE = 'borealis.service-settings'
 
 /** Libraries whose workers run statements as the superuser. */
 const WITH_SUPERUSER_WORKERS = ['pg_cron', 'pglogical']
