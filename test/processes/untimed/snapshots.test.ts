@@ -27,10 +27,13 @@ const mysql: Query = async (home, cluster, statement) => {
   return output.trim()
 }
 
+const EXPIRY = '<Rule><ID>old</ID><Status>Enabled</Status><Filter/><Expiration><Days>30</Days></Expiration></Rule>'
+
 const ENGINES = [
   {
     engine: 'postgres',
     query: postgres,
+    service: 'Backblaze B2' as const,
     skip: false,
     create: `CREATE TABLE kept AS SELECT id, repeat('x', 500) AS text FROM generate_series(1, 20000) id;
       CREATE TABLE parts (id int) PARTITION BY HASH (id);
@@ -45,6 +48,7 @@ const ENGINES = [
   {
     engine: 'mysql',
     query: mysql,
+    service: 'a bucket with Object Lock' as const,
     skip: (await mysqlProblem()) ?? false,
     create: `CREATE DATABASE shop; USE shop; SET cte_max_recursion_depth = 20000;
       CREATE TABLE kept (id int PRIMARY KEY, text varchar(500));
@@ -60,7 +64,7 @@ const ENGINES = [
   },
 ]
 
-for (const { engine, query, skip, create, count, add, other, values, folder } of ENGINES)
+for (const { engine, query, service, skip, create, count, add, other, values, folder } of ENGINES)
   describe(`snapshots of a ${engine} cluster`, { skip }, () => {
     let server: S3Server
     let home: RegionHome
@@ -86,7 +90,8 @@ for (const { engine, query, skip, create, count, add, other, values, folder } of
     }
 
     before(async () => {
-      server = await S3Server.start()
+      server = await S3Server.start(service)
+      server.lifecycleRules = EXPIRY
       home = await startRegion(['--engine', engine])
     })
     after(async () => {
@@ -103,6 +108,9 @@ for (const { engine, query, skip, create, count, add, other, values, folder } of
       await run('cluster', 'delete', 'demo', '--final-snapshot', 'last')
       assert.match(await run('snapshot', 'list'), /first +demo .* available .*\n.*last +demo .* available/)
     })
+
+    it('are in danger from a lifecycle rule of their bucket', async () =>
+      assert.match(await run('status'), /lifecycle rules destroy the backups in .*"old" deletes objects after 30 days/))
 
     it('restore clusters with all data and the master user', async () => {
       await run('snapshot', 'restore', 'first', 'one')
@@ -141,6 +149,9 @@ for (const { engine, query, skip, create, count, add, other, values, folder } of
         },
         60_000,
       )
+      const verified = async () => (await home.status()).clusters.find(({ name }) => name === 'one')?.backup?.verified
+      await until('it was compared with the volume', async () => (await verified()) ?? undefined, 60_000)
+      assert.doesNotMatch(home.logs(), /continuous backup .* is damaged/)
     })
 
     it('can be restored from the store alone, when the home is lost', async () => {
@@ -149,7 +160,10 @@ for (const { engine, query, skip, create, count, add, other, values, folder } of
       const wrong = await home.borealis('restore', '--from', server.location)
       assert.match(wrong.output, /the recovery key opens none of the \d+ snapshots/)
       home.environment.BOREALIS_RECOVERY_KEY = key
-      assert.match(await run('restore', '--from', server.location), /demo +first .*demo +last /s)
+      const manifest = [...server.objects.keys()].find((name) => name.includes('/snapshots/'))
+      server.objects.set(`${manifest}0`, Buffer.from('damaged'))
+      const listed = await run('restore', '--from', server.location)
+      assert.match(listed, /^warning: a backup is left out: .*demo +first .*demo +last /s)
       await run('restore', 'demo', '--from', server.location)
       assert.equal(await query(home, 'demo', count), results[1])
       await run('restore', 'demo', 'older', '--from', server.location, '--snapshot', 'first')
