@@ -67,7 +67,8 @@ export class PlainMysql {
   async #configure(): Promise<void> {
     const { folder, memoryMib, address, port, serverId, settings } = this.options
     const [data, run] = [join(folder, 'data'), join(folder, 'run')]
-    const same = serverSettings({ memoryBytes: memoryMib * 2 ** 20, isReader: false })
+    const { series } = this.#installation.version
+    const same = serverSettings({ memoryBytes: memoryMib * 2 ** 20, isReader: false, series })
     const values = {
       ...Object.fromEntries(same.flatMap(({ name, value }) => (FOR_VOLUMES.includes(name) ? [] : [[name, value]]))),
       ...this.#installation.options,
