@@ -64,9 +64,9 @@ describe('code that works in the folders of an engine follows no links', () => {
   /** Functions of `node:fs` that follow links, and read or change something. `src/system/confined-files.ts` replaces them. */
   const FOLLOWS_LINKS =
     /\b(?:(?:read|write|append|copy)File|create(?:Read|Write)Stream|(?:rm|cp|open|rename|truncate|chown|unlink))(?:Sync)?\b/
-  /** These use installed programs and templates, files of the supervisor, `/proc`, or check what they have opened. */
+  /** These use installed programs, templates and lists, files of the supervisor, `/proc`, or check what they have opened. */
   const EXEMPT =
-    /installation|\/packages\/|\/(?:database-copy|named-pipe|versions|variable-catalog|mysql-server|extension-files|parameter-catalog|tried-parameters|earlier-programs)\.ts$/
+    /installation|\/packages\/|\/(?:database-copy|named-pipe|versions|variable-catalog|mysql-server|extension-files|parameter-catalog|parameter-lists|tried-parameters|earlier-programs)\.ts$/
 
   it('src/engine', () => {
     const importsOf = (code: string): string => code.match(/^import [^']*'node:fs(?:\/promises)?'/gm)?.join() ?? ''
