@@ -12,14 +12,18 @@ const RENEWAL_MS = 86_400_000
  * certificate, but it may not know the latest ones yet.
  * @returns a function for the current certificate, which throws `KeyError` while secrets are locked
  */
-export function loginCertificate(authority: Authority, now: () => number = Date.now): () => Certified {
+export function loginCertificate(authority: Authority): () => Certified {
   let kept: { readonly signer: string; readonly untilMs: number; readonly issued: Certified } | undefined
   return () => {
     const all = authority.list()
-    if (kept === undefined || now() > kept.untilMs || !all.some(({ certificate }) => certificate === kept?.signer)) {
-      const oldest = all.find(({ certificate }) => Date.parse(new X509Certificate(certificate).validTo) > now())
+    if (
+      kept === undefined ||
+      Date.now() > kept.untilMs ||
+      !all.some(({ certificate }) => certificate === kept?.signer)
+    ) {
+      const oldest = all.find(({ certificate }) => Date.parse(new X509Certificate(certificate).validTo) > Date.now())
       const { id, certificate: signer } = oldest ?? authority.resolve('default')
-      kept = { signer, untilMs: now() + RENEWAL_MS, issued: authority.issue([LOGIN_SERVER_HOST], id) }
+      kept = { signer, untilMs: Date.now() + RENEWAL_MS, issued: authority.issue([LOGIN_SERVER_HOST], id) }
     }
     return kept.issued
   }
