@@ -7,6 +7,7 @@ import { type AccessKey, accessKeys, accountId, credentialsText, recordedRegion 
 import type { ControlStore } from '../cluster/store/control-store.ts'
 import type { Home } from '../host/home.ts'
 import { apiAddress } from '../region/api-address.ts'
+import { ask } from '../region/control-socket.ts'
 import { UsageError, UserError } from '../system/user-error.ts'
 import { COMMAND } from './command-name.ts'
 import { openControlDatabase } from './control-database.ts'
@@ -48,13 +49,22 @@ function memberNamed({ database }: ControlStore, given: string | undefined): str
   return member.id
 }
 
+/** @throws UserError, NotRunning when only a running region knows the port */
+async function endpointOf(home: Home): Promise<string> {
+  const { host, port } = apiAddress()
+  if (port !== 0) return `${host}:${port}`
+  const { api } = await ask(home, 'status', {})
+  if (api === null) throw new UserError('the region has not chosen the port of its API yet: try again in a moment')
+  return api
+}
+
 export async function run(home: Home, { values }: Input<typeof definition>): Promise<number> {
   const { format, account = configuredAccount() } = values
   if (format !== 'profile' && format !== 'env')
     throw new UsageError(`--format ${format}: the format must be profile or env`)
-  const { host, port } = apiAddress()
+  const address = await endpointOf(home)
   const access = await readAccessKey(home, account)
   if (access.region === RISKY_REGION) process.stderr.write(`# ${RISKY_REGION_WARNING}\n`)
-  print(credentialsText(format, access, { region: access.region, address: `${host}:${port}`, account }))
+  print(credentialsText(format, access, { region: access.region, address, account }))
   return 0
 }

@@ -67,7 +67,7 @@ describe('a cluster that is managed through the API', () => {
     const value = (name: string): string => new RegExp(`^export ${name}=(.*)$`, 'm').exec(output)?.[1] ?? ''
     const settings = {
       // The region has chosen a free port.
-      endpoint: `http://${(await home.status()).api}`,
+      endpoint: value('AWS_ENDPOINT_URL'),
       region: value('AWS_REGION'),
       credentials: { accessKeyId: value('AWS_ACCESS_KEY_ID'), secretAccessKey: value('AWS_SECRET_ACCESS_KEY') },
     }
