@@ -108,6 +108,8 @@ export const run: Bench = async ({ log }) => {
     const parameters = { shared_preload_libraries: 'pg_hint_plan,auto_explain', compute_query_id: 'on' }
     await instance.engine.start({ ...instance.configuration, parameters })
     await instance.ensureUsers()
+    // The benchmark plans as the superuser, for whom hints are turned off.
+    await instance.engine.session((query) => query('ALTER ROLE CURRENT_USER RESET ALL'))
     const client = await instance.superuser()
     await client.query('CREATE EXTENSION apg_plan_mgmt CASCADE')
     for (const [name, rows] of Object.entries(TABLES))

@@ -105,6 +105,8 @@ async function checkRegression(home: RegionHome, cluster: string, client: pg.Cli
   const reader = (await home.status()).instances.find((each) => each.cluster === cluster && each.role === 'reader')!
   const there = await connectAsSuperuser(join(home.root, 'instances', reader.name, 'run'), reader.port)
   try {
+    // Only the superuser's own settings turn them off.
+    await there.query('SET pg_hint_plan.enable_hint = on; SET pg_hint_plan.enable_hint_table = on')
     await until('the reader uses the approved plan', async () => (await planOf(there, JOIN)) === good)
     await there.query('SET apg_plan_mgmt.use_plan_baselines = off')
     assert.match(await planOf(there, JOIN), /^Hash Join/, 'the reader has the same statistics')
