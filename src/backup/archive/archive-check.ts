@@ -101,7 +101,7 @@ export async function checkArchive(
   return compared
 }
 
-/** @returns undefined when the volume does not have the point any more */
+/** @returns undefined when the volume does not have the point any more: then only the objects are verified */
 async function checkPoint(
   volumes: Volumes,
   volume: VolumeId,
@@ -110,13 +110,10 @@ async function checkPoint(
   random: () => number,
 ): Promise<ArchivePoint | undefined> {
   const point = plan.points.at(-1) ?? plan.base
-  let view: VolumeView
-  try {
-    view = await volumes.view(volume, lsn(point.lsn), { isFixed: true })
-  } catch (error) {
-    if (error instanceof VolumeError && error.code === 'ReadPointTooOld') return undefined
-    throw error
-  }
+  const view = await volumes.view(volume, lsn(point.lsn), { isFixed: true }).catch((error: unknown) => {
+    if (!(error instanceof VolumeError) || error.code !== 'ReadPointTooOld') throw error
+    return undefined
+  })
   try {
     const contents = await archive.readBase(plan.base)
     const sample = await sampleBase(archive, contents, random)
@@ -140,9 +137,10 @@ async function checkPoint(
       write: async (changes: readonly Change[]) => changes.forEach(write),
     }
     await replayLog(archive, plan, undefined, target, () => true)
+    if (view === undefined) return undefined
     await compare(view, contents, sample)
     return point
   } finally {
-    await view.close()
+    await view?.close()
   }
 }

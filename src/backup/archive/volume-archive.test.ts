@@ -231,4 +231,23 @@ describe('the archive of a volume', () => {
     assert.deepEqual(await checkArchive(client.volumes, writer.volume.volume, archiving.archive), point)
     await assert.rejects(checkArchive(client.volumes, other.volume.volume, archiving.archive), /in block 3 of group 0/)
   })
+
+  it('is checked for damaged objects also when the volume no longer has its history', async (context) => {
+    const fleet = await LocalFleet.start()
+    context.after(() => fleet.close())
+    const client = fleet.client()
+    const writer = await openNew(fleet, client)
+    const { volume } = writer.volume
+    const store = new MemoryStore()
+    const archiving = new Archiving(fleet, client, volume, store)
+    await writeDurably(writer, put(1, 1))
+    await fleet.pass(SECOND_MS)
+    await archiving.start()
+    const end = await writeDurably(writer, put(1, 2))
+    await fleet.announced()
+    await client.volumes.collect(volume, end)
+    assert.equal(await checkArchive(client.volumes, volume, archiving.archive), undefined)
+    for (const key of store.objects.keys()) if (key.startsWith('data/')) store.objects.set(key, new Uint8Array(1))
+    await assert.rejects(checkArchive(client.volumes, volume, archiving.archive), { code: 'Corrupt' })
+  })
 })

@@ -440,7 +440,7 @@ export class PostgresDatabase implements DatabaseEngine {
 
   /** A recovery empties unlogged tables. If the check takes too long, a short failover is more important. */
   losesDataByRecovery(): Promise<boolean> {
-    const hasUnlogged = hasUnloggedRelations(this.#instance.paths.data).catch(() => false)
+    const hasUnlogged = hasUnloggedRelations(this.#instance.paths.data)
     return Promise.race([hasUnlogged, pause(UNLOGGED_CHECK_MS_MAX, false, { ref: false })])
   }
 

@@ -13,6 +13,7 @@ import { dirname, join } from 'node:path'
 import {
   below,
   type ConfinedPath,
+  errorCode,
   moveEntry,
   readBytes,
   readText,
@@ -127,7 +128,10 @@ async function openToOwner(directory: string, account: EngineInstance['account']
 /** Makes the result look like a copy of the template (`template.ts`). */
 async function complete(from: string, to: ConfinedPath, { account }: EngineInstance): Promise<void> {
   for (const name of ['pg_hba.conf', 'pg_ident.conf', 'borealis.functions']) await removeEntry(below(to, name))
-  const packages = await readBytes(below(from, NEEDED_PACKAGES)).catch(() => undefined)
+  const packages = await readBytes(below(from, NEEDED_PACKAGES)).catch((error: unknown) => {
+    if (errorCode(error) !== 'ENOENT') throw error
+    return undefined
+  })
   if (packages !== undefined) await replaceOwned(below(to, NEEDED_PACKAGES), packages, account)
   await replaceOwned(below(to, 'postgresql.conf'), STUB, account)
   await replaceOwned(below(to, LIBRARIES_FILE), `${UNKNOWN_LIBRARIES}\n`, account)
