@@ -76,6 +76,10 @@ describe('a server that is added to a running region', { skip: (await mysqlProbl
     const berlin = "CONVERT_TZ('2026-01-01 12:00', 'UTC', 'Europe/Berlin')"
     const facts = await sql(`SELECT SUBSTRING_INDEX(version(), '-', 1), @@aurora_server_id, ${berlin}`)
     assert.equal(facts, `${release}\tshop-1\t2026-01-01 13:00:00`)
+    const writer = "SELECT server_id FROM mysql.ro_replica_status WHERE session_id = 'MASTER_SESSION_ID'"
+    await until('the list of instances', async () => (await sql(writer)) === 'shop-1')
+    for (const names of ['latin1', 'utf8mb4 COLLATE utf8mb4_unicode_ci'])
+      assert.equal(await sql(`SET NAMES ${names}; ${writer} AND server_id = @@aurora_server_id`), 'shop-1')
     assert.ok(!existsSync(join(enginesFolder(home.root), `mysql-${series}`)), 'packages were installed')
     assert.match(await run('engine', 'list'), new RegExp(`^mysql +${series}.* ${release} +1 +0 +${from}$`, 'm'))
   })

@@ -10,10 +10,13 @@ const WRITER_SESSION = 'MASTER_SESSION_ID'
 /** `2026-01-31T12:00:00.000Z` */
 const TIME_FORMAT = '%Y-%m-%dT%H:%i:%s.%fZ'
 
+/** In MySQL 8.0, its branches have the collations of different sessions, so it cannot be compared without a cast. */
+const SESSION_ID = `IF(member.role = 'writer', '${WRITER_SESSION}', LEFT(SHA2(CONCAT(member.name, '/', member.run), 256), 36))`
+
 /** Aurora's columns in their order; those that are not measured are null. */
 const COLUMNS: Readonly<Record<string, string | null>> = {
   Server_id: 'member.name',
-  Session_id: `IF(member.role = 'writer', '${WRITER_SESSION}', LEFT(SHA2(CONCAT(member.name, '/', member.run), 256), 36))`,
+  Session_id: `CAST(${SESSION_ID} AS CHAR(36) CHARACTER SET utf8mb4)`,
   Iops: null,
   Read_IOs: null,
   Pending_Read_IOs: null,
