@@ -34,7 +34,6 @@ import {
   wasShutDown,
 } from './control-file.ts'
 import { CONTROL_FILE, VERSION_FILE } from './data-directory-names.ts'
-import { storedSlots } from './replication-slots.ts'
 
 const WAL_FILE = /^pg_wal\/[0-9A-F]{24}$/
 const STANDBY_SIGNAL = 'standby.signal'
@@ -145,12 +144,9 @@ export async function hasShutDown(directory: string): Promise<boolean | undefine
   }
 }
 
-/**
- * Whether a recovery is needed, which can end by promotion. false if the control file is invalid: the engine reports that. A standby
- * that accepts no sessions refuses logical replication slots.
- */
+/** Whether a recovery is needed, which can end by promotion. false if the control file is invalid: the engine reports that. */
 export const mayRecoverByPromotion = async (directory: string): Promise<boolean> =>
-  (await hasShutDown(directory)) === false && !(await storedSlots(directory)).some(({ isLogical }) => isLogical)
+  (await hasShutDown(directory)) === false
 
 /** The size of WAL files; undefined if the control file is invalid: the engine reports that. */
 export async function walFileBytesOf(directory: string): Promise<number | undefined> {
