@@ -8,7 +8,7 @@ import { enginesFolder } from '../engine/engines-folder.ts'
 import type { Home } from '../host/home.ts'
 import { withOpenFolders } from '../host/host-change-kinds.ts'
 import { ask, NotRunning } from '../region/control-socket.ts'
-import { UsageError, UserError } from '../system/user-error.ts'
+import { messageOf, UsageError, UserError } from '../system/user-error.ts'
 import { COMMAND } from './command-name.ts'
 import { openControlDatabase } from './control-database.ts'
 import { ADDABLE, type definition } from './definitions/engine.ts'
@@ -90,17 +90,28 @@ async function add(home: Home, { values, positionals: [name] }: Input['add']): P
   print(`${engine.productName} ${version.major} is available: ${COMMAND} cluster create NAME ${options}`)
 }
 
+/** @returns undefined after a note that says why the engine has no versions */
+function defaultVersionOf(engine: EngineKind): string | undefined {
+  try {
+    return engine.selectVersion().name
+  } catch (error) {
+    process.stderr.write(`${messageOf(error)}\n`)
+    return undefined
+  }
+}
+
 async function list(home: Home): Promise<void> {
   offerAddedServers(home.root)
   const all = await readUses(home)
   const rows = []
   for (const engine of ENGINES) {
     const servers = await engine.addedServers?.()
+    const defaultVersion = defaultVersionOf(engine)
     for (const version of engine.versions()) {
       const { release = null, path = 'packages' } = servers?.originOf(home.root, version.name) ?? {}
       const uses = usesOf(all, engine, version)
       const clusters = uses.filter(({ kind }) => kind === 'cluster').length
-      const name = `${version.name}${version.name === engine.selectVersion().name ? ' (default)' : ''}`
+      const name = `${version.name}${version.name === defaultVersion ? ' (default)' : ''}`
       rows.push([engine.shortName, name, release, clusters, uses.length - clusters, path])
     }
   }
