@@ -58,9 +58,11 @@ function storeCode(status: number, s3Code: string): StoreErrorCode {
   return s3Code === 'NoSuchBucket' || s3Code === 'PermanentRedirect' ? 'BadLocation' : 'Unavailable'
 }
 
-export const hasS3Code = (error: unknown, s3Code: string): boolean => error instanceof S3Error && error.s3Code === s3Code
+export const hasS3Code = (error: unknown, s3Code: string): boolean =>
+  error instanceof S3Error && error.s3Code === s3Code
 
-export const hasStatus = (error: unknown, status: number): boolean => error instanceof S3Error && error.status === status
+export const hasStatus = (error: unknown, status: number): boolean =>
+  error instanceof S3Error && error.status === status
 
 /** Buckets with Object Lock need a checksum, and this is the only one that all services accept. */
 const withChecksum = (body: Uint8Array) => ({ Body: body, ContentMD5: createHash('md5').update(body).digest('base64') })
@@ -115,7 +117,10 @@ export class S3Connection {
   }
 
   /** @param what completes "refuses to" */
-  async #send<T>(what: string, request: (Bucket: string, options: { abortSignal: AbortSignal }) => Promise<T>): Promise<T> {
+  async #send<T>(
+    what: string,
+    request: (Bucket: string, options: { abortSignal: AbortSignal }) => Promise<T>,
+  ): Promise<T> {
     const { triesMax, pauseMs, requestMsMax } = this.#timing
     for (let tries = 1; ; tries++) {
       try {
@@ -130,7 +135,11 @@ export class S3Connection {
   }
 
   #failure(what: string, cause: unknown): StoreError {
-    const { $metadata, Code = '', code } = cause as { $metadata?: { httpStatusCode?: number }; Code?: unknown; code?: string }
+    const {
+      $metadata,
+      Code = '',
+      code,
+    } = cause as { $metadata?: { httpStatusCode?: number }; Code?: unknown; code?: string }
     const status = $metadata?.httpStatusCode ?? 0
     const s3Code = /^[\w.-]{1,100}$/.test(String(Code)) ? String(Code) : ''
     if (status >= 300) return new S3Error(`${this.location} refuses to ${what}`, status, s3Code, cause)
@@ -165,7 +174,9 @@ export class S3Connection {
   /** One object at a time: `DeleteObjects` always sends a checksum that some services refuse. A missing object is ignored. */
   async delete(Key: string): Promise<void> {
     try {
-      await this.#send(`delete ${JSON.stringify(Key)}`, (Bucket, options) => this.#client.deleteObject({ Bucket, Key }, options))
+      await this.#send(`delete ${JSON.stringify(Key)}`, (Bucket, options) =>
+        this.#client.deleteObject({ Bucket, Key }, options),
+      )
     } catch (error) {
       if (!hasS3Code(error, 'NoSuchKey')) throw error
     }
@@ -222,7 +233,9 @@ export class S3Connection {
   }
 
   async abortUpload(upload: MultipartUpload): Promise<void> {
-    await this.#send('abort an upload', (Bucket, options) => this.#client.abortMultipartUpload({ Bucket, ...upload }, options))
+    await this.#send('abort an upload', (Bucket, options) =>
+      this.#client.abortMultipartUpload({ Bucket, ...upload }, options),
+    )
   }
 
   /** Uploads that were neither completed nor aborted, each of them once. */
@@ -233,7 +246,9 @@ export class S3Connection {
       const { Uploads = [], IsTruncated } = await this.#send('list uploads', (Bucket, options) =>
         this.#client.listMultipartUploads({ Bucket, ...input }, options),
       )
-      const uploads = Uploads.map(({ Key = '', UploadId = '' }) => ({ Key, UploadId })).filter(({ UploadId }) => !seen.has(UploadId))
+      const uploads = Uploads.map(({ Key = '', UploadId = '' }) => ({ Key, UploadId })).filter(
+        ({ UploadId }) => !seen.has(UploadId),
+      )
       for (const { UploadId } of uploads) seen.add(UploadId)
       yield* uploads
       after = uploads.at(-1)
