@@ -15,7 +15,6 @@ import { StoreError } from '../../backup/store-error.ts'
 import { checkStoreLocation, openStore } from '../../backup/store-location.ts'
 import type { Home } from '../../host/home.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
-import { createArchiveTable } from '../archives/archive-records.ts'
 import { openSecret, sealSecret } from '../store/secret-texts.ts'
 import { recordStoreMove } from './store-move.ts'
 
@@ -103,7 +102,6 @@ export class BackupStores {
   constructor(options: BackupStoresOptions) {
     this.#options = options
     createBackupTables(options.database)
-    createArchiveTable(options.database)
   }
 
   /** The place for new snapshots, as their records name it. */

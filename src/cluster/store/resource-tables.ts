@@ -2,6 +2,7 @@
 import type { DatabaseSync } from 'node:sqlite'
 import { createActivityTables } from '../activity/activity-records.ts'
 import { createAlarmTables } from '../alarms/alarm-records.ts'
+import { createArchiveTable } from '../archives/archive-records.ts'
 import { createEventTable } from '../events/event-log.ts'
 import { createExportTables } from '../exports/export-records.ts'
 import { createIdentityTables } from '../iam/identity-records.ts'
@@ -35,6 +36,7 @@ export function createResourceTables(database: DatabaseSync): void {
   createAccount(database, Date.now())
   createAccountTables(database)
   createActivityTables(database)
+  createArchiveTable(database)
   createExportTables(database)
   createSnapshotTable(database)
 }
