@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { LSN_ALLOCATION_LIMIT_BYTES } from '../../src/protocol/durability.ts'
 import { VolumeError } from '../../src/protocol/errors.ts'
 import { blockNumber, groupIndex, type Lsn, lsn } from '../../src/protocol/lsn.ts'
 import { MessageType } from '../../src/protocol/message.ts'
+import { changeVolume } from '../../src/volume/records/registry-cells.ts'
+import { claimEpoch, recordTruncation } from '../../src/volume/records/volume-changes.ts'
 import type { VolumeWriter } from '../../src/volume/writing/writer.ts'
 import { type LocalClient, LocalFleet } from '../local-fleet.ts'
 import { fullNodes, hasCode, openNew, put, trim, valueIn, writeDurably } from './blocks.ts'
@@ -193,6 +196,26 @@ describe('a pin', () => {
     restart()
     for (const { node } of fleet.nodes.values()) assert.notEqual(node.table.volumes.get(id)?.vdl, end - 1)
     assert.equal(await valueIn(await volumes.open(id), 1), 2)
+  })
+
+  it('between two records, at which a released version has ended the log, does not prevent the next opening', async () => {
+    using fleet = await LocalFleet.start()
+    const writer = await openNew(fleet)
+    const { volume: id } = writer.volume
+    await writeDurably(writer, put(1, 1))
+    const from = lsn((await writeDurably(writer, put(1, 2))) - 1)
+    const { volumes } = fleet.client()
+    await volumes.pin(id, 'between', from)
+    writer.close()
+    for (const node of fleet.nodes.values()) node.kill()
+    await changeVolume(fleet.registry, id, (volume) =>
+      recordTruncation(claimEpoch(volume), { epoch: 2, from, to: lsn(from + LSN_ALLOCATION_LIMIT_BYTES) }),
+    )
+    for (const node of fleet.nodes.values()) node.start()
+    const next = await volumes.open(id)
+    assert.equal(await valueIn(next, 1), 1)
+    await writeDurably(next, put(1, 3))
+    assert.equal(await valueIn(await volumes.open(id), 1), 3)
   })
 
   it('needs a unique name and an LSN that is durable and not collected', async () => {

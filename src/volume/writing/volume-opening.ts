@@ -48,6 +48,15 @@ function reportOf(reports: Reports, config: GroupConfig, member: number): Segmen
   return report?.incarnation !== incarnation || report.suspect ? undefined : report
 }
 
+/**
+ * The last LSN at which an opening ended the log and that is pinned, or else the start of the volume. Released versions
+ * could end the log at a pin inside a record, which no chain of records leads to.
+ */
+function lastPinnedEnd({ base, cutoff, pins, truncations }: VolumeRecord): Lsn {
+  const pinned = new Set([cutoff, ...pins.map((pin) => pin.lsn)])
+  return truncations.reduce((end, { from }) => (pinned.has(from) ? maxLsn(end, from) : end), base)
+}
+
 export class VolumeOpening {
   readonly #dependencies: VolumeDependencies
   readonly #volume: VolumeId
@@ -211,7 +220,7 @@ export class VolumeOpening {
     configs: readonly GroupConfig[],
     fenced: ReadonlyMap<string, FenceAnswer>,
   ): Promise<{ end: Lsn; points: Map<GroupIndex, Lsn> }> {
-    let durable = record.base
+    let durable = lastPinnedEnd(record)
     for (const { vdl } of fenced.values()) durable = maxLsn(durable, vdl)
     const reports = new Map([...fenced].map(([address, { segments }]) => [address, segments]))
     const found = new Map<GroupIndex, { after: Lsn; summaries: RecordSummary[] }>()
