@@ -1,5 +1,5 @@
 /**
- * Seeds that have failed, by cause. `npm test` runs all of them. A change of the code changes what a seed does, so each
+ * Seeds that have failed, by cause, which `failed-seeds.test.ts` runs. A change of the code changes what a seed does, so each
  * fault of the product also has a test that arranges it directly (docs/spec/volume.md, "Cases that the simulator found").
  */
 export const FAILED_SEEDS: Readonly<Record<string, readonly number[]>> = {
