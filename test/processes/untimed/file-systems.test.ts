@@ -27,8 +27,8 @@ const shell = (folder: string, script: string): void => {
 interface Case {
   readonly what: string
   readonly disk: LoopDiskOptions
-  /** Whether one flush makes the writes of both nodes durable. */
-  readonly isShared: boolean
+  /** Whether one flush makes the writes of both nodes durable; undefined if that depends on the kernel. */
+  readonly isShared: boolean | undefined
   readonly prepare?: (mount: string, home: string) => void
   /** Shell commands in the folder of the second node, before its log is opened. */
   readonly replace?: string
@@ -65,7 +65,8 @@ const CASES: readonly Case[] = [
   {
     what: 'ext4, an encrypted folder',
     disk: { ...EXT4, make: [...EXT4_MAKE, '-O', 'encrypt'] },
-    isShared: false,
+    // Recent kernels encrypt direct writes below the file system, without the cache.
+    isShared: undefined,
     prepare: (mount, home) => encrypt(home, unlock(mount)),
     recover: unlock,
   },
@@ -130,8 +131,8 @@ function usesOwnBlocks(path: string, isDataJournaled = false): boolean {
   const fd = openSync(path, constants.O_RDWR | constants.O_DIRECT)
   try {
     const known = directWritesOf(fd)
-    // Kernels before 6.1 only report the flags.
-    if (goesPastCache({ ...known, alignment: undefined }) !== goesPastCache(known)) {
+    // Kernels before 6.1 only report the flags, which must not promise more.
+    if (goesPastCache({ ...known, alignment: undefined }) && !goesPastCache(known)) {
       assert(isDataJournaled, 'the flags and the alignment of direct writes agree')
     }
     return FileBlocks.of(fd) !== undefined
@@ -170,7 +171,7 @@ function cutAfterWrite(disk: LoopDisk, { disk: options, isShared, prepare, repla
   if (replace !== undefined) shell(second, `${replace}; sync -f .`)
   const isDataJournaled = options.mountOptions?.includes('data=journal') ?? false
   const hasOwnBlocks = usesOwnBlocks(join(second, 'log'), isDataJournaled)
-  assert.equal(flush.covers(root) && hasOwnBlocks, isShared, 'one flush is enough for both')
+  if (isShared !== undefined) assert.equal(flush.covers(root) && hasOwnBlocks, isShared, 'one flush is enough for both')
   const logs = disks.map((each) => closing.adopt(each.open('log'), (log) => log.close()))
   // Flushes earlier changes of the first file, so that its next sync only flushes the disk cache.
   logs[0]?.writeDurable(AT, page(1))

@@ -3,7 +3,7 @@
  * must leave no damaged page.
  */
 import assert from 'node:assert/strict'
-import { mkdirSync, symlinkSync } from 'node:fs'
+import { symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { EngineError } from '../../../src/engine/engine-error.ts'
@@ -168,10 +168,9 @@ describe('the pages of PostgreSQL', { skip }, () => {
       using place = new Place()
       const cached = POSTGRES.writesAlignedPages(`${major}`) && cacheKeepsPagesWhole()
       await using server = await startServer(place.path, '--relations', ...(cached ? ['--cached-pages'] : []))
-      const instance = await PostgresInstance.empty(`pages-${major}`, binaries)
+      const instance = await PostgresInstance.empty(`pages-${major}`, binaries, 'mount/data')
       try {
-        mkdirSync(join(place.path, 'data'))
-        symlinkSync(join(place.path, 'data'), instance.place.dataDirectory)
+        symlinkSync(place.path, join(instance.folder, 'mount'))
         await instance.create()
         if (Number(major) >= 15) await copyDatabase(instance)
         for (const parameters of someOf(variants(major), 1))
