@@ -4,7 +4,7 @@ import fc from '../../../test/properties.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { checkSet, newGroup } from '../../protocol/group.ts'
 import { groupIndex, nodeId, volumeId } from '../../protocol/lsn.ts'
-import { chooseMembers, chooseReplacement, type FleetNode } from './placement.ts'
+import { chooseMembers, chooseReplacement, type FleetNode, rearrangedMembers } from './placement.ts'
 
 const node = (name: string, zone: string, state: FleetNode['state'] = 'ready'): FleetNode => ({
   node: nodeId(name),
@@ -70,6 +70,24 @@ describe('the six nodes of a group', () => {
       moved += after.filter((name) => !before.includes(name)).length
     }
     assert.ok(moved < 300, `${moved} of 6,000 segments would be on other nodes`)
+  })
+})
+
+describe('fewer copies', () => {
+  const nodes = fleet(2)
+  const six = newGroup(FIRST, chooseMembers(nodes, ONE, FIRST, 6))
+
+  it('are never on a node that does not answer', () => {
+    fc.assert(
+      fc.property(fc.subarray(nodes), fc.constantFrom(1, 3), (answering, copies) => {
+        const kept = six.members.filter(
+          ({ node: name, kind }) => kind === 'full' && answering.some((n) => n.node === name),
+        )
+        const choose = () => rearrangedMembers(answering, six, ONE, copies)
+        if (kept.length < copies) assert.throws(choose, noQuorum)
+        else assert.deepEqual(choose(), kept.slice(0, copies))
+      }),
+    )
   })
 })
 

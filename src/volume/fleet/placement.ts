@@ -120,7 +120,7 @@ function membersInZone(
  * second change, when it is no longer a member.
  * @param nodes the nodes that answer
  * @returns undefined if nothing has to change, or no other node can take a segment
- * @throws VolumeError `NoQuorum` when there are too few nodes for the number of copies
+ * @throws VolumeError `NoQuorum` when too few nodes answer for the number of copies
  */
 export function rearrangedMembers(
   nodes: readonly FleetNode[],
@@ -141,11 +141,18 @@ export function rearrangedMembers(
   })
   if (zones.length < zoneCount)
     throw new VolumeError('NoQuorum', `${copies} copies need ${zoneCount} zones with ${kinds.length} ready nodes each`)
-  // Zones whose nodes are being drained come last. The sort is stable.
+  // A change to fewer copies needs all of them, and writes would wait for the only one from its beginning.
+  const isMissed = (member: Member): boolean =>
+    copies < config.members.length && !nodes.some(({ incarnation }) => incarnation === member.incarnation)
+  // Zones whose nodes are being drained come last. The sorts are stable.
   const next = zones
+    .toSorted((a, b) => Number(a.members.some(isMissed)) - Number(b.members.some(isMissed)))
     .toSorted((a, b) => Number(b.readyNodes > 0) - Number(a.readyNodes > 0))
     .slice(0, zoneCount)
     .flatMap(({ members }) => members)
+  const missed = next.find(isMissed)
+  if (missed !== undefined)
+    throw new VolumeError('NoQuorum', `node ${missed.node} must answer before the other copies are removed`)
   const isSame = next.length === config.members.length && next.every((member) => config.members.includes(member))
   return isSame ? undefined : next
 }
