@@ -6,5 +6,8 @@
  */
 export const LOGIN_SERVER_HOST = '127.21.0.1'
 
-/** A login fails after this time without an answer, so that it does not hold a connection that a password could use. */
-export const LOGIN_ANSWER_SECONDS_MAX = 10
+/**
+ * A login fails after this time without an answer, so that it does not hold a connection that a password could use. It is
+ * below MySQL's `connect_timeout` of 10 s, after which the client would lose its connection without a reason.
+ */
+export const LOGIN_ANSWER_SECONDS_MAX = 8

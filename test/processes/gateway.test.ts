@@ -190,9 +190,9 @@ describe('the gateway', () => {
         return active.rowCount === 1
       })
       await superuser.end()
-      assert.deepEqual(
-        report.endpoints[0]?.members.map(({ connections }) => connections),
-        [1, 0],
+      await until(
+        'the gateway reports the session at its first member',
+        () => report.endpoints[0]?.members.map(({ connections }) => connections).join() === '1,0',
       )
       const { processID, secretKey } = session as unknown as { processID: number; secretKey: number }
       const request = Buffer.from('0000001004d2162e0000000000000000', 'hex')

@@ -42,7 +42,8 @@ for (const version of TESTS_ALL ? ['15.20', '17.12', '18.6'] : ['17.12'])
     await assert.rejects(
       instance.query(`INSERT INTO cron.job (schedule, command, nodename, nodeport, database, username)
         VALUES ('* * * * *', 'SELECT 1', '', 0, 'postgres', 'rdsrepladmin')`),
-      /no_service_role/,
+      // Before 16 the role is a superuser, whose jobs the policy of the table refuses first.
+      /no_service_role|row-level security policy/,
     )
     await instance.query(`SET search_path = public; CREATE EXTENSION orafce; GRANT pg_write_all_data TO ${MASTER}`)
     await assert.rejects(instance.query(`INSERT INTO utl_file.utl_file_dir VALUES ('/nowhere')`), /no_folders/)
