@@ -215,7 +215,7 @@ export class StorageNode implements NodePort {
     for (const segment of this.table.of(announcement.volume)) {
       const point = news.points.get(segment.group)
       if (point !== undefined) segment.applyAnnouncement(announcement.vdl, point)
-      else if (news.othersUnchanged) segment.applyUnchanged(announcement.vdl)
+      else if (news.unchangedSince !== undefined) segment.applyUnchanged(news.unchangedSince, announcement.vdl)
     }
   }
 

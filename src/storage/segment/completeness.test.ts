@@ -13,7 +13,7 @@ describe('the LSN up to which a segment is complete', () => {
     assert.equal(complete.to, 0)
     complete.updateTo(lsn(300))
     assert.equal(complete.to, 1_000)
-    complete.announceUnchanged(lsn(5_000), lsn(300))
+    complete.announceUnchanged(lsn(1_000), lsn(5_000), lsn(300))
     assert.equal(complete.to, 5_000)
   })
 
@@ -23,10 +23,19 @@ describe('the LSN up to which a segment is complete', () => {
     complete.announce(lsn(2_000), lsn(1_500), lsn(300))
     assert.deepEqual([complete.to, complete.point], [1_000, 1_500])
     complete.announce(lsn(1_200), lsn(300), lsn(300))
-    complete.announceUnchanged(lsn(2_500), lsn(300))
+    complete.announceUnchanged(lsn(2_000), lsn(2_500), lsn(300))
     assert.deepEqual([complete.to, complete.point], [1_000, 1_500])
     complete.updateTo(lsn(1_500))
     assert.equal(complete.to, 2_500)
+  })
+
+  it('does not follow an unchanged group after it has missed or forgotten the announcement before', () => {
+    const complete = new Completeness(lsn(1_000), lsn(300))
+    complete.announceUnchanged(lsn(2_000), lsn(2_500), lsn(300))
+    assert.equal(complete.to, 1_000)
+    complete.markComplete(lsn(2_500))
+    complete.announceUnchanged(lsn(2_500), lsn(3_000), lsn(1_500))
+    assert.equal(complete.to, 3_000)
   })
 
   it('never exceeds the existing records, for any order of announcements', () => {

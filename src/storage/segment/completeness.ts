@@ -48,9 +48,9 @@ export class Completeness {
     this.updateTo(scl)
   }
 
-  /** The group has no records between the last announcement and `vdl`. */
-  announceUnchanged(vdl: Lsn, scl: Lsn): void {
-    this.announce(vdl, this.#point.lsn, scl)
+  /** The group has no records in (`since`, `vdl`]. That proves nothing unless its last record up to `since` is known here. */
+  announceUnchanged(since: Lsn, vdl: Lsn, scl: Lsn): void {
+    if (maxLsn(this.#to, this.#point.vdl) >= since) this.announce(vdl, this.#point.lsn, scl)
   }
 
   updateTo(scl: Lsn): void {

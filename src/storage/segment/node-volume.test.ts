@@ -169,8 +169,15 @@ describe('an announcement', () => {
     points: [[groupIndex(0), lsn(sequence * 100)]],
     ...more,
   })
-  const others = (volume: NodeVolume, announcement: VdlAnnouncement): boolean | undefined =>
-    volume.applyAnnouncement(announcement)?.othersUnchanged
+  const others = (volume: NodeVolume, announcement: VdlAnnouncement): boolean =>
+    volume.applyAnnouncement(announcement)?.unchangedSince !== undefined
+
+  it('applies to omitted groups since the previous one, or since the beginning if it is complete', () => {
+    const { volume } = create()
+    const since = (announcement: VdlAnnouncement) => volume.applyAnnouncement(announcement)?.unchangedSince
+    const all = [announce(1), announce(2), announce(3), announce(4, { complete: true }), announce(5)]
+    assert.deepEqual(all.map(since), [0, 100, 200, 0, 400])
+  })
 
   it('applies to omitted groups only if no earlier announcement was lost', () => {
     const { volume } = create()

@@ -25,7 +25,9 @@ export class NodeVolume {
   #vdl: Lsn = ZERO_LSN
   /** The highest other LSN that is known to be durable. It may be inside a record. */
   #durableTo: Lsn = ZERO_LSN
+  /** The number and the VDL of the last announcement that has followed its predecessor, or named all groups. */
   #sequence = 0
+  #announcedVdl: Lsn = ZERO_LSN
   /** The writer's connection, which is told when gossip makes progress. */
   writer: number | undefined
 
@@ -120,6 +122,7 @@ export class NodeVolume {
     if (state.truncationsFromEpoch > this.#state.epoch + 1) forgetLogs()
     this.#promise({ ...state, ...this.#newer(state) }, Math.max(this.#fencedEpoch, state.epoch))
     this.#sequence = 0
+    this.#announcedVdl = ZERO_LSN
     this.writer = undefined
     return true
   }
@@ -169,17 +172,22 @@ export class NodeVolume {
 
   /**
    * Processes an announcement of the writer.
-   * @returns the points of the groups that it names, and whether all other groups are unchanged; undefined for another epoch
-   *   or an outdated announcement
+   * @returns the points of the groups that it names, and the LSN since which all other groups are unchanged, if that is
+   *   known; undefined for another epoch or an outdated announcement
    */
   applyAnnouncement(
     announcement: VdlAnnouncement,
-  ): { points: ReadonlyMap<GroupIndex, Lsn>; othersUnchanged: boolean } | undefined {
+  ): { points: ReadonlyMap<GroupIndex, Lsn>; unchangedSince: Lsn | undefined } | undefined {
     if (announcement.volumeEpoch !== this.#state.epoch || announcement.sequence <= this.#sequence) return undefined
     const follows = announcement.complete || announcement.sequence === this.#sequence + 1
-    if (follows) this.#sequence = announcement.sequence
+    // A complete announcement names all groups that have records.
+    const since = announcement.complete ? ZERO_LSN : this.#announcedVdl
+    if (follows) {
+      this.#sequence = announcement.sequence
+      this.#announcedVdl = announcement.vdl
+    }
     this.learnVdl(announcement.vdl)
-    return { points: new Map(announcement.points), othersUnchanged: follows }
+    return { points: new Map(announcement.points), unchangedSince: follows ? since : undefined }
   }
 
   /** @throws VolumeError `ReadPointTooOld` when versions visible at `readPoint` may have been collected */

@@ -273,9 +273,9 @@ export class Segment {
     this.#complete.announce(vdl, lsn, this.#trustedScl)
   }
 
-  /** The writer announced that up to `vdl` this group has no records since the last announcement. */
-  applyUnchanged(vdl: Lsn): void {
-    this.#complete.announceUnchanged(vdl, this.#trustedScl)
+  /** The writer announced that this group has no records in (`since`, `vdl`]. */
+  applyUnchanged(since: Lsn, vdl: Lsn): void {
+    this.#complete.announceUnchanged(since, vdl, this.#trustedScl)
   }
 
   /** Checks whether the chain has reached the last record that was announced. */
