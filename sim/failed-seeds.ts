@@ -12,5 +12,8 @@ export const FAILED_SEEDS: Readonly<Record<string, readonly number[]>> = {
   'only an unreachable member may have the log that a backup needs': [67478244, 123450564, 5001180, 15001044],
   'the process of a backup is killed when it has caught up': [6000300, 7000236, 7001124, 8000292, 8000484],
   'the only copy that is to remain does not answer': [1777338798],
+  'a copy moves while its branch is being detached': [2256781138],
+  'a segment is loaded again between two announcements': [2256786886],
+  'the only next member is damaged before it counts as good': [2256787697],
   'small memtables fill the memory of a node': [6001273, 9000175],
 }

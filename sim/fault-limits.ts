@@ -126,7 +126,10 @@ export class FaultLimits {
   keepsBlocksOf(group: WatchedGroup, isLeft: (member: number) => boolean): boolean {
     const { members, sets } = group.config
     return sets.every((set) => {
-      const left = set.filter(isLeft).map((index) => members[index] as (typeof members)[number])
+      // The only next member may become the only copy before it counts as good.
+      const left = (set.length === 1 ? set : set.filter(isLeft)).map(
+        (index) => members[index] as (typeof members)[number],
+      )
       const tails = left.filter(({ kind }) => kind === 'tail')
       const full = left
         .filter(({ kind }) => kind === 'full')

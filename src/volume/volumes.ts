@@ -6,7 +6,8 @@ import type { Ancestor, Calls } from '../protocol/calls.ts'
 import { VolumeError } from '../protocol/errors.ts'
 import type { Member } from '../protocol/group.ts'
 import { type GroupIndex, groupIndex, type Lsn, minLsn, type VolumeId, volumeId, volumeName } from '../protocol/lsn.ts'
-import { configureNode, createVolumeGroup } from './fleet/volume-groups.ts'
+import { copyAllInherited, copyInherited } from './fleet/inherited-data.ts'
+import { createVolumeGroup } from './fleet/volume-groups.ts'
 import { gather } from './nodes/gather.ts'
 import { findAcknowledgedLsn } from './reading/acknowledged-lsn.ts'
 import { VolumeLog } from './reading/volume-log.ts'
@@ -57,6 +58,7 @@ const END_PIN = 'end'
 /** Creating a volume fails after this time. */
 const CREATE_MS_MAX = 15_000
 const CREATE_PAUSE_MS = 100
+const COPY_PAUSE_MS = 50
 
 function checkGeometry({ blockBytes, blocksPerGroup }: VolumeGeometry): void {
   if (!Number.isSafeInteger(blockBytes) || blockBytes % 16 !== 0 || blockBytes < 16 || blockBytes > 65_536 - 1024) {
@@ -266,7 +268,7 @@ export class Volumes {
       for (const group of new Set([...inheritedGroups(ancestors), ...present.groups.keys()])) {
         if (done.has(group)) continue
         if (present.groups.get(group) !== 'active') await createVolumeGroup(this.#dependencies, id, record.epoch, group)
-        await this.#copyInherited(id, record.placement, group)
+        await this.#untilCopied(id, (branch) => copyInherited(this.#dependencies, branch, group))
         done.add(group)
       }
       // A group that the writer has created in the meantime inherits data too.
@@ -275,37 +277,16 @@ export class Volumes {
         return isDetached ? detachParent(volume) : volume
       })
     }
+    await this.#untilCopied(id, (branch) => copyAllInherited(this.#dependencies, branch))
     await changeVolume(registry, parent.volume, (volume) => removePin(volume, volumeName(id)))
     await this.#refreshNodes(id)
   }
 
-  /** Waits for all full members, as any of them may be the source of a later copy. */
-  async #copyInherited(id: VolumeId, placement: VolumeId, group: GroupIndex): Promise<void> {
-    for (;;) {
-      checkLive(await this.get(id))
-      const { record: config } = await readGroup(this.#dependencies.registry, placement, group)
-      const full = config.members.filter(({ kind }) => kind === 'full')
-      const { answers, errors } = await gather(
-        full,
-        ({ address }) => this.#copyInheritedOn(address, id, group),
-        () => false,
-      )
-      // Nobody knows when the key will be there.
-      const locked = errors.find(({ code }) => code === 'KeyUnavailable')
-      if (locked !== undefined) throw locked
-      if (answers.size === full.length && [...answers.values()].every((done) => done)) return
-      await this.#dependencies.pause(50)
-    }
-  }
-
-  async #copyInheritedOn(address: string, volume: VolumeId, group: GroupIndex): Promise<boolean> {
-    try {
-      return (await this.#dependencies.client.call(address, 'materialise', { volume, group })).value.done
-    } catch (error) {
-      if (!(error instanceof VolumeError) || error.code !== 'UnknownSegment') throw error
-      // The member was unreachable when the group was created.
-      await configureNode(this.#dependencies, volume, group, address)
-      return false
+  async #untilCopied(id: VolumeId, copy: (record: VolumeRecord) => Promise<boolean>): Promise<void> {
+    for (; ; await this.#dependencies.pause(COPY_PAUSE_MS)) {
+      const record = await this.get(id)
+      checkLive(record)
+      if (await copy(record)) return
     }
   }
 

@@ -1,12 +1,14 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { VolumeError } from '../../src/protocol/errors.ts'
-import { blockNumber, groupIndex, type Lsn, lsn, type VolumeId, volumeName } from '../../src/protocol/lsn.ts'
+import { blockNumber, groupIndex, type Lsn, lsn, nodeId, type VolumeId, volumeName } from '../../src/protocol/lsn.ts'
+import { decodeCall, MessageType } from '../../src/protocol/message.ts'
+import { Membership } from '../../src/volume/fleet/membership.ts'
 import type { Volumes } from '../../src/volume/volumes.ts'
 import type { VolumeWriter } from '../../src/volume/writing/writer.ts'
 import { LocalFleet, SMALL } from '../local-fleet.ts'
 import fc from '../properties.ts'
-import { hasCode, put, trim, valueIn, valuesIn, writeDurably } from './blocks.ts'
+import { fullNodes, hasCode, put, trim, valueIn, valuesIn, writeDurably } from './blocks.ts'
 
 /** Creates a volume with these blocks, and waits until its nodes know that they are durable. */
 async function volumeWith(
@@ -66,6 +68,30 @@ describe('a branch', () => {
     assert.equal(await valueIn(replaced, 70), 1)
     await volumes.collect(id, end)
     await assert.rejects(valueIn(replaced, 70), hasCode('ReadPointTooOld'))
+  })
+
+  it('keeps its data when its only copy moves to another node while it is being detached', async () => {
+    using fleet = await LocalFleet.start({ zones: ['a'], nodesPerZone: 2, copies: 1 })
+    const { volumes, dependencies } = fleet.client()
+    const parent = await volumeWith(fleet, volumes, { 1: 1, 70: 1 })
+    const id = await volumes.branch(idOf(parent))
+    let isWaiting = false
+    // The first group is complete, and the second one waits.
+    fleet.drop = ({ type, body }) => {
+      const call = type === MessageType.CALL ? decodeCall(body) : undefined
+      const isHeld = call?.method === 'materialise' && (call.argument as { group: number }).group === 1
+      isWaiting ||= isHeld
+      return isHeld
+    }
+    const detaching = volumes.detach(id)
+    await fleet.until('the first group is copied', () => isWaiting)
+    const [leaving = ''] = fullNodes(parent)
+    const first = { placement: idOf(parent), group: groupIndex(0) }
+    await new Membership(dependencies).replace(first, new Map([[nodeId(leaving), undefined]]))
+    fleet.drop = undefined
+    await detaching
+    await volumes.delete(idOf(parent))
+    assert.deepEqual(await valuesIn(await volumes.open(id), [1, 70]), [1, 1])
   })
 
   it('can be detached when all that it changed had been trimmed in its parent', async () => {

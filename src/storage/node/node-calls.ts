@@ -200,8 +200,9 @@ export class NodeCalls {
       else {
         segment.adopt(config)
         if (below === null && segment.below !== null && volume.state.parent === null) {
-          // It joined while the branch was being detached: the other members have the blocks that it lacks.
+          // It joined while the branch was being detached: other members have the blocks that it lacks, or the parent.
           if (segment.kind === 'tail') segment.markDetached()
+          else if (segment.peers().length === 0) this.#work.requestMaterialise(segment)
           else this.#repairs.rebuild(segment)
         }
       }

@@ -9,6 +9,7 @@ import { changeVolume, listVolumes, readVolume } from '../records/registry-cells
 import type { VolumeRecord } from '../records/volume-record.ts'
 import { removePin } from '../records/volume-retention.ts'
 import type { VolumeDependencies } from '../volume-dependencies.ts'
+import { copyAllInherited } from './inherited-data.ts'
 
 /** Much longer than creating a branch takes. */
 const ORPHAN_MS = 60_000
@@ -36,13 +37,24 @@ export class OrphanPins {
         missing.add(key)
         const since = this.#missingSinceMs.get(key) ?? now
         this.#missingSinceMs.set(key, since)
-        if (now - since < ORPHAN_MS) continue
+        if (now - since < ORPHAN_MS || (await this.#mayReadParent(records.get(branch)))) continue
         await changeVolume(this.#dependencies.registry, record.id, (volume) => removePin(volume, pin.id))
         removed++
       }
     }
     for (const key of this.#missingSinceMs.keys()) if (!missing.has(key)) this.#missingSinceMs.delete(key)
     return removed
+  }
+
+  /** Whether a member of a detached branch may still need the pin. */
+  async #mayReadParent(branch: VolumeRecord | undefined): Promise<boolean> {
+    if (branch === undefined || branch.stage === 'deleting') return false
+    try {
+      return !(await copyAllInherited(this.#dependencies, branch))
+    } catch (error) {
+      if (!(error instanceof VolumeError) || error.code !== 'KeyUnavailable') throw error
+      return true
+    }
   }
 
   async #records(): Promise<Map<VolumeId, VolumeRecord>> {
