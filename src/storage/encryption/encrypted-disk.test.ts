@@ -22,6 +22,15 @@ const sample = (length: number, start = 0) =>
   Uint8Array.from({ length }, (_, i) => ((start + i) * 2_654_435_761) >>> 24)
 
 describe('an encrypted file', () => {
+  it('can be closed after a full disk has refused its sync', () => {
+    const { disk, encrypted } = setUp()
+    const file = encrypted.create('a')
+    file.write(0, sample(100))
+    disk.capacityBytes = 0
+    assert.throws(() => file.sync(), { code: 'DiskFull' })
+    file.close()
+  })
+
   it('returns what was written, in pieces of any size, before and after it was synced and opened again', () => {
     const lengths = fc.oneof(
       fc.integer({ min: 0, max: 300 }),

@@ -225,10 +225,16 @@ class EncryptedFile implements DiskFile {
     this.#file.sync()
   }
 
+  /** Succeeds on a full disk, as callers close files to clean up after that. Only `sync` promises that all is stored. */
   close(): void {
-    this.#writeTail()
-    if (this.#last.file === this) this.#last.file = undefined
-    this.#file.close()
+    try {
+      this.#writeTail()
+    } catch (error) {
+      if (!(error instanceof VolumeError) || error.code !== 'DiskFull') throw error
+    } finally {
+      if (this.#last.file === this) this.#last.file = undefined
+      this.#file.close()
+    }
   }
 }
 
