@@ -15,5 +15,7 @@ export const FAILED_SEEDS: Readonly<Record<string, readonly number[]>> = {
   'a copy moves while its branch is being detached': [2256781138],
   'a segment is loaded again between two announcements': [2256786886],
   'the only next member is damaged before it counts as good': [2256787697],
+  'log that is not durable fills the memory of nodes before an opening': [1916143046],
+  'an encrypted layer is copied to a full disk': [1916143084],
   'small memtables fill the memory of a node': [6001273, 9000175],
 }

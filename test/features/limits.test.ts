@@ -49,6 +49,30 @@ describe('a writer', () => {
 })
 
 describe('a node with too little memory', () => {
+  it('fetches the log that an opening needs, as only the opening can make its memory free', async () => {
+    using fleet = await LocalFleet.start({ copies: 3, node: { memoryBytesMax: 512 } })
+    const client = fleet.client()
+    const writer = await openNew(fleet, client)
+    const [first = ''] = fullNodes(writer)
+    const write = async (from: number): Promise<void> => {
+      for (let block = from; block < from + 20; block++) await writer.write([put(block, 1)])
+      writer.replication.flush()
+    }
+    // Nothing becomes durable. All nodes get the first records, and one gets more before it notices that it is full.
+    fleet.drop = ({ type }) => type !== MessageType.APPEND
+    await write(0)
+    await fleet.pass(0.1)
+    fleet.drop = ({ type, to }) => type !== MessageType.APPEND || to !== first
+    await write(20)
+    await fleet.pass(50)
+    client.close()
+    const scls = fullNodes(writer).map((name) => fleet.node(name).node.table.of(writer.volume.volume)[0]?.scl)
+    assert.equal(new Set(scls).size, 2)
+    fleet.drop = undefined
+    const next = await fleet.client().volumes.open(writer.volume.volume)
+    assert.equal(await valueIn(next, 39), 1)
+  })
+
   it('writes small memtables to layers when those of many volumes fill it', async () => {
     using fleet = await LocalFleet.start({ node: { memoryBytesMax: 2_048, flushBytes: 64 * 1024 } })
     const client = fleet.client()

@@ -161,6 +161,12 @@ export class Gossip {
     return Math.min(PULL_BYTES_MAX, this.#node.options.logFileBytes / 2)
   }
 
+  /** Memory may be full of log that can only be written to layers after a recovery, so that must not wait for memory. */
+  get #acceptsLog(): boolean {
+    const refusal = this.#appends.refusal(this.#segment, 0)
+    return refusal === undefined || (refusal === 'Overloaded' && this.#segment.volume.isRecovering)
+  }
+
   #askMember(member: number): void {
     const segment = this.#segment
     this.#state = 'asking'
@@ -173,7 +179,7 @@ export class Gossip {
       membershipEpoch: segment.config.epoch,
       from: segment.scl,
       // When the node accepts no log, it only asks how far its peers are.
-      bytesMax: this.#appends.refusal(segment, 0) === undefined ? this.#pullBytesMax : 0,
+      bytesMax: this.#acceptsLog ? this.#pullBytesMax : 0,
     }
     const peer = segment.config.members[member] as Member
     this.#node.peers.call(peer.address, 'pull', argument, (answer) => {

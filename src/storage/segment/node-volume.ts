@@ -92,6 +92,11 @@ export class NodeVolume {
     return pins.reduce(maxLsn, maxLsn(maxLsn(this.#vdl, this.#durableTo), cutoff))
   }
 
+  /** Whether the last opening has found log that is not known to be durable yet, and waits until the members have it. */
+  get isRecovering(): boolean {
+    return (this.#state.truncations.at(-1)?.from ?? ZERO_LSN) > this.#vdl
+  }
+
   /** Whether appends of this epoch are accepted; otherwise the reason. */
   checkEpoch(epoch: number): 'Ok' | 'StaleVolumeEpoch' | 'UnknownEpoch' {
     if (epoch < this.#fencedEpoch) return 'StaleVolumeEpoch'
