@@ -8,16 +8,16 @@ import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { gzipSync } from 'node:zlib'
 import type pg from 'pg'
-import { putIdentity } from '../src/cluster/iam/identity-records.ts'
+import { RequestMailbox } from '../src/engine/postgres/sql/aurora-requests.ts'
+import { TRANSFER_FOLDER } from '../src/engine/sql-request.ts'
+import { accessKeys } from '../src/records/accounts/account.ts'
 import {
   addAssociatedRole,
   createAssociatedRoleTable,
   removeAssociatedRole,
-} from '../src/cluster/resources/associated-roles.ts'
-import { ServiceCalls } from '../src/cluster/services/service-calls.ts'
-import { accessKeys } from '../src/cluster/store/account.ts'
-import { RequestMailbox } from '../src/engine/postgres/sql/aurora-requests.ts'
-import { TRANSFER_FOLDER } from '../src/engine/sql-request.ts'
+} from '../src/records/resources/associated-roles.ts'
+import { ServiceCalls } from '../src/services/engine-calls/service-calls.ts'
+import { putIdentity } from '../src/services/iam/identity-records.ts'
 import { MemoryControlPlane } from './memory-control-plane.ts'
 import type { PostgresInstance } from './postgres-instance.ts'
 import { S3_CREDENTIALS, S3Server } from './s3-server.ts'

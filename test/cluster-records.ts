@@ -1,13 +1,13 @@
 /** Records and reports of a cluster and its instances, for tests of the control plane. */
 import type { Observation } from '../src/cluster/decisions/availability.ts'
 import type { ClusterState, DesiredState } from '../src/cluster/decisions/cluster-state.ts'
-import { defaultClusterSettings, defaultInstanceSettings } from '../src/cluster/settings/defaults.ts'
-import type { ClusterRecord, InstanceRecord } from '../src/cluster/store/cluster-records.ts'
 import { DEFAULT_ENGINE } from '../src/engine/engines.ts'
 import type { EndpointNamespace } from '../src/gateway/endpoint-name.ts'
 import type { SeenInstance } from '../src/host/seen-instance.ts'
 import { type InstanceReport, readReport } from '../src/instance/instance-report.ts'
 import type { VolumeId } from '../src/protocol/lsn.ts'
+import type { ClusterRecord, InstanceRecord } from '../src/records/clusters/cluster-records.ts'
+import { defaultClusterSettings, defaultInstanceSettings } from '../src/records/settings/defaults.ts'
 
 export const VERSION = '17.10'
 /** What clusters and instances in tests have in common. */

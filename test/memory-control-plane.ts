@@ -1,56 +1,60 @@
 /**
  * A control plane without engines, for tests of the API. Each change takes effect after a short delay. It refuses the same
- * requests as `src/cluster/control-plane.ts`.
+ * requests as `src/control/interface/control-plane.ts`.
  */
 import { randomInt, randomUUID } from 'node:crypto'
 import { DatabaseSync } from 'node:sqlite'
-import { type Owned, type Owner, ownedBy, ownerOf } from '../src/cluster/accounts/owner.ts'
-import { RegionAccounts } from '../src/cluster/accounts/region-accounts.ts'
-import { ActivityStreams } from '../src/cluster/activity/activity-streams.ts'
-import { createAlarmTables } from '../src/cluster/alarms/alarm-records.ts'
-import { createArchiveTable, deleteArchiveRecord, putArchiveRecord } from '../src/cluster/archives/archive-records.ts'
-import { type RetainedBackup, retainedBackups } from '../src/cluster/archives/retained-backups.ts'
-import { AWS_AUTHORITIES, type CertificateAuthorities, type CertificateAuthority } from '../src/cluster/authority.ts'
-import {
-  type Cluster,
-  type ClusterSpec,
-  type ClusterStatus,
-  type ControlPlane,
-  ControlPlaneError,
-  type CustomEndpoint,
-  type Instance,
-  type InstanceSpec,
-  type InstanceStatus,
-  type LogFile,
-  type RestoreSpec,
-} from '../src/cluster/control-plane.ts'
 import type { StorageReport } from '../src/cluster/decisions/storage-space.ts'
-import type { EventKind } from '../src/cluster/events/event-catalog.ts'
-import { createEventTable, recordEvent } from '../src/cluster/events/event-log.ts'
-import { createIdentityTables } from '../src/cluster/iam/identity-records.ts'
-import { createKeyTables } from '../src/cluster/keys/key-records.ts'
-import { LogStore } from '../src/cluster/logs/log-store.ts'
-import { createNetworkTables } from '../src/cluster/network/network.ts'
-import { createParameterGroupTables } from '../src/cluster/parameters/parameter-groups.ts'
-import { arnOf } from '../src/cluster/resources/arn.ts'
-import { createAssociatedRoleTable } from '../src/cluster/resources/associated-roles.ts'
-import { createSubnetGroupTable } from '../src/cluster/resources/subnet-groups.ts'
-import { createSecretTables } from '../src/cluster/secrets/secret-records.ts'
-import { SecurityServices } from '../src/cluster/security-services.ts'
-import type { ClusterChange } from '../src/cluster/settings/cluster-settings.ts'
-import type { InstanceChange } from '../src/cluster/settings/instance-settings.ts'
-import { SnapshotControl } from '../src/cluster/snapshots/snapshot-control.ts'
+import { RegionAccounts } from '../src/control/accounts/region-accounts.ts'
+import type { ControlPlane } from '../src/control/interface/control-plane.ts'
+import { ActivityStreams } from '../src/jobs/activity/activity-streams.ts'
+import { type RetainedBackup, retainedBackups } from '../src/jobs/archives/retained-backups.ts'
+import { createArchiveTable, deleteArchiveRecord, putArchiveRecord } from '../src/jobs/snapshots/archive-records.ts'
+import { SnapshotControl } from '../src/jobs/snapshots/snapshot-control.ts'
 import {
   createSnapshotTable,
   deleteSnapshotRecord,
   putSnapshotRecord,
   snapshotRecords,
-} from '../src/cluster/snapshots/snapshot-records.ts'
-import { describeSource } from '../src/cluster/snapshots/snapshot-source.ts'
-import { accountId, createAccount } from '../src/cluster/store/account.ts'
-import type { Backtrack, BranchPoint } from '../src/cluster/store/cluster-records.ts'
-import { createTagTable, moveTags } from '../src/cluster/store/tags.ts'
+} from '../src/jobs/snapshots/snapshot-records.ts'
+import { describeSource } from '../src/jobs/snapshots/snapshot-source.ts'
 import type { VolumeId } from '../src/protocol/lsn.ts'
+import { accountId, createAccount } from '../src/records/accounts/account.ts'
+import { type Owned, type Owner, ownedBy, ownerOf } from '../src/records/accounts/owner.ts'
+import type { Backtrack, BranchPoint } from '../src/records/clusters/cluster-records.ts'
+import type {
+  Cluster,
+  ClusterSpec,
+  ClusterStatus,
+  CustomEndpoint,
+  Instance,
+  InstanceSpec,
+  InstanceStatus,
+  LogFile,
+  RestoreSpec,
+} from '../src/records/clusters/descriptions.ts'
+import { ControlPlaneError } from '../src/records/control-plane-error.ts'
+import type { EventKind } from '../src/records/events/event-catalog.ts'
+import { createEventTable, recordEvent } from '../src/records/events/event-log.ts'
+import { arnOf } from '../src/records/names/arn.ts'
+import { createNetworkTables } from '../src/records/network/network.ts'
+import { createAssociatedRoleTable } from '../src/records/resources/associated-roles.ts'
+import { createParameterGroupTables } from '../src/records/resources/parameter-groups.ts'
+import { createSubnetGroupTable } from '../src/records/resources/subnet-groups.ts'
+import { createTagTable, moveTags } from '../src/records/resources/tags.ts'
+import type { ClusterChange } from '../src/records/settings/cluster-settings.ts'
+import type { InstanceChange } from '../src/records/settings/instance-settings.ts'
+import { createAlarmTables } from '../src/services/alarms/alarm-records.ts'
+import {
+  AWS_AUTHORITIES,
+  type CertificateAuthorities,
+  type CertificateAuthority,
+} from '../src/services/certificates/authority.ts'
+import { createIdentityTables } from '../src/services/iam/identity-records.ts'
+import { createKeyTables } from '../src/services/keys/key-records.ts'
+import { LogStore } from '../src/services/logs/log-store.ts'
+import { createSecretTables } from '../src/services/secrets/secret-records.ts'
+import { SecurityServices } from '../src/services/security-services.ts'
 import { createAuthority, createKey, keyTypeOf } from '../src/system/certificates.ts'
 import { MemoryExports } from './memory-exports.ts'
 import { MemoryPasswords } from './memory-passwords.ts'

@@ -1,6 +1,7 @@
 /** Exports without data, for tests of the API. Each is complete when it has been described once. */
-import { ControlPlaneError } from '../src/cluster/control-plane.ts'
-import type { Exports, ExportTask, NewExport } from '../src/cluster/exports/export-task.ts'
+
+import type { Exports, ExportTask, NewExport } from '../src/jobs/exports/export-task.ts'
+import { ControlPlaneError } from '../src/records/control-plane-error.ts'
 
 const NEXT = { STARTING: 'COMPLETE', CANCELING: 'CANCELED' } as const satisfies Partial<
   Record<ExportTask['status'], ExportTask['status']>

@@ -1,5 +1,5 @@
-import type { Cluster } from '../src/cluster/control-plane.ts'
-import type { PasswordChange, PasswordOwners } from '../src/cluster/secrets/managed-passwords.ts'
+import type { Cluster } from '../src/records/clusters/descriptions.ts'
+import type { PasswordChange, PasswordOwners } from '../src/services/secrets/managed-passwords.ts'
 
 /** The passwords of the clusters of a `MemoryControlPlane`. Tests can delay their changes. */
 export class MemoryPasswords implements PasswordOwners {

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
-import { KeyError } from '../src/cluster/keys/key-error.ts'
-import type { RootKey } from '../src/cluster/keys/root-key.ts'
+import { KeyError } from '../src/records/sealing/key-error.ts'
+import type { RootKey } from '../src/services/keys/root-key.ts'
 
 /** A root key that tests can take away. */
 export class MemoryRootKey implements RootKey {

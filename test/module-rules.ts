@@ -1,6 +1,9 @@
 import { posix } from 'node:path'
 import { isTest, type SourceFile } from './source-file.ts'
 
+/** The layers of the control plane. Their tests may use all of them, as most need a complete database. */
+const CONTROL_PLANE = ['records', 'services', 'cluster', 'jobs', 'control']
+
 /** The modules of `src`, lowest first. Each may only import from itself and from earlier ones (docs/architecture.md). */
 export const MODULES: readonly string[] = [
   'system',
@@ -15,7 +18,7 @@ export const MODULES: readonly string[] = [
   'instance',
   'gateway',
   'host',
-  'cluster',
+  ...CONTROL_PLANE,
   'api',
   'console',
   'region',
@@ -46,6 +49,7 @@ export function importProblems(file: SourceFile): string[] {
     const to = moduleOf(path)
     if (to === undefined) return isTest(file.path) ? [] : [`${file.path} imports ${specifier}, which is outside of src`]
     if (to === from) return []
+    if (isTest(file.path) && CONTROL_PLANE.includes(from) && CONTROL_PLANE.includes(to)) return []
     const toRank = MODULES.indexOf(to)
     if (toRank < 0 || toRank > rank) return [`${file.path} imports ${specifier}: ${from} must not know ${to}`]
     return CLOSED[from]?.includes(to) ? [`${file.path} imports ${specifier}: ${from} must not know ${to}`] : []

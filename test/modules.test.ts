@@ -118,6 +118,13 @@ describe('the checks detect', () => {
     assert.equal(problems(importProblems, 'src/storage/a.test.ts', text), 0)
   })
 
+  it('an import from a higher layer of the control plane, which only its tests may have', () => {
+    const text = "import { x } from '../control/x.ts'"
+    assert.equal(problems(importProblems, 'src/records/a.ts', text), 1)
+    assert.equal(problems(importProblems, 'src/records/a.test.ts', text), 0)
+    assert.equal(problems(importProblems, 'src/host/a.test.ts', text), 1)
+  })
+
   it('an import that the order permits but the design does not', () => {
     assert.equal(problems(importProblems, 'src/fuse/a.ts', "import { x } from '../volume/x.ts'"), 1)
     assert.equal(problems(importProblems, 'src/instance/a.ts', "import { x } from '../volume/x.ts'"), 0)

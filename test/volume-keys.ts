@@ -1,12 +1,12 @@
 /** The data keys of the encrypted clusters in a home whose region does not run, for storage nodes that a test starts itself. */
 
-import { RegionDataKeys } from '../src/cluster/keys/data-keys.ts'
-import { KeyService } from '../src/cluster/keys/key-service.ts'
-import { RootKeyFile } from '../src/cluster/keys/root-key.ts'
-import { StorageKeys } from '../src/cluster/keys/storage-keys.ts'
-import { accountId, recordedRegion } from '../src/cluster/store/account.ts'
-import { ControlStore } from '../src/cluster/store/control-store.ts'
 import type { Home } from '../src/host/home.ts'
+import { accountId, recordedRegion } from '../src/records/accounts/account.ts'
+import { ControlStore } from '../src/records/clusters/control-store.ts'
+import { RegionDataKeys } from '../src/services/keys/data-keys.ts'
+import { KeyService } from '../src/services/keys/key-service.ts'
+import { RootKeyFile } from '../src/services/keys/root-key.ts'
+import { StorageKeys } from '../src/services/keys/storage-keys.ts'
 import { KeyBoard } from '../src/storage/zone/key-board.ts'
 
 /** @returns the memory that `startNodeThread` takes */

@@ -1,6 +1,7 @@
 /** Runs the API with an in-memory control plane: `server-main.ts CLUSTERS INSTANCES`. */
-import { defaultClusterSettings, defaultInstanceSettings } from '../../src/cluster/settings/defaults.ts'
+
 import { DEFAULT_ENGINE } from '../../src/engine/engines.ts'
+import { defaultClusterSettings, defaultInstanceSettings } from '../../src/records/settings/defaults.ts'
 import { startApi } from '../../test/api-server.ts'
 
 const [clusters = 0, instances = 0] = process.argv.slice(2).map(Number)

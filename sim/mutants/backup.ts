@@ -15,7 +15,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
   {
     name: 'log skipped after an error',
     rule: 'Log that could not be kept for the store is read again.',
-    file: 'src/cluster/archives/volume-archiving.ts',
+    file: 'src/jobs/archives/volume-archiving.ts',
     find: `so it has to be read again.
       this.#collector = undefined`,
     replace: 'so it has to be read again.',

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { MemoryControlPlane } from '../../test/memory-control-plane.ts'
-import { putIdentity } from '../cluster/iam/identity-records.ts'
+import { putIdentity } from '../services/iam/identity-records.ts'
 import { ApiError } from './api-error.ts'
 import { IAM } from './iam/iam-operations.ts'
 import { KMS } from './kms/kms-operations.ts'

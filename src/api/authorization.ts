@@ -1,12 +1,12 @@
 /** Checks that the sender of a request may do what it asks for, by the policies of AWS's IAM. */
 
-import type { ControlPlane } from '../cluster/control-plane.ts'
-import type { Access, ConditionKeys } from '../cluster/iam/identity-service.ts'
-import { tagsOf } from '../cluster/store/tags.ts'
+import type { ControlPlane } from '../control/interface/control-plane.ts'
+import { tagsOf } from '../records/resources/tags.ts'
+import type { Access, ConditionKeys } from '../services/iam/identity-service.ts'
 import { ApiError } from './api-error.ts'
 import type { RequestContext } from './service.ts'
 
-export type { Access, ConditionKeys } from '../cluster/iam/identity-service.ts'
+export type { Access, ConditionKeys } from '../services/iam/identity-service.ts'
 
 /** In messages; no valid ARN is longer. */
 const RESOURCE_CHARS_MAX = 2048

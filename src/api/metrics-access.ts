@@ -3,7 +3,7 @@
  * the root user of the first account, with an access key as user name and password.
  */
 import { hash, timingSafeEqual } from 'node:crypto'
-import type { RegionAccounts } from '../cluster/accounts/region-accounts.ts'
+import type { RegionAccounts } from '../control/accounts/region-accounts.ts'
 
 const isSame = (a: string, b: string): boolean =>
   timingSafeEqual(hash('sha256', a, 'buffer'), hash('sha256', b, 'buffer'))

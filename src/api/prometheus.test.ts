@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { ControlPlane, Instance } from '../cluster/control-plane.ts'
+import type { ControlPlane } from '../control/interface/control-plane.ts'
+import type { Instance } from '../records/clusters/descriptions.ts'
 import { ApiMetrics } from './prometheus.ts'
 
 describe('/metrics', () => {

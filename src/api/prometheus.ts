@@ -1,6 +1,6 @@
 /** `/metrics` for Prometheus: clusters, instances, storage, and response times of the API. */
 import { Counter, Gauge, Histogram, Registry } from 'prom-client'
-import type { ControlPlane } from '../cluster/control-plane.ts'
+import type { ControlPlane } from '../control/interface/control-plane.ts'
 import { SPACE_LEVELS } from '../protocol/calls.ts'
 
 /** Seconds. A `Describe` request takes one or two milliseconds; a second is too long. */

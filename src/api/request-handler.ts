@@ -1,8 +1,8 @@
 /** Handles requests for all services of the API; the scope of a request's signature names its service. */
 import { randomUUID } from 'node:crypto'
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http'
-import type { ControlPlane } from '../cluster/control-plane.ts'
-import { KeyError } from '../cluster/keys/key-error.ts'
+import type { ControlPlane } from '../control/interface/control-plane.ts'
+import { KeyError } from '../records/sealing/key-error.ts'
 import { isDiskFull } from '../system/log-line.ts'
 import { ApiError, fault, malformed } from './api-error.ts'
 import { describeCall } from './call-log.ts'

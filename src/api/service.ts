@@ -1,8 +1,9 @@
 /** The interface of an AWS service, and what the API passes to it. */
-import type { RegionAccounts } from '../cluster/accounts/region-accounts.ts'
-import type { ControlPlane } from '../cluster/control-plane.ts'
-import type { MetricHistory } from '../cluster/metrics/metric-history.ts'
+
 import type { FamilyParameters } from '../cluster/parameters/engine-parameters.ts'
+import type { RegionAccounts } from '../control/accounts/region-accounts.ts'
+import type { ControlPlane } from '../control/interface/control-plane.ts'
+import type { MetricHistory } from '../services/metrics/metric-history.ts'
 import type { ApiError } from './api-error.ts'
 import type { OperationShape } from './query/shapes.ts'
 import type { Caller, ReceivedRequest } from './signature/verify.ts'

@@ -1,6 +1,6 @@
 /** AWS's rules for tags, which all services have in common. Each refuses wrong tags with its own errors. */
 import type { DatabaseSync } from 'node:sqlite'
-import { putTags, type Tag, tagsOf } from '../cluster/store/tags.ts'
+import { putTags, type Tag, tagsOf } from '../records/resources/tags.ts'
 
 export const TAGS_MAX = 50
 const KEY_CHARS_MAX = 128

@@ -1,9 +1,9 @@
 /** `borealis account`: adds AWS accounts to the region, each of which sees only its own resources. */
 import { existsSync } from 'node:fs'
-import { memberAccounts } from '../cluster/accounts/member-accounts.ts'
-import { accountId } from '../cluster/store/account.ts'
-import { ControlStore } from '../cluster/store/control-store.ts'
 import type { Home } from '../host/home.ts'
+import { accountId } from '../records/accounts/account.ts'
+import { memberAccounts } from '../records/accounts/member-accounts.ts'
+import { ControlStore } from '../records/clusters/control-store.ts'
 import { ask } from '../region/control-socket.ts'
 import { UserError } from '../system/user-error.ts'
 import { COMMAND } from './command-name.ts'

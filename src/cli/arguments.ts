@@ -1,8 +1,9 @@
 /** Parses values that several commands take. Every error is a `UsageError`. */
-import { CLUSTER_NAME_RULE, isClusterName } from '../cluster/resources/cluster-name.ts'
-import { CLUSTER_READERS_MAX } from '../cluster/resources/quotas.ts'
+
 import type { SocketAddress } from '../gateway/socket-address.ts'
 import { type CopyCount, isCopyCount } from '../protocol/group.ts'
+import { CLUSTER_NAME_RULE, isClusterName } from '../records/names/cluster-name.ts'
+import { CLUSTER_READERS_MAX } from '../records/quotas.ts'
 import { UsageError } from '../system/user-error.ts'
 import { parseNumber } from './typed-values.ts'
 

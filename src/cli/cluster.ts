@@ -1,10 +1,10 @@
 /** `borealis cluster`: creates, branches, shows, modifies, stops, starts and deletes clusters. */
 import type { DBCluster, DBInstance, ModifyDBClusterMessage, RDS } from '@aws-sdk/client-rds'
-import { defaultInstanceClass } from '../cluster/settings/defaults.ts'
 import { type HistoryPoint, parseHistoryPoint, unixTimeHint } from '../cluster/volumes/history-point.ts'
 import { engineNamed, findEngine } from '../engine/engines.ts'
 import { generatePassword } from '../engine/generated-password.ts'
 import type { Home } from '../host/home.ts'
+import { defaultInstanceClass } from '../records/settings/defaults.ts'
 import { ask } from '../region/control-socket.ts'
 import { UserError } from '../system/user-error.ts'
 import { waitForClusterDeletion, waitForClusterStatus, waitForInstances, waitForUpgrade } from './api-progress.ts'

@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { clusterRecord } from '../../test/cluster-records.ts'
-import { Authority } from '../cluster/authority.ts'
-import { ControlStore } from '../cluster/store/control-store.ts'
 import { createHome, homeAt } from '../host/home.ts'
+import { ControlStore } from '../records/clusters/control-store.ts'
 import { RegionSecrets } from '../region/region-secrets.ts'
+import { Authority } from '../services/certificates/authority.ts'
 import { readMasterPassword } from './master-password.ts'
 
 const ANSWER_MS_MAX = 10_000

@@ -1,7 +1,8 @@
 /** Opens the control plane's database for a command, with its secrets. */
-import { ControlStore } from '../cluster/store/control-store.ts'
-import { areSecretsLocked, useSecretsKey } from '../cluster/store/secret-texts.ts'
+
 import type { Home } from '../host/home.ts'
+import { ControlStore } from '../records/clusters/control-store.ts'
+import { areSecretsLocked, useSecretsKey } from '../records/sealing/secret-texts.ts'
 import { ask } from '../region/control-socket.ts'
 import { messageOf, UserError } from '../system/user-error.ts'
 
@@ -9,11 +10,11 @@ import { messageOf, UserError } from '../system/user-error.ts'
 async function decryptKey(home: Home, store: ControlStore): Promise<Buffer> {
   const [{ configuredExternalKey, RegionDataKeys }, { KeyService }, { configuredRootKey }, secrets, account] =
     await Promise.all([
-      import('../cluster/keys/data-keys.ts'),
-      import('../cluster/keys/key-service.ts'),
-      import('../cluster/keys/root-key.ts'),
-      import('../cluster/keys/secrets-key.ts'),
-      import('../cluster/store/account.ts'),
+      import('../services/keys/data-keys.ts'),
+      import('../services/keys/key-service.ts'),
+      import('../services/keys/root-key.ts'),
+      import('../control/database/secrets-key.ts'),
+      import('../records/accounts/account.ts'),
     ])
   const { database } = store
   const scope = { region: account.recordedRegion(database), account: account.accountId(database) }

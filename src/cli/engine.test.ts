@@ -5,12 +5,12 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, it } from 'node:test'
-import { createArchiveTable, newArchiveRecord, putArchiveRecord } from '../cluster/archives/archive-records.ts'
-import type { SnapshotCluster } from '../cluster/snapshots/snapshot.ts'
-import { ControlStore } from '../cluster/store/control-store.ts'
 import { addedFolder } from '../engine/mysql/installation/server-records.ts'
 import { createHome, homeAt } from '../host/home.ts'
+import { createArchiveTable, newArchiveRecord, putArchiveRecord } from '../jobs/snapshots/archive-records.ts'
+import type { SnapshotCluster } from '../jobs/snapshots/snapshot.ts'
 import { volumeId } from '../protocol/lsn.ts'
+import { ControlStore } from '../records/clusters/control-store.ts'
 
 const home = homeAt(mkdtempSync(join(tmpdir(), 'borealis-engine-')))
 createHome(home)

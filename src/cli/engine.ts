@@ -1,6 +1,6 @@
 /** `borealis engine`: adds, lists and removes versions of engines, whether or not the region runs. */
 import { existsSync, mkdirSync } from 'node:fs'
-import { type VersionUse, versionUses } from '../cluster/version-uses.ts'
+import { type VersionUse, versionUses } from '../control/version-uses.ts'
 import { type AddedServers, type AddedVersion, offerAddedServers } from '../engine/added-servers.ts'
 import type { EngineKind } from '../engine/engine.ts'
 import { ENGINES, engineNamed } from '../engine/engines.ts'

@@ -1,9 +1,9 @@
 /** Finds the volume of a cluster, also while the region is not running. */
 import { existsSync } from 'node:fs'
-import { ControlStore } from '../cluster/store/control-store.ts'
 import type { HistorySource } from '../cluster/volumes/history-point.ts'
 import type { Home } from '../host/home.ts'
 import { parseVolumeName, type VolumeId } from '../protocol/lsn.ts'
+import { ControlStore } from '../records/clusters/control-store.ts'
 import { UserError } from '../system/user-error.ts'
 
 /** @param name of a cluster or a volume @throws UserError when there is no such cluster */

@@ -1,7 +1,7 @@
 /** `borealis instance`: creates, modifies, reboots and deletes instances. */
 import type { RDS } from '@aws-sdk/client-rds'
-import { defaultInstanceClass } from '../cluster/settings/defaults.ts'
 import type { Home } from '../host/home.ts'
+import { defaultInstanceClass } from '../records/settings/defaults.ts'
 import { ask } from '../region/control-socket.ts'
 import { findInstance, waitForInstanceDeletion, waitForInstances } from './api-progress.ts'
 import type { definition } from './definitions/instance.ts'

@@ -1,7 +1,7 @@
 /** The recovery key for commands that read the backups of any region. */
 import { existsSync, readFileSync } from 'node:fs'
-import { recoveryKey } from '../cluster/snapshots/backup-stores.ts'
 import type { Home } from '../host/home.ts'
+import { recoveryKey } from '../jobs/snapshots/backup-stores.ts'
 import { UserError } from '../system/user-error.ts'
 import { decodeUserText } from '../system/user-text.ts'
 import { openControlDatabase } from './control-database.ts'

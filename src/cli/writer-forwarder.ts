@@ -1,11 +1,12 @@
 /** `borealis up --listen`: the writer of a cluster at an address that clients on other machines can reach. */
-import { ownerOf } from '../cluster/accounts/owner.ts'
+
 import { clientAddress, engineProxy } from '../cluster/endpoints/engine-proxy.ts'
-import { mayConnect } from '../cluster/network/connection-rules.ts'
-import type { ClusterRecord, InstanceRecord } from '../cluster/store/cluster-records.ts'
 import { Forwarder } from '../gateway/forwarder.ts'
 import { formatSocketAddress, type SocketAddress } from '../gateway/socket-address.ts'
+import { ownerOf } from '../records/accounts/owner.ts'
+import type { ClusterRecord, InstanceRecord } from '../records/clusters/cluster-records.ts'
 import type { Region } from '../region/region.ts'
+import { mayConnect } from '../services/network/connection-rules.ts'
 import { messageOf, UserError } from '../system/user-error.ts'
 
 const ALL_ADDRESSES = ['0.0.0.0', '::']

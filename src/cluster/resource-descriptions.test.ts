@@ -9,6 +9,7 @@ import {
   seenInstance,
 } from '../../test/cluster-records.ts'
 import type { SeenInstance } from '../host/seen-instance.ts'
+import type { ClusterRecord, InstanceRecord } from '../records/clusters/cluster-records.ts'
 import {
   clusterStatus,
   describeCluster,
@@ -16,7 +17,6 @@ import {
   describeInstance,
   instanceStatus,
 } from './resource-descriptions.ts'
-import type { ClusterRecord, InstanceRecord } from './store/cluster-records.ts'
 
 const cluster = clusterRecord()
 const writer = instanceRecord('demo-1')

@@ -1,6 +1,7 @@
 /** Clusters, instances and endpoints as the API returns them: their records, combined with what is known of the instances. */
 import { type EndpointNamespace, endpointName } from '../gateway/endpoint-name.ts'
-import { ownedBy } from './accounts/owner.ts'
+import { ownedBy } from '../records/accounts/owner.ts'
+import type { ClusterRecord, EndpointRecord, InstanceRecord, KeyProblem } from '../records/clusters/cluster-records.ts'
 import type {
   Cluster,
   ClusterStatus,
@@ -8,15 +9,14 @@ import type {
   InaccessibleStatus,
   Instance,
   InstanceStatus,
-} from './control-plane.ts'
+} from '../records/clusters/descriptions.ts'
+import type { GroupKind } from '../records/resources/parameter-groups.ts'
 import { isAvailable, type Observation } from './decisions/availability.ts'
 import { currentBacktrack } from './decisions/backtrack.ts'
 import { isKeyLost } from './decisions/key-problem.ts'
 import { failedStatus, failsToStart } from './decisions/start-failures.ts'
 import { isUpgrading } from './decisions/upgrade.ts'
-import type { GroupKind } from './parameters/parameter-groups.ts'
 import { refusalsText } from './parameters/parameter-refusals.ts'
-import type { ClusterRecord, EndpointRecord, InstanceRecord, KeyProblem } from './store/cluster-records.ts'
 
 /** Like RDS, the control plane starts a cluster that has been stopped for this time. */
 export const STOPPED_MS_MAX = 7 * 86_400_000

@@ -2,14 +2,15 @@
  * Tells all instances of each cluster about each other: SQL shows the members (`aurora_replica_status`), and clients use them
  * to find the writer.
  */
+
 import type { ClusterMember } from '../engine/database-engine.ts'
 import { TOPOLOGY_MS, topologyText } from '../engine/topology-file.ts'
 import { type EndpointNamespace, endpointName } from '../gateway/endpoint-name.ts'
 import type { InstanceHosts } from '../host/host-agent.ts'
+import type { ClusterRecord, InstanceRecord } from '../records/clusters/cluster-records.ts'
 import type { Observation } from './decisions/availability.ts'
-import type { RegionControl } from './region-control.ts'
+import type { WatchedClusters } from './decisions/watched-clusters.ts'
 import { instanceStatus } from './resource-descriptions.ts'
-import type { ClusterRecord, InstanceRecord } from './store/cluster-records.ts'
 
 /**
  * During a failover the old writer is still shown as the writer: clients use this list to choose where to connect, and may try
@@ -48,7 +49,7 @@ export const topologyOf = (
 const PAUSE_MS = 20
 
 export class TopologyUpdates {
-  readonly #control: Pick<RegionControl, 'store' | 'observer' | 'onChange'>
+  readonly #control: WatchedClusters
   readonly #hosts: Pick<InstanceHosts, 'tell'>
   readonly #names: EndpointNamespace
   #stopWatching = (): void => {}
@@ -57,11 +58,7 @@ export class TopologyUpdates {
   /** What the instances of each cluster were told last, and when. */
   readonly #told = new Map<string, { readonly text: string; readonly atMs: number }>()
 
-  constructor(
-    control: Pick<RegionControl, 'store' | 'observer' | 'onChange'>,
-    hosts: Pick<InstanceHosts, 'tell'>,
-    names: EndpointNamespace,
-  ) {
+  constructor(control: WatchedClusters, hosts: Pick<InstanceHosts, 'tell'>, names: EndpointNamespace) {
     this.#control = control
     this.#hosts = hosts
     this.#names = names

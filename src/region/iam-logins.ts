@@ -4,13 +4,13 @@
  */
 import type { DatabaseSync } from 'node:sqlite'
 import type { LoginServer } from '../api/rds-db/login-server.ts'
-import type { Authority } from '../cluster/authority.ts'
-import { exportRefusedLogin } from '../cluster/logs/log-exports.ts'
-import type { RegionControl } from '../cluster/region-control.ts'
-import type { ClusterRecord } from '../cluster/store/cluster-records.ts'
-import type { ControlStore } from '../cluster/store/control-store.ts'
+import type { RegionControl } from '../control/region-control.ts'
 import { engineNamed } from '../engine/engines.ts'
 import { type EndpointNamespace, endpointName } from '../gateway/endpoint-name.ts'
+import type { ClusterRecord } from '../records/clusters/cluster-records.ts'
+import type { ControlStore } from '../records/clusters/control-store.ts'
+import type { Authority } from '../services/certificates/authority.ts'
+import { exportRefusedLogin } from '../services/logs/log-exports.ts'
 import { messageOf } from '../system/user-error.ts'
 import { loginCertificate } from './login-certificate.ts'
 

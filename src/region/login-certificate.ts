@@ -1,7 +1,7 @@
 /** The certificate of the server that verifies tokens of IAM. */
 import { X509Certificate } from 'node:crypto'
-import type { Authority } from '../cluster/authority.ts'
 import { LOGIN_SERVER_HOST } from '../engine/login-server-address.ts'
+import type { Authority } from '../services/certificates/authority.ts'
 import type { Certified } from '../system/certificates.ts'
 
 /** Far less than the validity of a certificate, so that none expires in a region that runs for years. */

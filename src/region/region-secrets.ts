@@ -3,16 +3,16 @@
  * run continue, and everything else waits until the key can be used.
  */
 import { setTimeout as pause } from 'node:timers/promises'
-import { configuredExternalKey, type DataKeys, RegionDataKeys } from '../cluster/keys/data-keys.ts'
-import { KeyError } from '../cluster/keys/key-error.ts'
-import { KeyService } from '../cluster/keys/key-service.ts'
-import { configuredRootKey, type RootKey } from '../cluster/keys/root-key.ts'
-import { rewriteDatabase, unlockSecrets } from '../cluster/keys/secrets-key.ts'
-import { accountId, recordRegion } from '../cluster/store/account.ts'
-import type { ControlStore } from '../cluster/store/control-store.ts'
-import { createResourceTables } from '../cluster/store/resource-tables.ts'
-import { hasSealedSecrets, secretsKeyOf } from '../cluster/store/secret-texts.ts'
+import { createResourceTables } from '../control/database/resource-tables.ts'
+import { rewriteDatabase, unlockSecrets } from '../control/database/secrets-key.ts'
 import type { Home } from '../host/home.ts'
+import { accountId, recordRegion } from '../records/accounts/account.ts'
+import type { ControlStore } from '../records/clusters/control-store.ts'
+import { KeyError } from '../records/sealing/key-error.ts'
+import { hasSealedSecrets, secretsKeyOf } from '../records/sealing/secret-texts.ts'
+import { configuredExternalKey, type DataKeys, RegionDataKeys } from '../services/keys/data-keys.ts'
+import { KeyService } from '../services/keys/key-service.ts'
+import { configuredRootKey, type RootKey } from '../services/keys/root-key.ts'
 import { messageOf, UserError } from '../system/user-error.ts'
 
 export interface RegionSecretsOptions {

@@ -1,13 +1,13 @@
 /** Connects the instances of this machine to the services that their SQL functions use (`../cluster/services`). */
 import { join } from 'node:path'
-import type { IdentityService } from '../cluster/iam/identity-service.ts'
-import { configuredBuckets } from '../cluster/services/bucket-list.ts'
-import { type Caller, ServiceCalls } from '../cluster/services/service-calls.ts'
-import type { ControlStore } from '../cluster/store/control-store.ts'
 import { TRANSFER_FOLDER } from '../engine/sql-request.ts'
 import { type Home, instanceFolder } from '../host/home.ts'
 import type { Hosts } from '../host/hosts.ts'
 import { runFolder } from '../instance/instance-folder.ts'
+import type { ControlStore } from '../records/clusters/control-store.ts'
+import { configuredBuckets } from '../services/engine-calls/bucket-list.ts'
+import { type Caller, ServiceCalls } from '../services/engine-calls/service-calls.ts'
+import type { IdentityService } from '../services/iam/identity-service.ts'
 
 export interface SqlServiceOptions {
   readonly home: Home

@@ -1,11 +1,11 @@
 /** Parameters of a test's cluster: those of the test, which are checked, and the defaults of the library. */
 import type { DatabaseSync } from 'node:sqlite'
 import { EngineParameters } from '../cluster/parameters/engine-parameters.ts'
-import { type ClusterEngine, parameterFamily } from '../cluster/parameters/parameter-family.ts'
-import { createParameterGroup, setParameters } from '../cluster/parameters/parameter-groups.ts'
 import { type Capacity, effectiveParameters, valueProblem } from '../cluster/parameters/parameter-values.ts'
 import { toParameterValue } from '../cluster/parameters/typed-value.ts'
 import { engineNamed } from '../engine/engines.ts'
+import { type ClusterEngine, parameterFamily } from '../records/resources/parameter-family.ts'
+import { createParameterGroup, setParameters } from '../records/resources/parameter-groups.ts'
 import { UserError } from '../system/user-error.ts'
 
 const GROUP = 'test'

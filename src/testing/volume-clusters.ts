@@ -2,9 +2,7 @@
  * Clusters of a region, as in production, but with one copy of the data. A snapshot is an LSN of a cluster's volume, and a
  * cluster that continues from there is on a branch: branches copy no data.
  */
-import type { ClusterSpec } from '../cluster/control-plane.ts'
-import { defaultClusterSettings, defaultInstanceSettings } from '../cluster/settings/defaults.ts'
-import type { BranchPoint } from '../cluster/store/cluster-records.ts'
+
 import type { EngineKind, EngineVersion } from '../engine/engine.ts'
 import { DEFAULT_ENGINE, engineNamed } from '../engine/engines.ts'
 import { generatePassword } from '../engine/generated-password.ts'
@@ -12,6 +10,9 @@ import type { SocketAddress } from '../gateway/socket-address.ts'
 import { type Home, instanceFolder } from '../host/home.ts'
 import type { MountingCommand } from '../host/mount-check.ts'
 import { runFolder } from '../instance/instance-folder.ts'
+import type { BranchPoint } from '../records/clusters/cluster-records.ts'
+import type { ClusterSpec } from '../records/clusters/descriptions.ts'
+import { defaultClusterSettings, defaultInstanceSettings } from '../records/settings/defaults.ts'
 import { Region } from '../region/region.ts'
 import { RegionCommands } from '../region/region-commands.ts'
 import { ZONES } from '../region/storage-layout.ts'

@@ -1,6 +1,7 @@
 /** The type of the operations of CloudWatch Logs, and functions that many of them use. */
-import type { LogGroupRecord, LogStore } from '../../cluster/logs/log-store.ts'
-import { tagsOf } from '../../cluster/store/tags.ts'
+
+import { tagsOf } from '../../records/resources/tags.ts'
+import type { LogGroupRecord, LogStore } from '../../services/logs/log-store.ts'
 import { ApiError } from '../api-error.ts'
 import { authorize, type ConditionKeys, taggedKeys } from '../authorization.ts'
 import type { Page } from '../pages.ts'

@@ -1,8 +1,8 @@
 /** Converts between the definitions of alarms and CloudWatch's requests and answers. */
 import { type Dimension, type MetricAlarm, type PutMetricAlarmInput, StandardUnit } from '@aws-sdk/client-cloudwatch'
-import { COMPARISON_OPERATORS, MISSING_DATA_TREATMENTS } from '../../cluster/alarms/alarm-evaluation.ts'
-import type { Alarm, AlarmDefinition } from '../../cluster/alarms/alarm-records.ts'
-import { DAY_MS, MINUTE_MS, STATISTIC_NAMES } from '../../cluster/metrics/metric-history.ts'
+import { COMPARISON_OPERATORS, MISSING_DATA_TREATMENTS } from '../../services/alarms/alarm-evaluation.ts'
+import type { Alarm, AlarmDefinition } from '../../services/alarms/alarm-records.ts'
+import { DAY_MS, MINUTE_MS, STATISTIC_NAMES } from '../../services/metrics/metric-history.ts'
 import { ApiError } from '../api-error.ts'
 
 /** AWS's limits. */

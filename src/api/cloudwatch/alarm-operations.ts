@@ -1,7 +1,8 @@
 /** Operations of CloudWatch on alarms and their tags. Each checks the caller's rights to the alarms that it names. */
 import { isDeepStrictEqual } from 'node:util'
 import type * as aws from '@aws-sdk/client-cloudwatch'
-import { ALARM_STATES } from '../../cluster/alarms/alarm-evaluation.ts'
+import { removeTags, replaceTags, type Tag, tagsOf } from '../../records/resources/tags.ts'
+import { ALARM_STATES } from '../../services/alarms/alarm-evaluation.ts'
 import {
   type Alarm,
   alarmCount,
@@ -11,8 +12,7 @@ import {
   defineAlarm,
   deleteAlarm,
   findAlarm,
-} from '../../cluster/alarms/alarm-records.ts'
-import { removeTags, replaceTags, type Tag, tagsOf } from '../../cluster/store/tags.ts'
+} from '../../services/alarms/alarm-records.ts'
 import { ApiError, invalidValue } from '../api-error.ts'
 import { authorize, type ConditionKeys, requestedTagKeys } from '../authorization.ts'
 import { pageByKey } from '../pages.ts'

@@ -4,8 +4,8 @@ import type { AlarmHistoryItem, MetricAlarm, PutMetricAlarmInput } from '@aws-sd
 import { AccountClients, userWithPolicy } from '../../../test/account-fixture.ts'
 import { suiteApi } from '../../../test/api-server.ts'
 import { type Signing, send } from '../../../test/signed-request.ts'
-import { evaluateAlarms } from '../../cluster/alarms/alarm-monitor.ts'
-import { MetricHistory, MINUTE_MS } from '../../cluster/metrics/metric-history.ts'
+import { evaluateAlarms } from '../../services/alarms/alarm-monitor.ts'
+import { MetricHistory, MINUTE_MS } from '../../services/metrics/metric-history.ts'
 
 const SERIES = { metric: 'DatabaseConnections', unit: 'Count', dimensions: { DBClusterIdentifier: 'shop' } } as const
 const METRIC = {

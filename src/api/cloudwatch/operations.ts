@@ -20,7 +20,7 @@ import {
   STATISTIC_NAMES,
   STATISTICS,
   type Statistics,
-} from '../../cluster/metrics/metric-history.ts'
+} from '../../services/metrics/metric-history.ts'
 import { ApiError, invalidCombination, invalidValue, missingParameter } from '../api-error.ts'
 
 const MINUTE_SECONDS = 60

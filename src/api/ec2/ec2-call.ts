@@ -1,14 +1,14 @@
 /** One request to EC2: finds, creates and deletes the resources of the caller's account, and checks the caller's rights to them. */
-import type { ControlPlane } from '../../cluster/control-plane.ts'
-import { Network } from '../../cluster/network/network.ts'
+import type { ControlPlane } from '../../control/interface/control-plane.ts'
+import { Network } from '../../records/network/network.ts'
 import {
   ID_PREFIXES,
   kindOfId,
   type NetworkKind,
   type NetworkResources,
   newNetworkId,
-} from '../../cluster/network/network-resources.ts'
-import { replaceTags, type Tag, tagsOf } from '../../cluster/store/tags.ts'
+} from '../../records/network/network-resources.ts'
+import { replaceTags, type Tag, tagsOf } from '../../records/resources/tags.ts'
 import { type ApiError, invalidValue } from '../api-error.ts'
 import { authorize, type ConditionKeys, requestedTagKeys, taggedKeys } from '../authorization.ts'
 import type { FormNode } from '../query/form.ts'

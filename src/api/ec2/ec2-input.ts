@@ -1,6 +1,6 @@
 /** Reads and checks the parameters of EC2's requests. */
-import { type AddressFamily, cidrProblem } from '../../cluster/network/address-ranges.ts'
-import type { Tag } from '../../cluster/store/tags.ts'
+import { type AddressFamily, cidrProblem } from '../../records/network/address-ranges.ts'
+import type { Tag } from '../../records/resources/tags.ts'
 import { ApiError, invalidValue } from '../api-error.ts'
 import { type FormNode, formValue } from '../query/form.ts'
 import { tagProblem } from '../tag-rules.ts'

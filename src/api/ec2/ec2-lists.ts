@@ -1,6 +1,7 @@
 /** EC2's `Describe` operations: ids, filters and pages. */
-import { matchesPattern, patternOf } from '../../cluster/iam/policy-matching.ts'
-import type { NetworkKind, NetworkResources } from '../../cluster/network/network-resources.ts'
+
+import type { NetworkKind, NetworkResources } from '../../records/network/network-resources.ts'
+import { matchesPattern, patternOf } from '../../services/iam/policy-matching.ts'
 import { invalidValue } from '../api-error.ts'
 import { pageByKey } from '../pages.ts'
 import type { FormNode } from '../query/form.ts'

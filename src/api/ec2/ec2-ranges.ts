@@ -1,5 +1,5 @@
 /** The IPv4 ranges of new VPCs and subnets. */
-import { canonicalRange, prefixOf } from '../../cluster/network/address-ranges.ts'
+import { canonicalRange, prefixOf } from '../../records/network/address-ranges.ts'
 import type { FormNode } from '../query/form.ts'
 import { checkRange, ec2Error, needValue, refuseParameters } from './ec2-input.ts'
 

@@ -1,9 +1,9 @@
 /** The type of IAM's operations, and functions that many of them use. */
 import type { DatabaseSync } from 'node:sqlite'
 import type { Tag as IamTag } from '@aws-sdk/client-iam'
-import type { IdentityKind, IdentityRecord } from '../../cluster/iam/identity-records.ts'
-import type { CallerIdentity, IdentityService } from '../../cluster/iam/identity-service.ts'
-import { type Tag, tagsOf } from '../../cluster/store/tags.ts'
+import { type Tag, tagsOf } from '../../records/resources/tags.ts'
+import type { IdentityKind, IdentityRecord } from '../../services/iam/identity-records.ts'
+import type { CallerIdentity, IdentityService } from '../../services/iam/identity-service.ts'
 import { ApiError } from '../api-error.ts'
 import { pageByCount } from '../pages.ts'
 import { type TagProblem, tagProblem } from '../tag-rules.ts'

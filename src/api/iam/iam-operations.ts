@@ -1,6 +1,6 @@
 /** The operations of IAM, with AWS's schemas. Loaded at the first request. */
 import * as client from '@aws-sdk/client-iam'
-import { PolicyError } from '../../cluster/iam/policy-document.ts'
+import { PolicyError } from '../../services/iam/policy-document.ts'
 import { ApiError } from '../api-error.ts'
 import { accessDenied, authorize, requestedTagKeys } from '../authorization.ts'
 import { exportedOperations } from '../query/exported-operations.ts'

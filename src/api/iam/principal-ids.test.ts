@@ -8,7 +8,7 @@ import type { Event } from '@aws-sdk/client-rds'
 import type { Credentials } from '@aws-sdk/client-sts'
 import { AccountClients, signingOf } from '../../../test/account-fixture.ts'
 import { suiteApi } from '../../../test/api-server.ts'
-import { RegionAccounts } from '../../cluster/accounts/region-accounts.ts'
+import { RegionAccounts } from '../../control/accounts/region-accounts.ts'
 
 const DENIED = /is not authorized/
 

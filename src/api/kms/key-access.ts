@@ -1,7 +1,7 @@
 /** Who may use a key: its policy decides, together with the policies of the caller, or a grant. */
-import { storedPrincipal } from '../../cluster/iam/named-principals.ts'
-import { aliases, type GrantRecord, grantsOf, type KeyRecord } from '../../cluster/keys/key-records.ts'
-import type { EncryptionContext, KeyService } from '../../cluster/keys/key-service.ts'
+import { storedPrincipal } from '../../services/iam/named-principals.ts'
+import { aliases, type GrantRecord, grantsOf, type KeyRecord } from '../../services/keys/key-records.ts'
+import type { EncryptionContext, KeyService } from '../../services/keys/key-service.ts'
 import { accessDenied, authorize, type ConditionKeys, foreignRefusal, ownerOfArn, refusalOf } from '../authorization.ts'
 import type { RequestContext } from '../service.ts'
 

@@ -1,7 +1,7 @@
 /** The type of KMS's operations, and functions that many of them use. */
-import { KeyError, type KeyErrorCode } from '../../cluster/keys/key-error.ts'
-import type { KeyRecord } from '../../cluster/keys/key-records.ts'
-import type { KeyService } from '../../cluster/keys/key-service.ts'
+import { KeyError, type KeyErrorCode } from '../../records/sealing/key-error.ts'
+import type { KeyRecord } from '../../services/keys/key-records.ts'
+import type { KeyService } from '../../services/keys/key-service.ts'
 import { authorize } from '../authorization.ts'
 import { pageByKey } from '../pages.ts'
 import type { RequestContext } from '../service.ts'

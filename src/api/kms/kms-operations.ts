@@ -1,6 +1,6 @@
 /** The operations of KMS, with AWS's schemas. Loaded at the first request. */
 import * as client from '@aws-sdk/client-kms'
-import { KeyError } from '../../cluster/keys/key-error.ts'
+import { KeyError } from '../../records/sealing/key-error.ts'
 import { ApiError } from '../api-error.ts'
 import { foreignRefusal } from '../authorization.ts'
 import { exportedOperations } from '../query/exported-operations.ts'

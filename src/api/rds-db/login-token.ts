@@ -2,7 +2,7 @@
  * Verifies the tokens with which users of IAM log in to databases. A token is a request to the service `rds-db`, presigned for an
  * endpoint, without its protocol: `HOST:PORT/?Action=connect&DBUser=app&X-Amz-...`
  */
-import type { ControlPlane } from '../../cluster/control-plane.ts'
+import type { ControlPlane } from '../../control/interface/control-plane.ts'
 import { ApiError } from '../api-error.ts'
 import { readSignature } from '../signature/credentials.ts'
 import { verifyRequest } from '../signature/verify.ts'

@@ -1,6 +1,6 @@
 /** The resources and conditions of RDS operations, for the policies of users. */
-import { type ArnType, arnOf, parseArn } from '../../cluster/resources/arn.ts'
-import { tagsOf } from '../../cluster/store/tags.ts'
+import { type ArnType, arnOf, parseArn } from '../../records/names/arn.ts'
+import { tagsOf } from '../../records/resources/tags.ts'
 import { authorize, type ConditionKeys, requestedTagKeys, taggedKeys } from '../authorization.ts'
 import { authorizeServiceKey } from '../kms/key-access.ts'
 import type { RequestContext } from '../service.ts'

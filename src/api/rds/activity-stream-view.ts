@@ -1,7 +1,7 @@
 /** What descriptions of clusters contain of their activity streams. */
 import type { DBCluster } from '@aws-sdk/client-rds'
-import type { ActivityStream } from '../../cluster/activity/activity-records.ts'
-import { streamName } from '../../cluster/activity/activity-streams.ts'
+import { streamName } from '../../jobs/activity/activity-streams.ts'
+import type { ActivityStream } from '../../records/resources/activity-records.ts'
 
 type Shown = Pick<
   DBCluster,

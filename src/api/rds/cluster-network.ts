@@ -1,9 +1,9 @@
 /** The VPC and the security groups of clusters. */
 import type { VpcSecurityGroupMembership } from '@aws-sdk/client-rds'
-import { securityGroupIds, vpcOf } from '../../cluster/network/connection-rules.ts'
-import { Network } from '../../cluster/network/network.ts'
-import { vpcOfSubnets } from '../../cluster/resources/subnet-groups.ts'
-import type { ClusterSettings } from '../../cluster/settings/cluster-settings.ts'
+import { Network } from '../../records/network/network.ts'
+import { vpcOfSubnets } from '../../records/resources/subnet-groups.ts'
+import type { ClusterSettings } from '../../records/settings/cluster-settings.ts'
+import { securityGroupIds, vpcOf } from '../../services/network/connection-rules.ts'
 import { invalidCombination, invalidValue } from '../api-error.ts'
 import type { Call } from './operation.ts'
 import { subnetGroupNamed } from './operations/subnet-groups.ts'

@@ -4,7 +4,7 @@ import type {
   CreateDBClusterMessage,
   ModifyDBClusterMessage,
 } from '@aws-sdk/client-rds'
-import type { ClusterSettings } from '../../cluster/settings/cluster-settings.ts'
+import type { ClusterSettings } from '../../records/settings/cluster-settings.ts'
 import { fault, invalidCombination, invalidValue } from '../api-error.ts'
 import { numberWithin } from './identifiers.ts'
 import { versionPolicyFrom } from './version-policy.ts'

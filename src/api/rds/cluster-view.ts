@@ -1,9 +1,9 @@
 /** Clusters in the format of `DescribeDBClusters`. */
 import type { DBCluster } from '@aws-sdk/client-rds'
-import type { Cluster, CustomEndpoint, Instance } from '../../cluster/control-plane.ts'
-import { associatedRoles } from '../../cluster/resources/associated-roles.ts'
-import type { ManagedStatus } from '../../cluster/secrets/managed-passwords.ts'
-import { allTags, type Tag, tagsOf } from '../../cluster/store/tags.ts'
+import type { Cluster, CustomEndpoint, Instance } from '../../records/clusters/descriptions.ts'
+import { associatedRoles } from '../../records/resources/associated-roles.ts'
+import { allTags, type Tag, tagsOf } from '../../records/resources/tags.ts'
+import type { ManagedStatus } from '../../services/secrets/managed-passwords.ts'
 import { showActivityStream } from './activity-stream-view.ts'
 import { showSecurityGroups } from './cluster-network.ts'
 import { arn, awsTags, type Call } from './operation.ts'

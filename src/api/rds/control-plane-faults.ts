@@ -1,6 +1,6 @@
 /** Converts errors of the control plane to those of the RDS API. */
-import { ControlPlaneError, type ControlPlaneErrorCode } from '../../cluster/control-plane.ts'
-import { KeyError } from '../../cluster/keys/key-error.ts'
+import { ControlPlaneError, type ControlPlaneErrorCode } from '../../records/control-plane-error.ts'
+import { KeyError } from '../../records/sealing/key-error.ts'
 import { type ApiError, fault, invalidCombination } from '../api-error.ts'
 import { accessDenied } from '../authorization.ts'
 

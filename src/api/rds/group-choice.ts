@@ -1,7 +1,7 @@
 /** Finds the groups that a request assigns to a cluster or an instance. */
-import type { ClusterEngine } from '../../cluster/parameters/parameter-family.ts'
-import { defaultGroupName, type GroupKind, parameterGroup } from '../../cluster/parameters/parameter-groups.ts'
-import { DEFAULT_SUBNET_GROUP, subnetGroup } from '../../cluster/resources/subnet-groups.ts'
+import type { ClusterEngine } from '../../records/resources/parameter-family.ts'
+import { defaultGroupName, type GroupKind, parameterGroup } from '../../records/resources/parameter-groups.ts'
+import { DEFAULT_SUBNET_GROUP, subnetGroup } from '../../records/resources/subnet-groups.ts'
 import { fault, invalidCombination } from '../api-error.ts'
 import { families } from './engine-versions.ts'
 import type { Call } from './operation.ts'

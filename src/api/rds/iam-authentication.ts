@@ -1,6 +1,7 @@
 /** `EnableIAMDatabaseAuthentication`: whether users can log in with tokens of IAM (docs/iam.md). */
-import type { ClusterSettings } from '../../cluster/settings/cluster-settings.ts'
+
 import { engineNamed } from '../../engine/engines.ts'
+import type { ClusterSettings } from '../../records/settings/cluster-settings.ts'
 import { invalidCombination } from '../api-error.ts'
 
 /** @returns only what the request contains @throws ApiError for a release that cannot verify tokens */

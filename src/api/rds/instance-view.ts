@@ -1,8 +1,8 @@
 /** Instances in the format of `DescribeDBInstances`. */
 import type { DBInstance, DBSubnetGroup } from '@aws-sdk/client-rds'
-import type { Cluster, Instance } from '../../cluster/control-plane.ts'
-import { allTags, type Tag, tagsOf } from '../../cluster/store/tags.ts'
 import { engineNamed } from '../../engine/engines.ts'
+import type { Cluster, Instance } from '../../records/clusters/descriptions.ts'
+import { allTags, type Tag, tagsOf } from '../../records/resources/tags.ts'
 import { showSecurityGroups } from './cluster-network.ts'
 import { arn, awsTags, type Call } from './operation.ts'
 import { defaultOptionGroup } from './operations/option-groups.ts'

@@ -1,8 +1,8 @@
 /** Which logs of a cluster are exported to CloudWatch Logs. */
 import type { CloudwatchLogsExportConfiguration } from '@aws-sdk/client-rds'
-import type { Cluster } from '../../cluster/control-plane.ts'
-import { exportableLogs } from '../../cluster/logs/log-exports.ts'
 import { engineNamed } from '../../engine/engines.ts'
+import type { Cluster } from '../../records/clusters/descriptions.ts'
+import { exportableLogs } from '../../services/logs/log-exports.ts'
 import { invalidCombination } from '../api-error.ts'
 
 type ClusterEngine = Pick<Cluster, 'engine' | 'engineVersion'>

@@ -1,9 +1,9 @@
 /** `ManageMasterUserPassword` and the parameters that belong to it. */
 import type { CreateDBClusterMessage, ModifyDBClusterMessage } from '@aws-sdk/client-rds'
-import type { Cluster } from '../../cluster/control-plane.ts'
-import type { ManagedSpec } from '../../cluster/secrets/managed-passwords.ts'
-import { SecretError } from '../../cluster/secrets/secret-error.ts'
-import type { SecretRecord } from '../../cluster/secrets/secret-records.ts'
+import type { Cluster } from '../../records/clusters/descriptions.ts'
+import type { ManagedSpec } from '../../services/secrets/managed-passwords.ts'
+import { SecretError } from '../../services/secrets/secret-error.ts'
+import type { SecretRecord } from '../../services/secrets/secret-records.ts'
 import { fault, invalidCombination } from '../api-error.ts'
 import type { Call } from './operation.ts'
 

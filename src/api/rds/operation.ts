@@ -1,10 +1,10 @@
 /** The type of RDS operations, and functions that many of them use. */
 import type { Tag as AwsTag, Filter } from '@aws-sdk/client-rds'
-import type { ControlPlane } from '../../cluster/control-plane.ts'
 import { PROXY_TAG, parseProxyTag } from '../../cluster/endpoints/proxy-tag.ts'
 import type { FamilyParameters } from '../../cluster/parameters/engine-parameters.ts'
-import { type ArnType, arnOf, parseArn } from '../../cluster/resources/arn.ts'
-import type { Tag } from '../../cluster/store/tags.ts'
+import type { ControlPlane } from '../../control/interface/control-plane.ts'
+import { type ArnType, arnOf, parseArn } from '../../records/names/arn.ts'
+import type { Tag } from '../../records/resources/tags.ts'
 import { invalidValue } from '../api-error.ts'
 
 export interface Call {

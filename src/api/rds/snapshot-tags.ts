@@ -1,5 +1,5 @@
 /** The tags of new snapshots. */
-import { type Tag, tagsOf } from '../../cluster/store/tags.ts'
+import { type Tag, tagsOf } from '../../records/resources/tags.ts'
 import { arn, type Call } from './operation.ts'
 
 /** @param given the tags of the request; with `CopyTagsToSnapshot`, those of the cluster are added */

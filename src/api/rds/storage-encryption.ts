@@ -1,8 +1,8 @@
 /** `StorageEncrypted` and `KmsKeyId` of requests, and what descriptions contain of them. */
 import type { CreateDBClusterMessage, DBCluster } from '@aws-sdk/client-rds'
-import type { Cluster } from '../../cluster/control-plane.ts'
-import type { NewStorageKey, StorageKeys } from '../../cluster/keys/storage-keys.ts'
-import type { SnapshotCluster } from '../../cluster/snapshots/snapshot.ts'
+import type { SnapshotCluster } from '../../jobs/snapshots/snapshot.ts'
+import type { Cluster, NewStorageKey } from '../../records/clusters/descriptions.ts'
+import type { StorageKeys } from '../../services/keys/storage-keys.ts'
 import { invalidCombination } from '../api-error.ts'
 import type { Call } from './operation.ts'
 

@@ -1,5 +1,5 @@
 /** `EngineLifecycleSupport` and `AutoMinorVersionUpgrade`, which clusters and instances have. */
-import { LIFECYCLE_SUPPORT, type VersionPolicy } from '../../cluster/settings/version-policy.ts'
+import { LIFECYCLE_SUPPORT, type VersionPolicy } from '../../records/settings/version-policy.ts'
 import { invalidValue } from '../api-error.ts'
 
 interface VersionPolicyInput {

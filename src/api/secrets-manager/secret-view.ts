@@ -5,9 +5,9 @@ import type {
   ListSecretsRequest,
   SecretListEntry,
 } from '@aws-sdk/client-secrets-manager'
-import { periodDays } from '../../cluster/secrets/rotation-schedule.ts'
-import { type SecretRecord, secretRecords, versionsOf } from '../../cluster/secrets/secret-records.ts'
-import { tagsOf } from '../../cluster/store/tags.ts'
+import { tagsOf } from '../../records/resources/tags.ts'
+import { periodDays } from '../../services/secrets/rotation-schedule.ts'
+import { type SecretRecord, secretRecords, versionsOf } from '../../services/secrets/secret-records.ts'
 import { date, refuse, type SecretsCall } from './secrets-call.ts'
 
 export function describeRecord(

@@ -1,9 +1,10 @@
 /** The type of Secrets Manager's operations, and functions that many of them use. */
-import type { ManagedPasswords } from '../../cluster/secrets/managed-passwords.ts'
-import { SecretError, type SecretErrorCode } from '../../cluster/secrets/secret-error.ts'
-import type { SecretRecord } from '../../cluster/secrets/secret-records.ts'
-import type { SecretService } from '../../cluster/secrets/secret-service.ts'
-import { tagsOf } from '../../cluster/store/tags.ts'
+
+import { tagsOf } from '../../records/resources/tags.ts'
+import type { ManagedPasswords } from '../../services/secrets/managed-passwords.ts'
+import { SecretError, type SecretErrorCode } from '../../services/secrets/secret-error.ts'
+import type { SecretRecord } from '../../services/secrets/secret-records.ts'
+import type { SecretService } from '../../services/secrets/secret-service.ts'
 import { authorize, type ConditionKeys, taggedKeys } from '../authorization.ts'
 import { authorizeServiceKey } from '../kms/key-access.ts'
 import { pageByCount } from '../pages.ts'

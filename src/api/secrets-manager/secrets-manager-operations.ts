@@ -1,7 +1,7 @@
 /** The operations of Secrets Manager, with AWS's schemas. Loaded at the first request. */
 import * as client from '@aws-sdk/client-secrets-manager'
-import { KeyError } from '../../cluster/keys/key-error.ts'
-import { SecretError } from '../../cluster/secrets/secret-error.ts'
+import { KeyError } from '../../records/sealing/key-error.ts'
+import { SecretError } from '../../services/secrets/secret-error.ts'
 import { ApiError } from '../api-error.ts'
 import { foreignRefusal, ownerOfArn } from '../authorization.ts'
 import { exportedOperations } from '../query/exported-operations.ts'

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import { DescribeDBClustersCommand, RDSClient } from '@aws-sdk/client-rds'
 import { startApi, suiteApi } from '../../../test/api-server.ts'
 import { answered, send, signedHeaders, signer } from '../../../test/signed-request.ts'
-import { createAccessKey } from '../../cluster/store/account.ts'
+import { createAccessKey } from '../../records/accounts/account.ts'
 
 const FORM = 'Action=DescribeDBClusters&Version=2014-10-31'
 const MINUTE_MS = 60_000

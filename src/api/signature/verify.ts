@@ -2,7 +2,7 @@
 import { hash, timingSafeEqual } from 'node:crypto'
 import type { IncomingHttpHeaders } from 'node:http'
 import { SignatureV4 } from '@smithy/signature-v4'
-import type { CallerIdentity, CredentialProblem } from '../../cluster/iam/identity-service.ts'
+import type { CallerIdentity, CredentialProblem } from '../../services/iam/identity-service.ts'
 import { Sha256 } from '../../system/sha256.ts'
 import { ApiError } from '../api-error.ts'
 import { readSignature, type Signature, withoutSignature } from './credentials.ts'

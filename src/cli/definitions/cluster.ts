@@ -1,4 +1,4 @@
-import { CLUSTER_READERS_MAX } from '../../cluster/resources/quotas.ts'
+import { CLUSTER_READERS_MAX } from '../../records/quotas.ts'
 import type { GroupDefinition } from '../usage/definition.ts'
 import { engineOption } from './engine-option.ts'
 import { AT, CLUSTER_NAME, INSTANCE_CLASS, NEW_CLUSTER, NO_WAIT } from './shared-arguments.ts'

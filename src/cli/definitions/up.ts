@@ -1,5 +1,5 @@
-import { CLUSTER_READERS_MAX } from '../../cluster/resources/quotas.ts'
 import { ENGINES } from '../../engine/engines.ts'
+import { CLUSTER_READERS_MAX } from '../../records/quotas.ts'
 import type { CommandDefinition } from '../usage/definition.ts'
 import { engineOption } from './engine-option.ts'
 

@@ -3,7 +3,7 @@
  * an instance all use it, so that none of them counts on an instance that another one has given up. Pure.
  */
 import type { SeenInstance } from '../../host/seen-instance.ts'
-import type { InstanceRecord } from '../store/cluster-records.ts'
+import type { InstanceRecord } from '../../records/clusters/cluster-records.ts'
 
 /** What the control plane knows of running instances at one moment. All times are of the same monotonic clock. */
 export interface Observation {

@@ -11,8 +11,8 @@ import {
   seenInstance,
 } from '../../../test/cluster-records.ts'
 import type { VolumeId } from '../../protocol/lsn.ts'
+import type { BacktrackState, ClusterRecord } from '../../records/clusters/cluster-records.ts'
 import { clusterStatus, instanceStatus } from '../resource-descriptions.ts'
-import type { BacktrackState, ClusterRecord } from '../store/cluster-records.ts'
 import { addBacktrack, currentBacktrack, volumesOf } from './backtrack.ts'
 import { planCluster } from './cluster-plan.ts'
 import type { DesiredState } from './cluster-state.ts'

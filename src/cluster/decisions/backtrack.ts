@@ -17,7 +17,7 @@ import type {
   ClusterRecord,
   FormerVolume,
   InstanceRecord,
-} from '../store/cluster-records.ts'
+} from '../../records/clusters/cluster-records.ts'
 import { isAvailable } from './availability.ts'
 import type { ClusterState, DesiredState } from './cluster-state.ts'
 

@@ -1,5 +1,5 @@
 /** The input of the plan: the desired state of a cluster, and what is known of its instances. */
-import type { ClusterRecord, InstanceRecord } from '../store/cluster-records.ts'
+import type { ClusterRecord, InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import type { Observation } from './availability.ts'
 import type { StalledReader } from './stranded-readers.ts'
 

@@ -1,7 +1,7 @@
 /** Decisions about a cluster, and how each changes the desired state. Pure; `record-decision.ts` commits the result. */
 import type { RefusedParameter } from '../../engine/parameter-definition.ts'
 import type { StopMode } from '../../host/host-agent.ts'
-import type { InstanceRecord, KeyProblem, StartReason } from '../store/cluster-records.ts'
+import type { InstanceRecord, KeyProblem, StartReason } from '../../records/clusters/cluster-records.ts'
 import { afterBacktrackDecision, type BacktrackDecision } from './backtrack.ts'
 import type { DesiredState } from './cluster-state.ts'
 import { afterUpgradeDecision, type UpgradeDecision } from './upgrade.ts'

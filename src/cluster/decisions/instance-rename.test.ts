@@ -9,7 +9,7 @@ import {
   seenInstance,
 } from '../../../test/cluster-records.ts'
 import type { SeenInstance } from '../../host/seen-instance.ts'
-import type { InstanceRecord } from '../store/cluster-records.ts'
+import type { InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import { planCluster } from './cluster-plan.ts'
 import { decisionAfterRemoval, stateAfter } from './decision.ts'
 

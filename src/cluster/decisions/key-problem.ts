@@ -4,8 +4,9 @@
  * A running cluster stops only when the KMS refuses the key itself. Its data key is in memory, so it does not need a KMS that is
  * unreachable for a while, or a root key that is missing. A cluster that starts needs both.
  */
-import type { KeyErrorCode } from '../keys/key-error.ts'
-import type { ClusterRecord, KeyProblem } from '../store/cluster-records.ts'
+
+import type { ClusterRecord, KeyProblem } from '../../records/clusters/cluster-records.ts'
+import type { KeyErrorCode } from '../../records/sealing/key-error.ts'
 
 /** Answers about the key. All others can be caused by the network, expired credentials, or the settings of the region. */
 const REFUSALS: readonly KeyErrorCode[] = [

@@ -4,7 +4,7 @@
  * connections through the cluster's endpoints, and is restarted when its last session has ended. A reader without any space
  * left is restarted with its sessions, as soon as the previous one is back. Pure.
  */
-import type { ClusterRecord, InstanceRecord } from '../store/cluster-records.ts'
+import type { ClusterRecord, InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import { isAvailable, type Observation } from './availability.ts'
 
 export interface ClusterMembers extends Observation {

@@ -7,7 +7,6 @@
 
 import { SPACE_LEVELS, type SpaceLevel } from '../../protocol/calls.ts'
 import { sizeText } from '../../system/size-text.ts'
-import type { ChangeRecords } from '../volumes/backtrack-window.ts'
 
 export interface NodeSpace {
   readonly node: string
@@ -90,4 +89,11 @@ export function spaceAdvice({ level, freeBytes }: StorageSpace): string | null {
     case 'full':
       return `storage is full: ${free}; writes wait, and reads continue. Writes continue when there is free space: ${ADVICE}`
   }
+}
+
+export interface ChangeRecords {
+  /** In the cluster's backtrack window. */
+  readonly stored: number
+  /** In the last five minutes. */
+  readonly created: number
 }

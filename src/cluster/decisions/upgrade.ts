@@ -29,8 +29,8 @@
  * before the upgrade has ended. If it fails, the cluster gets the version of its data.
  */
 import type { VolumeId } from '../../protocol/lsn.ts'
-import type { ClusterRecord, InstanceRecord, Upgrade } from '../store/cluster-records.ts'
-import { needsConversion, withDataVersion } from '../store/inherited.ts'
+import type { ClusterRecord, InstanceRecord, Upgrade } from '../../records/clusters/cluster-records.ts'
+import { needsConversion, withDataVersion } from '../../records/clusters/inherited.ts'
 import { isAvailable } from './availability.ts'
 import { addFormer } from './backtrack.ts'
 import type { ClusterState, DesiredState } from './cluster-state.ts'

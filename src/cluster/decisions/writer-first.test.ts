@@ -8,7 +8,7 @@ import {
   reportOf,
   seenInstance,
 } from '../../../test/cluster-records.ts'
-import type { Failover } from '../store/cluster-records.ts'
+import type { Failover } from '../../records/clusters/cluster-records.ts'
 import { planCluster, type Step, WRITER_FIRST_MS_MAX } from './cluster-plan.ts'
 
 const NOW_MS = 1_000_000

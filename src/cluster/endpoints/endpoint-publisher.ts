@@ -1,13 +1,14 @@
 /** Keeps names and the gateway up to date: both lead to the instances that an endpoint has at the moment. */
+
 import type { BalancedEndpointSettings } from '../../gateway/gateway-command.ts'
 import type { PublishedNames } from '../../gateway/published-names.ts'
 import type { HostAgent } from '../../host/host-agent.ts'
 import { messageOf } from '../../system/user-error.ts'
-import type { RegionControl } from '../region-control.ts'
+import type { WatchedClusters } from '../decisions/watched-clusters.ts'
 import { type RegionEndpoint, regionEndpoints } from './region-endpoints.ts'
 
 export interface EndpointPublisherOptions {
-  readonly control: Pick<RegionControl, 'store' | 'observer' | 'onChange'>
+  readonly control: WatchedClusters
   readonly names: PublishedNames
   /** The host that runs the gateway. */
   readonly gatewayHost: HostAgent

@@ -3,9 +3,9 @@
 import type { Endpoint } from '../../gateway/endpoint.ts'
 import { customMembers, readerMembers } from '../../gateway/endpoint-members.ts'
 import { type EndpointNamespace, type EndpointType, endpointName } from '../../gateway/endpoint-name.ts'
+import type { ControlStore } from '../../records/clusters/control-store.ts'
 import { isAvailable, type Observation } from '../decisions/availability.ts'
 import { drainingReader } from '../decisions/reader-renewal.ts'
-import type { ControlStore } from '../store/control-store.ts'
 import { clientAddress, engineProxy } from './engine-proxy.ts'
 
 export interface RegionEndpoint extends Endpoint {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { clusterRecord, instanceRecord } from '../../../test/cluster-records.ts'
+import type { InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import type { Decision } from '../decisions/decision.ts'
-import type { InstanceRecord } from '../store/cluster-records.ts'
 import { eventsOfDecision } from './decision-events.ts'
 
 const instance = (change: Partial<InstanceRecord> = {}) => instanceRecord('demo-1', change)

@@ -1,10 +1,11 @@
 /** The events that follow from a decision, as RDS reports them (`event-catalog.ts`), and what the region prints. */
+
+import type { ClusterRecord, InstanceRecord, StartReason } from '../../records/clusters/cluster-records.ts'
+import type { EventKind } from '../../records/events/event-catalog.ts'
 import type { Decision } from '../decisions/decision.ts'
 import { isKeyLost } from '../decisions/key-problem.ts'
 import { failedStatus, START_FAILURES_MAX } from '../decisions/start-failures.ts'
 import { refusalsText } from '../parameters/parameter-refusals.ts'
-import type { ClusterRecord, InstanceRecord, StartReason } from '../store/cluster-records.ts'
-import type { EventKind } from './event-catalog.ts'
 
 /** The event when an instance is available again, by the reason why it was started. */
 const AVAILABLE_AGAIN = {

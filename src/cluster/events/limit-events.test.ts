@@ -3,9 +3,9 @@ import { DatabaseSync } from 'node:sqlite'
 import { it } from 'node:test'
 import type { SeenInstance } from '../../host/seen-instance.ts'
 import { LimitNotices } from '../../instance/limit-notices.ts'
-import { accountTables } from '../accounts/account-tables.ts'
-import type { Cluster, Instance } from '../control-plane.ts'
-import { createEventTable, eventsBetween } from './event-log.ts'
+import type { Cluster, Instance } from '../../records/clusters/descriptions.ts'
+import { accountTables } from '../../records/database/account-tables.ts'
+import { createEventTable, eventsBetween } from '../../records/events/event-log.ts'
 import { LimitEvents } from './limit-events.ts'
 
 it('each limit that an instance reports is recorded as one event, even after a restart of the region', () => {

@@ -1,19 +1,25 @@
 /** Records an event for each limit that an instance reports (`instance/limit-notices.ts`), once even after a restart of the region. */
+
+import type { DatabaseSync } from 'node:sqlite'
 import type { SeenInstance } from '../../host/seen-instance.ts'
 import type { LimitNotice } from '../../instance/limit-notices.ts'
-import { ownerOf } from '../accounts/owner.ts'
-import type { ControlPlane } from '../control-plane.ts'
-import { arnOf } from '../resources/arn.ts'
-import { hasEvent, recordEvent } from './event-log.ts'
+import { ownerOf } from '../../records/accounts/owner.ts'
+import type { Descriptions } from '../../records/clusters/descriptions.ts'
+import { hasEvent, recordEvent } from '../../records/events/event-log.ts'
+import { arnOf } from '../../records/names/arn.ts'
 
-type Control = Pick<ControlPlane, 'region' | 'account' | 'database' | 'cluster' | 'instance'>
+export interface EventSources extends Pick<Descriptions, 'cluster' | 'instance'> {
+  readonly region: string
+  readonly account: string
+  readonly database: DatabaseSync
+}
 
 export class LimitEvents {
-  readonly #control: Control
+  readonly #control: EventSources
   /** By instance, the time of the latest notice that has its event. */
   readonly #recordedMs = new Map<string, number>()
 
-  constructor(control: Control) {
+  constructor(control: EventSources) {
     this.#control = control
   }
 

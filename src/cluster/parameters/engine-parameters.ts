@@ -4,10 +4,10 @@ import type { EngineKind, EngineVersion } from '../../engine/engine.ts'
 import { EngineError } from '../../engine/engine-error.ts'
 import { engineNamed, findFamily } from '../../engine/engines.ts'
 import type { InvalidValue, ParameterDefinitions } from '../../engine/parameter-definition.ts'
-import type { ClusterRecord, InstanceRecord } from '../store/cluster-records.ts'
-import { parameterFamily } from './parameter-family.ts'
+import type { ClusterRecord, InstanceRecord } from '../../records/clusters/cluster-records.ts'
+import { parameterFamily } from '../../records/resources/parameter-family.ts'
+import { type GroupKind, parameterValues } from '../../records/resources/parameter-groups.ts'
 import { isFormula } from './parameter-formula.ts'
-import { type GroupKind, parameterValues } from './parameter-groups.ts'
 import { effectiveParameters, mergeGroupValues, type Values } from './parameter-values.ts'
 
 export interface InstanceCapacity {

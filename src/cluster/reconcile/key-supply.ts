@@ -3,11 +3,11 @@
  * keys in plain text are only in memory.
  */
 import { setTimeout as pause } from 'node:timers/promises'
+import type { ClusterRecord, KeyProblem } from '../../records/clusters/cluster-records.ts'
+import { KeyError } from '../../records/sealing/key-error.ts'
+import type { KeyOwner, StorageKeys } from '../../services/keys/storage-keys.ts'
 import { messageOf } from '../../system/user-error.ts'
 import { keyProblemAfter } from '../decisions/key-problem.ts'
-import { KeyError } from '../keys/key-error.ts'
-import type { KeyOwner, StorageKeys } from '../keys/storage-keys.ts'
-import type { ClusterRecord, KeyProblem } from '../store/cluster-records.ts'
 import type { InstanceObserver } from './instance-observer.ts'
 import { type DecisionContext, recordDecision } from './record-decision.ts'
 

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { clusterRecord, instanceRecord } from '../../../test/cluster-records.ts'
+import { createResourceTables } from '../../control/database/resource-tables.ts'
+import { ControlStore } from '../../records/clusters/control-store.ts'
+import { eventsBetween } from '../../records/events/event-log.ts'
+import { arnOf } from '../../records/names/arn.ts'
+import { putTags, tagsOf } from '../../records/resources/tags.ts'
 import type { DesiredState } from '../decisions/cluster-state.ts'
 import type { Decision } from '../decisions/decision.ts'
-import { eventsBetween } from '../events/event-log.ts'
-import { arnOf } from '../resources/arn.ts'
-import { ControlStore } from '../store/control-store.ts'
-import { createResourceTables } from '../store/resource-tables.ts'
-import { putTags, tagsOf } from '../store/tags.ts'
 import { recordDecision } from './record-decision.ts'
 
 const scope = { region: 'local-1', account: '123456789012' }

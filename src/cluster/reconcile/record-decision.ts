@@ -1,15 +1,15 @@
 /** The only code that records decisions, whether the loop of a cluster or a command makes them. */
-import { ownerOf } from '../accounts/owner.ts'
+import { ownerOf } from '../../records/accounts/owner.ts'
+import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
+import type { ControlStore } from '../../records/clusters/control-store.ts'
+import { recordEvent } from '../../records/events/event-log.ts'
+import { type ArnScope, arnOf } from '../../records/names/arn.ts'
+import { moveTags, replaceTags } from '../../records/resources/tags.ts'
 import type { DesiredState } from '../decisions/cluster-state.ts'
 import type { Decision } from '../decisions/decision.ts'
 import { stateAfter } from '../decisions/decision.ts'
+import { renameMember } from '../endpoints/custom-endpoints.ts'
 import { eventsOfDecision } from '../events/decision-events.ts'
-import { recordEvent } from '../events/event-log.ts'
-import { type ArnScope, arnOf } from '../resources/arn.ts'
-import { renameMember } from '../resources/custom-endpoints.ts'
-import type { ClusterRecord } from '../store/cluster-records.ts'
-import type { ControlStore } from '../store/control-store.ts'
-import { moveTags, replaceTags } from '../store/tags.ts'
 
 export interface DecisionContext extends ArnScope {
   readonly store: ControlStore

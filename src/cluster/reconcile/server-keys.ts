@@ -3,9 +3,9 @@
  * parameters. So an instance keeps its key while the region runs, until it gets another authority.
  */
 import type { KeyObject } from 'node:crypto'
+import type { InstanceRecord } from '../../records/clusters/cluster-records.ts'
+import type { CertificateAuthority } from '../../services/certificates/authority.ts'
 import { createKey } from '../../system/certificates.ts'
-import type { CertificateAuthority } from '../authority.ts'
-import type { InstanceRecord } from '../store/cluster-records.ts'
 
 export class ServerKeys {
   /** By the names of instances. `owner` tells apart instances that had the same name, and their authorities. */

@@ -4,7 +4,7 @@ import { clusterRecord } from '../../../test/cluster-records.ts'
 import { openNew, put, writeDurably } from '../../../test/features/blocks.ts'
 import { LocalFleet } from '../../../test/local-fleet.ts'
 import { lsn } from '../../protocol/lsn.ts'
-import type { ClusterRecord } from '../store/cluster-records.ts'
+import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
 import { backtrackWindowEvent, countChangeRecords, logBytes } from './backtrack-window.ts'
 import { historyStartMs, withLongerHistory } from './history-retention.ts'
 

@@ -2,10 +2,11 @@
 import { VolumeError } from '../../protocol/errors.ts'
 import { type Lsn, maxLsn, minLsn, type VolumeId } from '../../protocol/lsn.ts'
 import type { Truncation } from '../../protocol/truncation.ts'
+import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
+import type { EventKind } from '../../records/events/event-catalog.ts'
 import type { Volumes } from '../../volume/volumes.ts'
 import { volumesOf } from '../decisions/backtrack.ts'
-import type { EventKind } from '../events/event-catalog.ts'
-import type { ClusterRecord } from '../store/cluster-records.ts'
+import type { ChangeRecords } from '../decisions/storage-space.ts'
 
 const windowStartMs = ({ settings }: ClusterRecord, nowMs: number): number =>
   nowMs - (settings.backtrackSeconds ?? 0) * 1000
@@ -50,13 +51,6 @@ async function countSince(volumes: Volumes, cluster: ClusterRecord, sinceMs: num
     bytes += logBytes(start, await volumes.head(id), (await volumes.get(id)).truncations)
   }
   return Math.ceil(bytes / RECORD_BYTES)
-}
-
-export interface ChangeRecords {
-  /** In the cluster's backtrack window. */
-  readonly stored: number
-  /** In the last five minutes. */
-  readonly created: number
 }
 
 export async function countChangeRecords(

@@ -4,7 +4,7 @@ import { clusterRecord } from '../../../test/cluster-records.ts'
 import { openNew, put, valueIn, writeDurably } from '../../../test/features/blocks.ts'
 import { LocalFleet } from '../../../test/local-fleet.ts'
 import type { VolumeId } from '../../protocol/lsn.ts'
-import { ControlStore } from '../store/control-store.ts'
+import { ControlStore } from '../../records/clusters/control-store.ts'
 import {
   ANCESTORS_MAX,
   FORMER_VOLUMES_MAX,

@@ -6,11 +6,11 @@
  * copied for them.
  */
 import { parseVolumeName, type VolumeId } from '../../protocol/lsn.ts'
+import type { ClusterRecord, FormerVolume } from '../../records/clusters/cluster-records.ts'
+import type { ControlStore } from '../../records/clusters/control-store.ts'
 import { messageOf } from '../../system/user-error.ts'
 import type { Volumes } from '../../volume/volumes.ts'
 import { currentBacktrack } from '../decisions/backtrack.ts'
-import type { ClusterRecord, FormerVolume } from '../store/cluster-records.ts'
-import type { ControlStore } from '../store/control-store.ts'
 import { historyStartMs } from './history-retention.ts'
 import { detachVolume, removeVolume } from './volume-removal.ts'
 

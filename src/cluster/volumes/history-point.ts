@@ -2,10 +2,10 @@
 import type { Ancestor } from '../../protocol/calls.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { type Lsn, lsn, type VolumeId } from '../../protocol/lsn.ts'
+import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
 import { UsageError, UserError } from '../../system/user-error.ts'
 import type { VolumeView } from '../../volume/reading/volume-view.ts'
 import type { Volumes } from '../../volume/volumes.ts'
-import type { ClusterRecord } from '../store/cluster-records.ts'
 import { parseTime } from './history-time.ts'
 
 /** A cluster. `formerVolumes` are those that it had before backtracks, oldest first. */

@@ -4,9 +4,9 @@
  */
 import { VolumeError } from '../../protocol/errors.ts'
 import type { Lsn, VolumeId } from '../../protocol/lsn.ts'
+import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
+import type { ClusterSettings } from '../../records/settings/cluster-settings.ts'
 import type { Volumes } from '../../volume/volumes.ts'
-import type { ClusterSettings } from '../settings/cluster-settings.ts'
-import type { ClusterRecord } from '../store/cluster-records.ts'
 
 const DAY_MS = 86_400_000
 /** A shorter history is not shortened any further. */

@@ -1,10 +1,10 @@
 /** Points in the history of a cluster from which a new cluster can start: those at which a database existed. */
 import { engineNamed } from '../../engine/engines.ts'
 import { holdsDatabase } from '../../instance/history-files.ts'
+import type { BranchPoint, ClusterRecord } from '../../records/clusters/cluster-records.ts'
+import { ControlPlaneError } from '../../records/control-plane-error.ts'
 import { UserError } from '../../system/user-error.ts'
 import type { Volumes } from '../../volume/volumes.ts'
-import { ControlPlaneError } from '../control-plane.ts'
-import type { BranchPoint, ClusterRecord } from '../store/cluster-records.ts'
 import { earlierVersion, type HistoryPoint, type HistorySource, openHistoryView } from './history-point.ts'
 
 /**

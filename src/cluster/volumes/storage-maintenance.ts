@@ -8,13 +8,17 @@ import type { SeenInstance } from '../../host/seen-instance.ts'
 import { freeBytesAt, SpaceReserve } from '../../host/space-reserve.ts'
 import type { NodeStatus } from '../../protocol/calls.ts'
 import type { VolumeId } from '../../protocol/lsn.ts'
+import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
+import type { ControlStore } from '../../records/clusters/control-store.ts'
+import type { EventKind } from '../../records/events/event-catalog.ts'
+import { recordResourceEvent } from '../../records/events/resource-events.ts'
 import { isScarce } from '../../storage/node/space-level.ts'
 import { sizeText } from '../../system/size-text.ts'
 import { messageOf } from '../../system/user-error.ts'
 import type { Volumes } from '../../volume/volumes.ts'
-import type { ControlPlane } from '../control-plane.ts'
 import { volumesOf } from '../decisions/backtrack.ts'
 import {
+  type ChangeRecords,
   INITIAL_REPORTED_SPACE,
   nextReportedSpace,
   type ReportedSpace,
@@ -23,12 +27,8 @@ import {
   spaceAdvice,
   storageSpace,
 } from '../decisions/storage-space.ts'
-import type { EventKind } from '../events/event-catalog.ts'
-import { LimitEvents } from '../events/limit-events.ts'
-import { recordResourceEvent } from '../events/resource-events.ts'
-import type { ClusterRecord } from '../store/cluster-records.ts'
-import type { ControlStore } from '../store/control-store.ts'
-import { backtrackWindowEvent, type ChangeRecords, countChangeRecords } from './backtrack-window.ts'
+import { type EventSources, LimitEvents } from '../events/limit-events.ts'
+import { backtrackWindowEvent, countChangeRecords } from './backtrack-window.ts'
 import { collectHistoryBefore, historyStartMs, keptMs, shortenedHistoryStart } from './history-retention.ts'
 
 /** Nodes need a while to free the space of deleted history. */
@@ -36,9 +36,7 @@ const SHORTEN_EVERY_MS = 10_000
 
 export interface StorageMaintenanceDependencies {
   readonly home: Home
-  readonly control: Pick<ControlPlane, 'region' | 'account' | 'database' | 'cluster' | 'instance'> & {
-    readonly store: ControlStore
-  }
+  readonly control: EventSources & { readonly store: ControlStore }
   readonly volumes: Volumes
   readonly say: (line: string) => void
 }

@@ -1,7 +1,8 @@
 /** Refuses what databases cannot do whose data is in ordinary folders (`host/data-place.ts`). */
-import { ControlPlaneError } from '../control-plane.ts'
-import type { ClusterChange } from '../settings/cluster-settings.ts'
-import type { BranchPoint, ClusterRecord } from '../store/cluster-records.ts'
+
+import type { BranchPoint, ClusterRecord } from '../../records/clusters/cluster-records.ts'
+import { ControlPlaneError } from '../../records/control-plane-error.ts'
+import type { ClusterChange } from '../../records/settings/cluster-settings.ts'
 
 /**
  * @param databases the folder with the data of all databases; undefined: it is in volumes

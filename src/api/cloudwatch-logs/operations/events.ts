@@ -5,8 +5,8 @@ import type {
   GetLogEventsRequest,
   GetLogEventsResponse,
 } from '@aws-sdk/client-cloudwatch-logs'
-import { type EventPosition, type LogEvent, readEvents } from '../../../cluster/logs/log-reading.ts'
-import type { LogGroupRecord } from '../../../cluster/logs/log-store.ts'
+import { type EventPosition, type LogEvent, readEvents } from '../../../services/logs/log-reading.ts'
+import type { LogGroupRecord } from '../../../services/logs/log-store.ts'
 import { parseFilterPattern } from '../filter-pattern.ts'
 import { groupNamed, type LogsCall, type LogsOperation, limitWithin, refuse } from '../logs-call.ts'
 import { streamNamed } from './streams.ts'

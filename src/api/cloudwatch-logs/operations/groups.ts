@@ -8,8 +8,8 @@ import type {
   LogGroup,
   PutRetentionPolicyRequest,
 } from '@aws-sdk/client-cloudwatch-logs'
-import type { LogGroupRecord } from '../../../cluster/logs/log-store.ts'
-import { replaceTags } from '../../../cluster/store/tags.ts'
+import { replaceTags } from '../../../records/resources/tags.ts'
+import type { LogGroupRecord } from '../../../services/logs/log-store.ts'
 import { requestedTagKeys } from '../../authorization.ts'
 import { pageByKey } from '../../pages.ts'
 import {

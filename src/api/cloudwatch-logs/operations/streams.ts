@@ -4,8 +4,8 @@ import type {
   DescribeLogStreamsRequest,
   DescribeLogStreamsResponse,
 } from '@aws-sdk/client-cloudwatch-logs'
-import { timesOf } from '../../../cluster/logs/log-reading.ts'
-import type { LogGroupRecord, LogStreamRecord } from '../../../cluster/logs/log-store.ts'
+import { timesOf } from '../../../services/logs/log-reading.ts'
+import type { LogGroupRecord, LogStreamRecord } from '../../../services/logs/log-store.ts'
 import { pageByCount } from '../../pages.ts'
 import {
   groupArn,

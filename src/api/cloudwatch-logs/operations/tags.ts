@@ -8,7 +8,7 @@ import type {
   UntagLogGroupRequest,
   UntagResourceRequest,
 } from '@aws-sdk/client-cloudwatch-logs'
-import { removeTags, type Tag, tagsOf } from '../../../cluster/store/tags.ts'
+import { removeTags, type Tag, tagsOf } from '../../../records/resources/tags.ts'
 import { authorize, requestedTagKeys } from '../../authorization.ts'
 import { addTags, type TagProblem, tagProblem } from '../../tag-rules.ts'
 import { groupArn, groupName, type LogsCall, type LogsOperation, refuse } from '../logs-call.ts'

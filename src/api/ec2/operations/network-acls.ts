@@ -1,12 +1,12 @@
 /** Operations on network ACLs, their entries and their associations. */
-import { canonicalRange, familyOf } from '../../../cluster/network/address-ranges.ts'
+import { canonicalRange, familyOf } from '../../../records/network/address-ranges.ts'
 import {
   type AclEntry,
   type NetworkAcl,
   newNetworkId,
   type Subnet,
-} from '../../../cluster/network/network-resources.ts'
-import { defaultAclId } from '../../../cluster/network/vpc-defaults.ts'
+} from '../../../records/network/network-resources.ts'
+import { defaultAclId } from '../../../records/network/vpc-defaults.ts'
 import { invalidValue, missingParameter } from '../../api-error.ts'
 import type { FormNode } from '../../query/form.ts'
 import { checkSameVpc, dependencyViolation, type Ec2Call, type Ec2Operation } from '../ec2-call.ts'

@@ -1,5 +1,5 @@
 /** What clients ask about the region, and lists of resources that no region has. */
-import { DEFAULT_VPC } from '../../../cluster/network/vpc-defaults.ts'
+import { DEFAULT_VPC } from '../../../records/network/vpc-defaults.ts'
 import { invalidValue } from '../../api-error.ts'
 import type { Ec2Operation } from '../ec2-call.ts'
 import { ec2Error } from '../ec2-input.ts'

@@ -1,11 +1,11 @@
 /** Operations on route tables, their routes and their associations. */
-import { canonicalRange, familyOf, includesRange } from '../../../cluster/network/address-ranges.ts'
+import { canonicalRange, familyOf, includesRange } from '../../../records/network/address-ranges.ts'
 import {
   type Association,
   newNetworkId,
   type Route,
   type RouteTable,
-} from '../../../cluster/network/network-resources.ts'
+} from '../../../records/network/network-resources.ts'
 import { invalidCombination, invalidValue } from '../../api-error.ts'
 import type { FormNode } from '../../query/form.ts'
 import { checkSameVpc, dependencyViolation, type Ec2Call, type Ec2Operation } from '../ec2-call.ts'

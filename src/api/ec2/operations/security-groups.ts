@@ -1,13 +1,13 @@
 /** Operations on security groups and their rules. */
-import type { AddressFamily } from '../../../cluster/network/address-ranges.ts'
-import { securityGroupIds } from '../../../cluster/network/connection-rules.ts'
+import type { AddressFamily } from '../../../records/network/address-ranges.ts'
 import {
   newNetworkId,
   type RuleSource,
   type SecurityGroup,
   type SecurityRule,
-} from '../../../cluster/network/network-resources.ts'
-import { DEFAULT_VPC, defaultGroupId, everythingOut } from '../../../cluster/network/vpc-defaults.ts'
+} from '../../../records/network/network-resources.ts'
+import { DEFAULT_VPC, defaultGroupId, everythingOut } from '../../../records/network/vpc-defaults.ts'
+import { securityGroupIds } from '../../../services/network/connection-rules.ts'
 import { invalidValue } from '../../api-error.ts'
 import { type FormNode, formValue } from '../../query/form.ts'
 import { dependencyViolation, type Ec2Call, type Ec2Operation } from '../ec2-call.ts'

@@ -1,8 +1,8 @@
 /** Operations on subnets. */
-import { includesRange, overlap, prefixOf } from '../../../cluster/network/address-ranges.ts'
-import type { Subnet } from '../../../cluster/network/network-resources.ts'
-import { newSubnet } from '../../../cluster/network/vpc-defaults.ts'
-import { subnetGroups } from '../../../cluster/resources/subnet-groups.ts'
+import { includesRange, overlap, prefixOf } from '../../../records/network/address-ranges.ts'
+import type { Subnet } from '../../../records/network/network-resources.ts'
+import { newSubnet } from '../../../records/network/vpc-defaults.ts'
+import { subnetGroups } from '../../../records/resources/subnet-groups.ts'
 import { dependencyViolation, type Ec2Call, type Ec2Operation } from '../ec2-call.ts'
 import { choiceOf, ec2Error, flagOf, needValue, refuseParameters } from '../ec2-input.ts'
 import { describe } from '../ec2-lists.ts'

@@ -1,6 +1,7 @@
 /** Operations on the tags of EC2's resources. */
-import { NETWORK_KINDS } from '../../../cluster/network/network-resources.ts'
-import { removeTags } from '../../../cluster/store/tags.ts'
+
+import { NETWORK_KINDS } from '../../../records/network/network-resources.ts'
+import { removeTags } from '../../../records/resources/tags.ts'
 import { type ConditionKeys, requestedTagKeys } from '../../authorization.ts'
 import { type FormNode, formValue } from '../../query/form.ts'
 import { addTags } from '../../tag-rules.ts'

@@ -1,6 +1,7 @@
 /** Operations on VPC endpoints. No request passes them: all services are at the address of the API. */
-import type { VpcEndpoint } from '../../../cluster/network/network-resources.ts'
-import { defaultGroupId } from '../../../cluster/network/vpc-defaults.ts'
+
+import type { VpcEndpoint } from '../../../records/network/network-resources.ts'
+import { defaultGroupId } from '../../../records/network/vpc-defaults.ts'
 import { invalidValue } from '../../api-error.ts'
 import type { FormNode } from '../../query/form.ts'
 import { checkSameVpc, type Ec2Call, type Ec2Operation } from '../ec2-call.ts'

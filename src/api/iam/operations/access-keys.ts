@@ -7,8 +7,8 @@ import type {
   ListAccessKeysResponse,
   UpdateAccessKeyRequest,
 } from '@aws-sdk/client-iam'
-import { deleteUserKey, keysOfUser, putUserKey, type UserKey } from '../../../cluster/iam/identity-records.ts'
-import { newAccessKey } from '../../../cluster/store/account.ts'
+import { newAccessKey } from '../../../records/accounts/account.ts'
+import { deleteUserKey, keysOfUser, putUserKey, type UserKey } from '../../../services/iam/identity-records.ts'
 import {
   date,
   type IamCall,

@@ -6,8 +6,8 @@ import type {
   ListAttachedUserPoliciesResponse,
   ListUserPoliciesResponse,
 } from '@aws-sdk/client-iam'
-import { type IdentityKind, type IdentityRecord, putIdentity } from '../../../cluster/iam/identity-records.ts'
-import { parsePolicy } from '../../../cluster/iam/policy-document.ts'
+import { type IdentityKind, type IdentityRecord, putIdentity } from '../../../services/iam/identity-records.ts'
+import { parsePolicy } from '../../../services/iam/policy-document.ts'
 import {
   deleteConflict,
   encodeDocument,

@@ -12,8 +12,8 @@ import type {
   ListGroupsResponse,
   RemoveUserFromGroupRequest,
 } from '@aws-sdk/client-iam'
-import { deleteIdentity, type IdentityRecord, identities, putIdentity } from '../../../cluster/iam/identity-records.ts'
-import { newIamId } from '../../../cluster/store/account.ts'
+import { newIamId } from '../../../records/accounts/account.ts'
+import { deleteIdentity, type IdentityRecord, identities, putIdentity } from '../../../services/iam/identity-records.ts'
 import {
   alreadyExists,
   date,

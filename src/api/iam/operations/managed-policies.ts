@@ -20,7 +20,9 @@ import type {
   PolicyVersion,
   SetDefaultPolicyVersionRequest,
 } from '@aws-sdk/client-iam'
-import { BUILTIN_POLICIES, builtinPolicy } from '../../../cluster/iam/builtin-policies.ts'
+import { newIamId } from '../../../records/accounts/account.ts'
+import { replaceTags } from '../../../records/resources/tags.ts'
+import { BUILTIN_POLICIES, builtinPolicy } from '../../../services/iam/builtin-policies.ts'
 import {
   deleteManagedPolicy,
   type IdentityKind,
@@ -30,10 +32,8 @@ import {
   managedPolicies,
   managedPolicy,
   putManagedPolicy,
-} from '../../../cluster/iam/identity-records.ts'
-import { parsePolicy } from '../../../cluster/iam/policy-document.ts'
-import { newIamId } from '../../../cluster/store/account.ts'
-import { replaceTags } from '../../../cluster/store/tags.ts'
+} from '../../../services/iam/identity-records.ts'
+import { parsePolicy } from '../../../services/iam/policy-document.ts'
 import { accessDenied } from '../../authorization.ts'
 import {
   alreadyExists,

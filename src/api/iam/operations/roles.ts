@@ -12,10 +12,10 @@ import type {
   UpdateAssumeRolePolicyRequest,
   UpdateRoleRequest,
 } from '@aws-sdk/client-iam'
-import { deleteIdentity, type IdentityRecord, identities, putIdentity } from '../../../cluster/iam/identity-records.ts'
-import { PrincipalDirectory } from '../../../cluster/iam/principal-directory.ts'
-import { newIamId } from '../../../cluster/store/account.ts'
-import { replaceTags } from '../../../cluster/store/tags.ts'
+import { newIamId } from '../../../records/accounts/account.ts'
+import { replaceTags } from '../../../records/resources/tags.ts'
+import { deleteIdentity, type IdentityRecord, identities, putIdentity } from '../../../services/iam/identity-records.ts'
+import { PrincipalDirectory } from '../../../services/iam/principal-directory.ts'
 import {
   alreadyExists,
   date,

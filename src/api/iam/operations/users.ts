@@ -9,6 +9,8 @@ import type {
   UpdateUserRequest,
   User,
 } from '@aws-sdk/client-iam'
+import { newIamId } from '../../../records/accounts/account.ts'
+import { moveTags, replaceTags } from '../../../records/resources/tags.ts'
 import {
   deleteIdentity,
   deleteUserKey,
@@ -17,9 +19,7 @@ import {
   keysOfUser,
   putIdentity,
   putUserKey,
-} from '../../../cluster/iam/identity-records.ts'
-import { newIamId } from '../../../cluster/store/account.ts'
-import { moveTags, replaceTags } from '../../../cluster/store/tags.ts'
+} from '../../../services/iam/identity-records.ts'
 import {
   alreadyExists,
   date,

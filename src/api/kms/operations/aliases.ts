@@ -12,7 +12,7 @@ import {
   aliases,
   deleteAlias as deleteAliasRecord,
   putAlias,
-} from '../../../cluster/keys/key-records.ts'
+} from '../../../services/keys/key-records.ts'
 import { authorize } from '../../authorization.ts'
 import {
   authorizeAll,

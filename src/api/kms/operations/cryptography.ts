@@ -14,8 +14,8 @@ import type {
   ReEncryptRequest,
   ReEncryptResponse,
 } from '@aws-sdk/client-kms'
-import type { KeyRecord } from '../../../cluster/keys/key-records.ts'
-import type { EncryptionContext } from '../../../cluster/keys/key-service.ts'
+import type { KeyRecord } from '../../../services/keys/key-records.ts'
+import type { EncryptionContext } from '../../../services/keys/key-service.ts'
 import { keysWith } from '../key-access.ts'
 import { authorizeAll, type KmsCall, type KmsOperation, ownKey, refuse } from '../kms-call.ts'
 

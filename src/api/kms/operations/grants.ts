@@ -11,9 +11,9 @@ import type {
   RetireGrantRequest,
   RevokeGrantRequest,
 } from '@aws-sdk/client-kms'
-import type { PrincipalIds } from '../../../cluster/iam/named-principals.ts'
-import { PrincipalDirectory, UnknownPrincipal } from '../../../cluster/iam/principal-directory.ts'
-import { deleteGrant, type GrantRecord, grants, grantsOf, putGrant } from '../../../cluster/keys/key-records.ts'
+import type { PrincipalIds } from '../../../services/iam/named-principals.ts'
+import { PrincipalDirectory, UnknownPrincipal } from '../../../services/iam/principal-directory.ts'
+import { deleteGrant, type GrantRecord, grants, grantsOf, putGrant } from '../../../services/keys/key-records.ts'
 import { isPrincipal } from '../key-access.ts'
 import { authorizeAll, date, type KmsCall, type KmsOperation, keyNamed, ownKey, page, refuse } from '../kms-call.ts'
 

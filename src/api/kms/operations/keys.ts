@@ -15,8 +15,8 @@ import type {
   ScheduleKeyDeletionResponse,
   UpdateKeyDescriptionRequest,
 } from '@aws-sdk/client-kms'
-import { type KeyRecord, keyRecords, putKey } from '../../../cluster/keys/key-records.ts'
-import { putTags } from '../../../cluster/store/tags.ts'
+import { putTags } from '../../../records/resources/tags.ts'
+import { type KeyRecord, keyRecords, putKey } from '../../../services/keys/key-records.ts'
 import { authorize, requestedTagKeys } from '../../authorization.ts'
 import {
   authorizeAll,

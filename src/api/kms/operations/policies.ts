@@ -7,9 +7,9 @@ import type {
   ListKeyPoliciesResponse,
   PutKeyPolicyRequest,
 } from '@aws-sdk/client-kms'
-import { PolicyError } from '../../../cluster/iam/policy-document.ts'
-import { PrincipalDirectory, UnknownPrincipal } from '../../../cluster/iam/principal-directory.ts'
-import { type KeyRecord, putKey } from '../../../cluster/keys/key-records.ts'
+import { PolicyError } from '../../../services/iam/policy-document.ts'
+import { PrincipalDirectory, UnknownPrincipal } from '../../../services/iam/principal-directory.ts'
+import { type KeyRecord, putKey } from '../../../services/keys/key-records.ts'
 import { refusalOf } from '../../authorization.ts'
 import { type KmsCall, type KmsOperation, keyNamed, ownKey, refuse } from '../kms-call.ts'
 

@@ -9,8 +9,8 @@ import type {
   RotateKeyOnDemandRequest,
   RotateKeyOnDemandResponse,
 } from '@aws-sdk/client-kms'
-import { materialsOf, putKey } from '../../../cluster/keys/key-records.ts'
-import { ROTATION_DAYS } from '../../../cluster/keys/key-service.ts'
+import { materialsOf, putKey } from '../../../services/keys/key-records.ts'
+import { ROTATION_DAYS } from '../../../services/keys/key-service.ts'
 import { changeableKey, date, type KmsOperation, keyNamed, page, refuse } from '../kms-call.ts'
 
 const DAY_MS = 86_400_000

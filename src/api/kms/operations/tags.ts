@@ -6,7 +6,7 @@ import type {
   TagResourceRequest,
   UntagResourceRequest,
 } from '@aws-sdk/client-kms'
-import { removeTags, type Tag, tagsOf } from '../../../cluster/store/tags.ts'
+import { removeTags, type Tag, tagsOf } from '../../../records/resources/tags.ts'
 import { addTags, type TagProblem, tagProblem } from '../../tag-rules.ts'
 import { changeableKey, type KmsOperation, keyNamed, page, refuse } from '../kms-call.ts'
 

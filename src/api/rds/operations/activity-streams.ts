@@ -5,10 +5,10 @@ import type {
   StopActivityStreamRequest,
   StopActivityStreamResponse,
 } from '@aws-sdk/client-rds'
-import { streamName } from '../../../cluster/activity/activity-streams.ts'
-import type { Cluster } from '../../../cluster/control-plane.ts'
-import { parseArn } from '../../../cluster/resources/arn.ts'
 import { engineNamed } from '../../../engine/engines.ts'
+import { streamName } from '../../../jobs/activity/activity-streams.ts'
+import type { Cluster } from '../../../records/clusters/descriptions.ts'
+import { parseArn } from '../../../records/names/arn.ts'
 import { fault, invalidCombination, invalidValue, missingParameter } from '../../api-error.ts'
 import { showActivityStream } from '../activity-stream-view.ts'
 import type { Call, Operation } from '../operation.ts'

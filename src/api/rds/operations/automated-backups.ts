@@ -10,9 +10,9 @@ import type {
   DeleteDBClusterAutomatedBackupResult,
   DescribeDBClusterAutomatedBackupsMessage,
 } from '@aws-sdk/client-rds'
-import { vpcOf } from '../../../cluster/network/connection-rules.ts'
-import type { SnapshotCluster } from '../../../cluster/snapshots/snapshot.ts'
 import { engineNamed } from '../../../engine/engines.ts'
+import type { SnapshotCluster } from '../../../jobs/snapshots/snapshot.ts'
+import { vpcOf } from '../../../services/network/connection-rules.ts'
 import { fault } from '../../api-error.ts'
 import { arn, type Call, type Operation, resourceName } from '../operation.ts'
 import { applyFilters, paginate } from '../pagination.ts'

@@ -5,8 +5,9 @@ import type {
   DBClusterBacktrackMessage,
   DescribeDBClusterBacktracksMessage,
 } from '@aws-sdk/client-rds'
-import { type Cluster, ControlPlaneError } from '../../../cluster/control-plane.ts'
-import type { Backtrack, BacktrackState } from '../../../cluster/store/cluster-records.ts'
+import type { Backtrack, BacktrackState } from '../../../records/clusters/cluster-records.ts'
+import type { Cluster } from '../../../records/clusters/descriptions.ts'
+import { ControlPlaneError } from '../../../records/control-plane-error.ts'
 import { fault, invalidValue, missingParameter } from '../../api-error.ts'
 import type { Operation } from '../operation.ts'
 import { applyFilters, paginate } from '../pagination.ts'

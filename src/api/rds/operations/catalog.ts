@@ -17,11 +17,11 @@ import type {
   PendingMaintenanceActionsMessage,
   SourceRegionMessage,
 } from '@aws-sdk/client-rds'
-import { exportableLogs } from '../../../cluster/logs/log-exports.ts'
-import { parameterGroups } from '../../../cluster/parameters/parameter-groups.ts'
-import { parseArn } from '../../../cluster/resources/arn.ts'
-import { subnetGroups } from '../../../cluster/resources/subnet-groups.ts'
 import { INSTANCE_CLASSES } from '../../../instance/instance-classes.ts'
+import { parseArn } from '../../../records/names/arn.ts'
+import { parameterGroups } from '../../../records/resources/parameter-groups.ts'
+import { subnetGroups } from '../../../records/resources/subnet-groups.ts'
+import { exportableLogs } from '../../../services/logs/log-exports.ts'
 import { fault } from '../../api-error.ts'
 import { availableVersions, isDefault, majorVersions, type VersionOfEngine } from '../engine-versions.ts'
 import type { Call, Operation } from '../operation.ts'

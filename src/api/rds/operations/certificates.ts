@@ -7,7 +7,7 @@ import type {
   ModifyCertificatesMessage,
   ModifyCertificatesResult,
 } from '@aws-sdk/client-rds'
-import { AWS_AUTHORITIES, type CertificateAuthority } from '../../../cluster/authority.ts'
+import { AWS_AUTHORITIES, type CertificateAuthority } from '../../../services/certificates/authority.ts'
 import { fault, invalidCombination } from '../../api-error.ts'
 import type { Call, Operation } from '../operation.ts'
 import { applyFilters, paginate } from '../pagination.ts'

@@ -7,8 +7,8 @@ import type {
   DescribeDBClusterEndpointsMessage,
   ModifyDBClusterEndpointMessage,
 } from '@aws-sdk/client-rds'
-import type { Cluster, CustomEndpoint } from '../../../cluster/control-plane.ts'
-import { replaceTags } from '../../../cluster/store/tags.ts'
+import type { Cluster, CustomEndpoint } from '../../../records/clusters/descriptions.ts'
+import { replaceTags } from '../../../records/resources/tags.ts'
 import { fault, invalidCombination, invalidValue } from '../../api-error.ts'
 import { parseIdentifier } from '../identifiers.ts'
 import { arn, type Call, type Operation, parseTags, resourceName } from '../operation.ts'

@@ -7,7 +7,7 @@ import {
   RemoveRoleFromDBClusterCommand,
 } from '@aws-sdk/client-rds'
 import { suiteApi } from '../../../../test/api-server.ts'
-import { putIdentity } from '../../../cluster/iam/identity-records.ts'
+import { putIdentity } from '../../../services/iam/identity-records.ts'
 
 describe('roles of clusters', () => {
   const api = suiteApi()

@@ -1,12 +1,12 @@
 /** IAM roles that a cluster uses for S3 and functions. */
 import type { AddRoleToDBClusterMessage, RemoveRoleFromDBClusterMessage } from '@aws-sdk/client-rds'
+import { engineNamed } from '../../../engine/engines.ts'
 import {
   type AssociatedRole,
   addAssociatedRole,
   associatedRoles,
   removeAssociatedRole,
-} from '../../../cluster/resources/associated-roles.ts'
-import { engineNamed } from '../../../engine/engines.ts'
+} from '../../../records/resources/associated-roles.ts'
 import { fault, invalidValue } from '../../api-error.ts'
 import type { Call, Operation } from '../operation.ts'
 import { clusterNamed } from './clusters.ts'

@@ -16,12 +16,12 @@ import type {
   RestoreDBClusterFromSnapshotMessage,
   RestoreDBClusterFromSnapshotResult,
 } from '@aws-sdk/client-rds'
-import { EVERYONE } from '../../../cluster/accounts/account-snapshots.ts'
-import { vpcOf } from '../../../cluster/network/connection-rules.ts'
-import { arnOf, parseArn } from '../../../cluster/resources/arn.ts'
-import type { Snapshot } from '../../../cluster/snapshots/snapshot.ts'
-import { replaceTags, tagsOf } from '../../../cluster/store/tags.ts'
+import { EVERYONE } from '../../../control/accounts/account-snapshots.ts'
 import { engineNamed } from '../../../engine/engines.ts'
+import type { Snapshot } from '../../../jobs/snapshots/snapshot.ts'
+import { arnOf, parseArn } from '../../../records/names/arn.ts'
+import { replaceTags, tagsOf } from '../../../records/resources/tags.ts'
+import { vpcOf } from '../../../services/network/connection-rules.ts'
 import { fault, invalidCombination, invalidValue } from '../../api-error.ts'
 import { placeInVpc } from '../cluster-network.ts'
 import { showCluster } from '../cluster-view.ts'

@@ -6,8 +6,8 @@ import {
   type EventsMessage,
   SourceType,
 } from '@aws-sdk/client-rds'
-import { EVENT_CATEGORIES, POLICY_SOURCE } from '../../../cluster/events/event-catalog.ts'
-import { eventsBetween } from '../../../cluster/events/event-log.ts'
+import { EVENT_CATEGORIES, POLICY_SOURCE } from '../../../records/events/event-catalog.ts'
+import { eventsBetween } from '../../../records/events/event-log.ts'
 import { invalidCombination, invalidValue } from '../../api-error.ts'
 import type { Operation } from '../operation.ts'
 import { applyFilters, paginate } from '../pagination.ts'

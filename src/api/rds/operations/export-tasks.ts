@@ -6,8 +6,8 @@ import type {
   ExportTasksMessage,
   StartExportTaskMessage,
 } from '@aws-sdk/client-rds'
-import type { ExportTask, NewExport } from '../../../cluster/exports/export-task.ts'
-import { parseArn } from '../../../cluster/resources/arn.ts'
+import type { ExportTask, NewExport } from '../../../jobs/exports/export-task.ts'
+import { parseArn } from '../../../records/names/arn.ts'
 import { fault, invalidValue } from '../../api-error.ts'
 import { parseIdentifier } from '../identifiers.ts'
 import { arn, type Call, type Operation } from '../operation.ts'

@@ -11,13 +11,13 @@ import type {
   RebootDBInstanceMessage,
   RebootDBInstanceResult,
 } from '@aws-sdk/client-rds'
-import type { Cluster, Instance } from '../../../cluster/control-plane.ts'
-import { parameterFamily } from '../../../cluster/parameters/parameter-family.ts'
-import { defaultInstanceSettings } from '../../../cluster/settings/defaults.ts'
-import type { InstanceChange, InstanceSettings } from '../../../cluster/settings/instance-settings.ts'
-import { replaceTags } from '../../../cluster/store/tags.ts'
 import { engineNamed } from '../../../engine/engines.ts'
 import { instanceClass } from '../../../instance/instance-classes.ts'
+import type { Cluster, Instance } from '../../../records/clusters/descriptions.ts'
+import { parameterFamily } from '../../../records/resources/parameter-family.ts'
+import { replaceTags } from '../../../records/resources/tags.ts'
+import { defaultInstanceSettings } from '../../../records/settings/defaults.ts'
+import type { InstanceChange, InstanceSettings } from '../../../records/settings/instance-settings.ts'
 import { fault, invalidCombination, invalidValue } from '../../api-error.ts'
 import { refuseLogExports } from '../cluster-settings.ts'
 import { parseEngine, parseVersion } from '../engine-versions.ts'

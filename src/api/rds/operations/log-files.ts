@@ -5,7 +5,7 @@ import type {
   DownloadDBLogFilePortionDetails,
   DownloadDBLogFilePortionMessage,
 } from '@aws-sdk/client-rds'
-import type { LogFile } from '../../../cluster/control-plane.ts'
+import type { LogFile } from '../../../records/clusters/descriptions.ts'
 import { fault, invalidValue } from '../../api-error.ts'
 import type { Call, Operation } from '../operation.ts'
 import { applyFilters, paginate } from '../pagination.ts'

@@ -18,6 +18,7 @@ import type {
   DescribeDBParameterGroupsMessage,
   Tag,
 } from '@aws-sdk/client-rds'
+import type { ArnType } from '../../../records/names/arn.ts'
 import {
   createParameterGroup,
   DEFAULT_GROUP,
@@ -28,9 +29,8 @@ import {
   parameterGroups,
   parameterValues,
   setParameters,
-} from '../../../cluster/parameters/parameter-groups.ts'
-import type { ArnType } from '../../../cluster/resources/arn.ts'
-import { replaceTags } from '../../../cluster/store/tags.ts'
+} from '../../../records/resources/parameter-groups.ts'
+import { replaceTags } from '../../../records/resources/tags.ts'
 import { fault, invalidValue } from '../../api-error.ts'
 import { families } from '../engine-versions.ts'
 import { parseGroupName } from '../identifiers.ts'

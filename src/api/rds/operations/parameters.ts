@@ -16,7 +16,10 @@ import type {
   ResetDBClusterParameterGroupMessage,
   ResetDBParameterGroupMessage,
 } from '@aws-sdk/client-rds'
-import { recordEvent } from '../../../cluster/events/event-log.ts'
+import { valueProblem } from '../../../cluster/parameters/parameter-values.ts'
+import { toParameterValue } from '../../../cluster/parameters/typed-value.ts'
+import type { ParameterDefinition, ParameterDefinitions } from '../../../engine/parameter-definition.ts'
+import { recordEvent } from '../../../records/events/event-log.ts'
 import {
   DEFAULT_GROUP,
   type GroupKind,
@@ -25,10 +28,7 @@ import {
   parameterValues,
   resetParameters,
   setParameters,
-} from '../../../cluster/parameters/parameter-groups.ts'
-import { valueProblem } from '../../../cluster/parameters/parameter-values.ts'
-import { toParameterValue } from '../../../cluster/parameters/typed-value.ts'
-import type { ParameterDefinition, ParameterDefinitions } from '../../../engine/parameter-definition.ts'
+} from '../../../records/resources/parameter-groups.ts'
 import { ApiError, fault, invalidCombination, invalidValue, missingParameter } from '../../api-error.ts'
 import { families } from '../engine-versions.ts'
 import { arn, type Call, type ListRequest, type Operation } from '../operation.ts'

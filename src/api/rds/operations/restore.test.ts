@@ -11,7 +11,7 @@ import {
   waitUntilDBClusterDeleted,
 } from '@aws-sdk/client-rds'
 import { suiteApi } from '../../../../test/api-server.ts'
-import { archiveRecords, deleteArchiveRecord, putArchiveRecord } from '../../../cluster/archives/archive-records.ts'
+import { archiveRecords, deleteArchiveRecord, putArchiveRecord } from '../../../jobs/snapshots/archive-records.ts'
 import type { VolumeId } from '../../../protocol/lsn.ts'
 
 describe('a restored or cloned cluster', () => {

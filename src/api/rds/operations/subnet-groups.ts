@@ -9,7 +9,7 @@ import type {
   ModifyDBSubnetGroupMessage,
   ModifyDBSubnetGroupResult,
 } from '@aws-sdk/client-rds'
-import { Network } from '../../../cluster/network/network.ts'
+import { Network } from '../../../records/network/network.ts'
 import {
   DEFAULT_SUBNET_GROUP,
   deleteSubnetGroup,
@@ -19,8 +19,8 @@ import {
   subnetGroups,
   vpcOfSubnets,
   zonesOfSubnets,
-} from '../../../cluster/resources/subnet-groups.ts'
-import { replaceTags } from '../../../cluster/store/tags.ts'
+} from '../../../records/resources/subnet-groups.ts'
+import { replaceTags } from '../../../records/resources/tags.ts'
 import { fault, invalidValue } from '../../api-error.ts'
 import { arn, type Call, type Operation, parseTags, resourceName } from '../operation.ts'
 import { applyFilters, paginate } from '../pagination.ts'

@@ -6,8 +6,8 @@ import type {
   TagListMessage,
 } from '@aws-sdk/client-rds'
 import { PROXY_TAG } from '../../../cluster/endpoints/proxy-tag.ts'
-import { parseArn } from '../../../cluster/resources/arn.ts'
-import { putTags, removeTags, tagsOf } from '../../../cluster/store/tags.ts'
+import { parseArn } from '../../../records/names/arn.ts'
+import { putTags, removeTags, tagsOf } from '../../../records/resources/tags.ts'
 import { fault, invalidValue } from '../../api-error.ts'
 import { subnetGroupFor } from '../group-choice.ts'
 import { awsTags, type Call, type Operation, parseTags, resourceName } from '../operation.ts'

@@ -8,9 +8,9 @@ import type {
   PutResourcePolicyRequest,
   PutResourcePolicyResponse,
 } from '@aws-sdk/client-secrets-manager'
-import { PolicyError } from '../../../cluster/iam/policy-document.ts'
-import { PrincipalDirectory, UnknownPrincipal } from '../../../cluster/iam/principal-directory.ts'
-import { putSecret } from '../../../cluster/secrets/secret-records.ts'
+import { PolicyError } from '../../../services/iam/policy-document.ts'
+import { PrincipalDirectory, UnknownPrincipal } from '../../../services/iam/principal-directory.ts'
+import { putSecret } from '../../../services/secrets/secret-records.ts'
 import { anySecret, refuse, type SecretsCall, type SecretsOperation, secretNamed } from '../secrets-call.ts'
 
 /** AWS's limit. */

@@ -1,7 +1,7 @@
 /** Rotates the passwords of master users. Other secrets would need a Lambda function, which this region cannot run. */
 import type { RotateSecretRequest, RotateSecretResponse } from '@aws-sdk/client-secrets-manager'
-import { periodMs } from '../../../cluster/secrets/rotation-schedule.ts'
-import { putSecret } from '../../../cluster/secrets/secret-records.ts'
+import { periodMs } from '../../../services/secrets/rotation-schedule.ts'
+import { putSecret } from '../../../services/secrets/secret-records.ts'
 import { refuse, type SecretsOperation, secretNamed } from '../secrets-call.ts'
 
 export const rotateSecret: SecretsOperation<RotateSecretRequest, RotateSecretResponse> = async (input, call) => {

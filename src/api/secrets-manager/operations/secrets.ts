@@ -13,9 +13,9 @@ import type {
   UpdateSecretRequest,
   UpdateSecretResponse,
 } from '@aws-sdk/client-secrets-manager'
-import { putSecret, type SecretRecord, secretRecord, versionsOf } from '../../../cluster/secrets/secret-records.ts'
-import { CURRENT, type SecretValue } from '../../../cluster/secrets/secret-service.ts'
-import { replaceTags } from '../../../cluster/store/tags.ts'
+import { replaceTags } from '../../../records/resources/tags.ts'
+import { putSecret, type SecretRecord, secretRecord, versionsOf } from '../../../services/secrets/secret-records.ts'
+import { CURRENT, type SecretValue } from '../../../services/secrets/secret-service.ts'
 import { authorize, requestedTagKeys } from '../../authorization.ts'
 import { describeRecord, listed } from '../secret-view.ts'
 import {

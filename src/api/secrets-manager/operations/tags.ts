@@ -1,6 +1,6 @@
 /** Tags of secrets. */
 import type { Tag as SecretTag, TagResourceRequest, UntagResourceRequest } from '@aws-sdk/client-secrets-manager'
-import { removeTags, type Tag } from '../../../cluster/store/tags.ts'
+import { removeTags, type Tag } from '../../../records/resources/tags.ts'
 import { addTags, type TagProblem, tagProblem } from '../../tag-rules.ts'
 import { refuse, type SecretsOperation, secretNamed } from '../secrets-call.ts'
 

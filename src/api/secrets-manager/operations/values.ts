@@ -12,9 +12,9 @@ import type {
   UpdateSecretVersionStageRequest,
   UpdateSecretVersionStageResponse,
 } from '@aws-sdk/client-secrets-manager'
-import { SecretError } from '../../../cluster/secrets/secret-error.ts'
-import { putSecret, type SecretRecord, type Stage, versionsOf } from '../../../cluster/secrets/secret-records.ts'
-import { CURRENT, type SecretValue } from '../../../cluster/secrets/secret-service.ts'
+import { SecretError } from '../../../services/secrets/secret-error.ts'
+import { putSecret, type SecretRecord, type Stage, versionsOf } from '../../../services/secrets/secret-records.ts'
+import { CURRENT, type SecretValue } from '../../../services/secrets/secret-service.ts'
 import { ApiError } from '../../api-error.ts'
 import { listed } from '../secret-view.ts'
 import {

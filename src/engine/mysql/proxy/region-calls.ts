@@ -7,7 +7,7 @@ import type { RequestedFault } from '../../fault-request.ts'
 import type { Service, SqlAnswer } from '../../sql-request.ts'
 import { topologyFile } from '../../topology-file.ts'
 
-/** The region renews a file while it works on a request (`src/cluster/services/transfer-files.ts`). */
+/** The region renews a file while it works on a request (`src/services/engine-calls/transfer-files.ts`). */
 const WORKING = '.working'
 const CHECK_MS = 5000
 const SILENT_MS_MAX = 30_000

@@ -1,0 +1,10 @@
+import type { ControlStore } from '../../records/clusters/control-store.ts'
+import type { Observation } from './availability.ts'
+
+/** The desired and the observed state of all clusters, for code that follows their changes. */
+export interface WatchedClusters {
+  readonly store: ControlStore
+  readonly observer: { observe(): Observation }
+  /** @returns a function that ends the calls */
+  onChange(listener: () => void): () => void
+}

@@ -1,0 +1,168 @@
+/** Records lag, volume size and engine activity at regular intervals, as metrics of CloudWatch. */
+import { availableParallelism } from 'node:os'
+import type { EngineActivity, EngineMetric, MetricUnit } from '../engine/engine-activity.ts'
+import { instanceClass } from '../instance/instance-classes.ts'
+import type { Cluster, Descriptions, Instance } from '../records/clusters/descriptions.ts'
+import { DAY_MS, type MetricHistory } from '../services/metrics/metric-history.ts'
+import type { ChangeRecords, StorageReport } from './decisions/storage-space.ts'
+
+type MetricSource = Pick<Descriptions, 'clusters' | 'instances'> & { readonly storage: StorageReport }
+type Measured = readonly [metric: string, unit: MetricUnit, value: number]
+
+/** Rates between two readings of an engine's counters; none when the engine was restarted meanwhile. */
+function ratesBetween(before: EngineActivity | undefined, now: EngineActivity, vcpus: number): readonly Measured[] {
+  if (before === undefined || before.startedMs !== now.startedMs) return []
+  const seconds = (now.atMs - before.atMs) / 1000
+  const since = (name: 'commits' | 'deadlocks' | 'blocksHit' | 'blocksRead' | 'processorMs'): number =>
+    now[name] - before[name]
+  const [hit, read] = [since('blocksHit'), since('blocksRead')]
+  if (seconds <= 0 || Math.min(since('commits'), since('deadlocks'), hit, read, since('processorMs')) < 0) return []
+  return [
+    ['CommitThroughput', 'Count/Second', since('commits') / seconds],
+    ['CPUUtilization', 'Percent', (100 * since('processorMs')) / (1000 * seconds * vcpus)],
+    ['Deadlocks', 'Count/Second', since('deadlocks') / seconds],
+    ...(hit + read > 0 ? [['BufferCacheHitRatio', 'Percent', (100 * hit) / (hit + read)] as const] : []),
+  ]
+}
+
+/** @returns undefined for a counter that was reset, and for the average of nothing */
+function growthOf(before: EngineMetric, { kind, value, count = 0 }: EngineMetric, seconds: number): number | undefined {
+  const growth = value - before.value
+  if (growth < 0) return undefined
+  if (kind === 'growth') return growth
+  if (kind === 'rate') return growth / seconds
+  const counted = count - (before.count ?? 0)
+  return counted > 0 ? growth / counted : undefined
+}
+
+/** Metrics that only this engine has. */
+function engineMetrics(before: EngineActivity | undefined, now: EngineActivity): readonly Measured[] {
+  const seconds = before?.startedMs === now.startedMs ? (now.atMs - before.atMs) / 1000 : 0
+  return (now.more ?? []).flatMap((metric): Measured[] => {
+    const { name, unit, kind, value } = metric
+    if (kind === 'value') return [[name, unit, value]]
+    const earlier = before?.more?.find((each) => each.name === name)
+    const measured = earlier === undefined || seconds <= 0 ? undefined : growthOf(earlier, metric, seconds)
+    return measured === undefined ? [] : [[name, unit, measured]]
+  })
+}
+
+const stateOf = ({ atMs, startedMs, transactionIdsUsed }: EngineActivity): readonly Measured[] => [
+  ['EngineUptime', 'Seconds', Math.max(0, (atMs - startedMs) / 1000)],
+  ...(transactionIdsUsed > 0 ? [['MaximumUsedTransactionIDs', 'Count', transactionIdsUsed] as const] : []),
+]
+
+/** The most processors that the instance can use: those of its class, or of the host if that has fewer. */
+const vcpusOf = (className: string): number =>
+  Math.min(instanceClass(className)?.vcpus ?? Number.POSITIVE_INFINITY, availableParallelism())
+
+/** CloudWatch has no unit for minutes. */
+function backtrackMetrics(
+  { earliestBacktrackMs, hasShortBacktrackWindow }: Cluster,
+  changeRecords: ChangeRecords | undefined,
+  nowMs: number,
+): readonly Measured[] {
+  if (earliestBacktrackMs === null) return []
+  return [
+    ['BacktrackWindowActual', 'None', Math.max(0, nowMs - earliestBacktrackMs) / 60_000],
+    ['BacktrackWindowAlert', 'Count', hasShortBacktrackWindow ? 1 : 0],
+    ...(changeRecords === undefined
+      ? []
+      : ([
+          ['BacktrackChangeRecordsStored', 'Count', changeRecords.stored],
+          ['BacktrackChangeRecordsCreationRate', 'Count', changeRecords.created],
+        ] as const)),
+  ]
+}
+
+function record(
+  history: MetricHistory,
+  nowMs: number,
+  dimensions: Readonly<Record<string, string>>,
+  measured: readonly Measured[],
+): void {
+  for (const [metric, unit, value] of measured) history.record(nowMs, { metric, unit, dimensions }, value)
+}
+
+/** Unknown values are not recorded, so that charts show a gap instead of 0. */
+export class MetricSampler {
+  readonly #plane: MetricSource
+  readonly #historyOf: (member: string | undefined) => MetricHistory
+  /** The previous activity of each engine, by instance. */
+  #activities: ReadonlyMap<string, EngineActivity> = new Map()
+
+  /** @param historyOf the metrics of an account; undefined: the region's first one */
+  constructor(plane: MetricSource, historyOf: (member: string | undefined) => MetricHistory) {
+    this.#plane = plane
+    this.#historyOf = historyOf
+  }
+
+  sample(nowMs: number): void {
+    const instances = this.#plane.instances()
+    for (const cluster of this.#plane.clusters()) {
+      const { name, volume } = cluster
+      const history = this.#historyOf(cluster.account)
+      history.deleteBefore(nowMs - DAY_MS)
+      const of = { DBClusterIdentifier: name }
+      if (volume.bytesUsed !== null) record(history, nowMs, of, [['VolumeBytesUsed', 'Bytes', volume.bytesUsed]])
+      record(
+        history,
+        nowMs,
+        of,
+        backtrackMetrics(cluster, this.#plane.storage.changeRecords?.get(cluster.resourceId), nowMs),
+      )
+      const lags = instances.flatMap(({ cluster, lagMs }) => (cluster === name && lagMs !== null ? [lagMs] : []))
+      if (lags.length === 0) continue
+      record(history, nowMs, of, [
+        ['AuroraReplicaLagMaximum', 'Milliseconds', Math.max(...lags)],
+        ['AuroraReplicaLagMinimum', 'Milliseconds', Math.min(...lags)],
+      ])
+    }
+    const { localFreeBytes } = this.#plane.storage
+    const owners = new Map(this.#plane.clusters().map(({ name, account }) => [name, account]))
+    for (const instance of instances)
+      this.#sampleInstance(this.#historyOf(owners.get(instance.cluster)), nowMs, instance, localFreeBytes)
+    this.#activities = new Map(instances.flatMap(({ name, activity }) => (activity === null ? [] : [[name, activity]])))
+  }
+
+  /** CloudWatch has each metric per instance, per role in the cluster, and for all instances of the cluster together. */
+  #sampleInstance(
+    history: MetricHistory,
+    nowMs: number,
+    { name, cluster, role, settings, lagMs, connections, activity }: Instance,
+    localFreeBytes: number | null,
+  ): void {
+    const before = this.#activities.get(name)
+    // The engine may not have reported since the previous sample.
+    const isNew = activity !== null && activity.atMs !== before?.atMs
+    const measured: readonly Measured[] = [
+      ...(localFreeBytes === null ? [] : [['FreeLocalStorage', 'Bytes', localFreeBytes] as const]),
+      ...(lagMs === null ? [] : [['AuroraReplicaLag', 'Milliseconds', lagMs] as const]),
+      ...(connections === null ? [] : [['DatabaseConnections', 'Count', connections] as const]),
+      ...(isNew
+        ? [
+            ...stateOf(activity),
+            ...ratesBetween(before, activity, vcpusOf(settings.instanceClass)),
+            ...engineMetrics(before, activity),
+          ]
+        : []),
+    ]
+    record(history, nowMs, { DBInstanceIdentifier: name }, measured)
+    record(history, nowMs, { DBClusterIdentifier: cluster }, measured)
+    record(history, nowMs, { DBClusterIdentifier: cluster, Role: role.toUpperCase() }, measured)
+  }
+}
+
+/** Six samples in CloudWatch's shortest period, a minute. */
+const SAMPLE_MS = 10_000
+
+/** @returns a function that stops it */
+export function startSampling(
+  plane: MetricSource,
+  historyOf: (member: string | undefined) => MetricHistory,
+): () => void {
+  const sampler = new MetricSampler(plane, historyOf)
+  const timer = setInterval(() => sampler.sample(Date.now()), SAMPLE_MS)
+  timer.unref()
+  return () => clearInterval(timer)
+}

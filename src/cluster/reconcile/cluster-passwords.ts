@@ -1,0 +1,100 @@
+/** Changes the passwords of master users in running engines, and records them in their clusters. */
+import { engineNamed } from '../../engine/engines.ts'
+import type { InstanceHosts } from '../../host/host-agent.ts'
+import { ownerOf } from '../../records/accounts/owner.ts'
+import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
+import type { ControlStore } from '../../records/clusters/control-store.ts'
+import { recordEvent } from '../../records/events/event-log.ts'
+import { type ArnScope, arnOf } from '../../records/names/arn.ts'
+import { requireSecret } from '../../records/sealing/secret-texts.ts'
+import type { ChangeState, PasswordChange, PasswordOwners } from '../../services/secrets/managed-passwords.ts'
+import { isAvailable } from '../decisions/availability.ts'
+import type { InstanceObserver } from './instance-observer.ts'
+
+export interface ClusterPasswordsOptions {
+  readonly scope: ArnScope
+  readonly store: ControlStore
+  readonly hosts: Pick<InstanceHosts, 'tell' | 'seen'>
+  readonly observer: Pick<InstanceObserver, 'observe'>
+}
+
+/** Longer than an engine may take to change a password. A second request at the same time could invalidate the first one. */
+const REPEAT_MS = 15_000
+/** Changes do not wait longer for readers that are far behind. */
+const READERS_MS_MAX = 10_000
+
+interface Progress {
+  readonly id: string
+  readonly writer: string
+  /** Another run may have ended before it could change it. */
+  readonly run: number
+  readonly toldMs: number
+  /** When the writer had changed it; null: not yet. */
+  readonly changedMs: number | null
+}
+
+export class ClusterPasswords implements PasswordOwners {
+  readonly #options: ClusterPasswordsOptions
+  /** By the resource id of the cluster. */
+  readonly #progress = new Map<string, Progress>()
+
+  constructor(options: ClusterPasswordsOptions) {
+    this.#options = options
+  }
+
+  #cluster(resourceId: string): ClusterRecord | undefined {
+    return this.#options.store.clusters().find((each) => each.resourceId === resourceId)
+  }
+
+  login(cluster: string): { readonly user: string; readonly password: string } | undefined {
+    const record = this.#cluster(cluster)
+    return record && { user: record.masterUser, password: requireSecret(record.masterPassword) }
+  }
+
+  keepsPrevious(cluster: string): boolean {
+    const engine = this.#cluster(cluster)?.engine
+    return engine !== undefined && engineNamed(engine).acceptsPreviousPassword === true
+  }
+
+  change(cluster: string, change: PasswordChange): ChangeState {
+    const record = this.#cluster(cluster)
+    if (record?.wanted !== 'running' || record.writer === null || record.keyProblem !== undefined) return 'stopped'
+    const { store, observer, hosts } = this.#options
+    const observation = observer.observe()
+    const available = store.instancesOf(record.name).filter((each) => isAvailable(each, observation))
+    const { writer } = record
+    const run = available.find(({ name }) => name === writer)?.run
+    if (run === undefined) return 'waiting'
+    const known = this.#progress.get(cluster)
+    const nowMs = performance.now()
+    if (known?.id !== change.id || known.writer !== writer || known.run !== run || nowMs - known.toldMs > REPEAT_MS) {
+      const { id, password, previous } = change
+      const login = { do: 'login', name: record.masterUser, password, id } as const
+      hosts.tell(writer, previous === null ? login : { ...login, previous })
+      this.#progress.set(cluster, { id, writer, run, toldMs: nowMs, changedMs: null })
+      return 'sent'
+    }
+    if (observation.seen.get(writer)?.report?.login !== change.id) return 'sent'
+    const changedMs = known.changedMs ?? nowMs
+    this.#progress.set(cluster, { ...known, changedMs })
+    const isEverywhere = available.every(({ name }) => {
+      const seen = observation.seen.get(name)
+      return name === writer || (seen !== undefined && seen.heardMs - (seen.report?.lagMs ?? 0) > changedMs)
+    })
+    if (!isEverywhere && nowMs - changedMs < READERS_MS_MAX) return 'sent'
+    this.#progress.delete(cluster)
+    return 'done'
+  }
+
+  record(cluster: string, password: string, isInEngine: boolean): void {
+    const record = this.#cluster(cluster)
+    if (record === undefined) return
+    const { store, scope } = this.#options
+    // The writer gets the recorded password when it starts.
+    const isOld = !isInEngine && record.hasData
+    store.putCluster({ ...record, masterPassword: password, ...(isOld ? { hasOldPassword: true } : {}) })
+    const { name } = record
+    const owner = ownerOf(scope, store.database, record)
+    recordEvent(owner.database, Date.now(), 'clusterCredentialsReset', { name, arn: arnOf(owner, 'cluster', name) }, {})
+  }
+}

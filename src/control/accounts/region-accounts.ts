@@ -1,0 +1,171 @@
+/**
+ * The accounts of a region. The first one exists since the region was created. The operator adds member accounts, each with a root
+ * user of its own. No account sees what another one has (`account-plane.ts`).
+ */
+
+import { accountId, createAccessKey, newAccountId, recordedRegion } from '../../records/accounts/account.ts'
+import {
+  addMemberAccount,
+  createMemberTable,
+  findMember,
+  type MemberAccount,
+  memberAccounts,
+  removeMemberAccount,
+} from '../../records/accounts/member-accounts.ts'
+import { type Owner, ownerOf } from '../../records/accounts/owner.ts'
+import { accountTables, dropAccountTables } from '../../records/database/account-tables.ts'
+import type { Credential, CredentialProblem } from '../../services/iam/identity-service.ts'
+import type { KeyService } from '../../services/keys/key-service.ts'
+import type { LogStore } from '../../services/logs/log-store.ts'
+import { MetricHistory } from '../../services/metrics/metric-history.ts'
+import type { SecurityServices } from '../../services/security-services.ts'
+import { UserError } from '../../system/user-error.ts'
+import { createAccountTables } from '../database/resource-tables.ts'
+import type { ControlPlane } from '../interface/control-plane.ts'
+import { AccountPlane } from './account-plane.ts'
+import { ownedResources } from './owned-resources.ts'
+import { storePrincipalIds } from './principal-migration.ts'
+
+/** Far more than an organization of AWS has at first. Each unknown access key is looked up in all accounts. */
+export const MEMBERS_MAX = 100
+/** As in AWS Organizations. */
+const NAME = /^[\x20-\x7e]{1,50}$/
+
+/** What each account has apart from its tables. */
+export interface AccountServices {
+  readonly plane: ControlPlane
+  readonly security: SecurityServices
+  readonly logGroups: LogStore
+  readonly metrics: MetricHistory
+}
+
+export interface RegionAccountsOptions {
+  /** With the resources of all accounts. */
+  readonly region: ControlPlane
+  /** @param keysOf the built-in KMS of another account */
+  readonly newSecurity: (owner: Owner, keysOf: (account: string) => KeyService | undefined) => SecurityServices
+  readonly newLogGroups: (member: string) => LogStore
+}
+
+export class RegionAccounts {
+  readonly #options: RegionAccountsOptions
+  /** The id of the first account. */
+  readonly #first: string
+  /** The key of the first account is undefined. */
+  readonly #services = new Map<string | undefined, AccountServices>()
+
+  constructor(options: RegionAccountsOptions) {
+    this.#options = options
+    const { database } = options.region
+    // `region.account` is not known before the region was constructed.
+    this.#first = accountId(database)
+    createMemberTable(database)
+    // A new version may need more tables.
+    for (const { id } of this.members()) createAccountTables(accountTables(database, id))
+    options.region.transaction(() => storePrincipalIds(database, recordedRegion(database), Date.now()))
+  }
+
+  members(): readonly MemberAccount[] {
+    return memberAccounts(this.#options.region.database)
+  }
+
+  has(account: string): boolean {
+    return account === this.#first || this.members().some(({ id }) => id === account)
+  }
+
+  // -------------------------------------------------------------- services
+
+  /** @param member the id of a member account; undefined: the region's first account */
+  of(member: string | undefined): AccountServices {
+    const existing = this.#services.get(member)
+    if (existing !== undefined) return existing
+    const { region, newSecurity, newLogGroups } = this.#options
+    const scope = { region: region.region, account: this.#first }
+    const owner = ownerOf(scope, region.database, { account: member })
+    const security = newSecurity(owner, (account) => this.find(account)?.security.keys)
+    const logGroups = member === undefined ? region.logGroups : newLogGroups(member)
+    const plane = new AccountPlane({ region, member, security, logGroups, isOfRegion: (account) => this.has(account) })
+    const services = { plane, security, logGroups, metrics: new MetricHistory() }
+    this.#services.set(member, services)
+    return services
+  }
+
+  /** @returns undefined if the region has no such account */
+  find(account: string): AccountServices | undefined {
+    if (account === this.#first) return this.of(undefined)
+    return this.has(account) ? this.of(account) : undefined
+  }
+
+  /** Of all accounts, the first one first. */
+  *all(): Generator<AccountServices> {
+    yield this.of(undefined)
+    for (const { id } of this.members()) yield this.of(id)
+  }
+
+  /** @returns whose access key it is, in any account @param token the session token of the request */
+  credential(accessKey: string, token: string | undefined, nowMs: number): Credential | CredentialProblem {
+    let problem: CredentialProblem = 'unknown'
+    for (const { security } of this.all()) {
+      const found = security.identities.credential(accessKey, token, nowMs)
+      if (typeof found !== 'string') return found
+      if (found === 'expired') problem = found
+    }
+    return problem
+  }
+
+  // -------------------------------------------------------------- changing
+
+  /** Creates an account with an access key for its root user. @throws UserError */
+  create(name: string, nowMs: number): MemberAccount {
+    const { region } = this.#options
+    if (!NAME.test(name) || name.trim() !== name || /^\d{12}$/.test(name))
+      throw new UserError('an account name must have 1 to 50 printable ASCII characters, and must not look like an id')
+    return region.transaction(() => {
+      const members = this.members()
+      if (findMember(members, name) !== undefined)
+        throw new UserError(`account ${name} exists already: choose another name`)
+      if (members.length >= MEMBERS_MAX)
+        throw new UserError(`a region can have ${MEMBERS_MAX} accounts besides its first one`)
+      let id = newAccountId()
+      while (this.has(id)) id = newAccountId()
+      const account = { id, name, createdMs: nowMs }
+      addMemberAccount(region.database, account)
+      const tables = accountTables(region.database, id)
+      createAccountTables(tables)
+      createAccessKey(tables, nowMs)
+      return account
+    })
+  }
+
+  /** Its access keys are invalid at once. @param given id or name @throws UserError, also while it owns resources */
+  async delete(given: string): Promise<MemberAccount> {
+    const { region } = this.#options
+    const account = findMember(this.members(), given)
+    if (given === this.#first)
+      throw new UserError(`${given} is the first account of the region, which cannot be deleted`)
+    if (account === undefined) throw new UserError(`there is no account ${given}: see borealis account list`)
+    const { id } = account
+    const services = this.of(id)
+    const { keys } = services.security
+    // The keys of AWS's services are destroyed with the account.
+    region.database.exec('PRAGMA secure_delete = ON')
+    region.transaction(() => {
+      const owned = ownedResources(services.plane)
+      if (owned.length > 0)
+        throw new UserError(`account ${account.name} still has ${owned.join(', ')}: delete them first`)
+      removeMemberAccount(region.database, id)
+      dropAccountTables(region.database, id)
+    })
+    this.#services.delete(id)
+    keys.forgetDestroyed()
+    await services.security.stop()
+    services.logGroups.remove()
+    return account
+  }
+
+  /** Resolves when nothing uses the database any more. */
+  async stop(): Promise<void> {
+    await Promise.all([...this.#services.values()].map(({ security }) => security.stop()))
+    for (const [member, { logGroups }] of this.#services) if (member !== undefined) logGroups.close()
+  }
+}

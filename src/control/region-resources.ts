@@ -1,0 +1,248 @@
+/** The part of the control plane that reads: clusters, instances and endpoints as they are recorded and observed. */
+
+import { isAvailable } from '../cluster/decisions/availability.ts'
+import type { StorageReport } from '../cluster/decisions/storage-space.ts'
+import { groupParameterName } from '../cluster/parameters/parameter-refusals.ts'
+import type { InstanceObserver } from '../cluster/reconcile/instance-observer.ts'
+import type { InstanceOrders } from '../cluster/reconcile/instance-orders.ts'
+import {
+  clusterStatus,
+  describeCluster,
+  describeEndpoint,
+  describeInstance,
+  instanceStatus,
+} from '../cluster/resource-descriptions.ts'
+import type { EngineKind } from '../engine/engine.ts'
+import { engineNamed } from '../engine/engines.ts'
+import type { EndpointNamespace } from '../gateway/endpoint-name.ts'
+import type { InstanceHosts } from '../host/host-agent.ts'
+import type { ActivityStreams } from '../jobs/activity/activity-streams.ts'
+import { type RetainedBackup, retainedBackups } from '../jobs/archives/retained-backups.ts'
+import type { ClusterRecord, InstanceRecord } from '../records/clusters/cluster-records.ts'
+import type { ControlStore } from '../records/clusters/control-store.ts'
+import type { Cluster, CustomEndpoint, Instance, InstanceStatus, LogFile } from '../records/clusters/descriptions.ts'
+import { ControlPlaneError, type ControlPlaneErrorCode } from '../records/control-plane-error.ts'
+import { accountTables } from '../records/database/account-tables.ts'
+import { type GroupKind, parameterValues } from '../records/resources/parameter-groups.ts'
+import { AWS_AUTHORITIES, type CertificateAuthorities } from '../services/certificates/authority.ts'
+import type { LogStore } from '../services/logs/log-store.ts'
+import { createKey } from '../system/certificates.ts'
+import { logFilesOf, readLogFileOf } from './engine-log-files.ts'
+
+export interface RegionResourcesOptions {
+  readonly store: ControlStore
+  readonly hosts: InstanceHosts
+  readonly observer: Pick<InstanceObserver, 'observe'>
+  readonly orders: Pick<InstanceOrders, 'certificateUntilMs'>
+  /** The names of its endpoints, which contain the region. */
+  readonly names: EndpointNamespace
+  /** Without the region: `a`. */
+  readonly zones: readonly string[]
+  readonly authorities: CertificateAuthorities
+  readonly logGroups: LogStore
+  readonly activityStreams: ActivityStreams
+  storage(): StorageReport
+}
+
+/** @throws ControlPlaneError always */
+export function refuse(code: ControlPlaneErrorCode, message: string): never {
+  throw new ControlPlaneError(code, message)
+}
+
+export abstract class RegionResources {
+  readonly region: string
+  readonly hash: string
+  readonly zones: readonly string[]
+  readonly authorities: CertificateAuthorities
+  readonly logGroups: LogStore
+  readonly activityStreams: ActivityStreams
+  readonly store: ControlStore
+  readonly observer: Pick<InstanceObserver, 'observe'>
+  readonly #options: RegionResourcesOptions
+
+  constructor(options: RegionResourcesOptions) {
+    this.#options = options
+    this.store = options.store
+    this.observer = options.observer
+    this.region = options.names.region
+    this.hash = options.names.hash
+    this.zones = options.zones.map((zone) => this.region + zone)
+    this.authorities = options.authorities
+    this.logGroups = options.logGroups
+    this.activityStreams = options.activityStreams
+  }
+
+  isAvailable(instance: InstanceRecord): boolean {
+    return isAvailable(instance, this.observer.observe())
+  }
+
+  /** @see ClusterRecord.isTemporary */
+  protected isTemporary(cluster: string): boolean {
+    return this.store.cluster(cluster)?.isTemporary === true
+  }
+
+  get storage(): StorageReport {
+    return this.#options.storage()
+  }
+
+  protected findCluster(name: string): ClusterRecord {
+    return this.store.cluster(name) ?? refuse('ClusterNotFound', `DBCluster ${name} not found.`)
+  }
+
+  /** @throws ControlPlaneError `ClusterNotFound`; `ClusterState` unless the cluster has one of the statuses */
+  protected requireCluster(name: string, allowed: readonly string[] = ['available']): ClusterRecord {
+    const record = this.findCluster(name)
+    const status = clusterStatus(record, this.store.instancesOf(name), this.observer.observe())
+    return allowed.includes(status)
+      ? record
+      : refuse('ClusterState', `DB cluster ${name} is not in ${allowed.join(' or ')} state: it is ${status}.`)
+  }
+
+  protected findInstance(name: string): InstanceRecord {
+    return this.store.instance(name) ?? refuse('InstanceNotFound', `DBInstance ${name} not found.`)
+  }
+
+  /** @throws ControlPlaneError `InstanceNotFound`; `InstanceState` unless the instance has one of the statuses */
+  protected requireInstance(name: string, allowed: readonly InstanceStatus[] = ['available']): InstanceRecord {
+    const instance = this.findInstance(name)
+    const status = instanceStatus(this.findCluster(instance.cluster), instance, this.observer.observe())
+    return allowed.includes(status)
+      ? instance
+      : refuse('InstanceState', `DB instance ${name} is not in available state: it is ${status}.`)
+  }
+
+  // -------------------------------------------------------------- descriptions
+
+  protected describeCluster(cluster: ClusterRecord): Cluster {
+    return describeCluster(cluster, this.store.instancesOf(cluster.name), this.observer.observe(), {
+      names: this.#options.names,
+      zones: this.zones,
+      nowMs: Date.now(),
+    })
+  }
+
+  clusters(): readonly Cluster[] {
+    return this.store
+      .clusters()
+      .filter(({ isTemporary }) => isTemporary !== true)
+      .map((each) => this.describeCluster(each))
+  }
+
+  cluster(name: string): Cluster | undefined {
+    const record = this.store.cluster(name)
+    return record === undefined || record.isTemporary === true ? undefined : this.describeCluster(record)
+  }
+
+  retainedBackups(): readonly RetainedBackup[] {
+    return retainedBackups(this.store.database)
+  }
+
+  protected findRetained(resourceId: string): RetainedBackup {
+    const found = this.retainedBackups().find(({ cluster }) => cluster.resourceId === resourceId)
+    return found ?? refuse('BackupNotFound', `DBClusterAutomatedBackup ${resourceId} not found.`)
+  }
+
+  protected describeInstance(instance: InstanceRecord): Instance {
+    const cluster = this.findCluster(instance.cluster)
+    return describeInstance(cluster, instance, this.observer.observe(), {
+      names: this.#options.names,
+      certificateUntilMs: this.#options.orders.certificateUntilMs(instance.name),
+      refusedIn: this.#groupsWithRefusedParameters(cluster, instance),
+    })
+  }
+
+  #groupsWithRefusedParameters(
+    { engine, account }: ClusterRecord,
+    { settings, refusedParameters = [] }: InstanceRecord,
+  ): readonly GroupKind[] {
+    const kinds = refusedParameters.map(({ name }): GroupKind => {
+      const values = parameterValues(accountTables(this.store.database, account), 'instance', settings.parameterGroup)
+      return values.has(groupParameterName(engine, name)) ? 'instance' : 'cluster'
+    })
+    return [...new Set(kinds)]
+  }
+
+  instances(): readonly Instance[] {
+    return this.store
+      .instances()
+      .filter((each) => !this.isTemporary(each.cluster))
+      .map((each) => this.describeInstance(each))
+  }
+
+  instancesOf(cluster: string): readonly Instance[] {
+    return this.store.instancesOf(cluster).map((each) => this.describeInstance(each))
+  }
+
+  instance(name: string): Instance | undefined {
+    const record = this.store.instance(name)
+    return record === undefined || this.isTemporary(record.cluster) ? undefined : this.describeInstance(record)
+  }
+
+  customEndpoints(): readonly CustomEndpoint[] {
+    return this.store.endpoints().map((each) => describeEndpoint(each, this.#options.names))
+  }
+
+  customEndpoint(name: string): CustomEndpoint | undefined {
+    const record = this.store.endpoint(name)
+    return record && describeEndpoint(record, this.#options.names)
+  }
+
+  // -------------------------------------------------------------- certificates
+
+  abstract reconfigureInstances(cluster: string): Promise<void>
+
+  /** Lets all instances trust what the authorities sign now. */
+  async sendAuthorities(): Promise<void> {
+    await Promise.all(this.store.clusters().map(({ name }) => this.reconfigureInstances(name)))
+  }
+
+  /** Records which authority clusters and instances use now, so that they keep it when their setting would mean another one. */
+  #pinAuthorities(isAffected: (setting: string) => boolean): void {
+    const { store, authorities } = this
+    const withOwn = <R extends { readonly settings: { readonly caIdentifier: string } }>(records: readonly R[]): R[] =>
+      records
+        .filter(({ settings }) => isAffected(settings.caIdentifier))
+        .map((record) => {
+          const { id: caIdentifier } = authorities.resolve(record.settings.caIdentifier)
+          return { ...record, settings: { ...record.settings, caIdentifier } }
+        })
+    store.transaction(() => {
+      for (const each of withOwn(store.clusters())) store.putCluster(each)
+      for (const each of withOwn(store.instances())) store.putInstance(each)
+    })
+  }
+
+  setDefaultAuthority(id: string): void {
+    this.#pinAuthorities(() => true)
+    this.authorities.setDefault(id)
+  }
+
+  async provideAuthority(id: string): Promise<void> {
+    const keyType = AWS_AUTHORITIES.get(id)
+    const exists = (): boolean => this.authorities.resolve(id).id === id
+    if (keyType === undefined || exists()) return
+    const key = await createKey(keyType)
+    // Another request may have been faster.
+    if (exists()) return
+    // Settings may have this name from a deleted authority, or from another region.
+    this.#pinAuthorities((setting) => setting === id)
+    this.authorities.add(key, 1)
+    await this.sendAuthorities()
+  }
+
+  // -------------------------------------------------------------- logs
+
+  #engineOf(instance: string): EngineKind {
+    return engineNamed(this.findCluster(this.findInstance(instance).cluster).engine)
+  }
+
+  async logFiles(instance: string): Promise<readonly LogFile[]> {
+    return logFilesOf(this.#options.hosts, this.#engineOf(instance), instance)
+  }
+
+  async readLogFile(instance: string, name: string, offset: number, length: number): Promise<Uint8Array> {
+    const engine = this.#engineOf(instance)
+    const bytes = await readLogFileOf(this.#options.hosts, engine, instance, name, offset, length)
+    return bytes ?? refuse('LogFileNotFound', `DBLog File: ${name}, is not found on the DB instance`)
+  }
+}

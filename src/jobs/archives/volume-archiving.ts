@@ -1,0 +1,162 @@
+/** Follows the log of one volume, and hands over what belongs into its archive. */
+import { randomInt } from 'node:crypto'
+import { setTimeout as pause } from 'node:timers/promises'
+import type { ArchivePoint } from '../../backup/archive/archive-objects.ts'
+import { LogCollector, type LogPiece, PIECE_LIMITS, type PieceLimits } from '../../backup/archive/log-collector.ts'
+import { VolumeArchive } from '../../backup/archive/volume-archive.ts'
+import type { Repository } from '../../backup/repository.ts'
+import { StoreError } from '../../backup/store-error.ts'
+import { VolumeError } from '../../protocol/errors.ts'
+import { type Lsn, lsn, volumeName } from '../../protocol/lsn.ts'
+import type { ArchiveRecord } from '../snapshots/archive-records.ts'
+import type { UnsentObjects } from './unsent-objects.ts'
+import { type ArchiveState, needsBase, requestBase } from './wanted-base.ts'
+
+export interface VolumeArchivingDependencies extends ArchiveState {
+  /** Encrypts objects. Its store is not used. */
+  readonly repository: Repository
+  readonly unsent: Pick<UnsentObjects, 'next' | 'add'>
+  /** Times after `sinceMs` cannot be restored until there is a new base. */
+  onGap(sinceMs: number, reason: string): void
+  /** The simulator has others. */
+  readonly system?: ArchivingSystem
+}
+
+export interface ArchivingSystem {
+  /** Returns a new random text of lower-case letters and digits. */
+  newId(): string
+  /** A monotonic clock. */
+  now(): number
+  pause(ms: number): Promise<unknown>
+  readonly pieces: PieceLimits
+  /** A new base is wanted after this much log, and as much as there is data. */
+  readonly logBytesMin: number
+  /** The log of an idle volume is looked at less often. At full speed, nodes keep it for longer. */
+  readonly idleMs: number
+}
+
+const ID_CHARS = 12
+
+/** A cluster is hardly written when the log of ten seconds is smaller than this part of a full piece. */
+const QUIET_SHARE = 8
+/** Nodes learn the end of a volume that was just opened within moments. */
+const END_TRIES_MAX = 100
+const END_PAUSE_MS = 50
+
+const REAL_SYSTEM: ArchivingSystem = {
+  newId: () => Array.from({ length: ID_CHARS }, () => randomInt(36).toString(36)).join(''),
+  now: () => performance.now(),
+  pause,
+  pieces: PIECE_LIMITS,
+  // A new base saves a restore from applying more log than there is data.
+  logBytesMin: 256 << 20,
+  idleMs: 3000,
+}
+
+export class VolumeArchiving {
+  readonly #dependencies: VolumeArchivingDependencies
+  readonly #system: ArchivingSystem
+  #collector: LogCollector | undefined
+  #idleUntilMs = 0
+
+  constructor(dependencies: VolumeArchivingDependencies) {
+    this.#dependencies = dependencies
+    this.#system = dependencies.system ?? REAL_SYSTEM
+  }
+
+  /** To be called every second, and again only when it has resolved. @throws VolumeError, StoreError when it can be tried again */
+  async step(nowMs: number): Promise<void> {
+    const record = this.#dependencies.record()
+    if (record?.state.is !== 'active' || nowMs < this.#idleUntilMs) return
+    const isPaused = record.point === null && record.earliestMs !== null && this.#dependencies.unsent.next !== undefined
+    // After log was lost, a base would wait behind everything that the store does not have yet.
+    if (isPaused) return
+    // The archive begins again, because a part of it was lost.
+    if (record.point === null) this.#collector = undefined
+    const collector = this.#collector ?? (await this.#open(record, nowMs))
+    this.#collector = collector
+    try {
+      const before = collector.position
+      for (let piece = await collector.collect(nowMs); piece !== undefined; piece = await collector.collect(nowMs))
+        await this.#add(piece)
+      if (collector.position === before) this.#idleUntilMs = nowMs + this.#system.idleMs
+    } catch (error) {
+      this.#handle(error, record)
+    }
+  }
+
+  /** Collects everything up to the end of a volume that is no longer written. */
+  async finish(end: Lsn, nowMs: number): Promise<void> {
+    const record = this.#dependencies.record()
+    if (record === undefined || record.point === null) return
+    const collector = this.#collector ?? (await this.#open(record, nowMs))
+    try {
+      for (let tries = 0; collector.position < end && tries < END_TRIES_MAX; tries++) {
+        for (let piece = await collector.collect(nowMs); piece !== undefined; piece = await collector.collect(nowMs))
+          await this.#add(piece)
+        if (collector.position < end) await this.#system.pause(END_PAUSE_MS)
+      }
+      const last = collector.take()
+      if (last !== undefined) await this.#add(last)
+    } catch (error) {
+      this.#handle(error, record)
+    }
+    this.#collector = undefined
+  }
+
+  #handle(error: unknown, { point, cluster }: ArchiveRecord): void {
+    const isLost =
+      (error instanceof VolumeError && error.code === 'LogCollected') ||
+      (error instanceof StoreError && error.code === 'Full')
+    if (!isLost) throw error
+    this.#collector = undefined
+    this.#dependencies.change({ point: null })
+    this.#dependencies.onGap(point?.timeMs ?? cluster.createdMs, error.message)
+  }
+
+  async #open({ volume, point }: ArchiveRecord, nowMs: number): Promise<LogCollector> {
+    const { volumes } = this.#dependencies
+    const start = point ?? (await this.#start(nowMs))
+    const { newId, pieces } = this.#system
+    return new LogCollector(volumes.log(volume, lsn(start.lsn)), start, newId, pieces)
+  }
+
+  /** Begins a chain, with a base at the end of the volume. */
+  async #start(nowMs: number): Promise<ArchivePoint> {
+    const { volumes, record } = this.#dependencies
+    const { volume } = record() as ArchiveRecord
+    const startedMs = this.#system.now()
+    const end = await volumes.head(volume)
+    // Everything at this point was written before.
+    const timeMs = Math.ceil(nowMs + this.#system.now() - startedMs)
+    const point = { id: this.#system.newId(), lsn: end, timeMs }
+    await requestBase(this.#dependencies, point, { point })
+    return point
+  }
+
+  async #add({ from, point, isTimeExact, content }: LogPiece): Promise<void> {
+    const { repository, unsent, record, change } = this.#dependencies
+    const before = record()
+    // The archive was deleted, or begins again.
+    if (before?.point?.id !== from.id) return
+    const archive = new VolumeArchive(repository, volumeName(before.volume))
+    try {
+      await unsent.add(await archive.seal({ kind: 'log', from: from.id, point }, content))
+    } catch (error) {
+      // The next piece would continue this one, so it has to be read again.
+      this.#collector = undefined
+      throw error
+    }
+    const now = record()
+    // A check has found damage meanwhile, and the archive begins again.
+    if (now?.point?.id !== from.id) return
+    const logBytes = now.logBytes + content.length
+    change({ point, logBytes })
+    const { wantedBase, base, baseBytes } = now
+    if (wantedBase !== null || !isTimeExact) return
+    const { logBytesMin, pieces } = this.#system
+    const isQuiet = content.length < pieces.bytes / QUIET_SHARE
+    if (base === null || needsBase({ logBytes, baseBytes, ageMs: point.timeMs - base.timeMs, isQuiet }, logBytesMin))
+      await requestBase(this.#dependencies, point)
+  }
+}

@@ -1,0 +1,17 @@
+/** What the loops of clusters need of all kinds of backups. */
+import type { ClusterLoopDependencies } from '../../cluster/reconcile/cluster-loop.ts'
+import type { RegionSnapshots } from '../snapshots/region-snapshots.ts'
+import type { RegionArchives } from './region-archives.ts'
+
+export const volumeBackups = (
+  snapshots: RegionSnapshots,
+  archives: RegionArchives,
+): ClusterLoopDependencies['snapshots'] => ({
+  createBeforeUpgrade: (cluster, to) => snapshots.createBeforeUpgrade(cluster, to),
+  restoreVolume: (cluster, isWanted) => snapshots.restoreVolume(cluster, isWanted),
+  releaseVolume: async (volume) => {
+    if (!(await snapshots.releaseVolume(volume))) return false
+    await archives.releaseVolume(volume)
+    return true
+  },
+})

@@ -1,0 +1,97 @@
+/** The continuous backups of volumes. They have a table in the control plane's database. */
+import type { DatabaseSync } from 'node:sqlite'
+import type { ArchivePoint } from '../../backup/archive/archive-objects.ts'
+import type { VolumeId } from '../../protocol/lsn.ts'
+import { type Owned, ownedBy } from '../../records/accounts/owner.ts'
+import { readBackup, sealBackup } from '../../records/sealing/secret-texts.ts'
+import { parseJson } from '../../system/json-fields.ts'
+import { statement } from '../../system/sqlite-statements.ts'
+import type { SnapshotCluster } from './snapshot.ts'
+
+/**
+ *     active -> ended -> deleting
+ *
+ * `ended`: nothing is added, because the cluster was deleted, or uses another volume or another store. It becomes
+ * active again when the region returns to its store.
+ */
+export type ArchiveState =
+  | { readonly is: 'active' }
+  | { readonly is: 'ended'; readonly atMs: number; readonly isDeleted: boolean }
+  | { readonly is: 'deleting' }
+
+export interface ArchiveRecord extends Owned {
+  readonly volume: VolumeId
+  /** Where its backup store is (`BackupStores`). */
+  readonly store: string
+  /** What the cluster was when that was last stored. */
+  readonly cluster: SnapshotCluster
+  readonly state: ArchiveState
+  /** The end of the log that was collected; null before there is any, and after log was lost. */
+  readonly point: ArchivePoint | null
+  /** The point whose blocks are pinned until they are stored; null when there is none. */
+  readonly wantedBase: ArchivePoint | null
+  /** The last point with a base in the store. */
+  readonly base: ArchivePoint | null
+  /** The size of the blocks at that point. */
+  readonly baseBytes: number
+  /** The log since the last base was requested. */
+  readonly logBytes: number
+  /** Everything from the first time to the last one can be restored, except for what events say. Null before that. */
+  readonly earliestMs: number | null
+  readonly latestMs: number | null
+  /** The last time whose data was compared with the volume. */
+  readonly verifiedMs: number | null
+  /** When that was tried last. */
+  readonly checkedMs?: number
+  /** What was wrong then; null when nothing was, and after a complete copy has repaired it. */
+  readonly problem?: string | null
+}
+
+export const newArchiveRecord = ({
+  account,
+  ...source
+}: Pick<ArchiveRecord, 'account' | 'volume' | 'store' | 'cluster'>): ArchiveRecord => ({
+  ...ownedBy(account),
+  ...source,
+  state: { is: 'active' },
+  ...{ point: null, wantedBase: null, base: null, baseBytes: 0, logBytes: 0 },
+  ...{ earliestMs: null, latestMs: null, verifiedMs: null },
+})
+
+export function createArchiveTable(database: DatabaseSync): void {
+  database.exec(`
+    CREATE TABLE IF NOT EXISTS archive (
+      volume INTEGER NOT NULL, store TEXT NOT NULL, record TEXT NOT NULL, PRIMARY KEY (volume, store)
+    ) STRICT, WITHOUT ROWID;
+  `)
+}
+
+const parse = (database: DatabaseSync, row: Readonly<Record<string, unknown>>): ArchiveRecord =>
+  readBackup(database, parseJson(String(row.record), 'archive') as ArchiveRecord)
+
+export const archiveRecords = (database: DatabaseSync): ArchiveRecord[] =>
+  statement(database, 'SELECT record FROM archive')
+    .all()
+    .map((row) => parse(database, row))
+
+export function archiveRecord(database: DatabaseSync, volume: VolumeId, store: string): ArchiveRecord | undefined {
+  const row = statement(database, 'SELECT record FROM archive WHERE volume = ? AND store = ?').get(volume, store)
+  return row && parse(database, row)
+}
+
+/** Creates or replaces it. */
+export function putArchiveRecord(database: DatabaseSync, record: ArchiveRecord): ArchiveRecord {
+  statement(database, 'INSERT OR REPLACE INTO archive VALUES (?, ?, ?)').run(
+    record.volume,
+    record.store,
+    JSON.stringify(sealBackup(database, record)),
+  )
+  return record
+}
+
+export function deleteArchiveRecord(
+  database: DatabaseSync,
+  { volume, store }: Pick<ArchiveRecord, 'volume' | 'store'>,
+): void {
+  statement(database, 'DELETE FROM archive WHERE volume = ? AND store = ?').run(volume, store)
+}

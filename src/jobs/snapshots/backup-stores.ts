@@ -1,0 +1,276 @@
+/**
+ * The backup stores of a region. New snapshots go to the configured one; older ones stay where they are. The recovery key and what
+ * proves that the region owns its part of a store are in the control plane's database. That proof also identifies a store that
+ * has moved.
+ */
+import { randomInt } from 'node:crypto'
+import { statSync } from 'node:fs'
+import { join } from 'node:path'
+import type { DatabaseSync } from 'node:sqlite'
+import type { ObjectStore } from '../../backup/object-store.ts'
+import { newRecoveryKey, type RecoveryKey } from '../../backup/recovery-key.ts'
+import { listSnapshotKeys, Repository } from '../../backup/repository.ts'
+import { lastClaimToken, RepositoryOwner } from '../../backup/repository-owner.ts'
+import { StoreError } from '../../backup/store-error.ts'
+import { checkStoreLocation, openStore } from '../../backup/store-location.ts'
+import type { Home } from '../../host/home.ts'
+import { openSecret, sealSecret } from '../../records/sealing/secret-texts.ts'
+import { messageOf, UserError } from '../../system/user-error.ts'
+import { recordStoreMove } from './store-move.ts'
+
+/** The location in records of snapshots in the home, which can be moved. */
+const IN_HOME = 'home'
+/** What databases need on the same disk: below this, storage deletes history. */
+export const FREE_BYTES_MIN = 2 ** 31
+const TOKEN_CHARS = 20
+/** Lifecycle rules act on objects that are at least a day old. */
+const CHECK_RULES_MS = 3_600_000
+
+export function createBackupTables(database: DatabaseSync): void {
+  database.exec(`
+    CREATE TABLE IF NOT EXISTS backup_key (only INTEGER PRIMARY KEY CHECK (only = 1), key TEXT NOT NULL) STRICT;
+    CREATE TABLE IF NOT EXISTS backup_claim (
+      store TEXT NOT NULL, token TEXT NOT NULL, PRIMARY KEY (store, token)
+    ) STRICT, WITHOUT ROWID;
+    CREATE TABLE IF NOT EXISTS backup_claimed (store TEXT PRIMARY KEY) STRICT, WITHOUT ROWID;
+    CREATE TABLE IF NOT EXISTS backup_moved (store TEXT PRIMARY KEY, moved_to TEXT NOT NULL) STRICT, WITHOUT ROWID;
+    CREATE TABLE IF NOT EXISTS backup_unreadable (
+      store TEXT NOT NULL, key TEXT NOT NULL, since_ms INTEGER NOT NULL, is_reported INTEGER NOT NULL,
+      PRIMARY KEY (store, key)
+    ) STRICT, WITHOUT ROWID;
+  `)
+}
+
+const storedRecoveryKey = (database: DatabaseSync): string | undefined =>
+  database.prepare('SELECT key FROM backup_key').get()?.key as string | undefined
+
+/** Creates the key at the first call. @throws KeyError `KeyUnavailableException` while secrets are locked */
+export function recoveryKey(database: DatabaseSync): RecoveryKey {
+  createBackupTables(database)
+  if (storedRecoveryKey(database) === undefined) {
+    const sealed = sealSecret(database, newRecoveryKey(), 'recovery key')
+    // Another process may have created it meanwhile.
+    database.prepare('INSERT INTO backup_key VALUES (1, ?) ON CONFLICT DO NOTHING').run(sealed)
+  }
+  return openSecret(database, storedRecoveryKey(database) ?? '', 'recovery key')
+}
+
+/** Encrypts the key that an earlier version has stored. */
+export function sealRecoveryKey(database: DatabaseSync): void {
+  createBackupTables(database)
+  if (storedRecoveryKey(database) === undefined) return
+  const sealed = sealSecret(database, recoveryKey(database), 'recovery key')
+  database.prepare('UPDATE backup_key SET key = ?').run(sealed)
+}
+
+/** The setting `BOREALIS_BACKUP_STORE`. @returns undefined: the home @throws UserError */
+export function configuredStore(env: NodeJS.ProcessEnv = process.env): string | undefined {
+  const { BOREALIS_BACKUP_STORE: location } = env
+  if (location === undefined || location === '') return undefined
+  try {
+    checkStoreLocation(location, env)
+  } catch (cause) {
+    throw new UserError(`BOREALIS_BACKUP_STORE: ${messageOf(cause)}`, { cause })
+  }
+  return location
+}
+
+/** A part of a store that this region may write to. */
+export interface OwnRepository {
+  readonly repository: Repository
+  readonly owner: RepositoryOwner
+}
+
+export interface BackupStoresOptions {
+  readonly home: Pick<Home, 'root' | 'backups'>
+  readonly database: DatabaseSync
+  /** The unique part of the region's endpoint names. */
+  readonly region: string
+  readonly configured: string | undefined
+}
+
+export class BackupStores {
+  readonly #options: BackupStoresOptions
+  readonly #claimed = new Map<string, Promise<OwnRepository>>()
+  /** `identified`: records that belong to the current store name it. `open`: if it is configured, it is also claimed. */
+  #state: 'unknown' | 'identified' | 'open' = 'unknown'
+  #firstIdentification: Promise<void> | undefined
+  #rules: { readonly checkedMs: number; readonly warning?: string | undefined } = {
+    checkedMs: Number.NEGATIVE_INFINITY,
+  }
+
+  constructor(options: BackupStoresOptions) {
+    this.#options = options
+    createBackupTables(options.database)
+  }
+
+  /** The place for new snapshots, as their records name it. */
+  get current(): string {
+    return this.#options.configured ?? IN_HOME
+  }
+
+  /** Whether a user has chosen the place: in the home, automated snapshots would only fill the disk of the databases. */
+  get isConfigured(): boolean {
+    return this.#options.configured !== undefined
+  }
+
+  /** Why backups may be lost: together with the databases, or by rules of the store. undefined when there is no such risk. */
+  get warning(): string | undefined {
+    const { home, configured } = this.#options
+    const isOnSameDisk = configured === undefined || (configured.startsWith('/') && isSameDisk(configured, home.root))
+    if (!isOnSameDisk) return this.#rules.warning
+    const place = configured ?? home.backups
+    return `snapshots are in ${place}, on the same disk as the databases: set BOREALIS_BACKUP_STORE to another one (docs/snapshots.md)`
+  }
+
+  /**
+   * Looks for lifecycle rules that destroy backups, once an hour. Without an answer, the last result stays.
+   * @returns a warning that is new @throws StoreError
+   */
+  async checkRules(nowMs: number): Promise<string | undefined> {
+    const { checkedMs, warning: before } = this.#rules
+    if (nowMs - checkedMs < CHECK_RULES_MS) return undefined
+    this.#rules = { checkedMs: nowMs, warning: before }
+    const store = await this.open(this.current)
+    const rules = (await store.harmfulRules?.()) ?? []
+    const warning =
+      rules.length === 0
+        ? undefined
+        : `lifecycle rules destroy the backups in ${store.location}: ${rules.join('; ')}. Remove them (docs/snapshots.md)`
+    this.#rules = { checkedMs: nowMs, warning }
+    return warning === before ? undefined : warning
+  }
+
+  /** Where objects wait until the configured store has them. */
+  get unsentFolder(): string {
+    return join(this.#options.home.backups, 'unsent')
+  }
+
+  /** Where the objects of a record are, for other processes. */
+  locationOf(location: string): string {
+    const now = this.#movedTo(location) ?? location
+    return now === IN_HOME ? this.#options.home.backups : now
+  }
+
+  /** @param foreign the key of another region; undefined: this one's */
+  keyOf(foreign: RecoveryKey | undefined): RecoveryKey {
+    return foreign ?? recoveryKey(this.#options.database)
+  }
+
+  /** Encrypts and decrypts objects of this region, wherever they are. */
+  repositoryIn(store: ObjectStore): Repository {
+    return new Repository(store, this.#options.region, recoveryKey(this.#options.database))
+  }
+
+  open(recorded: string): Promise<ObjectStore> {
+    const { home } = this.#options
+    const location = this.#movedTo(recorded) ?? recorded
+    if (location === IN_HOME) return openStore(home.backups, { isCreated: true, freeBytesMin: FREE_BYTES_MIN })
+    const isShared = location.startsWith('/') && isSameDisk(location, home.root)
+    return openStore(location, isShared ? { freeBytesMin: FREE_BYTES_MIN } : {})
+  }
+
+  // -------------------------------------------------------------- moved stores
+
+  #movedTo(location: string): string | undefined {
+    if (location === this.current) return undefined
+    const row = this.#options.database.prepare('SELECT moved_to FROM backup_moved WHERE store = ?').get(location)
+    return row && String(row.moved_to)
+  }
+
+  /** Until then, a record with another location may belong to the current store. */
+  get isIdentified(): boolean {
+    return this.#state !== 'unknown'
+  }
+
+  /** Finds out whether the current store is one that the region knows by another location. @throws StoreError */
+  async identify(): Promise<void> {
+    if (this.isIdentified) return
+    await this.#followMove()
+    if (this.#state === 'unknown') this.#state = 'identified'
+  }
+
+  async #followMove(): Promise<void> {
+    const { database, region } = this.#options
+    const to = this.current
+    if (database.prepare('SELECT 1 FROM backup_claim WHERE store <> ?').get(to) === undefined) return
+    const store = await this.open(to)
+    const token = await lastClaimToken(store, region)
+    if (token === undefined) return
+    const knownAt = (): string[] =>
+      database
+        .prepare('SELECT store FROM backup_claim WHERE token = ?')
+        .all(token)
+        .map((row) => String(row.store))
+    if (knownAt().length === 0 || knownAt().includes(to)) return
+    const keys = await listSnapshotKeys(store)
+    const manifests = new Set(keys.filter((key) => key.region === region).map(({ id }) => id))
+    // Another call may have recorded the move meanwhile.
+    for (const from of knownAt()) if (from !== to) recordStoreMove(database, { from, to, token, manifests })
+  }
+
+  // -------------------------------------------------------------- ownership
+
+  get isOpen(): boolean {
+    return this.#state === 'open'
+  }
+
+  /** To be called at the start, so that a copy of the home that starts later is refused. @throws StoreError */
+  async openCurrent(): Promise<void> {
+    await this.identify()
+    if (this.isConfigured) await this.writable(this.current)
+    this.#state = 'open'
+  }
+
+  /** @throws StoreError, also `Foreign` when another copy of the region uses the store */
+  writable(location: string): Promise<OwnRepository> {
+    const existing = this.#claimed.get(location)
+    if (existing !== undefined) return existing
+    const claimed = this.#claim(location)
+    this.#claimed.set(location, claimed)
+    claimed.catch(() => this.#claimed.delete(location))
+    return claimed
+  }
+
+  async #claim(location: string): Promise<OwnRepository> {
+    const { database, region } = this.#options
+    // If home and store were copied, the old location is the store of the original, which must not be claimed.
+    await (location === this.current && this.isIdentified ? this.#followMove() : this.identify())
+    const movedTo = this.#movedTo(location)
+    if (movedTo !== undefined)
+      throw new StoreError('Unavailable', `the backup store ${location} has moved to ${movedTo}`)
+    const store = await this.open(location)
+    const repository = new Repository(store, region, recoveryKey(database))
+    const tokens = database.prepare('SELECT token FROM backup_claim WHERE store = ?').all(location)
+    const owner = await RepositoryOwner.claim(store, region, {
+      knownTokens: tokens.map(({ token }) => String(token)),
+      hasClaimed: database.prepare('SELECT 1 FROM backup_claimed WHERE store = ?').get(location) !== undefined,
+      newToken: () => Array.from({ length: TOKEN_CHARS }, () => randomInt(36).toString(36)).join(''),
+      remember: (token) => void database.prepare('INSERT INTO backup_claim VALUES (?, ?)').run(location, token),
+    })
+    database.prepare('INSERT OR IGNORE INTO backup_claimed VALUES (?)').run(location)
+    database.prepare('DELETE FROM backup_claim WHERE store = ? AND token <> ?').run(location, owner.token)
+    database.prepare('DELETE FROM backup_moved WHERE store = ?').run(location)
+    return { repository, owner }
+  }
+
+  /** @param region the one that has created the snapshots; undefined: this one @throws StoreError */
+  async readable(
+    location: string,
+    region = this.#options.region,
+    key = recoveryKey(this.#options.database),
+  ): Promise<Repository> {
+    if (location !== this.current) {
+      // Older stores can be read while the current one does not answer.
+      this.#firstIdentification ??= this.identify().catch(() => {})
+      await this.#firstIdentification
+    }
+    return new Repository(await this.open(location), region, key)
+  }
+}
+
+/** False for a folder that does not exist. */
+function isSameDisk(folder: string, root: string): boolean {
+  const devices = [folder, root].map((path) => statSync(path, { throwIfNoEntry: false })?.dev)
+  return devices[0] !== undefined && devices[0] === devices[1]
+}

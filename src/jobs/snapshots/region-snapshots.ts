@@ -1,0 +1,245 @@
+/** The snapshots of a region: commands, their worker, and the volumes of restored clusters. */
+import { setTimeout as pause } from 'node:timers/promises'
+import { restoreArchive } from '../../backup/archive/archive-restore.ts'
+import { VolumeArchive } from '../../backup/archive/volume-archive.ts'
+import { formatRestoreState, parseRestoreState } from '../../backup/restore-state.ts'
+import { checkSnapshot } from '../../backup/snapshot-check.ts'
+import { removeSnapshotPin } from '../../backup/snapshot-pin.ts'
+import { beginRestore } from '../../backup/snapshot-restore.ts'
+import type { RestoredVolume } from '../../cluster/reconcile/cluster-loop.ts'
+import { requireVolume } from '../../cluster/volumes/volume-requirement.ts'
+import type { Lsn, VolumeId } from '../../protocol/lsn.ts'
+import { type ClusterRecord, isRestoredFrom } from '../../records/clusters/cluster-records.ts'
+import type { ControlStore } from '../../records/clusters/control-store.ts'
+import { ControlPlaneError } from '../../records/control-plane-error.ts'
+import type { ArnScope } from '../../records/names/arn.ts'
+import { messageOf } from '../../system/user-error.ts'
+import type { Volumes } from '../../volume/volumes.ts'
+import type { BackupStores } from './backup-stores.ts'
+import { findForeignSnapshot, storedArn } from './foreign-snapshots.ts'
+import type { Job } from './job-lane.ts'
+import { branchFromSnapshot } from './snapshot-branch.ts'
+import { SnapshotControl } from './snapshot-control.ts'
+import { parseManifest } from './snapshot-manifest.ts'
+import { type ForeignPlace, putSnapshotRecord, snapshotRecord, snapshotRecords } from './snapshot-records.ts'
+import { automatedName, planSnapshots, preUpgradeName } from './snapshot-schedule.ts'
+import { type SnapshotSource, sourceOf } from './snapshot-source.ts'
+import { SnapshotWorker } from './snapshot-worker.ts'
+
+export interface RegionSnapshotsOptions {
+  readonly scope: ArnScope
+  readonly store: ControlStore
+  readonly volumes: Volumes
+  /** The folder with the data of all databases; undefined: it is in volumes. */
+  readonly databases?: string | undefined
+  readonly stores: BackupStores
+  /** Jobs of continuous backups that must not run beside an upload. */
+  readonly otherJobs?: () => readonly Job[]
+  logError(what: string, error: unknown): void
+}
+
+/** A request to a backup store may take long. What was interrupted is repeated by the next region. */
+const STOP_MS_MAX = 2000
+
+function findSource(store: ControlStore, name: string): SnapshotSource {
+  const cluster = store.cluster(name)
+  if (cluster === undefined) throw new ControlPlaneError('ClusterNotFound', `DBCluster ${name} not found.`)
+  if (cluster.keyProblem !== undefined) throw new ControlPlaneError('KeyNotAccessible', cluster.keyProblem.reason)
+  return sourceOf(cluster)
+}
+
+/**
+ * Pins the end of a volume that no instance uses. Only opening it shows what is durable, as the last writer may have ended before
+ * it has told the nodes.
+ */
+async function pinUnused(volumes: Volumes, volume: VolumeId, name: string): Promise<Lsn> {
+  if ((await volumes.get(volume)).stage === 'retired') return volumes.pin(volume, name)
+  const writer = await volumes.open(volume)
+  try {
+    return await volumes.pin(volume, name, writer.vdl)
+  } finally {
+    writer.close()
+  }
+}
+
+export class RegionSnapshots extends SnapshotControl {
+  readonly #options: RegionSnapshotsOptions
+  readonly #worker: SnapshotWorker
+  readonly #stopped = Promise.withResolvers<undefined>()
+  #rulesProblem: string | undefined
+
+  constructor(options: RegionSnapshotsOptions) {
+    const { scope, store, volumes, stores, logError, otherJobs = () => [] } = options
+    const { database } = store
+    const worker = new SnapshotWorker({
+      ...{ scope, database, volumes, stores, logError, otherJobs },
+      isLive: (volume) => store.clusters().some((each) => each.volume === volume && each.stage === 'live'),
+      onChange: () => worker.wake(),
+    })
+    super({
+      scope,
+      database,
+      transaction: (body) => store.transaction(body),
+      findCluster: (name) => {
+        requireVolume(options.databases, 'snapshots')
+        return findSource(store, name)
+      },
+      store: () => stores.current,
+      pin: async (volume, name) => {
+        const existing = (await volumes.get(volume)).pins.find(({ id }) => id === name)
+        if (existing !== undefined) return existing.lsn
+        const cluster = store.clusters().find((each) => each.volume === volume)
+        const hasWriter = cluster !== undefined && store.instancesOf(cluster.name).length > 0
+        return hasWriter
+          ? volumes.pin(volume, name, await volumes.acknowledgedHead(volume))
+          : pinUnused(volumes, volume, name)
+      },
+      unpin: (volume, name) => removeSnapshotPin(volumes, volume, name),
+      findForeign: (arn) => findForeignSnapshot(stores, arn),
+      isInUse: (id) => store.clusters().some((each) => isRestoredFrom(each, id)),
+      progressOf: (id) => worker.progressOf(id),
+      onChange: () => worker.wake(),
+    })
+    this.#options = options
+    this.#worker = worker
+  }
+
+  start(): void {
+    this.#worker.start()
+    void this.#checkRules(Date.now())
+  }
+
+  /** Nothing waits for this, as the store may not answer. */
+  async #checkRules(nowMs: number): Promise<void> {
+    const { stores, logError } = this.#options
+    try {
+      const warning = await stores.checkRules(nowMs)
+      if (warning !== undefined) logError('backups', warning)
+    } catch (error) {
+      const problem = messageOf(error)
+      if (problem !== this.#rulesProblem) logError('it is unknown whether lifecycle rules destroy backups', error)
+      this.#rulesProblem = problem
+    }
+  }
+
+  /** To be called when there may be another job of `otherJobs`. */
+  wake(): void {
+    this.#worker.wake()
+  }
+
+  async stop(): Promise<void> {
+    this.#stopped.resolve(undefined)
+    await Promise.race([this.#worker.stop(), pause(STOP_MS_MAX)])
+  }
+
+  /** What fails at present, and is tried again; null when nothing does. */
+  get problem(): string | null {
+    return this.#worker.problems.join('; ') || null
+  }
+
+  /** Notes which restored clusters no longer need their backup. To be called every few seconds. */
+  async completeRestores(nowMs: number): Promise<void> {
+    const { store, volumes, stores } = this.#options
+    for (const { name, volume, isRestoring, restoredFrom } of store.clusters()) {
+      if (isRestoring !== true) continue
+      const state = await volumes.restoreState(volume)
+      if (state !== undefined) {
+        const location = restoredFrom && stores.locationOf(restoredFrom.store)
+        // The store has moved, perhaps as a part of the home. The next start of the writer finds it there.
+        if (location !== undefined && location !== parseRestoreState(state).location)
+          await volumes.changeRestoreState(volume, (json) =>
+            json === undefined ? null : formatRestoreState({ ...parseRestoreState(json), location }),
+          )
+        continue
+      }
+      const cluster = store.cluster(name)
+      // Its history begins when all data is there.
+      if (cluster?.volume === volume) store.putCluster({ ...cluster, isRestoring: false, pastSinceMs: nowMs })
+    }
+  }
+
+  /** Creates and deletes automated snapshots. To be called every minute. */
+  async runSchedule(nowMs: number): Promise<void> {
+    const { store, stores, databases, logError } = this.#options
+    if (!stores.isConfigured || databases !== undefined) return
+    void this.#checkRules(nowMs)
+    const clusters = store.clusters().map((cluster) => ({
+      ...cluster,
+      isReady:
+        cluster.stage === 'live' &&
+        cluster.hasData &&
+        cluster.wanted === 'running' &&
+        cluster.keyProblem === undefined &&
+        cluster.isRestoring !== true &&
+        cluster.isTemporary !== true,
+    }))
+    const { create, expired } = planSnapshots(clusters, snapshotRecords(store.database), nowMs)
+    for (const record of expired) this.expire(record)
+    for (const cluster of create) {
+      const name = automatedName(cluster, nowMs)
+      try {
+        this.requestAutomated(name, cluster)
+        await this.fixed(name)
+      } catch (error) {
+        logError(`automated snapshot ${name}`, error)
+      }
+    }
+  }
+
+  /** It is uploaded while the upgrade continues, and deleted as other automated snapshots are. @throws ControlPlaneError */
+  async createBeforeUpgrade({ name: cluster, engineVersion }: ClusterRecord, to: string): Promise<void> {
+    if (!this.#options.stores.isConfigured) return
+    const name = preUpgradeName(cluster, engineVersion, to, Date.now())
+    // A step that is repeated has requested it already.
+    if (this.find(name) === undefined) this.requestAutomated(name, cluster)
+    await this.fixed(name)
+  }
+
+  /**
+   * Reads a snapshot completely.
+   * @returns its size, and what is missing or damaged
+   * @throws ControlPlaneError `SnapshotNotFound`, `SnapshotState`; StoreError
+   */
+  async check(name: string): Promise<{ readonly bytes: number; readonly problems: readonly string[] }> {
+    const { id, store } = this.available(name)
+    const repository = await this.#options.stores.readable(store)
+    const { contents } = parseManifest(await repository.readManifest(id))
+    const { blocks, problems } = await checkSnapshot(repository, contents)
+    const { database } = this.#options.store
+    const record = snapshotRecord(database, id)
+    if (record !== undefined) putSnapshotRecord(database, { ...record, isDamaged: problems.length > 0 })
+    return { bytes: blocks * contents.blockBytes, problems }
+  }
+
+  /** Copies a snapshot of any region. @throws StoreError; ControlPlaneError `SnapshotExists`, `SnapshotQuota` */
+  async copyStored({ id, ...foreign }: ForeignPlace & { readonly id: string }, name: string): Promise<void> {
+    const repository = await this.#options.stores.readable(foreign.store, foreign.region, foreign.key)
+    const manifest = parseManifest(await repository.readManifest(id))
+    this.copyForeign({ ...foreign, id, arn: storedArn(manifest), details: manifest.details }, name)
+  }
+
+  /** @returns undefined when it ended early, because the data is no longer wanted @throws StoreError, VolumeError */
+  restoreVolume(cluster: ClusterRecord, isWanted: () => boolean): Promise<RestoredVolume | undefined> {
+    return Promise.race([this.#restoreVolume(cluster, isWanted), this.#stopped.promise])
+  }
+
+  async #restoreVolume(cluster: ClusterRecord, isWanted: () => boolean): Promise<RestoredVolume | undefined> {
+    const { restoredFrom, volume, storageKey } = cluster
+    const target = { id: volume, keyId: storageKey?.id }
+    if (restoredFrom === undefined) throw new TypeError(`${cluster.name} is not restored from a backup`)
+    const { stores, volumes } = this.#options
+    const { store, foreign, id, archive } = restoredFrom
+    const repository = await stores.readable(store, foreign?.region, foreign?.key)
+    const origin = { location: stores.locationOf(store), region: repository.region, key: stores.keyOf(foreign?.key) }
+    if (archive !== undefined) {
+      const stored = new VolumeArchive(repository, id)
+      const isDone = await restoreArchive(volumes, target, stored, archive.timeMs ?? undefined, origin, isWanted)
+      return isDone ? {} : undefined
+    }
+    const { contents } = parseManifest(await repository.readManifest(id))
+    const snapshot = foreign === null ? snapshotRecord(this.#options.store.database, id) : undefined
+    const parent = await branchFromSnapshot(volumes, target, snapshot, contents)
+    if (parent === undefined) await beginRestore(volumes, target, repository, { ...origin, contents }, async () => {})
+    return { parent }
+  }
+}

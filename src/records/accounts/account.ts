@@ -1,0 +1,122 @@
+/** The region's first AWS account, and the access keys of root users. They have tables in the control plane's database. */
+import { randomBytes, randomInt } from 'node:crypto'
+import type { DatabaseSync } from 'node:sqlite'
+import { statement } from '../../system/sqlite-statements.ts'
+import { DEFAULT_REGION } from '../names/region-name.ts'
+import { openSecret, sealSecret } from '../sealing/secret-texts.ts'
+
+export interface AccessKey {
+  /** `AKIA` and 16 upper-case letters and digits. */
+  readonly id: string
+  readonly secret: string
+}
+
+const KEY_ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567'
+const KEY_CHARS = 16
+/** 40 characters of base64. */
+const SECRET_BYTES = 30
+
+/** Twelve digits. The first one is not 0, as programs that read the account as a number would drop it. */
+export const newAccountId = (): string => `${randomInt(1e11, 1e12)}`
+
+export const createAccessKeyTable = (database: DatabaseSync): void =>
+  database.exec(`
+    CREATE TABLE IF NOT EXISTS access_key (
+      id TEXT PRIMARY KEY, secret TEXT NOT NULL, created_ms INTEGER NOT NULL
+    ) STRICT, WITHOUT ROWID;
+  `)
+
+/** Creates the tables, the account and its first key, unless they exist. */
+export function createAccount(database: DatabaseSync, nowMs: number): void {
+  database.exec(`
+    CREATE TABLE IF NOT EXISTS account (only INTEGER PRIMARY KEY CHECK (only = 1), id TEXT NOT NULL) STRICT;
+    CREATE TABLE IF NOT EXISTS region (only INTEGER PRIMARY KEY CHECK (only = 1), name TEXT NOT NULL) STRICT;
+  `)
+  createAccessKeyTable(database)
+  database.prepare('INSERT INTO account VALUES (1, ?) ON CONFLICT DO NOTHING').run(newAccountId())
+  if (database.prepare('SELECT 1 FROM access_key').get() === undefined) createAccessKey(database, nowMs)
+}
+
+/** A copy of the name in the registry, for commands that do not load the registry. */
+export const recordRegion = (database: DatabaseSync, name: string): unknown =>
+  database.prepare('INSERT INTO region VALUES (1, ?1) ON CONFLICT (only) DO UPDATE SET name = ?1').run(name)
+
+/** The region's name. A home that only earlier versions have used has no record of it. */
+export function recordedRegion(database: DatabaseSync): string {
+  const isRecorded = database.prepare(`SELECT 1 FROM sqlite_schema WHERE name = 'region'`).get() !== undefined
+  return isRecorded ? String(database.prepare('SELECT name FROM region').get()?.name) : DEFAULT_REGION
+}
+
+/** Twelve digits. */
+export const accountId = (database: DatabaseSync): string =>
+  String(database.prepare('SELECT id FROM account').get()?.id)
+
+/** @param prefix AWS's, for the kind of resource @returns an identifier that has never been used */
+export const newIamId = (prefix: string): string =>
+  prefix + Array.from({ length: KEY_CHARS }, () => KEY_ALPHABET[randomInt(KEY_ALPHABET.length)]).join('')
+
+/** @param prefix `AKIA` for permanent, `ASIA` for temporary keys */
+export const newAccessKey = (prefix: 'AKIA' | 'ASIA'): AccessKey => ({
+  id: newIamId(prefix),
+  secret: randomBytes(SECRET_BYTES).toString('base64'),
+})
+
+export function createAccessKey(database: DatabaseSync, nowMs: number): AccessKey {
+  const key = newAccessKey('AKIA')
+  const secret = sealSecret(database, key.secret, 'access key')
+  database.prepare('INSERT INTO access_key VALUES (?, ?, ?)').run(key.id, secret, nowMs)
+  return key
+}
+
+/** Oldest first. @throws KeyError `KeyUnavailableException` while secrets are locked */
+export const accessKeys = (database: DatabaseSync): AccessKey[] =>
+  database
+    .prepare('SELECT id, secret FROM access_key ORDER BY created_ms, id')
+    .all()
+    .map(({ id, secret }) => ({ id: String(id), secret: openSecret(database, String(secret), 'access key') }))
+
+/** Encrypts the secrets that earlier versions have stored. */
+export function sealAccessKeys(database: DatabaseSync): void {
+  const update = database.prepare('UPDATE access_key SET secret = ? WHERE id = ?')
+  for (const { id, secret } of accessKeys(database)) update.run(sealSecret(database, secret, 'access key'), id)
+}
+
+/** @throws KeyError as above */
+export function secretOf(database: DatabaseSync, accessKey: string): string | undefined {
+  const row = statement(database, 'SELECT secret FROM access_key WHERE id = ?').get(accessKey)
+  return row === undefined ? undefined : openSecret(database, String(row.secret), 'access key')
+}
+
+/** As clients spell them in variables that apply to one service only. */
+const SERVICES = ['_RDS', '_STS', '_IAM', '_KMS', '_SECRETS_MANAGER', '_CLOUDWATCH', '_CLOUDWATCH_LOGS', '_EC2']
+
+export interface ApiEndpoint {
+  readonly region: string
+  /** `127.0.0.1:8200` */
+  readonly address: string
+  /** Distinguishes the profiles of several accounts; undefined: the region's first account. */
+  readonly account?: string | undefined
+}
+
+/** A profile for `~/.aws/config`, or lines for a shell: access key, secret, region and address of the API. */
+export function credentialsText(
+  format: 'profile' | 'env',
+  { id, secret }: AccessKey,
+  { region, address, account }: ApiEndpoint,
+): string {
+  return format === 'env'
+    ? [
+        `export AWS_ACCESS_KEY_ID=${id}`,
+        `export AWS_SECRET_ACCESS_KEY=${secret}`,
+        `export AWS_DEFAULT_REGION=${region}`,
+        `export AWS_REGION=${region}`,
+        ...['', ...SERVICES].map((service) => `export AWS_ENDPOINT_URL${service}=http://${address}`),
+      ].join('\n')
+    : [
+        `[profile borealis${account === undefined ? '' : `-${account.replace(/[^\w-]+/g, '-')}`}]`,
+        `aws_access_key_id = ${id}`,
+        `aws_secret_access_key = ${secret}`,
+        `region = ${region}`,
+        `endpoint_url = http://${address}`,
+      ].join('\n')
+}

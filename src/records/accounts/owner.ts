@@ -1,0 +1,25 @@
+/** Which account a resource belongs to. */
+import type { DatabaseSync } from 'node:sqlite'
+import { accountTables } from '../database/account-tables.ts'
+import type { ArnScope } from '../names/arn.ts'
+
+/** A record of the region that belongs to one account. */
+export interface Owned {
+  /** The id of a member account; missing for the region's first account. */
+  readonly account?: string | undefined
+}
+
+/** An account, with the connection to its tables. */
+export interface Owner extends ArnScope {
+  readonly database: DatabaseSync
+}
+
+/** @param scope the region's name and first account @param database the region's */
+export const ownerOf = ({ region, account }: ArnScope, database: DatabaseSync, { account: member }: Owned): Owner => ({
+  region,
+  account: member ?? account,
+  database: accountTables(database, member),
+})
+
+/** For a new record. */
+export const ownedBy = (member: string | undefined): Owned => (member === undefined ? {} : { account: member })

@@ -1,0 +1,252 @@
+/** The desired state of clusters, instances and custom endpoints: the rows of the control plane's database. */
+
+import type { RefusedParameter } from '../../engine/parameter-definition.ts'
+import type { StopMode } from '../../host/host-agent.ts'
+import type { VolumeId } from '../../protocol/lsn.ts'
+import type { Owned } from '../accounts/owner.ts'
+import type { GroupKind } from '../resources/parameter-groups.ts'
+import type { KeyErrorCode } from '../sealing/key-error.ts'
+import type { ClusterPending, ClusterSettings, UpgradeGroups } from '../settings/cluster-settings.ts'
+import type { InstancePending, InstanceSettings } from '../settings/instance-settings.ts'
+
+/** Where the data of a new cluster starts: the volume of another cluster, or an ancestor of that volume, at an LSN. */
+export interface BranchPoint {
+  /** Its name at that time. */
+  readonly cluster: string
+  /** Its `resourceId`; missing in branches of earlier versions. */
+  readonly clusterId?: string
+  /** The time that was asked for; undefined: an LSN, or the newest data. */
+  readonly timeMs?: number
+  readonly volume: VolumeId
+  readonly lsn: number
+  /** Of the data, if it is of another major version than that of the cluster: it was upgraded since then. */
+  readonly engineVersion?: string
+}
+
+/** The backup that a new cluster's data comes from. */
+export interface RestoreSource {
+  /** The name of the snapshot; for a continuous backup, of the cluster. */
+  readonly snapshot: string
+  /** The snapshot; for a continuous backup, the volume, such as `vol-0a1b2c3d`. */
+  readonly id: string
+  /** For a continuous backup: the time to restore; null for the newest state. */
+  readonly archive?: { readonly timeMs: number | null }
+  /** Where its backup store is (`BackupStores`). */
+  readonly store: string
+  /** For a snapshot of another region, as long as the data is being copied; otherwise null. */
+  readonly foreign: { readonly region: string; readonly key: string } | null
+  /** The volume that the data is read from; undefined: all of it is copied from the backup. */
+  readonly parent?: VolumeId
+}
+
+/** A backup, and what it contains. */
+export interface RestoredData extends RestoreSource {
+  /** Whether it contains a database. */
+  readonly hasData: boolean
+  /** The engine version of that database; default: that of the cluster. */
+  readonly dataVersion?: string
+}
+
+/** Whether the cluster needs a backup. @param id as in `RestoreSource` */
+export const isRestoredFrom = (
+  { stage, isRestoring, restoredFrom }: Pick<ClusterRecord, 'stage' | 'isRestoring' | 'restoredFrom'>,
+  id: string,
+): boolean => restoredFrom?.id === id && (stage === 'creating' || isRestoring === true)
+
+/** The data key of a cluster's volumes, as it is stored: encrypted by a key of a KMS (`keys/storage-keys.ts`). */
+export interface StorageKey {
+  /** `volumeKeyId`. The volumes have it in their records. */
+  readonly id: string
+  /** The ARN of the KMS key. */
+  readonly kmsKey: string
+  /** Base64. */
+  readonly encrypted: string
+}
+
+/** Why a cluster's data key cannot be used. The instances of the cluster are stopped until it can. */
+export interface KeyProblem {
+  readonly code: KeyErrorCode
+  /** One sentence for users. */
+  readonly reason: string
+  readonly sinceMs: number
+}
+
+/** A failover that has not completed. */
+export interface Failover {
+  readonly from: string | null
+  readonly to: string
+  readonly sinceMs: number
+  readonly why: string
+  /** The old writer stops cleanly, and only then does the new one open the volume. */
+  readonly inOrder?: boolean
+}
+
+/**
+ * A volume that a cluster had until a backtrack or an upgrade to another major version. As long as it exists, the cluster can go
+ * forward again after a backtrack.
+ */
+export interface FormerVolume {
+  /** If its data is of another major version than that of the cluster. */
+  readonly engineVersion?: string
+  readonly volume: VolumeId
+  /** Wall clock. The cluster showed the data of this volume before, since the previous one ended. */
+  readonly untilMs: number
+}
+
+/** @see `decisions/backtrack.ts` */
+export type BacktrackState =
+  | {
+      readonly is: 'branching'
+      readonly from: Omit<BranchPoint, 'cluster'>
+      /** The branch. Chosen before it is created, so that one left by a crash is found. */
+      readonly volume: VolumeId
+    }
+  /** `volume`: the old one */
+  | { readonly is: 'retiring'; readonly volume: VolumeId }
+  | { readonly is: 'starting' }
+  | { readonly is: 'completed' }
+  | { readonly is: 'failed'; readonly reason: string }
+
+export interface Backtrack {
+  /** A UUID. */
+  readonly id: string
+  readonly requestedMs: number
+  /** The time whose data the cluster gets; null if it was given as an LSN. */
+  readonly toMs: number | null
+  readonly state: BacktrackState
+}
+
+/** `to`: the new version. `volume`: the branch whose data is converted. */
+interface Conversion {
+  readonly to: string
+  readonly groups: UpgradeGroups
+  readonly volume: VolumeId
+}
+
+/** @see `decisions/upgrade.ts` */
+export type Upgrade =
+  /** `groups`: only for another major version. */
+  | { readonly is: 'installing'; readonly to: string; readonly groups?: UpgradeGroups }
+  | ({ readonly is: 'stopping' } & Conversion)
+  /** `run`: that of the instance which converts the data. */
+  | ({ readonly is: 'converting'; readonly instance: string; readonly run: number } & Conversion)
+  /** `volume`: the one that the cluster had before. */
+  | { readonly is: 'retiring'; readonly volume: VolumeId }
+  /** `from`: the release to which the cluster can return. */
+  | { readonly is: 'restarting'; readonly from?: string }
+  /** `volume`: the branch, which nobody needs any more. */
+  | { readonly is: 'returning'; readonly volume: VolumeId }
+
+export interface ClusterRecord extends Owned {
+  readonly name: string
+  readonly resourceId: string
+  readonly createdMs: number
+  /** `EngineKind.name`. Records of versions that had only one engine do not name it; `ControlStore` adds it. */
+  readonly engine: string
+  /** A release, such as `17.10`. */
+  readonly engineVersion: string
+  readonly masterUser: string
+  readonly masterPassword: string
+  readonly databaseName: string | null
+  readonly settings: ClusterSettings
+  readonly pending: ClusterPending
+  /** All its volumes have the same data key, as each started from an earlier one; undefined: they are not encrypted. */
+  readonly storageKey?: StorageKey
+  readonly keyProblem?: KeyProblem
+  /** Chosen before the volume is created, so that a volume left by a crash is found. */
+  readonly volume: VolumeId
+  readonly branchOf: BranchPoint | null
+  /** After a backtrack, the data may contain an earlier password of the master user, until the writer gets `masterPassword`. */
+  readonly hasOldPassword?: true
+  /** Oldest first. */
+  readonly formerVolumes?: readonly FormerVolume[]
+  /** Oldest first. All but the last one have ended. */
+  readonly backtracks?: readonly Backtrack[]
+  /** Missing unless the engine is being upgraded. */
+  readonly upgrade?: Upgrade
+  /** When a branch is deleted; undefined: never. */
+  readonly expiresMs?: number
+  readonly restoredFrom?: RestoreSource
+  /** The version of the snapshot, until its data is upgraded to `engineVersion` (`decisions/upgrade.ts`). */
+  readonly dataVersion?: string
+  /** Its data is still being copied from the backup, while it is used. */
+  readonly isRestoring?: boolean
+  /** It belongs to an export: users do not see it, and nothing in it changes. */
+  readonly isTemporary?: true
+  /** `creating` until the volume can be used. */
+  readonly stage: 'creating' | 'live' | 'deleting'
+  /** A writer has been available at least once, so readers can start. */
+  readonly hasData: boolean
+  /** When `hasData` became true; undefined for clusters of versions that did not record it. */
+  readonly dataSinceMs?: number
+  /** The start of the retained history if that is later than the settings say: storage ran low, or the settings were different. */
+  readonly pastSinceMs?: number
+  /** It was reported that less history exists than the backtrack window requires. */
+  readonly hasShortBacktrackWindow?: boolean
+  readonly wanted: 'running' | 'stopped'
+  readonly stoppedMs: number | null
+  /** The only instance that may open the volume for writing; null while there is none. */
+  readonly writer: string | null
+  /** Incremented with each change of the writer. */
+  readonly term: number
+  readonly failover: Failover | null
+  /** The address on which the gateway listens for the reader endpoint. */
+  readonly readerAddress: string
+}
+
+/** Why the current run was started. It determines the status that users see until the instance is available. */
+export type StartReason =
+  | 'created'
+  | 'started'
+  | 'rebooted'
+  | 'failover'
+  | 'failed'
+  | 'rebuilt'
+  | 'modified'
+  | 'backtracked'
+  | 'upgraded'
+
+export interface InstanceRecord {
+  readonly name: string
+  readonly resourceId: string
+  readonly cluster: string
+  readonly createdMs: number
+  readonly zone: string
+  readonly address: string
+  readonly settings: InstanceSettings
+  readonly pending: InstancePending
+  readonly stage: 'live' | 'deleting'
+  /** The current run is the first one with a new instance class. */
+  readonly hasNewClass?: boolean
+  /** The new name, which it gets when its process has ended and its folder is removed. */
+  readonly renamingTo?: string
+  /** The desired run: processes of earlier runs are ended, and one of this run is started. */
+  readonly run: number
+  readonly reason: StartReason
+  /** How processes of earlier runs are ended. */
+  readonly ending: StopMode
+  /** Whether any run has been available. */
+  readonly wasAvailable: boolean
+  /** The last run that was available; 0 when none was. */
+  readonly availableRun: number
+  /** Parameter groups with changes that take effect at the next start. */
+  readonly pendingReboot: readonly GroupKind[]
+  /** Why the last run failed; undefined once a run is available. */
+  readonly failure?: string
+  /** Parameters that the engine refused and runs without; undefined when there are none. */
+  readonly refusedParameters?: readonly RefusedParameter[]
+}
+
+export interface EndpointRecord {
+  readonly name: string
+  /** `cluster-endpoint-` and 26 upper-case letters and digits. */
+  readonly resourceId: string
+  readonly cluster: string
+  readonly type: 'READER' | 'ANY'
+  /** At most one of the two lists is not empty. */
+  readonly staticMembers: readonly string[]
+  readonly excludedMembers: readonly string[]
+  readonly createdMs: number
+  /** The address on which the gateway listens for this endpoint. */
+  readonly address: string
+}

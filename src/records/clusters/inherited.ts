@@ -1,0 +1,48 @@
+import { engineNamed } from '../../engine/engines.ts'
+import { parameterFamily } from '../resources/parameter-family.ts'
+import { defaultGroupName } from '../resources/parameter-groups.ts'
+import type { ClusterSettings } from '../settings/cluster-settings.ts'
+import type { BranchPoint, ClusterRecord } from './cluster-records.ts'
+import type { ClusterSpec } from './descriptions.ts'
+
+/** What a cluster has with data from before an upgrade to another major version: that version, and its default parameters. */
+export function withVersion<
+  C extends { readonly engine: string; readonly engineVersion: string; readonly settings: ClusterSettings },
+>(cluster: C, { engineVersion }: Pick<BranchPoint, 'engineVersion'>): C {
+  if (engineVersion === undefined) return cluster
+  const parameterGroup = defaultGroupName(parameterFamily({ engine: cluster.engine, engineVersion }))
+  return { ...cluster, engineVersion, settings: { ...cluster.settings, parameterGroup } }
+}
+
+/** Whether a cluster was restored into another major version, and its data is not converted yet. */
+export const needsConversion = ({ engine, engineVersion, dataVersion = engineVersion }: ClusterRecord): boolean =>
+  parameterFamily({ engine, engineVersion }) !== parameterFamily({ engine, engineVersion: dataVersion })
+
+/** Gives a cluster that was restored into a later version the version of its data, and settings that work with that. */
+export function withDataVersion(record: ClusterRecord): ClusterRecord {
+  const { dataVersion: engineVersion, ...cluster } = record
+  if (engineVersion === undefined) return record
+  const { settings } = needsConversion(record) ? withVersion(cluster, { engineVersion }) : cluster
+  const { acceptsIamTokens = false } = engineNamed(cluster.engine).selectVersion(engineVersion)
+  return {
+    ...cluster,
+    engineVersion,
+    hasData: true,
+    settings: { ...settings, iamAuthentication: settings.iamAuthentication && acceptsIamTokens },
+  }
+}
+
+/** What comes with the data of a cluster. */
+export const inheritedFrom = ({
+  engine,
+  engineVersion,
+  masterUser,
+  masterPassword,
+  databaseName,
+}: Pick<ClusterSpec, 'engine' | 'engineVersion' | 'masterUser' | 'masterPassword' | 'databaseName'>) => ({
+  engine,
+  engineVersion,
+  masterUser,
+  masterPassword,
+  databaseName,
+})

@@ -1,0 +1,92 @@
+/** The records of new clusters and instances. */
+import { randomUUID } from 'node:crypto'
+import type { VolumeId } from '../../protocol/lsn.ts'
+import { ownedBy } from '../accounts/owner.ts'
+import { newResourceId } from '../names/resource-id.ts'
+import type { Backtrack, BranchPoint, ClusterRecord, InstanceRecord, RestoredData } from './cluster-records.ts'
+import type { ClusterSpec, InstanceSpec } from './descriptions.ts'
+
+export const newCluster = (
+  {
+    name,
+    engine,
+    engineVersion,
+    masterUser,
+    masterPassword,
+    databaseName,
+    settings,
+    storageKey,
+    isTemporary,
+    account,
+  }: ClusterSpec,
+  branchOf: BranchPoint | null,
+  chosen: Pick<ClusterRecord, 'volume' | 'readerAddress'>,
+): ClusterRecord => ({
+  name,
+  ...ownedBy(account),
+  resourceId: storageKey?.resourceId ?? newResourceId('cluster'),
+  createdMs: Date.now(),
+  engine,
+  engineVersion,
+  masterUser,
+  masterPassword,
+  databaseName,
+  settings,
+  pending: {},
+  ...(storageKey === null ? {} : { storageKey: storageKey.key }),
+  branchOf,
+  stage: 'creating',
+  hasData: branchOf !== null,
+  ...(branchOf === null ? {} : { dataSinceMs: Date.now() }),
+  wanted: 'running',
+  stoppedMs: null,
+  writer: null,
+  term: 0,
+  failover: null,
+  ...(isTemporary === true ? { isTemporary } : {}),
+  ...chosen,
+})
+
+export function withRestoredData(
+  cluster: ClusterRecord,
+  { hasData, dataVersion = cluster.engineVersion, ...restoredFrom }: RestoredData,
+): ClusterRecord {
+  // Readers, clones and backups have to wait for the upgrade, as they wait for the first start of a new cluster.
+  if (hasData && dataVersion !== cluster.engineVersion) return { ...cluster, restoredFrom, dataVersion, hasData: false }
+  return { ...cluster, restoredFrom, hasData, ...(hasData ? { dataSinceMs: cluster.createdMs } : {}) }
+}
+
+export const newInstance = (
+  { name, cluster, settings }: InstanceSpec,
+  chosen: Pick<InstanceRecord, 'zone' | 'address'>,
+): InstanceRecord => ({
+  name,
+  resourceId: newResourceId('db'),
+  cluster,
+  createdMs: Date.now(),
+  settings,
+  pending: {},
+  stage: 'live',
+  run: 1,
+  reason: 'created',
+  ending: 'kill',
+  wasAvailable: false,
+  availableRun: 0,
+  pendingReboot: [],
+  ...chosen,
+})
+
+/** @param toMs the time of the point; null: unknown @param volume the id of a volume that does not exist yet */
+export const newBacktrack = (to: BranchPoint, toMs: number | null, volume: VolumeId): Backtrack => ({
+  id: randomUUID(),
+  requestedMs: Date.now(),
+  toMs,
+  state: { is: 'branching', from: { volume: to.volume, lsn: to.lsn }, volume },
+})
+
+/** The zone with the fewest instances of a cluster. */
+export function leastUsedZone(zones: readonly string[], instances: readonly InstanceRecord[]): string {
+  const count = (zone: string): number => instances.filter((each) => each.zone === zone).length
+  const [first = '', ...rest] = zones
+  return rest.reduce((best, zone) => (count(zone) < count(best) ? zone : best), first)
+}

@@ -1,0 +1,46 @@
+/** Why a command was refused. The API maps each code to an AWS fault. */
+export type ControlPlaneErrorCode =
+  | 'ClusterNotFound'
+  | 'ClusterExists'
+  | 'ClusterState'
+  | 'ClusterQuota'
+  | 'InstanceNotFound'
+  | 'InstanceExists'
+  | 'InstanceState'
+  | 'InstanceQuota'
+  | 'EndpointNotFound'
+  | 'EndpointExists'
+  | 'EndpointState'
+  | 'EndpointQuota'
+  | 'DeletionProtected'
+  | 'SnapshotNotFound'
+  | 'SnapshotExists'
+  | 'SnapshotState'
+  | 'SnapshotQuota'
+  | 'BackupNotFound'
+  | 'ExportNotFound'
+  | 'ExportExists'
+  | 'ExportState'
+  /** The source is being exported already, or too many are. */
+  | 'ExportSource'
+  /** The folder or bucket for an export cannot be used. */
+  | 'ExportTarget'
+  | 'LogFileNotFound'
+  /** The KMS key of the cluster cannot be used. */
+  | 'KeyNotAccessible'
+  /** No data exists for that time, or it is no longer kept. */
+  | 'NotRestorable'
+  /** The instance's host or engine does not answer. */
+  | 'Unreachable'
+  /** The account must not do this. */
+  | 'AccessDenied'
+
+export class ControlPlaneError extends Error {
+  readonly code: ControlPlaneErrorCode
+  /** @param message one sentence, returned unchanged to the caller of the API */
+  constructor(code: ControlPlaneErrorCode, message: string, options?: ErrorOptions) {
+    super(message, options)
+    this.name = 'ControlPlaneError'
+    this.code = code
+  }
+}

@@ -1,0 +1,49 @@
+/** Defaults for settings that a request does not contain: those of RDS, where this region can have them. */
+import { totalmem } from 'node:os'
+import { type ClusterEngine, parameterFamily } from '../resources/parameter-family.ts'
+import { defaultGroupName } from '../resources/parameter-groups.ts'
+import { DEFAULT_SUBNET_GROUP } from '../resources/subnet-groups.ts'
+import type { ClusterSettings } from './cluster-settings.ts'
+import type { InstanceSettings } from './instance-settings.ts'
+
+/** The authority for new instances (`CertificateAuthorities.resolve`). */
+const DEFAULT_AUTHORITY = 'default'
+/** The backup window; the maintenance window is an hour later. */
+const NIGHT_HOUR = 3
+const MAINTENANCE_WINDOW = `sun:0${NIGHT_HOUR + 1}:00-sun:0${NIGHT_HOUR + 1}:30`
+
+const GIB = 1 << 30
+/** On a host with less memory, several engines and six storage nodes need small instances. */
+const SMALL_HOST_BYTES = 16 * GIB
+
+export const defaultInstanceClass = (): string => (totalmem() < SMALL_HOST_BYTES ? 'db.t4g.micro' : 'db.t4g.small')
+
+export const defaultClusterSettings = (cluster: ClusterEngine, port: number): ClusterSettings => ({
+  parameterGroup: defaultGroupName(parameterFamily(cluster)),
+  subnetGroup: DEFAULT_SUBNET_GROUP,
+  securityGroups: [],
+  port,
+  backupRetentionDays: 1,
+  backupWindow: `0${NIGHT_HOUR}:00-0${NIGHT_HOUR}:30`,
+  maintenanceWindow: MAINTENANCE_WINDOW,
+  deletionProtection: false,
+  copyTagsToSnapshot: false,
+  iamAuthentication: false,
+  logExports: [],
+  storageType: 'aurora',
+  autoMinorVersionUpgrade: false,
+  lifecycleSupport: 'open-source-rds-extended-support',
+  caIdentifier: DEFAULT_AUTHORITY,
+})
+
+export const defaultInstanceSettings = (cluster: ClusterEngine): InstanceSettings => ({
+  instanceClass: defaultInstanceClass(),
+  parameterGroup: defaultGroupName(parameterFamily(cluster)),
+  promotionTier: 1,
+  maintenanceWindow: MAINTENANCE_WINDOW,
+  autoMinorVersionUpgrade: false,
+  publiclyAccessible: false,
+  copyTagsToSnapshot: false,
+  caIdentifier: DEFAULT_AUTHORITY,
+  monitoringIntervalSeconds: 0,
+})
