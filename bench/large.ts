@@ -1,9 +1,9 @@
 /** Scans, bulk writes and DDL with tables larger than the buffers, on the six-copy volume and on ext4. */
 import { chownSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { homeAt } from '../src/host/home.ts'
-import { openHostChanges } from '../src/host/host-change-kinds.ts'
-import { LargePages } from '../src/host/large-pages.ts'
+import { homeAt } from '../src/host/home/home.ts'
+import { openHostChanges } from '../src/host/machine/host-change-kinds.ts'
+import { LargePages } from '../src/host/machine/large-pages.ts'
 import { engineAccount } from '../src/system/account.ts'
 import { whenWeEnd } from '../test/child-processes.ts'
 import { whyNoMount } from '../test/fuse-mounts.ts'

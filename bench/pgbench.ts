@@ -1,7 +1,7 @@
 /** PostgreSQL on the volume, compared with the same binaries on ext4, in memory, and with two synchronous standbys */
-import { homeAt } from '../src/host/home.ts'
-import { openHostChanges } from '../src/host/host-change-kinds.ts'
-import { LargePages } from '../src/host/large-pages.ts'
+import { homeAt } from '../src/host/home/home.ts'
+import { openHostChanges } from '../src/host/machine/host-change-kinds.ts'
+import { LargePages } from '../src/host/machine/large-pages.ts'
 import { whenWeEnd } from '../test/child-processes.ts'
 import { whyNoMount } from '../test/fuse-mounts.ts'
 import { life } from './pgbench/life.ts'

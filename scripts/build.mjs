@@ -6,7 +6,7 @@ import { basename, join } from 'node:path'
 
 const root = join(import.meta.dirname, '..')
 const dist = join(root, 'dist')
-const PARAMETER_LISTS = join('engine', 'parameter-lists')
+const PARAMETER_LISTS = join('engine', 'parameters', 'parameter-lists')
 
 if (process.env.npm_command !== 'ci') {
   rmSync(dist, { recursive: true, force: true })

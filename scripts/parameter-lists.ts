@@ -1,15 +1,15 @@
 /**
- * Writes the list of an engine version's parameters into `src/engine/parameter-lists`. Installs the engine in the home if necessary.
+ * Writes the list of an engine version's parameters into `src/engine/parameters/parameter-lists`. Installs the engine in the home if necessary.
  *
  *   node_modules/.bin/node scripts/parameter-lists.ts HOME postgres|mysql VERSION
  */
 import { writeFileSync } from 'node:fs'
+import { serverVariables } from '../src/engine/mysql/catalog/variable-catalog.ts'
 import { installMysql } from '../src/engine/mysql/installation/installation.ts'
-import { serverVariables } from '../src/engine/mysql/parameters/variable-catalog.ts'
-import { parameterListFile, parameterListText } from '../src/engine/parameter-lists.ts'
+import { parameterListFile, parameterListText } from '../src/engine/parameters/parameter-lists.ts'
 import { installPostgres } from '../src/engine/postgres/installation/binaries.ts'
 import { engineParameters } from '../src/engine/postgres/parameters/parameter-catalog.ts'
-import { selectVersion } from '../src/engine/postgres/versions.ts'
+import { selectVersion } from '../src/engine/postgres/versions/versions.ts'
 import { engineAccount } from '../src/system/account.ts'
 
 /** Defaults that name files, or the machine on which the list is written. */

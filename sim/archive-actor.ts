@@ -6,21 +6,21 @@
 import { findChains, findExpired, lastPoint } from '../src/backup/archive/archive-objects.ts'
 import { replayLog } from '../src/backup/archive/archive-restore.ts'
 import { VolumeArchive } from '../src/backup/archive/volume-archive.ts'
-import { Repository, type SealedObject } from '../src/backup/repository.ts'
-import { RepositoryOwner } from '../src/backup/repository-owner.ts'
+import { Repository, type SealedObject } from '../src/backup/repository/repository.ts'
+import { RepositoryOwner } from '../src/backup/repository/repository-owner.ts'
 import {
   decodeChunk,
   decodeIndex,
   parseSnapshotContents,
   type SnapshotContents,
-} from '../src/backup/snapshot-contents.ts'
-import { StoreError } from '../src/backup/store-error.ts'
+} from '../src/backup/snapshots/snapshot-contents.ts'
+import { StoreError } from '../src/backup/stores/store-error.ts'
 import { deleteUnusedContent } from '../src/backup/unused-content.ts'
 import { VolumeArchiving } from '../src/jobs/archives/volume-archiving.ts'
 import { type ArchiveState, storeWantedBase } from '../src/jobs/archives/wanted-base.ts'
 import type { ArchiveRecord } from '../src/jobs/snapshots/archive-records.ts'
 import { lsn, type VolumeId, volumeName } from '../src/protocol/lsn.ts'
-import type { Change } from '../src/volume/writing/change.ts'
+import type { Change } from '../src/volume/records/change.ts'
 import { type BackupFaults, CALM_STORE, SIM_SEAL, SimBackupStore } from './backup-store.ts'
 import { checkRead } from './checks.ts'
 import type { SimClient } from './client.ts'

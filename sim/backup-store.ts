@@ -4,9 +4,9 @@
  */
 import { createHash } from 'node:crypto'
 import { crc32 } from 'node:zlib'
-import type { Seal } from '../src/backup/object-seal.ts'
-import type { ObjectStore } from '../src/backup/object-store.ts'
-import { StoreError } from '../src/backup/store-error.ts'
+import type { Seal } from '../src/backup/repository/object-seal.ts'
+import type { ObjectStore } from '../src/backup/stores/object-store.ts'
+import { StoreError } from '../src/backup/stores/store-error.ts'
 import type { SimClient } from './client.ts'
 import type { Random } from './random.ts'
 

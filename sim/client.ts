@@ -6,7 +6,7 @@
 import { Membership } from '../src/volume/fleet/membership.ts'
 import { NodeClient } from '../src/volume/nodes/node-client.ts'
 import { BlockReader } from '../src/volume/reading/block-reader.ts'
-import type { VolumeDependencies } from '../src/volume/volume-dependencies.ts'
+import type { VolumeDependencies } from '../src/volume/reading/volume-dependencies.ts'
 import { Volumes } from '../src/volume/volumes.ts'
 import { ProcessClock } from './clock.ts'
 import { type CrashMoment, Effects, SimCrash } from './effects.ts'

@@ -8,7 +8,7 @@ import { writeCopyCount } from '../src/volume/fleet/copy-count.ts'
 import { FleetHealth } from '../src/volume/fleet/fleet-health.ts'
 import { registerNode } from '../src/volume/fleet/fleet-nodes.ts'
 import type { GroupId } from '../src/volume/fleet/membership.ts'
-import { nodeKey } from '../src/volume/registry.ts'
+import { nodeKey } from '../src/volume/registry/registry.ts'
 import type { SimClient } from './client.ts'
 import type { Simulation } from './simulation.ts'
 

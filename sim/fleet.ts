@@ -1,10 +1,10 @@
 /** The storage nodes of a run: their disks, and their processes, which are restarted after a crash. */
 import { VolumeError } from '../src/protocol/errors.ts'
 import { type Lsn, nodeId, type VolumeId } from '../src/protocol/lsn.ts'
+import { DEFAULT_NODE_OPTIONS } from '../src/storage/context/node-options.ts'
 import { NO_KEYS } from '../src/storage/encryption/volume-keys.ts'
 import type { BlockRanges } from '../src/storage/layers/block-ranges.ts'
 import type { SegmentIdentity } from '../src/storage/layers/layer-file.ts'
-import { DEFAULT_NODE_OPTIONS } from '../src/storage/node/node-options.ts'
 import { createStorageNode, StorageNode } from '../src/storage/node/storage-node.ts'
 import type { Segment } from '../src/storage/segment/segment.ts'
 import type { FleetNode } from '../src/volume/fleet/placement.ts'

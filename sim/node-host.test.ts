@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { nodeId } from '../src/protocol/lsn.ts'
-import type { CreateNode } from '../src/storage/node/node-port.ts'
+import type { CreateNode } from '../src/storage/context/node-port.ts'
 import { SimDisk, SSD_COSTS } from './disk.ts'
 import { Effects, SimCrash } from './effects.ts'
 import { EventQueue } from './events.ts'

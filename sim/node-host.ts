@@ -3,7 +3,7 @@
  * batches of messages with a commit after each, background work while there are no messages, and ticks. The node's
  * process can crash and start again; its disk remains.
  */
-import type { CreateNode, NodeConfig, NodePort } from '../src/storage/node/node-port.ts'
+import type { CreateNode, NodeConfig, NodePort } from '../src/storage/context/node-port.ts'
 import { ProcessClock } from './clock.ts'
 import type { SimDisk } from './disk.ts'
 import { type CrashMoment, Effects, SimCrash } from './effects.ts'

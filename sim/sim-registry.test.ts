@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { type Registry, update } from '../src/volume/registry.ts'
+import { type Registry, update } from '../src/volume/registry/registry.ts'
 import { drainPromises } from './determinism.ts'
 import { EventQueue } from './events.ts'
 import { Random } from './random.ts'

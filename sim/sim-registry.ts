@@ -3,7 +3,7 @@
  * unavailable. A run has one store of cells, and one client for each process.
  */
 import { VolumeError } from '../src/protocol/errors.ts'
-import type { Cell, Registry } from '../src/volume/registry.ts'
+import type { Cell, Registry } from '../src/volume/registry/registry.ts'
 import type { EventQueue } from './events.ts'
 import type { Random } from './random.ts'
 import type { Trace } from './trace.ts'

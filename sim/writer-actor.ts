@@ -4,7 +4,7 @@
  */
 import { VolumeError } from '../src/protocol/errors.ts'
 import { blockNumber, type Lsn, type VolumeId, volumeName } from '../src/protocol/lsn.ts'
-import type { Change } from '../src/volume/writing/change.ts'
+import type { Change } from '../src/volume/records/change.ts'
 import type { VolumeWriter } from '../src/volume/writing/writer.ts'
 import type { SimClient } from './client.ts'
 import { type Timeline, Violation, type VolumeModel } from './oracle.ts'

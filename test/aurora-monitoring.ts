@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import type pg from 'pg'
 import type { Configuration } from '../src/engine/postgres/parameters/configuration.ts'
-import { AuroraSurface } from '../src/engine/postgres/sql/aurora-surface.ts'
+import { AuroraSurface } from '../src/engine/postgres/surface/aurora-surface.ts'
 import { installed, PostgresInstance } from './postgres-instance.ts'
 import { until } from './waiting.ts'
 

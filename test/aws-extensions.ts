@@ -8,8 +8,8 @@ import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { gzipSync } from 'node:zlib'
 import type pg from 'pg'
+import { TRANSFER_FOLDER } from '../src/engine/interface/sql-request.ts'
 import { RequestMailbox } from '../src/engine/postgres/sql/aurora-requests.ts'
-import { TRANSFER_FOLDER } from '../src/engine/sql-request.ts'
 import { accessKeys } from '../src/records/accounts/account.ts'
 import {
   addAssociatedRole,

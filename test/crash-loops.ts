@@ -13,7 +13,7 @@
 import { parseArgs } from 'node:util'
 import { Random } from '../sim/random.ts'
 import { engineNamed } from '../src/engine/engines.ts'
-import { attachHistory } from '../src/instance/history-files.ts'
+import { attachHistory } from '../src/instance/files/history-files.ts'
 import { type CrashedCluster, LoadedCluster } from './loaded-cluster.ts'
 import { MysqlLoadedCluster } from './mysql-loaded-cluster.ts'
 import { crash, VICTIMS, type Victim } from './region-crashes.ts'

@@ -7,7 +7,7 @@ import { createDecipheriv, hkdfSync } from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
-import type { ActivityEvent } from '../src/engine/activity-log.ts'
+import type { ActivityEvent } from '../src/engine/interface/activity-log.ts'
 
 const TAG_BYTES = 16
 

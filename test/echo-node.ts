@@ -8,9 +8,9 @@
  *   FAIL      text: throws a broken invariant for 'Invariant', otherwise an ordinary error
  */
 import { VolumeError } from '../src/protocol/errors.ts'
+import type { CreateNode, NodeConfig, NodeDependencies, NodePort } from '../src/storage/context/node-port.ts'
 import { alignedBuffer, DISK_ALIGNMENT } from '../src/storage/disk/aligned.ts'
 import type { Disk, DiskFile } from '../src/storage/disk/disk.ts'
-import type { CreateNode, NodeConfig, NodeDependencies, NodePort } from '../src/storage/node/node-port.ts'
 
 export const Echo = { ECHO: 1, ECHOED: 2, RELAY: 3, WORK: 4, STATE: 5, FLOOD: 6, FAIL: 7 } as const
 

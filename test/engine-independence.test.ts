@@ -1,6 +1,6 @@
 /**
  * Only `src/engine/postgres` depends on PostgreSQL: its names, files, WAL, parameters and client programs. All other code
- * works with any engine that implements `src/engine/engine.ts`. Comments and tests may use PostgreSQL as an example.
+ * works with any engine that implements `src/engine/interface/engine.ts`. Comments and tests may use PostgreSQL as an example.
  */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'

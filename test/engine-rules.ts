@@ -1,5 +1,5 @@
 /** Rules of an imaginary engine: pages in `tables`, and a log in `log`. */
-import type { FileRules } from '../src/engine/file-rules.ts'
+import type { FileRules } from '../src/engine/interface/file-rules.ts'
 
 export const PAGE_BYTES = 8192
 

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { createServer, type Socket } from 'node:net'
 import { createSecureContext, TLSSocket } from 'node:tls'
 import { bindResponse, ResultCode, startTlsResponse } from '../src/api/rds-db/ldap-message.ts'
-import { LOGIN_SERVER_HOST } from '../src/engine/login-server-address.ts'
+import { LOGIN_SERVER_HOST } from '../src/engine/logins/login-server-address.ts'
 import { type Certified, createAuthority, issueServer } from '../src/system/certificates.ts'
 import { TESTS_ALL } from './cases.ts'
 

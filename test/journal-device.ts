@@ -4,9 +4,9 @@
  */
 import { closeSync, ftruncateSync, openSync, readFileSync, writeSync } from 'node:fs'
 import { crc32 } from 'node:zlib'
-import type { BlockDevice, Change } from '../src/filesystem/block-device.ts'
 import { MemoryDevice } from '../src/filesystem/devices/memory-device.ts'
-import type { Eventual } from '../src/filesystem/eventual.ts'
+import type { BlockDevice, Change } from '../src/filesystem/interface/block-device.ts'
+import type { Eventual } from '../src/filesystem/interface/eventual.ts'
 import type { BlockNumber, Lsn } from '../src/protocol/lsn.ts'
 
 /** The header of an entry: the length of the body and its checksum. */

@@ -7,8 +7,8 @@
  */
 import { Random } from '../sim/random.ts'
 import { blockNumber } from '../src/protocol/lsn.ts'
+import type { Change } from '../src/volume/records/change.ts'
 import type { VolumeGeometry } from '../src/volume/volumes.ts'
-import type { Change } from '../src/volume/writing/change.ts'
 
 /** Three groups, so that most mini-transactions change several. */
 export const LEDGER_GEOMETRY: VolumeGeometry = { blockBytes: 4096, blocksPerGroup: 64 }

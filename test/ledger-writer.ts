@@ -11,7 +11,7 @@
 import { writeSync } from 'node:fs'
 import { VolumeError } from '../src/protocol/errors.ts'
 import { blockNumber, parseVolumeName } from '../src/protocol/lsn.ts'
-import { SqliteRegistry } from '../src/volume/sqlite-registry.ts'
+import { SqliteRegistry } from '../src/volume/registry/sqlite-registry.ts'
 import { openFleet } from '../src/volume/tcp-fleet.ts'
 import type { VolumeWriter } from '../src/volume/writing/writer.ts'
 import { LEDGER_BLOCKS, LEDGER_GEOMETRY, LedgerImage } from './ledger-image.ts'

@@ -11,8 +11,8 @@
  */
 import { parseArgs } from 'node:util'
 import { Random } from '../sim/random.ts'
-import { homeAt } from '../src/host/home.ts'
-import { attachHistory } from '../src/instance/history-files.ts'
+import { homeAt } from '../src/host/home/home.ts'
+import { attachHistory } from '../src/instance/files/history-files.ts'
 import { type Lsn, lsn, parseVolumeName } from '../src/protocol/lsn.ts'
 import { isAnnulled, type Truncation } from '../src/protocol/truncation.ts'
 import { ask } from '../src/region/control-socket.ts'

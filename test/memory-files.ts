@@ -1,6 +1,6 @@
 /** A minimal file system in memory, for tests of the FUSE server. The memory of a growing file doubles in size. */
 import { copyContent } from '../src/filesystem/copy-content.ts'
-import type { Eventual } from '../src/filesystem/eventual.ts'
+import type { Eventual } from '../src/filesystem/interface/eventual.ts'
 import {
   type AllocateMode,
   type AttributeChange,
@@ -15,8 +15,8 @@ import {
   type RenameMode,
   type Statistics,
   type Timestamp,
-} from '../src/filesystem/file-operations.ts'
-import { FsError, type FsErrorCode } from '../src/filesystem/fs-error.ts'
+} from '../src/filesystem/interface/file-operations.ts'
+import { FsError, type FsErrorCode } from '../src/filesystem/interface/fs-error.ts'
 
 interface Node {
   readonly ino: Ino

@@ -1,6 +1,6 @@
 /** A backup store in memory, with the failures of real ones. */
-import type { ObjectStore } from '../src/backup/object-store.ts'
-import { StoreError } from '../src/backup/store-error.ts'
+import type { ObjectStore } from '../src/backup/stores/object-store.ts'
+import { StoreError } from '../src/backup/stores/store-error.ts'
 
 export class MemoryStore implements ObjectStore {
   readonly location = 'memory'

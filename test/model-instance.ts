@@ -1,6 +1,6 @@
 /** A simulated instance of `cluster-model.ts`: its start, its reports and its faults. */
-import type { InstanceReport } from '../src/instance/instance-report.ts'
-import type { Address } from '../src/instance/settings-file.ts'
+import type { InstanceReport } from '../src/instance/messages/instance-report.ts'
+import type { Address } from '../src/instance/messages/settings-file.ts'
 import type { VolumeId } from '../src/protocol/lsn.ts'
 
 interface ModelInstanceOptions {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { globSync } from 'node:fs'
 import { describe, it } from 'node:test'
-import { importCycles } from './import-cycles.ts'
+import { folderCycles, importCycles } from './import-cycles.ts'
 import {
   coreProblems,
   importProblems,
@@ -43,6 +43,19 @@ describe('files do not import each other in a circle', () => {
   })
 })
 
+describe('folders do not import each other in a circle', () => {
+  it('src', () =>
+    assert.deepEqual(folderCycles(source.filter(({ path }) => !isTest(path) && !path.startsWith('src/api/'))), []))
+
+  it('is detected between subfolders, and between a subfolder and the files beside it', () => {
+    const file = (path: string, imported: string) => parseSource(`src/x/${path}`, `import { x } from '${imported}'`)
+    const down = [file('top.ts', './a/deep/one.ts'), file('a/deep/one.ts', '../../b/two.ts')]
+    assert.deepEqual(folderCycles(down), [])
+    assert.deepEqual(folderCycles([...down, file('b/three.ts', '../a/four.ts')]), [['src/x/a', 'src/x/b']])
+    assert.deepEqual(folderCycles([...down, file('a/four.ts', '../base.ts')]), [['src/x/*', 'src/x/a']])
+  })
+})
+
 describe('core code gets clock, randomness, disk and network as arguments', () => {
   it('src/protocol uses no clock, randomness, timer, promise or Node module except zlib and crypto', () => {
     assert.deepEqual(filesOf('protocol').flatMap(pureProblems), [])
@@ -66,7 +79,7 @@ describe('code that works in the folders of an engine follows no links', () => {
     /\b(?:(?:read|write|append|copy)File|create(?:Read|Write)Stream|(?:rm|cp|open|rename|truncate|chown|unlink))(?:Sync)?\b/
   /** These use installed programs, templates and lists, files of the supervisor, `/proc`, or check what they have opened. */
   const EXEMPT =
-    /installation|\/packages\/|\/(?:database-copy|named-pipe|versions|variable-catalog|mysql-server|extension-files|parameter-catalog|parameter-lists|tried-parameters|earlier-programs)\.ts$/
+    /installation|\/packages\/|\/(?:added-servers|server-records|database-copy|named-pipe|versions|variable-catalog|mysql-server|extension-files|parameter-catalog|parameter-lists|tried-parameters|earlier-programs)\.ts$/
 
   it('src/engine', () => {
     const importsOf = (code: string): string => code.match(/^import [^']*'node:fs(?:\/promises)?'/gm)?.join() ?? ''

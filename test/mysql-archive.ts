@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { installMysql } from '../src/engine/mysql/installation/installation.ts'
-import { selectVersion, serverRelease } from '../src/engine/mysql/versions.ts'
+import { selectVersion, serverRelease } from '../src/engine/mysql/versions/versions.ts'
 import { PrivatePrograms } from '../src/engine/packages/private-programs.ts'
 import { engineHome } from './postgres-instance.ts'
 

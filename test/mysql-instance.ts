@@ -4,12 +4,17 @@ import { chmod, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import type { DatabaseEngine, EngineEvents, EngineInstance, EngineLogin } from '../src/engine/database-engine.ts'
 import { engineNamed } from '../src/engine/engines.ts'
-import { generatePassword } from '../src/engine/generated-password.ts'
+import type {
+  DatabaseEngine,
+  EngineEvents,
+  EngineInstance,
+  EngineLogin,
+} from '../src/engine/interface/database-engine.ts'
+import { TRANSFER_FOLDER } from '../src/engine/interface/sql-request.ts'
+import { generatePassword } from '../src/engine/logins/generated-password.ts'
 import { MYSQL_PROXY } from '../src/engine/mysql/proxy/proxy-settings.ts'
 import { type Query, withSession } from '../src/engine/mysql/sql/session.ts'
-import { TRANSFER_FOLDER } from '../src/engine/sql-request.ts'
 import { engineAccount } from '../src/system/account.ts'
 import { createAuthority, issueServer } from '../src/system/certificates.ts'
 import { whenWeEnd } from './child-processes.ts'

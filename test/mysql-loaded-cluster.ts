@@ -2,10 +2,10 @@
 
 import { Random } from '../sim/random.ts'
 import { findVolume } from '../src/cli/find-volume.ts'
-import { homeAt } from '../src/host/home.ts'
+import { homeAt } from '../src/host/home/home.ts'
 import type { VolumeId } from '../src/protocol/lsn.ts'
 import { checkVolume } from '../src/volume/reading/volume-check.ts'
-import { SqliteRegistry } from '../src/volume/sqlite-registry.ts'
+import { SqliteRegistry } from '../src/volume/registry/sqlite-registry.ts'
 import { type Fleet, openFleet } from '../src/volume/tcp-fleet.ts'
 import { type CrashedCluster, copyProblems, NODE_SETTINGS } from './loaded-cluster.ts'
 import { checkPages, checkTables } from './mysql-checks.ts'

@@ -1,6 +1,7 @@
 /** Tests of MySQL install the server from packages of the distribution, once for all tests. */
-import { EngineError } from '../src/engine/engine-error.ts'
+
 import { engineNamed } from '../src/engine/engines.ts'
+import { EngineError } from '../src/engine/interface/engine-error.ts'
 import { engineHome } from './postgres-instance.ts'
 
 const mysql = engineNamed('mysql')

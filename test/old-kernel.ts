@@ -13,7 +13,7 @@ import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, 
 import { homedir, tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { enginesFolder } from '../src/engine/engines-folder.ts'
+import { enginesFolder } from '../src/engine/installation/engines-folder.ts'
 import { ensureTemplate } from '../src/engine/postgres/installation/template.ts'
 import { engineHome, installed } from './postgres-instance.ts'
 

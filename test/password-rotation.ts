@@ -16,7 +16,7 @@ import { GetSecretValueCommand, SecretsManagerClient } from '@aws-sdk/client-sec
 import pg from 'pg'
 import { readAccessKey } from '../src/cli/credentials.ts'
 import { engineNamed } from '../src/engine/engines.ts'
-import { homeAt } from '../src/host/home.ts'
+import { homeAt } from '../src/host/home/home.ts'
 import type { InstanceStatus } from '../src/region/region-status.ts'
 import { mysqlProblem } from './mysql-packages.ts'
 import { RegionHome } from './region-home.ts'

@@ -2,7 +2,6 @@
 
 import { chmod, mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { copyDatabase } from '../src/engine/database-copy.ts'
 import { PROCESS_FILE } from '../src/engine/mysql/files/data-directory.ts'
 import { socketFile } from '../src/engine/mysql/files/socket-file.ts'
 import { installMysql, type MysqlInstallation } from '../src/engine/mysql/installation/installation.ts'
@@ -12,7 +11,8 @@ import { optionFile, optionLine } from '../src/engine/mysql/parameters/configura
 import { serverSettings } from '../src/engine/mysql/parameters/settings.ts'
 import { MysqlServer } from '../src/engine/mysql/process/mysql-server.ts'
 import { type Query, withSession } from '../src/engine/mysql/sql/session.ts'
-import { selectVersion } from '../src/engine/mysql/versions.ts'
+import { selectVersion } from '../src/engine/mysql/versions/versions.ts'
+import { copyDatabase } from '../src/engine/process/database-copy.ts'
 import { engineAccount } from '../src/system/account.ts'
 import { makeOwnedFolder } from '../src/system/owned-files.ts'
 import { whenWeEnd } from './child-processes.ts'

@@ -1,8 +1,8 @@
 /** Uses a volume while it is being restored, and checks that its writers and readers always have the right content. */
 import assert from 'node:assert/strict'
-import type { Repository } from '../src/backup/repository.ts'
-import { RestoringView } from '../src/backup/restoring-view.ts'
-import { RestoringVolume } from '../src/backup/restoring-volume.ts'
+import type { Repository } from '../src/backup/repository/repository.ts'
+import { RestoringView } from '../src/backup/snapshots/restoring-view.ts'
+import { RestoringVolume } from '../src/backup/snapshots/restoring-volume.ts'
 import type { VolumeId } from '../src/protocol/lsn.ts'
 import type { Volumes } from '../src/volume/volumes.ts'
 import { hasCode, put, trim, valueIn } from './features/blocks.ts'

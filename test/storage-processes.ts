@@ -15,10 +15,10 @@ import type { Readable } from 'node:stream'
 import { fileURLToPath } from 'node:url'
 import { type CopyCount, copyRules } from '../src/protocol/group.ts'
 import { nodeId } from '../src/protocol/lsn.ts'
-import type { NodeOptions } from '../src/storage/node/node-options.ts'
+import type { NodeOptions } from '../src/storage/context/node-options.ts'
 import { writeCopyCount } from '../src/volume/fleet/copy-count.ts'
 import { registerNode } from '../src/volume/fleet/fleet-nodes.ts'
-import type { Registry } from '../src/volume/registry.ts'
+import type { Registry } from '../src/volume/registry/registry.ts'
 import { endWithUs } from './child-processes.ts'
 
 const PROGRAM = fileURLToPath(new URL('../src/storage/zone/zone-main.ts', import.meta.url))

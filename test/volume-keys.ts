@@ -1,6 +1,6 @@
 /** The data keys of the encrypted clusters in a home whose region does not run, for storage nodes that a test starts itself. */
 
-import type { Home } from '../src/host/home.ts'
+import type { Home } from '../src/host/home/home.ts'
 import { accountId, recordedRegion } from '../src/records/accounts/account.ts'
 import { ControlStore } from '../src/records/clusters/control-store.ts'
 import { RegionDataKeys } from '../src/services/keys/data-keys.ts'

@@ -1,8 +1,8 @@
 /** PostgreSQL's settings on a local disk: those of Borealis, except for the ones that depend on its storage. */
 
-import { engineSettings } from '../../src/engine/postgres/parameters/settings.ts'
-import type { Major } from '../../src/engine/postgres/versions.ts'
-import type { Setting } from '../../src/engine/setting.ts'
+import type { Setting } from '../../src/engine/parameters/setting.ts'
+import { engineSettings } from '../../src/engine/postgres/installation/settings.ts'
+import type { Major } from '../../src/engine/postgres/versions/versions.ts'
 
 /** Settings that are only safe or useful on Borealis's storage, with their values for a local disk. */
 const DEFAULTS: Readonly<Record<string, string>> = {

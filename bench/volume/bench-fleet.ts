@@ -2,7 +2,7 @@
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import type { NodeStatus } from '../../src/protocol/calls.ts'
-import { SqliteRegistry } from '../../src/volume/sqlite-registry.ts'
+import { SqliteRegistry } from '../../src/volume/registry/sqlite-registry.ts'
 import { type Fleet, openFleet } from '../../src/volume/tcp-fleet.ts'
 import type { Volumes } from '../../src/volume/volumes.ts'
 import { type StorageProcesses, startStorageProcesses } from '../../test/storage-processes.ts'

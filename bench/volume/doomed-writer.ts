@@ -6,7 +6,7 @@
  */
 import { writeSync } from 'node:fs'
 import { blockNumber, volumeId } from '../../src/protocol/lsn.ts'
-import { SqliteRegistry } from '../../src/volume/sqlite-registry.ts'
+import { SqliteRegistry } from '../../src/volume/registry/sqlite-registry.ts'
 import { openFleet } from '../../src/volume/tcp-fleet.ts'
 import { RANDOM } from './streaming.ts'
 import { BLOCK_BYTES, change } from './sync-load.ts'

@@ -19,7 +19,7 @@ const detaching = of('repair/detached-source.ts', 'test/features/history.test.ts
 const copy = of('repair/layer-copy.ts', 'test/features/damage.test.ts')
 const segment = of('segment/segment.ts', 'test/features/damage.test.ts')
 const repairs = of('repair/repairs.ts', 'test/features/damage.test.ts')
-const work = of('node/background-work.ts', 'test/features/damage.test.ts')
+const work = of('writing/background-work.ts', 'test/features/damage.test.ts')
 const damage = of('layers/layer-damage.ts', 'test/features/damage.test.ts')
 
 export const DAMAGE_MUTANTS: readonly Mutant[] = [

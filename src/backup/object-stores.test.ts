@@ -4,12 +4,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { S3_CREDENTIALS, S3_REGION, S3Server } from '../../test/s3-server.ts'
-import { FolderStore } from './folder-store.ts'
-import type { ObjectStore } from './object-store.ts'
+import { openStore } from './repository/store-location.ts'
 import { parseS3Location } from './s3/s3-location.ts'
 import { S3Store } from './s3/s3-store.ts'
-import { StoreError } from './store-error.ts'
-import { openStore } from './store-location.ts'
+import { FolderStore } from './stores/folder-store.ts'
+import type { ObjectStore } from './stores/object-store.ts'
+import { StoreError } from './stores/store-error.ts'
 
 const hasCode = (code: string) => (error: unknown) => error instanceof StoreError && error.code === code
 

@@ -2,10 +2,10 @@
 import { messageOf } from '../system/user-error.ts'
 import { type ArchivePoint, formatObjectName, parseObjectName } from './archive/archive-objects.ts'
 import { VolumeArchive } from './archive/volume-archive.ts'
-import { type ContentIds, listArchiveKeys, type Repository } from './repository.ts'
-import type { RepositoryOwner } from './repository-owner.ts'
-import { decodeIndex, type SnapshotContents } from './snapshot-contents.ts'
-import { StoreError } from './store-error.ts'
+import { type ContentIds, listArchiveKeys, type Repository } from './repository/repository.ts'
+import type { RepositoryOwner } from './repository/repository-owner.ts'
+import { decodeIndex, type SnapshotContents } from './snapshots/snapshot-contents.ts'
+import { StoreError } from './stores/store-error.ts'
 
 /** An object that names content: the manifest of a snapshot, or a base of an archive. */
 export type Manifest =

@@ -1,6 +1,6 @@
 /** `borealis account`: adds AWS accounts to the region, each of which sees only its own resources. */
 import { existsSync } from 'node:fs'
-import type { Home } from '../host/home.ts'
+import type { Home } from '../host/home/home.ts'
 import { accountId } from '../records/accounts/account.ts'
 import { memberAccounts } from '../records/accounts/member-accounts.ts'
 import { ControlStore } from '../records/clusters/control-store.ts'

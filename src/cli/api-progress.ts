@@ -1,7 +1,7 @@
 /** Waits for long-running operations of the API, and prints each change of status. */
 import { setTimeout as pause } from 'node:timers/promises'
 import type { DBCluster, DBClusterSnapshot, DBInstance, ExportTask, RDS } from '@aws-sdk/client-rds'
-import type { Home } from '../host/home.ts'
+import type { Home } from '../host/home/home.ts'
 import { ask } from '../region/control-socket.ts'
 import { UserError } from '../system/user-error.ts'
 import { print } from './print.ts'

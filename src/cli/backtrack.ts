@@ -1,6 +1,6 @@
 /** `borealis backtrack`: rewinds a cluster in place, or brings it forward again. */
 import { parseHistoryPoint, unixTimeHint } from '../cluster/volumes/history-point.ts'
-import type { Home } from '../host/home.ts'
+import type { Home } from '../host/home/home.ts'
 import { ask } from '../region/control-socket.ts'
 import { COMMAND } from './command-name.ts'
 import type { definition } from './definitions/backtrack.ts'

@@ -1,5 +1,5 @@
 /** `borealis certificate`: replaces the certificate authority that signs the certificates of instances. */
-import type { Home } from '../host/home.ts'
+import type { Home } from '../host/home/home.ts'
 import { ask } from '../region/control-socket.ts'
 import { KEY_TYPES } from '../system/certificates.ts'
 import { UsageError } from '../system/user-error.ts'

@@ -1,7 +1,8 @@
 /** How this machine reaches the writer of a cluster. */
-import type { EngineKind } from '../engine/engine.ts'
+
 import { engineNamed } from '../engine/engines.ts'
-import type { Home } from '../host/home.ts'
+import type { EngineKind } from '../engine/interface/engine.ts'
+import type { Home } from '../host/home/home.ts'
 import { ask } from '../region/control-socket.ts'
 import type { InstanceStatus } from '../region/region-status.ts'
 import { UserError } from '../system/user-error.ts'

@@ -1,5 +1,5 @@
 /** The list of commands. Definitions and handlers are loaded at their first use, so that commands start quickly. */
-import type { Home } from '../host/home.ts'
+import type { Home } from '../host/home/home.ts'
 import { UsageError } from '../system/user-error.ts'
 import type { definition as helpDefinition } from './definitions/help.ts'
 import { print } from './print.ts'

@@ -3,7 +3,7 @@
  * candidate, with its description after a tab, or the line `:path` if the shell is to complete a path.
  */
 import { setTimeout as pause } from 'node:timers/promises'
-import type { Home } from '../host/home.ts'
+import type { Home } from '../host/home/home.ts'
 import { ask } from '../region/control-socket.ts'
 import { loadSections } from './commands.ts'
 import { print } from './print.ts'

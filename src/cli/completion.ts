@@ -2,7 +2,7 @@
  * `borealis completion`: prints a script for a shell. The scripts know no command: at each completion they call
  * `borealis __complete WORD...` (`complete-word.ts`), so they stay valid after an update.
  */
-import type { Home } from '../host/home.ts'
+import type { Home } from '../host/home/home.ts'
 import { UsageError } from '../system/user-error.ts'
 import { type definition, SHELLS } from './definitions/completion.ts'
 import { print } from './print.ts'

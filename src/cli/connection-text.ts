@@ -1,7 +1,7 @@
 /** What `borealis up` prints when the region is up: how to connect to clusters and to the API. */
 
 import { engineNamed } from '../engine/engines.ts'
-import { homeAt } from '../host/home.ts'
+import { homeAt } from '../host/home/home.ts'
 import type { RegionStatus } from '../region/region-status.ts'
 import { COMMAND } from './command-name.ts'
 import { backupText, hostChangesText } from './status-text.ts'

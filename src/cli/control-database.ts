@@ -1,6 +1,6 @@
 /** Opens the control plane's database for a command, with its secrets. */
 
-import type { Home } from '../host/home.ts'
+import type { Home } from '../host/home/home.ts'
 import { ControlStore } from '../records/clusters/control-store.ts'
 import { areSecretsLocked, useSecretsKey } from '../records/sealing/secret-texts.ts'
 import { ask } from '../region/control-socket.ts'

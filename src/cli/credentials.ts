@@ -1,6 +1,6 @@
 /** `borealis credentials`: prints the access key of the local account, also while the region is not running. */
 import { existsSync } from 'node:fs'
-import type { Home } from '../host/home.ts'
+import type { Home } from '../host/home/home.ts'
 import { type AccessKey, accessKeys, accountId, credentialsText, recordedRegion } from '../records/accounts/account.ts'
 import { findMember, memberAccounts } from '../records/accounts/member-accounts.ts'
 import type { ControlStore } from '../records/clusters/control-store.ts'

@@ -1,8 +1,8 @@
 /** `borealis psql` and the like: starts an engine's command-line client, connected as the master user. */
 import { spawn } from 'node:child_process'
 import { constants } from 'node:os'
-import type { ClientProgram } from '../engine/engine.ts'
-import type { Home } from '../host/home.ts'
+import type { ClientProgram } from '../engine/interface/engine.ts'
+import type { Home } from '../host/home/home.ts'
 import { ask } from '../region/control-socket.ts'
 import { UsageError, UserError } from '../system/user-error.ts'
 import { findCluster, writerOf } from './cluster-writer.ts'

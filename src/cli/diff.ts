@@ -1,7 +1,7 @@
 /** `borealis diff`: shows which tables changed between two times. */
 import { parseHistoryPoint } from '../cluster/volumes/history-point.ts'
-import type { TableChange } from '../engine/table-changes.ts'
-import type { Home } from '../host/home.ts'
+import type { TableChange } from '../engine/interface/table-changes.ts'
+import type { Home } from '../host/home/home.ts'
 import { findCluster } from './cluster-writer.ts'
 import type { definition } from './definitions/diff.ts'
 import { print } from './print.ts'

@@ -1,7 +1,7 @@
 /** `borealis down`: stops the region, or the processes that a killed region left running. */
 import { existsSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
-import type { Home } from '../host/home.ts'
+import type { Home } from '../host/home/home.ts'
 import { ask, NotRunning } from '../region/control-socket.ts'
 import { identify, isAlive } from '../system/process-identity.ts'
 import { print } from './print.ts'
@@ -19,7 +19,7 @@ async function stopRegion(home: Home): Promise<void> {
 
 async function removeLeftovers(home: Home): Promise<void> {
   const [{ endLeftovers }, { lockHome }, { nameSettings, removePublishedNames }] = await Promise.all([
-    import('../host/leftovers.ts'),
+    import('../host/processes/leftovers.ts'),
     import('../region/home-lock.ts'),
     import('../region/region-names.ts'),
   ])

@@ -1,7 +1,7 @@
 /** `borealis export`: writes the tables of a cluster or a snapshot as Parquet files. */
 import { isAbsolute } from 'node:path'
 import type { RDS } from '@aws-sdk/client-rds'
-import type { Home } from '../host/home.ts'
+import type { Home } from '../host/home/home.ts'
 import { ask } from '../region/control-socket.ts'
 import { UserError } from '../system/user-error.ts'
 import { undefinedOnFault, waitForExport } from './api-progress.ts'

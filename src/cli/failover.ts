@@ -1,5 +1,5 @@
 /** `borealis failover`: promotes a reader to writer. */
-import type { Home } from '../host/home.ts'
+import type { Home } from '../host/home/home.ts'
 import { waitForClusterStatus } from './api-progress.ts'
 import type { definition } from './definitions/failover.ts'
 import { print } from './print.ts'

@@ -1,7 +1,7 @@
 /** `borealis fault`: injects faults to test how the cluster and its clients react. Each ends after a time. */
-import { CRASHES, type Crash } from '../engine/fault-request.ts'
-import { type Home, instanceSocket, zoneSocket } from '../host/home.ts'
-import type { InstanceCommand } from '../instance/instance-command.ts'
+import { CRASHES, type Crash } from '../engine/interface/fault-request.ts'
+import { type Home, instanceSocket, zoneSocket } from '../host/home/home.ts'
+import type { InstanceCommand } from '../instance/messages/instance-command.ts'
 import { ask } from '../region/control-socket.ts'
 import type { RegionStatus } from '../region/region-status.ts'
 import { DELAY_MS_MAX, FAULT_SECONDS_MAX, type NodeFault } from '../storage/zone/node-faults.ts'

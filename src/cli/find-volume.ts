@@ -1,7 +1,7 @@
 /** Finds the volume of a cluster, also while the region is not running. */
 import { existsSync } from 'node:fs'
 import type { HistorySource } from '../cluster/volumes/history-point.ts'
-import type { Home } from '../host/home.ts'
+import type { Home } from '../host/home/home.ts'
 import { parseVolumeName, type VolumeId } from '../protocol/lsn.ts'
 import { ControlStore } from '../records/clusters/control-store.ts'
 import { UserError } from '../system/user-error.ts'

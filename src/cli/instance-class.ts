@@ -1,4 +1,4 @@
-import { instanceClass } from '../instance/instance-classes.ts'
+import { instanceClass } from '../instance/resources/instance-classes.ts'
 import { UsageError } from '../system/user-error.ts'
 
 /** @param text such as `db.r6g.large` or `r6g.large` @throws UsageError */

@@ -1,6 +1,6 @@
 /** `borealis instance`: creates, modifies, reboots and deletes instances. */
 import type { RDS } from '@aws-sdk/client-rds'
-import type { Home } from '../host/home.ts'
+import type { Home } from '../host/home/home.ts'
 import { defaultInstanceClass } from '../records/settings/defaults.ts'
 import { ask } from '../region/control-socket.ts'
 import { findInstance, waitForInstanceDeletion, waitForInstances } from './api-progress.ts'

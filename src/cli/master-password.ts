@@ -1,6 +1,6 @@
 /** Reads the master user's password from the control plane's database, also while the region is not running. */
 import { existsSync } from 'node:fs'
-import type { Home } from '../host/home.ts'
+import type { Home } from '../host/home/home.ts'
 import { UserError } from '../system/user-error.ts'
 import { openControlDatabase } from './control-database.ts'
 

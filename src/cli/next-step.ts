@@ -1,5 +1,5 @@
 /** `borealis` without a command: says what to do next. */
-import { type Home, homeAt } from '../host/home.ts'
+import { type Home, homeAt } from '../host/home/home.ts'
 import { ask, NotRunning } from '../region/control-socket.ts'
 import { COMMAND } from './command-name.ts'
 import { print } from './print.ts'

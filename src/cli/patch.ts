@@ -1,6 +1,6 @@
 /** `borealis patch`: moves a running cluster to updated code. */
 import { existsSync } from 'node:fs'
-import type { Home } from '../host/home.ts'
+import type { Home } from '../host/home/home.ts'
 import { ask } from '../region/control-socket.ts'
 import { UserError } from '../system/user-error.ts'
 import type { definition } from './definitions/patch.ts'

@@ -3,7 +3,7 @@
  * only commands that call the API load it.
  */
 import type { DBClusterSnapshot, RDS } from '@aws-sdk/client-rds'
-import type { Home } from '../host/home.ts'
+import type { Home } from '../host/home/home.ts'
 import { ask, STOPPING } from '../region/control-socket.ts'
 import { messageOf, UserError } from '../system/user-error.ts'
 import { readAccessKey } from './credentials.ts'

@@ -1,6 +1,6 @@
 /** The recovery key for commands that read the backups of any region. */
 import { existsSync, readFileSync } from 'node:fs'
-import type { Home } from '../host/home.ts'
+import type { Home } from '../host/home/home.ts'
 import { recoveryKey } from '../jobs/snapshots/backup-stores.ts'
 import { UserError } from '../system/user-error.ts'
 import { decodeUserText } from '../system/user-text.ts'

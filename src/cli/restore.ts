@@ -1,8 +1,8 @@
 /** `borealis restore`: lists the backups in a store, and restores clusters, also in a region that has never seen them. */
-import { openStore } from '../backup/store-location.ts'
+import { openStore } from '../backup/repository/store-location.ts'
 import { parseTime } from '../cluster/volumes/history-time.ts'
 import { findEngine } from '../engine/engines.ts'
-import type { Home } from '../host/home.ts'
+import type { Home } from '../host/home/home.ts'
 import { listStoredArchives, type StoredArchive } from '../jobs/archives/stored-archives.ts'
 import { readStoredSnapshots, type StoredSnapshot } from '../jobs/snapshots/foreign-snapshots.ts'
 import type { SnapshotCluster } from '../jobs/snapshots/snapshot.ts'

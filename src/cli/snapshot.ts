@@ -1,9 +1,9 @@
 /** `borealis snapshot`: creates, lists, copies, checks, restores and deletes snapshots of clusters. */
 import { existsSync } from 'node:fs'
 import type { RDS } from '@aws-sdk/client-rds'
-import { openStore } from '../backup/store-location.ts'
+import { openStore } from '../backup/repository/store-location.ts'
 import { findEngine } from '../engine/engines.ts'
-import type { Home } from '../host/home.ts'
+import type { Home } from '../host/home/home.ts'
 import { recoveryKey } from '../jobs/snapshots/backup-stores.ts'
 import { readStoredSnapshots } from '../jobs/snapshots/foreign-snapshots.ts'
 import { defaultInstanceClass } from '../records/settings/defaults.ts'

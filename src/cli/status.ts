@@ -1,5 +1,5 @@
 /** `borealis status`: shows clusters, instances, storage nodes and endpoints. */
-import type { Home } from '../host/home.ts'
+import type { Home } from '../host/home/home.ts'
 import { ask } from '../region/control-socket.ts'
 import type { definition } from './definitions/status.ts'
 import { print } from './print.ts'

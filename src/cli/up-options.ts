@@ -1,6 +1,6 @@
 /** What `borealis up` was asked to start, in the foreground or in the background. */
 import type { SocketAddress } from '../gateway/socket-address.ts'
-import type { Home } from '../host/home.ts'
+import type { Home } from '../host/home/home.ts'
 import type { CopyCount } from '../protocol/group.ts'
 
 export interface UpOptions {

@@ -1,11 +1,11 @@
 /** `borealis up`: checks the arguments. Only the process that runs the region loads its modules. */
 
-import { offerAddedServers } from '../engine/added-servers.ts'
-import type { EngineKind } from '../engine/engine.ts'
 import { ENGINES, engineNamed } from '../engine/engines.ts'
-import type { Home } from '../host/home.ts'
+import { offerAddedServers } from '../engine/interface/added-servers.ts'
+import type { EngineKind } from '../engine/interface/engine.ts'
+import type { Home } from '../host/home/home.ts'
 import { checkExportFolder, configuredExportFolders, EXPORT_FOLDERS } from '../jobs/exports/export-folders.ts'
-import { nodeOptionsFrom } from '../storage/node/node-options.ts'
+import { nodeOptionsFrom } from '../storage/context/node-options.ts'
 import { UsageError } from '../system/user-error.ts'
 import { parseCopies, parseListenAddress, parseReaders } from './arguments.ts'
 import type { definition } from './definitions/up.ts'

@@ -1,5 +1,5 @@
 /** `borealis volume`: commands for the storage volumes and their nodes. */
-import type { Home } from '../host/home.ts'
+import type { Home } from '../host/home/home.ts'
 import type { definition } from './definitions/volume.ts'
 import { print } from './print.ts'
 import type { Inputs } from './usage/definition.ts'

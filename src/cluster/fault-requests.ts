@@ -2,8 +2,8 @@
  * Injects faults that SQL has requested (`aurora_inject_...`) and that only the region can cause: those of readers and of
  * storage. A request is part of the instance's reports until it is answered, so it arrives repeatedly and is handled once.
  */
-import type { FaultRequest, RequestedFault } from '../engine/fault-request.ts'
-import type { InstanceCommand } from '../instance/instance-command.ts'
+import type { FaultRequest, RequestedFault } from '../engine/interface/fault-request.ts'
+import type { InstanceCommand } from '../instance/messages/instance-command.ts'
 import type { NodeFault } from '../storage/zone/node-faults.ts'
 import { messageOf, UserError } from '../system/user-error.ts'
 import type { Observation } from './decisions/availability.ts'

@@ -1,7 +1,7 @@
 /** Records lag, volume size and engine activity at regular intervals, as metrics of CloudWatch. */
 import { availableParallelism } from 'node:os'
-import type { EngineActivity, EngineMetric, MetricUnit } from '../engine/engine-activity.ts'
-import { instanceClass } from '../instance/instance-classes.ts'
+import type { EngineActivity, EngineMetric, MetricUnit } from '../engine/interface/engine-activity.ts'
+import { instanceClass } from '../instance/resources/instance-classes.ts'
 import type { Cluster, Descriptions, Instance } from '../records/clusters/descriptions.ts'
 import { DAY_MS, type MetricHistory } from '../services/metrics/metric-history.ts'
 import type { ChangeRecords, StorageReport } from './decisions/storage-space.ts'

@@ -8,7 +8,7 @@ import {
   reportOf,
   seenInstance,
 } from '../../test/cluster-records.ts'
-import type { SeenInstance } from '../host/seen-instance.ts'
+import type { SeenInstance } from '../host/interface/seen-instance.ts'
 import type { ClusterRecord, InstanceRecord } from '../records/clusters/cluster-records.ts'
 import {
   clusterStatus,

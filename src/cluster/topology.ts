@@ -3,10 +3,10 @@
  * to find the writer.
  */
 
-import type { ClusterMember } from '../engine/database-engine.ts'
-import { TOPOLOGY_MS, topologyText } from '../engine/topology-file.ts'
+import type { ClusterMember } from '../engine/interface/database-engine.ts'
+import { TOPOLOGY_MS, topologyText } from '../engine/process/topology-file.ts'
 import { type EndpointNamespace, endpointName } from '../gateway/endpoint-name.ts'
-import type { InstanceHosts } from '../host/host-agent.ts'
+import type { InstanceHosts } from '../host/interface/host-agent.ts'
 import type { ClusterRecord, InstanceRecord } from '../records/clusters/cluster-records.ts'
 import type { Observation } from './decisions/availability.ts'
 import type { WatchedClusters } from './decisions/watched-clusters.ts'

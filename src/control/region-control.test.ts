@@ -9,7 +9,7 @@ import {
   reportOf,
   seenInstance,
 } from '../../test/cluster-records.ts'
-import type { SeenInstance } from '../host/seen-instance.ts'
+import type { SeenInstance } from '../host/interface/seen-instance.ts'
 import { ControlStore } from '../records/clusters/control-store.ts'
 import { RegionControl, type RegionControlOptions } from './region-control.ts'
 import { runScheduledMaintenance } from './scheduled-maintenance.ts'

@@ -12,10 +12,10 @@ import {
   describeInstance,
   instanceStatus,
 } from '../cluster/resource-descriptions.ts'
-import type { EngineKind } from '../engine/engine.ts'
 import { engineNamed } from '../engine/engines.ts'
+import type { EngineKind } from '../engine/interface/engine.ts'
 import type { EndpointNamespace } from '../gateway/endpoint-name.ts'
-import type { InstanceHosts } from '../host/host-agent.ts'
+import type { InstanceHosts } from '../host/interface/host-agent.ts'
 import type { ActivityStreams } from '../jobs/activity/activity-streams.ts'
 import { type RetainedBackup, retainedBackups } from '../jobs/archives/retained-backups.ts'
 import type { ClusterRecord, InstanceRecord } from '../records/clusters/cluster-records.ts'

@@ -1,6 +1,6 @@
 /** The list of supported database engines. Only this file imports from the folders of engines. */
-import type { EngineKind, EngineVersion } from './engine.ts'
-import { EngineError } from './engine-error.ts'
+import type { EngineKind, EngineVersion } from './interface/engine.ts'
+import { EngineError } from './interface/engine-error.ts'
 import { MYSQL } from './mysql/engine-kind.ts'
 import { POSTGRES } from './postgres/engine-kind.ts'
 

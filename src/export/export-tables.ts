@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto'
 import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { type CsvRows, type ExportTable, type TableReader, tableTarget } from '../engine/table-reader.ts'
+import { type CsvRows, type ExportTable, type TableReader, tableTarget } from '../engine/interface/table-reader.ts'
 import { UserError } from '../system/user-error.ts'
 import type { DuckDbConnection } from './duckdb.ts'
 import { exportInfo, tablesInfo } from './export-info.ts'

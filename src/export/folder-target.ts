@@ -6,7 +6,7 @@
 import { type FileHandle, open, rm, statfs, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { Readable } from 'node:stream'
-import { StoreError, type StoreErrorCode } from '../backup/store-error.ts'
+import { StoreError, type StoreErrorCode } from '../backup/stores/store-error.ts'
 import {
   type ConfinedPath,
   fromRoot,

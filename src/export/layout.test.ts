@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { ExportTable } from '../engine/table-reader.ts'
+import type { ExportTable } from '../engine/interface/table-reader.ts'
 import { exportedTypeText } from './export-info.ts'
 import { chooseTables, partPath, tableFolders } from './layout.ts'
 import { copyStatement } from './parquet-file.ts'

@@ -3,7 +3,7 @@
  * the database takes their place.
  */
 import { createHash } from 'node:crypto'
-import { type ExportTable, tableTarget } from '../engine/table-reader.ts'
+import { type ExportTable, tableTarget } from '../engine/interface/table-reader.ts'
 
 /** Together with the name of a file, paths must fit into the limits of file systems (255 bytes) and S3 (1024). */
 const NAME_BYTES_MAX = 200

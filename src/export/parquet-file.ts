@@ -7,7 +7,7 @@ import { execFile } from 'node:child_process'
 import { constants } from 'node:fs'
 import { type FileHandle, open } from 'node:fs/promises'
 import { promisify } from 'node:util'
-import type { CsvRows, ExportColumn, ExportType } from '../engine/table-reader.ts'
+import type { CsvRows, ExportColumn, ExportType } from '../engine/interface/table-reader.ts'
 import { messageOf, UserError } from '../system/user-error.ts'
 import type { DuckDbConnection } from './duckdb.ts'
 

@@ -7,7 +7,7 @@
 import { readFile, rm } from 'node:fs/promises'
 import { hasS3Code, type MultipartUpload, S3Connection, type S3Credentials } from '../backup/s3/s3-connection.ts'
 import type { S3Location } from '../backup/s3/s3-location.ts'
-import { StoreError } from '../backup/store-error.ts'
+import { StoreError } from '../backup/stores/store-error.ts'
 import type { ExportTarget } from './export-target.ts'
 
 /** An upload that remains only takes space, so it is not worth a long wait. */

@@ -1,6 +1,6 @@
 /** Copies a range by reading and writing it: from one file system to another, or where nothing better is possible. */
-import { andThen, type Eventual } from './eventual.ts'
-import { type FileOperations, type Ino, WRITE_BYTES_MAX } from './file-operations.ts'
+import { andThen, type Eventual } from './interface/eventual.ts'
+import { type FileOperations, type Ino, WRITE_BYTES_MAX } from './interface/file-operations.ts'
 
 export interface CopiedBytes {
   readonly source: Ino

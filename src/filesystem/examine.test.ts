@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { before, describe, it } from 'node:test'
 import type { BlockNumber } from '../protocol/lsn.ts'
 import { MemoryDevice } from './devices/memory-device.ts'
-import { type Ino, ROOT_INO, type Timestamp } from './file-operations.ts'
 import { FileSystem } from './file-system.ts'
+import { type Ino, ROOT_INO, type Timestamp } from './interface/file-operations.ts'
 import {
   EXTENT_BYTES,
   EXTENT_TABLE_CHUNK,

@@ -1,10 +1,10 @@
 /** A POSIX file system on a block device. `file-operations.ts` describes the operations, README.md the format in blocks. */
 
-import type { BlockDevice } from './block-device.ts'
 import type { BlockRun } from './content/file-blocks.ts'
 import { FileContent } from './content/file-content.ts'
 import { FileCopy } from './content/file-copy.ts'
-import { andThen, type Eventual } from './eventual.ts'
+import type { BlockDevice } from './interface/block-device.ts'
+import { andThen, type Eventual } from './interface/eventual.ts'
 import {
   type AllocateMode,
   type AttributeChange,
@@ -19,8 +19,8 @@ import {
   type RenameMode,
   type Statistics,
   type Timestamp,
-} from './file-operations.ts'
-import { FsError } from './fs-error.ts'
+} from './interface/file-operations.ts'
+import { FsError } from './interface/fs-error.ts'
 import { formatDevice, readMetadata } from './metadata/attach.ts'
 import { checkMetadata } from './metadata/check.ts'
 import type { Inode } from './metadata/inode.ts'

@@ -8,8 +8,8 @@ import { describe, it } from 'node:test'
 import { gunzipSync } from 'node:zlib'
 import type { BlockNumber } from '../protocol/lsn.ts'
 import { MemoryDevice } from './devices/memory-device.ts'
-import { FileType, ROOT_INO, type Timestamp } from './file-operations.ts'
 import { FileSystem } from './file-system.ts'
+import { FileType, ROOT_INO, type Timestamp } from './interface/file-operations.ts'
 import { readBytes } from './read-bytes.ts'
 
 const imageOf = (version: number): Buffer =>

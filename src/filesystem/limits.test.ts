@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { MemoryDevice } from './devices/memory-device.ts'
-import { FILE_BYTES_MAX, FileType, type Ino, LINKS_MAX, ROOT_INO, type Timestamp } from './file-operations.ts'
 import { FileSystem } from './file-system.ts'
+import { FILE_BYTES_MAX, FileType, type Ino, LINKS_MAX, ROOT_INO, type Timestamp } from './interface/file-operations.ts'
 import { describeTree } from './model/tree-model.ts'
 import { readBytes } from './read-bytes.ts'
 

@@ -3,11 +3,11 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { diff } from '../protocol/delta.ts'
 import { recordBytes } from '../protocol/record.ts'
-import type { Change } from './block-device.ts'
 import { MemoryDevice } from './devices/memory-device.ts'
-import type { Eventual } from './eventual.ts'
-import { type Ino, ROOT_INO, type Timestamp } from './file-operations.ts'
 import { FileSystem } from './file-system.ts'
+import type { Change } from './interface/block-device.ts'
+import type { Eventual } from './interface/eventual.ts'
+import { type Ino, ROOT_INO, type Timestamp } from './interface/file-operations.ts'
 
 let seconds = 1_700_000_000
 let nanoseconds = 0

@@ -1,14 +1,14 @@
 /** The directory tree: looks up, creates, links, renames and removes files. Each operation is one mini-transaction. */
 
 import type { FileRemoval } from './content/file-removal.ts'
-import { andThen, type Eventual } from './eventual.ts'
-import { type ByteName, FileType, LINKS_MAX, type Owner, type RenameMode } from './file-operations.ts'
-import { FsError } from './fs-error.ts'
+import { andThen, type Eventual } from './interface/eventual.ts'
+import { type ByteName, FileType, LINKS_MAX, type Owner, type RenameMode } from './interface/file-operations.ts'
+import { FsError } from './interface/fs-error.ts'
+import { checkName, checkTarget, isDots } from './interface/name-rules.ts'
 import { Directory, type Entry } from './metadata/directory.ts'
 import type { Inode } from './metadata/inode.ts'
 import type { Metadata } from './metadata/metadata.ts'
 import type { Transaction } from './metadata/transaction.ts'
-import { checkName, checkTarget, isDots } from './name-rules.ts'
 
 export interface NewFile {
   /** Type and permission bits. */

@@ -7,9 +7,11 @@
  * content in the main file system is hidden. Files cannot be linked or moved into or out of a scratch directory, and scratch
  * directories cannot be renamed (EXDEV).
  */
-import type { BlockDevice } from './block-device.ts'
+
 import { copyContent } from './copy-content.ts'
-import { andThen, type Eventual } from './eventual.ts'
+import { FileSystem } from './file-system.ts'
+import type { BlockDevice } from './interface/block-device.ts'
+import { andThen, type Eventual } from './interface/eventual.ts'
 import {
   type AllocateMode,
   type AttributeChange,
@@ -25,9 +27,8 @@ import {
   ROOT_INO,
   type Statistics,
   type Timestamp,
-} from './file-operations.ts'
-import { FileSystem } from './file-system.ts'
-import { FsError } from './fs-error.ts'
+} from './interface/file-operations.ts'
+import { FsError } from './interface/fs-error.ts'
 
 /** Added to the inode numbers of the scratch file system; those of the main file system are below 2^32. */
 const SCRATCH_INO = 2 ** 40

@@ -3,8 +3,8 @@
  * program. PostgreSQL 18 copies databases in this way, 1 MiB in each call (`file_copy_method`). The kernel does not support
  * FICLONE and FICLONERANGE for FUSE.
  */
-import type { Eventual } from '../filesystem/eventual.ts'
-import type { FileOperations } from '../filesystem/file-operations.ts'
+import type { Eventual } from '../filesystem/interface/eventual.ts'
+import type { FileOperations } from '../filesystem/interface/file-operations.ts'
 import type { PageWrites } from './page-writes.ts'
 import type { Request } from './request.ts'
 

@@ -1,5 +1,5 @@
 /** Mounts a file system at a path, serves it in this process, and unmounts it. */
-import type { FileOperations } from '../filesystem/file-operations.ts'
+import type { FileOperations } from '../filesystem/interface/file-operations.ts'
 import { type DeviceOptions, type EndReason, FuseDevice } from './real-device.ts'
 import { openAndMount, resolveMountPoint, unmount } from './real-mount.ts'
 import type { FuseServer } from './server.ts'

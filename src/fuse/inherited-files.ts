@@ -8,14 +8,14 @@
  * distinguishes releases of earlier handles.
  */
 
-import { andThen, type Eventual } from '../filesystem/eventual.ts'
+import { andThen, type Eventual } from '../filesystem/interface/eventual.ts'
 import {
   type Attributes,
   type ByteName,
   type FileOperations,
   FileType,
   type Ino,
-} from '../filesystem/file-operations.ts'
+} from '../filesystem/interface/file-operations.ts'
 
 export class InheritedFiles {
   readonly #files: FileOperations

@@ -1,6 +1,6 @@
 /** Requests that create, rename and remove names. */
 import { constants } from 'node:os'
-import { andThen, type Eventual } from '../filesystem/eventual.ts'
+import { andThen, type Eventual } from '../filesystem/interface/eventual.ts'
 import {
   type Attributes,
   type ByteName,
@@ -9,7 +9,7 @@ import {
   type Ino,
   type Owner,
   type RenameMode,
-} from '../filesystem/file-operations.ts'
+} from '../filesystem/interface/file-operations.ts'
 import type { FileOwners } from './file-owners.ts'
 import type { InheritedFiles } from './inherited-files.ts'
 import { S_ISGID, UNIQUE_RESEND_HIGH } from './kernel-abi.ts'

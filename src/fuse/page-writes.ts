@@ -13,8 +13,8 @@
  * Hot path: called once per write.
  */
 import { constants } from 'node:os'
-import type { FileOperations, Ino } from '../filesystem/file-operations.ts'
-import { FsError } from '../filesystem/fs-error.ts'
+import type { FileOperations, Ino } from '../filesystem/interface/file-operations.ts'
+import { FsError } from '../filesystem/interface/fs-error.ts'
 import { RequestRefused } from './request-values.ts'
 
 export interface WriteCounts {

@@ -7,7 +7,7 @@
  */
 import { closeSync } from 'node:fs'
 import { constants } from 'node:os'
-import type { FileOperations } from '../filesystem/file-operations.ts'
+import type { FileOperations } from '../filesystem/interface/file-operations.ts'
 import { errno, errorName, libc, NativeBytes } from '../system/libc.ts'
 import { ReadableWatch } from '../system/readable-watch.ts'
 import { RECEIVE_BYTES, REPLY_BYTES } from './init.ts'

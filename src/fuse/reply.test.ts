@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { expectedAnswer, message, plainBytes, recordedRequest } from '../../test/fuse-messages.ts'
-import { type Attributes, FileType, ino } from '../filesystem/file-operations.ts'
+import { type Attributes, FileType, ino } from '../filesystem/interface/file-operations.ts'
 import { negotiate } from './init.ts'
 import { Opcode, OpenReplyFlag } from './kernel-abi.ts'
 import { entriesMax, Reply } from './reply.ts'

@@ -3,7 +3,13 @@
  *
  * Hot path: `data` and `written` answer nearly every request of a database. They only set a few words.
  */
-import type { Attributes, ByteName, DirectoryEntry, Statistics, Timestamp } from '../filesystem/file-operations.ts'
+import type {
+  Attributes,
+  ByteName,
+  DirectoryEntry,
+  Statistics,
+  Timestamp,
+} from '../filesystem/interface/file-operations.ts'
 import { type FileOwners, SAME_OWNERS } from './file-owners.ts'
 import {
   ATTR_OUT_BYTES,

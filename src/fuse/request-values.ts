@@ -1,6 +1,6 @@
 /** Translates flags of requests to values of `FileOperations`. */
 import { constants } from 'node:os'
-import type { AllocateMode, AttributeChange, RenameMode } from '../filesystem/file-operations.ts'
+import type { AllocateMode, AttributeChange, RenameMode } from '../filesystem/interface/file-operations.ts'
 import { type FileOwners, SAME_OWNERS } from './file-owners.ts'
 import { Fallocate, Rename, SetAttr } from './kernel-abi.ts'
 import type { Request } from './request.ts'

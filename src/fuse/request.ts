@@ -5,7 +5,7 @@
  * Hot path: there is one object per receive buffer, which is reused for each request, and only names create new objects.
  * 64-bit fields become JavaScript numbers, which are exact up to 2^53: larger values exceed all limits of a file system.
  */
-import type { ByteName, Ino, Timestamp } from '../filesystem/file-operations.ts'
+import type { ByteName, Ino, Timestamp } from '../filesystem/interface/file-operations.ts'
 import { BATCH_FORGET_ENTRY_BYTES, IN_HEADER_BYTES, Opcode, OpenFlag, WRITE_DATA_AT } from './kernel-abi.ts'
 
 const TWO_32 = 2 ** 32

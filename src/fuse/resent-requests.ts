@@ -4,9 +4,9 @@
  * times can be repeated without this.
  */
 
-import { type Eventual, orElse } from '../filesystem/eventual.ts'
-import type { Attributes, ByteName, FileOperations, Ino } from '../filesystem/file-operations.ts'
-import { FsError } from '../filesystem/fs-error.ts'
+import { type Eventual, orElse } from '../filesystem/interface/eventual.ts'
+import type { Attributes, ByteName, FileOperations, Ino } from '../filesystem/interface/file-operations.ts'
+import { FsError } from '../filesystem/interface/fs-error.ts'
 
 const isCode = (error: unknown, code: 'ENOENT' | 'EEXIST'): boolean => error instanceof FsError && error.code === code
 

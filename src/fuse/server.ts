@@ -9,7 +9,7 @@
  * Measured with `npm run bench -- fuse`.
  */
 import { constants } from 'node:os'
-import { andThen, type Eventual } from '../filesystem/eventual.ts'
+import { andThen, type Eventual } from '../filesystem/interface/eventual.ts'
 import {
   type Attributes,
   type ByteName,
@@ -17,8 +17,8 @@ import {
   FileType,
   type Ino,
   type Statistics,
-} from '../filesystem/file-operations.ts'
-import { FsError } from '../filesystem/fs-error.ts'
+} from '../filesystem/interface/file-operations.ts'
+import { FsError } from '../filesystem/interface/fs-error.ts'
 import { copyRange } from './copy-requests.ts'
 import { type FileOwners, SAME_OWNERS } from './file-owners.ts'
 import { InheritedFiles } from './inherited-files.ts'

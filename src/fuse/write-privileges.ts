@@ -5,8 +5,8 @@
  * Hot path: called for every write of an engine, so files without these bits are cached.
  */
 
-import { andThen, type Eventual } from '../filesystem/eventual.ts'
-import type { Attributes, FileOperations, Ino } from '../filesystem/file-operations.ts'
+import { andThen, type Eventual } from '../filesystem/interface/eventual.ts'
+import type { Attributes, FileOperations, Ino } from '../filesystem/interface/file-operations.ts'
 import { S_ISGID, S_ISUID, S_IXGRP } from './kernel-abi.ts'
 
 /** The cache is cleared when it is full; an engine uses a few thousand files at a time. */

@@ -3,7 +3,7 @@
 import type { Stats } from 'node:fs'
 import { basename } from 'node:path'
 import { below, errorCode, listNames, openFile, statEntry } from '../system/confined-files.ts'
-import type { HostLogFile } from './host-agent.ts'
+import type { HostLogFile } from './interface/host-agent.ts'
 
 /** A new file may get the inode of a deleted one. */
 const fileId = ({ ino, birthtimeMs }: Stats): string => `${ino}-${birthtimeMs}`

@@ -6,9 +6,9 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import type { Readable, Writable } from 'node:stream'
 import type { ExportedTable, ExportOrder, ExportReport, ExportResult } from '../export/export-order.ts'
-import { runFolder } from '../instance/instance-folder.ts'
+import { runFolder } from '../instance/resources/instance-folder.ts'
 import { openLog } from '../system/process-log.ts'
-import { type Home, instanceFolder, logFile } from './home.ts'
+import { type Home, instanceFolder, logFile } from './home/home.ts'
 
 const PROGRAM = join(import.meta.dirname, '..', 'export', 'export-main.ts')
 

@@ -7,10 +7,10 @@ import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { until } from '../../test/waiting.ts'
 import { isAlive } from '../system/process-identity.ts'
-import { isFree } from './addresses.ts'
 import { GatewayProcess } from './gateway-process.ts'
-import { createHome, homeAt } from './home.ts'
-import { type ListedProcess, ProcessList } from './process-list.ts'
+import { isFree } from './home/addresses.ts'
+import { createHome, homeAt } from './home/home.ts'
+import { type ListedProcess, ProcessList } from './processes/process-list.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'borealis-gateway-'))
 const home = homeAt(root)

@@ -2,10 +2,10 @@
 import { join } from 'node:path'
 import type { BalancedEndpointSettings, GatewayReport } from '../gateway/gateway-command.ts'
 import { isAlive } from '../system/process-identity.ts'
-import { Daemon } from './daemon.ts'
-import { gatewaySocket, type Home, logFile } from './home.ts'
-import type { ListedProcess, ProcessList } from './process-list.ts'
-import { findListener } from './unlisted-process.ts'
+import { gatewaySocket, type Home, logFile } from './home/home.ts'
+import { Daemon } from './processes/daemon.ts'
+import type { ListedProcess, ProcessList } from './processes/process-list.ts'
+import { findListener } from './processes/unlisted-process.ts'
 
 const PROGRAM = join(import.meta.dirname, '..', 'gateway', 'gateway-main.ts')
 const NAME = 'gateway'

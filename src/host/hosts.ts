@@ -1,5 +1,5 @@
 /** The hosts of a region, each with the instances of some zones: the latest state of all of them, and requests to each. */
-import type { InstanceCommand } from '../instance/instance-command.ts'
+import type { InstanceCommand } from '../instance/messages/instance-command.ts'
 import { UserError } from '../system/user-error.ts'
 import type {
   HostAgent,
@@ -10,9 +10,9 @@ import type {
   StopMode,
   UpgradeOrder,
   ZoneStatus,
-} from './host-agent.ts'
-import type { SeenInstance } from './seen-instance.ts'
-import { hasChanged } from './seen-instance.ts'
+} from './interface/host-agent.ts'
+import type { SeenInstance } from './interface/seen-instance.ts'
+import { hasChanged } from './interface/seen-instance.ts'
 
 export interface HostsOptions {
   readonly byZone: ReadonlyMap<string, HostAgent>

@@ -10,9 +10,9 @@ import { endWithUs } from '../../test/child-processes.ts'
 import { reportOf } from '../../test/cluster-records.ts'
 import { serveControl } from '../system/control-socket.ts'
 import { identify, isAlive, type ProcessIdentity } from '../system/process-identity.ts'
-import { createHome, homeAt, instanceFolder, instanceSocket } from './home.ts'
+import { createHome, homeAt, instanceFolder, instanceSocket } from './home/home.ts'
 import { InstanceProcesses } from './instance-processes.ts'
-import { ProcessList } from './process-list.ts'
+import { ProcessList } from './processes/process-list.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'borealis-host-'))
 const home = homeAt(root)

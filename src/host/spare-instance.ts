@@ -1,6 +1,6 @@
 /**
  * The spare instance of this host: a process with its programs loaded that waits to become an instance
- * (`src/instance/spare.ts`). The next start takes it instead of loading the programs, which is most of the time that a
+ * (`src/instance/supervisor/spare.ts`). The next start takes it instead of loading the programs, which is most of the time that a
  * failover needs before the volume is open. A spare that was not taken ends with the region. Without one, instances are
  * started in the ordinary way.
  */
@@ -8,7 +8,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
-import type { SpareAssignment } from '../instance/spare.ts'
+import type { SpareAssignment } from '../instance/supervisor/spare.ts'
 import { openLog } from '../system/process-log.ts'
 
 /** After a start, the instance has the machine to itself until it is available, or until the longer time is over. */

@@ -8,7 +8,7 @@
  */
 import { writeLogLine } from '../system/log-line.ts'
 import { messageOf } from '../system/user-error.ts'
-import { type RegistryServer, serveRegistry } from '../volume/real-registry-server.ts'
+import { type RegistryServer, serveRegistry } from '../volume/registry/real-registry-server.ts'
 
 const [registry = '', socket = ''] = process.argv.splice(2, 2)
 
@@ -18,7 +18,7 @@ const OPEN_AFTER_MS = 2000
 let server: RegistryServer | undefined
 try {
   server = await serveRegistry(socket, async () => {
-    const { SqliteRegistry } = await import('../volume/sqlite-registry.ts')
+    const { SqliteRegistry } = await import('../volume/registry/sqlite-registry.ts')
     return SqliteRegistry.open(registry)
   })
   setTimeout(() => void server?.open(), OPEN_AFTER_MS).unref()

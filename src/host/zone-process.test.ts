@@ -9,9 +9,9 @@ import { after, before, describe, it } from 'node:test'
 import { endWithUs } from '../../test/child-processes.ts'
 import { until } from '../../test/waiting.ts'
 import { askZone } from '../storage/zone/real-zone-client.ts'
-import { createHome, homeAt, zoneSocket } from './home.ts'
-import type { ZoneStatus } from './host-agent.ts'
-import { ProcessList } from './process-list.ts'
+import { createHome, homeAt, zoneSocket } from './home/home.ts'
+import type { ZoneStatus } from './interface/host-agent.ts'
+import { ProcessList } from './processes/process-list.ts'
 import { ZoneProcess } from './zone-process.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'borealis-zone-'))

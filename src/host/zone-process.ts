@@ -6,12 +6,12 @@ import type { NodeFault } from '../storage/zone/node-faults.ts'
 import { askZone } from '../storage/zone/real-zone-client.ts'
 import { isAlive } from '../system/process-identity.ts'
 import { messageOf } from '../system/user-error.ts'
-import { NODE_HOST } from './addresses.ts'
-import { type Home, logFile, registrySocket, zoneSocket } from './home.ts'
-import type { ZoneOrder, ZoneStatus } from './host-agent.ts'
-import type { ListedProcess, ProcessList } from './process-list.ts'
-import { SupervisedProcess } from './supervised-process.ts'
-import { findListener } from './unlisted-process.ts'
+import { NODE_HOST } from './home/addresses.ts'
+import { type Home, logFile, registrySocket, zoneSocket } from './home/home.ts'
+import type { ZoneOrder, ZoneStatus } from './interface/host-agent.ts'
+import type { ListedProcess, ProcessList } from './processes/process-list.ts'
+import { SupervisedProcess } from './processes/supervised-process.ts'
+import { findListener } from './processes/unlisted-process.ts'
 
 const PROGRAM = join(import.meta.dirname, 'zone-process-main.ts')
 const STOP_MS_MAX = 10_000

@@ -20,12 +20,12 @@ import { parseLine, serveControl } from '../system/control-socket.ts'
 import { libc } from '../system/libc.ts'
 import { writeLogLine } from '../system/log-line.ts'
 import { messageOf, UsageError } from '../system/user-error.ts'
-import { parseCommand } from './instance-command.ts'
-import type { InstanceReport } from './instance-report.ts'
-import { serverCommand } from './server-command.ts'
-import { STATUS_FENCED } from './server-report.ts'
-import { type InstanceSettingsFile, readSettings } from './settings-file.ts'
-import { waitAsSpare } from './spare.ts'
+import { parseCommand } from './messages/instance-command.ts'
+import type { InstanceReport } from './messages/instance-report.ts'
+import { serverCommand } from './messages/server-command.ts'
+import { STATUS_FENCED } from './messages/server-report.ts'
+import { type InstanceSettingsFile, readSettings } from './messages/settings-file.ts'
+import { waitAsSpare } from './supervisor/spare.ts'
 
 /** If stopping takes longer than this, something hangs, and the process ends anyway. */
 const STOP_MS_MAX = 90_000
@@ -80,7 +80,7 @@ function serveParent(onCommand: (raw: unknown) => void, stop: () => void): (repo
 
 async function run({ settings, server }: Assignment): Promise<number> {
   // Not loaded before, as the file server's programs take longer.
-  const { Instance } = await import('./instance.ts')
+  const { Instance } = await import('./supervisor/instance.ts')
   let sendReport: (report: InstanceReport) => void = () => {}
   const instance = new Instance(settings, (report) => sendReport(report), logError, server)
   const stop = (handsOver = false): void => {

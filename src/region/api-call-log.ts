@@ -1,5 +1,5 @@
 /** The log of API calls (`api/call-log.ts`) in the home. If it cannot be written, requests continue, and the region's log says so. */
-import { type Home, logFile } from '../host/home.ts'
+import { type Home, logFile } from '../host/home/home.ts'
 import { RotatedLog } from '../system/rotated-log.ts'
 import { messageOf } from '../system/user-error.ts'
 

@@ -5,7 +5,7 @@ import { createServer, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, describe, it } from 'node:test'
-import { createHome, homeAt } from '../host/home.ts'
+import { createHome, homeAt } from '../host/home/home.ts'
 import { connectLocally } from '../system/local-stream.ts'
 import { ask, type Handlers, NotRunning, serveCommands } from './control-socket.ts'
 

@@ -6,7 +6,7 @@
 import { rmSync } from 'node:fs'
 import { createServer, type Server, type Socket } from 'node:net'
 import { createInterface } from 'node:readline'
-import type { Home } from '../host/home.ts'
+import type { Home } from '../host/home/home.ts'
 import type { ExportPermit } from '../jobs/exports/export-folders.ts'
 import type { ForeignPlace } from '../jobs/snapshots/snapshot-records.ts'
 import type { CopyCount } from '../protocol/group.ts'

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { nodeId } from '../protocol/lsn.ts'
 import { registerNode } from '../volume/fleet/fleet-nodes.ts'
-import { MemoryRegistry } from '../volume/memory-registry.ts'
+import { MemoryRegistry } from '../volume/registry/memory-registry.ts'
 import { chooseCopies } from './copies.ts'
 
 const NODE = { node: nodeId('a1'), incarnation: 'disk', zone: 'a', address: 'a1', state: 'ready' } as const

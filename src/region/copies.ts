@@ -2,7 +2,7 @@
 import type { CopyCount } from '../protocol/group.ts'
 import { readCopyCount, writeCopyCount } from '../volume/fleet/copy-count.ts'
 import { listNodes } from '../volume/fleet/fleet-nodes.ts'
-import type { Registry } from '../volume/registry.ts'
+import type { Registry } from '../volume/registry/registry.ts'
 
 /**
  * The number that a region starts with.

@@ -1,7 +1,7 @@
 /** A home has at most one region: it holds a lock, which ends with its process. */
 
-import type { Home } from '../host/home.ts'
-import { endIncompatibleProcesses } from '../host/incompatible-processes.ts'
+import type { Home } from '../host/home/home.ts'
+import { endIncompatibleProcesses } from '../host/processes/incompatible-processes.ts'
 import { type FolderLock, lockFolder } from '../system/folder-lock.ts'
 import { SystemError } from '../system/system-error.ts'
 import { UserError } from '../system/user-error.ts'

@@ -1,6 +1,6 @@
 /** The certificate of the server that verifies tokens of IAM. */
 import { X509Certificate } from 'node:crypto'
-import { LOGIN_SERVER_HOST } from '../engine/login-server-address.ts'
+import { LOGIN_SERVER_HOST } from '../engine/logins/login-server-address.ts'
 import type { Authority } from '../services/certificates/authority.ts'
 import type { Certified } from '../system/certificates.ts'
 

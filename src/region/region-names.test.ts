@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { endpointName, namespaceProblem } from '../gateway/endpoint-name.ts'
 import { UserError } from '../system/user-error.ts'
-import { MemoryRegistry } from '../volume/memory-registry.ts'
+import { MemoryRegistry } from '../volume/registry/memory-registry.ts'
 import { nameSettings, regionIdentity } from './region-names.ts'
 
 const DOMAIN = 'rds.borealis.internal'

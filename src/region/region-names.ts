@@ -6,12 +6,12 @@ import { type EndpointNamespace, namespaceProblem } from '../gateway/endpoint-na
 import { writeHostsFile } from '../gateway/hosts-file.ts'
 import { PublishedNames } from '../gateway/published-names.ts'
 import type { SocketAddress } from '../gateway/socket-address.ts'
-import type { Home } from '../host/home.ts'
+import type { Home } from '../host/home/home.ts'
 import { VolumeError } from '../protocol/errors.ts'
 import { configuredRegion, DEFAULT_REGION } from '../records/names/region-name.ts'
 import { UserError } from '../system/user-error.ts'
-import { type Registry, update } from '../volume/registry.ts'
-import { SqliteRegistry } from '../volume/sqlite-registry.ts'
+import { type Registry, update } from '../volume/registry/registry.ts'
+import { SqliteRegistry } from '../volume/registry/sqlite-registry.ts'
 
 const IDENTITY = 'region/identity'
 const FORMAT = 1

@@ -5,7 +5,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { createResourceTables } from '../control/database/resource-tables.ts'
 import { rewriteDatabase, unlockSecrets } from '../control/database/secrets-key.ts'
-import type { Home } from '../host/home.ts'
+import type { Home } from '../host/home/home.ts'
 import { accountId, recordRegion } from '../records/accounts/account.ts'
 import type { ControlStore } from '../records/clusters/control-store.ts'
 import { KeyError } from '../records/sealing/key-error.ts'

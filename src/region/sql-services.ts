@@ -1,9 +1,9 @@
 /** Connects the instances of this machine to the services that their SQL functions use (`../cluster/services`). */
 import { join } from 'node:path'
-import { TRANSFER_FOLDER } from '../engine/sql-request.ts'
-import { type Home, instanceFolder } from '../host/home.ts'
+import { TRANSFER_FOLDER } from '../engine/interface/sql-request.ts'
+import { type Home, instanceFolder } from '../host/home/home.ts'
 import type { Hosts } from '../host/hosts.ts'
-import { runFolder } from '../instance/instance-folder.ts'
+import { runFolder } from '../instance/resources/instance-folder.ts'
 import type { ControlStore } from '../records/clusters/control-store.ts'
 import { configuredBuckets } from '../services/engine-calls/bucket-list.ts'
 import { type Caller, ServiceCalls } from '../services/engine-calls/service-calls.ts'

@@ -4,11 +4,11 @@
  * last of three zones starts after it.
  */
 import { setTimeout as pause } from 'node:timers/promises'
-import type { HostAgent, ZoneNode, ZoneOrder, ZoneStatus } from '../host/host-agent.ts'
+import type { HostAgent, ZoneNode, ZoneOrder, ZoneStatus } from '../host/interface/host-agent.ts'
 import { nodeId } from '../protocol/lsn.ts'
 import type { NodeFault } from '../storage/zone/node-faults.ts'
 import { listNodes, registerNode } from '../volume/fleet/fleet-nodes.ts'
-import type { Registry } from '../volume/registry.ts'
+import type { Registry } from '../volume/registry/registry.ts'
 import { type StorageLayout, ZONES } from './storage-layout.ts'
 
 const START_MS_MAX = 5000

@@ -1,6 +1,6 @@
 /** Restores a cluster from a backup of any region, with nothing but the backup store and its recovery key. */
 import { VolumeArchive } from '../backup/archive/volume-archive.ts'
-import type { Repository } from '../backup/repository.ts'
+import type { Repository } from '../backup/repository/repository.ts'
 import { engineNamed } from '../engine/engines.ts'
 import { describeArchived } from '../jobs/archives/stored-archives.ts'
 import { restoreSettings } from '../jobs/snapshots/restored-settings.ts'

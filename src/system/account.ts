@@ -1,7 +1,7 @@
 /**
  * The operating system user that an engine runs as. Database servers refuse to run as root. When Borealis is started by an
  * ordinary user, they run as that user. When it is started by root, each cluster's engines have a numeric user id of their
- * own (`src/host/engine-accounts.ts`), which needs no entry in /etc/passwd, so nothing on the machine is changed. Only
+ * own (`src/host/machine/engine-accounts.ts`), which needs no entry in /etc/passwd, so nothing on the machine is changed. Only
  * `initdb` and a single-user server need a user with a name (`namedAccount`).
  */
 import { chmod, chown, readFile, realpath, stat } from 'node:fs/promises'
@@ -14,7 +14,7 @@ export interface Account {
 
 /**
  * The user id that an engine's files have within volumes, on every machine: the file server translates it to the engine's
- * own id (`src/instance/engine-owners.ts`). Engines that belong to no cluster, such as those of tests, run with this id.
+ * own id (`src/instance/files/engine-owners.ts`). Engines that belong to no cluster, such as those of tests, run with this id.
  */
 export const STORED_ENGINE_ID = 65_525
 

@@ -3,9 +3,9 @@
  * It ends with this process.
  */
 import { setTimeout as pause } from 'node:timers/promises'
-import type { DatabaseEngine, EngineEvents, EngineInstance } from '../engine/database-engine.ts'
-import type { EngineKind } from '../engine/engine.ts'
-import { CrashBudget } from '../instance/crash-budget.ts'
+import type { DatabaseEngine, EngineEvents, EngineInstance } from '../engine/interface/database-engine.ts'
+import type { EngineKind } from '../engine/interface/engine.ts'
+import { CrashBudget } from '../instance/supervisor/crash-budget.ts'
 import { messageOf, UserError } from '../system/user-error.ts'
 import { whileSuspended } from './suspended-engine.ts'
 

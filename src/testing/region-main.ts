@@ -3,7 +3,7 @@
  * when that ends, the region is stopped and its data deleted, whatever has ended the test.
  */
 import { createInterface } from 'node:readline'
-import { reapOrphans } from '../host/orphans.ts'
+import { reapOrphans } from '../host/processes/orphans.ts'
 import { messageOf, UserError } from '../system/user-error.ts'
 import type { Message, Operations, Request } from './messages.ts'
 import { removeAbandonedHomes } from './temporary-home.ts'

@@ -2,8 +2,8 @@
 import { chmodSync, existsSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type Home, homeAt } from '../host/home.ts'
-import { endLeftovers } from '../host/leftovers.ts'
+import { type Home, homeAt } from '../host/home/home.ts'
+import { endLeftovers } from '../host/processes/leftovers.ts'
 import { lockHome } from '../region/home-lock.ts'
 
 const PREFIX = 'borealis-test-'

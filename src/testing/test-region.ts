@@ -1,7 +1,7 @@
 /** The clusters of one test process, in a temporary home. Their data is worth nothing when the tests have ended. */
 import { Forwarder } from '../gateway/forwarder.ts'
-import { createHome, type Home } from '../host/home.ts'
-import { type MountingCommand, mountingCommand } from '../host/mount-check.ts'
+import { createHome, type Home } from '../host/home/home.ts'
+import { type MountingCommand, mountingCommand } from '../host/home/mount-check.ts'
 import { UserError } from '../system/user-error.ts'
 import { FolderClusters } from './folder-clusters.ts'
 import type { ClusterStorage, RegionOptions, StartedCluster } from './messages.ts'

@@ -3,13 +3,13 @@
  * cluster that continues from there is on a branch: branches copy no data.
  */
 
-import type { EngineKind, EngineVersion } from '../engine/engine.ts'
 import { DEFAULT_ENGINE, engineNamed } from '../engine/engines.ts'
-import { generatePassword } from '../engine/generated-password.ts'
+import type { EngineKind, EngineVersion } from '../engine/interface/engine.ts'
+import { generatePassword } from '../engine/logins/generated-password.ts'
 import type { SocketAddress } from '../gateway/socket-address.ts'
-import { type Home, instanceFolder } from '../host/home.ts'
-import type { MountingCommand } from '../host/mount-check.ts'
-import { runFolder } from '../instance/instance-folder.ts'
+import { type Home, instanceFolder } from '../host/home/home.ts'
+import type { MountingCommand } from '../host/home/mount-check.ts'
+import { runFolder } from '../instance/resources/instance-folder.ts'
 import type { BranchPoint } from '../records/clusters/cluster-records.ts'
 import type { ClusterSpec } from '../records/clusters/descriptions.ts'
 import { defaultClusterSettings, defaultInstanceSettings } from '../records/settings/defaults.ts'

@@ -6,7 +6,7 @@ import { after, before, describe, it, mock } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
 import { type EchoThread, startEcho } from '../../test/echo-thread.ts'
 import { nodeId } from '../protocol/lsn.ts'
-import { MemoryRegistry } from './memory-registry.ts'
+import { MemoryRegistry } from './registry/memory-registry.ts'
 import { type Fleet, openFleet } from './tcp-fleet.ts'
 
 describe('a fleet', () => {

@@ -12,8 +12,8 @@ import type { Clock } from './nodes/clock.ts'
 import { NodeClient } from './nodes/node-client.ts'
 import { SocketTransport } from './nodes/real-socket-transport.ts'
 import { BlockReader } from './reading/block-reader.ts'
-import type { Registry } from './registry.ts'
-import type { VolumeDependencies } from './volume-dependencies.ts'
+import type { VolumeDependencies } from './reading/volume-dependencies.ts'
+import type { Registry } from './registry/registry.ts'
 import { Volumes } from './volumes.ts'
 
 export interface Fleet {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { VolumeError } from '../../src/protocol/errors.ts'
 import { type BlockNumber, blockNumber, groupIndex, type Lsn } from '../../src/protocol/lsn.ts'
-import type { Change } from '../../src/volume/writing/change.ts'
+import type { Change } from '../../src/volume/records/change.ts'
 import type { VolumeWriter } from '../../src/volume/writing/writer.ts'
 import { type LocalClient, type LocalFleet, SMALL } from '../local-fleet.ts'
 

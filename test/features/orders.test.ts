@@ -6,7 +6,7 @@ import { blockNumber, groupIndex, type VolumeId } from '../../src/protocol/lsn.t
 import { proveOrder } from '../../src/storage/node/order-proof.ts'
 import { readGroup, readVolume } from '../../src/volume/records/registry-cells.ts'
 import { volumeState } from '../../src/volume/records/volume-record.ts'
-import { volumeKey } from '../../src/volume/registry.ts'
+import { volumeKey } from '../../src/volume/registry/registry.ts'
 import { LocalFleet, SMALL } from '../local-fleet.ts'
 
 const BLOCK = blockNumber(3)

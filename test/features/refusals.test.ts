@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { blockNumber, volumeId } from '../../src/protocol/lsn.ts'
-import type { Change } from '../../src/volume/writing/change.ts'
+import type { Change } from '../../src/volume/records/change.ts'
 import { LocalFleet, SMALL } from '../local-fleet.ts'
 import { filled, hasCode, openNew, put, trim, valueIn, valuesIn, writeDurably } from './blocks.ts'
 

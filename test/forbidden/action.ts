@@ -1,6 +1,6 @@
 /** The rows of the tables in this folder, which `test/processes/untimed/forbidden-actions.test.ts` tries in one region. */
 import assert from 'node:assert/strict'
-import type { EngineVersion } from '../../src/engine/engine.ts'
+import type { EngineVersion } from '../../src/engine/interface/engine.ts'
 import type { RegionHome } from '../region-home.ts'
 
 export interface Action<Actor> {

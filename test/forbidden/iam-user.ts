@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import type { AccessKey } from '@aws-sdk/client-iam'
 import { readAccessKey } from '../../src/cli/credentials.ts'
-import { homeAt } from '../../src/host/home.ts'
+import { homeAt } from '../../src/host/home/home.ts'
 import { AccountClients, type ServiceName } from '../account-fixture.ts'
 import { type Action, cannot, type Target } from './action.ts'
 

@@ -5,7 +5,7 @@
 import { closeSync, lstatSync, openSync, readdirSync, readSync, renameSync, writeFileSync } from 'node:fs'
 import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { makeTemporaryFolder, moveIntoPlace } from '../../src/engine/installation-folder.ts'
+import { makeTemporaryFolder, moveIntoPlace } from '../../src/engine/installation/installation-folder.ts'
 import { packageSource } from '../../src/engine/mysql/installation/installation.ts'
 import { PackageClient } from '../../src/engine/packages/package-client.ts'
 import { PrivatePrograms } from '../../src/engine/packages/private-programs.ts'

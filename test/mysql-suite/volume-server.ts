@@ -8,12 +8,12 @@
 import { mkdtempSync, openSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { FileRules } from '../../src/engine/file-rules.ts'
+import type { FileRules } from '../../src/engine/interface/file-rules.ts'
 import { MYSQL_FILES } from '../../src/engine/mysql/files/file-rules.ts'
 import { mountFiles } from '../../src/fuse/fuse-mount.ts'
-import { openWriter } from '../../src/instance/writer-files.ts'
+import { openWriter } from '../../src/instance/server/writer-files.ts'
 import { RealFile } from '../../src/storage/disk/real-file.ts'
-import { SqliteRegistry } from '../../src/volume/sqlite-registry.ts'
+import { SqliteRegistry } from '../../src/volume/registry/sqlite-registry.ts'
 import { openFleet } from '../../src/volume/tcp-fleet.ts'
 
 const CACHE_BYTES = 128 << 20

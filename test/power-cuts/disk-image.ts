@@ -9,8 +9,8 @@ import {
   ino,
   ROOT_INO,
   type Statistics,
-} from '../../src/filesystem/file-operations.ts'
-import { FsError } from '../../src/filesystem/fs-error.ts'
+} from '../../src/filesystem/interface/file-operations.ts'
+import { FsError } from '../../src/filesystem/interface/fs-error.ts'
 import { SECTOR_BYTES, type SectorFile } from './disk-recording.ts'
 
 export const IMAGE_NAME = 'disk'

@@ -3,7 +3,7 @@ import { mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, describe, it } from 'node:test'
-import { ROOT_INO } from '../../src/filesystem/file-operations.ts'
+import { ROOT_INO } from '../../src/filesystem/interface/file-operations.ts'
 import { DiskImage, IMAGE_NAME } from './disk-image.ts'
 import { DiskRecording, SECTOR_BYTES, SectorFile } from './disk-recording.ts'
 

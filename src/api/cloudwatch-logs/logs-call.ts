@@ -2,10 +2,10 @@
 
 import { tagsOf } from '../../records/resources/tags.ts'
 import type { LogGroupRecord, LogStore } from '../../services/logs/log-store.ts'
-import { ApiError } from '../api-error.ts'
-import { authorize, type ConditionKeys, taggedKeys } from '../authorization.ts'
-import type { Page } from '../pages.ts'
-import type { RequestContext } from '../service.ts'
+import { ApiError } from '../calls/api-error.ts'
+import { authorize, type ConditionKeys, taggedKeys } from '../calls/authorization.ts'
+import type { Page } from '../calls/pages.ts'
+import type { RequestContext } from '../calls/service.ts'
 
 export interface LogsCall {
   readonly logs: LogStore

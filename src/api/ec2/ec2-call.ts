@@ -9,10 +9,10 @@ import {
   newNetworkId,
 } from '../../records/network/network-resources.ts'
 import { replaceTags, type Tag, tagsOf } from '../../records/resources/tags.ts'
-import { type ApiError, invalidValue } from '../api-error.ts'
-import { authorize, type ConditionKeys, requestedTagKeys, taggedKeys } from '../authorization.ts'
+import { type ApiError, invalidValue } from '../calls/api-error.ts'
+import { authorize, type ConditionKeys, requestedTagKeys, taggedKeys } from '../calls/authorization.ts'
+import type { RequestContext } from '../calls/service.ts'
 import type { FormNode } from '../query/form.ts'
-import type { RequestContext } from '../service.ts'
 import { ec2Error, optionalValue, parseTags } from './ec2-input.ts'
 import { nodesOf, type Output, type Value } from './ec2-protocol.ts'
 

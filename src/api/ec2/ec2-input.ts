@@ -1,9 +1,9 @@
 /** Reads and checks the parameters of EC2's requests. */
 import { type AddressFamily, cidrProblem } from '../../records/network/address-ranges.ts'
 import type { Tag } from '../../records/resources/tags.ts'
-import { ApiError, invalidValue } from '../api-error.ts'
+import { ApiError, invalidValue } from '../calls/api-error.ts'
+import { tagProblem } from '../calls/tag-rules.ts'
 import { type FormNode, formValue } from '../query/form.ts'
-import { tagProblem } from '../tag-rules.ts'
 import { isNode } from './ec2-protocol.ts'
 
 export const PORT_MAX = 65_535

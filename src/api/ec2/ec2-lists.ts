@@ -2,8 +2,8 @@
 
 import type { NetworkKind, NetworkResources } from '../../records/network/network-resources.ts'
 import { matchesPattern, patternOf } from '../../services/iam/policy-matching.ts'
-import { invalidValue } from '../api-error.ts'
-import { pageByKey } from '../pages.ts'
+import { invalidValue } from '../calls/api-error.ts'
+import { pageByKey } from '../calls/pages.ts'
 import type { FormNode } from '../query/form.ts'
 import type { Ec2Call, Ec2Operation } from './ec2-call.ts'
 import { ec2Error, needInteger, needValue, optionalValue } from './ec2-input.ts'

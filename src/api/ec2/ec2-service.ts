@@ -1,8 +1,8 @@
 /** The operations of EC2 that infrastructure tools call for databases: VPCs and what belongs to them. */
-import { ApiError, malformed } from '../api-error.ts'
-import { respondForMissingService } from '../missing-service.ts'
+import { ApiError, malformed } from '../calls/api-error.ts'
+import type { HttpResponse, RequestContext, Service } from '../calls/service.ts'
 import { formValue, parseForm } from '../query/form.ts'
-import type { HttpResponse, RequestContext, Service } from '../service.ts'
+import { respondForMissingService } from '../query/missing-service.ts'
 import type { ReceivedRequest } from '../signature/verify.ts'
 import { Ec2Call } from './ec2-call.ts'
 import { ec2Error, flagOf } from './ec2-input.ts'

@@ -4,9 +4,9 @@ import type { Tag as IamTag } from '@aws-sdk/client-iam'
 import { type Tag, tagsOf } from '../../records/resources/tags.ts'
 import type { IdentityKind, IdentityRecord } from '../../services/iam/identity-records.ts'
 import type { CallerIdentity, IdentityService } from '../../services/iam/identity-service.ts'
-import { ApiError } from '../api-error.ts'
-import { pageByCount } from '../pages.ts'
-import { type TagProblem, tagProblem } from '../tag-rules.ts'
+import { ApiError } from '../calls/api-error.ts'
+import { pageByCount } from '../calls/pages.ts'
+import { type TagProblem, tagProblem } from '../calls/tag-rules.ts'
 
 export interface IamCall {
   readonly identities: IdentityService

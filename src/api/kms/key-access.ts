@@ -2,8 +2,15 @@
 import { storedPrincipal } from '../../services/iam/named-principals.ts'
 import { aliases, type GrantRecord, grantsOf, type KeyRecord } from '../../services/keys/key-records.ts'
 import type { EncryptionContext, KeyService } from '../../services/keys/key-service.ts'
-import { accessDenied, authorize, type ConditionKeys, foreignRefusal, ownerOfArn, refusalOf } from '../authorization.ts'
-import type { RequestContext } from '../service.ts'
+import {
+  accessDenied,
+  authorize,
+  type ConditionKeys,
+  foreignRefusal,
+  ownerOfArn,
+  refusalOf,
+} from '../calls/authorization.ts'
+import type { RequestContext } from '../calls/service.ts'
 
 export interface KeyUse {
   /** `Decrypt` */

@@ -2,9 +2,9 @@
 import { KeyError, type KeyErrorCode } from '../../records/sealing/key-error.ts'
 import type { KeyRecord } from '../../services/keys/key-records.ts'
 import type { KeyService } from '../../services/keys/key-service.ts'
-import { authorize } from '../authorization.ts'
-import { pageByKey } from '../pages.ts'
-import type { RequestContext } from '../service.ts'
+import { authorize } from '../calls/authorization.ts'
+import { pageByKey } from '../calls/pages.ts'
+import type { RequestContext } from '../calls/service.ts'
 import { authorizeKey, type KeyUse } from './key-access.ts'
 
 export interface KmsCall {

@@ -1,8 +1,8 @@
 /** The operations of KMS, with AWS's schemas. Loaded at the first request. */
 import * as client from '@aws-sdk/client-kms'
 import { KeyError } from '../../records/sealing/key-error.ts'
-import { ApiError } from '../api-error.ts'
-import { foreignRefusal } from '../authorization.ts'
+import { ApiError } from '../calls/api-error.ts'
+import { foreignRefusal } from '../calls/authorization.ts'
 import { exportedOperations } from '../query/exported-operations.ts'
 import { operationShapes } from '../query/shapes.ts'
 import type { JsonOperations } from '../rpc/json-service.ts'

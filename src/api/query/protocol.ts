@@ -1,7 +1,7 @@
 /** AWS's query protocol: requests are forms, responses are XML. */
-import { ApiError } from '../api-error.ts'
-import { withPlainPolicies } from '../policy-members.ts'
-import type { HttpResponse, RequestContext } from '../service.ts'
+import { ApiError } from '../calls/api-error.ts'
+import { withPlainPolicies } from '../calls/policy-members.ts'
+import type { HttpResponse, RequestContext } from '../calls/service.ts'
 import type { ReceivedRequest } from '../signature/verify.ts'
 import { type FormNode, formValue, parseForm } from './form.ts'
 import { parseInput } from './parse-input.ts'

@@ -1,5 +1,5 @@
 /** A service with the query protocol, whose operations and schemas are loaded at the first request. */
-import type { RequestContext, Service } from '../service.ts'
+import type { RequestContext, Service } from '../calls/service.ts'
 import { type QueryApi, respondToQuery, respondWithQueryError } from './protocol.ts'
 import type { OperationShape } from './shapes.ts'
 

@@ -6,7 +6,7 @@
  */
 import { createServer, type Server, type Socket } from 'node:net'
 import { createSecureContext, type SecureContext, TLSSocket } from 'node:tls'
-import { LOGIN_ANSWER_SECONDS_MAX, LOGIN_SERVER_HOST } from '../../engine/login-server-address.ts'
+import { LOGIN_ANSWER_SECONDS_MAX, LOGIN_SERVER_HOST } from '../../engine/logins/login-server-address.ts'
 import type { Certified } from '../../system/certificates.ts'
 import { messageOf } from '../../system/user-error.ts'
 import {

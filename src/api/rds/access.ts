@@ -1,9 +1,9 @@
 /** The resources and conditions of RDS operations, for the policies of users. */
 import { type ArnType, arnOf, parseArn } from '../../records/names/arn.ts'
 import { tagsOf } from '../../records/resources/tags.ts'
-import { authorize, type ConditionKeys, requestedTagKeys, taggedKeys } from '../authorization.ts'
+import { authorize, type ConditionKeys, requestedTagKeys, taggedKeys } from '../calls/authorization.ts'
+import type { RequestContext } from '../calls/service.ts'
 import { authorizeServiceKey } from '../kms/key-access.ts'
-import type { RequestContext } from '../service.ts'
 import { sharedSnapshot } from './operations/cluster-snapshots.ts'
 
 type Input = Readonly<Record<string, unknown>>

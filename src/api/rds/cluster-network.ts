@@ -4,7 +4,7 @@ import { Network } from '../../records/network/network.ts'
 import { vpcOfSubnets } from '../../records/resources/subnet-groups.ts'
 import type { ClusterSettings } from '../../records/settings/cluster-settings.ts'
 import { securityGroupIds, vpcOf } from '../../services/network/connection-rules.ts'
-import { invalidCombination, invalidValue } from '../api-error.ts'
+import { invalidCombination, invalidValue } from '../calls/api-error.ts'
 import type { Call } from './operation.ts'
 import { subnetGroupNamed } from './operations/subnet-groups.ts'
 

@@ -5,7 +5,7 @@ import type {
   ModifyDBClusterMessage,
 } from '@aws-sdk/client-rds'
 import type { ClusterSettings } from '../../records/settings/cluster-settings.ts'
-import { fault, invalidCombination, invalidValue } from '../api-error.ts'
+import { fault, invalidCombination, invalidValue } from '../calls/api-error.ts'
 import { numberWithin } from './identifiers.ts'
 import { versionPolicyFrom } from './version-policy.ts'
 import { parseBackupWindow, parseMaintenanceWindow } from './windows.ts'

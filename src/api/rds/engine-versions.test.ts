@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { POSTGRES } from '../../engine/postgres/engine-kind.ts'
-import { ApiError } from '../api-error.ts'
+import { ApiError } from '../calls/api-error.ts'
 import { parseUpgrade } from './engine-versions.ts'
 
 describe('the version in a request to change a cluster', () => {

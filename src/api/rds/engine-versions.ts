@@ -1,7 +1,8 @@
 /** Engines and their versions, as requests name them. */
-import type { EngineKind, EngineVersion } from '../../engine/engine.ts'
+
 import { ENGINES } from '../../engine/engines.ts'
-import { invalidCombination, invalidValue } from '../api-error.ts'
+import type { EngineKind, EngineVersion } from '../../engine/interface/engine.ts'
+import { invalidCombination, invalidValue } from '../calls/api-error.ts'
 
 export interface VersionOfEngine {
   readonly engine: EngineKind

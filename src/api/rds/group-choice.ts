@@ -2,7 +2,7 @@
 import type { ClusterEngine } from '../../records/resources/parameter-family.ts'
 import { defaultGroupName, type GroupKind, parameterGroup } from '../../records/resources/parameter-groups.ts'
 import { DEFAULT_SUBNET_GROUP, subnetGroup } from '../../records/resources/subnet-groups.ts'
-import { fault, invalidCombination } from '../api-error.ts'
+import { fault, invalidCombination } from '../calls/api-error.ts'
 import { families } from './engine-versions.ts'
 import type { Call } from './operation.ts'
 import { defaultOptionGroup } from './operations/option-groups.ts'

@@ -2,7 +2,7 @@
 
 import { engineNamed } from '../../engine/engines.ts'
 import type { ClusterSettings } from '../../records/settings/cluster-settings.ts'
-import { invalidCombination } from '../api-error.ts'
+import { invalidCombination } from '../calls/api-error.ts'
 
 /** @returns only what the request contains @throws ApiError for a release that cannot verify tokens */
 export function iamAuthenticationFrom(

@@ -1,6 +1,6 @@
 /** Checks names and passwords, with AWS's error messages. */
-import type { EngineKind } from '../../engine/engine.ts'
-import { invalidValue } from '../api-error.ts'
+import type { EngineKind } from '../../engine/interface/engine.ts'
+import { invalidValue } from '../calls/api-error.ts'
 
 const RULE =
   'Identifiers must begin with a letter; must contain only ASCII letters, digits, and hyphens; and must not end with a hyphen or contain two consecutive hyphens.'

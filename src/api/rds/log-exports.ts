@@ -3,7 +3,7 @@ import type { CloudwatchLogsExportConfiguration } from '@aws-sdk/client-rds'
 import { engineNamed } from '../../engine/engines.ts'
 import type { Cluster } from '../../records/clusters/descriptions.ts'
 import { exportableLogs } from '../../services/logs/log-exports.ts'
-import { invalidCombination } from '../api-error.ts'
+import { invalidCombination } from '../calls/api-error.ts'
 
 type ClusterEngine = Pick<Cluster, 'engine' | 'engineVersion'>
 

@@ -4,7 +4,7 @@ import type { Cluster } from '../../records/clusters/descriptions.ts'
 import type { ManagedSpec } from '../../services/secrets/managed-passwords.ts'
 import { SecretError } from '../../services/secrets/secret-error.ts'
 import type { SecretRecord } from '../../services/secrets/secret-records.ts'
-import { fault, invalidCombination } from '../api-error.ts'
+import { fault, invalidCombination } from '../calls/api-error.ts'
 import type { Call } from './operation.ts'
 
 async function withSecrets<T>(work: () => Promise<T>): Promise<T> {

@@ -5,7 +5,7 @@ import type { FamilyParameters } from '../../cluster/parameters/engine-parameter
 import type { ControlPlane } from '../../control/interface/control-plane.ts'
 import { type ArnType, arnOf, parseArn } from '../../records/names/arn.ts'
 import type { Tag } from '../../records/resources/tags.ts'
-import { invalidValue } from '../api-error.ts'
+import { invalidValue } from '../calls/api-error.ts'
 
 export interface Call {
   readonly plane: ControlPlane

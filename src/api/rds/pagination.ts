@@ -1,6 +1,6 @@
 /** Filters and pages of `Describe` operations. */
-import { invalidValue, missingParameter } from '../api-error.ts'
-import { pageByKey } from '../pages.ts'
+import { invalidValue, missingParameter } from '../calls/api-error.ts'
+import { pageByKey } from '../calls/pages.ts'
 import { numberWithin } from './identifiers.ts'
 import type { ListRequest } from './operation.ts'
 

@@ -1,8 +1,8 @@
 /** The RDS API. */
-import { ApiError } from '../api-error.ts'
+import { ApiError } from '../calls/api-error.ts'
+import type { Service } from '../calls/service.ts'
 import { type QueryApi, respondToQuery, respondWithQueryError } from '../query/protocol.ts'
 import { OPERATION_SHAPES } from '../query/shapes.ts'
-import type { Service } from '../service.ts'
 import { authorizeRds, authorizeStorageKey } from './access.ts'
 import { operationAlternative } from './alternatives.ts'
 import { controlPlaneFault } from './control-plane-faults.ts'

@@ -3,7 +3,7 @@ import type { CreateDBClusterMessage, DBCluster } from '@aws-sdk/client-rds'
 import type { SnapshotCluster } from '../../jobs/snapshots/snapshot.ts'
 import type { Cluster, NewStorageKey } from '../../records/clusters/descriptions.ts'
 import type { StorageKeys } from '../../services/keys/storage-keys.ts'
-import { invalidCombination } from '../api-error.ts'
+import { invalidCombination } from '../calls/api-error.ts'
 import type { Call } from './operation.ts'
 
 /** @param kmsKey the ARN of the KMS key; undefined or null: the storage is not encrypted */

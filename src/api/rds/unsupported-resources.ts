@@ -2,7 +2,7 @@
  * `Describe` operations of resource types that this region does not support. A list is empty; a request for a named resource
  * fails, because it does not exist.
  */
-import { fault } from '../api-error.ts'
+import { fault } from '../calls/api-error.ts'
 import type { Operation } from './operation.ts'
 
 interface UnsupportedResource {

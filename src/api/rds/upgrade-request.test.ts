@@ -4,7 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import type { ModifyDBClusterMessage } from '@aws-sdk/client-rds'
 import { MemoryControlPlane } from '../../../test/memory-control-plane.ts'
 import { POSTGRES } from '../../engine/postgres/engine-kind.ts'
-import { ApiError } from '../api-error.ts'
+import { ApiError } from '../calls/api-error.ts'
 import { OPERATIONS } from './operation-table.ts'
 import { upgradeFrom } from './upgrade-request.ts'
 

@@ -1,6 +1,6 @@
 /** `EngineLifecycleSupport` and `AutoMinorVersionUpgrade`, which clusters and instances have. */
 import { LIFECYCLE_SUPPORT, type VersionPolicy } from '../../records/settings/version-policy.ts'
-import { invalidValue } from '../api-error.ts'
+import { invalidValue } from '../calls/api-error.ts'
 
 interface VersionPolicyInput {
   readonly AutoMinorVersionUpgrade?: boolean | undefined

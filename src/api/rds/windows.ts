@@ -1,5 +1,5 @@
 /** Backup windows, `04:30-05:00`, and maintenance windows, `sun:05:00-sun:05:30`. UTC. */
-import { invalidCombination, invalidValue } from '../api-error.ts'
+import { invalidCombination, invalidValue } from '../calls/api-error.ts'
 
 const DAYS = ['mon', 'tue', 'wed', 'thu', 'fri', 'sat', 'sun']
 const DAY_MINUTES = 24 * 60

@@ -1,5 +1,5 @@
 /** Inputs and outputs as documents (JSON, CBOR). The formats have no type for timestamps, and JSON none for bytes. */
-import { malformed, missingParameter } from '../api-error.ts'
+import { malformed, missingParameter } from '../calls/api-error.ts'
 import type { Shape, Structure } from '../query/shapes.ts'
 
 type Members = Readonly<Record<string, unknown>>

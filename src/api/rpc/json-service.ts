@@ -2,9 +2,9 @@
  * A service with the JSON protocol, version 1.1. Its operations and schemas are loaded at the first request, because many regions
  * never use them.
  */
-import { ApiError } from '../api-error.ts'
+import { ApiError } from '../calls/api-error.ts'
+import type { HttpResponse, RequestContext, Service } from '../calls/service.ts'
 import type { OperationShape } from '../query/shapes.ts'
-import type { HttpResponse, RequestContext, Service } from '../service.ts'
 import type { ReceivedRequest } from '../signature/verify.ts'
 import { parseRpcRequest, type RpcRequest, respondToRpc, respondWithRpcError } from './protocol.ts'
 

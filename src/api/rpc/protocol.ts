@@ -1,10 +1,10 @@
 /** Two protocols with the input as a document: AWS JSON names the operation in a header, Smithy RPC v2 with CBOR in the path. */
 import { cbor, dateToTag } from '@smithy/core/cbor'
 import { decodeUserText } from '../../system/user-text.ts'
-import { ApiError, malformed } from '../api-error.ts'
-import { withPlainPolicies } from '../policy-members.ts'
+import { ApiError, malformed } from '../calls/api-error.ts'
+import { withPlainPolicies } from '../calls/policy-members.ts'
+import type { HttpResponse, RequestContext } from '../calls/service.ts'
 import type { OperationShape } from '../query/shapes.ts'
-import type { HttpResponse, RequestContext } from '../service.ts'
 import type { ReceivedRequest } from '../signature/verify.ts'
 import { readDocument, type ScalarFormat, writeDocument } from './document.ts'
 

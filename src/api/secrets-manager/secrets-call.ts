@@ -5,10 +5,10 @@ import type { ManagedPasswords } from '../../services/secrets/managed-passwords.
 import { SecretError, type SecretErrorCode } from '../../services/secrets/secret-error.ts'
 import type { SecretRecord } from '../../services/secrets/secret-records.ts'
 import type { SecretService } from '../../services/secrets/secret-service.ts'
-import { authorize, type ConditionKeys, taggedKeys } from '../authorization.ts'
+import { authorize, type ConditionKeys, taggedKeys } from '../calls/authorization.ts'
+import { pageByCount } from '../calls/pages.ts'
+import type { RequestContext } from '../calls/service.ts'
 import { authorizeServiceKey } from '../kms/key-access.ts'
-import { pageByCount } from '../pages.ts'
-import type { RequestContext } from '../service.ts'
 
 export interface SecretsCall {
   readonly secrets: SecretService

@@ -1,9 +1,9 @@
 /** Creates a volume from an archive, as it was at a time. */
 import { type Lsn, lsn } from '../../protocol/lsn.ts'
 import type { Volumes } from '../../volume/volumes.ts'
-import type { RestoreOrigin } from '../restore-state.ts'
-import { beginRestore, type RestoreTarget } from '../snapshot-restore.ts'
-import { StoreError } from '../store-error.ts'
+import type { RestoreOrigin } from '../snapshots/restore-state.ts'
+import { beginRestore, type RestoreTarget } from '../snapshots/snapshot-restore.ts'
+import { StoreError } from '../stores/store-error.ts'
 import { type ArchivePoint, findChains, planRestore, type RestorePlan } from './archive-objects.ts'
 import { decodeLog } from './archived-log.ts'
 import { LogReplay, LogUntil, type ReplayTarget } from './log-replay.ts'

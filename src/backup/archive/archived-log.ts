@@ -5,7 +5,7 @@
  */
 import { type Lsn, lsn, readU64, writeU64 } from '../../protocol/lsn.ts'
 import { decodeRecords, type RedoRecord } from '../../protocol/record.ts'
-import { StoreError } from '../store-error.ts'
+import { StoreError } from '../stores/store-error.ts'
 
 /** The last character is the version of the format. */
 const MAGIC = Buffer.from('BRL1')

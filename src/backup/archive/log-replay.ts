@@ -3,7 +3,7 @@
 import { applyRecord } from '../../protocol/delta.ts'
 import { type BlockNumber, blockNumber } from '../../protocol/lsn.ts'
 import { controlWallClockMs, RecordKind, type RedoRecord, trimCount } from '../../protocol/record.ts'
-import type { Change } from '../../volume/writing/change.ts'
+import type { Change } from '../../volume/records/change.ts'
 
 export interface ReplayTarget {
   readonly blockBytes: number

@@ -1,8 +1,8 @@
 /** The continuous backup of one volume in a backup store. `archive-objects.ts` describes its objects. */
 import { parseJson, record } from '../../system/json-fields.ts'
-import type { Repository, SealedObject } from '../repository.ts'
-import { parseSnapshotContents, type SnapshotContents } from '../snapshot-contents.ts'
-import { StoreError } from '../store-error.ts'
+import type { Repository, SealedObject } from '../repository/repository.ts'
+import { parseSnapshotContents, type SnapshotContents } from '../snapshots/snapshot-contents.ts'
+import { StoreError } from '../stores/store-error.ts'
 import { type ArchiveObject, type ArchivePoint, formatObjectName, parseObjectName } from './archive-objects.ts'
 
 const FORMAT = 1

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import { type GetObjectCommandInput, type PutObjectCommandInput, S3 } from '@aws-sdk/client-s3'
 import { messageOf } from '../../system/user-error.ts'
-import { StoreError, type StoreErrorCode } from '../store-error.ts'
+import { StoreError, type StoreErrorCode } from '../stores/store-error.ts'
 import type { S3Location } from './s3-location.ts'
 
 /** `search`: the client looks for them as AWS's tools do, also in the metadata of an EC2 instance. */

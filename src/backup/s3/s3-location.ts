@@ -1,5 +1,5 @@
 /** The location of a backup store in S3 or a compatible service: `s3://BUCKET/PREFIX?endpoint=URL&region=NAME`. */
-import { StoreError } from '../store-error.ts'
+import { StoreError } from '../stores/store-error.ts'
 
 export interface S3Location {
   readonly bucket: string

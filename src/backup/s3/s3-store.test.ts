@@ -5,7 +5,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { describe, it } from 'node:test'
 import { S3_CREDENTIALS, S3Server } from '../../../test/s3-server.ts'
-import { openStore } from '../store-location.ts'
+import { openStore } from '../repository/store-location.ts'
 import { parseS3Location } from './s3-location.ts'
 import { S3Store } from './s3-store.ts'
 

@@ -1,6 +1,6 @@
 /** A backup store in S3 or a compatible service. */
-import type { ObjectStore } from '../object-store.ts'
-import { StoreError } from '../store-error.ts'
+import type { ObjectStore } from '../stores/object-store.ts'
+import { StoreError } from '../stores/store-error.ts'
 import { harmfulRules } from './lifecycle-rules.ts'
 import { hasS3Code, hasStatus, S3Connection, type S3Credentials, type S3Timing } from './s3-connection.ts'
 import type { S3Location } from './s3-location.ts'

@@ -1,5 +1,5 @@
-import type { EngineKind } from '../../engine/engine.ts'
 import { DEFAULT_ENGINE, ENGINES } from '../../engine/engines.ts'
+import type { EngineKind } from '../../engine/interface/engine.ts'
 import type { CommandDefinition } from '../usage/definition.ts'
 import { AT, CLUSTER_NAME } from './shared-arguments.ts'
 

@@ -1,4 +1,4 @@
-import { CRASHES } from '../../engine/fault-request.ts'
+import { CRASHES } from '../../engine/interface/fault-request.ts'
 import type { GroupDefinition } from '../usage/definition.ts'
 
 const STORAGE = {

@@ -1,5 +1,5 @@
 /** The definition of a command, from which its parser, its help, its completions and `docs/commands.md` are derived. */
-import type { Home } from '../../host/home.ts'
+import type { Home } from '../../host/home/home.ts'
 
 /** Things of the running region, whose names shells complete. */
 export type Resource = 'cluster' | 'instance' | 'snapshot' | 'zone' | 'node'

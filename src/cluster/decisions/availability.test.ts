@@ -9,7 +9,7 @@ import {
   reportOf,
   seenInstance,
 } from '../../../test/cluster-records.ts'
-import type { SeenInstance } from '../../host/seen-instance.ts'
+import type { SeenInstance } from '../../host/interface/seen-instance.ts'
 import { describeInstance, instanceStatus } from '../resource-descriptions.ts'
 import { topologyOf } from '../topology.ts'
 import { isAvailable, SILENT_MS_MAX } from './availability.ts'

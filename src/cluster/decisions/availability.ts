@@ -2,7 +2,7 @@
  * The only definition of "available". The plan, the API, endpoints, the topology that SQL shows, and commands that wait for
  * an instance all use it, so that none of them counts on an instance that another one has given up. Pure.
  */
-import type { SeenInstance } from '../../host/seen-instance.ts'
+import type { SeenInstance } from '../../host/interface/seen-instance.ts'
 import type { InstanceRecord } from '../../records/clusters/cluster-records.ts'
 
 /** What the control plane knows of running instances at one moment. All times are of the same monotonic clock. */

@@ -8,8 +8,8 @@ import {
   reportOf,
   seenInstance,
 } from '../../../test/cluster-records.ts'
-import type { SeenInstance } from '../../host/seen-instance.ts'
-import type { InstanceReport } from '../../instance/instance-report.ts'
+import type { SeenInstance } from '../../host/interface/seen-instance.ts'
+import type { InstanceReport } from '../../instance/messages/instance-report.ts'
 import { planCluster } from './cluster-plan.ts'
 import { FOLLOW_EVERY_MS } from './follow-order.ts'
 import { BUSY_HOST_MS_MAX, HUNG_MS_MAX, LONE_WRITER_HUNG_MS_MAX } from './instance-health.ts'

@@ -3,7 +3,7 @@
  * then: 15 readers that reconnect to a new writer made every engine seem to hang for seconds, and restarting them made it
  * worse. An instance that really hangs is the only one that is late. Pure.
  */
-import type { SeenInstance } from '../../host/seen-instance.ts'
+import type { SeenInstance } from '../../host/interface/seen-instance.ts'
 
 /** Instances report, and query their engines, at least once a second. */
 const USUAL_MS = 1500

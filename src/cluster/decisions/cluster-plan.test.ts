@@ -11,8 +11,8 @@ import {
   seenInstance,
 } from '../../../test/cluster-records.ts'
 import fc from '../../../test/properties.ts'
-import type { SeenInstance } from '../../host/seen-instance.ts'
-import type { InstanceReport } from '../../instance/instance-report.ts'
+import type { SeenInstance } from '../../host/interface/seen-instance.ts'
+import type { InstanceReport } from '../../instance/messages/instance-report.ts'
 import type { InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import { SILENT_MS_MAX } from './availability.ts'
 import { FENCED_PAUSE_MS, planCluster, primaryAddress, restartPauseMs, stalledReaders } from './cluster-plan.ts'

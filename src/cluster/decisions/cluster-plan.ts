@@ -15,10 +15,10 @@
  * acknowledge anything (docs/spec/volume.md).
  */
 import { engineNamed } from '../../engine/engines.ts'
-import type { StopMode } from '../../host/host-agent.ts'
-import type { SeenInstance } from '../../host/seen-instance.ts'
-import { instanceClass } from '../../instance/instance-classes.ts'
-import type { Address } from '../../instance/settings-file.ts'
+import type { StopMode } from '../../host/interface/host-agent.ts'
+import type { SeenInstance } from '../../host/interface/seen-instance.ts'
+import type { Address } from '../../instance/messages/settings-file.ts'
+import { instanceClass } from '../../instance/resources/instance-classes.ts'
 import type { InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import { sameRefusals } from '../parameters/parameter-refusals.ts'
 import { isAvailable, type Observation, SILENT_MS_MAX, silentMs } from './availability.ts'

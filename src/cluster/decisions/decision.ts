@@ -1,6 +1,6 @@
 /** Decisions about a cluster, and how each changes the desired state. Pure; `record-decision.ts` commits the result. */
-import type { RefusedParameter } from '../../engine/parameter-definition.ts'
-import type { StopMode } from '../../host/host-agent.ts'
+import type { RefusedParameter } from '../../engine/interface/parameter-definition.ts'
+import type { StopMode } from '../../host/interface/host-agent.ts'
 import type { InstanceRecord, KeyProblem, StartReason } from '../../records/clusters/cluster-records.ts'
 import { afterBacktrackDecision, type BacktrackDecision } from './backtrack.ts'
 import type { DesiredState } from './cluster-state.ts'

@@ -3,7 +3,7 @@
  * both hosts a process and a TLS handshake; 15 at once would slow down the recovery, and then the first clients of the new
  * writer. Pure.
  */
-import type { SeenInstance } from '../../host/seen-instance.ts'
+import type { SeenInstance } from '../../host/interface/seen-instance.ts'
 
 /** 15 readers follow within 1.5 s. */
 export const FOLLOW_EVERY_MS = 100

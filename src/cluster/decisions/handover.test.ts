@@ -8,8 +8,8 @@ import {
   reportOf,
   seenInstance,
 } from '../../../test/cluster-records.ts'
-import type { SeenInstance } from '../../host/seen-instance.ts'
-import type { InstanceReport } from '../../instance/instance-report.ts'
+import type { SeenInstance } from '../../host/interface/seen-instance.ts'
+import type { InstanceReport } from '../../instance/messages/instance-report.ts'
 import { SILENT_MS_MAX } from './availability.ts'
 import { canHandOver, planCluster, type Step } from './cluster-plan.ts'
 import { stateAfter } from './decision.ts'

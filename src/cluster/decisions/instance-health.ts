@@ -2,7 +2,7 @@
  * When a running instance has failed: it is silent, hangs, or is the only one that cannot reach its storage. The limits depend
  * on what a restart would cost its clients. Pure.
  */
-import type { SeenInstance } from '../../host/seen-instance.ts'
+import type { SeenInstance } from '../../host/interface/seen-instance.ts'
 import { SILENT_MS_MAX, silentMs } from './availability.ts'
 import { hostDelayMs } from './busy-host.ts'
 import type { ClusterState } from './cluster-state.ts'

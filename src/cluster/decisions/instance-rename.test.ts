@@ -8,7 +8,7 @@ import {
   reportOf,
   seenInstance,
 } from '../../../test/cluster-records.ts'
-import type { SeenInstance } from '../../host/seen-instance.ts'
+import type { SeenInstance } from '../../host/interface/seen-instance.ts'
 import type { InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import { planCluster } from './cluster-plan.ts'
 import { decisionAfterRemoval, stateAfter } from './decision.ts'

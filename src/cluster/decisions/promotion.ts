@@ -2,7 +2,7 @@
  * Chooses the reader to promote: the lowest promotion tier, then the largest instance, then the one that has replayed most
  * (Aurora User Guide, "Fault tolerance").
  */
-import type { EngineKind } from '../../engine/engine.ts'
+import type { EngineKind } from '../../engine/interface/engine.ts'
 
 export interface Candidate {
   readonly name: string

@@ -9,8 +9,8 @@ import {
   reportOf,
   seenInstance,
 } from '../../../test/cluster-records.ts'
-import type { RefusedParameter } from '../../engine/parameter-definition.ts'
-import type { SeenInstance } from '../../host/seen-instance.ts'
+import type { RefusedParameter } from '../../engine/interface/parameter-definition.ts'
+import type { SeenInstance } from '../../host/interface/seen-instance.ts'
 import type { InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import { eventText } from '../../records/events/event-catalog.ts'
 import { eventsOfDecision } from '../events/decision-events.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { reportOf } from '../../../test/cluster-records.ts'
-import type { InstanceReport } from '../../instance/instance-report.ts'
+import type { InstanceReport } from '../../instance/messages/instance-report.ts'
 import {
   isStranded,
   STRANDED_MS_MAX,

@@ -4,7 +4,7 @@
  * it shows as a reader that repeatedly loses its connection, and whose replication position stays different from the
  * writer's. Pure: the caller keeps the state between two observations.
  */
-import type { InstanceReport } from '../../instance/instance-report.ts'
+import type { InstanceReport } from '../../instance/messages/instance-report.ts'
 
 /** Longer than queries can delay the replay (`max_standby_archive_delay`), and than a search for log in the volume takes. */
 export const STRANDED_MS_MAX = 20_000

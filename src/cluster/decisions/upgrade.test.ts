@@ -9,8 +9,8 @@ import {
   seenInstance,
   VERSION,
 } from '../../../test/cluster-records.ts'
-import type { SeenInstance } from '../../host/seen-instance.ts'
-import type { InstanceReport } from '../../instance/instance-report.ts'
+import type { SeenInstance } from '../../host/interface/seen-instance.ts'
+import type { InstanceReport } from '../../instance/messages/instance-report.ts'
 import { sourceOf } from '../../jobs/snapshots/snapshot-source.ts'
 import type { VolumeId } from '../../protocol/lsn.ts'
 import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'

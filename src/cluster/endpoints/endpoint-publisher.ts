@@ -2,7 +2,7 @@
 
 import type { BalancedEndpointSettings } from '../../gateway/gateway-command.ts'
 import type { PublishedNames } from '../../gateway/published-names.ts'
-import type { HostAgent } from '../../host/host-agent.ts'
+import type { HostAgent } from '../../host/interface/host-agent.ts'
 import { messageOf } from '../../system/user-error.ts'
 import type { WatchedClusters } from '../decisions/watched-clusters.ts'
 import { type RegionEndpoint, regionEndpoints } from './region-endpoints.ts'

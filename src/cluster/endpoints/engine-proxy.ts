@@ -1,7 +1,8 @@
 /** Which clusters use the proxy of their engine (`EngineKind.proxy`): those that choose it, or have a feature that needs it. */
-import type { EngineProxy } from '../../engine/engine.ts'
+
 import { engineNamed } from '../../engine/engines.ts'
-import type { SeenInstance } from '../../host/seen-instance.ts'
+import type { EngineProxy } from '../../engine/interface/engine.ts'
+import type { SeenInstance } from '../../host/interface/seen-instance.ts'
 import { accountId, recordedRegion } from '../../records/accounts/account.ts'
 import { ownerOf } from '../../records/accounts/owner.ts'
 import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'

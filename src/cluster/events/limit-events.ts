@@ -1,8 +1,8 @@
 /** Records an event for each limit that an instance reports (`instance/limit-notices.ts`), once even after a restart of the region. */
 
 import type { DatabaseSync } from 'node:sqlite'
-import type { SeenInstance } from '../../host/seen-instance.ts'
-import type { LimitNotice } from '../../instance/limit-notices.ts'
+import type { SeenInstance } from '../../host/interface/seen-instance.ts'
+import type { LimitNotice } from '../../instance/messages/limit-notices.ts'
 import { ownerOf } from '../../records/accounts/owner.ts'
 import type { Descriptions } from '../../records/clusters/descriptions.ts'
 import { hasEvent, recordEvent } from '../../records/events/event-log.ts'

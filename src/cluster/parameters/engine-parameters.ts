@@ -1,9 +1,9 @@
 /** The parameters of a family, and the values that the engine of an instance is configured with. */
 import type { DatabaseSync } from 'node:sqlite'
-import type { EngineKind, EngineVersion } from '../../engine/engine.ts'
-import { EngineError } from '../../engine/engine-error.ts'
 import { engineNamed, findFamily } from '../../engine/engines.ts'
-import type { InvalidValue, ParameterDefinitions } from '../../engine/parameter-definition.ts'
+import type { EngineKind, EngineVersion } from '../../engine/interface/engine.ts'
+import { EngineError } from '../../engine/interface/engine-error.ts'
+import type { InvalidValue, ParameterDefinitions } from '../../engine/interface/parameter-definition.ts'
 import type { ClusterRecord, InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import { parameterFamily } from '../../records/resources/parameter-family.ts'
 import { type GroupKind, parameterValues } from '../../records/resources/parameter-groups.ts'

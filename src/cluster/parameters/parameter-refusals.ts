@@ -1,6 +1,6 @@
 /** Parameters that the engine of an instance refused, under the names that they have in parameter groups. */
 import { engineNamed } from '../../engine/engines.ts'
-import type { RefusedParameter } from '../../engine/parameter-definition.ts'
+import type { RefusedParameter } from '../../engine/interface/parameter-definition.ts'
 
 /** @param engine `EngineKind.name` @param setting the engine's name of it */
 export const groupParameterName = (engine: string, setting: string): string =>

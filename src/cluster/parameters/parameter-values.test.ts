@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { ParameterDefinition } from '../../engine/parameter-definition.ts'
+import type { ParameterDefinition } from '../../engine/interface/parameter-definition.ts'
 import { effectiveParameters, mergeGroupValues, valueProblem } from './parameter-values.ts'
 
 const definition = (name: string, change: Partial<ParameterDefinition> = {}): ParameterDefinition => ({

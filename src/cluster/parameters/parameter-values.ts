@@ -1,5 +1,9 @@
 /** Checks values of parameters, and evaluates them for an instance. */
-import { listItems, type ParameterDefinition, type ParameterDefinitions } from '../../engine/parameter-definition.ts'
+import {
+  listItems,
+  type ParameterDefinition,
+  type ParameterDefinitions,
+} from '../../engine/interface/parameter-definition.ts'
 import { evaluateFormula, type FormulaVariables, isFormula } from './parameter-formula.ts'
 
 /** An arbitrary instance, to check whether a formula can be evaluated. */

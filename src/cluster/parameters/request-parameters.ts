@@ -3,7 +3,7 @@
  * an engine is installed, its listed parameters are used. A value that only the engine would refuse then shows when an instance gets
  * it, as `incompatible-parameters`.
  */
-import type { InvalidValue, ParameterDefinitions } from '../../engine/parameter-definition.ts'
+import type { InvalidValue, ParameterDefinitions } from '../../engine/interface/parameter-definition.ts'
 import { engineOf, type FamilyParameters } from './engine-parameters.ts'
 import type { Values } from './parameter-values.ts'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import type { ParameterDefinition } from '../../engine/parameter-definition.ts'
+import type { ParameterDefinition } from '../../engine/interface/parameter-definition.ts'
 import { toParameterValue } from './typed-value.ts'
 
 it('values of parameters can be written in other common forms', () => {

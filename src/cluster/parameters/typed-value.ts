@@ -1,6 +1,6 @@
 /** Converts a parameter's value as people write it, `on` or `64MB`, to the form that parameter groups contain, `1` or `65536`. */
-import type { ParameterDefinition } from '../../engine/parameter-definition.ts'
-import { inUnit } from '../../engine/parameter-unit.ts'
+import type { ParameterDefinition } from '../../engine/interface/parameter-definition.ts'
+import { inUnit } from '../../engine/parameters/parameter-unit.ts'
 
 const BOOLEANS: Readonly<Record<string, string>> = { on: '1', true: '1', yes: '1', off: '0', false: '0', no: '0' }
 

@@ -1,6 +1,6 @@
 /** Changes the passwords of master users in running engines, and records them in their clusters. */
 import { engineNamed } from '../../engine/engines.ts'
-import type { InstanceHosts } from '../../host/host-agent.ts'
+import type { InstanceHosts } from '../../host/interface/host-agent.ts'
 import { ownerOf } from '../../records/accounts/owner.ts'
 import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'

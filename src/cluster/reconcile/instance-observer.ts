@@ -1,5 +1,5 @@
 /** Observes the instances, and detects that the control plane itself was suspended and has missed their reports. */
-import type { InstanceHosts } from '../../host/host-agent.ts'
+import type { InstanceHosts } from '../../host/interface/host-agent.ts'
 import type { Observation } from '../decisions/availability.ts'
 
 /** The loops of clusters observe at least twice a second. After a longer pause, this process was suspended or had no processor time. */

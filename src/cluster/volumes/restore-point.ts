@@ -1,6 +1,6 @@
 /** Points in the history of a cluster from which a new cluster can start: those at which a database existed. */
 import { engineNamed } from '../../engine/engines.ts'
-import { holdsDatabase } from '../../instance/history-files.ts'
+import { holdsDatabase } from '../../instance/files/history-files.ts'
 import type { BranchPoint, ClusterRecord } from '../../records/clusters/cluster-records.ts'
 import { ControlPlaneError } from '../../records/control-plane-error.ts'
 import { UserError } from '../../system/user-error.ts'

@@ -1,6 +1,6 @@
 /** How users connect with `mysql` and other clients. */
 
-import type { ClientProgram } from '../engine.ts'
+import type { ClientProgram } from '../interface/engine.ts'
 import { socketFile } from './files/socket-file.ts'
 
 export const MYSQL_CLIENT: ClientProgram = {

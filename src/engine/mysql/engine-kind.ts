@@ -1,18 +1,18 @@
 /** MySQL as an engine of clusters. What takes time to load is imported by the functions that need it. */
 import { statSync } from 'node:fs'
-import { homeOfAddedServers } from '../added-servers.ts'
-import type { EngineKind, EngineVersion } from '../engine.ts'
+import { homeOfAddedServers } from '../interface/added-servers.ts'
+import type { EngineKind, EngineVersion } from '../interface/engine.ts'
+import type { ServerVariable } from './catalog/variable-catalog.ts'
 import { MYSQL_CLIENT } from './client-program.ts'
-import { addedFolder } from './installation/server-records.ts'
 import { MYSQL_ACTIVITY } from './logs/activity-log.ts'
 import { MYSQL_LOG_EXPORTS } from './logs/log-exports.ts'
 import { logCategory } from './logs/log-files.ts'
 import { auditSettings } from './parameters/audit-parameters.ts'
-import type { ServerVariable } from './parameters/variable-catalog.ts'
 import { loginServerSettings, MYSQL_PROXY } from './proxy/proxy-settings.ts'
 import { comparePositions } from './replication/gtid-set.ts'
 import { masterNameProblem } from './sql/user-names.ts'
-import { availableVersions, hostServer, type MysqlVersion, selectVersion, seriesOf } from './versions.ts'
+import { addedFolder } from './versions/server-records.ts'
+import { availableVersions, hostServer, type MysqlVersion, selectVersion, seriesOf } from './versions/versions.ts'
 
 const NAME = 'aurora-mysql'
 
@@ -50,7 +50,7 @@ export const MYSQL: EngineKind = {
   defaultDatabase: null,
   client: MYSQL_CLIENT,
   pathVariable: 'BOREALIS_MYSQL',
-  addedServers: async () => (await import('./installation/added-servers.ts')).MYSQL_SERVERS,
+  addedServers: async () => (await import('./catalog/added-servers.ts')).MYSQL_SERVERS,
   // Clients of MySQL cancel queries with `KILL QUERY` in another session.
   isCancelRequest: () => false,
 
@@ -77,8 +77,8 @@ export const MYSQL: EngineKind = {
 
   async parameterDefinitions(home, version) {
     const [{ serverVariables }, { parameterDefinitions }] = await Promise.all([
-      import('./parameters/variable-catalog.ts'),
-      import('./parameters/parameter-definitions.ts'),
+      import('./catalog/variable-catalog.ts'),
+      import('./catalog/parameter-definitions.ts'),
     ])
     return parameterDefinitions(await serverVariables(await installed(home, version)))
   },
@@ -91,8 +91,8 @@ export const MYSQL: EngineKind = {
 
   async listedParameters(version) {
     const [{ readParameterList }, { parameterDefinitions }] = await Promise.all([
-      import('../parameter-lists.ts'),
-      import('./parameters/parameter-definitions.ts'),
+      import('../parameters/parameter-lists.ts'),
+      import('./catalog/parameter-definitions.ts'),
     ])
     const variables = await readParameterList<ServerVariable>(`mysql-${seriesOf(version)}`)
     return variables && parameterDefinitions(variables)

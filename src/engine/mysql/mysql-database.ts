@@ -3,7 +3,6 @@
 import { join } from 'node:path'
 import { below, listNames, removeEntry } from '../../system/confined-files.ts'
 import { makeOwnedFolder } from '../../system/owned-files.ts'
-import { copyDatabase, UNFINISHED } from '../database-copy.ts'
 import type {
   ClusterMember,
   DatabaseEngine,
@@ -14,12 +13,13 @@ import type {
   EngineLogin,
   EngineReport,
   EngineState,
-} from '../database-engine.ts'
-import { EngineError } from '../engine-error.ts'
-import type { ReplicationStall } from '../fault-request.ts'
-import type { RefusedParameter } from '../parameter-definition.ts'
-import type { SqlAnswer } from '../sql-request.ts'
-import { TopologyFile } from '../topology-file.ts'
+} from '../interface/database-engine.ts'
+import { EngineError } from '../interface/engine-error.ts'
+import type { ReplicationStall } from '../interface/fault-request.ts'
+import type { RefusedParameter } from '../interface/parameter-definition.ts'
+import type { SqlAnswer } from '../interface/sql-request.ts'
+import { copyDatabase, UNFINISHED } from '../process/database-copy.ts'
+import { TopologyFile } from '../process/topology-file.ts'
 import { DATABASE_FILE, IDENTITY_FILE, LOWER_CASE_FILE, LOWER_CASE_NAMES } from './files/data-directory.ts'
 import { auroraVariables } from './installation/aurora-variables.ts'
 import { installMysql, type MysqlInstallation } from './installation/installation.ts'
@@ -43,15 +43,15 @@ import { hasProxy, loginServer, MYSQL_PROXY, S3_ROLE } from './proxy/proxy-setti
 import { stallApplier } from './replication/applier-stall.ts'
 import { replicateFrom } from './replication/source.ts'
 import { SourceOrders } from './replication/source-orders.ts'
-import { resumeReplication } from './sql/external-source.ts'
-import { setFileAccess } from './sql/s3-access.ts'
 import { type Query, withSession } from './sql/session.ts'
 import { ensureTokenUsers } from './sql/token-users.ts'
-import { prepareWriter, restoreAccounts, setMasterLogin } from './sql/writer-setup.ts'
 import { AccountWatch } from './supervision/account-watch.ts'
 import { ActivityWatch } from './supervision/activity-watch.ts'
 import { NO_FIGURES, type ServerFigures, ServerWatch, StartWatch } from './supervision/server-watch.ts'
 import { TemporaryLimit } from './supervision/temporary-limit.ts'
+import { resumeReplication } from './surface/external-source.ts'
+import { setFileAccess } from './surface/s3-access.ts'
+import { prepareWriter, restoreAccounts, setMasterLogin } from './surface/writer-setup.ts'
 
 /** For statements that wait for the write quorum several times. */
 const CHANGE_DEADLINE_MS = 30_000

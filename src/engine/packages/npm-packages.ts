@@ -1,8 +1,8 @@
 /** Programs from npm. npm uses its configured registry and checks each package against a hash. Their scripts are not run. */
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { EngineError } from '../engine-error.ts'
-import { type ProgramEnd, runProgram } from '../program.ts'
+import { EngineError } from '../interface/engine-error.ts'
+import { type ProgramEnd, runProgram } from '../process/program.ts'
 
 export interface NpmPackage {
   readonly name: string

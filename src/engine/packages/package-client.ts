@@ -5,8 +5,8 @@
  */
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { EngineError } from '../engine-error.ts'
-import { type ProgramEnd, runProgram } from '../program.ts'
+import { EngineError } from '../interface/engine-error.ts'
+import { type ProgramEnd, runProgram } from '../process/program.ts'
 import type { PackageSource } from './package-source.ts'
 
 /** For an index of 10 MB and packages of 60 MB over a slow connection. */

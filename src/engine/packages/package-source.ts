@@ -1,6 +1,6 @@
 /** The repositories that packages are installed from. */
 import { existsSync } from 'node:fs'
-import { runProgram } from '../program.ts'
+import { runProgram } from '../process/program.ts'
 
 /** `ID`, `ID_LIKE` and `VERSION_ID` of os-release(5). */
 export interface Distribution {

@@ -4,8 +4,8 @@
  */
 import { existsSync, readdirSync } from 'node:fs'
 import { join, relative } from 'node:path'
-import { EngineError } from '../engine-error.ts'
-import { runProgram } from '../program.ts'
+import { EngineError } from '../interface/engine-error.ts'
+import { runProgram } from '../process/program.ts'
 
 /** By `process.arch`: the loader's name, and the folder of libraries. */
 const PLATFORMS: Readonly<Record<string, { readonly loader: string; readonly libraries: string }>> = {

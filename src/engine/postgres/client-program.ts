@@ -1,5 +1,5 @@
 /** How users connect with `psql` and other clients of PostgreSQL. */
-import type { ClientProgram } from '../engine.ts'
+import type { ClientProgram } from '../interface/engine.ts'
 
 const DATABASE = 'postgres'
 

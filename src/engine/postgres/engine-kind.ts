@@ -1,15 +1,15 @@
 /** The description of PostgreSQL. Functions import large modules when they are called, so that this one loads quickly. */
-import type { EngineKind, EngineVersion } from '../engine.ts'
+import type { EngineKind, EngineVersion } from '../interface/engine.ts'
 import { isCancelRequest } from './cancel-request.ts'
 import { PSQL } from './client-program.ts'
+import { compareWalPositions } from './files/wal-position.ts'
 import { POSTGRES_ACTIVITY } from './logs/activity-log.ts'
 import { POSTGRES_LOG_EXPORTS } from './logs/log-exports.ts'
 import { FORCE_SSL } from './parameters/force-ssl.ts'
 import { IAM_LOGIN_SERVER } from './parameters/iam-logins.ts'
 import { planManagementSettings } from './plans/plan-management-settings.ts'
-import { compareWalPositions } from './replication/wal-position.ts'
 import { masterNameProblem } from './sql/role-names.ts'
-import { availableVersions, type PostgresVersion, selectVersion, upgradeTargets } from './versions.ts'
+import { availableVersions, type PostgresVersion, selectVersion, upgradeTargets } from './versions/versions.ts'
 
 const NAME = 'aurora-postgresql'
 const CHECKPOINT_MS_MAX = 60_000
@@ -84,7 +84,7 @@ export const POSTGRES: EngineKind = {
   async parameterDefinitions(home, version) {
     const [{ engineParameters }, { parameterDefinitions }, { allowedPreloadLibraries }] = await Promise.all([
       import('./parameters/parameter-catalog.ts'),
-      import('./parameters/parameter-definitions.ts'),
+      import('./catalog/parameter-definitions.ts'),
       import('./parameters/preload-libraries.ts'),
     ])
     const binaries = await ensureAnyInstalled(home, version)
@@ -95,7 +95,7 @@ export const POSTGRES: EngineKind = {
   isInstalled: async (home, version) => (await findInstalled(home, version)) !== undefined,
 
   async listedParameters(version) {
-    const { listedParameters } = await import('./parameters/listed-parameters.ts')
+    const { listedParameters } = await import('./catalog/listed-parameters.ts')
     return listedParameters(selectVersion(version).major)
   },
 

@@ -14,11 +14,15 @@ import type {
   EngineLogin,
   EngineReport,
   EngineState,
-} from '../database-engine.ts'
-import { EngineError } from '../engine-error.ts'
-import type { ReplicationStall } from '../fault-request.ts'
-import type { SqlAnswer } from '../sql-request.ts'
-import { TopologyFile } from '../topology-file.ts'
+} from '../interface/database-engine.ts'
+import { EngineError } from '../interface/engine-error.ts'
+import type { ReplicationStall } from '../interface/fault-request.ts'
+import type { SqlAnswer } from '../interface/sql-request.ts'
+import { TopologyFile } from '../process/topology-file.ts'
+import { type DataNeed, readDataNeeds, withDataNeeds } from './catalog/data-needs.ts'
+import { openTriedParameters } from './catalog/parameter-trials.ts'
+import { refusalReason } from './catalog/trial-start.ts'
+import type { AcceptedParameters, TriedParameters } from './catalog/tried-parameters.ts'
 import {
   checkDataDirectory,
   createDataDirectory,
@@ -26,26 +30,22 @@ import {
   readControlFile,
   removeSlots,
 } from './files/data-directory.ts'
+import { prepareReaderWal } from './files/reader-wal.ts'
 import { prepareTemporaryFiles } from './files/temporary-files-folder.ts'
 import { hasUnloggedRelations } from './files/unlogged-relations.ts'
+import { WAL_COPIES } from './files/wal-copier.ts'
 import { completeInstallation, installPostgres, type PostgresBinaries } from './installation/binaries.ts'
 import { ensureTemplate } from './installation/template.ts'
 import type { Configuration, Primary } from './parameters/configuration.ts'
-import { type DataNeed, readDataNeeds, withDataNeeds } from './parameters/data-needs.ts'
 import { forcesTls } from './parameters/force-ssl.ts'
 import { iamLogins } from './parameters/iam-logins.ts'
-import { openTriedParameters } from './parameters/parameter-trials.ts'
 import type { Parameters } from './parameters/parameters.ts'
 import { largerSettings, primarySettings, withPrimarySettings } from './parameters/primary-settings.ts'
-import { refusalReason } from './parameters/trial-start.ts'
-import type { AcceptedParameters, TriedParameters } from './parameters/tried-parameters.ts'
 import type { PlanEntry } from './plans/captured-plan.ts'
 import { startPast } from './process/past-start.ts'
 import { PostgresServer } from './process/postgres-server.ts'
 import { protectWorkers } from './process/worker-protection.ts'
-import { prepareReaderWal } from './replication/reader-wal.ts'
 import { stallReplay } from './replication/replay-stall.ts'
-import { WAL_COPIES } from './replication/wal-copier.ts'
 import { ensureMaster, ensureReplicationRole, protectServerRoles } from './sql/roles.ts'
 import type { Query } from './sql/session.ts'
 import { NO_FIGURES, StartWatch } from './supervision/engine-watch.ts'
@@ -54,7 +54,7 @@ import { RunningEngine } from './supervision/running-engine.ts'
 import { completeStatistics } from './upgrade/collect-statistics.ts'
 import { completeUpgrade } from './upgrade/complete-upgrade.ts'
 import { type CarriedObjects, QUIET, upgradeData } from './upgrade/upgrade-data.ts'
-import { selectVersion } from './versions.ts'
+import { selectVersion } from './versions/versions.ts'
 
 const MIB = 1 << 20
 const UNLOGGED_CHECK_MS_MAX = 3000

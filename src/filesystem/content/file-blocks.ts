@@ -7,9 +7,9 @@
  * - A chunk without an extent is a hole, which is read without the device.
  */
 import type { BlockNumber } from '../../protocol/lsn.ts'
-import { copyBytes, readBlocks } from '../block-device.ts'
-import { type Eventual, whenSettled } from '../eventual.ts'
-import { toFsError } from '../fs-error.ts'
+import { copyBytes, readBlocks } from '../interface/block-device.ts'
+import { type Eventual, whenSettled } from '../interface/eventual.ts'
+import { toFsError } from '../interface/fs-error.ts'
 import type { Patch } from '../metadata/extent-map.ts'
 import type { Inode } from '../metadata/inode.ts'
 import type { Metadata } from '../metadata/metadata.ts'

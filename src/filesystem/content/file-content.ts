@@ -6,10 +6,10 @@
  * of the inode, and by the first write in every second of the clock, so after a crash they may be one second old. Reading
  * does not change atime.
  */
-import { copyBytes } from '../block-device.ts'
-import { andThen, type Eventual, untilDone } from '../eventual.ts'
-import { type AllocateMode, FILE_BYTES_MAX, FileType, WRITE_BYTES_MAX } from '../file-operations.ts'
-import { FsError } from '../fs-error.ts'
+import { copyBytes } from '../interface/block-device.ts'
+import { andThen, type Eventual, untilDone } from '../interface/eventual.ts'
+import { type AllocateMode, FILE_BYTES_MAX, FileType, WRITE_BYTES_MAX } from '../interface/file-operations.ts'
+import { FsError } from '../interface/fs-error.ts'
 import type { Inode } from '../metadata/inode.ts'
 import { CHUNK_BYTES } from '../metadata/layout.ts'
 import type { Metadata } from '../metadata/metadata.ts'

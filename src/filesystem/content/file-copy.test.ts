@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import fc from '../../../test/properties.ts'
-import type { Change } from '../block-device.ts'
 import { MemoryDevice } from '../devices/memory-device.ts'
 import { SlowDevice } from '../devices/slow-device.ts'
-import { type Ino, ROOT_INO, type Timestamp } from '../file-operations.ts'
 import { FileSystem } from '../file-system.ts'
+import type { Change } from '../interface/block-device.ts'
+import { type Ino, ROOT_INO, type Timestamp } from '../interface/file-operations.ts'
 import { readBytes } from '../read-bytes.ts'
 
 const now = (): Timestamp => ({ seconds: 1_700_000_000, nanoseconds: 5 })

@@ -2,9 +2,9 @@
  * Copies ranges of files. Whole chunks are not copied but shared, which takes only metadata (`copy-on-write.ts`). Content is copied
  * only where the range does not start with a chunk in both files, or ends inside a chunk that has more content.
  */
-import { andThen, type Eventual } from '../eventual.ts'
-import { WRITE_BYTES_MAX } from '../file-operations.ts'
-import { FsError } from '../fs-error.ts'
+import { andThen, type Eventual } from '../interface/eventual.ts'
+import { WRITE_BYTES_MAX } from '../interface/file-operations.ts'
+import { FsError } from '../interface/fs-error.ts'
 import type { Inode } from '../metadata/inode.ts'
 import { CHUNK_BYTES } from '../metadata/layout.ts'
 import type { Metadata } from '../metadata/metadata.ts'

@@ -3,8 +3,8 @@
  * limited number. A large file without a name is therefore removed in steps: it is an orphan until the last step frees
  * its inode. After a crash, attaching the file system removes the orphans that are left.
  */
-import { TRANSACTION_BYTES_MAX } from '../../volume/writing/change.ts'
-import { type Eventual, untilDone } from '../eventual.ts'
+import { TRANSACTION_BYTES_MAX } from '../../volume/records/change.ts'
+import { type Eventual, untilDone } from '../interface/eventual.ts'
 import { GROWTH_CHUNKS_MAX } from '../metadata/extent-table.ts'
 import type { Inode } from '../metadata/inode.ts'
 import { CHUNK_BYTES } from '../metadata/layout.ts'

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { MemoryDevice } from '../devices/memory-device.ts'
-import { type Ino, ROOT_INO } from '../file-operations.ts'
 import { FileSystem } from '../file-system.ts'
+import { type Ino, ROOT_INO } from '../interface/file-operations.ts'
 import { readBytes } from '../read-bytes.ts'
 
 const BLOCK_BYTES = 8192

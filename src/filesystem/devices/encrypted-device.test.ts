@@ -8,7 +8,7 @@ import fc from '../../../test/properties.ts'
 import { blockNumber } from '../../protocol/lsn.ts'
 import { BLOCK_KEY_BYTES, BlockCipher } from '../../system/block-cipher.ts'
 import { SparseFile } from '../../system/sparse-file.ts'
-import type { Change } from '../block-device.ts'
+import type { Change } from '../interface/block-device.ts'
 import { EncryptedDevice } from './encrypted-device.ts'
 import { MemoryDevice } from './memory-device.ts'
 

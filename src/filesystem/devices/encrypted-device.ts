@@ -9,8 +9,8 @@ import { VolumeError } from '../../protocol/errors.ts'
 import { type BlockNumber, type Lsn, lsn } from '../../protocol/lsn.ts'
 import type { BlockCipher } from '../../system/block-cipher.ts'
 import type { SparseFile } from '../../system/sparse-file.ts'
-import { checkChanges } from '../../volume/writing/change.ts'
-import type { BlockDevice, Change } from '../block-device.ts'
+import { checkChanges } from '../../volume/records/change.ts'
+import type { BlockDevice, Change } from '../interface/block-device.ts'
 
 export interface EncryptedDeviceOptions {
   readonly file: Pick<SparseFile, 'read' | 'reserve' | 'write' | 'free'>

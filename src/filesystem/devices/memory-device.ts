@@ -1,7 +1,7 @@
 /** Blocks in memory: for tests, and for what is small and temporary. */
 import { type BlockNumber, type Lsn, lsn } from '../../protocol/lsn.ts'
-import { checkChanges } from '../../volume/writing/change.ts'
-import type { BlockDevice, Change } from '../block-device.ts'
+import { checkChanges } from '../../volume/records/change.ts'
+import type { BlockDevice, Change } from '../interface/block-device.ts'
 
 export class MemoryDevice implements BlockDevice {
   readonly blockBytes: number

@@ -1,7 +1,7 @@
 /** A device in memory that is slow in every way that a volume can be: for tests of what happens meanwhile. */
 import { VolumeError } from '../../protocol/errors.ts'
 import type { BlockNumber, Lsn } from '../../protocol/lsn.ts'
-import type { Change } from '../block-device.ts'
+import type { Change } from '../interface/block-device.ts'
 import { MemoryDevice } from './memory-device.ts'
 
 export class SlowDevice extends MemoryDevice {

@@ -4,9 +4,9 @@ import { type BlockNumber, type Lsn, lsn } from '../../protocol/lsn.ts'
 import type { OverlayStore } from '../../volume/reading/overlay-store.ts'
 import type { OverlayView } from '../../volume/reading/overlay-view.ts'
 import type { BlockView } from '../../volume/reading/volume-view.ts'
-import type { Change } from '../../volume/writing/change.ts'
-import { checkChanges } from '../../volume/writing/change.ts'
-import type { BlockDevice } from '../block-device.ts'
+import type { Change } from '../../volume/records/change.ts'
+import { checkChanges } from '../../volume/records/change.ts'
+import type { BlockDevice } from '../interface/block-device.ts'
 
 /** A volume at the view's current LSN. The device stays at that LSN when the view follows the writer. */
 export function viewDevice(view: BlockView): BlockDevice {

@@ -1,9 +1,9 @@
 /** Creates a file system on a device, and reads the metadata of one into memory. */
 import type { BlockNumber } from '../../protocol/lsn.ts'
-import { type BlockDevice, copyBytes, readBlocks } from '../block-device.ts'
-import type { Eventual } from '../eventual.ts'
-import { FileType, type Owner, ROOT_INO, type Timestamp } from '../file-operations.ts'
-import { FsError } from '../fs-error.ts'
+import { type BlockDevice, copyBytes, readBlocks } from '../interface/block-device.ts'
+import type { Eventual } from '../interface/eventual.ts'
+import { FileType, type Owner, ROOT_INO, type Timestamp } from '../interface/file-operations.ts'
+import { FsError } from '../interface/fs-error.ts'
 import { Directory } from './directory.ts'
 import {
   BLOCK_BYTES_MAX,

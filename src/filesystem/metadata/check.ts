@@ -3,7 +3,7 @@
  * blocks, which are what the next attach will read.
  */
 
-import { FileType, ROOT_INO } from '../file-operations.ts'
+import { FileType, ROOT_INO } from '../interface/file-operations.ts'
 import type { Extent, Patch } from './extent-map.ts'
 import type { Inode } from './inode.ts'
 import { CHUNK_BYTES, SUPERBLOCK_CHUNKS } from './layout.ts'

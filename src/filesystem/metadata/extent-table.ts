@@ -6,7 +6,7 @@
  * earlier one. For this, the last free slot is reserved for the next extent of the table itself.
  */
 
-import { FsError } from '../fs-error.ts'
+import { FsError } from '../interface/fs-error.ts'
 import type { Extent, ExtentMap, Patch } from './extent-map.ts'
 import type { ChunkRange, FreeSpace } from './free-space.ts'
 import { CHUNK_BYTES, EXTENT_BYTES, type ExtentRecord, FREE_EXTENT, readExtent, writeExtent } from './layout.ts'

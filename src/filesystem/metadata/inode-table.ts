@@ -1,6 +1,6 @@
 /** All inodes: record N of the table is inode N. Changing an inode changes one to four granules of a block. */
 
-import { ROOT_INO, type Timestamp } from '../file-operations.ts'
+import { ROOT_INO, type Timestamp } from '../interface/file-operations.ts'
 import { Inode } from './inode.ts'
 import {
   FIRST_FREE_INODE,

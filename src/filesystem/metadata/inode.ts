@@ -5,8 +5,8 @@
  * the next generation.
  */
 
-import type { Eventual } from '../eventual.ts'
-import { type Attributes, FileType, type Ino, type Timestamp } from '../file-operations.ts'
+import type { Eventual } from '../interface/eventual.ts'
+import { type Attributes, FileType, type Ino, type Timestamp } from '../interface/file-operations.ts'
 import type { Directory } from './directory.ts'
 import { ExtentMap } from './extent-map.ts'
 import { CHUNK_BYTES, type InodeRecord } from './layout.ts'

@@ -5,8 +5,8 @@
  * 20 bytes of payload.
  */
 import { readU64, writeU64 } from '../../protocol/lsn.ts'
-import type { Timestamp } from '../file-operations.ts'
-import { FsError } from '../fs-error.ts'
+import type { Timestamp } from '../interface/file-operations.ts'
+import { FsError } from '../interface/fs-error.ts'
 
 /** The unit of allocation: extents consist of whole chunks. */
 export const CHUNK_BYTES = 64 * 1024

@@ -2,10 +2,10 @@
  * All metadata of a file system, which is kept in memory, and the only way to change it: `transact`. What an operation
  * changes is appended to the device as one mini-transaction, or rolled back.
  */
-import type { BlockDevice } from '../block-device.ts'
-import type { Eventual } from '../eventual.ts'
-import type { Timestamp } from '../file-operations.ts'
-import { FsError, toFsError } from '../fs-error.ts'
+import type { BlockDevice } from '../interface/block-device.ts'
+import type { Eventual } from '../interface/eventual.ts'
+import type { Timestamp } from '../interface/file-operations.ts'
+import { FsError, toFsError } from '../interface/fs-error.ts'
 import { ExtentTable } from './extent-table.ts'
 import { FreeSpace } from './free-space.ts'
 import type { Inode } from './inode.ts'

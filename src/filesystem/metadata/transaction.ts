@@ -5,7 +5,7 @@
  * Metadata is changed in memory at once; `rollBack` restores bytes and objects.
  */
 import type { BlockNumber } from '../../protocol/lsn.ts'
-import type { Change } from '../block-device.ts'
+import type { Change } from '../interface/block-device.ts'
 
 /** A block of metadata, which is always in memory. */
 export interface MetadataBlock {

@@ -1,8 +1,8 @@
 /** Random operations for tests, which must have the same outcome on a file system and on its model. */
 import { strict as assert } from 'node:assert'
-import { type AllocateMode, FileType, type Ino, type RenameMode } from '../file-operations.ts'
 import type { FileSystem } from '../file-system.ts'
-import { FsError } from '../fs-error.ts'
+import { type AllocateMode, FileType, type Ino, type RenameMode } from '../interface/file-operations.ts'
+import { FsError } from '../interface/fs-error.ts'
 import type { ModelNode, TreeModel } from './tree-model.ts'
 
 /** An operation, with random numbers that select its files and names. */

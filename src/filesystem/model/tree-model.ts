@@ -3,10 +3,10 @@
  * undefined.
  */
 import { crc32 } from 'node:zlib'
-import type { AllocateMode, RenameMode } from '../file-operations.ts'
-import { FileType, type Ino, ROOT_INO } from '../file-operations.ts'
 import type { FileSystem } from '../file-system.ts'
-import type { FsErrorCode } from '../fs-error.ts'
+import type { AllocateMode, RenameMode } from '../interface/file-operations.ts'
+import { FileType, type Ino, ROOT_INO } from '../interface/file-operations.ts'
+import type { FsErrorCode } from '../interface/fs-error.ts'
 import { readBytes } from '../read-bytes.ts'
 
 export interface ModelNode {

@@ -3,7 +3,7 @@
  * the agent sends an answer to each, and events. Empty lines show that the other end is alive.
  */
 import type { TLSSocket } from 'node:tls'
-import type { HostOperation, Takes } from '../host-agent.ts'
+import type { HostOperation, Takes } from '../interface/host-agent.ts'
 import type { EventMessage } from './event-message.ts'
 
 export interface PeerCredentials {

@@ -3,7 +3,7 @@ import type { AddressInfo, Socket } from 'node:net'
 import { createServer, type Server, type TLSSocket } from 'node:tls'
 import { parseLine } from '../../system/control-socket.ts'
 import { onLines } from '../../system/local-stream.ts'
-import type { HostAgent } from '../host-agent.ts'
+import type { HostAgent } from '../interface/host-agent.ts'
 import {
   type AgentMessage,
   endWhenIdle,

@@ -1,8 +1,8 @@
 /**
  * Events of a host agent as messages between machines, whose clocks are never compared: they contain ages instead of times.
  */
-import type { HostEvent } from '../host-agent.ts'
-import type { SeenInstance } from '../seen-instance.ts'
+import type { HostEvent } from '../interface/host-agent.ts'
+import type { SeenInstance } from '../interface/seen-instance.ts'
 
 interface AgedInstance extends Omit<SeenInstance, 'heardMs' | 'waitingSinceMs' | 'availableSinceMs'> {
   readonly heardAgoMs: number

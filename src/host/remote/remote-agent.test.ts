@@ -6,6 +6,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { connect, createServer, type TLSSocket } from 'node:tls'
 import { until } from '../../../test/waiting.ts'
 import { createAuthority, issuePeer, issueServer } from '../../system/certificates.ts'
+import { Hosts } from '../hosts.ts'
 import {
   ADDRESS_IN_USE,
   type Answers,
@@ -14,9 +15,8 @@ import {
   type HostOperation,
   type InstanceOrder,
   type Takes,
-} from '../host-agent.ts'
-import { Hosts } from '../hosts.ts'
-import type { SeenInstance } from '../seen-instance.ts'
+} from '../interface/host-agent.ts'
+import type { SeenInstance } from '../interface/seen-instance.ts'
 import type { PeerCredentials } from './agent-messages.ts'
 import { AgentServer, type ServerLimits } from './agent-server.ts'
 import { AgentUnreachable, RemoteAgent } from './remote-agent.ts'

@@ -5,7 +5,7 @@
 import { connect, type TLSSocket } from 'node:tls'
 import { parseLine } from '../../system/control-socket.ts'
 import { onLines } from '../../system/local-stream.ts'
-import type { Answers, HostAgent, HostEvent, HostOperation, Takes } from '../host-agent.ts'
+import type { Answers, HostAgent, HostEvent, HostOperation, Takes } from '../interface/host-agent.ts'
 import {
   type AgentMessage,
   endWhenIdle,

@@ -4,9 +4,9 @@
  * have a limit. After a crash, the last records may be sent twice.
  */
 import { setTimeout as pause, setImmediate as turn } from 'node:timers/promises'
-import type { ActivityLog } from '../../engine/activity-log.ts'
 import { engineNamed } from '../../engine/engines.ts'
-import type { HostLogFile, InstanceHosts } from '../../host/host-agent.ts'
+import type { ActivityLog } from '../../engine/interface/activity-log.ts'
+import type { HostLogFile, InstanceHosts } from '../../host/interface/host-agent.ts'
 import { ownerOf } from '../../records/accounts/owner.ts'
 import type { ClusterRecord, InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'

@@ -1,7 +1,7 @@
 /** Packs events into the records of AWS's activity streams: compressed, and encrypted with a data key that is next to them. */
 import { promisify } from 'node:util'
 import { gzip } from 'node:zlib'
-import type { ActivityEvent } from '../../engine/activity-log.ts'
+import type { ActivityEvent } from '../../engine/interface/activity-log.ts'
 import { encryptMessage } from './encrypted-message.ts'
 
 /** Kinesis's limit for a record, with its partition key. */

@@ -5,7 +5,7 @@
 import { checkArchive } from '../../backup/archive/archive-check.ts'
 import { findExpired, parseObjectName } from '../../backup/archive/archive-objects.ts'
 import { VolumeArchive } from '../../backup/archive/volume-archive.ts'
-import { StoreError } from '../../backup/store-error.ts'
+import { StoreError } from '../../backup/stores/store-error.ts'
 import { volumesOf } from '../../cluster/decisions/backtrack.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { type Lsn, parseVolumeName, type VolumeId, volumeName } from '../../protocol/lsn.ts'

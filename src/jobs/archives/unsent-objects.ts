@@ -4,9 +4,9 @@
  */
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
-import { FolderStore } from '../../backup/folder-store.ts'
-import type { SealedObject } from '../../backup/repository.ts'
-import { StoreError } from '../../backup/store-error.ts'
+import type { SealedObject } from '../../backup/repository/repository.ts'
+import { FolderStore } from '../../backup/stores/folder-store.ts'
+import { StoreError } from '../../backup/stores/store-error.ts'
 import { sizeText } from '../../system/size-text.ts'
 
 /** The log of an hour at 1 MiB a second. */

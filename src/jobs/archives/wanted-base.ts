@@ -4,9 +4,9 @@
  */
 import type { ArchivePoint } from '../../backup/archive/archive-objects.ts'
 import type { VolumeArchive } from '../../backup/archive/volume-archive.ts'
-import type { SnapshotContents } from '../../backup/snapshot-contents.ts'
-import { removeSnapshotPin } from '../../backup/snapshot-pin.ts'
-import { type UploadOptions, uploadVolume } from '../../backup/snapshot-upload.ts'
+import type { SnapshotContents } from '../../backup/snapshots/snapshot-contents.ts'
+import { removeSnapshotPin } from '../../backup/snapshots/snapshot-pin.ts'
+import { type UploadOptions, uploadVolume } from '../../backup/snapshots/snapshot-upload.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { lsn, type VolumeId } from '../../protocol/lsn.ts'
 import type { Volumes } from '../../volume/volumes.ts'

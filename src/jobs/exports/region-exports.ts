@@ -7,7 +7,7 @@
 
 import { randomInt } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
-import { isS3, openStore } from '../../backup/store-location.ts'
+import { isS3, openStore } from '../../backup/repository/store-location.ts'
 import { START_FAILURES_MAX } from '../../cluster/decisions/start-failures.ts'
 import type { ExportResult } from '../../export/export-order.ts'
 import { ExportError, type ExportRun } from '../../host/export-process.ts'

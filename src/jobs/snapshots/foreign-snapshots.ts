@@ -1,7 +1,8 @@
 /** Snapshots of other regions in a backup store. */
-import type { ObjectStore } from '../../backup/object-store.ts'
-import { listSnapshotKeys, Repository } from '../../backup/repository.ts'
-import { StoreError } from '../../backup/store-error.ts'
+
+import { listSnapshotKeys, Repository } from '../../backup/repository/repository.ts'
+import type { ObjectStore } from '../../backup/stores/object-store.ts'
+import { StoreError } from '../../backup/stores/store-error.ts'
 import { arnOf } from '../../records/names/arn.ts'
 import { DEFAULT_REGION } from '../../records/names/region-name.ts'
 import type { BackupStores } from './backup-stores.ts'

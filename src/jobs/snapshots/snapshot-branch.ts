@@ -2,7 +2,7 @@
  * Restores a snapshot without copying anything: as long as the volume that it was created from keeps that state, the new volume
  * can be a branch of it.
  */
-import type { SnapshotContents } from '../../backup/snapshot-contents.ts'
+import type { SnapshotContents } from '../../backup/snapshots/snapshot-contents.ts'
 import { type ErrorCode, VolumeError } from '../../protocol/errors.ts'
 import { lsn, type VolumeId, volumeName } from '../../protocol/lsn.ts'
 import type { Volumes } from '../../volume/volumes.ts'

@@ -6,11 +6,11 @@
  * exclude each other, because an upload relies on objects that no manifest names yet.
  */
 import type { DatabaseSync } from 'node:sqlite'
-import type { SnapshotContents } from '../../backup/snapshot-contents.ts'
-import { copySnapshot } from '../../backup/snapshot-copy.ts'
-import { removeSnapshotPin } from '../../backup/snapshot-pin.ts'
-import { uploadVolume } from '../../backup/snapshot-upload.ts'
-import { isRefusal, StoreError } from '../../backup/store-error.ts'
+import type { SnapshotContents } from '../../backup/snapshots/snapshot-contents.ts'
+import { copySnapshot } from '../../backup/snapshots/snapshot-copy.ts'
+import { removeSnapshotPin } from '../../backup/snapshots/snapshot-pin.ts'
+import { uploadVolume } from '../../backup/snapshots/snapshot-upload.ts'
+import { isRefusal, StoreError } from '../../backup/stores/store-error.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { lsn, type VolumeId } from '../../protocol/lsn.ts'
 import type { ArnScope } from '../../records/names/arn.ts'

@@ -1,5 +1,5 @@
 /** Frees the space that deleted backups have used in a store, and reports backups that prevent this because they cannot be read. */
-import { StoreError } from '../../backup/store-error.ts'
+import { StoreError } from '../../backup/stores/store-error.ts'
 import {
   deleteUnusedContent,
   type Manifest,

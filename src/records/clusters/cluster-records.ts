@@ -1,7 +1,7 @@
 /** The desired state of clusters, instances and custom endpoints: the rows of the control plane's database. */
 
-import type { RefusedParameter } from '../../engine/parameter-definition.ts'
-import type { StopMode } from '../../host/host-agent.ts'
+import type { RefusedParameter } from '../../engine/interface/parameter-definition.ts'
+import type { StopMode } from '../../host/interface/host-agent.ts'
 import type { VolumeId } from '../../protocol/lsn.ts'
 import type { Owned } from '../accounts/owner.ts'
 import type { GroupKind } from '../resources/parameter-groups.ts'

@@ -1,5 +1,5 @@
 /** Clusters, instances and endpoints as the API shows them, and the specifications from which they are created. */
-import type { EngineActivity } from '../../engine/engine-activity.ts'
+import type { EngineActivity } from '../../engine/interface/engine-activity.ts'
 
 import type { Owned } from '../accounts/owner.ts'
 import type { ClusterPending, ClusterSettings } from '../settings/cluster-settings.ts'

@@ -7,7 +7,7 @@ import { createPublicKey, type KeyObject, X509Certificate } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
-import type { Home } from '../../host/home.ts'
+import type { Home } from '../../host/home/home.ts'
 import { openSecret, sealSecret } from '../../records/sealing/secret-texts.ts'
 import {
   type Certified,

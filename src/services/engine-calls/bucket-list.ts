@@ -4,8 +4,8 @@
  */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { checkStoreLocation, isS3, s3Credentials } from '../../backup/repository/store-location.ts'
 import { parseS3Location } from '../../backup/s3/s3-location.ts'
-import { checkStoreLocation, isS3, s3Credentials } from '../../backup/store-location.ts'
 import { UserError } from '../../system/user-error.ts'
 import type { Bucket, WriteOptions } from './bucket.ts'
 import { FolderBucket } from './folder-bucket.ts'

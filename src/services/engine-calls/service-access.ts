@@ -1,6 +1,6 @@
 /** Checks what a cluster may do outside of the database: by the policies of its IAM role, or of a user's key. */
 import { timingSafeEqual } from 'node:crypto'
-import type { Service } from '../../engine/sql-request.ts'
+import type { Service } from '../../engine/interface/sql-request.ts'
 import { type AssociatedRole, associatedRoles } from '../../records/resources/associated-roles.ts'
 import { UserError } from '../../system/user-error.ts'
 import type { CallerIdentity, IdentityService } from '../iam/identity-service.ts'

@@ -4,7 +4,7 @@
  */
 import { Readable } from 'node:stream'
 import { createGunzip } from 'node:zlib'
-import type { Service, ServiceRequest, SqlAnswer, SqlRequest } from '../../engine/sql-request.ts'
+import type { Service, ServiceRequest, SqlAnswer, SqlRequest } from '../../engine/interface/sql-request.ts'
 import { fields, integer, record, text } from '../../system/json-fields.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
 import type { IdentityService } from '../iam/identity-service.ts'

@@ -4,7 +4,7 @@
  */
 
 import { type FileHandle, lutimes, stat, statfs } from 'node:fs/promises'
-import { isRequestId } from '../../engine/engine-messages.ts'
+import { isRequestId } from '../../engine/interface/engine-messages.ts'
 import type { Account } from '../../system/account.ts'
 import { below, type ConfinedPath, openFile, statEntry, withEntry, withFolder } from '../../system/confined-files.ts'
 import { createOwned } from '../../system/owned-files.ts'

@@ -3,9 +3,9 @@
  * with one stream for each instance. Events are added together with their position in the file, so that each is exported once.
  */
 import { setImmediate as turn } from 'node:timers/promises'
-import type { EngineKind } from '../../engine/engine.ts'
 import { engineNamed } from '../../engine/engines.ts'
-import type { HostLogFile, InstanceHosts } from '../../host/host-agent.ts'
+import type { EngineKind } from '../../engine/interface/engine.ts'
+import type { HostLogFile, InstanceHosts } from '../../host/interface/host-agent.ts'
 import type { ClusterRecord, InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
 import { accountTables } from '../../records/database/account-tables.ts'

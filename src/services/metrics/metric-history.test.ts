@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { availableParallelism } from 'node:os'
 import { describe, it } from 'node:test'
 import { MetricSampler } from '../../cluster/metric-sampler.ts'
-import type { EngineActivity, EngineMetric } from '../../engine/engine-activity.ts'
+import type { EngineActivity, EngineMetric } from '../../engine/interface/engine-activity.ts'
 import type { Cluster, Instance } from '../../records/clusters/descriptions.ts'
 import { DAY_MS, MetricHistory, type MetricSeries } from './metric-history.ts'
 

@@ -1,5 +1,5 @@
 /** The metrics of the last day, in memory, with a resolution of one minute. They are lost when the region restarts. */
-import type { MetricUnit } from '../../engine/engine-activity.ts'
+import type { MetricUnit } from '../../engine/interface/engine-activity.ts'
 
 /** Identifies one line in a chart. */
 export interface MetricSeries {

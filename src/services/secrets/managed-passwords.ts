@@ -11,7 +11,7 @@
  * While the second step runs, readers of the secret wait, so that they never receive a password that the engine refuses.
  */
 import { setTimeout as pause } from 'node:timers/promises'
-import { generatePassword } from '../../engine/generated-password.ts'
+import { generatePassword } from '../../engine/logins/generated-password.ts'
 import { messageOf } from '../../system/user-error.ts'
 import { DEFAULT_SCHEDULE, periodMs } from './rotation-schedule.ts'
 import { SecretError } from './secret-error.ts'

@@ -3,15 +3,15 @@
  * layers, and recycles files that no segment needs and that are older than what is kept for peers.
  */
 import { VolumeError } from '../../protocol/errors.ts'
+import type { NodeContext } from '../context/node-context.ts'
+import type { NodeSpace } from '../context/node-space.ts'
+import { isScarce } from '../context/space-level.ts'
 import type { HotLog } from '../log/hot-log.ts'
 import type { LogFloor } from '../log/log-floor.ts'
 import type { Repairs } from '../repair/repairs.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { SegmentTable } from '../segment/segment-table.ts'
-import type { BackgroundWork } from './background-work.ts'
-import type { NodeContext } from './node-context.ts'
-import type { NodeSpace } from './node-space.ts'
-import { isScarce } from './space-level.ts'
+import type { BackgroundWork } from '../writing/background-work.ts'
 import type { VolumeLocks } from './volume-locks.ts'
 
 /** At full speed a log file lasts longer. */

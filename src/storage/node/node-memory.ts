@@ -5,6 +5,7 @@
  */
 import { VolumeError } from '../../protocol/errors.ts'
 import { type GroupIndex, type Lsn, lsn, type VolumeId } from '../../protocol/lsn.ts'
+import type { NodeContext } from '../context/node-context.ts'
 import type { Disk } from '../disk/disk.ts'
 import { readKeptFile, writeKeptFile } from '../disk/kept-file.ts'
 import type { LogCipher } from '../encryption/log-cipher.ts'
@@ -13,7 +14,6 @@ import type { LogEnd, LogPosition } from '../log/hot-log.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { SavedSegment } from '../segment/segment-memory.ts'
 import type { SegmentTable } from '../segment/segment-table.ts'
-import type { NodeContext } from './node-context.ts'
 
 const FOLDER = 'node'
 const PATH = `${FOLDER}/memory`

@@ -7,6 +7,8 @@ import { stateOf } from '../../../test/segment-table-on.ts'
 import { memberOf, sixMembers } from '../../../test/six-member-group.ts'
 import { beginChange } from '../../protocol/group.ts'
 import { groupIndex, lsn, nodeId, volumeId } from '../../protocol/lsn.ts'
+import { loadIdentity, type NodeIdentity } from '../context/node-identity.ts'
+import type { NodeDependencies } from '../context/node-port.ts'
 import { writeState } from '../disk/durable-state.ts'
 import type { LayerRef } from '../layers/layer-ref.ts'
 import { NodeVolume } from '../segment/node-volume.ts'
@@ -18,8 +20,6 @@ import {
   segmentFolder,
   writeManifest,
 } from '../segment/segment-manifest.ts'
-import { loadIdentity, type NodeIdentity } from './node-identity.ts'
-import type { NodeDependencies } from './node-port.ts'
 
 const FOLDER = fileURLToPath(new URL('../../../test/fixtures/node-state-v1/', import.meta.url))
 

@@ -3,11 +3,11 @@ import { VolumeError } from '../../protocol/errors.ts'
 import { ZERO_LSN } from '../../protocol/lsn.ts'
 import { decodeRead, encodePage, type ReadRequest } from '../../protocol/message.ts'
 import { PagesEncoder, READ_BLOCKS_MAX } from '../../protocol/pages.ts'
+import type { NodeContext } from '../context/node-context.ts'
 import { readRun } from '../layers/read-block.ts'
 import type { Repairs } from '../repair/repairs.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { SegmentTable } from '../segment/segment-table.ts'
-import type { NodeContext } from './node-context.ts'
 
 const EMPTY = new Uint8Array(0)
 

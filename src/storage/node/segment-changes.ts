@@ -4,15 +4,15 @@
  */
 import { VolumeError } from '../../protocol/errors.ts'
 import type { VolumeId } from '../../protocol/lsn.ts'
+import type { NodeContext } from '../context/node-context.ts'
+import type { NodeSpace } from '../context/node-space.ts'
 import type { Repairs } from '../repair/repairs.ts'
 import type { NodeVolume } from '../segment/node-volume.ts'
 import { Segment } from '../segment/segment.ts'
 import type { SegmentDependencies } from '../segment/segment-dependencies.ts'
 import type { SegmentTable } from '../segment/segment-table.ts'
-import type { Appends } from './appends.ts'
-import type { BackgroundWork } from './background-work.ts'
-import type { NodeContext } from './node-context.ts'
-import type { NodeSpace } from './node-space.ts'
+import type { Appends } from '../writing/appends.ts'
+import type { BackgroundWork } from '../writing/background-work.ts'
 
 /** The parts of the node that work on segments. */
 export interface SegmentUsers {

@@ -2,6 +2,7 @@
  * Locks the volumes of a node when their data key is withdrawn, and unlocks them when it arrives (`segment/locked-volumes.ts`).
  */
 import { VolumeError } from '../../protocol/errors.ts'
+import type { NodeContext } from '../context/node-context.ts'
 import type { VolumeEncryption } from '../encryption/volume-encryption.ts'
 import type { HotLog, LogPosition } from '../log/hot-log.ts'
 import type { LockedVolume } from '../segment/locked-volumes.ts'
@@ -9,7 +10,6 @@ import type { NodeVolume } from '../segment/node-volume.ts'
 import type { SegmentDependencies } from '../segment/segment-dependencies.ts'
 import type { SegmentTable } from '../segment/segment-table.ts'
 import { EntryReplay } from './entry-replay.ts'
-import type { NodeContext } from './node-context.ts'
 import type { SegmentChanges } from './segment-changes.ts'
 
 /** Log that is moved at once: the node does nothing else meanwhile. */

@@ -1,7 +1,7 @@
 import { VolumeError } from '../../protocol/errors.ts'
 import type { Member } from '../../protocol/group.ts'
+import type { PeerCalls } from '../context/peer-calls.ts'
 import type { Segment } from '../segment/segment.ts'
-import type { PeerCalls } from './peer-calls.ts'
 
 /**
  * A peer that still reads some blocks from an ancestor cannot be the source of a segment that does not. It is asked to copy

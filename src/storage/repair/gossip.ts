@@ -11,9 +11,9 @@ import { VolumeError } from '../../protocol/errors.ts'
 import { type Member, readQuorum } from '../../protocol/group.ts'
 import { type Lsn, maxLsn, minLsn, ZERO_LSN } from '../../protocol/lsn.ts'
 import { isSatisfied } from '../../protocol/quorum.ts'
-import type { Appends } from '../node/appends.ts'
-import type { NodeContext } from '../node/node-context.ts'
+import type { NodeContext } from '../context/node-context.ts'
 import type { Segment } from '../segment/segment.ts'
+import type { Appends } from '../writing/appends.ts'
 
 /** The most log in one answer, so that a node is never busy long with one peer. */
 const PULL_BYTES_MAX = 1024 * 1024

@@ -1,10 +1,10 @@
 /** Keeps segments complete: gossip fetches missing log, column repairs damaged blocks, and layer copies all blocks. */
 import { VolumeError } from '../../protocol/errors.ts'
-import type { Appends } from '../node/appends.ts'
-import type { BackgroundWork } from '../node/background-work.ts'
-import type { NodeContext } from '../node/node-context.ts'
+import type { NodeContext } from '../context/node-context.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { SegmentTable } from '../segment/segment-table.ts'
+import type { Appends } from '../writing/appends.ts'
+import type { BackgroundWork } from '../writing/background-work.ts'
 import { ColumnRepair } from './column-repair.ts'
 import { Gossip } from './gossip.ts'
 import { LayerCopy } from './layer-copy.ts'

@@ -1,5 +1,5 @@
 /** A storage node in the worker thread (`worker-loop.ts`), with its listeners. */
-import type { NodePort } from '../node/node-port.ts'
+import type { NodePort } from '../context/node-port.ts'
 
 export interface HostedNodeOptions {
   readonly name: string

@@ -2,7 +2,7 @@
 import type { SegmentReport } from '../../protocol/calls.ts'
 import type { Member } from '../../protocol/group.ts'
 import { gather } from '../nodes/gather.ts'
-import type { VolumeDependencies } from '../volume-dependencies.ts'
+import type { VolumeDependencies } from '../reading/volume-dependencies.ts'
 import type { Membership } from './membership.ts'
 
 const POLL_MS = 50

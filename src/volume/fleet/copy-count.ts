@@ -2,7 +2,7 @@
 import { type CopyCount, isCopyCount } from '../../protocol/group.ts'
 import { fields, integer, invalidField } from '../../system/json-fields.ts'
 import { parseRecord } from '../records/record-fields.ts'
-import { type Registry, update } from '../registry.ts'
+import { type Registry, update } from '../registry/registry.ts'
 
 export const COPY_COUNT_KEY = 'copies'
 const FORMAT = 1

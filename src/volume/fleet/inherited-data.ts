@@ -2,9 +2,9 @@
 import { VolumeError } from '../../protocol/errors.ts'
 import type { GroupIndex, VolumeId } from '../../protocol/lsn.ts'
 import { gather } from '../nodes/gather.ts'
+import type { VolumeDependencies } from '../reading/volume-dependencies.ts'
 import { readGroup } from '../records/registry-cells.ts'
 import type { VolumeRecord } from '../records/volume-record.ts'
-import type { VolumeDependencies } from '../volume-dependencies.ts'
 import { configureNode } from './volume-groups.ts'
 
 async function copyOn(

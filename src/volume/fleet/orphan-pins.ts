@@ -5,10 +5,10 @@
  */
 import { VolumeError } from '../../protocol/errors.ts'
 import { parseVolumeName, type VolumeId, volumeName } from '../../protocol/lsn.ts'
+import type { VolumeDependencies } from '../reading/volume-dependencies.ts'
 import { changeVolume, listVolumes, readVolume } from '../records/registry-cells.ts'
 import type { VolumeRecord } from '../records/volume-record.ts'
 import { removePin } from '../records/volume-retention.ts'
-import type { VolumeDependencies } from '../volume-dependencies.ts'
 import { copyAllInherited } from './inherited-data.ts'
 
 /** Much longer than creating a branch takes. */

@@ -4,7 +4,7 @@
  */
 import { fields, integer, record } from '../../system/json-fields.ts'
 import { parseRecord } from '../records/record-fields.ts'
-import { type Registry, update } from '../registry.ts'
+import { type Registry, update } from '../registry/registry.ts'
 
 const KEY = 'replaced-nodes'
 const FORMAT = 1

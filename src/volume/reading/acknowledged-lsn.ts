@@ -10,7 +10,7 @@ import { quorumLsn } from '../../protocol/quorum.ts'
 import { gather } from '../nodes/gather.ts'
 import { readGroup } from '../records/registry-cells.ts'
 import type { VolumeRecord } from '../records/volume-record.ts'
-import type { VolumeDependencies } from '../volume-dependencies.ts'
+import type { VolumeDependencies } from './volume-dependencies.ts'
 import { findDurableLsn } from './volume-view.ts'
 
 /** A writer repeats the durable point every second. */

@@ -4,7 +4,7 @@
  */
 import { VolumeError } from '../../protocol/errors.ts'
 import type { BlockNumber, Lsn } from '../../protocol/lsn.ts'
-import { type Change, checkBlock, checkChanges } from '../writing/change.ts'
+import { type Change, checkBlock, checkChanges } from '../records/change.ts'
 import type { OverlayStore } from './overlay-store.ts'
 import type { BlockView } from './volume-view.ts'
 

@@ -9,8 +9,8 @@ import { type BlockRun, READ_BLOCKS_MAX } from '../../protocol/pages.ts'
 import { type AncestorRecord, readAncestors } from '../records/ancestors.ts'
 import { readGroup, readVolume, type Versioned } from '../records/registry-cells.ts'
 import type { VolumeRecord } from '../records/volume-record.ts'
-import type { VolumeDependencies } from '../volume-dependencies.ts'
 import { mayHaveOldMembership } from './block-reader.ts'
+import type { VolumeDependencies } from './volume-dependencies.ts'
 
 /** The volume, protection group and read point from which to read a block. */
 interface BlockLocation {

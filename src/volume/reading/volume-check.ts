@@ -8,7 +8,7 @@ import { type Lsn, minLsn, type VolumeId } from '../../protocol/lsn.ts'
 import { type BlockDigest, decodeDigests } from '../../protocol/message.ts'
 import { inheritedGroups, readAncestors } from '../records/ancestors.ts'
 import { readGroup, readVolume } from '../records/registry-cells.ts'
-import type { VolumeDependencies } from '../volume-dependencies.ts'
+import type { VolumeDependencies } from './volume-dependencies.ts'
 import { VolumeView } from './volume-view.ts'
 
 export interface Difference {

@@ -11,7 +11,7 @@ import { type GroupIndex, type Lsn, maxLsn, type VolumeId, volumeName, ZERO_LSN 
 import { isSatisfied } from '../../protocol/quorum.ts'
 import { decodeRecords, type RedoRecord } from '../../protocol/record.ts'
 import { readGroup, readVolume } from '../records/registry-cells.ts'
-import type { VolumeDependencies } from '../volume-dependencies.ts'
+import type { VolumeDependencies } from './volume-dependencies.ts'
 
 /** The log that one node sends at a time. It does nothing else meanwhile. */
 const PULL_BYTES_MAX = 1 << 20

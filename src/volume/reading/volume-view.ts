@@ -12,14 +12,14 @@ import { type BlockDigest, decodeBlockNumbers, decodeDigests } from '../../proto
 import { isSatisfied } from '../../protocol/quorum.ts'
 import { gather } from '../nodes/gather.ts'
 import { inheritedGroups } from '../records/ancestors.ts'
+import { checkBlock } from '../records/change.ts'
 import { changeVolume, checkRestored, readGroup, readVolume } from '../records/registry-cells.ts'
 import { checkLive } from '../records/volume-changes.ts'
 import type { Pin, VolumeRecord } from '../records/volume-record.ts'
 import { addPin, removePin, renewLease } from '../records/volume-retention.ts'
-import type { VolumeDependencies } from '../volume-dependencies.ts'
-import { checkBlock } from '../writing/change.ts'
 import { mayHaveOldMembership } from './block-reader.ts'
 import { GroupLocator, READ_PAUSE_MS, READ_TRIES_MAX, readBlocks, type TakeBlock } from './read-blocks.ts'
+import type { VolumeDependencies } from './volume-dependencies.ts'
 
 const LEASE_MS = 60_000
 const RENEW_MS = LEASE_MS / 3

@@ -1,7 +1,7 @@
 /** The ancestors of a branch, whose data is visible in protection groups that the branch does not have. */
 import type { Ancestor } from '../../protocol/calls.ts'
 import { type GroupIndex, type Lsn, minLsn } from '../../protocol/lsn.ts'
-import type { Registry } from '../registry.ts'
+import type { Registry } from '../registry/registry.ts'
 import { readVolume } from './registry-cells.ts'
 import type { VolumeRecord } from './volume-record.ts'
 

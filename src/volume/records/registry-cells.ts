@@ -2,7 +2,7 @@
 import { VolumeError } from '../../protocol/errors.ts'
 import type { GroupConfig } from '../../protocol/group.ts'
 import { type GroupIndex, parseVolumeName, type VolumeId, volumeName } from '../../protocol/lsn.ts'
-import { groupKey, type Registry, restoreKey, update, volumeKey } from '../registry.ts'
+import { groupKey, type Registry, restoreKey, update, volumeKey } from '../registry/registry.ts'
 import { formatGroupRecord, parseGroupRecord } from './group-record.ts'
 import { formatVolumeRecord, parseVolumeRecord, type VolumeRecord } from './volume-record.ts'
 

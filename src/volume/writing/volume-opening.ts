@@ -22,11 +22,11 @@ import { findLogEnd } from '../../protocol/recovery.ts'
 import { annulledTo, cutBack, isAnnulled, type Truncation } from '../../protocol/truncation.ts'
 import { configureNode } from '../fleet/volume-groups.ts'
 import { gather } from '../nodes/gather.ts'
+import type { VolumeDependencies } from '../reading/volume-dependencies.ts'
 import { inheritedGroups, readAncestors } from '../records/ancestors.ts'
 import { changeGroup, changeVolume, readGroup, type Versioned } from '../records/registry-cells.ts'
 import { claimEpoch, recordTruncation, withOrderKey } from '../records/volume-changes.ts'
 import { type VolumeRecord, volumeState } from '../records/volume-record.ts'
-import type { VolumeDependencies } from '../volume-dependencies.ts'
 import type { OpenedVolume } from './writer-dependencies.ts'
 
 type FenceAnswer = Calls['fence']['value']

@@ -3,10 +3,10 @@ import { VolumeError } from '../../protocol/errors.ts'
 import { type BlockNumber, blockNumber, type Lsn, type VolumeId } from '../../protocol/lsn.ts'
 import { configureNode, createVolumeGroup } from '../fleet/volume-groups.ts'
 import { GroupLocator, readBlocks, type TakeBlock } from '../reading/read-blocks.ts'
+import type { VolumeDependencies } from '../reading/volume-dependencies.ts'
 import { readGroup, readVolume } from '../records/registry-cells.ts'
 import { checkLive } from '../records/volume-changes.ts'
 import { volumeState } from '../records/volume-record.ts'
-import type { VolumeDependencies } from '../volume-dependencies.ts'
 import type { WriterControl } from './writer-dependencies.ts'
 
 /** @param epoch the writer's epoch: operations fail once another writer has a higher one */

@@ -7,7 +7,7 @@ import { chmodSync, existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
-import { enginesFolder } from '../../../src/engine/engines-folder.ts'
+import { enginesFolder } from '../../../src/engine/installation/engines-folder.ts'
 import { TESTS_ALL } from '../../cases.ts'
 import { officialLayout, pack, writeServer } from '../../mysql-archive.ts'
 import { mysqlProblem } from '../../mysql-packages.ts'

@@ -39,7 +39,7 @@ import {
   waitUntilDBInstanceDeleted,
 } from '@aws-sdk/client-rds'
 import pg from 'pg'
-import { homeAt } from '../../../src/host/home.ts'
+import { homeAt } from '../../../src/host/home/home.ts'
 import { connectAsSuperuser } from '../../postgres-instance.ts'
 import { RegionHome } from '../../region-home.ts'
 import { filesWith, openPlaces, privateKeys } from '../../secret-leaks.ts'

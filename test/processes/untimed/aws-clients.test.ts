@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { OPERATIONS } from '../../../src/api/rds/operation-table.ts'
-import { runProgram } from '../../../src/engine/program.ts'
+import { runProgram } from '../../../src/engine/process/program.ts'
 import { suiteApi } from '../../api-server.ts'
 
 const has = (program: string, ...args: string[]): boolean => spawnSync(program, args, { stdio: 'ignore' }).status === 0

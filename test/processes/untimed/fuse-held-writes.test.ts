@@ -1,8 +1,8 @@
 /** While writes cannot complete, as without a quorum, the server holds a limited number of bytes. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Eventual } from '../../../src/filesystem/eventual.ts'
-import type { Ino } from '../../../src/filesystem/file-operations.ts'
+import type { Eventual } from '../../../src/filesystem/interface/eventual.ts'
+import type { Ino } from '../../../src/filesystem/interface/file-operations.ts'
 import { mountFiles } from '../../../src/fuse/fuse-mount.ts'
 import { Place, runProgram, whyNoMount } from '../../fuse-mounts.ts'
 import { MemoryFiles } from '../../memory-files.ts'

@@ -12,7 +12,7 @@ import {
   waitUntilDBInstanceAvailable,
 } from '@aws-sdk/client-rds'
 import pg from 'pg'
-import { EngineError } from '../../../src/engine/engine-error.ts'
+import { EngineError } from '../../../src/engine/interface/engine-error.ts'
 import { checkActivityStream } from '../../activity-stream-check.ts'
 import { foreignUser } from '../../foreign-user.ts'
 import { loginToken } from '../../login-token.ts'

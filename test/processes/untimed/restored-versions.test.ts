@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import type { TLSSocket } from 'node:tls'
-import { EngineError } from '../../../src/engine/engine-error.ts'
+import { EngineError } from '../../../src/engine/interface/engine-error.ts'
 import { TESTS_ALL } from '../../cases.ts'
 import { whyNoMount } from '../../fuse-mounts.ts'
 import { installed } from '../../postgres-instance.ts'

@@ -1,7 +1,7 @@
 /** Background workers of libraries run as the superuser, in databases whose settings and objects belong to users. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { EngineError } from '../../../src/engine/engine-error.ts'
+import { EngineError } from '../../../src/engine/interface/engine-error.ts'
 import { protectWorkers } from '../../../src/engine/postgres/process/worker-protection.ts'
 import { grantMasterPrivileges } from '../../../src/engine/postgres/sql/master-privileges.ts'
 import { TESTS_ALL } from '../../cases.ts'

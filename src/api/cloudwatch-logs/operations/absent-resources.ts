@@ -1,5 +1,5 @@
 /** Lists of resource types that this region does not have. Tools ask for them in inventories. */
-import { authorize } from '../../authorization.ts'
+import { authorize } from '../../calls/authorization.ts'
 import { groupNamed, type LogsOperation } from '../logs-call.ts'
 
 const emptyList =

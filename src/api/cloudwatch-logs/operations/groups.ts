@@ -10,8 +10,8 @@ import type {
 } from '@aws-sdk/client-cloudwatch-logs'
 import { replaceTags } from '../../../records/resources/tags.ts'
 import type { LogGroupRecord } from '../../../services/logs/log-store.ts'
-import { requestedTagKeys } from '../../authorization.ts'
-import { pageByKey } from '../../pages.ts'
+import { requestedTagKeys } from '../../calls/authorization.ts'
+import { pageByKey } from '../../calls/pages.ts'
 import {
   authorizeGroup,
   groupArn,

@@ -6,7 +6,7 @@ import type {
 } from '@aws-sdk/client-cloudwatch-logs'
 import { timesOf } from '../../../services/logs/log-reading.ts'
 import type { LogGroupRecord, LogStreamRecord } from '../../../services/logs/log-store.ts'
-import { pageByCount } from '../../pages.ts'
+import { pageByCount } from '../../calls/pages.ts'
 import {
   groupArn,
   groupNamed,

@@ -9,8 +9,8 @@ import type {
   UntagResourceRequest,
 } from '@aws-sdk/client-cloudwatch-logs'
 import { removeTags, type Tag, tagsOf } from '../../../records/resources/tags.ts'
-import { authorize, requestedTagKeys } from '../../authorization.ts'
-import { addTags, type TagProblem, tagProblem } from '../../tag-rules.ts'
+import { authorize, requestedTagKeys } from '../../calls/authorization.ts'
+import { addTags, type TagProblem, tagProblem } from '../../calls/tag-rules.ts'
 import { groupArn, groupName, type LogsCall, type LogsOperation, refuse } from '../logs-call.ts'
 
 const refuseTags = ({ what, message }: TagProblem): never =>

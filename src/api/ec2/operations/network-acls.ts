@@ -7,7 +7,7 @@ import {
   type Subnet,
 } from '../../../records/network/network-resources.ts'
 import { defaultAclId } from '../../../records/network/vpc-defaults.ts'
-import { invalidValue, missingParameter } from '../../api-error.ts'
+import { invalidValue, missingParameter } from '../../calls/api-error.ts'
 import type { FormNode } from '../../query/form.ts'
 import { checkSameVpc, dependencyViolation, type Ec2Call, type Ec2Operation } from '../ec2-call.ts'
 import { choiceOf, ec2Error, eitherRange, flagOf, needInteger, needValue, PORT_MAX } from '../ec2-input.ts'

@@ -1,6 +1,6 @@
 /** What clients ask about the region, and lists of resources that no region has. */
 import { DEFAULT_VPC } from '../../../records/network/vpc-defaults.ts'
-import { invalidValue } from '../../api-error.ts'
+import { invalidValue } from '../../calls/api-error.ts'
 import type { Ec2Operation } from '../ec2-call.ts'
 import { ec2Error } from '../ec2-input.ts'
 import { applyFilters } from '../ec2-lists.ts'

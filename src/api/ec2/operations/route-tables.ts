@@ -6,7 +6,7 @@ import {
   type Route,
   type RouteTable,
 } from '../../../records/network/network-resources.ts'
-import { invalidCombination, invalidValue } from '../../api-error.ts'
+import { invalidCombination, invalidValue } from '../../calls/api-error.ts'
 import type { FormNode } from '../../query/form.ts'
 import { checkSameVpc, dependencyViolation, type Ec2Call, type Ec2Operation } from '../ec2-call.ts'
 import { ec2Error, eitherRange, needValue, optionalValue, refuseParameters } from '../ec2-input.ts'

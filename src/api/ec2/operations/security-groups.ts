@@ -8,7 +8,7 @@ import {
 } from '../../../records/network/network-resources.ts'
 import { DEFAULT_VPC, defaultGroupId, everythingOut } from '../../../records/network/vpc-defaults.ts'
 import { securityGroupIds } from '../../../services/network/connection-rules.ts'
-import { invalidValue } from '../../api-error.ts'
+import { invalidValue } from '../../calls/api-error.ts'
 import { type FormNode, formValue } from '../../query/form.ts'
 import { dependencyViolation, type Ec2Call, type Ec2Operation } from '../ec2-call.ts'
 import { checkRange, ec2Error, needValue, optionalValue, PORT_MAX } from '../ec2-input.ts'

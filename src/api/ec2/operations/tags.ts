@@ -2,9 +2,9 @@
 
 import { NETWORK_KINDS } from '../../../records/network/network-resources.ts'
 import { removeTags } from '../../../records/resources/tags.ts'
-import { type ConditionKeys, requestedTagKeys } from '../../authorization.ts'
+import { type ConditionKeys, requestedTagKeys } from '../../calls/authorization.ts'
+import { addTags } from '../../calls/tag-rules.ts'
 import { type FormNode, formValue } from '../../query/form.ts'
-import { addTags } from '../../tag-rules.ts'
 import { type Ec2Call, type Ec2Operation, typeOfId } from '../ec2-call.ts'
 import { ec2Error, needValue, parseTags } from '../ec2-input.ts'
 import { applyFilters, paginate } from '../ec2-lists.ts'

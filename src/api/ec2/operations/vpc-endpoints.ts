@@ -2,7 +2,7 @@
 
 import type { VpcEndpoint } from '../../../records/network/network-resources.ts'
 import { defaultGroupId } from '../../../records/network/vpc-defaults.ts'
-import { invalidValue } from '../../api-error.ts'
+import { invalidValue } from '../../calls/api-error.ts'
 import type { FormNode } from '../../query/form.ts'
 import { checkSameVpc, type Ec2Call, type Ec2Operation } from '../ec2-call.ts'
 import { choiceOf, ec2Error, flagOf, needValue, refuseParameters } from '../ec2-input.ts'

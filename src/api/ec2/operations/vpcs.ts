@@ -2,7 +2,7 @@
 import { includesRange, overlap } from '../../../records/network/address-ranges.ts'
 import { newNetworkId, type Vpc, type VpcRange } from '../../../records/network/network-resources.ts'
 import { DEFAULT_VPC, defaultAclId, defaultGroupId, newVpc } from '../../../records/network/vpc-defaults.ts'
-import { invalidCombination } from '../../api-error.ts'
+import { invalidCombination } from '../../calls/api-error.ts'
 import { dependencyViolation, type Ec2Call, type Ec2Operation } from '../ec2-call.ts'
 import { choiceOf, ec2Error, flagOf, needValue, refuseParameters } from '../ec2-input.ts'
 import { describe } from '../ec2-lists.ts'

@@ -34,7 +34,7 @@ import {
   putManagedPolicy,
 } from '../../../services/iam/identity-records.ts'
 import { parsePolicy } from '../../../services/iam/policy-document.ts'
-import { accessDenied } from '../../authorization.ts'
+import { accessDenied } from '../../calls/authorization.ts'
 import {
   alreadyExists,
   date,

@@ -1,7 +1,7 @@
 /** Tags of users, roles and policies. */
 import type { Tag } from '@aws-sdk/client-iam'
 import { removeTags } from '../../../records/resources/tags.ts'
-import { addTags } from '../../tag-rules.ts'
+import { addTags } from '../../calls/tag-rules.ts'
 import { type IamCall, type IamOperation, identityNamed, page, parseTags, refuseTags, showTags } from '../iam-call.ts'
 import { getPolicy } from './managed-policies.ts'
 

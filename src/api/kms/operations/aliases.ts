@@ -13,7 +13,7 @@ import {
   deleteAlias as deleteAliasRecord,
   putAlias,
 } from '../../../services/keys/key-records.ts'
-import { authorize } from '../../authorization.ts'
+import { authorize } from '../../calls/authorization.ts'
 import {
   authorizeAll,
   changeableKey,

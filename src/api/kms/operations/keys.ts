@@ -17,7 +17,7 @@ import type {
 } from '@aws-sdk/client-kms'
 import { putTags } from '../../../records/resources/tags.ts'
 import { type KeyRecord, keyRecords, putKey } from '../../../services/keys/key-records.ts'
-import { authorize, requestedTagKeys } from '../../authorization.ts'
+import { authorize, requestedTagKeys } from '../../calls/authorization.ts'
 import {
   authorizeAll,
   changeableKey,

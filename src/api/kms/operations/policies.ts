@@ -10,7 +10,7 @@ import type {
 import { PolicyError } from '../../../services/iam/policy-document.ts'
 import { PrincipalDirectory, UnknownPrincipal } from '../../../services/iam/principal-directory.ts'
 import { type KeyRecord, putKey } from '../../../services/keys/key-records.ts'
-import { refusalOf } from '../../authorization.ts'
+import { refusalOf } from '../../calls/authorization.ts'
 import { type KmsCall, type KmsOperation, keyNamed, ownKey, refuse } from '../kms-call.ts'
 
 /** AWS's limit. */

@@ -7,7 +7,7 @@ import type {
   UntagResourceRequest,
 } from '@aws-sdk/client-kms'
 import { removeTags, type Tag, tagsOf } from '../../../records/resources/tags.ts'
-import { addTags, type TagProblem, tagProblem } from '../../tag-rules.ts'
+import { addTags, type TagProblem, tagProblem } from '../../calls/tag-rules.ts'
 import { changeableKey, type KmsOperation, keyNamed, page, refuse } from '../kms-call.ts'
 
 const refuseTags = ({ what, message }: TagProblem): never =>

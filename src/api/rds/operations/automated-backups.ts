@@ -13,7 +13,7 @@ import type {
 import { engineNamed } from '../../../engine/engines.ts'
 import type { SnapshotCluster } from '../../../jobs/snapshots/snapshot.ts'
 import { vpcOf } from '../../../services/network/connection-rules.ts'
-import { fault } from '../../api-error.ts'
+import { fault } from '../../calls/api-error.ts'
 import { arn, type Call, type Operation, resourceName } from '../operation.ts'
 import { applyFilters, paginate } from '../pagination.ts'
 import { showEncryption } from '../storage-encryption.ts'

@@ -8,7 +8,7 @@ import type {
 import type { Backtrack, BacktrackState } from '../../../records/clusters/cluster-records.ts'
 import type { Cluster } from '../../../records/clusters/descriptions.ts'
 import { ControlPlaneError } from '../../../records/control-plane-error.ts'
-import { fault, invalidValue, missingParameter } from '../../api-error.ts'
+import { fault, invalidValue, missingParameter } from '../../calls/api-error.ts'
 import type { Operation } from '../operation.ts'
 import { applyFilters, paginate } from '../pagination.ts'
 import { clusterNamed } from './clusters.ts'

@@ -21,7 +21,7 @@ import {
   paginateDescribeOrderableDBInstanceOptions,
 } from '@aws-sdk/client-rds'
 import { suiteApi } from '../../../../test/api-server.ts'
-import { instanceClass } from '../../../instance/instance-classes.ts'
+import { instanceClass } from '../../../instance/resources/instance-classes.ts'
 import { FAULT_SHAPES } from '../../query/shapes.ts'
 
 const cluster = {

@@ -17,12 +17,12 @@ import type {
   PendingMaintenanceActionsMessage,
   SourceRegionMessage,
 } from '@aws-sdk/client-rds'
-import { INSTANCE_CLASSES } from '../../../instance/instance-classes.ts'
+import { INSTANCE_CLASSES } from '../../../instance/resources/instance-classes.ts'
 import { parseArn } from '../../../records/names/arn.ts'
 import { parameterGroups } from '../../../records/resources/parameter-groups.ts'
 import { subnetGroups } from '../../../records/resources/subnet-groups.ts'
 import { exportableLogs } from '../../../services/logs/log-exports.ts'
-import { fault } from '../../api-error.ts'
+import { fault } from '../../calls/api-error.ts'
 import { availableVersions, isDefault, majorVersions, type VersionOfEngine } from '../engine-versions.ts'
 import type { Call, Operation } from '../operation.ts'
 import { applyFilters, paginate } from '../pagination.ts'

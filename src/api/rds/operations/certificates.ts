@@ -8,7 +8,7 @@ import type {
   ModifyCertificatesResult,
 } from '@aws-sdk/client-rds'
 import { AWS_AUTHORITIES, type CertificateAuthority } from '../../../services/certificates/authority.ts'
-import { fault, invalidCombination } from '../../api-error.ts'
+import { fault, invalidCombination } from '../../calls/api-error.ts'
 import type { Call, Operation } from '../operation.ts'
 import { applyFilters, paginate } from '../pagination.ts'
 

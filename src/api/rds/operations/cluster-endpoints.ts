@@ -9,7 +9,7 @@ import type {
 } from '@aws-sdk/client-rds'
 import type { Cluster, CustomEndpoint } from '../../../records/clusters/descriptions.ts'
 import { replaceTags } from '../../../records/resources/tags.ts'
-import { fault, invalidCombination, invalidValue } from '../../api-error.ts'
+import { fault, invalidCombination, invalidValue } from '../../calls/api-error.ts'
 import { parseIdentifier } from '../identifiers.ts'
 import { arn, type Call, type Operation, parseTags, resourceName } from '../operation.ts'
 import { applyFilters, paginate } from '../pagination.ts'

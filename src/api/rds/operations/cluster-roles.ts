@@ -7,7 +7,7 @@ import {
   associatedRoles,
   removeAssociatedRole,
 } from '../../../records/resources/associated-roles.ts'
-import { fault, invalidValue } from '../../api-error.ts'
+import { fault, invalidValue } from '../../calls/api-error.ts'
 import type { Call, Operation } from '../operation.ts'
 import { clusterNamed } from './clusters.ts'
 

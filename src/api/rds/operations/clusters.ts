@@ -15,15 +15,15 @@ import type {
   StopDBClusterMessage,
   StopDBClusterResult,
 } from '@aws-sdk/client-rds'
-import type { EngineKind } from '../../../engine/engine.ts'
 import { engineNamed } from '../../../engine/engines.ts'
+import type { EngineKind } from '../../../engine/interface/engine.ts'
 import type { Cluster } from '../../../records/clusters/descriptions.ts'
 import { parameterFamily } from '../../../records/resources/parameter-family.ts'
 import { replaceTags } from '../../../records/resources/tags.ts'
 import type { ClusterChange, ClusterSettings } from '../../../records/settings/cluster-settings.ts'
 import { defaultClusterSettings } from '../../../records/settings/defaults.ts'
 import { vpcOf } from '../../../services/network/connection-rules.ts'
-import { fault, invalidCombination } from '../../api-error.ts'
+import { fault, invalidCombination } from '../../calls/api-error.ts'
 import { checkSecurityGroups, placeInVpc } from '../cluster-network.ts'
 import { clusterSettingsFrom } from '../cluster-settings.ts'
 import { showCluster, showClusters } from '../cluster-view.ts'

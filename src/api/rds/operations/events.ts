@@ -8,7 +8,7 @@ import {
 } from '@aws-sdk/client-rds'
 import { EVENT_CATEGORIES, POLICY_SOURCE } from '../../../records/events/event-catalog.ts'
 import { eventsBetween } from '../../../records/events/event-log.ts'
-import { invalidCombination, invalidValue } from '../../api-error.ts'
+import { invalidCombination, invalidValue } from '../../calls/api-error.ts'
 import type { Operation } from '../operation.ts'
 import { applyFilters, paginate } from '../pagination.ts'
 

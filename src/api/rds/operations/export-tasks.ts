@@ -8,7 +8,7 @@ import type {
 } from '@aws-sdk/client-rds'
 import type { ExportTask, NewExport } from '../../../jobs/exports/export-task.ts'
 import { parseArn } from '../../../records/names/arn.ts'
-import { fault, invalidValue } from '../../api-error.ts'
+import { fault, invalidValue } from '../../calls/api-error.ts'
 import { parseIdentifier } from '../identifiers.ts'
 import { arn, type Call, type Operation } from '../operation.ts'
 import { applyFilters, paginate } from '../pagination.ts'

@@ -6,7 +6,7 @@ import type {
   DownloadDBLogFilePortionMessage,
 } from '@aws-sdk/client-rds'
 import type { LogFile } from '../../../records/clusters/descriptions.ts'
-import { fault, invalidValue } from '../../api-error.ts'
+import { fault, invalidValue } from '../../calls/api-error.ts'
 import type { Call, Operation } from '../operation.ts'
 import { applyFilters, paginate } from '../pagination.ts'
 import { instanceNamed } from './instances.ts'

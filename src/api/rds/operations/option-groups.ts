@@ -1,7 +1,7 @@
 /** Option groups. Aurora has no options, so only the default group of each major version exists. */
 import type { DescribeOptionGroupsMessage, OptionGroup, OptionGroups } from '@aws-sdk/client-rds'
 import { type ClusterEngine, parameterFamily } from '../../../records/resources/parameter-family.ts'
-import { fault } from '../../api-error.ts'
+import { fault } from '../../calls/api-error.ts'
 import { majorVersions, type VersionOfEngine } from '../engine-versions.ts'
 import { arn, type Call, type Operation } from '../operation.ts'
 import { applyFilters, paginate } from '../pagination.ts'

@@ -31,7 +31,7 @@ import {
   setParameters,
 } from '../../../records/resources/parameter-groups.ts'
 import { replaceTags } from '../../../records/resources/tags.ts'
-import { fault, invalidValue } from '../../api-error.ts'
+import { fault, invalidValue } from '../../calls/api-error.ts'
 import { families } from '../engine-versions.ts'
 import { parseGroupName } from '../identifiers.ts'
 import { arn, type Call, type ListRequest, type Operation, parseTags, resourceName } from '../operation.ts'

@@ -18,7 +18,7 @@ import type {
 } from '@aws-sdk/client-rds'
 import { valueProblem } from '../../../cluster/parameters/parameter-values.ts'
 import { toParameterValue } from '../../../cluster/parameters/typed-value.ts'
-import type { ParameterDefinition, ParameterDefinitions } from '../../../engine/parameter-definition.ts'
+import type { ParameterDefinition, ParameterDefinitions } from '../../../engine/interface/parameter-definition.ts'
 import { recordEvent } from '../../../records/events/event-log.ts'
 import {
   DEFAULT_GROUP,
@@ -29,7 +29,7 @@ import {
   resetParameters,
   setParameters,
 } from '../../../records/resources/parameter-groups.ts'
-import { ApiError, fault, invalidCombination, invalidValue, missingParameter } from '../../api-error.ts'
+import { ApiError, fault, invalidCombination, invalidValue, missingParameter } from '../../calls/api-error.ts'
 import { families } from '../engine-versions.ts'
 import { arn, type Call, type ListRequest, type Operation } from '../operation.ts'
 import { applyFilters, type Page, paginate } from '../pagination.ts'

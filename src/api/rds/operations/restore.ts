@@ -14,7 +14,7 @@ import type { Cluster, NewStorageKey } from '../../../records/clusters/descripti
 import { parameterFamily } from '../../../records/resources/parameter-family.ts'
 import { replaceTags } from '../../../records/resources/tags.ts'
 import type { ClusterSettings } from '../../../records/settings/cluster-settings.ts'
-import { fault, invalidCombination, invalidValue } from '../../api-error.ts'
+import { fault, invalidCombination, invalidValue } from '../../calls/api-error.ts'
 import { placeInVpc } from '../cluster-network.ts'
 import { clusterSettingsFrom } from '../cluster-settings.ts'
 import { showCluster } from '../cluster-view.ts'

@@ -21,7 +21,7 @@ import {
   zonesOfSubnets,
 } from '../../../records/resources/subnet-groups.ts'
 import { replaceTags } from '../../../records/resources/tags.ts'
-import { fault, invalidValue } from '../../api-error.ts'
+import { fault, invalidValue } from '../../calls/api-error.ts'
 import { arn, type Call, type Operation, parseTags, resourceName } from '../operation.ts'
 import { applyFilters, paginate } from '../pagination.ts'
 

@@ -8,7 +8,7 @@ import type {
 import { PROXY_TAG } from '../../../cluster/endpoints/proxy-tag.ts'
 import { parseArn } from '../../../records/names/arn.ts'
 import { putTags, removeTags, tagsOf } from '../../../records/resources/tags.ts'
-import { fault, invalidValue } from '../../api-error.ts'
+import { fault, invalidValue } from '../../calls/api-error.ts'
 import { subnetGroupFor } from '../group-choice.ts'
 import { awsTags, type Call, type Operation, parseTags, resourceName } from '../operation.ts'
 import { snapshotNamed } from './cluster-snapshots.ts'

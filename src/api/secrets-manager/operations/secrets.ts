@@ -16,7 +16,7 @@ import type {
 import { replaceTags } from '../../../records/resources/tags.ts'
 import { putSecret, type SecretRecord, secretRecord, versionsOf } from '../../../services/secrets/secret-records.ts'
 import { CURRENT, type SecretValue } from '../../../services/secrets/secret-service.ts'
-import { authorize, requestedTagKeys } from '../../authorization.ts'
+import { authorize, requestedTagKeys } from '../../calls/authorization.ts'
 import { describeRecord, listed } from '../secret-view.ts'
 import {
   anySecret,

@@ -1,7 +1,7 @@
 /** Tags of secrets. */
 import type { Tag as SecretTag, TagResourceRequest, UntagResourceRequest } from '@aws-sdk/client-secrets-manager'
 import { removeTags, type Tag } from '../../../records/resources/tags.ts'
-import { addTags, type TagProblem, tagProblem } from '../../tag-rules.ts'
+import { addTags, type TagProblem, tagProblem } from '../../calls/tag-rules.ts'
 import { refuse, type SecretsOperation, secretNamed } from '../secrets-call.ts'
 
 const refuseTags = ({ message }: TagProblem): never => refuse('InvalidParameterException', message)

@@ -15,7 +15,7 @@ import type {
 import { SecretError } from '../../../services/secrets/secret-error.ts'
 import { putSecret, type SecretRecord, type Stage, versionsOf } from '../../../services/secrets/secret-records.ts'
 import { CURRENT, type SecretValue } from '../../../services/secrets/secret-service.ts'
-import { ApiError } from '../../api-error.ts'
+import { ApiError } from '../../calls/api-error.ts'
 import { listed } from '../secret-view.ts'
 import {
   authorizeAll,

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { zstdCompressSync } from 'node:zlib'
-import type { DataFiles } from '../../file-rules.ts'
-import type { FileChange } from '../../table-changes.ts'
+import type { DataFiles } from '../../interface/file-rules.ts'
+import type { FileChange } from '../../interface/table-changes.ts'
 import { findTableChanges } from './find-table-changes.ts'
 import { tableOf } from './table-names.ts'
 

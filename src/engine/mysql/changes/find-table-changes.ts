@@ -3,8 +3,8 @@
  * InnoDB writes pages to their files later, so a change may be only in the log. Servers are only needed when definitions may have
  * changed.
  */
-import type { DataFile, DataFiles } from '../../file-rules.ts'
-import type { DataState, StateComparison, TableChange } from '../../table-changes.ts'
+import type { DataFile, DataFiles } from '../../interface/file-rules.ts'
+import type { DataState, StateComparison, TableChange } from '../../interface/table-changes.ts'
 import { BINARY_LOG } from '../files/data-directory.ts'
 import { LoggedTables } from './logged-tables.ts'
 import { readDefinitions } from './table-definitions.ts'

@@ -1,6 +1,6 @@
 /** The definitions of all tables of a server. */
 import { createHash } from 'node:crypto'
-import type { StateServer } from '../../table-changes.ts'
+import type { StateServer } from '../../interface/table-changes.ts'
 import { withSession } from '../sql/session.ts'
 
 const SESSION_MS_MAX = 60_000

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { ExportType } from '../../table-reader.ts'
+import type { ExportType } from '../../interface/table-reader.ts'
 import { CsvRowWriter } from './csv-row.ts'
 import { exportType } from './export-types.ts'
 import { MessageReader } from './row-stream.ts'

@@ -1,7 +1,7 @@
 /**
  * Converts rows of MySQL's text protocol to CSV. Hot path: it runs for each value of an export.
  */
-import type { ExportType } from '../../table-reader.ts'
+import type { ExportType } from '../../interface/table-reader.ts'
 
 const NULL_VALUE = 0xfb
 const QUOTE = '"'.charCodeAt(0)

@@ -1,5 +1,5 @@
 /** The types that AWS documents for exports of MySQL. */
-import type { ExportType } from '../../table-reader.ts'
+import type { ExportType } from '../../interface/table-reader.ts'
 
 export interface MysqlColumnType {
   /** `information_schema.columns.data_type` */

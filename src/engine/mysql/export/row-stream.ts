@@ -2,7 +2,7 @@
 
 import type { Socket } from 'node:net'
 import { ConfinedSocket } from '../../../system/confined-socket.ts'
-import { RowChunks } from '../../row-chunks.ts'
+import { RowChunks } from '../../tables/row-chunks.ts'
 import { socketFile } from '../files/socket-file.ts'
 import { errorIn, LoginReply, queryPacket } from '../sql/packets.ts'
 import { ADMINISTRATOR } from '../sql/user-names.ts'

@@ -1,5 +1,5 @@
 /** Reads all tables of a MySQL server. Sessions have fixed settings, which determine the format of values. */
-import type { CsvRows, ExportColumn, ExportTable, ExportTables, TableReader } from '../../table-reader.ts'
+import type { CsvRows, ExportColumn, ExportTable, ExportTables, TableReader } from '../../interface/table-reader.ts'
 import { identifier, type Row, withSession } from '../sql/session.ts'
 import { CsvRowWriter } from './csv-row.ts'
 import { exportType } from './export-types.ts'

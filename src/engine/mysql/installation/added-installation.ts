@@ -2,10 +2,10 @@
 import { existsSync } from 'node:fs'
 import { mkdir, readdir, stat, symlink } from 'node:fs/promises'
 import { dirname, isAbsolute, join, resolve } from 'node:path'
-import { EngineError } from '../../engine-error.ts'
-import { type MysqlVersion, seriesOf, serverRelease } from '../versions.ts'
+import { EngineError } from '../../interface/engine-error.ts'
+import type { AddedServer } from '../versions/server-records.ts'
+import { type MysqlVersion, seriesOf, serverRelease } from '../versions/versions.ts'
 import type { MysqlInstallation } from './mysql-installation.ts'
-import type { AddedServer } from './server-records.ts'
 
 /** Relative to the folder above the program: in official archives, and in packages of Debian, Red Hat and conda-forge. */
 const PLUGIN_FOLDERS = ['lib/plugin', 'lib/mysql/plugin', 'lib64/mysql/plugin']

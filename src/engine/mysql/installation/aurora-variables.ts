@@ -2,8 +2,8 @@
 import { existsSync, statSync } from 'node:fs'
 import { rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { runProgram } from '../../program.ts'
-import { AURORA_RELEASE } from '../versions.ts'
+import { runProgram } from '../../process/program.ts'
+import { AURORA_RELEASE } from '../versions/versions.ts'
 import type { MysqlInstallation } from './installation.ts'
 import { variablesPlugin } from './variables-plugin.ts'
 

@@ -6,16 +6,13 @@ import { existsSync } from 'node:fs'
 import { mkdir, readdir, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { Account } from '../../../system/account.ts'
-import { EngineError } from '../../engine-error.ts'
-import { makeTemporaryFolder, moveIntoPlace } from '../../installation-folder.ts'
+import { makeTemporaryFolder, moveIntoPlace } from '../../installation/installation-folder.ts'
+import { EngineError } from '../../interface/engine-error.ts'
 import { PackageClient } from '../../packages/package-client.ts'
 import { debianSource, HOST_REPOSITORIES, hostRepositories, type PackageSource } from '../../packages/package-source.ts'
 import { PrivatePrograms } from '../../packages/private-programs.ts'
-import { runProgram } from '../../program.ts'
-import { checkReachable } from '../../reachable-paths.ts'
-import { hostDistribution, hostServer, type MysqlVersion, seriesOf } from '../versions.ts'
-import { addedInstallation, presentRelease } from './added-installation.ts'
-import type { CommandLine, MysqlInstallation } from './mysql-installation.ts'
+import { runProgram } from '../../process/program.ts'
+import { checkReachable } from '../../process/reachable-paths.ts'
 import {
   addedFolder,
   addedServer,
@@ -23,7 +20,10 @@ import {
   type HostServer,
   recordedHostServer,
   seriesFolder,
-} from './server-records.ts'
+} from '../versions/server-records.ts'
+import { hostDistribution, hostServer, type MysqlVersion, seriesOf } from '../versions/versions.ts'
+import { addedInstallation, presentRelease } from './added-installation.ts'
+import type { CommandLine, MysqlInstallation } from './mysql-installation.ts'
 
 export type { MysqlInstallation }
 

@@ -1,4 +1,4 @@
-import type { MysqlVersion } from '../versions.ts'
+import type { MysqlVersion } from '../versions/versions.ts'
 
 /** A program with its first arguments, to which others are appended. */
 export type CommandLine = readonly [string, ...string[]]

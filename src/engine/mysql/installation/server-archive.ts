@@ -4,8 +4,8 @@ import { statfsSync } from 'node:fs'
 import { chmod, lstat, mkdir, readdir, readlink, realpath, rename, rm } from 'node:fs/promises'
 import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
 import { promisify } from 'node:util'
-import { EngineError } from '../../engine-error.ts'
-import { serverProgramIn } from '../versions.ts'
+import { EngineError } from '../../interface/engine-error.ts'
+import { serverProgramIn } from '../versions/versions.ts'
 
 /** Shorter than the time after which temporary folders count as abandoned. */
 const DEADLINE_MS = 15 * 60_000

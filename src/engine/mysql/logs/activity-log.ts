@@ -6,7 +6,7 @@ import {
   activityTime,
   decodeUtf8,
   type TimedActivity,
-} from '../../activity-log.ts'
+} from '../../interface/activity-log.ts'
 import { logCategory } from './log-files.ts'
 
 /** Time, instance, user, host, connection, statement, operation, database, object, return code. */

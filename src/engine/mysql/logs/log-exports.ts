@@ -1,5 +1,5 @@
 /** How log files of MySQL are exported to CloudWatch Logs. */
-import type { LogExportRules } from '../../engine.ts'
+import type { LogExportRules } from '../../interface/engine.ts'
 import { CURRENT_LOGS, EARLIER_LOG, logCategory } from './log-files.ts'
 
 /** Unix time in microseconds. */

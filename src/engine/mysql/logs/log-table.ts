@@ -24,7 +24,7 @@ import {
   withEntry,
 } from '../../../system/confined-files.ts'
 import { createOwned, replaceOwned } from '../../../system/owned-files.ts'
-import type { EnginePaths } from '../../database-engine.ts'
+import type { EnginePaths } from '../../interface/database-engine.ts'
 
 /** Lets the server open the file again. Sessions that read the table delay it, but not other sessions. */
 export const REOPEN_TABLES: readonly string[] = [

@@ -1,6 +1,6 @@
 /** Aurora's parameters for the audit log. The server does not know them: its general log is converted (`../logs/general-log.ts`). */
-import type { EnginePaths } from '../../database-engine.ts'
-import { listItems, type ParameterDefinition } from '../../parameter-definition.ts'
+import type { EnginePaths } from '../../interface/database-engine.ts'
+import { listItems, type ParameterDefinition } from '../../interface/parameter-definition.ts'
 import { AUDIT_EVENTS } from '../logs/audit-log.ts'
 import type { AuditedLogSettings } from '../logs/general-log.ts'
 import { discardedLog, generalLog } from '../logs/log-files.ts'

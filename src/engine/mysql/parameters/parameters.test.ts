@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { EngineError } from '../../engine-error.ts'
+import { EngineError } from '../../interface/engine-error.ts'
+import { parameterDefinitions } from '../catalog/parameter-definitions.ts'
+import { type ServerVariable, startOptions } from '../catalog/variable-catalog.ts'
 import { changedSettings } from './changed-settings.ts'
 import { optionLine } from './configuration.ts'
 import { fixedReason } from './fixed-variables.ts'
-import { parameterDefinitions } from './parameter-definitions.ts'
 import { refusedParameters } from './refused-parameters.ts'
 import { bufferPoolBytes } from './settings.ts'
 import { findRejected } from './value-check.ts'
-import { type ServerVariable, startOptions } from './variable-catalog.ts'
 
 const MIB = 1 << 20
 const OPTIONS = { memoryBytes: 1024 * MIB, isReader: false }

@@ -1,5 +1,5 @@
-import { EngineError } from '../../engine-error.ts'
-import type { RefusedParameter } from '../../parameter-definition.ts'
+import { EngineError } from '../../interface/engine-error.ts'
+import type { RefusedParameter } from '../../interface/parameter-definition.ts'
 
 /** Whether the server itself has ended, as opposed to being killed. */
 const isRefusal = (error: unknown): error is EngineError =>

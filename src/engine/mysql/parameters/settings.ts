@@ -2,8 +2,8 @@
  * Defaults of all instances, each with its reason. Parameters of users replace them, except for what `configuration.ts` sets
  * after both.
  */
-import type { Setting } from '../../setting.ts'
-import type { Series } from '../versions.ts'
+import type { Setting } from '../../parameters/setting.ts'
+import type { Series } from '../versions/versions.ts'
 
 const MIB = 1 << 20
 

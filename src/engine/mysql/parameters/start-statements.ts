@@ -1,6 +1,6 @@
 /** Statements that a server runs at its start, before it accepts clients and before a reader becomes read-only. */
 import { join } from 'node:path'
-import type { Series } from '../versions.ts'
+import type { Series } from '../versions/versions.ts'
 
 export const startStatementsFile = (runFolder: string): string => join(runFolder, 'start.sql')
 

@@ -1,7 +1,7 @@
 /** Asks the server whether it accepts values, without starting it on any data. */
 import { engineAccount } from '../../../system/account.ts'
-import type { InvalidValue } from '../../parameter-definition.ts'
-import { runProgram } from '../../program.ts'
+import type { InvalidValue } from '../../interface/parameter-definition.ts'
+import { runProgram } from '../../process/program.ts'
 import type { MysqlInstallation } from '../installation/installation.ts'
 import { optionName } from './configuration.ts'
 

@@ -10,7 +10,7 @@
  *     ALTER SYSTEM SIMULATE percent PERCENT DISK FAILURE [IN DISK index | NODE index] FOR INTERVAL ...
  *     ALTER SYSTEM SIMULATE percent PERCENT DISK CONGESTION BETWEEN ms AND ms MILLISECONDS [IN DISK index | NODE index] FOR INTERVAL ...
  */
-import type { Crash, RequestedFault } from '../../fault-request.ts'
+import type { Crash, RequestedFault } from '../../interface/fault-request.ts'
 import type { InvalidStatement } from './s3-statement.ts'
 import { type Token, tokensOf } from './sql-tokens.ts'
 import { applyEdits, type Edit } from './statement-edits.ts'
@@ -32,7 +32,7 @@ export type AuroraStatement = FaultStatement | ReplacedStatement | InvalidStatem
 /** With six storage nodes, each of which has one disk. */
 const VOLUME_STATUS = "SELECT 'Disks' AS Variable_name, '6' AS Value UNION ALL SELECT 'Nodes', '6'"
 const HOST_STATUS = /^INFORMATION_SCHEMA\.REPLICA_HOST_STATUS$/
-/** `../sql/replica-status.ts` */
+/** `../surface/replica-status.ts` */
 export const HOST_STATUS_VIEW = 'mysql.replica_host_status'
 
 /**

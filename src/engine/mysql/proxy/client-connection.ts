@@ -5,7 +5,7 @@
 import { connect, type Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { connect as connectTls, type SecureContext, TLSSocket } from 'node:tls'
-import type { RequestedFault } from '../../fault-request.ts'
+import type { RequestedFault } from '../../interface/fault-request.ts'
 import { packet } from '../sql/packets.ts'
 import { accountStatementProblem } from './account-statement.ts'
 import { mayBeAuroraStatement, parseAuroraStatement } from './aurora-statement.ts'

@@ -1,5 +1,5 @@
 /** Faults that users inject by SQL. The supervisor crashes the instance, and the region causes all others. */
-import type { RequestedFault } from '../../fault-request.ts'
+import type { RequestedFault } from '../../interface/fault-request.ts'
 import { accessDenied, errorPacket } from './client-protocol.ts'
 import type { RegionCalls } from './region-calls.ts'
 import type { SessionCommands } from './session-commands.ts'

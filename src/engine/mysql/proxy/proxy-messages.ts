@@ -1,6 +1,6 @@
 /** Messages between an instance's supervisor and its proxy. */
-import type { EngineAddress } from '../../database-engine.ts'
-import type { SqlAnswer } from '../../sql-request.ts'
+import type { EngineAddress } from '../../interface/database-engine.ts'
+import type { SqlAnswer } from '../../interface/sql-request.ts'
 import type { CausedFault, ServiceCall } from './region-calls.ts'
 import type { LoginServer } from './token-check.ts'
 

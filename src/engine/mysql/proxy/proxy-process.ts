@@ -3,9 +3,9 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { join } from 'node:path'
 import { messageOf } from '../../../system/user-error.ts'
-import { checkRoomFor, parseSqlRequest } from '../../engine-messages.ts'
-import type { Crash } from '../../fault-request.ts'
-import type { SqlAnswer, SqlRequest } from '../../sql-request.ts'
+import { checkRoomFor, parseSqlRequest } from '../../interface/engine-messages.ts'
+import type { Crash } from '../../interface/fault-request.ts'
+import type { SqlAnswer, SqlRequest } from '../../interface/sql-request.ts'
 import type { FromProxy, ProxySettings, ToProxy } from './proxy-messages.ts'
 import type { CausedFault, ServiceCall } from './region-calls.ts'
 

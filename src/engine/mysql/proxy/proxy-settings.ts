@@ -1,6 +1,6 @@
 /** How an instance learns whether it has a proxy, and where the proxy listens. */
-import type { EngineProxy } from '../../engine.ts'
-import type { ParameterDefinition } from '../../parameter-definition.ts'
+import type { EngineProxy } from '../../interface/engine.ts'
+import type { ParameterDefinition } from '../../interface/parameter-definition.ts'
 import type { LoginServer } from './token-check.ts'
 
 /** Parameters of instances that the server does not know. */
@@ -10,7 +10,7 @@ const LOGIN_SERVER = `${OWN_PREFIX}iam_login_server`
 /** Aurora's parameter: the ARN of the IAM role for S3, if the cluster has several. */
 export const S3_ROLE = 'aws_default_s3_role'
 
-/** Half of an octet apart from the addresses of instances (`src/host/addresses.ts`). */
+/** Half of an octet apart from the addresses of instances (`src/host/home/addresses.ts`). */
 const ADDRESS_DISTANCE = 64
 
 export const MYSQL_PROXY: EngineProxy = {

@@ -2,7 +2,7 @@
 import { connect } from 'node:net'
 import { connect as connectTls, type SecureContext } from 'node:tls'
 import { element, integer, octets, sequence, tagged } from '../../../system/der.ts'
-import { LOGIN_ANSWER_SECONDS_MAX, LOGIN_SERVER_HOST } from '../../login-server-address.ts'
+import { LOGIN_ANSWER_SECONDS_MAX, LOGIN_SERVER_HOST } from '../../logins/login-server-address.ts'
 
 const SEQUENCE = 0x30
 const INTEGER = 0x02

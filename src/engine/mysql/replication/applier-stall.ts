@@ -1,6 +1,6 @@
 /** Fault injection: a reader receives changes but does not apply them for a time, and continues to answer queries. */
 import { setTimeout as pause } from 'node:timers/promises'
-import type { ReplicationStall } from '../../fault-request.ts'
+import type { ReplicationStall } from '../../interface/fault-request.ts'
 
 /** In each period the applier is stopped for a share of the time. */
 const PERIOD_MS = 1000

@@ -1,4 +1,4 @@
-import type { EngineAddress } from '../../database-engine.ts'
+import type { EngineAddress } from '../../interface/database-engine.ts'
 import { CONNECT_SECONDS } from './source.ts'
 
 const SAME_MS = CONNECT_SECONDS * 1000

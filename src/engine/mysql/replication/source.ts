@@ -1,5 +1,5 @@
 /** Connects a reader to its writer, by the transactions that it lacks. */
-import type { EngineAddress } from '../../database-engine.ts'
+import type { EngineAddress } from '../../interface/database-engine.ts'
 import { replicationTls } from '../parameters/configuration.ts'
 import { literal, type Query } from '../sql/session.ts'
 import { REPLICATION_USER } from '../sql/user-names.ts'

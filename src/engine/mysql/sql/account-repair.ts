@@ -1,5 +1,5 @@
 /** Creates the accounts and roles of the service on a writer, and restores them (`service-accounts.ts`). */
-import { EngineError } from '../../engine-error.ts'
+import { EngineError } from '../../interface/engine-error.ts'
 import { accountText, type Membership, readAccounts } from './account-state.ts'
 import { END_SESSIONS, planRepairs, type Repair, SERVICE_USERS } from './service-accounts.ts'
 import { identifier, literal, MysqlError, type Query } from './session.ts'

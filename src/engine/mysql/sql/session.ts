@@ -2,7 +2,7 @@
 
 import type { Socket } from 'node:net'
 import { ConfinedSocket } from '../../../system/confined-socket.ts'
-import { EngineError } from '../../engine-error.ts'
+import { EngineError } from '../../interface/engine-error.ts'
 import { socketFile } from '../files/socket-file.ts'
 import { LoginReply, MysqlError, PacketReader, type Progress, QueryReply, queryPacket, type Row } from './packets.ts'
 import { ADMINISTRATOR } from './user-names.ts'

@@ -1,5 +1,5 @@
 /** Metrics of Aurora MySQL, from counters that the server has in memory. */
-import type { EngineMetric } from '../../engine-activity.ts'
+import type { EngineMetric } from '../../interface/engine-activity.ts'
 import type { Row } from '../sql/session.ts'
 
 /** Counters of `SHOW GLOBAL STATUS` that are added up for the throughput of a kind of statement. */

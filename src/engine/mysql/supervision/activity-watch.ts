@@ -1,7 +1,7 @@
 /** Reads the counters of a server for metrics, in a session of its own: what this waits for does not count as a hang. */
 import { setTimeout as pause } from 'node:timers/promises'
 import { processorMsOf } from '../../../system/processor-time.ts'
-import type { EngineActivity } from '../../engine-activity.ts'
+import type { EngineActivity } from '../../interface/engine-activity.ts'
 import { KeptSession, type Row } from '../sql/session.ts'
 import { INNODB, metricsOf, type ServerCounters, STATUS, TIMES } from './activity-metrics.ts'
 

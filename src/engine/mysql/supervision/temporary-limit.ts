@@ -1,8 +1,8 @@
 /** Ends statements whose temporary files would fill the disk, which storage nodes use as well. */
 import { statfs } from 'node:fs/promises'
 import { setTimeout as pause } from 'node:timers/promises'
-import type { EngineEvents } from '../../database-engine.ts'
-import { checkUsage, FreeSpaceWatch, type TemporaryUsage } from '../../temporary-usage.ts'
+import type { EngineEvents } from '../../interface/database-engine.ts'
+import { checkUsage, FreeSpaceWatch, type TemporaryUsage } from '../../process/temporary-usage.ts'
 import { isNotAccepting, withSession } from '../sql/session.ts'
 import { bytesBySession, namedFiles, SESSIONS, unnamedFiles } from './temporary-files.ts'
 

@@ -1,6 +1,6 @@
 /** The script of the extension `aws_lambda`, with AWS's functions. They call what the operator of the region has configured. */
 
-import { TRANSFER_FOLDER } from '../../sql-request.ts'
+import { TRANSFER_FOLDER } from '../../interface/sql-request.ts'
 import { DEFINER_SETTINGS } from '../sql/definer-settings.ts'
 
 /** AWS's defaults. */

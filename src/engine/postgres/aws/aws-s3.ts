@@ -8,7 +8,7 @@
  * Nothing of a user may run in the second part. An export copies a table, not a view or query, and types of users have no output
  * functions of their own. An import import copies into a new table that belongs to the superuser and has only columns of type text.
  */
-import { TRANSFER_FOLDER } from '../../sql-request.ts'
+import { TRANSFER_FOLDER } from '../../interface/sql-request.ts'
 import { DEFINER_SETTINGS } from '../sql/definer-settings.ts'
 import { COPY_OPTIONS_FUNCTION } from './copy-options.ts'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { FileChange } from '../../table-changes.ts'
+import type { FileChange } from '../../interface/table-changes.ts'
 import { compareTables, type TableComparison } from './compare-tables.ts'
 import type { Database } from './table-files.ts'
 

@@ -1,5 +1,5 @@
 /** Assigns changed files to tables, and compares the tables of two states. Pure. */
-import type { FileChange, TableChange } from '../../table-changes.ts'
+import type { FileChange, TableChange } from '../../interface/table-changes.ts'
 import { WAL_PAGE_BYTES as PAGE_BYTES } from '../files/wal-blocks.ts'
 import type { Database, TableFiles } from './table-files.ts'
 

@@ -2,7 +2,7 @@
  * Finds the tables that changed between two states. Pages that PostgreSQL had not written to its files yet are in the WAL since
  * the last checkpoint.
  */
-import type { StateComparison, TableChange } from '../../table-changes.ts'
+import type { StateComparison, TableChange } from '../../interface/table-changes.ts'
 import { readLoggedPages } from '../files/redo-ahead.ts'
 import { compareTables } from './compare-tables.ts'
 import { listDatabases } from './table-files.ts'

@@ -1,6 +1,6 @@
 /** `COPY ... TO STDOUT` over a connection of `pg`, whose own queries ignore the data. */
 import type pg from 'pg'
-import { RowChunks } from '../../row-chunks.ts'
+import { RowChunks } from '../../tables/row-chunks.ts'
 
 interface CopyConnection {
   readonly stream: { pause(): void; resume(): void }

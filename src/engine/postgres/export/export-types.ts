@@ -1,5 +1,5 @@
 /** The types that AWS documents for exports of PostgreSQL. Everything else becomes text, which loses nothing. */
-import type { ExportType } from '../../table-reader.ts'
+import type { ExportType } from '../../interface/table-reader.ts'
 
 const TYPES: Readonly<Record<string, ExportType>> = {
   bool: 'BOOLEAN',

@@ -5,7 +5,7 @@
  * a server with its own identifier. So a data directory that was copied from a template gets a new one, in the control file
  * and in the first page of each WAL file.
  */
-import { EngineError } from '../../engine-error.ts'
+import { EngineError } from '../../interface/engine-error.ts'
 
 /** Yields the CRC-32C of the bytes before each byte. PostgreSQL uses this polynomial; `node:zlib` has another one. */
 function* runningCrc32c(bytes: Uint8Array): Generator<number> {

@@ -18,11 +18,9 @@ import {
 } from '../../../system/confined-files.ts'
 import { createOwned } from '../../../system/owned-files.ts'
 import { isAlive, processesIn } from '../../../system/processes.ts'
-import { copyDatabase, UNFINISHED } from '../../database-copy.ts'
-import { EngineError } from '../../engine-error.ts'
-import { findWal } from '../replication/reader-wal.ts'
-import { removeAbandonedTimelines } from '../replication/timelines.ts'
-import type { PostgresVersion } from '../versions.ts'
+import { EngineError } from '../../interface/engine-error.ts'
+import { copyDatabase, UNFINISHED } from '../../process/database-copy.ts'
+import type { PostgresVersion } from '../versions/versions.ts'
 import {
   clearMinRecoveryPoint,
   lastCheckpoint,
@@ -34,6 +32,8 @@ import {
   wasShutDown,
 } from './control-file.ts'
 import { CONTROL_FILE, VERSION_FILE } from './data-directory-names.ts'
+import { findWal } from './reader-wal.ts'
+import { removeAbandonedTimelines } from './timelines.ts'
 
 const WAL_FILE = /^pg_wal\/[0-9A-F]{24}$/
 const STANDBY_SIGNAL = 'standby.signal'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { DataFiles } from '../../file-rules.ts'
+import type { DataFiles } from '../../interface/file-rules.ts'
 import { PAGE_BYTES, POSTGRES_FILES } from './file-rules.ts'
 
 const ruleOf = (path: string) => POSTGRES_FILES.ruleOf(path, 'file')

@@ -5,14 +5,15 @@
  * The path shows whether a file consists of pages: `base/<database>/<number>...` and `global/<number>...`. Tablespaces would
  * be links out of the data directory, but only superusers can create them, so there are none.
  */
-import { UNFINISHED } from '../../database-copy.ts'
-import type { FileRules } from '../../file-rules.ts'
-import { WAL_COPIES, WalCopier } from '../replication/wal-copier.ts'
+
+import type { FileRules } from '../../interface/file-rules.ts'
+import { UNFINISHED } from '../../process/database-copy.ts'
 import { VERSION_FILE } from './data-directory-names.ts'
 import { syncIsDurable } from './durable-syncs.ts'
 import { readAheadOfRecovery } from './redo-ahead.ts'
 import { SCRATCH_PATHS } from './scratch.ts'
 import { isUserTable, mayTablesGrow } from './table-growth.ts'
+import { WAL_COPIES, WalCopier } from './wal-copier.ts'
 
 export const PAGE_BYTES = 8192
 

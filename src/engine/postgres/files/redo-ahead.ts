@@ -3,7 +3,7 @@
  * the other, when it reaches a WAL record that changes it. This reads many pages at the same time, while PostgreSQL still
  * allocates its memory.
  */
-import type { DataFile, DataFiles } from '../../file-rules.ts'
+import type { DataFile, DataFiles } from '../../interface/file-rules.ts'
 import { redoStart, walFileBytes } from './control-file.ts'
 import { CONTROL_FILE, WAL_FOLDER } from './data-directory-names.ts'
 import { type PageReference, WAL_PAGE_BYTES, WalBlocks } from './wal-blocks.ts'

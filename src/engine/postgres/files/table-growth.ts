@@ -6,7 +6,7 @@
  * Files that are needed to delete data can still grow: the catalogs, free space and visibility maps, and the first pages of
  * every file, since TRUNCATE creates new ones. During a recovery all files can grow, as it would fail otherwise.
  */
-import type { DataFiles } from '../../file-rules.ts'
+import type { DataFiles } from '../../interface/file-rules.ts'
 import { CONTROL_FILE } from './data-directory-names.ts'
 
 /** `16384`, `16384.1`, and for a temporary table `t3_16384`; not its maps. */

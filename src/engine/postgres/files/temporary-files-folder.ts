@@ -9,7 +9,7 @@ import { dirname, join, relative } from 'node:path'
 import type { Account } from '../../../system/account.ts'
 import { below, createLink, pathText, removeEntry, withEntry } from '../../../system/confined-files.ts'
 import { makeOwnedFolder } from '../../../system/owned-files.ts'
-import type { EnginePaths } from '../../database-engine.ts'
+import type { EnginePaths } from '../../interface/database-engine.ts'
 import { WAL_FOLDER } from './data-directory-names.ts'
 
 const LINK = join('base', 'pgsql_tmp')

@@ -12,7 +12,6 @@ import { join } from 'node:path'
 import { writeAwsExtensions } from '../aws/extension-files.ts'
 import { HINT_VIEW } from '../plans/hint-view.ts'
 import { SCRIPT_SETTINGS } from '../sql/definer-settings.ts'
-import { PROTECT_EXTENSION_TABLES } from '../sql/extension-tables.ts'
 import {
   giveTables,
   grantObjects,
@@ -21,7 +20,8 @@ import {
   SHARE_CRON_TABLES,
   SHARE_REPACK_TABLES,
   safeBlock,
-} from './extension-scripts.ts'
+} from '../sql/extension-scripts.ts'
+import { PROTECT_EXTENSION_TABLES } from '../sql/extension-tables.ts'
 import {
   SHARE_MYSQL_WRAPPER,
   SHARE_PGLOGICAL_PROVIDER,

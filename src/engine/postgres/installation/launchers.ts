@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto'
 import { chmod, mkdir, readdir, readFile, rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { PrivatePrograms } from '../../packages/private-programs.ts'
-import type { PostgresVersion } from '../versions.ts'
+import type { PostgresVersion } from '../versions/versions.ts'
 import { LINKS } from './extension-packages.ts'
 
 export const LOCALES = 'usr/lib/locale'

@@ -7,11 +7,11 @@ import type { Account } from '../../../system/account.ts'
 import { below, type ConfinedPath, readText } from '../../../system/confined-files.ts'
 import { replaceOwned } from '../../../system/owned-files.ts'
 import { messageOf } from '../../../system/user-error.ts'
+import { PACKAGE_REQUESTS } from '../sql/extension-scripts.ts'
 import { Mailbox } from '../sql/mailbox.ts'
 import type { PostgresBinaries } from './binaries.ts'
 import { addDebianPackages } from './debian-build.ts'
 import { LATER_PACKAGES } from './extension-packages.ts'
-import { PACKAGE_REQUESTS } from './extension-scripts.ts'
 
 /** In the data directory: a name in each line. */
 export const NEEDED_PACKAGES = 'borealis.packages'

@@ -2,8 +2,9 @@
  * Statements for the scripts of extensions of which users only get a part, because the rest would give them the rights of a
  * superuser or the files of the machine. All can be repeated by an update of the extension.
  */
+
+import { block, grantObjects, safeBlock } from '../sql/extension-scripts.ts'
 import { MASTER_GROUP } from '../sql/role-names.ts'
-import { block, grantObjects, safeBlock } from './extension-scripts.ts'
 
 const PORT = String.raw`^(\d{1,4}|[1-5]\d{4}|6[0-4]\d{3}|65[0-4]\d{2}|655[0-2]\d|6553[0-5])$`
 

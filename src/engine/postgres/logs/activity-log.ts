@@ -10,9 +10,9 @@ import {
   decodeUtf8,
   type TimedActivity,
   textOrNull,
-} from '../../activity-log.ts'
-import { listItems } from '../../parameter-definition.ts'
-import { selectVersion } from '../versions.ts'
+} from '../../interface/activity-log.ts'
+import { listItems } from '../../interface/parameter-definition.ts'
+import { selectVersion } from '../versions/versions.ts'
 
 const LIBRARY = 'pgaudit'
 const FILE = /^postgresql\.log\.[\d-]+\.csv$/

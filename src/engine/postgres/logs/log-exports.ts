@@ -1,5 +1,5 @@
 /** How log files of PostgreSQL are exported to CloudWatch Logs: those of the destination `stderr`, as by RDS. */
-import type { LogExportRules } from '../../engine.ts'
+import type { LogExportRules } from '../../interface/engine.ts'
 
 const LOG_FILE = /^postgresql\.log\.[\d-]+$/
 /** `log_line_prefix` begins with it, in `log_timezone` (`settings.ts`). */

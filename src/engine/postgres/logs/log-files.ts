@@ -3,7 +3,6 @@ import type { FileHandle } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Account } from '../../../system/account.ts'
 import { openOwnedLog } from '../../../system/owned-files.ts'
-import type { Parameters } from '../parameters/parameters.ts'
 
 export interface LogRotation {
   /** 0: no limit; the same applies to `bytes`. */
@@ -29,7 +28,7 @@ function parseAmount(given: string, units: Readonly<Record<string, number>>, uni
 }
 
 /** `log_rotation_age` and `log_rotation_size`, whose defaults are those of `settings.ts`. */
-export function logRotation(parameters: Parameters): LogRotation {
+export function logRotation(parameters: Readonly<Record<string, string>>): LogRotation {
   const { log_rotation_age: age = '', log_rotation_size: size = '' } = parameters
   return {
     ageMs: parseAmount(age, AGE_UNITS, 'min') ?? 60 * MINUTE_MS,

@@ -2,7 +2,7 @@
 
 import { join } from 'node:path'
 import { below, inItsFolder, listNames, readTail } from '../../../system/confined-files.ts'
-import { deleteExpiredLogs } from '../../log-expiry.ts'
+import { deleteExpiredLogs } from '../../process/log-expiry.ts'
 
 /** The engine's messages before its log collector runs. Emptied at each start. */
 export const startupLog = (folder: string): string => join(folder, 'startup.log')

@@ -7,8 +7,9 @@
  * additional rows, whose values come from a file next to the configuration file. PostgreSQL skips these rows if another name is
  * requested. `UPDATE pg_settings` still works, because its rule belongs to the view and is kept. Dumps contain no system views.
  */
-import { KEEP_LOGS_MS } from '../../log-expiry.ts'
-import { listItems } from '../../parameter-definition.ts'
+
+import { listItems } from '../../interface/parameter-definition.ts'
+import { KEEP_LOGS_MS } from '../../process/log-expiry.ts'
 import { ENABLE_PLAN_MANAGEMENT, LIBRARIES, PLAN_MANAGEMENT_SINCE } from '../plans/plan-management-settings.ts'
 import { type AuroraFunction, quoted } from '../sql/aurora-functions.ts'
 import { DEFINER_SETTINGS } from '../sql/definer-settings.ts'

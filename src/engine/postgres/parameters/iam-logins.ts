@@ -3,7 +3,7 @@
  * the members of `rds_iam`. Their names are in `pg_hba.conf`, because `+rds_iam` there would also mean the master user, who only
  * has the admin option of the role.
  */
-import { LOGIN_ANSWER_SECONDS_MAX, LOGIN_SERVER_HOST } from '../../login-server-address.ts'
+import { LOGIN_ANSWER_SECONDS_MAX, LOGIN_SERVER_HOST } from '../../logins/login-server-address.ts'
 
 /** The setting by which an instance learns where tokens are verified: the port of the server, and the cluster's resource id. */
 export const IAM_LOGIN_SERVER = 'borealis.iam_login_server'

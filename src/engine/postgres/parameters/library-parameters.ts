@@ -3,7 +3,7 @@
  * engine, and its workers can connect as any role without a password. So each parameter of a supported library is listed, and so is
  * each text parameter of PostgreSQL itself. Those that a later release adds cannot be set until they are in this list.
  */
-import { listItems } from '../../parameter-definition.ts'
+import { listItems } from '../../interface/parameter-definition.ts'
 import { isServiceRole } from '../sql/role-names.ts'
 import { PRELOAD_LIBRARIES } from './preload-libraries.ts'
 

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, describe, it } from 'node:test'
 import type { PostgresBinaries } from '../installation/binaries.ts'
-import { selectVersion } from '../versions.ts'
+import { selectVersion } from '../versions/versions.ts'
 import { outputPluginLibraries } from './output-plugins.ts'
 
 describe('output_plugin_libraries', () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { EngineError } from '../../engine-error.ts'
+import { EngineError } from '../../interface/engine-error.ts'
 import { checkParameters, parameterProblem, settingLine } from './parameters.ts'
 
 describe('parameters', () => {

@@ -1,5 +1,5 @@
 /** Checks parameters that users set. All parameters of PostgreSQL are allowed, except those that could break an instance or its data. */
-import { EngineError } from '../../engine-error.ts'
+import { EngineError } from '../../interface/engine-error.ts'
 import { listedProblem } from './library-parameters.ts'
 
 export type Parameters = Readonly<Record<string, string>>

@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { PostgresBinaries } from '../installation/binaries.ts'
-import { availableVersions, type Major } from '../versions.ts'
+import { availableVersions, type Major } from '../versions/versions.ts'
 
 /** In Debian's packages. */
 const LIBRARIES_OF_EXTENSIONS: readonly string[] = ['pg_cron', 'pg_hint_plan', 'pg_partman_bgw', 'pgaudit', 'pglogical']

@@ -3,8 +3,8 @@
  * prints one setting after it has read all of them, without starting a server, which takes 20 ms.
  */
 import { namedAccount } from '../../../system/account.ts'
-import { EngineError } from '../../engine-error.ts'
-import { runProgram } from '../../program.ts'
+import { EngineError } from '../../interface/engine-error.ts'
+import { runProgram } from '../../process/program.ts'
 import type { PostgresBinaries } from '../installation/binaries.ts'
 import type { Parameters } from './parameters.ts'
 

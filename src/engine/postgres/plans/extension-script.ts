@@ -1,5 +1,5 @@
 /** The script of the extension `apg_plan_mgmt` for query plan management. */
-import { REQUIRE_MEMBERSHIP } from '../installation/extension-scripts.ts'
+import { REQUIRE_MEMBERSHIP } from '../sql/extension-scripts.ts'
 import { PLAN_FUNCTIONS } from './plan-functions.ts'
 import { ENABLE_PLAN_MANAGEMENT, LIBRARIES } from './plan-management-settings.ts'
 import { PLAN_TABLES } from './plan-tables.ts'

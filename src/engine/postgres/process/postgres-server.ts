@@ -5,9 +5,9 @@ import { setTimeout as pause } from 'node:timers/promises'
 import type { Account } from '../../../system/account.ts'
 import { below, inItsFolder, removeEntry, resolveFolder } from '../../../system/confined-files.ts'
 import { messageOf } from '../../../system/user-error.ts'
-import { EngineError } from '../../engine-error.ts'
-import { mayBecome } from '../../engine-transitions.ts'
-import { checkReachable } from '../../reachable-paths.ts'
+import { EngineError } from '../../interface/engine-error.ts'
+import { mayBecome } from '../../interface/engine-transitions.ts'
+import { checkReachable } from '../../process/reachable-paths.ts'
 import {
   checkDataDirectory,
   clearStalePid,
@@ -20,6 +20,7 @@ import type { PostgresBinaries } from '../installation/binaries.ts'
 import { collationLibraries } from '../installation/debian-build.ts'
 import { creatableExtensions } from '../installation/extensions.ts'
 import { PackageRequests } from '../installation/package-requests.ts'
+import type { SettingsOptions } from '../installation/settings.ts'
 import { logRotation } from '../logs/log-files.ts'
 import { pruneLogs } from '../logs/log-folder.ts'
 import {
@@ -31,7 +32,6 @@ import {
   writeConfiguration,
 } from '../parameters/configuration.ts'
 import { outputPluginLibraries } from '../parameters/output-plugins.ts'
-import type { SettingsOptions } from '../parameters/settings.ts'
 import type { PlanEntry } from '../plans/captured-plan.ts'
 import { hasLibraries, hasOldIndexes, updateCollations } from '../sql/collation-versions.ts'
 import { isDatabaseClosed, isNotAccepting, type Query, reopenDatabase, withSession } from '../sql/session.ts'

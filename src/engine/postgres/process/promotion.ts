@@ -11,7 +11,7 @@
 import { below, statEntry } from '../../../system/confined-files.ts'
 import { createOwned } from '../../../system/owned-files.ts'
 import { childrenOf, isAlive, signal, titleOf } from '../../../system/processes.ts'
-import type { Major } from '../versions.ts'
+import type { Major } from '../versions/versions.ts'
 import type { Postmaster } from './postmaster.ts'
 
 /** The startup process checks for this file after a signal, and deletes it. PostgreSQL deletes an old one at each start. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { parseWalLsn, walFileAt, walFileOf } from '../files/wal-position.ts'
 import { lagOf, type ReplayAnswer, type ReplayState } from './reader-lag.ts'
-import { parseWalLsn, walFileAt, walFileOf } from './wal-position.ts'
 
 const answer = (nowMs: number, parts: Partial<ReplayAnswer>): ReplayAnswer => ({
   nowMs,

@@ -5,7 +5,7 @@
  * none: replaying the WAL of a checkpoint would then make an idle reader look minutes old. So the age is limited to the time
  * since the reader last had replayed everything.
  */
-import { parseWalLsn } from './wal-position.ts'
+import { parseWalLsn } from '../files/wal-position.ts'
 
 /** One answer of a reader's engine. */
 export interface ReplayAnswer {

@@ -1,6 +1,6 @@
 /** Fault injection: a reader does not replay for a time, and continues to answer queries with what it has. */
 import { setTimeout as pause } from 'node:timers/promises'
-import type { ReplicationStall } from '../../fault-request.ts'
+import type { ReplicationStall } from '../../interface/fault-request.ts'
 import type { PostgresServer } from '../process/postgres-server.ts'
 
 /** In each period the replay is paused for a share of the time. */

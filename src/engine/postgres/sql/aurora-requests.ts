@@ -3,8 +3,8 @@ import type { Account } from '../../../system/account.ts'
 import { below, type ConfinedPath, removeEntry } from '../../../system/confined-files.ts'
 import { invalidField, parseJson } from '../../../system/json-fields.ts'
 import { makeOwnedFolder } from '../../../system/owned-files.ts'
-import { parseSqlRequest } from '../../engine-messages.ts'
-import { type SqlAnswer, type SqlRequest, TRANSFER_FOLDER } from '../../sql-request.ts'
+import { parseSqlRequest } from '../../interface/engine-messages.ts'
+import { type SqlAnswer, type SqlRequest, TRANSFER_FOLDER } from '../../interface/sql-request.ts'
 import { Mailbox, removeLater } from './mailbox.ts'
 
 /** Functions empty their files when they have used the data. This removes them, and those of cancelled calls. */

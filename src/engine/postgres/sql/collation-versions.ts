@@ -8,7 +8,7 @@ import type { Account } from '../../../system/account.ts'
 import { below, readText } from '../../../system/confined-files.ts'
 import { replaceOwned } from '../../../system/owned-files.ts'
 import { messageOf } from '../../../system/user-error.ts'
-import { EngineError } from '../../engine-error.ts'
+import { EngineError } from '../../interface/engine-error.ts'
 import { type Query, type SessionAddress, withSession } from './session.ts'
 
 /** In the data directory: the libraries with which all indexes agree. */

@@ -15,7 +15,7 @@ import {
 } from '../../../system/confined-files.ts'
 import { makeOwnedFolder, replaceOwned } from '../../../system/owned-files.ts'
 import { messageOf } from '../../../system/user-error.ts'
-import { isRequestId, REQUEST_BYTES_MAX } from '../../engine-messages.ts'
+import { isRequestId, REQUEST_BYTES_MAX } from '../../interface/engine-messages.ts'
 
 const REQUEST = '.request'
 /** The session has read the answer by then. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { generatePassword } from '../../generated-password.ts'
+import { generatePassword } from '../../logins/generated-password.ts'
 import { scramVerifier } from './passwords.ts'
 
 describe('passwords', () => {

@@ -1,6 +1,6 @@
 /** Computes the SCRAM verifier that PostgreSQL stores instead of a password. */
 import { createHash, createHmac, pbkdf2Sync, randomBytes } from 'node:crypto'
-import { EngineError } from '../../engine-error.ts'
+import { EngineError } from '../../interface/engine-error.ts'
 
 /** PostgreSQL's own default (`scram_iterations`). */
 const ITERATIONS = 4096

@@ -3,7 +3,7 @@
  * mailbox (`aurora-requests.ts`) and waits for the answer, as long as the region shows that it works on the request.
  */
 
-import { TRANSFER_FOLDER } from '../../sql-request.ts'
+import { TRANSFER_FOLDER } from '../../interface/sql-request.ts'
 import type { AuroraFunction } from './aurora-functions.ts'
 import { DEFINER_SETTINGS } from './definer-settings.ts'
 

@@ -1,5 +1,5 @@
 /** Creates the roles of a cluster. As in Aurora, the master user is not a superuser, but a member of `rds_superuser`. */
-import { EngineError } from '../../engine-error.ts'
+import { EngineError } from '../../interface/engine-error.ts'
 import { scramVerifier } from './passwords.ts'
 import { ensurePredefinedRoles } from './predefined-roles.ts'
 import { existingMasterNameProblem, MASTER_GROUP, REPLICATION_ROLE } from './role-names.ts'

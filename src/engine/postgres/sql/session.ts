@@ -5,7 +5,7 @@ import type { Socket } from 'node:net'
 import { join } from 'node:path'
 import pg from 'pg'
 import { ConfinedSocket } from '../../../system/confined-socket.ts'
-import { EngineError } from '../../engine-error.ts'
+import { EngineError } from '../../interface/engine-error.ts'
 import { SUPERUSER } from './role-names.ts'
 
 /** The name of these sessions in `pg_stat_activity`. */

@@ -2,7 +2,7 @@
  * Aurora's functions for monitoring tools, as far as PostgreSQL measures their values. Columns without a measurement are null. They
  * run with the caller's privileges, so users see as much as in PostgreSQL's own views.
  */
-import { MAJORS, type Major } from '../versions.ts'
+import { MAJORS, type Major } from '../versions/versions.ts'
 import { type AuroraFunction, createFunction } from './aurora-functions.ts'
 
 type Column = readonly [name: string, type: string]

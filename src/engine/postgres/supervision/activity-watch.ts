@@ -4,7 +4,7 @@
  */
 import { setTimeout as pause } from 'node:timers/promises'
 import { processorMsOf } from '../../../system/processor-time.ts'
-import { type EngineActivity, readActivity } from '../../engine-activity.ts'
+import { type EngineActivity, readActivity } from '../../interface/engine-activity.ts'
 import { PersistentSession, type Row, type SessionAddress } from '../sql/session.ts'
 import { SLOTS } from './slot-limits.ts'
 

@@ -4,8 +4,8 @@
  */
 import { setTimeout as pause } from 'node:timers/promises'
 import { HEARTBEAT_MS, nextHeartbeat } from '../../../system/heartbeat.ts'
+import { parseWalLsn, walFileAt } from '../files/wal-position.ts'
 import { lagOf, type ReplayState } from '../replication/reader-lag.ts'
-import { parseWalLsn, walFileAt } from '../replication/wal-position.ts'
 import { SUPERUSER } from '../sql/role-names.ts'
 import { PersistentSession, probePostmaster, type Row, type SessionAddress } from '../sql/session.ts'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { ClusterMember } from '../../database-engine.ts'
+import type { ClusterMember } from '../../interface/database-engine.ts'
 import { readerIndexOf } from './running-engine.ts'
 
 const member = (name: string, role: ClusterMember['role']): ClusterMember => ({

@@ -1,5 +1,5 @@
 /** How much WAL a writer keeps for its replication slots, and which of them were invalidated for that. Pure. */
-import type { LimitKind } from '../../database-engine.ts'
+import type { LimitKind } from '../../interface/database-engine.ts'
 import type { Row } from '../sql/session.ts'
 
 export const SLOTS = `

@@ -6,9 +6,9 @@ import { existsSync } from 'node:fs'
 import { chmod, mkdir, rm, symlink, writeFile } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
 import type { Account } from '../../../system/account.ts'
-import { makeTemporaryFolder, moveIntoPlace } from '../../installation-folder.ts'
+import { makeTemporaryFolder, moveIntoPlace } from '../../installation/installation-folder.ts'
 import { installPostgres, type PostgresBinaries } from '../installation/binaries.ts'
-import { availableVersions, type Major, type PostgresVersion, selectVersion } from '../versions.ts'
+import { availableVersions, type Major, type PostgresVersion, selectVersion } from '../versions/versions.ts'
 
 /** `PG_CONTROL_VERSION` is 1300 from 13 to 16. */
 const SAME_CONTROL_FILE: Major = 15

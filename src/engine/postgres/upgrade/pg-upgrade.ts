@@ -2,10 +2,10 @@
 
 import { dirname, join, relative } from 'node:path'
 import { below, readText } from '../../../system/confined-files.ts'
-import { EngineError } from '../../engine-error.ts'
+import { EngineError } from '../../interface/engine-error.ts'
 import type { PostgresBinaries } from '../installation/binaries.ts'
 import { SUPERUSER } from '../sql/role-names.ts'
-import type { Major } from '../versions.ts'
+import type { Major } from '../versions/versions.ts'
 import type { EarlierPrograms } from './earlier-programs.ts'
 import { runUpgradeProcess, type UpgradeProcessOptions } from './upgrade-process.ts'
 

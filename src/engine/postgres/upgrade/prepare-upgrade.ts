@@ -1,11 +1,11 @@
 /** Prepares an upgrade to another major version while the database is used. */
 import type { Account } from '../../../system/account.ts'
-import type { VersionChange } from '../../engine.ts'
+import type { VersionChange } from '../../interface/engine.ts'
 import { completeInstallation, installPostgres } from '../installation/binaries.ts'
 import { addDebianPackages } from '../installation/debian-build.ts'
 import { ensureTemplate } from '../installation/template.ts'
 import type { SessionAddress } from '../sql/session.ts'
-import { selectVersion } from '../versions.ts'
+import { selectVersion } from '../versions/versions.ts'
 import { earlierPrograms } from './earlier-programs.ts'
 import { checkUpgrade, packagesFor } from './upgrade-check.ts'
 

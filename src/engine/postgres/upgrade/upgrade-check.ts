@@ -1,7 +1,7 @@
 /** What prevents an upgrade to another major version, as far as it can be found while the database is used. */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { EngineError } from '../../engine-error.ts'
+import { EngineError } from '../../interface/engine-error.ts'
 import type { PostgresBinaries } from '../installation/binaries.ts'
 import { LATER_PACKAGES } from '../installation/extension-packages.ts'
 import { type Query, type SessionAddress, withSession } from '../sql/session.ts'

@@ -20,8 +20,8 @@ import {
   removeEntry,
 } from '../../../system/confined-files.ts'
 import { createOwned, makeOwnedFolder, replaceOwned } from '../../../system/owned-files.ts'
-import type { EngineInstance } from '../../database-engine.ts'
-import { EngineError } from '../../engine-error.ts'
+import type { EngineInstance } from '../../interface/database-engine.ts'
+import { EngineError } from '../../interface/engine-error.ts'
 import { walFileBytes } from '../files/control-file.ts'
 import { readControlFile, removeSlots } from '../files/data-directory.ts'
 import { VERSION_FILE } from '../files/data-directory-names.ts'

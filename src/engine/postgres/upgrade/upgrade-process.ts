@@ -8,8 +8,8 @@ import { setTimeout as pause } from 'node:timers/promises'
 import type { Account } from '../../../system/account.ts'
 import { inItsFolder, readText, removeEntry } from '../../../system/confined-files.ts'
 import { createOwned } from '../../../system/owned-files.ts'
-import { EngineError } from '../../engine-error.ts'
-import { spawnEngine } from '../../engine-process.ts'
+import { EngineError } from '../../interface/engine-error.ts'
+import { spawnEngine } from '../../process/engine-process.ts'
 import { SESSION_OPTIONS } from '../sql/session.ts'
 
 export interface UpgradeProcessOptions {

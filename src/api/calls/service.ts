@@ -1,0 +1,58 @@
+/** The interface of an AWS service, and what the API passes to it. */
+
+import type { FamilyParameters } from '../../cluster/parameters/engine-parameters.ts'
+import type { RegionAccounts } from '../../control/accounts/region-accounts.ts'
+import type { ControlPlane } from '../../control/interface/control-plane.ts'
+import type { MetricHistory } from '../../services/metrics/metric-history.ts'
+import type { OperationShape } from '../query/shapes.ts'
+import type { Caller, ReceivedRequest } from '../signature/verify.ts'
+import type { ApiError } from './api-error.ts'
+
+export interface HttpResponse {
+  readonly status: number
+  readonly contentType: string
+  /** Headers besides the content type. */
+  readonly headers?: Readonly<Record<string, string>>
+  readonly body: string | Uint8Array
+}
+
+export interface ServiceDependencies {
+  /** The region as the caller's account sees it. */
+  readonly plane: ControlPlane
+  /** For access to other accounts, which their policies must allow. */
+  readonly accounts: RegionAccounts
+  /** The parameters of a family; the first request for a family may have to ask the engine. */
+  readonly parameters: FamilyParameters
+  /** Measurements for CloudWatch. */
+  readonly metrics: MetricHistory
+}
+
+/** Where a request came from, for conditions in policies. */
+export interface RequestOrigin {
+  readonly address: string | undefined
+  readonly userAgent: string | undefined
+}
+
+/** What a request asks for. */
+export interface ApiCall {
+  readonly shape: OperationShape
+  readonly input: Readonly<Record<string, unknown>>
+}
+
+export interface RequestContext extends ServiceDependencies {
+  readonly nowMs: number
+  readonly requestId: string
+  readonly caller: Caller
+  readonly origin: RequestOrigin
+  /** Called before the operation runs, for the log of calls. */
+  readonly onCall: (call: ApiCall) => void
+}
+
+export interface Service {
+  /** The service's name in the scope of signatures. */
+  readonly name: string
+  /** @throws ApiError */
+  respond(request: ReceivedRequest, context: RequestContext): Promise<HttpResponse>
+  /** Encodes an error in the format that the request's client reads. */
+  respondWithError(error: ApiError, requestId: string, request: ReceivedRequest): HttpResponse
+}

@@ -1,0 +1,42 @@
+/** AWS's rules for tags, which all services have in common. Each refuses wrong tags with its own errors. */
+import type { DatabaseSync } from 'node:sqlite'
+import { putTags, type Tag, tagsOf } from '../../records/resources/tags.ts'
+
+export const TAGS_MAX = 50
+const KEY_CHARS_MAX = 128
+const VALUE_CHARS_MAX = 256
+
+export interface TagProblem {
+  readonly what: 'invalid' | 'duplicate' | 'too many'
+  readonly message: string
+}
+
+const TOO_MANY: TagProblem = { what: 'too many', message: `A resource can have at most ${TAGS_MAX} tags.` }
+
+/** @param keyOf what must be unique: some services ignore the case of keys */
+export function tagProblem(
+  tags: readonly Tag[],
+  keyOf: (key: string) => string = (key) => key,
+): TagProblem | undefined {
+  for (const { key, value } of tags) {
+    if (key === '' || key.length > KEY_CHARS_MAX || value.length > VALUE_CHARS_MAX) {
+      const message = `Tag keys must have 1 to ${KEY_CHARS_MAX} characters, and values at most ${VALUE_CHARS_MAX}.`
+      return { what: 'invalid', message }
+    }
+    if (/^aws:/i.test(key)) return { what: 'invalid', message: 'Tag keys must not start with aws:.' }
+  }
+  if (new Set(tags.map(({ key }) => keyOf(key))).size < tags.length)
+    return { what: 'duplicate', message: 'Tag keys must be unique.' }
+  return tags.length > TAGS_MAX ? TOO_MANY : undefined
+}
+
+/** Call this in a transaction. @param refuse throws, if the resource would have too many tags */
+export function addTags(
+  database: DatabaseSync,
+  arn: string,
+  tags: readonly Tag[],
+  refuse: (problem: TagProblem) => never,
+): void {
+  putTags(database, arn, tags)
+  if (tagsOf(database, arn).length > TAGS_MAX) refuse(TOO_MANY)
+}

@@ -1,0 +1,210 @@
+/**
+ * The interface between an instance's supervisor (`src/instance/supervisor/instance.ts`) and its database server, which works on files
+ * that are mounted from a volume. A server is either a writer or a reader and never changes its role: a failover starts a new
+ * writer on the volume.
+ */
+import type { Account } from '../../system/account.ts'
+import type { EngineActivity } from './engine-activity.ts'
+import type { Crash, ReplicationStall } from './fault-request.ts'
+import type { RefusedParameter } from './parameter-definition.ts'
+import type { SqlAnswer, SqlRequest } from './sql-request.ts'
+
+/** The address on which an engine listens. */
+export interface EngineAddress {
+  readonly host: string
+  readonly port: number
+}
+
+/** PEM. */
+export interface EngineCredentials {
+  readonly certificate: string
+  readonly key: string
+}
+
+export interface EngineLogin {
+  readonly name: string
+  readonly password: string
+  /** Also valid, if the engine can have two passwords (`EngineKind.acceptsPreviousPassword`). */
+  readonly previous?: string
+}
+
+export interface EnginePaths {
+  /** In the mount. Blocking calls must not touch it: the process that serves it may be waiting for this one. */
+  readonly data: string
+  /** Local, owned by the engine's user: configuration, keys and sockets. It contains no data, as it is not encrypted. */
+  readonly run: string
+  /**
+   * Data that is not needed after a restart. Encrypted on the local disk, and empty at first; in an ordinary folder neither is true.
+   * Blocking calls must not touch it, as for `data`.
+   */
+  readonly temporary: string
+  /** Local: log files, named as RDS names them. */
+  readonly logs: string
+  /** Local, owned by the supervisor's user, and kept between starts: the parent of the others. */
+  readonly instance: string
+}
+
+/** What may change while an instance runs. */
+export interface EngineChanges {
+  /** The server certificate. */
+  readonly credentials: EngineCredentials
+  /** The certificates of the authorities that sign those of all instances in the cluster. */
+  readonly authorityCertificate: string
+  /** The client certificate for replication. */
+  readonly replicationCredentials: EngineCredentials | undefined
+  /** With which the server's proxy logs in users whose tokens of IAM it has verified; undefined: there are none. */
+  readonly tokenPassword?: string | undefined
+  readonly parameters: Readonly<Record<string, string>>
+}
+
+export interface EngineInstance extends EngineChanges {
+  readonly name: string
+  readonly role: 'writer' | 'reader'
+  /**
+   * Whether a reader shows the data as it was and never follows a writer. Nobody can change the data, and `master` can log in
+   * with today's password. Default: no.
+   */
+  readonly isPast?: boolean
+  /** `EngineVersion.name` */
+  readonly version: string
+  /**
+   * For a writer whose data is of another major version, which `open` upgrades: that version. Then `start` resolves when the
+   * upgrade is complete, and clients cannot connect. Default: the data is of `version`.
+   */
+  readonly upgradesFrom?: string
+  /** The region's folder, in which engines are installed. */
+  readonly home: string
+  readonly paths: EnginePaths
+  /** The operating system user that the engine runs as; undefined: the current one. */
+  readonly account: Account | undefined
+  /** The folder of the engine's cgroup; undefined: the supervisor's. */
+  readonly cgroup: string | undefined
+  readonly memoryBytes: number
+  /** Free space that temporary files must leave on the local disk, which storage nodes use as well. */
+  readonly reservedDiskBytes: number
+  readonly address: EngineAddress
+  /**
+   * Whether the data is in an ordinary folder, and need not survive a crash of the machine. It does survive a crash of the engine.
+   * Default: no.
+   */
+  readonly isDisposable?: boolean
+  /** Whether the data is in an ordinary folder, where a crash of the machine can tear a page. Default: no. */
+  readonly tearsPages?: boolean
+  /** The volume's name, which certificates for replication contain. */
+  readonly volume: string
+  /** The first writer creates the master user, and a database if one is wanted. */
+  readonly master: EngineLogin
+  readonly database: string | undefined
+  /** The writer that a reader replicates from; null before there is one. */
+  readonly source: EngineAddress | null
+}
+
+/** A member of the cluster, as SQL functions show it. The names are those of the command `topology` and its JSON. */
+export interface ClusterMember {
+  readonly name: string
+  readonly role: 'writer' | 'reader'
+  readonly state: string
+  readonly run: number
+  /** How far a reader is behind. */
+  readonly lagMs: number | null
+  /** Its replication position, under the name that released versions know. */
+  readonly walLsn: string | null
+  /** ISO 8601 */
+  readonly updatedAt: string
+  /** Percent of its host's processors. */
+  readonly cpu: number | null
+  readonly endpoint: string
+  /** By which the members reach each other. */
+  readonly address: EngineAddress
+  readonly zone: string
+}
+
+export type EngineState =
+  | { readonly name: 'stopped' }
+  /** The files and settings of the engine are being written. */
+  | { readonly name: 'preparing' }
+  /** The engine's process runs, and recovers if necessary. */
+  | { readonly name: 'starting'; readonly pid: number }
+  | { readonly name: 'running'; readonly pid: number }
+  | { readonly name: 'stopping'; readonly pid: number }
+  /** The engine crashed or did not start. */
+  | { readonly name: 'failed'; readonly reason: string }
+
+export interface EngineReport {
+  /**
+   * The last time at which all parts of the engine had answered, as `performance.now()`; until then, the time of its start.
+   * null: it does not run.
+   */
+  readonly answeredAtMs: number | null
+  /** A writer's last durable position, or what a reader has applied. Only the engine interprets it. */
+  readonly position: string | null
+  /** Raised by each new writer, for engines that count them. */
+  readonly timeline: number | null
+  /** Whether the proxy of the server (`EngineKind.proxy`) accepts clients. Default: there is none. */
+  readonly proxy?: boolean
+  /** Sessions of clients. */
+  readonly connections: number | null
+  /** Whether a reader receives changes from its writer; null for a writer. */
+  readonly streaming: boolean | null
+  /** How far a reader is behind; null for a writer, and while it is unknown. */
+  readonly lagMs: number | null
+  readonly activity: EngineActivity | null
+  /** Why a reader has to be restarted with a new view of the volume. */
+  readonly rebuildReason: string | null
+  /** null until the parameters have been tested. */
+  readonly refusedParameters: readonly RefusedParameter[] | null
+  readonly source: EngineAddress | null
+  /** What SQL requested, and only the control plane can do. */
+  readonly sqlRequests: readonly SqlRequest[]
+}
+
+/** Limits for which users get an event. The texts are in the control plane's event catalog. */
+export const LIMIT_KINDS = ['temporaryFilesLarge', 'temporaryFilesLimited', 'slotKeepsMuch', 'slotInvalidated'] as const
+export type LimitKind = (typeof LIMIT_KINDS)[number]
+
+export interface EngineEvents {
+  /** The engine's process has started and is about to recover: the file server should read ahead. */
+  onStarting(): void
+  /** All processes of the engine have ended, after a stop or a crash. */
+  onEnded(reason: string): void
+  /** The report has changed, and should be sent before the next regular one. */
+  onReport(): void
+  /** A limit was reached or nearly reached, for which users get an event. */
+  onLimit(kind: LimitKind, details: Readonly<Record<string, string>>): void
+  /** SQL requested a crash of this instance. */
+  onCrashRequest(what: Crash): void
+  /** Logs an error that does not end the engine. */
+  onError(what: string, error: unknown): void
+  /** A reader needs log files from the volume, starting with this one; null: it needs none. May be called repeatedly. */
+  copyLog(from: string | null): void
+}
+
+export interface DatabaseEngine {
+  readonly state: EngineState
+  readonly report: EngineReport
+  /** Resolves when the engine answers queries and has its users. May be called again after it ended. @throws EngineError */
+  start(): Promise<void>
+  /**
+   * Resolves when all processes of the engine have ended.
+   * @param mode `clean`: the next start needs no recovery. `immediate`: the engine ends without writing anything
+   * @param deadlineMs the time after which a harder way to stop is used
+   */
+  stop(mode: 'clean' | 'immediate', deadlineMs: number): Promise<void>
+  /** Kills all processes of the engine before it returns; resolves when the kernel has removed them. */
+  kill(): Promise<void>
+  /** Changes that need no restart take effect at once, others at the next start. */
+  configure(changes: Partial<EngineChanges>): Promise<void>
+  /** Makes a reader replicate from another writer, without a restart. */
+  follow(source: EngineAddress | null): Promise<void>
+  /** Makes the next start test refused parameters again. */
+  retryRefusedParameters(): Promise<void>
+  setPassword(login: EngineLogin): Promise<void>
+  /** Sets the members of the cluster, which SQL functions show. */
+  setMembers(members: readonly ClusterMember[]): Promise<void>
+  /** The oldest log file in the volume, while log files are being copied (`EngineEvents.copyLog`). */
+  setOldestLog(file: string | null): void
+  answerSqlRequest(id: string, answer: SqlAnswer): void
+  stallReplication(stall: ReplicationStall): Promise<void>
+  /** Whether a recovery would lose data that a clean stop keeps, such as unlogged tables. */
+  losesDataByRecovery(): Promise<boolean>
+}

@@ -1,0 +1,169 @@
+/**
+ * The versions of MySQL that this host can run: the one of its distribution's packages, and those of servers that the user has
+ * added or named (`BOREALIS_MYSQL`). A version is a release series, such as 9.7: package repositories only have its latest release, and
+ * MySQL opens data of earlier releases of a series.
+ */
+import { spawnSync } from 'node:child_process'
+import { closeSync, existsSync, openSync, readFileSync, readSync, statSync } from 'node:fs'
+import { delimiter, join } from 'node:path'
+import type { Account } from '../../../system/account.ts'
+import { homeOfAddedServers } from '../../interface/added-servers.ts'
+import { EngineError } from '../../interface/engine-error.ts'
+import { type Distribution, parseDistribution } from '../../packages/package-source.ts'
+import { type HostServer, seriesInHome } from './server-records.ts'
+
+/** `9.7` */
+export type Series = string
+
+export interface MysqlVersion {
+  readonly series: Series
+  /** What users see. */
+  readonly name: string
+}
+
+/** Releases of Aurora MySQL 3 are based on MySQL 8.0; this is the latest one whose features we compare with. */
+export const AURORA_RELEASE = '3.10.0'
+
+export const versionOf = (series: Series): MysqlVersion => ({
+  series,
+  name: series === '8.0' ? `${series}.mysql_aurora.${AURORA_RELEASE}` : series,
+})
+
+/** Compares releases or series: negative when `a` is earlier. */
+export function compareReleases(a: string, b: string): number {
+  const [first, second] = [a, b].map((each) => each.split('.').map(Number))
+  return first!.map((part, i) => part - (second![i] ?? 0)).find((difference) => difference !== 0) ?? 0
+}
+
+/** @param name `EngineVersion.name` of this or an earlier release of Borealis */
+export const seriesOf = (name: string): Series => name.split('.').slice(0, 2).join('.')
+
+/** The series in Debian's unstable suite; no other suite has MySQL. */
+export const DEBIAN_SERIES: Series = '9.7'
+const VERSION_DEADLINE_MS = 30_000
+/** The first release of Ubuntu with 8.4; earlier ones have 8.0. */
+const UBUNTU_WITH_84 = 25.04
+
+export function packagedSeries({ ids, release }: Distribution): Series {
+  if (ids[0] !== 'ubuntu') return DEBIAN_SERIES
+  return Number(release) >= UBUNTU_WITH_84 ? '8.4' : '8.0'
+}
+
+export function hostDistribution(): Distribution {
+  const file = '/etc/os-release'
+  return parseDistribution(existsSync(file) ? readFileSync(file, 'utf8') : '')
+}
+
+const hasPackageClient = (): boolean =>
+  (process.env.PATH ?? '').split(delimiter).some((folder) => existsSync(join(folder, 'apt-get')))
+
+const isFile = (path: string): boolean => existsSync(path) && statSync(path).isFile()
+
+/** @param folder that MySQL is installed in */
+export const serverProgramIn = (folder: string): string | undefined =>
+  ['bin/mysqld', 'sbin/mysqld', 'libexec/mysqld'].map((name) => join(folder, name)).find(isFile)
+
+/** @param path of mysqld, of its folder, or of the folder that MySQL is installed in @throws EngineError `NotInstalled` */
+export function findServerProgram(path: string): string {
+  const program = [path, join(path, 'mysqld')].find(isFile) ?? serverProgramIn(path)
+  if (program === undefined) throw new EngineError('NotInstalled', `there is no mysqld in ${path}`)
+  return program
+}
+
+/** The first release with `innodb_redo_log_capacity`, which every instance sets. */
+const RELEASE_MIN = '8.0.30'
+
+/** @param output of `mysqld --version`: `/usr/sbin/mysqld  Ver 8.0.43 for Linux on x86_64 (MySQL Community Server - GPL)` */
+export function parseServerRelease(output: string): string {
+  const [, release, suffix = ''] = /\bVer (\d+\.\d+\.\d+)(.*)/.exec(output) ?? []
+  const isMariadb = /mariadb/i.test(suffix)
+  if (release !== undefined && !isMariadb && compareReleases(release, RELEASE_MIN) >= 0) return release
+  const found = release === undefined ? 'another program' : `${isMariadb ? 'MariaDB' : 'MySQL'} ${release}`
+  throw new EngineError('NotInstalled', `MySQL ${RELEASE_MIN} or later is needed, not ${found}`)
+}
+
+/** @throws EngineError `NotInstalled` for a file that is no server for this machine, or whose libraries are missing */
+export function serverRelease([program, ...first]: readonly [string, ...string[]], account?: Account): string {
+  const { error, status, stdout, stderr } = spawnSync(program, [...first, '--no-defaults', '--version'], {
+    encoding: 'utf8',
+    timeout: VERSION_DEADLINE_MS,
+    killSignal: 'SIGKILL',
+    cwd: '/',
+    ...account,
+  })
+  if (status === 0) return parseServerRelease(stdout)
+  const [line = ''] = (error?.message ?? stderr).trim().split('\n')
+  const [, library] = /shared libraries: (\S+): cannot open/.exec(line) ?? []
+  const problem =
+    library === undefined
+      ? (foreignFormat(program) ?? (line || `it exited with status ${status}`))
+      : `install the library ${library}`
+  throw new EngineError('NotInstalled', `${program} cannot run: ${problem}`)
+}
+
+/** `e_machine` of ELF files, by `process.arch`. */
+const MACHINES: Readonly<Record<string, number>> = { x64: 62, arm64: 183 }
+
+/** @returns why a program is not for this machine; the kernel's refusal only shows as a syntax error of the shell */
+function foreignFormat(program: string): string | undefined {
+  const header = Buffer.alloc(20)
+  const file = openSync(program, 'r')
+  try {
+    readSync(file, header)
+  } finally {
+    closeSync(file)
+  }
+  const start = header.toString('latin1', 0, 4)
+  if (start.startsWith('#!') || (start === '\x7fELF' && header.readUInt16LE(18) === MACHINES[process.arch]))
+    return undefined
+  return `it is no program for Linux on ${process.arch}`
+}
+
+let known: { readonly path: string; readonly server: HostServer } | undefined
+
+/** @returns undefined unless `BOREALIS_MYSQL` is set @throws EngineError `NotInstalled` when there is no such server */
+export function hostServer(path = process.env.BOREALIS_MYSQL): HostServer | undefined {
+  if (path === undefined || path === '') return undefined
+  if (known?.path === path) return known.server
+  try {
+    const program = findServerProgram(path)
+    known = { path, server: { program, series: seriesOf(serverRelease([program])) } }
+    return known.server
+  } catch (cause) {
+    throw new EngineError('NotInstalled', `BOREALIS_MYSQL: ${(cause as Error).message}`, { cause })
+  }
+}
+
+/** undefined: this host cannot install packages. */
+const seriesOfPackages = (): Series | undefined => (hasPackageClient() ? packagedSeries(hostDistribution()) : undefined)
+
+/** Oldest first. @throws EngineError when `BOREALIS_MYSQL` is wrong */
+function knownVersions(): readonly MysqlVersion[] {
+  const home = homeOfAddedServers()
+  const all = [seriesOfPackages(), hostServer()?.series, ...(home === undefined ? [] : seriesInHome(home))]
+  return [...new Set(all.filter((series) => series !== undefined))].sort(compareReleases).map(versionOf)
+}
+
+export function availableVersions(): readonly MysqlVersion[] {
+  try {
+    return knownVersions()
+  } catch {
+    // `selectVersion` says why.
+    return []
+  }
+}
+
+const HOW_TO_INSTALL = 'add a server with borealis engine add mysql --from FILE_OR_FOLDER'
+
+/** @param wanted a name or series; without it, that of `BOREALIS_MYSQL`, or of the packages, or the latest one */
+export function selectVersion(wanted?: string): MysqlVersion {
+  const available = knownVersions()
+  const found =
+    wanted === undefined
+      ? (available.find(({ series }) => series === (hostServer()?.series ?? seriesOfPackages())) ?? available.at(-1))
+      : available.find(({ series, name }) => wanted === series || wanted === name)
+  if (found !== undefined) return found
+  if (available.length === 0) throw new EngineError('UnknownVersion', `MySQL is not available: ${HOW_TO_INSTALL}`)
+  const names = available.map(({ name }) => name).join(', ')
+  throw new EngineError('UnknownVersion', `MySQL ${wanted} is not available here, but ${names}: ${HOW_TO_INSTALL}`)
+}

@@ -1,0 +1,40 @@
+/** Writes the members of the cluster to a file, from which Aurora's SQL functions and tables read them. */
+import { join } from 'node:path'
+import type { Account } from '../../system/account.ts'
+import { replaceOwned } from '../../system/owned-files.ts'
+import type { ClusterMember } from '../interface/database-engine.ts'
+
+export const topologyFile = (runFolder: string): string => join(runFolder, 'topology.json')
+
+/** `updatedAt` changes constantly. If nothing else does, members are only sent and written at this interval. */
+export const TOPOLOGY_MS = 5000
+
+/** What has to be different for members to count as changed. */
+export const topologyText = (members: readonly ClusterMember[]): string =>
+  JSON.stringify(members.map(({ updatedAt: _, ...rest }) => rest))
+
+export class TopologyFile {
+  readonly #path: string
+  readonly #account: Account | undefined
+  #written = { text: '', atMs: Number.NEGATIVE_INFINITY }
+  #work: Promise<void> = Promise.resolve()
+
+  /** @param account the engine's user; undefined: the current one */
+  constructor(runFolder: string, account: Account | undefined) {
+    this.#path = topologyFile(runFolder)
+    this.#account = account
+  }
+
+  /** Calls are serialised. */
+  write(members: readonly ClusterMember[]): Promise<void> {
+    const write = async (): Promise<void> => {
+      const text = topologyText(members)
+      const atMs = performance.now()
+      if (text === this.#written.text && atMs - this.#written.atMs < TOPOLOGY_MS) return
+      await replaceOwned(this.#path, JSON.stringify(members), this.#account)
+      this.#written = { text, atMs }
+    }
+    this.#work = this.#work.then(write, write)
+    return this.#work
+  }
+}

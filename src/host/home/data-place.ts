@@ -1,0 +1,32 @@
+/**
+ * Where databases have their data: in volumes, or in ordinary folders if file systems cannot be mounted. A home keeps what it was
+ * created with, because the data in one place would look lost to a database in the other.
+ */
+import { existsSync, mkdirSync } from 'node:fs'
+import { UserError } from '../../system/user-error.ts'
+import type { Home } from './home.ts'
+import { type MountingCommand, mountingCommand } from './mount-check.ts'
+
+export interface DataPlace {
+  readonly mounting: MountingCommand
+  /** The folder with the data of all databases; undefined: it is in volumes. */
+  readonly databases: string | undefined
+  /** Why it is not in volumes, for users; null if it is, or if the home was created earlier. */
+  readonly notice: string | null
+}
+
+const withoutMounts: MountingCommand = (command) => command
+
+/** The home exists, and may be new. @throws UserError when there are volumes, but file systems cannot be mounted */
+export async function findDataPlace(home: Home): Promise<DataPlace> {
+  const { databases, control } = home
+  if (existsSync(databases)) return { mounting: withoutMounts, databases, notice: null }
+  try {
+    return { mounting: await mountingCommand(home), databases: undefined, notice: null }
+  } catch (error) {
+    if (!(error instanceof UserError) || existsSync(control)) throw error
+    mkdirSync(databases, { mode: 0o711 })
+    const notice = `data is kept in ordinary folders, because file systems cannot be mounted: ${error.message}`
+    return { mounting: withoutMounts, databases, notice }
+  }
+}

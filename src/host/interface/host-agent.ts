@@ -1,0 +1,188 @@
+/**
+ * The agent of one host: it runs instances, storage zones and the gateway, and allocates the addresses of its machine.
+ *
+ * Whatever is asked of it is a request with one answer; whatever it observes is an event. Both are plain JSON, and they are
+ * the same for an agent in this process (`local-agent.ts`) and for one on another machine (`remote/`). Times in events are of
+ * this process's clock.
+ */
+import type { VersionChange } from '../../engine/interface/engine.ts'
+import type { BalancedEndpointSettings } from '../../gateway/gateway-command.ts'
+import type { InstanceCommand } from '../../instance/messages/instance-command.ts'
+import type { InstanceSettingsFile } from '../../instance/messages/settings-file.ts'
+import type { NodeFault } from '../../storage/zone/node-faults.ts'
+import type { ProcessState } from '../processes/supervised-process.ts'
+import type { SeenInstance } from './seen-instance.ts'
+
+/** All settings of one run of an instance, except those that depend on its host. */
+export interface InstanceOrder
+  extends Omit<
+    InstanceSettingsFile,
+    'folder' | 'home' | 'registry' | 'memoryMib' | 'serverMemoryMib' | 'control' | 'cgroup' | 'account'
+  > {
+  /** Memory for the engine; null: the host decides. */
+  readonly memoryMib: number | null
+  /** `db.r6g.large`: limits the engine's processors and memory, where the host can do that. */
+  readonly instanceClass: string
+  /** Its availability zone, which decides on which host it runs. */
+  readonly zone: string
+}
+
+export type StopMode =
+  /** Orderly: may take minutes. */
+  | 'stop'
+  /** At once. Nothing is lost, as the next start recovers. */
+  | 'kill'
+  /** For a writer whose volume another instance will open: orderly if the recovery would lose something, otherwise at once. */
+  | 'hand-over'
+
+/** The name of the error with which a start fails when another program listens at the instance's address. */
+export const ADDRESS_IN_USE = 'AddressInUse'
+
+export interface HostLogFile {
+  readonly name: string
+  /** Stays the same when the file is renamed. */
+  readonly id: string
+  readonly bytes: number
+  readonly writtenMs: number
+}
+
+export interface ZoneNode {
+  readonly node: string
+  /** It stays the same for the life of the node. */
+  readonly address: string
+}
+
+export interface ZoneOrder {
+  readonly zone: string
+  readonly nodes: readonly ZoneNode[]
+  /** NAME=NUMBER, for its nodes (`node-options.ts`). */
+  readonly settings: readonly string[]
+}
+
+export interface ZoneStatus {
+  readonly zone: string
+  readonly state: ProcessState
+  readonly pid: number | null
+  /** `incarnation`: identifies the node's disk; null until the zone has been ready once. */
+  readonly nodes: readonly (ZoneNode & { readonly incarnation: string | null })[]
+}
+
+export interface UpgradeOrder extends VersionChange {
+  /** The instance. */
+  readonly name: string
+  readonly engine: string
+  readonly port: number
+}
+
+type Empty = Readonly<Record<string, never>>
+
+/** The requests: what each takes, and what it answers. */
+export interface HostOperations {
+  /** An instance will be started soon. */
+  prepareInstance: { takes: Empty; answers: null }
+  /** Installs the programs of an engine, unless they are there. It can take minutes. */
+  installEngine: { takes: { readonly engine: string; readonly version: string }; answers: null }
+  /** For the upgrade of a running writer to another major version. Fails with the reason that prevents it. */
+  prepareUpgrade: { takes: UpgradeOrder; answers: null }
+  /** Answers when the process runs. Fails with `AddressInUse`, or when the instance cannot be started; it is `gone` then. */
+  startInstance: { takes: InstanceOrder; answers: null }
+  /** Answers when nothing of the instance is left. */
+  endInstance: { takes: { readonly name: string; readonly how: StopMode }; answers: null }
+  /** Ends the instance and deletes its folder. */
+  removeInstance: { takes: { readonly name: string }; answers: null }
+  /** Answers when the command was passed on. */
+  commandInstance: { takes: { readonly name: string; readonly command: InstanceCommand }; answers: null }
+  /** Ends all instances in order, and reverts the changes to the host that they needed. */
+  endInstances: { takes: Empty; answers: null }
+  listLogFiles: { takes: { readonly name: string }; answers: readonly HostLogFile[] }
+  /** Answers in base64; null when there is no such file. */
+  readLogFile: {
+    takes: {
+      readonly name: string
+      readonly file: string
+      readonly offset: number
+      readonly length: number
+      /** `HostLogFile.id`: another file of the same name is not read. */
+      readonly id?: string
+    }
+    answers: string | null
+  }
+
+  /** Starts a zone, or adopts it when it runs. A `zone` event reports when its nodes are ready. */
+  startZone: { takes: ZoneOrder; answers: null }
+  stopZone: { takes: { readonly zone: string }; answers: null }
+  /**
+   * Gives storage nodes the data keys of encrypted volumes, in base64, by id (`volumeKeyId`). They replace the earlier ones. Zones
+   * that are started later get them as well. Answers when all running zones have them.
+   */
+  setVolumeKeys: { takes: { readonly keys: Readonly<Record<string, string>> }; answers: null }
+  /** Kills and restarts a zone that has been running for `runningMsMin` and does not answer on its control socket. */
+  restartHungZone: { takes: { readonly zone: string; readonly runningMsMin: number }; answers: null }
+  injectFault: { takes: { readonly zone: string; readonly node: string; readonly fault: NodeFault }; answers: null }
+
+  /** Starts or adopts the gateway when it is not running yet. These endpoints replace the earlier ones. */
+  configureGateway: { takes: { readonly endpoints: readonly BalancedEndpointSettings[] }; answers: null }
+  stopGateway: { takes: Empty; answers: null }
+
+  /** An address for a new storage node. @param taken addresses of all other nodes */
+  allocateNodeAddress: { takes: { readonly taken: readonly string[] }; answers: string }
+  /**
+   * A port, `port` if possible, that is free at the addresses of this host: for the engines of a new cluster.
+   * @param taken addresses that instances have, which may be down at the moment
+   */
+  allocateEnginePort: { takes: { readonly port: number; readonly taken: readonly string[] }; answers: number }
+}
+
+export type HostOperation = keyof HostOperations
+export type Takes<O extends HostOperation> = HostOperations[O]['takes']
+export type Answers<O extends HostOperation> = HostOperations[O]['answers']
+
+export type HostEvent =
+  /** Everything, for a listener that has just subscribed or connected again. */
+  | {
+      readonly event: 'state'
+      readonly instances: readonly SeenInstance[]
+      readonly zones: readonly ZoneStatus[]
+      /** The addresses that instances and load balancers can have on this host. */
+      readonly addresses: readonly string[]
+    }
+  | { readonly event: 'instance'; readonly instance: SeenInstance }
+  | { readonly event: 'instance-removed'; readonly name: string }
+  | { readonly event: 'zone'; readonly zone: ZoneStatus }
+  /** Another program listens where an endpoint should, and continues to do so. */
+  | { readonly event: 'address-in-use'; readonly address: string }
+  /** A message for users. */
+  | { readonly event: 'notice'; readonly text: string }
+
+export interface HostAgent {
+  /** @throws Error that the operation describes */
+  request<O extends HostOperation>(operation: O, argument: Takes<O>): Promise<Answers<O>>
+  /**
+   * Calls back with a `state` event first. The answer to a request comes after the events that the request has caused.
+   * @returns a function that ends the subscription
+   */
+  subscribe(listener: (event: HostEvent) => void): () => void
+}
+
+/** The hosts of a region as the control plane sees them: instances by name, wherever they run. */
+export interface InstanceHosts {
+  /** An address for an instance or a load balancer. @param taken addresses that others have, which may be down */
+  newAddress(taken: ReadonlySet<string>): string
+  seen(): ReadonlyMap<string, SeenInstance>
+  /** Calls back when anything but the figures of an instance has changed. */
+  onChange(listener: (name: string) => void): void
+  /** On all hosts. @see HostOperations.installEngine */
+  install(engine: string, version: string): Promise<void>
+  /** @see HostOperations.prepareUpgrade */
+  prepareUpgrade(order: UpgradeOrder): Promise<void>
+  /** @see HostOperations.startInstance */
+  start(order: InstanceOrder): Promise<void>
+  /** @see HostOperations.endInstance */
+  end(name: string, how: StopMode): Promise<void>
+  /** @see HostOperations.removeInstance */
+  remove(name: string): Promise<void>
+  tell(name: string, command: InstanceCommand): void
+  logFiles(name: string): Promise<readonly HostLogFile[]>
+  /** @param id `HostLogFile.id`: another file of the same name is not read */
+  readLogFile(name: string, file: string, offset: number, length: number, id?: string): Promise<Uint8Array | undefined>
+}

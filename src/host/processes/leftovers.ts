@@ -1,0 +1,50 @@
+/** Ends the processes that a killed region has left running, and removes their mounts. */
+import { existsSync, readdirSync } from 'node:fs'
+import { countMounts, resolveMountPoint, unmountHere } from '../../fuse/real-mount.ts'
+import { temporaryFolder } from '../../instance/resources/instance-folder.ts'
+import { endProcessesBelow } from '../../instance/resources/leftover-processes.ts'
+import { endAll } from '../../system/process-identity.ts'
+import { gatewaySocket, type Home, instanceFolder, instanceSocket, mountFolder, zoneSocket } from '../home/home.ts'
+import { removeCgroup } from '../machine/engine-cgroups.ts'
+import { openHostChanges } from '../machine/host-change-kinds.ts'
+import { revertEarlierVersion } from '../machine/large-pages.ts'
+import { ProcessList } from './process-list.ts'
+import { endListener } from './unlisted-process.ts'
+
+/** An instance writes a checkpoint when it stops. */
+const INSTANCE_MS_MAX = 40_000
+/** A file server ends by itself when its supervisor is gone. */
+const SERVER_MS_MAX = 5000
+const ZONE_MS_MAX = 10_000
+
+/**
+ * The caller holds the lock of the home, so none of them belongs to a running region.
+ * @returns how many processes and mounts there were
+ */
+export async function endLeftovers(home: Home): Promise<number> {
+  const processes = ProcessList.read(home.state)
+  const of = (kind: string) => processes.filter((each) => each.kind === kind)
+  // Instances first, as they need storage to stop.
+  let count = await endAll(of('instance'), INSTANCE_MS_MAX)
+  const instances = existsSync(home.instances) ? readdirSync(home.instances) : []
+  for (const name of instances) count += await endListener(instanceSocket(home, name), INSTANCE_MS_MAX)
+  count += await endAll(of('server'), SERVER_MS_MAX)
+  count += await endAll(of('gateway'), SERVER_MS_MAX)
+  count += await endListener(gatewaySocket(home), SERVER_MS_MAX)
+  count += await endAll(of('zone'), ZONE_MS_MAX)
+  for (const zone of existsSync(home.zones) ? readdirSync(home.zones) : [])
+    count += await endListener(zoneSocket(home, zone), ZONE_MS_MAX)
+  for (const name of instances) {
+    const place = resolveMountPoint(mountFolder(home, name))
+    if (countMounts(place) > 0) await endProcessesBelow(place)
+    for (const path of [place, resolveMountPoint(temporaryFolder(instanceFolder(home, name)))]) {
+      const mounts = countMounts(path)
+      for (let i = 0; i < mounts; i++) unmountHere(path, 'cut')
+      count += mounts
+    }
+    removeCgroup(instanceFolder(home, name))
+  }
+  revertEarlierVersion(home.largePages)
+  await openHostChanges(home).release()
+  return count
+}

@@ -1,0 +1,69 @@
+/** A file with the processes that the region has started, by which the next region finds them if this one is killed. */
+import { readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { identify, isAlive, type ProcessIdentity } from '../../system/process-identity.ts'
+
+/** `server`: the file server of an instance. The instance starts it; the next region ends it if both were killed. */
+export type ProcessKind = 'instance' | 'server' | 'zone' | 'gateway'
+
+export interface ListedProcess extends ProcessIdentity {
+  readonly kind: ProcessKind
+  readonly name: string
+  /** Where it listens, for people who read the file. */
+  readonly ports: readonly number[]
+}
+
+const FORMAT = 1
+
+export class ProcessList {
+  readonly #path: string
+  readonly #onError: (error: unknown) => void
+  readonly #processes = new Map<string, ListedProcess>()
+
+  /**
+   * Processes that the last region has left running stay listed until they are adopted, replaced or ended, as this region
+   * may be killed before that.
+   * @param onError called when the file cannot be written. The next region then finds processes by their sockets
+   */
+  constructor(path: string, onError: (error: unknown) => void = () => {}) {
+    this.#path = path
+    this.#onError = onError
+    for (const each of ProcessList.read(path)) if (isAlive(each)) this.#processes.set(`${each.kind} ${each.name}`, each)
+  }
+
+  /** @returns the latest list; an empty one when there is no file, or when it cannot be read */
+  static read(path: string): readonly ListedProcess[] {
+    try {
+      const raw = JSON.parse(readFileSync(path, 'utf8')) as { format: number; processes: ListedProcess[] }
+      return raw.format === FORMAT ? raw.processes : []
+    } catch {
+      return []
+    }
+  }
+
+  add(kind: ProcessKind, name: string, pid: number, ports: readonly number[]): void {
+    const identity = identify(pid)
+    if (identity === undefined) return
+    this.#processes.set(`${kind} ${name}`, { kind, name, ...identity, ports })
+    this.#write()
+  }
+
+  /** The process that was added last, unless it was removed. */
+  get(kind: ProcessKind, name: string): ListedProcess | undefined {
+    return this.#processes.get(`${kind} ${name}`)
+  }
+
+  remove(kind: ProcessKind, name: string): void {
+    if (this.#processes.delete(`${kind} ${name}`)) this.#write()
+  }
+
+  #write(): void {
+    const temporary = `${this.#path}.tmp`
+    const content = { format: FORMAT, supervisor: identify(process.pid), processes: [...this.#processes.values()] }
+    try {
+      writeFileSync(temporary, `${JSON.stringify(content, undefined, 2)}\n`, { mode: 0o600 })
+      renameSync(temporary, this.#path)
+    } catch (error) {
+      this.#onError(error)
+    }
+  }
+}

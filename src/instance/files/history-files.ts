@@ -1,0 +1,41 @@
+/** The files of a volume at an LSN: read-only, or with changes that are stored locally. */
+import type { FileRules } from '../../engine/interface/file-rules.ts'
+import { overlayDevice, viewDevice } from '../../filesystem/devices/volume-devices.ts'
+import { FileSystem } from '../../filesystem/file-system.ts'
+import type { Timestamp } from '../../filesystem/interface/file-operations.ts'
+import { FsError } from '../../filesystem/interface/fs-error.ts'
+import { OverlayStore } from '../../volume/reading/overlay-store.ts'
+import { OverlayView } from '../../volume/reading/overlay-view.ts'
+import type { BlockView } from '../../volume/reading/volume-view.ts'
+import { VolumeDataFiles } from './data-files.ts'
+import type { ScratchFileLimit } from './volume-files.ts'
+
+/** For the times of files that are changed locally. */
+export const localClock = (): Timestamp => {
+  const ms = Date.now()
+  return { seconds: Math.floor(ms / 1000), nanoseconds: (ms % 1000) * 1_000_000 }
+}
+
+/**
+ * @param scratch the file for changes, which are lost when it is closed; without it, the files are read-only (EROFS)
+ * @throws FsError when there is no file system in the volume at that LSN, or it cannot be read
+ */
+export function attachHistory(view: BlockView, scratch?: ScratchFileLimit): Promise<FileSystem> {
+  if (scratch === undefined) return FileSystem.attach(viewDevice(view), { now: localClock })
+  const { blockBytes } = view.record
+  const store = new OverlayStore(scratch.file, blockBytes, scratch.bytesMax, scratch.cipher)
+  const overlay = new OverlayView(view, store)
+  return FileSystem.attach(overlayDevice(overlay, blockBytes), { now: localClock })
+}
+
+/** Whether the volume contained a complete database at that LSN. */
+export async function holdsDatabase(view: BlockView, rules: FileRules): Promise<boolean> {
+  try {
+    const names = new VolumeDataFiles(await attachHistory(view)).names('')
+    return names !== undefined && rules.isDatabase(names)
+  } catch (error) {
+    // There is no file system yet.
+    if (error instanceof FsError && (error.code === 'EINVAL' || error.code === 'ENOENT')) return false
+    throw error
+  }
+}

@@ -1,0 +1,133 @@
+/** The files of an instance: a volume opened for writing, and the file system in it. */
+import { setTimeout as pause } from 'node:timers/promises'
+import type { FileRules } from '../../engine/interface/file-rules.ts'
+import { ScratchDevice } from '../../filesystem/devices/volume-devices.ts'
+import { FileSystem } from '../../filesystem/file-system.ts'
+import type { BlockDevice } from '../../filesystem/interface/block-device.ts'
+import type { FileOperations, Ino, Timestamp } from '../../filesystem/interface/file-operations.ts'
+import { FsError } from '../../filesystem/interface/fs-error.ts'
+import { ScratchDirectories } from '../../filesystem/scratch-directories.ts'
+import { VolumeError } from '../../protocol/errors.ts'
+import type { VolumeId } from '../../protocol/lsn.ts'
+import type { DiskFile } from '../../storage/disk/disk.ts'
+import type { BlockCipher } from '../../system/block-cipher.ts'
+import { OverlayStore, type SavedIndex } from '../../volume/reading/overlay-store.ts'
+import type { Fleet } from '../../volume/tcp-fleet.ts'
+import type { VolumeWriter } from '../../volume/writing/writer.ts'
+import type { WriterOptions } from '../../volume/writing/writer-options.ts'
+import { DATA_FOLDER } from '../resources/instance-folder.ts'
+
+const OPEN_PAUSE_MS = 250
+
+const now = (): Timestamp => {
+  const ms = Date.now()
+  return { seconds: Math.floor(ms / 1000), nanoseconds: (ms % 1000) * 1_000_000 }
+}
+
+/**
+ * Opens the volume; retries while its storage nodes do not answer.
+ * @throws VolumeError `NotFound`, `Fenced`, `Closed` when `isWanted` returns false
+ */
+export async function openVolume(
+  fleet: Fleet,
+  volume: VolumeId,
+  options: Partial<WriterOptions>,
+  isWanted: () => boolean,
+): Promise<VolumeWriter> {
+  for (;;) {
+    try {
+      return await fleet.volumes.open(volume, options)
+    } catch (error) {
+      if (!(error instanceof VolumeError) || !error.retryable) throw error
+      if (!isWanted()) throw new VolumeError('Closed', 'the volume is no longer needed', { cause: error })
+      await pause(OPEN_PAUSE_MS)
+    }
+  }
+}
+
+async function formatIfNew(device: BlockDevice): Promise<void> {
+  // In the namespaces of an ordinary user there is no other user, so the root directory has to belong to it.
+  const owner = { uid: process.getuid?.() ?? 0, gid: process.getgid?.() ?? 0 }
+  try {
+    await FileSystem.format(device, { now, owner })
+  } catch (error) {
+    // There is a file system already. If it is something else, attaching it fails.
+    if (!(error instanceof FsError) || error.code !== 'EEXIST') throw error
+  }
+}
+
+/** The local file for data that is not needed after a restart, and its size limit. */
+export interface ScratchFileLimit {
+  readonly file: DiskFile
+  readonly bytesMax: number
+  /** undefined: the file is not encrypted, because a supervisor of an earlier version created it. */
+  readonly cipher?: BlockCipher | undefined
+}
+
+/** The version of `FilesLeft`, as the next file server may be of another version. */
+export const FILES_LEFT_FORMAT = 1
+/** As format 1, but pages are in the kernel's page cache. File servers that would write past it refuse this format. */
+export const CACHED_FILES_LEFT_FORMAT = 2
+/** Local files are encrypted, and the supervisor decides whether pages are in the kernel's page cache. */
+export const ENCRYPTED_FILES_LEFT_FORMAT = 3
+
+const FORMATS: readonly unknown[] = [FILES_LEFT_FORMAT, CACHED_FILES_LEFT_FORMAT, ENCRYPTED_FILES_LEFT_FORMAT]
+
+export interface TemporaryFilesLeft {
+  /** Open files without a name. */
+  readonly openOrphans: readonly Ino[]
+}
+
+/** What a file server leaves to the next one, which continues while programs have files open. */
+export interface FilesLeft {
+  readonly format: typeof FILES_LEFT_FORMAT | typeof CACHED_FILES_LEFT_FORMAT | typeof ENCRYPTED_FILES_LEFT_FORMAT
+  /** Open files without a name. */
+  readonly openOrphans: readonly Ino[]
+  /** The index of the scratch file. */
+  readonly scratch: SavedIndex
+  /** The LSN of a reader's view. */
+  readonly readPoint?: number
+  /** Missing in formats 1 and 2. */
+  readonly temporary?: TemporaryFilesLeft
+}
+
+/** @throws Error if it has an unknown format */
+export function parseFilesLeft(raw: unknown): FilesLeft {
+  const left = raw as FilesLeft
+  if (!FORMATS.includes(left?.format))
+    throw new Error(`the state of the previous file server has format ${left?.format}`)
+  return left
+}
+
+export interface AttachedFiles {
+  readonly files: FileOperations
+  /** `FileSystem.usedBytes` of the volume, without the scratch file. */
+  usedBytes(): Iterable<number>
+  /** Call this last: nothing may be written afterwards. */
+  leave(): FilesLeft
+}
+
+/**
+ * @param left the state of the previous file server, if programs still have its files open
+ * @throws FsError if the volume contains no file system, or it cannot be read
+ */
+export async function attachFiles(
+  volume: BlockDevice,
+  { localFolders }: FileRules,
+  scratch: ScratchFileLimit,
+  left?: FilesLeft,
+): Promise<AttachedFiles> {
+  if (left === undefined) await formatIfNew(volume)
+  const stillOpen = left?.openOrphans ?? []
+  const main = await FileSystem.attach(volume, { now, stillOpen })
+  const directories = localFolders.map((path) => `${DATA_FOLDER}/${path}`)
+  const store = new OverlayStore(scratch.file, volume.blockBytes, scratch.bytesMax, scratch.cipher)
+  if (left !== undefined) store.load(left.scratch)
+  const scratchDevice = new ScratchDevice(store, volume.blockBytes)
+  const files = await ScratchDirectories.attach(main, { now, device: scratchDevice, directories, stillOpen })
+  return {
+    files,
+    usedBytes: () => main.usedBytes(),
+    leave: () => ({ format: FILES_LEFT_FORMAT, openOrphans: files.openOrphans, scratch: store.save() }),
+  }
+}

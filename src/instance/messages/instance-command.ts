@@ -1,0 +1,122 @@
+/** Commands that a running instance accepts. */
+
+import type { ClusterMember, EngineCredentials } from '../../engine/interface/database-engine.ts'
+import { CRASHES, type Crash, type ReplicationStall } from '../../engine/interface/fault-request.ts'
+import type { SqlAnswer } from '../../engine/interface/sql-request.ts'
+import { fields, integer, list, oneOf, record, text } from '../../system/json-fields.ts'
+import { type Address, addressField, parametersField } from './settings-file.ts'
+
+export type InstanceCommand =
+  /**
+   * Stops the instance. With `handsOver`, another instance opens the volume next: the engine is killed, unless its recovery
+   * would lose data.
+   */
+  | { readonly do: 'stop'; readonly handsOver?: boolean }
+  /** Replaces the file server by one with the code that is on disk now. */
+  | { readonly do: 'replace' }
+  /** Makes a reader replicate from another writer, without a restart. */
+  | { readonly do: 'follow'; readonly primary: Address | null }
+  /** Sets new certificates, and optionally new parameters. Those that need no restart take effect at once. */
+  | {
+      readonly do: 'configure'
+      readonly certificate: string
+      readonly key: string
+      readonly authorityCertificate?: string
+      readonly readerCredentials?: EngineCredentials
+      readonly tokenPassword?: string
+      readonly parameters?: Readonly<Record<string, string>>
+    }
+  /**
+   * Sets the master user's password; for a writer. Engines that can have two passwords accept `previous` as well. The report
+   * contains `id` when it is done.
+   */
+  | {
+      readonly do: 'login'
+      readonly name: string
+      readonly password: string
+      readonly previous?: string
+      readonly id?: string
+    }
+  /** Sets the members of the cluster, which SQL functions return. */
+  | { readonly do: 'topology'; readonly members: readonly ClusterMember[] }
+  /** Fault injection. */
+  | { readonly do: 'crash'; readonly what: Crash }
+  /** Fault injection, for readers. */
+  | ({ readonly do: 'stall' } & ReplicationStall)
+  /** Answers a request of SQL. */
+  | ({ readonly do: 'taken'; readonly id: string } & SqlAnswer)
+
+const COMMANDS = ['stop', 'replace', 'follow', 'configure', 'login', 'topology', 'crash', 'stall', 'taken'] as const
+
+/** Checks only the name; the engine checks the rest. @throws SystemError `InvalidField` */
+function parseMember(raw: unknown, path: string): ClusterMember {
+  text(record(raw, path).name, `${path}.name`)
+  return raw as ClusterMember
+}
+
+function credentialsField(raw: unknown, path: string): EngineCredentials {
+  const { certificate, key } = record(raw, path)
+  return { certificate: text(certificate, `${path}.certificate`), key: text(key, `${path}.key`) }
+}
+
+/** @throws SystemError `InvalidField` unless it is a command */
+export function parseCommand(raw: unknown): InstanceCommand {
+  const path = 'command'
+  const what = oneOf(record(raw, path).do, `${path}.do`, COMMANDS)
+  switch (what) {
+    case 'stop':
+      return record(raw, path).handsOver === true ? { do: what, handsOver: true } : { do: what }
+    case 'replace':
+      return { do: what }
+    case 'follow': {
+      const { primary } = fields(raw, path, ['do', 'primary'])
+      return { do: what, primary: primary === null ? null : addressField(primary, `${path}.primary`) }
+    }
+    case 'configure': {
+      const optional = ['authorityCertificate', 'readerCredentials', 'tokenPassword', 'parameters'] as const
+      const given = fields(raw, path, ['do', 'certificate', 'key'], optional)
+      const { authorityCertificate: authority, readerCredentials: reader, tokenPassword, parameters } = given
+      return {
+        do: what,
+        ...credentialsField(given, path),
+        ...(authority === undefined ? {} : { authorityCertificate: text(authority, `${path}.authorityCertificate`) }),
+        ...(reader === undefined ? {} : { readerCredentials: credentialsField(reader, `${path}.readerCredentials`) }),
+        ...(tokenPassword === undefined ? {} : { tokenPassword: text(tokenPassword, `${path}.tokenPassword`) }),
+        ...(parameters === undefined ? {} : { parameters: parametersField(parameters, `${path}.parameters`) }),
+      }
+    }
+    case 'login': {
+      const { name, password, previous, id } = fields(raw, path, ['do', 'name', 'password'], ['previous', 'id'])
+      return {
+        do: what,
+        name: text(name, `${path}.name`),
+        password: text(password, `${path}.password`),
+        ...(previous === undefined ? {} : { previous: text(previous, `${path}.previous`) }),
+        ...(id === undefined ? {} : { id: text(id, `${path}.id`) }),
+      }
+    }
+    case 'topology': {
+      const { members } = fields(raw, path, ['do', 'members'])
+      return { do: what, members: list(members, `${path}.members`, parseMember) }
+    }
+    case 'crash':
+      return { do: what, what: oneOf(record(raw, path).what, `${path}.what`, CRASHES) }
+    case 'stall': {
+      const { percent, seconds } = fields(raw, path, ['do', 'percent', 'seconds'])
+      return {
+        do: what,
+        percent: integer(percent, `${path}.percent`, 0, 100),
+        seconds: integer(seconds, `${path}.seconds`, 1),
+      }
+    }
+    case 'taken': {
+      const { id, problem, result } = fields(raw, path, ['do', 'id'], ['problem', 'result'])
+      return {
+        do: what,
+        id: text(id, `${path}.id`),
+        problem: problem === undefined || problem === null ? null : text(problem, `${path}.problem`),
+        ...(result === undefined ? {} : { result: text(result, `${path}.result`) }),
+      }
+    }
+  }
+}

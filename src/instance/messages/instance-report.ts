@@ -1,0 +1,192 @@
+/** What an instance reports to the host agent: a line of JSON after each change, and at least once a second. */
+
+import type { EngineReport } from '../../engine/interface/database-engine.ts'
+import { type EngineActivity, readActivity } from '../../engine/interface/engine-activity.ts'
+import { validSqlRequests } from '../../engine/interface/engine-messages.ts'
+import type { RefusedParameter } from '../../engine/interface/parameter-definition.ts'
+import type { SqlRequest } from '../../engine/interface/sql-request.ts'
+import { type InstanceState, type InstanceStateName, isInstanceState, type StorageState } from './instance-state.ts'
+import { type LimitNotice, readNotices } from './limit-notices.ts'
+import { type FileServerReport, REBUILD_TIMES, type RebuildWhen } from './server-report.ts'
+import type { Address, InstanceSettingsFile, Role } from './settings-file.ts'
+
+/** How many replacements of the file server were requested, and the result of the last one. */
+export interface Replacements {
+  readonly count: number
+  /** How long the files were not served. */
+  readonly pauseMs: number | null
+  /** Why the file server was not replaced. */
+  readonly problem: string | null
+}
+
+export interface InstanceReport {
+  readonly pid: number
+  readonly name: string
+  readonly run: number
+  readonly role: Role
+  readonly state: InstanceStateName
+  readonly storage: StorageState
+  readonly enginePid: number | null
+  /** The file server's. */
+  readonly serverPid: number | null
+  /** Why the instance is recovering or has failed. */
+  readonly reason: string | null
+  readonly replacements: Replacements
+  /** The volume's; null until it is open. A reader's `vdl` is the LSN of its view. */
+  readonly epoch: number | null
+  readonly vdl: number | null
+  /** The size of the files in the volume, counting one copy. */
+  readonly bytesUsed: number | null
+  /** The writer that a reader replicates from. */
+  readonly primary: Address | null
+  /** How readers authenticate; null: by a password, as in the first release. */
+  readonly replication: 'certificate' | null
+  /**
+   * The time since the engine, its main process and the file server last answered, all of them: it grows when one of them
+   * hangs. While an engine is starting, only its main process is asked. null: an instance of another version does not report it.
+   */
+  readonly answeredMsAgo: number | null
+  /** `EngineReport.position` */
+  readonly walLsn: string | null
+  readonly timeline: number | null
+  /** Whether the engine's proxy accepts clients; null: it has none. */
+  readonly proxy: boolean | null
+  /** Sessions of clients. */
+  readonly connections: number | null
+  /** null while the engine does not answer. */
+  readonly activity: EngineActivity | null
+  /** Whether a reader receives changes from the writer; null for a writer. */
+  readonly streaming: boolean | null
+  /** How far a reader is behind; null for a writer, and while it is unknown. */
+  readonly lagMs: number | null
+  /** The size of a reader's overlay; null for a writer. */
+  readonly overlayBytes: number | null
+  /** Why a reader has to be restarted with a new view of the volume. */
+  readonly rebuild: string | null
+  readonly rebuildWhen: RebuildWhen
+  /** null until the parameters have been tested. */
+  readonly refusedParameters: readonly RefusedParameter[] | null
+  /** Faults that SQL requested; each is answered by the command `taken`. */
+  readonly requests: readonly SqlRequest[]
+  /** Limits that were reached or nearly reached. */
+  readonly notices: readonly LimitNotice[]
+  /** The last change of the master user's password (`InstanceCommand`). */
+  readonly login: string | null
+}
+
+export const NO_REPLACEMENTS: Replacements = { count: 0, pauseMs: null, problem: null }
+
+/** What a report is made from, besides the instance's state. */
+export interface InstanceStatus {
+  readonly settings: Pick<InstanceSettingsFile, 'name' | 'run' | 'role' | 'primary'>
+  readonly server: FileServerReport
+  readonly serverPid: number | null
+  readonly replacements: Replacements
+  /** undefined until the files are served. */
+  readonly engine: EngineReport | undefined
+  readonly answeredMsAgo: number | null
+  readonly notices: readonly LimitNotice[]
+  readonly login: string | null
+}
+
+export function reportOf(state: InstanceState, status: InstanceStatus): InstanceReport {
+  const { settings, server, serverPid, replacements, engine, answeredMsAgo, notices, login } = status
+  const rebuild = engine?.rebuildReason ?? null
+  return {
+    pid: process.pid,
+    name: settings.name,
+    run: settings.run,
+    role: settings.role,
+    state: state.name,
+    storage: server.storage,
+    enginePid: 'enginePid' in state ? state.enginePid : null,
+    serverPid,
+    reason: 'reason' in state ? state.reason : null,
+    replacements,
+    epoch: server.figures?.epoch ?? null,
+    vdl: server.figures?.vdl ?? null,
+    bytesUsed: server.figures?.bytesUsed ?? null,
+    primary: engine === undefined ? settings.primary : engine.source,
+    replication: 'certificate',
+    answeredMsAgo,
+    walLsn: engine?.position ?? null,
+    timeline: engine?.timeline ?? null,
+    proxy: engine?.proxy ?? null,
+    connections: engine?.connections ?? null,
+    streaming: engine?.streaming ?? null,
+    lagMs: engine?.lagMs ?? null,
+    activity: engine?.activity ?? null,
+    overlayBytes: server.overlayBytes,
+    rebuild: rebuild ?? server.rebuild,
+    rebuildWhen: rebuild === null ? server.rebuildWhen : 'at-once',
+    refusedParameters: engine?.refusedParameters ?? null,
+    requests: engine?.sqlRequests ?? [],
+    notices,
+    login,
+  }
+}
+
+const isRecord = (value: unknown): value is Readonly<Record<string, unknown>> =>
+  typeof value === 'object' && value !== null
+
+const numberOrNull = (value: unknown): number | null => (typeof value === 'number' ? value : null)
+const textOrNull = (value: unknown): string | null => (typeof value === 'string' ? value : null)
+const flagOrNull = (value: unknown): boolean | null => (typeof value === 'boolean' ? value : null)
+
+function addressOrNull(value: unknown): Address | null {
+  if (!isRecord(value) || typeof value.host !== 'string' || typeof value.port !== 'number') return null
+  return { host: value.host, port: value.port }
+}
+
+/** @returns undefined for a line that is not a report */
+export function parseReport(line: string): InstanceReport | undefined {
+  try {
+    return readReport(JSON.parse(line))
+  } catch {
+    return undefined
+  }
+}
+
+/** Fields that another version does not send are null. @returns undefined for anything that is not a report */
+export function readReport(raw: unknown): InstanceReport | undefined {
+  if (!isRecord(raw)) return undefined
+  const { state } = raw
+  if (typeof state !== 'string' || !isInstanceState(state)) return undefined
+  const replacements = isRecord(raw.replacements) ? raw.replacements : {}
+  return {
+    pid: numberOrNull(raw.pid) ?? 0,
+    name: textOrNull(raw.name) ?? '',
+    run: numberOrNull(raw.run) ?? 0,
+    role: raw.role === 'reader' ? 'reader' : 'writer',
+    state,
+    storage: raw.storage === 'waiting' ? 'waiting' : 'ok',
+    enginePid: numberOrNull(raw.enginePid),
+    serverPid: numberOrNull(raw.serverPid),
+    reason: textOrNull(raw.reason),
+    replacements: {
+      count: numberOrNull(replacements.count) ?? 0,
+      pauseMs: numberOrNull(replacements.pauseMs),
+      problem: textOrNull(replacements.problem),
+    },
+    epoch: numberOrNull(raw.epoch),
+    vdl: numberOrNull(raw.vdl),
+    bytesUsed: numberOrNull(raw.bytesUsed),
+    primary: addressOrNull(raw.primary),
+    replication: raw.replication === 'certificate' ? 'certificate' : null,
+    answeredMsAgo: numberOrNull(raw.answeredMsAgo),
+    walLsn: textOrNull(raw.walLsn),
+    timeline: numberOrNull(raw.timeline),
+    proxy: flagOrNull(raw.proxy),
+    connections: numberOrNull(raw.connections),
+    activity: isRecord(raw.activity) ? readActivity(raw.activity) : null,
+    streaming: flagOrNull(raw.streaming),
+    lagMs: numberOrNull(raw.lagMs),
+    overlayBytes: numberOrNull(raw.overlayBytes),
+    rebuild: textOrNull(raw.rebuild),
+    rebuildWhen: REBUILD_TIMES.find((each) => each === raw.rebuildWhen) ?? 'at-once',
+    refusedParameters: Array.isArray(raw.refusedParameters) ? raw.refusedParameters : null,
+    requests: validSqlRequests(raw.requests),
+    notices: readNotices(raw.notices),
+    login: textOrNull(raw.login),
+  }
+}

@@ -1,0 +1,125 @@
+/** The command that starts a file server (`server-main.ts`), and its settings. The file server may be of a later version. */
+import { join } from 'node:path'
+import { DEFAULT_ENGINE, engineNamed } from '../../engine/engines.ts'
+import { cacheKeepsPagesWhole } from '../../fuse/page-cache.ts'
+import type { VolumeId } from '../../protocol/lsn.ts'
+import type { Account } from '../../system/account.ts'
+import { integer, oneOf, record, text } from '../../system/json-fields.ts'
+import { volumeField } from '../../volume/records/record-fields.ts'
+import { CACHE_BYTES_MIN } from '../resources/memory-budget.ts'
+import type { LocalKeys } from '../resources/temporary-mount.ts'
+import { accountField, accountOf, type InstanceSettingsFile, ROLES, type Role } from './settings-file.ts'
+
+const SERVER = join(import.meta.dirname, '..', 'server-main.ts')
+/**
+ * The heap size, in MiB, below which V8 does not start a full garbage collection. With the default, it marks a heap of 10 MiB
+ * after every few MiB of allocations, which took a fifth of the file server's time during a bulk load.
+ */
+const SERVER_HEAP = '--initial-old-space-size=64'
+const MIB = 1 << 20
+
+/**
+ * Memory besides the block cache: Node itself, log that is not durable yet (twice 32 MiB), pending writes (64 MiB), and
+ * garbage. If they need more, the cache shrinks (`memory-budget.ts`).
+ */
+const SERVER_REST_MIB = 328
+const CACHE_MIB_MIN = CACHE_BYTES_MIN / MIB
+/** The supervisor's share of `serverMemoryMib`: Node, and little else. */
+const SUPERVISOR_MIB = 112
+
+/** A larger cache saves reads of recently written blocks (vacuum, index builds), and allows more deltas instead of full images. */
+const cacheMib = (memoryMib: number): number => Math.max(memoryMib - SERVER_REST_MIB, CACHE_MIB_MIN)
+
+/** Sent to a file server when it has to serve. */
+export interface FileServerSettings {
+  readonly role: Role
+  readonly registryPath: string
+  readonly volume: VolumeId
+  /** The LSN of a reader's view; undefined: the durable head. */
+  readonly readPoint: number | undefined
+  /** The instance's folder on the local disk. */
+  readonly folder: string
+  /** The size of the block cache, which the writer needs to compute deltas. */
+  readonly cacheBytes: number
+  /** The memory limit of the process. */
+  readonly memoryBytes: number
+  /** The size limit of the scratch file. */
+  readonly scratchBytesMax: number
+  /** `EngineKind.name` */
+  readonly engine: string
+  /** The engine's user; undefined: the current one. */
+  readonly account: Account | undefined
+  /** undefined: local files are not encrypted, and the engine has no mount for temporary files. */
+  readonly keys: LocalKeys | undefined
+  /** Whether the engine's pages go through the kernel's page cache. It cannot change while the files are mounted. */
+  readonly cachesPages: boolean
+}
+
+/**
+ * The same command for all instances of a home.
+ * @param home only shows in the process list, for people
+ */
+export const serverCommand = (home: string): [string, ...string[]] =>
+  // The file server must end with the supervisor, even if a blocked thread of the supervisor keeps the channel open.
+  ['setpriv', '--pdeathsig', 'TERM', '--', process.execPath, SERVER_HEAP, SERVER, '--home', home]
+
+export const fileServerSettings = (
+  {
+    role,
+    registry,
+    volume,
+    serverMemoryMib,
+    folder,
+    account,
+    readPoint,
+    engine = DEFAULT_ENGINE.name,
+    version,
+  }: InstanceSettingsFile,
+  scratchBytesMax: number,
+  keys: LocalKeys,
+) => ({
+  role,
+  registryPath: registry,
+  volume,
+  folder,
+  cacheBytes: cacheMib(serverMemoryMib) * MIB,
+  memoryBytes: Math.max(serverMemoryMib - SUPERVISOR_MIB, CACHE_MIB_MIN) * MIB,
+  scratchBytesMax,
+  keys,
+  engine,
+  cachesPages: engineNamed(engine).writesAlignedPages(version) && cacheKeepsPagesWhole(),
+  ...(account === undefined ? {} : { account }),
+  ...(readPoint === undefined ? {} : { readPoint }),
+})
+
+function keysField(raw: unknown): LocalKeys {
+  const keys = record(raw, 'settings.keys')
+  return {
+    scratch: text(keys.scratch, 'settings.keys.scratch'),
+    temporary: text(keys.temporary, 'settings.keys.temporary'),
+  }
+}
+
+/** Ignores unknown fields, as the supervisor may be of a later version. @throws SystemError `InvalidField` */
+export function parseFileServerSettings(raw: unknown): FileServerSettings {
+  const given = record(raw, 'settings')
+  return {
+    role: oneOf(given.role, 'settings.role', ROLES),
+    registryPath: text(given.registryPath, 'settings.registryPath'),
+    volume: volumeField(given.volume, 'settings.volume'),
+    readPoint: given.readPoint === undefined ? undefined : integer(given.readPoint, 'settings.readPoint', 0),
+    // A supervisor of the first release sends a folder two levels below it instead.
+    folder: text(given.folder ?? join(text(given.walFolder, 'settings.walFolder'), '..', '..'), 'settings.folder'),
+    cacheBytes: integer(given.cacheBytes, 'settings.cacheBytes', 1),
+    // Missing if the supervisor is of an earlier version.
+    memoryBytes: integer(given.memoryBytes ?? Number.MAX_SAFE_INTEGER, 'settings.memoryBytes', 1),
+    scratchBytesMax: integer(given.scratchBytesMax, 'settings.scratchBytesMax', 1),
+    engine: text(given.engine ?? DEFAULT_ENGINE.name, 'settings.engine'),
+    // Missing if the supervisor is of an earlier version.
+    account: accountOf(given.account === undefined ? {} : { account: accountField(given.account, 'settings.account') }),
+    // Missing if the supervisor is of an earlier version.
+    keys: given.keys === undefined ? undefined : keysField(given.keys),
+    // Missing if the supervisor is of an earlier version. Then files may be open without the cache.
+    cachesPages: given.cachesPages === true,
+  }
+}

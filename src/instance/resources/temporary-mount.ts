@@ -1,0 +1,47 @@
+/**
+ * The supervisor's part of the temporary files of an engine: the mount, the file that contains them, and its key. The file server
+ * serves them (`temporary-files.ts`); its successors get the same descriptors and the same key.
+ */
+import { randomBytes } from 'node:crypto'
+import { closeSync } from 'node:fs'
+import { mkdir } from 'node:fs/promises'
+import { clearMounts, openAndMount, resolveMountPoint, unmountHere } from '../../fuse/real-mount.ts'
+import { BLOCK_KEY_BYTES } from '../../system/block-cipher.ts'
+import { openTemporaryFile, temporaryFolder } from './instance-folder.ts'
+
+/** Keys in base64. They are only in the memory of the supervisor and its file servers, and new at each start. */
+export interface LocalKeys {
+  /** For the scratch file. */
+  readonly scratch: string
+  readonly temporary: string
+}
+
+const newKey = (): string => randomBytes(BLOCK_KEY_BYTES).toString('base64')
+
+export const newLocalKeys = (): LocalKeys => ({ scratch: newKey(), temporary: newKey() })
+
+export class TemporaryMount {
+  /** The mounted descriptor, and the file with the content. */
+  readonly descriptors: readonly [mounted: number, content: number]
+  readonly #path: string
+
+  private constructor(path: string, descriptors: readonly [number, number]) {
+    this.#path = path
+    this.descriptors = descriptors
+  }
+
+  /** The caller has locked the instance's folder. @throws MountError */
+  static async open(folder: string): Promise<TemporaryMount> {
+    const path = resolveMountPoint(temporaryFolder(folder))
+    await clearMounts(path)
+    await mkdir(path, { recursive: true, mode: 0o755 })
+    const mounted = await openAndMount(path)
+    return new TemporaryMount(path, [mounted, openTemporaryFile(folder)])
+  }
+
+  /** For a file server that has ended: no other process has the descriptors, so the content is deleted, and unmounting does not block. */
+  close(): void {
+    for (const fd of this.descriptors) closeSync(fd)
+    unmountHere(this.#path, 'cut')
+  }
+}

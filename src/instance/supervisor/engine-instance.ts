@@ -1,0 +1,43 @@
+/** Derives an engine's settings from those of its instance. */
+import { join } from 'node:path'
+import type { EngineInstance } from '../../engine/interface/database-engine.ts'
+import { DEFAULT_NODE_OPTIONS } from '../../storage/context/node-options.ts'
+import { accountOf, type InstanceSettingsFile } from '../messages/settings-file.ts'
+import { DATA_FOLDER, dataDirectoryOf, logFolder, runFolder, temporaryFolder } from '../resources/instance-folder.ts'
+
+const MIB = 1 << 20
+
+export function engineInstance(settings: InstanceSettingsFile): EngineInstance {
+  const { folder, dataFolder, address, port, certificate, key, memoryMib } = settings
+  const data = dataFolder === undefined ? dataDirectoryOf(folder) : join(dataFolder, DATA_FOLDER)
+  return {
+    name: settings.name,
+    role: settings.role,
+    isPast: settings.readPoint !== undefined,
+    version: settings.version,
+    ...(settings.upgradesFrom === undefined ? {} : { upgradesFrom: settings.upgradesFrom }),
+    home: settings.home,
+    paths: {
+      data,
+      run: runFolder(folder),
+      temporary: temporaryFolder(folder),
+      logs: logFolder(folder),
+      instance: folder,
+    },
+    account: accountOf(settings),
+    cgroup: settings.cgroup,
+    memoryBytes: memoryMib * MIB,
+    tearsPages: dataFolder !== undefined,
+    reservedDiskBytes: DEFAULT_NODE_OPTIONS.growthReserveBytes,
+    address: { host: address, port },
+    credentials: { certificate, key },
+    authorityCertificate: settings.authorityCertificate,
+    volume: settings.volume,
+    master: settings.master,
+    database: settings.database,
+    source: settings.primary,
+    replicationCredentials: settings.readerCredentials,
+    tokenPassword: settings.tokenPassword,
+    parameters: settings.parameters,
+  }
+}

@@ -1,0 +1,500 @@
+/**
+ * The supervisor of one DB instance: it controls the mount, the file server (`file-server.ts`) and the engine. The host agent
+ * decides whether the instance is a writer or a reader, which never changes. The volume's epochs ensure that only one writer
+ * writes.
+ *
+ * The supervisor has no access to the volume. It keeps what the next file server needs: the descriptor of the mount, the
+ * scratch file, and the engine, which is its child. A file server can be replaced while the engine waits. If it crashes,
+ * writes that the engine believes durable may be lost: the engine is killed at once, the instance ends, and the host agent
+ * restarts it.
+ *
+ * The supervisor must not touch the mount with a blocking call, as it could not start the next file server then.
+ */
+import { closeSync } from 'node:fs'
+import { mkdir } from 'node:fs/promises'
+import { setTimeout as pause } from 'node:timers/promises'
+import { DEFAULT_ENGINE, engineNamed } from '../../engine/engines.ts'
+import type {
+  ClusterMember,
+  DatabaseEngine,
+  EngineChanges,
+  EngineEvents,
+  EngineReport,
+} from '../../engine/interface/database-engine.ts'
+import type { Crash } from '../../engine/interface/fault-request.ts'
+import { type Death, DescriptorKeeper } from '../../fuse/descriptor-keeper.ts'
+import { clearMounts } from '../../fuse/real-mount.ts'
+import type { ServerProcess } from '../../fuse/server-process.ts'
+import { saveCompiledCode } from '../../system/compile-cache.ts'
+import type { FolderLock } from '../../system/folder-lock.ts'
+import { HEARTBEAT_MS, onHeartbeat } from '../../system/heartbeat.ts'
+import { messageOf } from '../../system/user-error.ts'
+import type { InstanceCommand } from '../messages/instance-command.ts'
+import { type InstanceReport, NO_REPLACEMENTS, type Replacements, reportOf } from '../messages/instance-report.ts'
+import { type InstanceState, isOver, mayBecome } from '../messages/instance-state.ts'
+import { LimitNotices } from '../messages/limit-notices.ts'
+import { fileServerSettings, serverCommand } from '../messages/server-command.ts'
+import {
+  type FileServerCommand,
+  type FileServerMessage,
+  type FileServerReport,
+  INITIAL_REPORT,
+  STATUS_FENCED,
+} from '../messages/server-report.ts'
+import type { InstanceSettingsFile } from '../messages/settings-file.ts'
+import { lockInstance, mountPath, openScratchFile, syncFileSystem } from '../resources/instance-folder.ts'
+import { LargeBuffers } from '../resources/large-buffers.ts'
+import { endProcessesBelow } from '../resources/leftover-processes.ts'
+import { waitForDiskSpace } from '../resources/local-disk-space.ts'
+import { newLocalKeys, TemporaryMount } from '../resources/temporary-mount.ts'
+import { CrashBudget } from './crash-budget.ts'
+import { engineInstance } from './engine-instance.ts'
+
+const MIB = 1 << 20
+
+/** The engine and the file server of an instance without clients answer every second. */
+const QUIET_ANSWER_MS_MAX = 1300
+/** How often the state of the storage is checked while the engine stops. */
+const STORAGE_CHECK_MS = 250
+/** Enough for a checkpoint of all buffers to six copies. */
+const ENGINE_STOP_MS = 30_000
+/** How long an interrupted start may take to end. */
+const SETTLE_MS = 15_000
+
+/** Ends an operation because the state of the instance has changed. This is not reported as an error. */
+class Interrupted extends Error {}
+
+export class Instance {
+  /** Resolves with the final state when all processes of the instance have ended. */
+  readonly ended: Promise<InstanceState>
+  readonly #settings: InstanceSettingsFile
+  readonly #spare: ServerProcess | undefined
+  readonly #onReport: (report: InstanceReport) => void
+  readonly #onError: (what: string, error: unknown) => void
+  readonly #end: (state: InstanceState) => void
+  #state: InstanceState = { name: 'opening' }
+  /** The instance is ending after a failure, or because it was fenced. */
+  #isEnding = false
+  #files: FileServerReport = INITIAL_REPORT
+  /** When the file server last reported; until then, when the instance started. */
+  #filesReportedAtMs = performance.now()
+  #replacements: Replacements = NO_REPLACEMENTS
+  /** The file server's last error. */
+  #serverError: string | undefined
+  #hasServed = false
+  #endHeartbeats = (): void => {}
+  #reportedAtMs = 0
+  /** The engine's position at the last heartbeat. */
+  #position: string | null = null
+  #work: Promise<void> = Promise.resolve()
+  #lock: FolderLock | undefined
+  #keeper: DescriptorKeeper | undefined
+  #engine: DatabaseEngine | undefined
+  /** Changes that arrived by command since the settings were written. */
+  #changes: Partial<EngineChanges> = {}
+  #members: readonly ClusterMember[] | undefined
+  #onEngineEnded: (reason: string) => void = () => {}
+  readonly #notices = new LimitNotices()
+  /** @see InstanceReport.login */
+  #login: string | null = null
+
+  /**
+   * @param onReport called after each change, and at least once a second
+   * @param onError logs errors that do not end the instance
+   * @param spare a file server that is already running
+   */
+  constructor(
+    settings: InstanceSettingsFile,
+    onReport: (report: InstanceReport) => void,
+    onError: (what: string, error: unknown) => void,
+    spare?: ServerProcess,
+  ) {
+    this.#settings = settings
+    this.#spare = spare
+    this.#onReport = onReport
+    this.#onError = onError
+    const { promise, resolve } = Promise.withResolvers<InstanceState>()
+    this.ended = promise
+    this.#end = resolve
+  }
+
+  // -------------------------------------------------------------- states
+
+  /** The only place where the state changes. @returns false if the current state does not allow the next one */
+  #become(next: InstanceState): boolean {
+    if (!mayBecome(this.#state.name, next.name)) return false
+    this.#state = next
+    this.#sendReport()
+    if (isOver(next.name)) {
+      this.#endHeartbeats()
+      this.#end(next)
+    }
+    return true
+  }
+
+  /** @throws Interrupted */
+  #proceed(next: InstanceState): void {
+    if (this.#isEnding || !this.#become(next)) throw new Interrupted(`the instance is ${this.#state.name}`)
+  }
+
+  #sendReport(): void {
+    this.#reportedAtMs = performance.now()
+    this.#onReport(this.report)
+  }
+
+  /** Twice a second, or once if everything answers, there are no clients, and nothing was written. */
+  #reportRegularly(): void {
+    const engine = this.#engine?.report
+    const isUnused = engine?.connections === 0 && engine.position === this.#position
+    const isQuiet = this.#state.name === 'available' && isUnused && this.#answeredMsAgo(engine) < QUIET_ANSWER_MS_MAX
+    this.#position = engine?.position ?? null
+    if (!isQuiet || performance.now() - this.#reportedAtMs > HEARTBEAT_MS * 1.5) this.#sendReport()
+  }
+
+  get report(): InstanceReport {
+    const engine = this.#engine?.report
+    return reportOf(this.#state, {
+      settings: this.#settings,
+      server: this.#files,
+      serverPid: this.#keeper?.server.pid ?? null,
+      replacements: this.#replacements,
+      engine,
+      answeredMsAgo: this.#answeredMsAgo(engine),
+      notices: this.#notices.all,
+      login: this.#login,
+    })
+  }
+
+  #answeredMsAgo(engine: EngineReport | undefined): number {
+    if (this.#settings.dataFolder !== undefined) this.#filesReportedAtMs = performance.now()
+    const answeredAtMs = Math.min(engine?.answeredAtMs ?? this.#filesReportedAtMs, this.#filesReportedAtMs)
+    return Math.round(performance.now() - answeredAtMs)
+  }
+
+  // -------------------------------------------------------------- starting
+
+  start(): void {
+    this.#sendReport()
+    this.#endHeartbeats = onHeartbeat(() => this.#reportRegularly())
+    this.#work = this.#run().catch(async (error: unknown) => {
+      if (this.#state.name !== 'stopping' && !(error instanceof Interrupted)) await this.#fail(error)
+    })
+  }
+
+  async #run(): Promise<void> {
+    await mkdir(this.#settings.folder, { recursive: true, mode: 0o755 })
+    const kind = engineNamed(this.#settings.engine ?? DEFAULT_ENGINE.name)
+    // Not awaited: it runs while the volume is being opened.
+    kind.preload().catch(() => {})
+    await this.#waitForLocalDisk()
+    const { dataFolder } = this.#settings
+    if (dataFolder === undefined) await this.#serveFiles()
+    else await this.#useFolder(dataFolder)
+    this.#proceed({ name: 'preparing' })
+    const engine = await kind.open(engineInstance(this.#settings), this.#engineEvents)
+    this.#engine = engine
+    // The files of a new database were copied, which does not make them durable.
+    if (dataFolder !== undefined) await syncFileSystem(dataFolder)
+    if (this.#members !== undefined)
+      engine
+        .setMembers(this.#members)
+        .catch((error: unknown) => this.#onError('setting the members of the cluster', error))
+    await engine.configure(this.#changes)
+    await this.#keepRunning(engine)
+  }
+
+  get #engineEvents(): EngineEvents {
+    return {
+      // Not earlier: reading ahead would delay what the engine reads first.
+      onStarting: () => this.#tellServer({ ahead: true }),
+      onEnded: (reason) => this.#onEngineEnded(reason),
+      onReport: () => this.#sendReport(),
+      onLimit: (kind, details) => {
+        this.#notices.add(kind, details)
+        this.#sendReport()
+      },
+      onCrashRequest: (what) => this.#crash(what),
+      onError: this.#onError,
+      copyLog: (from) => this.#tellServer({ walFrom: from }),
+    }
+  }
+
+  #waitForLocalDisk(): Promise<void> {
+    return waitForDiskSpace(this.#settings.folder, {
+      onWaiting: (reason) => this.#onError('the instance cannot start yet', reason),
+      onCheck: () => {
+        this.#filesReportedAtMs = performance.now()
+      },
+      isWanted: () => !this.#isEnding && !isOver(this.#state.name) && this.#state.name !== 'stopping',
+    })
+  }
+
+  /** Without a volume there is no file server: the engine uses an ordinary folder. */
+  async #useFolder(dataFolder: string): Promise<void> {
+    this.#lock = await lockInstance(this.#settings.folder)
+    await endProcessesBelow(dataFolder)
+    this.#hasServed = true
+  }
+
+  async #serveFiles(): Promise<void> {
+    const { folder, home, role, overlayMib } = this.#settings
+    const place = mountPath(folder)
+    await mkdir(folder, { recursive: true, mode: 0o755 })
+    this.#lock = await lockInstance(folder)
+    // Left by a supervisor that was killed.
+    await endProcessesBelow(place)
+    await clearMounts(place)
+    await mkdir(place, { recursive: true, mode: 0o755 })
+    // A reader's file server determines itself how much of the disk it may use.
+    const overlayBytesMax = overlayMib === undefined ? Number.MAX_SAFE_INTEGER : overlayMib * MIB
+    const scratch = openScratchFile(folder, role === 'reader' ? overlayBytesMax : undefined)
+    const temporary = await TemporaryMount.open(folder)
+    const keeper = await DescriptorKeeper.start({
+      path: place,
+      command: serverCommand(home),
+      settings: fileServerSettings(this.#settings, scratch.bytesMax, newLocalKeys()),
+      descriptors: [scratch.fd, this.#lock.fd, ...temporary.descriptors],
+      spare: this.#spare,
+      onTurn: () => this.#sendReport(),
+      onTold: (message) => this.#receive(message as FileServerMessage),
+      onDeath: (death) => this.#canReplaceDead(death),
+    })
+    this.#keeper = keeper
+    void keeper.ended.then(() => {
+      closeSync(scratch.fd)
+      temporary.close()
+      const reason = this.#serverError ?? 'they were unmounted'
+      if (this.#state.name !== 'stopping')
+        void this.#fail(new Error(`the files of the instance are no longer served: ${reason}`))
+    })
+    this.#sendReport()
+    if (this.#isEnding || this.#state.name !== 'opening') await keeper.abort()
+    await keeper.server.serving
+    this.#hasServed = true
+  }
+
+  /** Starts the engine, and restarts it after each crash until the instance stops. Upgrades of data are not repeated. */
+  async #keepRunning(engine: DatabaseEngine): Promise<void> {
+    const budget = new CrashBudget()
+    for (;;) {
+      await this.#waitForLocalDisk()
+      this.#proceed({ name: 'starting' })
+      const reason = await this.#runEngine(engine)
+      if (this.#settings.upgradesFrom !== undefined) throw new Error(reason)
+      this.#proceed({ name: 'recovering', reason })
+      this.#onError('the engine ended', reason)
+      const pauseMs = budget.recordCrash(performance.now())
+      if (pauseMs === undefined)
+        throw new Error(`the engine crashed too often within a minute, most recently: ${reason}`)
+      await pause(pauseMs)
+    }
+  }
+
+  /** Runs the engine until it ends. @returns the reason */
+  async #runEngine(engine: DatabaseEngine): Promise<string> {
+    const ended = new Promise<string>((resolve) => {
+      this.#onEngineEnded = resolve
+    })
+    try {
+      await engine.start()
+    } catch (error) {
+      return messageOf(error)
+    }
+    const { state } = engine
+    if (state.name !== 'running') return ended
+    this.#proceed({ name: this.#settings.upgradesFrom === undefined ? 'available' : 'upgraded', enginePid: state.pid })
+    saveCompiledCode()
+    const buffers = new LargeBuffers(state.pid)
+    try {
+      return await ended
+    } finally {
+      buffers.stop()
+    }
+  }
+
+  // -------------------------------------------------------------- the file server
+
+  #tellServer(command: FileServerCommand): void {
+    this.#keeper?.server.tell(command)
+  }
+
+  #receive(message: FileServerMessage): void {
+    if ('fenced' in message) void this.#endWith({ name: 'fenced' })
+    else if ('failed' in message) this.#serverError = message.failed
+    else {
+      const { storage, rebuild } = this.#files
+      this.#filesReportedAtMs = performance.now()
+      // A file server of an earlier version may omit fields.
+      this.#files = { ...INITIAL_REPORT, ...message.report }
+      this.#engine?.setOldestLog(this.#files.oldestWal)
+      if (this.#files.storage !== storage || this.#files.rebuild !== rebuild) this.#sendReport()
+    }
+  }
+
+  /** @returns whether another file server can continue: all acknowledged changes are durable */
+  #canReplaceDead({ inOrder, served, status, signal }: Death): boolean {
+    if (inOrder || (!served && this.#hasServed)) return true
+    if (status === STATUS_FENCED) void this.#endWith({ name: 'fenced' })
+    else {
+      const end = signal === null ? `ended with status ${status}` : `was killed by ${signal}`
+      void this.#fail(new Error(this.#serverError ?? `the file server ${end}`))
+    }
+    return false
+  }
+
+  /** Replaces the file server by one with the code that is on disk now. The result is in the report (`replacements`). */
+  async replaceServer(): Promise<void> {
+    const { state, count } = { state: this.#state, count: this.#replacements.count + 1 }
+    const finish = (pauseMs: number | null, problem: string | null): void => {
+      this.#replacements = { count, pauseMs, problem }
+      if (this.#state.name === 'replacing') this.#become({ ...this.#state, name: 'available' })
+      else this.#sendReport()
+    }
+    try {
+      if (state.name !== 'available') throw new Error(`the instance is ${state.name}`)
+      if (this.#keeper === undefined) throw new Error('its data is in an ordinary folder, without a file server')
+      if (this.#files.storage !== 'ok') throw new Error('the storage quorum does not answer')
+      let leavingMs = 0
+      await this.#keeper.replaceServer(() => {
+        leavingMs = performance.now()
+        if (this.#state.name === 'available') this.#become({ ...this.#state, name: 'replacing' })
+      })
+      finish(performance.now() - leavingMs, null)
+    } catch (error) {
+      finish(null, messageOf(error))
+    }
+  }
+
+  // -------------------------------------------------------------- commands
+
+  /** Executes a command and logs its error. */
+  async command(command: InstanceCommand): Promise<void> {
+    try {
+      await this.#execute(command)
+    } catch (error) {
+      this.#onError(`the command '${command.do}' failed`, error)
+    }
+  }
+
+  async #execute(command: InstanceCommand): Promise<void> {
+    switch (command.do) {
+      case 'stop':
+        return this.stop()
+      case 'replace':
+        return this.replaceServer()
+      case 'follow':
+        await this.#engine?.follow(command.primary)
+        return this.#sendReport()
+      case 'configure': {
+        const { certificate, key, authorityCertificate, readerCredentials, tokenPassword, parameters } = command
+        const changes = {
+          credentials: { certificate, key },
+          ...(authorityCertificate === undefined ? {} : { authorityCertificate }),
+          ...(readerCredentials === undefined ? {} : { replicationCredentials: readerCredentials }),
+          ...(tokenPassword === undefined ? {} : { tokenPassword }),
+          ...(parameters === undefined ? {} : { parameters }),
+        }
+        this.#changes = { ...this.#changes, ...changes }
+        return this.#engine?.configure(changes)
+      }
+      case 'login':
+        await this.#engine?.setPassword(command)
+        this.#login = command.id ?? null
+        return this.#sendReport()
+      case 'topology':
+        this.#members = command.members
+        return this.#engine?.setMembers(command.members)
+      case 'crash':
+        return this.#crash(command.what)
+      case 'stall':
+        return this.#engine?.stallReplication(command)
+      case 'taken':
+        return this.#engine?.answerSqlRequest(command.id, command)
+    }
+  }
+
+  /** Fault injection: the instance recovers as from any other crash. */
+  #crash(what: Crash): void {
+    if (what !== 'dispatcher') void this.#engine?.kill()
+    if (what !== 'instance') this.#keeper?.server.kill()
+    if (what === 'node') process.kill(process.pid, 'SIGKILL')
+  }
+
+  // -------------------------------------------------------------- ending
+
+  /**
+   * Stops in order: the engine writes its checkpoint, everything becomes durable, and the files are unmounted.
+   * @param handsOver another instance opens the volume next, and its recovery takes less time than a checkpoint here
+   */
+  async stop(handsOver = false): Promise<void> {
+    if (this.#isEnding || !this.#become({ name: 'stopping' })) return
+    await this.#engine?.retryRefusedParameters()
+    try {
+      // Nothing has been written yet, and there is no limit on how long opening the volume takes.
+      // The same applies to the upgrade of a copy of the data.
+      const isConverting = this.#settings.upgradesFrom !== undefined && this.#engine === undefined
+      if (!this.#hasServed || isConverting) await this.#keeper?.abort()
+      // The host agent, which sent the command, removes what remains.
+      if (handsOver && !(await this.#engine?.losesDataByRecovery())) return this.#crash('node')
+      const inOrder = await this.#stopEngine()
+      // An interrupted start ends now, but may have started the engine.
+      await Promise.race([this.#work, pause(SETTLE_MS, undefined, { ref: false })])
+      const stillInOrder = (await this.#stopEngine()) && inOrder
+      await this.#release(stillInOrder)
+      this.#become({ name: 'stopped' })
+    } catch (error) {
+      await this.#fail(error)
+    }
+  }
+
+  /** @returns false if the engine had to be killed. Everything it acknowledged is durable, and its next start recovers. */
+  async #stopEngine(): Promise<boolean> {
+    const engine = this.#engine
+    if (engine === undefined || engine.state.name === 'preparing') return true
+    const lateMs = performance.now() + ENGINE_STOP_MS
+    // A reader's files are deleted, so it needs no checkpoint.
+    const mode = this.#settings.role === 'writer' ? 'clean' : 'immediate'
+    const stopped = engine.stop(mode, 2 * ENGINE_STOP_MS).then(() => true)
+    stopped.catch(() => {})
+    for (;;) {
+      if (await Promise.race([stopped, pause(STORAGE_CHECK_MS, false)])) return true
+      // Without a quorum no checkpoint completes.
+      if (this.#files.storage === 'ok' && performance.now() < lateMs) continue
+      await this.#cutOff()
+      return false
+    }
+  }
+
+  /** Ends engine and mount at once, without waiting for pending operations. */
+  async #cutOff(): Promise<void> {
+    const killed = this.#engine?.kill()
+    // Processes that wait for an answer from the file system can only end after this.
+    await this.#keeper?.abort()
+    await killed
+  }
+
+  async #release(inOrder: boolean): Promise<void> {
+    if (inOrder && this.#files.storage === 'ok') await this.#keeper?.stop()
+    else await this.#keeper?.abort()
+    this.#lock?.release()
+  }
+
+  async #fail(error: unknown): Promise<void> {
+    if (this.#isEnding) return
+    this.#onError('the instance has failed', error)
+    return this.#endWith({ name: 'failed', reason: messageOf(error) })
+  }
+
+  /** Ends an instance that failed or was fenced. Epochs prevent a fenced one from writing; this also stops it from answering. */
+  async #endWith(state: InstanceState): Promise<void> {
+    if (this.#isEnding || isOver(this.#state.name)) return
+    this.#isEnding = true
+    try {
+      await this.#cutOff()
+      await this.#release(false)
+    } catch (error) {
+      this.#onError('stopping the engine and unmounting', error)
+    }
+    this.#become(state)
+  }
+}

@@ -1,0 +1,381 @@
+/**
+ * Work that a node does while no request waits: fold deltas into images, write memtables to layers, merge layers, collect
+ * garbage, verify checksums. It runs one job at a time, in slices of about a millisecond, so that appends never wait long
+ * (SIGMOD 2017, section 3.3: background work is negatively correlated with foreground work).
+ */
+import { VolumeError } from '../../protocol/errors.ts'
+import type { NodeContext } from '../context/node-context.ts'
+import { coalesceOne } from '../layers/coalesce.ts'
+import { Compaction } from '../layers/compaction.ts'
+import { flush } from '../layers/flush.ts'
+import { type ScrubReport, type ScrubStep, scrub } from '../layers/scrub.ts'
+import { materialise } from '../segment/materialise.ts'
+import type { Segment } from '../segment/segment.ts'
+import type { SegmentTable } from '../segment/segment-table.ts'
+
+type JobKind = 'verify' | 'coalesce' | 'flush' | 'materialise' | 'compact'
+
+interface Job {
+  readonly kind: JobKind
+  readonly segment: Segment
+  /** The segment's generation when the job began: a job of an earlier one is void. */
+  readonly generation: number
+  readonly steps: Generator<void, void>
+  /** Bytes of log that it writes to layers, to measure the speed. */
+  readonly bytes: number
+}
+
+const COALESCE_PER_SLICE = 32
+/** A failed job is retried after this time. */
+const RETRY_MS = 500
+/** Bytes per millisecond, assumed until a job has been measured. */
+const RATE_FIRST = 100_000
+const RATE_WEIGHT = 0.2
+
+const stampOf = (segment: Segment): string =>
+  `${segment.generation} ${segment.layers.version} ${segment.volume.state.grantVersion}`
+
+const jobOf = (kind: JobKind, segment: Segment, steps: Generator<void, void>, bytes = 0): Job => ({
+  kind,
+  segment,
+  generation: segment.generation,
+  steps,
+  bytes,
+})
+
+export class BackgroundWork {
+  readonly #node: NodeContext
+  readonly #table: SegmentTable
+  /** Segments that may have work. */
+  readonly #scheduled = new Set<Segment>()
+  readonly #compactions = new Map<Segment, { readonly compaction: Compaction; readonly generation: number }>()
+  /** The state of layers and grant at which a segment had nothing to compact. */
+  readonly #compacted = new Map<Segment, string>()
+  /** When segments whose job failed may be tried again. */
+  readonly #notBeforeMs = new Map<Segment, number>()
+  readonly #flushRequests = new Set<Segment>()
+  readonly #materialiseRequests = new Set<Segment>()
+  #job: Job | undefined
+  #jobMs = 0
+  #bytesPerMs = RATE_FIRST
+  #memoryBytes = 0
+  #applyDelayMs = 0
+  #scrub:
+    | {
+        readonly segment: Segment
+        readonly generation: number
+        readonly steps: Generator<ScrubStep, ScrubReport>
+      }
+    | undefined
+  /** Layers to verify before anything else. */
+  #verifyRequests: { readonly segment: Segment; readonly layer: number }[] = []
+  #scrubQueue: Segment[] = []
+  #scrubNextMs: number
+  #scrubBudget = 0
+  #lastTickMs: number
+
+  constructor(node: NodeContext, table: SegmentTable) {
+    this.#node = node
+    this.#table = table
+    this.#lastTickMs = node.now()
+    // At the start: the disk may have been damaged while the node was down.
+    this.#scrubNextMs = node.now()
+  }
+
+  /** Memory of all memtables, in bytes. */
+  get memoryBytes(): number {
+    return this.#memoryBytes
+  }
+
+  /** How long it would take to apply the log that exceeds the target size of memory. */
+  get applyDelayMs(): number {
+    return this.#applyDelayMs
+  }
+
+  schedule(segment: Segment): void {
+    this.#scheduled.add(segment)
+  }
+
+  forget(segment: Segment): void {
+    this.#scheduled.delete(segment)
+    this.#compactions.delete(segment)
+    this.#compacted.delete(segment)
+    this.#notBeforeMs.delete(segment)
+    this.#flushRequests.delete(segment)
+    this.#materialiseRequests.delete(segment)
+    this.#verifyRequests = this.#verifyRequests.filter((each) => each.segment !== segment)
+    this.#scrubQueue = this.#scrubQueue.filter((each) => each !== segment)
+    if (this.#job?.segment === segment) this.#end()
+    if (this.#scrub?.segment === segment) this.#scrub = undefined
+  }
+
+  /** Whether layers are being verified, at a limited speed. */
+  get isScrubbing(): boolean {
+    return this.#scrub !== undefined || this.#scrubQueue.length > 0
+  }
+
+  /** Writes the segment's memtable to layers soon, whatever its size. */
+  requestFlush(segment: Segment): void {
+    if (segment.kind !== 'full') return
+    this.#flushRequests.add(segment)
+    this.#scheduled.add(segment)
+  }
+
+  /** Copies the blocks that the segment reads from an ancestor into its own layers. */
+  requestMaterialise(segment: Segment): void {
+    this.#materialiseRequests.add(segment)
+    this.#scheduled.add(segment)
+  }
+
+  /** Ends the job that works on this segment, because its layers are about to be replaced. */
+  endJobOf(segment: Segment): void {
+    if (this.#job?.segment === segment) this.#end()
+    if (this.#scrub?.segment === segment) this.#scrub = undefined
+  }
+
+  /** Ends a merge or garbage collection of this segment: it would not notice that some layers are replaced. */
+  endCompactionOf(segment: Segment): void {
+    if (this.#job?.segment === segment && this.#job.kind === 'compact') this.#end()
+  }
+
+  /** Verifies one layer soon: a copy of it was damaged. */
+  requestVerify(segment: Segment, layer: number): void {
+    const isWaiting = this.#verifyRequests.some((each) => each.segment === segment && each.layer === layer)
+    if (!isWaiting && segment.layers.refs.some(({ id }) => id === layer)) this.#verifyRequests.push({ segment, layer })
+  }
+
+  /** Verifies every layer of the node now, without a limit on the speed. */
+  scrubAll(): void {
+    this.#scrubQueue = [...this.#table.all()].filter((segment) => segment.kind === 'full')
+    this.#scrubBudget = Number.MAX_SAFE_INTEGER
+  }
+
+  tick(): void {
+    const now = this.#node.now()
+    let memory = 0
+    let waiting = 0
+    for (const segment of this.#table.all()) {
+      memory += segment.memory.bytes
+      if (this.#scheduled.has(segment)) waiting += this.#compactionOf(segment).needed()
+    }
+    this.#memoryBytes = memory
+    const { memoryBytesMax, flushBytes, scrubBytesPerSecond } = this.#node.options
+    if (memory > memoryBytesMax) this.#flushLargest(memory - memoryBytesMax)
+    const unapplied = Math.max(0, memory - Math.max(memoryBytesMax / 2, flushBytes * 2)) + waiting
+    this.#applyDelayMs = Math.min(0xffff_ffff, Math.round(unapplied / this.#bytesPerMs))
+    this.#scrubBudget = Math.min(
+      Math.max(scrubBytesPerSecond, this.#scrubBudget),
+      this.#scrubBudget + ((now - this.#lastTickMs) * scrubBytesPerSecond) / 1000,
+    )
+    this.#lastTickMs = now
+    // A pass that takes longer than the interval finishes first: a new one would begin with the same segments again.
+    if (now >= this.#scrubNextMs && this.#scrub === undefined && this.#scrubQueue.length === 0) {
+      this.#scrubNextMs = now + this.#node.options.scrubEveryMs
+      this.#scrubQueue = [...this.#table.all()].filter((segment) => segment.kind === 'full')
+    }
+  }
+
+  /** Requests flushes that free this much memory. Small memtables count too: those of many volumes can fill it. */
+  #flushLargest(bytes: number): void {
+    const flushable = [...this.#table.all()].filter(
+      ({ state, memory, canFlush }) => state !== 'rebuilding' && (memory.frozen === undefined || canFlush),
+    )
+    let freed = 0
+    for (const segment of flushable.sort((a, b) => b.memory.bytes - a.memory.bytes)) {
+      if (freed >= bytes || segment.memory.bytes === 0) return
+      this.requestFlush(segment)
+      freed += segment.memory.bytes
+    }
+  }
+
+  /** Runs one slice. @returns whether there is more to do now */
+  slice(): boolean {
+    if (this.#job !== undefined && this.#job.generation !== this.#job.segment.generation) this.#end()
+    this.#job ??= this.#next()
+    const job = this.#job
+    if (job === undefined) return this.#scrubSlice()
+    const before = this.#node.now()
+    try {
+      const done = job.steps.next().done === true
+      this.#jobMs += this.#node.now() - before
+      if (done) this.#finished(job)
+    } catch (error) {
+      this.#failed(job.segment, error)
+      this.#job = undefined
+    }
+    return true
+  }
+
+  #end(): void {
+    this.#job?.steps.return()
+    this.#job = undefined
+    this.#jobMs = 0
+  }
+
+  #finished(job: Job): void {
+    if (job.bytes > 0 && this.#jobMs > 0) {
+      this.#bytesPerMs += (job.bytes / this.#jobMs - this.#bytesPerMs) * RATE_WEIGHT
+    }
+    this.#jobMs = 0
+    this.#job = undefined
+  }
+
+  #failed(segment: Segment, error: unknown): void {
+    this.#jobMs = 0
+    if (!(error instanceof VolumeError) || error.family === 'invariant') throw error
+    this.#node.count(`failed${error.code}`)
+    this.#notBeforeMs.set(segment, this.#node.now() + RETRY_MS)
+    if (error.code === 'Corrupt') segment.noteDamage(error)
+  }
+
+  /**
+   * The most urgent job: verifying a layer that a peer copies; then coalescing, which makes reads and flushes fast; then
+   * flushing, which frees memory; then merging.
+   */
+  #next(): Job | undefined {
+    const request = this.#verifyRequests.pop()
+    if (request !== undefined) return jobOf('verify', request.segment, this.#verified(request.segment, request.layer))
+    const now = this.#node.now()
+    let compactable: Segment | undefined
+    let flushable: Segment | undefined
+    for (const segment of this.#scheduled) {
+      if (segment.kind !== 'full' || segment.state === 'rebuilding') {
+        this.#scheduled.delete(segment)
+        continue
+      }
+      if ((this.#notBeforeMs.get(segment) ?? 0) > now) continue
+      if (segment.memory.memtables.some((memtable) => memtable.coalesceQueue > 0))
+        return jobOf('coalesce', segment, this.#coalesce(segment))
+      const larger = flushable === undefined || segment.memory.bytes > flushable.memory.bytes
+      if (this.#mustFlush(segment) && larger) flushable = segment
+      if (this.#mayCompact(segment)) compactable ??= segment
+      else if (!this.#isBusy(segment) && segment !== flushable) this.#scheduled.delete(segment)
+    }
+    if (flushable !== undefined)
+      return jobOf('flush', flushable, this.#flush(flushable), flushable.memory.frozen?.bytes)
+    for (const segment of this.#materialiseRequests) {
+      if ((this.#notBeforeMs.get(segment) ?? 0) <= now)
+        return jobOf('materialise', segment, this.#materialised(segment))
+    }
+    return compactable === undefined ? undefined : jobOf('compact', compactable, this.#compact(compactable))
+  }
+
+  /** The compaction of a segment's layers; a new one when the layers were replaced. */
+  #compactionOf(segment: Segment): Compaction {
+    const { generation } = segment
+    let held = this.#compactions.get(segment)
+    if (held === undefined || held.generation !== generation) {
+      const parentRead = segment.below === null ? undefined : segment.readBelow
+      held = { compaction: new Compaction({ layers: segment.layers, parentRead }), generation }
+      this.#compactions.set(segment, held)
+    }
+    return held.compaction
+  }
+
+  /** Whether there may be something to compact: layers are readable, and they or the grant have changed since the last check. */
+  #mayCompact(segment: Segment): boolean {
+    return segment.damage.isEmpty && this.#compacted.get(segment) !== stampOf(segment)
+  }
+
+  #isBusy(segment: Segment): boolean {
+    return (
+      segment.memory.frozen !== undefined || this.#flushRequests.has(segment) || this.#materialiseRequests.has(segment)
+    )
+  }
+
+  /** Freezes the memtable when it is large, or a flush was requested. @returns whether it can be written now */
+  #mustFlush(segment: Segment): boolean {
+    const { flushBytes } = this.#node.options
+    if (segment.memory.frozen === undefined) {
+      const wanted = this.#flushRequests.has(segment)
+      if (wanted && segment.memory.active.maxLsn === 0) this.#flushRequests.delete(segment)
+      if (!(segment.memory.active.bytes >= flushBytes || segment.memory.active.full || wanted)) return false
+      segment.memory.freeze()
+    }
+    return segment.canFlush
+  }
+
+  *#coalesce(segment: Segment): Generator<void, void> {
+    for (const memtable of segment.memory.memtables) {
+      for (let n = 1; memtable.coalesceQueue > 0; n++) {
+        try {
+          coalesceOne(memtable, segment.blocks)
+        } catch (error) {
+          this.#unreadable(segment, error)
+          memtable.skipCoalesce()
+        }
+        if (n % COALESCE_PER_SLICE === 0) yield
+      }
+    }
+  }
+
+  /** An image cannot be made because blocks here or in an ancestor are damaged. Other work continues. */
+  #unreadable(segment: Segment, error: unknown): void {
+    if (!(error instanceof VolumeError) || error.family !== 'operation') throw error
+    this.#node.count(`failed${error.code}`)
+    if (error.code === 'Corrupt') segment.noteDamage(error)
+  }
+
+  *#flush(segment: Segment): Generator<void, void> {
+    const { layers } = segment
+    const { frozen } = segment.memory
+    if (frozen === undefined) return
+    const unreadable = (error: VolumeError): void => this.#unreadable(segment, error)
+    const edit = yield* flush({ memtable: frozen, layers, parentRead: segment.readBelow, unreadable })
+    segment.installFlush(edit)
+    this.#flushRequests.delete(segment)
+    this.#node.count('flushes')
+  }
+
+  *#compact(segment: Segment): Generator<void, void> {
+    const compaction = this.#compactionOf(segment)
+    compaction.setGrant(segment.volume.state)
+    const edit = yield* compaction.runJob()
+    if (edit === undefined) {
+      this.#compacted.set(segment, stampOf(segment))
+      return
+    }
+    segment.layers.install(edit, () => segment.persist())
+    this.#node.count(edit.collectedTo === undefined ? 'merges' : 'collections')
+  }
+
+  *#materialised(segment: Segment): Generator<void, void> {
+    yield* materialise(segment)
+    this.#materialiseRequests.delete(segment)
+    this.#node.count('materialised')
+  }
+
+  *#verified(segment: Segment, layer: number): Generator<void, void> {
+    const steps = scrub(segment.layers, layer)
+    for (let step = steps.next(); step.done !== true; step = steps.next()) {
+      for (const damage of step.value.damages) segment.noteDamage(damage)
+      yield
+    }
+  }
+
+  /** Verifies some layers, within the limit for each second. */
+  #scrubSlice(): boolean {
+    if (this.#scrub !== undefined && this.#scrub.generation !== this.#scrub.segment.generation) this.#scrub = undefined
+    if (this.#scrub === undefined) {
+      const segment = this.#scrubQueue.pop()
+      if (segment === undefined) return false
+      this.#scrub = { segment, generation: segment.generation, steps: scrub(segment.layers) }
+    }
+    if (this.#scrubBudget <= 0) return false
+    const { segment, steps } = this.#scrub
+    try {
+      const step = steps.next()
+      if (step.done === true) {
+        this.#scrub = undefined
+        this.#node.count('scrubbed')
+      } else {
+        this.#scrubBudget -= step.value.bytes
+        for (const damage of step.value.damages) segment.noteDamage(damage)
+      }
+    } catch (error) {
+      this.#scrub = undefined
+      this.#failed(segment, error)
+    }
+    return this.#scrubBudget > 0
+  }
+}
