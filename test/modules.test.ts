@@ -44,8 +44,7 @@ describe('files do not import each other in a circle', () => {
 })
 
 describe('folders do not import each other in a circle', () => {
-  it('src', () =>
-    assert.deepEqual(folderCycles(source.filter(({ path }) => !isTest(path) && !path.startsWith('src/api/'))), []))
+  it('src', () => assert.deepEqual(folderCycles(source.filter(({ path }) => !isTest(path))), []))
 
   it('is detected between subfolders, and between a subfolder and the files beside it', () => {
     const file = (path: string, imported: string) => parseSource(`src/x/${path}`, `import { x } from '${imported}'`)

@@ -9,7 +9,7 @@ import { until } from '../../test/waiting.ts'
 import { OPERATION_SHAPES } from './query/shapes.ts'
 import { operationAlternative } from './rds/alternatives.ts'
 import { OPERATIONS } from './rds/operation-table.ts'
-import { showVersionPolicy } from './rds/version-policy.ts'
+import { showVersionPolicy } from './rds/requests/version-policy.ts'
 
 const ENGINE = { Engine: 'aurora-postgresql' }
 const EXTENDED = 'open-source-rds-extended-support'

@@ -3,7 +3,7 @@
 import type { ControlPlane } from '../../control/interface/control-plane.ts'
 import { tagsOf } from '../../records/resources/tags.ts'
 import type { Access, ConditionKeys } from '../../services/iam/identity-service.ts'
-import { ApiError } from './api-error.ts'
+import { ApiError } from '../errors/api-error.ts'
 import type { RequestContext } from './service.ts'
 
 export type { Access, ConditionKeys } from '../../services/iam/identity-service.ts'

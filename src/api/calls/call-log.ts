@@ -3,8 +3,8 @@
  * AWS's schemas mark as sensitive are masked.
  */
 import { randomUUID } from 'node:crypto'
+import { ApiError } from '../errors/api-error.ts'
 import type { Shape, Structure } from '../query/shapes.ts'
-import { ApiError } from './api-error.ts'
 import type { ApiCall, RequestContext } from './service.ts'
 
 const MASK = '****'

@@ -4,9 +4,9 @@ import type { FamilyParameters } from '../../cluster/parameters/engine-parameter
 import type { RegionAccounts } from '../../control/accounts/region-accounts.ts'
 import type { ControlPlane } from '../../control/interface/control-plane.ts'
 import type { MetricHistory } from '../../services/metrics/metric-history.ts'
+import type { ApiError } from '../errors/api-error.ts'
 import type { OperationShape } from '../query/shapes.ts'
 import type { Caller, ReceivedRequest } from '../signature/verify.ts'
-import type { ApiError } from './api-error.ts'
 
 export interface HttpResponse {
   readonly status: number

@@ -1,5 +1,5 @@
 /** CloudWatch Logs. */
-import { jsonService } from '../rpc/json-service.ts'
+import { jsonService } from '../protocols/json-service.ts'
 
 export const cloudWatchLogsService = jsonService(
   'logs',

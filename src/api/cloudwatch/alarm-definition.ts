@@ -3,7 +3,7 @@ import { type Dimension, type MetricAlarm, type PutMetricAlarmInput, StandardUni
 import { COMPARISON_OPERATORS, MISSING_DATA_TREATMENTS } from '../../services/alarms/alarm-evaluation.ts'
 import type { Alarm, AlarmDefinition } from '../../services/alarms/alarm-records.ts'
 import { DAY_MS, MINUTE_MS, STATISTIC_NAMES } from '../../services/metrics/metric-history.ts'
-import { ApiError } from '../calls/api-error.ts'
+import { ApiError } from '../errors/api-error.ts'
 
 /** AWS's limits. */
 const NAME_CHARS_MAX = 255

@@ -13,11 +13,11 @@ import {
   deleteAlarm,
   findAlarm,
 } from '../../services/alarms/alarm-records.ts'
-import { ApiError, invalidValue } from '../calls/api-error.ts'
 import { authorize, type ConditionKeys, requestedTagKeys } from '../calls/authorization.ts'
 import { pageByKey } from '../calls/pages.ts'
 import type { RequestContext } from '../calls/service.ts'
 import { addTags, tagProblem } from '../calls/tag-rules.ts'
+import { ApiError, invalidValue } from '../errors/api-error.ts'
 import { integerWithin, oneOf, parseAlarm, parseDimensions, showAlarm, validationError } from './alarm-definition.ts'
 
 /** Runs in a transaction. */

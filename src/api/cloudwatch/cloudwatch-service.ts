@@ -1,12 +1,12 @@
 /** CloudWatch's metrics and alarms. Its clients use three protocols: query, JSON and CBOR. */
 import * as cloudwatch from '@aws-sdk/client-cloudwatch'
-import { ApiError } from '../calls/api-error.ts'
 import { authorize } from '../calls/authorization.ts'
 import type { RequestContext, Service } from '../calls/service.ts'
+import { ApiError } from '../errors/api-error.ts'
+import { type QueryApi, respondToQuery, respondWithQueryError } from '../protocols/query-protocol.ts'
+import { parseRpcRequest, respondToRpc, respondWithRpcError } from '../protocols/rpc-protocol.ts'
 import { exportedOperations } from '../query/exported-operations.ts'
-import { type QueryApi, respondToQuery, respondWithQueryError } from '../query/protocol.ts'
 import { operationShapes } from '../query/shapes.ts'
-import { parseRpcRequest, respondToRpc, respondWithRpcError } from '../rpc/protocol.ts'
 import * as alarmOperations from './alarm-operations.ts'
 import * as operations from './operations.ts'
 

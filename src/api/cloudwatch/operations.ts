@@ -21,7 +21,7 @@ import {
   STATISTICS,
   type Statistics,
 } from '../../services/metrics/metric-history.ts'
-import { ApiError, invalidCombination, invalidValue, missingParameter } from '../calls/api-error.ts'
+import { ApiError, invalidCombination, invalidValue, missingParameter } from '../errors/api-error.ts'
 
 const MINUTE_SECONDS = 60
 

@@ -1,12 +1,13 @@
 /** The operations of EC2 that infrastructure tools call for databases: VPCs and what belongs to them. */
-import { ApiError, malformed } from '../calls/api-error.ts'
+
 import type { HttpResponse, RequestContext, Service } from '../calls/service.ts'
+import { ApiError, malformed } from '../errors/api-error.ts'
+import { respondForMissingService } from '../protocols/missing-service.ts'
 import { formValue, parseForm } from '../query/form.ts'
-import { respondForMissingService } from '../query/missing-service.ts'
 import type { ReceivedRequest } from '../signature/verify.ts'
-import { Ec2Call } from './ec2-call.ts'
-import { ec2Error, flagOf } from './ec2-input.ts'
-import { responseXml, shapeOf, toObject } from './ec2-protocol.ts'
+import { Ec2Call } from './requests/ec2-call.ts'
+import { ec2Error, flagOf } from './requests/ec2-input.ts'
+import { responseXml, shapeOf, toObject } from './requests/ec2-protocol.ts'
 
 export const EC2 = 'ec2'
 

@@ -1,13 +1,12 @@
 /** The operations of IAM, with AWS's schemas. Loaded at the first request. */
 import * as client from '@aws-sdk/client-iam'
 import { PolicyError } from '../../services/iam/policy-document.ts'
-import { ApiError } from '../calls/api-error.ts'
 import { accessDenied, authorize, requestedTagKeys } from '../calls/authorization.ts'
 import type { RequestContext } from '../calls/service.ts'
+import { ApiError } from '../errors/api-error.ts'
+import type { QueryOperations } from '../protocols/query-service.ts'
 import { exportedOperations } from '../query/exported-operations.ts'
-import type { QueryOperations } from '../query/query-service.ts'
 import { operationShapes } from '../query/shapes.ts'
-import type { IamCall, IamOperation } from './iam-call.ts'
 import * as absentResources from './operations/absent-resources.ts'
 import * as accessKeys from './operations/access-keys.ts'
 import * as attachments from './operations/attachments.ts'
@@ -17,6 +16,7 @@ import * as roles from './operations/roles.ts'
 import * as simulation from './operations/simulation.ts'
 import * as tags from './operations/tags.ts'
 import * as users from './operations/users.ts'
+import type { IamCall, IamOperation } from './requests/iam-call.ts'
 
 const shapes = operationShapes(client)
 

@@ -1,5 +1,5 @@
 /** Identity and Access Management. */
-import { queryService } from '../query/query-service.ts'
+import { queryService } from '../protocols/query-service.ts'
 
 export const iamService = queryService(
   'iam',

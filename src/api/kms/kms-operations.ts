@@ -1,13 +1,11 @@
 /** The operations of KMS, with AWS's schemas. Loaded at the first request. */
 import * as client from '@aws-sdk/client-kms'
 import { KeyError } from '../../records/sealing/key-error.ts'
-import { ApiError } from '../calls/api-error.ts'
 import { foreignRefusal } from '../calls/authorization.ts'
+import { ApiError } from '../errors/api-error.ts'
+import type { JsonOperations } from '../protocols/json-service.ts'
 import { exportedOperations } from '../query/exported-operations.ts'
 import { operationShapes } from '../query/shapes.ts'
-import type { JsonOperations } from '../rpc/json-service.ts'
-import { keysWith } from './key-access.ts'
-import type { KmsCall, KmsOperation } from './kms-call.ts'
 import * as aliases from './operations/aliases.ts'
 import * as cryptography from './operations/cryptography.ts'
 import * as grants from './operations/grants.ts'
@@ -15,6 +13,8 @@ import * as keys from './operations/keys.ts'
 import * as policies from './operations/policies.ts'
 import * as rotation from './operations/rotation.ts'
 import * as tags from './operations/tags.ts'
+import { keysWith } from './requests/key-access.ts'
+import type { KmsCall, KmsOperation } from './requests/kms-call.ts'
 
 const shapes = operationShapes(client)
 

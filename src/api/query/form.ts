@@ -1,5 +1,5 @@
 /** Parses a request of the query protocol, `Filters.Filter.1.Name=engine&...`, to a tree of its dotted names. */
-import { malformed } from '../calls/api-error.ts'
+import { malformed } from '../errors/api-error.ts'
 
 export type FormNode = Map<string, FormNode | string>
 

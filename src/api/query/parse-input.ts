@@ -3,7 +3,7 @@
  * a client may be newer than this version of the API.
  */
 import { parseTime } from '../../cluster/volumes/history-time.ts'
-import { invalidValue, malformed, missingParameter } from '../calls/api-error.ts'
+import { invalidValue, malformed, missingParameter } from '../errors/api-error.ts'
 import type { FormNode } from './form.ts'
 import type { Shape, Structure } from './shapes.ts'
 

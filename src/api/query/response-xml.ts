@@ -1,5 +1,5 @@
 /** Responses of the query protocol, in XML. */
-import type { ApiError } from '../calls/api-error.ts'
+import type { ApiError } from '../errors/api-error.ts'
 import type { Shape, Structure } from './shapes.ts'
 
 const ENTITIES: Readonly<Record<string, string>> = {

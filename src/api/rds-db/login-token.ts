@@ -3,7 +3,7 @@
  * endpoint, without its protocol: `HOST:PORT/?Action=connect&DBUser=app&X-Amz-...`
  */
 import type { ControlPlane } from '../../control/interface/control-plane.ts'
-import { ApiError } from '../calls/api-error.ts'
+import { ApiError } from '../errors/api-error.ts'
 import { readSignature } from '../signature/credentials.ts'
 import { verifyRequest } from '../signature/verify.ts'
 

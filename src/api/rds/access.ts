@@ -3,7 +3,7 @@ import { type ArnType, arnOf, parseArn } from '../../records/names/arn.ts'
 import { tagsOf } from '../../records/resources/tags.ts'
 import { authorize, type ConditionKeys, requestedTagKeys, taggedKeys } from '../calls/authorization.ts'
 import type { RequestContext } from '../calls/service.ts'
-import { authorizeServiceKey } from '../kms/key-access.ts'
+import { authorizeServiceKey } from '../kms/requests/key-access.ts'
 import { sharedSnapshot } from './operations/cluster-snapshots.ts'
 
 type Input = Readonly<Record<string, unknown>>

@@ -1,8 +1,9 @@
 /** Converts errors of the control plane to those of the RDS API. */
 import { ControlPlaneError, type ControlPlaneErrorCode } from '../../records/control-plane-error.ts'
 import { KeyError } from '../../records/sealing/key-error.ts'
-import { type ApiError, fault, invalidCombination } from '../calls/api-error.ts'
 import { accessDenied } from '../calls/authorization.ts'
+import { type ApiError, invalidCombination } from '../errors/api-error.ts'
+import { fault } from './requests/fault.ts'
 
 const FAULTS: Readonly<Record<Exclude<ControlPlaneErrorCode, 'DeletionProtected' | 'AccessDenied'>, string>> = {
   ClusterNotFound: 'DBClusterNotFoundFault',

@@ -1,7 +1,6 @@
 /** The operations of the RDS API that this region has, by name. All others are refused. */
 import { exportedOperations } from '../query/exported-operations.ts'
 import { OPERATION_SHAPES } from '../query/shapes.ts'
-import type { Operation } from './operation.ts'
 import * as activityStreams from './operations/activity-streams.ts'
 import * as automatedBackups from './operations/automated-backups.ts'
 import * as backtracks from './operations/backtracks.ts'
@@ -21,6 +20,7 @@ import * as parameters from './operations/parameters.ts'
 import * as restore from './operations/restore.ts'
 import * as subnetGroups from './operations/subnet-groups.ts'
 import * as tags from './operations/tags.ts'
+import type { Operation } from './requests/operation.ts'
 import { UNSUPPORTED_RESOURCES } from './unsupported-resources.ts'
 
 /** Parsed requests have the members that the operation's input type declares. */

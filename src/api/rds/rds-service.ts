@@ -1,7 +1,8 @@
 /** The RDS API. */
-import { ApiError } from '../calls/api-error.ts'
+
 import type { Service } from '../calls/service.ts'
-import { type QueryApi, respondToQuery, respondWithQueryError } from '../query/protocol.ts'
+import { ApiError } from '../errors/api-error.ts'
+import { type QueryApi, respondToQuery, respondWithQueryError } from '../protocols/query-protocol.ts'
 import { OPERATION_SHAPES } from '../query/shapes.ts'
 import { authorizeRds, authorizeStorageKey } from './access.ts'
 import { operationAlternative } from './alternatives.ts'

@@ -10,7 +10,7 @@ import type {
   RestoreDBClusterFromSnapshotMessage,
   RestoreDBClusterToPointInTimeMessage,
 } from '@aws-sdk/client-rds'
-import { invalidCombination } from '../calls/api-error.ts'
+import { invalidCombination } from '../errors/api-error.ts'
 import { memberAlternatives } from './alternatives.ts'
 
 type RestoreMessage = RestoreDBClusterFromSnapshotMessage & RestoreDBClusterToPointInTimeMessage

@@ -2,8 +2,8 @@
  * `Describe` operations of resource types that this region does not support. A list is empty; a request for a named resource
  * fails, because it does not exist.
  */
-import { fault } from '../calls/api-error.ts'
-import type { Operation } from './operation.ts'
+import { fault } from './requests/fault.ts'
+import type { Operation } from './requests/operation.ts'
 
 interface UnsupportedResource {
   /** The response member that contains the list. */

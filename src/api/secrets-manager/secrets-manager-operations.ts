@@ -2,18 +2,18 @@
 import * as client from '@aws-sdk/client-secrets-manager'
 import { KeyError } from '../../records/sealing/key-error.ts'
 import { SecretError } from '../../services/secrets/secret-error.ts'
-import { ApiError } from '../calls/api-error.ts'
 import { foreignRefusal, ownerOfArn } from '../calls/authorization.ts'
+import { ApiError } from '../errors/api-error.ts'
+import type { JsonOperations } from '../protocols/json-service.ts'
 import { exportedOperations } from '../query/exported-operations.ts'
 import { operationShapes } from '../query/shapes.ts'
-import type { JsonOperations } from '../rpc/json-service.ts'
 import * as policies from './operations/policies.ts'
 import * as randomPassword from './operations/random-password.ts'
 import * as rotation from './operations/rotation.ts'
 import * as secrets from './operations/secrets.ts'
 import * as tags from './operations/tags.ts'
 import * as values from './operations/values.ts'
-import type { SecretsCall, SecretsOperation } from './secrets-call.ts'
+import type { SecretsCall, SecretsOperation } from './requests/secrets-call.ts'
 
 const shapes = operationShapes(client)
 

@@ -1,5 +1,5 @@
 /** Secrets Manager. */
-import { jsonService } from '../rpc/json-service.ts'
+import { jsonService } from '../protocols/json-service.ts'
 
 export const secretsManagerService = jsonService(
   'secretsmanager',

@@ -1,6 +1,6 @@
 /** Reads the signature (Signature Version 4) of a request from the `Authorization` header, or from a presigned URL. */
 import type { IncomingHttpHeaders } from 'node:http'
-import { ApiError } from '../calls/api-error.ts'
+import { ApiError } from '../errors/api-error.ts'
 
 const ALGORITHM = 'AWS4-HMAC-SHA256'
 

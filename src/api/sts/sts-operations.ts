@@ -15,10 +15,10 @@ import type { ControlPlane } from '../../control/interface/control-plane.ts'
 import { identity } from '../../services/iam/identity-records.ts'
 import { PolicyError, parsePolicy } from '../../services/iam/policy-document.ts'
 import { createSession, type Session } from '../../services/iam/session-tokens.ts'
-import { ApiError } from '../calls/api-error.ts'
 import { accessDenied, authorize, ownerOfArn, refusalOf, requestedTagKeys } from '../calls/authorization.ts'
 import type { RequestContext } from '../calls/service.ts'
-import type { QueryOperations } from '../query/query-service.ts'
+import { ApiError } from '../errors/api-error.ts'
+import type { QueryOperations } from '../protocols/query-service.ts'
 import { operationShapes } from '../query/shapes.ts'
 
 /** Seconds, as on AWS. */

@@ -1,5 +1,5 @@
 /** The Security Token Service. */
-import { queryService } from '../query/query-service.ts'
+import { queryService } from '../protocols/query-service.ts'
 
 export const stsService = queryService(
   'sts',

@@ -1,6 +1,6 @@
 /** Lists of resource types that this region does not have. Tools ask for them in inventories. */
 import { authorize } from '../../calls/authorization.ts'
-import { groupNamed, type LogsOperation } from '../logs-call.ts'
+import { groupNamed, type LogsOperation } from '../requests/logs-call.ts'
 
 const emptyList =
   (list: string): LogsOperation<{ readonly logGroupName?: string }, object> =>

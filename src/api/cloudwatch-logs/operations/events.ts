@@ -7,8 +7,8 @@ import type {
 } from '@aws-sdk/client-cloudwatch-logs'
 import { type EventPosition, type LogEvent, readEvents } from '../../../services/logs/log-reading.ts'
 import type { LogGroupRecord } from '../../../services/logs/log-store.ts'
-import { parseFilterPattern } from '../filter-pattern.ts'
-import { groupNamed, type LogsCall, type LogsOperation, limitWithin, refuse } from '../logs-call.ts'
+import { parseFilterPattern } from '../requests/filter-pattern.ts'
+import { groupNamed, type LogsCall, type LogsOperation, limitWithin, refuse } from '../requests/logs-call.ts'
 import { streamNamed } from './streams.ts'
 
 /** AWS's limits for a response. */

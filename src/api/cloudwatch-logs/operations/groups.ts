@@ -22,7 +22,7 @@ import {
   limitWithin,
   refuse,
   validPage,
-} from '../logs-call.ts'
+} from '../requests/logs-call.ts'
 import { parseGroupTags } from './tags.ts'
 
 const GROUPS_SHOWN_MAX = 50

@@ -15,7 +15,7 @@ import {
   limitWithin,
   refuse,
   validPage,
-} from '../logs-call.ts'
+} from '../requests/logs-call.ts'
 
 const STREAMS_SHOWN_MAX = 50
 

@@ -1,10 +1,10 @@
 /** Operations on internet gateways, NAT gateways and their Elastic IP addresses. No traffic passes them. */
 import type { ElasticIp, InternetGateway, NatGateway } from '../../../records/network/network-resources.ts'
-import { invalidCombination } from '../../calls/api-error.ts'
-import { dependencyViolation, type Ec2Call, type Ec2Operation } from '../ec2-call.ts'
-import { choiceOf, ec2Error, needValue, optionalValue, refuseParameters } from '../ec2-input.ts'
-import { describe } from '../ec2-lists.ts'
-import { type Output, textsOf } from '../ec2-protocol.ts'
+import { invalidCombination } from '../../errors/api-error.ts'
+import { dependencyViolation, type Ec2Call, type Ec2Operation } from '../requests/ec2-call.ts'
+import { choiceOf, ec2Error, needValue, optionalValue, refuseParameters } from '../requests/ec2-input.ts'
+import { describe } from '../requests/ec2-lists.ts'
+import { type Output, textsOf } from '../requests/ec2-protocol.ts'
 
 // -------------------------------------------------------------- internet gateways
 

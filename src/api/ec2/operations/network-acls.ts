@@ -7,12 +7,12 @@ import {
   type Subnet,
 } from '../../../records/network/network-resources.ts'
 import { defaultAclId } from '../../../records/network/vpc-defaults.ts'
-import { invalidValue, missingParameter } from '../../calls/api-error.ts'
+import { invalidValue, missingParameter } from '../../errors/api-error.ts'
 import type { FormNode } from '../../query/form.ts'
-import { checkSameVpc, dependencyViolation, type Ec2Call, type Ec2Operation } from '../ec2-call.ts'
-import { choiceOf, ec2Error, eitherRange, flagOf, needInteger, needValue, PORT_MAX } from '../ec2-input.ts'
-import { describe } from '../ec2-lists.ts'
-import type { Output } from '../ec2-protocol.ts'
+import { checkSameVpc, dependencyViolation, type Ec2Call, type Ec2Operation } from '../requests/ec2-call.ts'
+import { choiceOf, ec2Error, eitherRange, flagOf, needInteger, needValue, PORT_MAX } from '../requests/ec2-input.ts'
+import { describe } from '../requests/ec2-lists.ts'
+import type { Output } from '../requests/ec2-protocol.ts'
 
 /** The most that AWS grants, in each direction. */
 const ENTRIES_MAX = 80

@@ -1,10 +1,10 @@
 /** What clients ask about the region, and lists of resources that no region has. */
 import { DEFAULT_VPC } from '../../../records/network/vpc-defaults.ts'
-import { invalidValue } from '../../calls/api-error.ts'
-import type { Ec2Operation } from '../ec2-call.ts'
-import { ec2Error } from '../ec2-input.ts'
-import { applyFilters } from '../ec2-lists.ts'
-import { textsOf } from '../ec2-protocol.ts'
+import { invalidValue } from '../../errors/api-error.ts'
+import type { Ec2Operation } from '../requests/ec2-call.ts'
+import { ec2Error } from '../requests/ec2-input.ts'
+import { applyFilters } from '../requests/ec2-lists.ts'
+import { textsOf } from '../requests/ec2-protocol.ts'
 
 export const DescribeAvailabilityZones: Ec2Operation = (input, call) => {
   call.authorize()

@@ -6,12 +6,12 @@ import {
   type Route,
   type RouteTable,
 } from '../../../records/network/network-resources.ts'
-import { invalidCombination, invalidValue } from '../../calls/api-error.ts'
+import { invalidCombination, invalidValue } from '../../errors/api-error.ts'
 import type { FormNode } from '../../query/form.ts'
-import { checkSameVpc, dependencyViolation, type Ec2Call, type Ec2Operation } from '../ec2-call.ts'
-import { ec2Error, eitherRange, needValue, optionalValue, refuseParameters } from '../ec2-input.ts'
-import { describe } from '../ec2-lists.ts'
-import type { Output } from '../ec2-protocol.ts'
+import { checkSameVpc, dependencyViolation, type Ec2Call, type Ec2Operation } from '../requests/ec2-call.ts'
+import { ec2Error, eitherRange, needValue, optionalValue, refuseParameters } from '../requests/ec2-input.ts'
+import { describe } from '../requests/ec2-lists.ts'
+import type { Output } from '../requests/ec2-protocol.ts'
 
 /** AWS's quota. */
 const ROUTES_MAX = 500

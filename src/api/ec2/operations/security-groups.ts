@@ -8,12 +8,12 @@ import {
 } from '../../../records/network/network-resources.ts'
 import { DEFAULT_VPC, defaultGroupId, everythingOut } from '../../../records/network/vpc-defaults.ts'
 import { securityGroupIds } from '../../../services/network/connection-rules.ts'
-import { invalidValue } from '../../calls/api-error.ts'
+import { invalidValue } from '../../errors/api-error.ts'
 import { type FormNode, formValue } from '../../query/form.ts'
-import { dependencyViolation, type Ec2Call, type Ec2Operation } from '../ec2-call.ts'
-import { checkRange, ec2Error, needValue, optionalValue, PORT_MAX } from '../ec2-input.ts'
-import { applyFilters, describe, type Filters, paginate } from '../ec2-lists.ts'
-import { isNode, nodesOf, type Output, textsOf, type Value } from '../ec2-protocol.ts'
+import { dependencyViolation, type Ec2Call, type Ec2Operation } from '../requests/ec2-call.ts'
+import { checkRange, ec2Error, needValue, optionalValue, PORT_MAX } from '../requests/ec2-input.ts'
+import { applyFilters, describe, type Filters, paginate } from '../requests/ec2-lists.ts'
+import { isNode, nodesOf, type Output, textsOf, type Value } from '../requests/ec2-protocol.ts'
 
 /** AWS's quotas. */
 const RULES_MAX = 60

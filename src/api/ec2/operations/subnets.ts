@@ -3,11 +3,11 @@ import { includesRange, overlap, prefixOf } from '../../../records/network/addre
 import type { Subnet } from '../../../records/network/network-resources.ts'
 import { newSubnet } from '../../../records/network/vpc-defaults.ts'
 import { subnetGroups } from '../../../records/resources/subnet-groups.ts'
-import { dependencyViolation, type Ec2Call, type Ec2Operation } from '../ec2-call.ts'
-import { choiceOf, ec2Error, flagOf, needValue, refuseParameters } from '../ec2-input.ts'
-import { describe } from '../ec2-lists.ts'
-import type { Output } from '../ec2-protocol.ts'
-import { parseCidrBlock } from '../ec2-ranges.ts'
+import { dependencyViolation, type Ec2Call, type Ec2Operation } from '../requests/ec2-call.ts'
+import { choiceOf, ec2Error, flagOf, needValue, refuseParameters } from '../requests/ec2-input.ts'
+import { describe } from '../requests/ec2-lists.ts'
+import type { Output } from '../requests/ec2-protocol.ts'
+import { parseCidrBlock } from '../requests/ec2-ranges.ts'
 
 /** AWS reserves the first four addresses and the last one. */
 const RESERVED_ADDRESSES = 5

@@ -5,10 +5,10 @@ import { removeTags } from '../../../records/resources/tags.ts'
 import { type ConditionKeys, requestedTagKeys } from '../../calls/authorization.ts'
 import { addTags } from '../../calls/tag-rules.ts'
 import { type FormNode, formValue } from '../../query/form.ts'
-import { type Ec2Call, type Ec2Operation, typeOfId } from '../ec2-call.ts'
-import { ec2Error, needValue, parseTags } from '../ec2-input.ts'
-import { applyFilters, paginate } from '../ec2-lists.ts'
-import { nodesOf, textsOf } from '../ec2-protocol.ts'
+import { type Ec2Call, type Ec2Operation, typeOfId } from '../requests/ec2-call.ts'
+import { ec2Error, needValue, parseTags } from '../requests/ec2-input.ts'
+import { applyFilters, paginate } from '../requests/ec2-lists.ts'
+import { nodesOf, textsOf } from '../requests/ec2-protocol.ts'
 
 const ruleIds = ({ network }: Ec2Call): string[] =>
   network.all('security-group').flatMap(({ rules }) => rules.map(({ id }) => id))

@@ -2,12 +2,12 @@
 
 import type { VpcEndpoint } from '../../../records/network/network-resources.ts'
 import { defaultGroupId } from '../../../records/network/vpc-defaults.ts'
-import { invalidValue } from '../../calls/api-error.ts'
+import { invalidValue } from '../../errors/api-error.ts'
 import type { FormNode } from '../../query/form.ts'
-import { checkSameVpc, type Ec2Call, type Ec2Operation } from '../ec2-call.ts'
-import { choiceOf, ec2Error, flagOf, needValue, refuseParameters } from '../ec2-input.ts'
-import { applyFilters, describe } from '../ec2-lists.ts'
-import { type Output, textsOf } from '../ec2-protocol.ts'
+import { checkSameVpc, type Ec2Call, type Ec2Operation } from '../requests/ec2-call.ts'
+import { choiceOf, ec2Error, flagOf, needValue, refuseParameters } from '../requests/ec2-input.ts'
+import { applyFilters, describe } from '../requests/ec2-lists.ts'
+import { type Output, textsOf } from '../requests/ec2-protocol.ts'
 
 /** The services of a region, and those that its clusters call. */
 const SERVICES = ['ec2', 'kinesis-streams', 'kms', 'lambda', 'logs', 'monitoring', 'rds', 's3', 'secretsmanager', 'sts']

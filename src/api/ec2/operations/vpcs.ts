@@ -2,12 +2,12 @@
 import { includesRange, overlap } from '../../../records/network/address-ranges.ts'
 import { newNetworkId, type Vpc, type VpcRange } from '../../../records/network/network-resources.ts'
 import { DEFAULT_VPC, defaultAclId, defaultGroupId, newVpc } from '../../../records/network/vpc-defaults.ts'
-import { invalidCombination } from '../../calls/api-error.ts'
-import { dependencyViolation, type Ec2Call, type Ec2Operation } from '../ec2-call.ts'
-import { choiceOf, ec2Error, flagOf, needValue, refuseParameters } from '../ec2-input.ts'
-import { describe } from '../ec2-lists.ts'
-import type { Output } from '../ec2-protocol.ts'
-import { parseCidrBlock } from '../ec2-ranges.ts'
+import { invalidCombination } from '../../errors/api-error.ts'
+import { dependencyViolation, type Ec2Call, type Ec2Operation } from '../requests/ec2-call.ts'
+import { choiceOf, ec2Error, flagOf, needValue, refuseParameters } from '../requests/ec2-input.ts'
+import { describe } from '../requests/ec2-lists.ts'
+import type { Output } from '../requests/ec2-protocol.ts'
+import { parseCidrBlock } from '../requests/ec2-ranges.ts'
 
 /** The most that AWS grants. */
 const RANGES_MAX = 50

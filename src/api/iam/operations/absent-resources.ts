@@ -1,5 +1,5 @@
 /** Lists of resource types that this region does not have. Tools ask for them in inventories, and before they delete a user. */
-import { type IamOperation, identityNamed } from '../iam-call.ts'
+import { type IamOperation, identityNamed } from '../requests/iam-call.ts'
 
 const emptyList =
   (list: string): IamOperation<{ readonly UserName?: string }, object> =>

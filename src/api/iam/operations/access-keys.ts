@@ -18,7 +18,7 @@ import {
   limitExceeded,
   noSuchEntity,
   page,
-} from '../iam-call.ts'
+} from '../requests/iam-call.ts'
 
 /** AWS's limit, which is enough to replace a key. */
 const KEYS_MAX = 2

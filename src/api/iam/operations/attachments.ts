@@ -18,7 +18,7 @@ import {
   noSuchEntity,
   page,
   parseName,
-} from '../iam-call.ts'
+} from '../requests/iam-call.ts'
 
 /** AWS's limits: for all inline policies of an identity together, and for attached ones. */
 const INLINE_CHARS_MAX: Readonly<Record<IdentityKind, number>> = { user: 2048, group: 5120, role: 10_240 }

@@ -25,7 +25,7 @@ import {
   page,
   parseName,
   parsePath,
-} from '../iam-call.ts'
+} from '../requests/iam-call.ts'
 import { requireNoPolicies } from './attachments.ts'
 import { showUser } from './users.ts'
 

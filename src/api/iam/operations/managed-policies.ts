@@ -50,7 +50,7 @@ import {
   parsePath,
   parseTags,
   showTags,
-} from '../iam-call.ts'
+} from '../requests/iam-call.ts'
 
 /** AWS's limits. */
 const POLICIES_MAX = 1500

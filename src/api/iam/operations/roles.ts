@@ -30,7 +30,7 @@ import {
   parsePath,
   parseTags,
   showTags,
-} from '../iam-call.ts'
+} from '../requests/iam-call.ts'
 import { attachedBoundary, requireNoPolicies, showBoundary } from './attachments.ts'
 
 const ROLES_MAX = 1000

@@ -1,6 +1,6 @@
 /** Tells what a user or role may do, for instance whether it can connect to a database. */
 import type { EvaluationResult, SimulatePolicyResponse, SimulatePrincipalPolicyRequest } from '@aws-sdk/client-iam'
-import { type IamCall, type IamOperation, invalidInput, noSuchEntity, page } from '../iam-call.ts'
+import { type IamCall, type IamOperation, invalidInput, noSuchEntity, page } from '../requests/iam-call.ts'
 
 const ACTIONS_MAX = 100
 

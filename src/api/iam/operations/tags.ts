@@ -2,7 +2,15 @@
 import type { Tag } from '@aws-sdk/client-iam'
 import { removeTags } from '../../../records/resources/tags.ts'
 import { addTags } from '../../calls/tag-rules.ts'
-import { type IamCall, type IamOperation, identityNamed, page, parseTags, refuseTags, showTags } from '../iam-call.ts'
+import {
+  type IamCall,
+  type IamOperation,
+  identityNamed,
+  page,
+  parseTags,
+  refuseTags,
+  showTags,
+} from '../requests/iam-call.ts'
 import { getPolicy } from './managed-policies.ts'
 
 interface Tagged {

@@ -34,7 +34,7 @@ import {
   parsePath,
   parseTags,
   showTags,
-} from '../iam-call.ts'
+} from '../requests/iam-call.ts'
 import { attachedBoundary, requireNoPolicies, showBoundary } from './attachments.ts'
 
 const USERS_MAX = 5000

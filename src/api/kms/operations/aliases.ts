@@ -24,7 +24,7 @@ import {
   ownKey,
   page,
   refuse,
-} from '../kms-call.ts'
+} from '../requests/kms-call.ts'
 
 /** AWS's limit for one key. */
 const ALIASES_MAX = 50

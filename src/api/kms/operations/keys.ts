@@ -28,7 +28,7 @@ import {
   ownKey,
   page,
   refuse,
-} from '../kms-call.ts'
+} from '../requests/kms-call.ts'
 import { parsePolicy } from './policies.ts'
 import { parseKeyTags } from './tags.ts'
 

@@ -11,7 +11,7 @@ import { PolicyError } from '../../../services/iam/policy-document.ts'
 import { PrincipalDirectory, UnknownPrincipal } from '../../../services/iam/principal-directory.ts'
 import { type KeyRecord, putKey } from '../../../services/keys/key-records.ts'
 import { refusalOf } from '../../calls/authorization.ts'
-import { type KmsCall, type KmsOperation, keyNamed, ownKey, refuse } from '../kms-call.ts'
+import { type KmsCall, type KmsOperation, keyNamed, ownKey, refuse } from '../requests/kms-call.ts'
 
 /** AWS's limit. */
 const POLICY_BYTES_MAX = 32_768

@@ -9,9 +9,10 @@ import { engineNamed } from '../../../engine/engines.ts'
 import { streamName } from '../../../jobs/activity/activity-streams.ts'
 import type { Cluster } from '../../../records/clusters/descriptions.ts'
 import { parseArn } from '../../../records/names/arn.ts'
-import { fault, invalidCombination, invalidValue, missingParameter } from '../../calls/api-error.ts'
-import { showActivityStream } from '../activity-stream-view.ts'
-import type { Call, Operation } from '../operation.ts'
+import { invalidCombination, invalidValue, missingParameter } from '../../errors/api-error.ts'
+import { fault } from '../requests/fault.ts'
+import type { Call, Operation } from '../requests/operation.ts'
+import { showActivityStream } from '../views/activity-stream-view.ts'
 import { clusterNamed } from './clusters.ts'
 
 function clusterWithArn(call: Call, arn: string | undefined): Cluster {

@@ -13,10 +13,10 @@ import type {
 import { engineNamed } from '../../../engine/engines.ts'
 import type { SnapshotCluster } from '../../../jobs/snapshots/snapshot.ts'
 import { vpcOf } from '../../../services/network/connection-rules.ts'
-import { fault } from '../../calls/api-error.ts'
-import { arn, type Call, type Operation, resourceName } from '../operation.ts'
-import { applyFilters, paginate } from '../pagination.ts'
-import { showEncryption } from '../storage-encryption.ts'
+import { fault } from '../requests/fault.ts'
+import { arn, type Call, type Operation, resourceName } from '../requests/operation.ts'
+import { applyFilters, paginate } from '../requests/pagination.ts'
+import { showEncryption } from '../requests/storage-encryption.ts'
 
 /** What a cluster and the backup of a deleted one have in common. */
 type BackedUp = Pick<

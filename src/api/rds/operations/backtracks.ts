@@ -8,9 +8,10 @@ import type {
 import type { Backtrack, BacktrackState } from '../../../records/clusters/cluster-records.ts'
 import type { Cluster } from '../../../records/clusters/descriptions.ts'
 import { ControlPlaneError } from '../../../records/control-plane-error.ts'
-import { fault, invalidValue, missingParameter } from '../../calls/api-error.ts'
-import type { Operation } from '../operation.ts'
-import { applyFilters, paginate } from '../pagination.ts'
+import { invalidValue, missingParameter } from '../../errors/api-error.ts'
+import { fault } from '../requests/fault.ts'
+import type { Operation } from '../requests/operation.ts'
+import { applyFilters, paginate } from '../requests/pagination.ts'
 import { clusterNamed } from './clusters.ts'
 
 const STATUS = {

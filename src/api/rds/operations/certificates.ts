@@ -8,9 +8,10 @@ import type {
   ModifyCertificatesResult,
 } from '@aws-sdk/client-rds'
 import { AWS_AUTHORITIES, type CertificateAuthority } from '../../../services/certificates/authority.ts'
-import { fault, invalidCombination } from '../../calls/api-error.ts'
-import type { Call, Operation } from '../operation.ts'
-import { applyFilters, paginate } from '../pagination.ts'
+import { invalidCombination } from '../../errors/api-error.ts'
+import { fault } from '../requests/fault.ts'
+import type { Call, Operation } from '../requests/operation.ts'
+import { applyFilters, paginate } from '../requests/pagination.ts'
 
 /** The authorities that the region has, and those that it creates when they are named. */
 export const validAuthorities = ({ authorities }: Call['plane']): string[] => [

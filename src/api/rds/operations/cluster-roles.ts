@@ -7,8 +7,9 @@ import {
   associatedRoles,
   removeAssociatedRole,
 } from '../../../records/resources/associated-roles.ts'
-import { fault, invalidValue } from '../../calls/api-error.ts'
-import type { Call, Operation } from '../operation.ts'
+import { invalidValue } from '../../errors/api-error.ts'
+import { fault } from '../requests/fault.ts'
+import type { Call, Operation } from '../requests/operation.ts'
 import { clusterNamed } from './clusters.ts'
 
 const ROLES_MAX = 5

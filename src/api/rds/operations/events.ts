@@ -8,9 +8,9 @@ import {
 } from '@aws-sdk/client-rds'
 import { EVENT_CATEGORIES, POLICY_SOURCE } from '../../../records/events/event-catalog.ts'
 import { eventsBetween } from '../../../records/events/event-log.ts'
-import { invalidCombination, invalidValue } from '../../calls/api-error.ts'
-import type { Operation } from '../operation.ts'
-import { applyFilters, paginate } from '../pagination.ts'
+import { invalidCombination, invalidValue } from '../../errors/api-error.ts'
+import type { Operation } from '../requests/operation.ts'
+import { applyFilters, paginate } from '../requests/pagination.ts'
 
 const MINUTE_MS = 60_000
 const DEFAULT_MINUTES = 60

@@ -6,9 +6,10 @@ import type {
   DownloadDBLogFilePortionMessage,
 } from '@aws-sdk/client-rds'
 import type { LogFile } from '../../../records/clusters/descriptions.ts'
-import { fault, invalidValue } from '../../calls/api-error.ts'
-import type { Call, Operation } from '../operation.ts'
-import { applyFilters, paginate } from '../pagination.ts'
+import { invalidValue } from '../../errors/api-error.ts'
+import { fault } from '../requests/fault.ts'
+import type { Call, Operation } from '../requests/operation.ts'
+import { applyFilters, paginate } from '../requests/pagination.ts'
 import { instanceNamed } from './instances.ts'
 
 /** AWS's limits for a portion. */

@@ -31,11 +31,12 @@ import {
   setParameters,
 } from '../../../records/resources/parameter-groups.ts'
 import { replaceTags } from '../../../records/resources/tags.ts'
-import { fault, invalidValue } from '../../calls/api-error.ts'
-import { families } from '../engine-versions.ts'
-import { parseGroupName } from '../identifiers.ts'
-import { arn, type Call, type ListRequest, type Operation, parseTags, resourceName } from '../operation.ts'
-import { applyFilters, paginate } from '../pagination.ts'
+import { invalidValue } from '../../errors/api-error.ts'
+import { families } from '../requests/engine-versions.ts'
+import { fault } from '../requests/fault.ts'
+import { parseGroupName } from '../requests/identifiers.ts'
+import { arn, type Call, type ListRequest, type Operation, parseTags, resourceName } from '../requests/operation.ts'
+import { applyFilters, paginate } from '../requests/pagination.ts'
 
 /** AWS's quota for an account, for each kind. */
 const GROUPS_MAX = 50

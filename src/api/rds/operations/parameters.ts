@@ -29,10 +29,11 @@ import {
   resetParameters,
   setParameters,
 } from '../../../records/resources/parameter-groups.ts'
-import { ApiError, fault, invalidCombination, invalidValue, missingParameter } from '../../calls/api-error.ts'
-import { families } from '../engine-versions.ts'
-import { arn, type Call, type ListRequest, type Operation } from '../operation.ts'
-import { applyFilters, type Page, paginate } from '../pagination.ts'
+import { ApiError, invalidCombination, invalidValue, missingParameter } from '../../errors/api-error.ts'
+import { families } from '../requests/engine-versions.ts'
+import { fault } from '../requests/fault.ts'
+import { arn, type Call, type ListRequest, type Operation } from '../requests/operation.ts'
+import { applyFilters, type Page, paginate } from '../requests/pagination.ts'
 import { groupNamed } from './parameter-groups.ts'
 
 /** AWS's limit for one request. */

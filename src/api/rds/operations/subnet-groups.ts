@@ -2,7 +2,6 @@
 import type {
   CreateDBSubnetGroupMessage,
   CreateDBSubnetGroupResult,
-  DBSubnetGroup,
   DBSubnetGroupMessage,
   DeleteDBSubnetGroupMessage,
   DescribeDBSubnetGroupsMessage,
@@ -14,16 +13,18 @@ import {
   DEFAULT_SUBNET_GROUP,
   deleteSubnetGroup,
   putSubnetGroup,
-  type SubnetGroup,
   subnetGroup,
   subnetGroups,
   vpcOfSubnets,
   zonesOfSubnets,
 } from '../../../records/resources/subnet-groups.ts'
 import { replaceTags } from '../../../records/resources/tags.ts'
-import { fault, invalidValue } from '../../calls/api-error.ts'
-import { arn, type Call, type Operation, parseTags, resourceName } from '../operation.ts'
-import { applyFilters, paginate } from '../pagination.ts'
+import { invalidValue } from '../../errors/api-error.ts'
+import { subnetGroupNamed } from '../requests/cluster-network.ts'
+import { fault } from '../requests/fault.ts'
+import { arn, type Call, type Operation, parseTags } from '../requests/operation.ts'
+import { applyFilters, paginate } from '../requests/pagination.ts'
+import { showSubnetGroup } from '../views/subnet-group-view.ts'
 
 /** AWS's quotas. */
 const GROUPS_MAX = 50
@@ -38,36 +39,6 @@ function parseName(given = ''): string {
   const name = given.toLowerCase()
   if (name === DEFAULT_SUBNET_GROUP) throw invalidValue('The parameter DBSubnetGroupName must not be Default.')
   return name
-}
-
-export function subnetGroupNamed(call: Call, given: string | undefined): SubnetGroup {
-  const name = resourceName(call, 'subgrp', given ?? '')
-  const group = subnetGroup(call.plane.database, name, call.plane.zones)
-  if (group === undefined) throw fault('DBSubnetGroupNotFoundFault', `DB subnet group '${name}' does not exist.`)
-  return group
-}
-
-/** @returns all groups by name */
-export const showSubnetGroups = (call: Call): ReadonlyMap<string, DBSubnetGroup> =>
-  new Map(subnetGroups(call.plane.database, call.plane.zones).map((group) => [group.name, show(call, group)]))
-
-function show(call: Call, { name, description, subnets }: SubnetGroup): DBSubnetGroup {
-  const network = new Network(call.plane)
-  const zones = zonesOfSubnets(network, subnets, call.plane.zones)
-  return {
-    DBSubnetGroupName: name,
-    DBSubnetGroupDescription: description,
-    VpcId: vpcOfSubnets(network, subnets),
-    SubnetGroupStatus: 'Complete',
-    Subnets: subnets.map((subnet, index) => ({
-      SubnetIdentifier: subnet,
-      SubnetAvailabilityZone: { Name: zones[index] },
-      SubnetOutpost: {},
-      SubnetStatus: 'Active',
-    })),
-    DBSubnetGroupArn: arn(call, 'subgrp', name),
-    SupportedNetworkTypes: ['IPV4'],
-  }
 }
 
 /** @param current the subnets that the group has. They may stay although they do not exist, and decide the VPC */
@@ -116,7 +87,7 @@ export const createDBSubnetGroup: Operation<CreateDBSubnetGroupMessage, CreateDB
       throw fault('DBSubnetGroupQuotaExceededFault', `There are ${GROUPS_MAX} DB subnet groups, which is the quota.`)
     putSubnetGroup(database, group)
     replaceTags(database, arn(call, 'subgrp', name), tags)
-    return { DBSubnetGroup: show(call, group) }
+    return { DBSubnetGroup: showSubnetGroup(call, group) }
   })
 }
 
@@ -125,7 +96,7 @@ export const describeDBSubnetGroups: Operation<DescribeDBSubnetGroupsMessage, DB
   const groups =
     named === undefined ? subnetGroups(call.plane.database, call.plane.zones) : [subnetGroupNamed(call, named)]
   const { items, marker } = paginate(applyFilters(groups, input, {}), input, ({ name }) => name)
-  return { Marker: marker, DBSubnetGroups: items.map((group) => show(call, group)) }
+  return { Marker: marker, DBSubnetGroups: items.map((group) => showSubnetGroup(call, group)) }
 }
 
 export const modifyDBSubnetGroup: Operation<ModifyDBSubnetGroupMessage, ModifyDBSubnetGroupResult> = (input, call) => {
@@ -135,7 +106,7 @@ export const modifyDBSubnetGroup: Operation<ModifyDBSubnetGroupMessage, ModifyDB
     const subnets = parseSubnets(call, input.SubnetIds, group.subnets)
     const changed = { ...group, subnets, description: input.DBSubnetGroupDescription ?? group.description }
     putSubnetGroup(call.plane.database, changed)
-    return { DBSubnetGroup: show(call, changed) }
+    return { DBSubnetGroup: showSubnetGroup(call, changed) }
   })
 }
 

@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto'
 import type { GetRandomPasswordRequest, GetRandomPasswordResponse } from '@aws-sdk/client-secrets-manager'
-import { authorizeAll, refuse, type SecretsOperation } from '../secrets-call.ts'
+import { authorizeAll, refuse, type SecretsOperation } from '../requests/secrets-call.ts'
 
 const LENGTH_MAX = 4096
 const UPPER = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ'

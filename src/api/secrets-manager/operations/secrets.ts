@@ -17,7 +17,7 @@ import { replaceTags } from '../../../records/resources/tags.ts'
 import { putSecret, type SecretRecord, secretRecord, versionsOf } from '../../../services/secrets/secret-records.ts'
 import { CURRENT, type SecretValue } from '../../../services/secrets/secret-service.ts'
 import { authorize, requestedTagKeys } from '../../calls/authorization.ts'
-import { describeRecord, listed } from '../secret-view.ts'
+import { describeRecord, listed } from '../requests/secret-view.ts'
 import {
   anySecret,
   authorizeAll,
@@ -27,7 +27,7 @@ import {
   page,
   refuse,
   type SecretsOperation,
-} from '../secrets-call.ts'
+} from '../requests/secrets-call.ts'
 import { parseSecretTags } from './tags.ts'
 import { givenValue, storeVersion } from './values.ts'
 

@@ -15,8 +15,8 @@ import type {
 import { SecretError } from '../../../services/secrets/secret-error.ts'
 import { putSecret, type SecretRecord, type Stage, versionsOf } from '../../../services/secrets/secret-records.ts'
 import { CURRENT, type SecretValue } from '../../../services/secrets/secret-service.ts'
-import { ApiError } from '../../calls/api-error.ts'
-import { listed } from '../secret-view.ts'
+import { ApiError } from '../../errors/api-error.ts'
+import { listed } from '../requests/secret-view.ts'
 import {
   authorizeAll,
   authorizeSecretKey,
@@ -27,7 +27,7 @@ import {
   type SecretsCall,
   type SecretsOperation,
   secretNamed,
-} from '../secrets-call.ts'
+} from '../requests/secrets-call.ts'
 
 const DAY_MS = 86_400_000
 const BATCH_MAX = 20

@@ -1,0 +1,20 @@
+/** An error response, with the code and HTTP status that AWS's services use. */
+export class ApiError extends Error {
+  readonly code: string
+  /** The HTTP status. From 500 on, the fault is ours, not the caller's. */
+  readonly status: number
+  constructor(code: string, status: number, message: string, options?: ErrorOptions) {
+    super(message, options)
+    this.name = 'ApiError'
+    this.code = code
+    this.status = status
+  }
+}
+
+// Errors that the service returns, but that are not in its model.
+export const invalidValue = (message: string): ApiError => new ApiError('InvalidParameterValue', 400, message)
+export const invalidCombination = (message: string): ApiError =>
+  new ApiError('InvalidParameterCombination', 400, message)
+export const missingParameter = (name: string): ApiError =>
+  new ApiError('MissingParameter', 400, `The request must contain the parameter ${name}.`)
+export const malformed = (message: string): ApiError => new ApiError('MalformedInput', 400, message)

@@ -1,0 +1,85 @@
+/** The type of IAM's operations, and functions that many of them use. */
+import type { DatabaseSync } from 'node:sqlite'
+import type { Tag as IamTag } from '@aws-sdk/client-iam'
+import { type Tag, tagsOf } from '../../../records/resources/tags.ts'
+import type { IdentityKind, IdentityRecord } from '../../../services/iam/identity-records.ts'
+import type { CallerIdentity, IdentityService } from '../../../services/iam/identity-service.ts'
+import { pageByCount } from '../../calls/pages.ts'
+import { type TagProblem, tagProblem } from '../../calls/tag-rules.ts'
+import { ApiError } from '../../errors/api-error.ts'
+
+export interface IamCall {
+  readonly identities: IdentityService
+  readonly database: DatabaseSync
+  readonly nowMs: number
+  readonly caller: CallerIdentity
+}
+
+/** Runs in a transaction. */
+export type IamOperation<Input, Output> = (input: Input, call: IamCall) => Output
+
+export const noSuchEntity = (message: string): ApiError => new ApiError('NoSuchEntity', 404, message)
+export const alreadyExists = (message: string): ApiError => new ApiError('EntityAlreadyExists', 409, message)
+export const deleteConflict = (message: string): ApiError => new ApiError('DeleteConflict', 409, message)
+export const limitExceeded = (message: string): ApiError => new ApiError('LimitExceeded', 409, message)
+export const invalidInput = (message: string): ApiError => new ApiError('ValidationError', 400, message)
+
+export const date = (ms: number): Date => new Date(ms)
+
+/** @throws ApiError `NoSuchEntity` */
+export function identityNamed({ identities }: IamCall, kind: IdentityKind, name = ''): IdentityRecord {
+  const found = identities.find(kind, name)
+  if (found === undefined) throw noSuchEntity(`The ${kind} with name ${name.slice(0, 128)} cannot be found.`)
+  return found
+}
+
+/** @throws ApiError `ValidationError` */
+export function parseName(member: string, name: string | undefined, charsMax: number): string {
+  if (name === undefined || !/^[\w+=,.@-]+$/.test(name) || name.length > charsMax)
+    throw invalidInput(`${member} must have 1 to ${charsMax} letters, digits, or any of _+=,.@-`)
+  return name
+}
+
+export function parsePath(path = '/'): string {
+  if (!/^\/([\x21-\x7e]+\/)?$/.test(path) || path.length > 512)
+    throw invalidInput('Path must begin and end with / and have at most 512 characters.')
+  return path
+}
+
+export function refuseTags({ what, message }: TagProblem): never {
+  if (what === 'too many') throw limitExceeded(message)
+  throw what === 'duplicate' ? new ApiError('InvalidInput', 400, message) : invalidInput(message)
+}
+
+export function parseTags(tags: readonly IamTag[] = []): Tag[] {
+  const parsed = tags.map(({ Key: key = '', Value: value = '' }) => ({ key, value }))
+  const problem = tagProblem(parsed, (key) => key.toLowerCase())
+  return problem === undefined ? parsed : refuseTags(problem)
+}
+
+export const showTags = ({ database }: IamCall, arn: string): IamTag[] =>
+  tagsOf(database, arn).map(({ key, value }) => ({ Key: key, Value: value }))
+
+interface PageRequest {
+  readonly Marker?: string | undefined
+  readonly MaxItems?: number | undefined
+}
+
+const PAGE_MAX = 1000
+
+/** Part of a list. */
+export function page<T>(
+  items: readonly T[],
+  { Marker: marker, MaxItems: size = 100 }: PageRequest,
+): { readonly items: T[]; readonly IsTruncated: boolean; readonly Marker?: string } {
+  if (!Number.isInteger(size) || size < 1 || size > PAGE_MAX)
+    throw invalidInput(`MaxItems must be between 1 and ${PAGE_MAX}.`)
+  const found = pageByCount(items, { marker, size })
+  if (found === undefined) throw invalidInput('Invalid Marker.')
+  const { items: shown, next } = found
+  return { items: [...shown], IsTruncated: next !== undefined, ...(next !== undefined && { Marker: next }) }
+}
+
+/** As IAM returns policies. */
+export const encodeDocument = (document: string): string =>
+  encodeURIComponent(document).replace(/[!'()*]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`)

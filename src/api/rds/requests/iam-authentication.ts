@@ -1,0 +1,22 @@
+/** `EnableIAMDatabaseAuthentication`: whether users can log in with tokens of IAM (docs/iam.md). */
+
+import { engineNamed } from '../../../engine/engines.ts'
+import type { ClusterSettings } from '../../../records/settings/cluster-settings.ts'
+import { invalidCombination } from '../../errors/api-error.ts'
+
+/** @returns only what the request contains @throws ApiError for a release that cannot verify tokens */
+export function iamAuthenticationFrom(
+  { engine, engineVersion }: { readonly engine: string; readonly engineVersion: string },
+  wanted: boolean | undefined,
+): Partial<Pick<ClusterSettings, 'iamAuthentication'>> {
+  if (wanted === undefined) return {}
+  const capable = engineNamed(engine)
+    .versions()
+    .filter(({ acceptsIamTokens }) => acceptsIamTokens)
+    .map(({ name }) => name)
+  if (wanted && !capable.includes(engineVersion)) {
+    const hint = capable.length === 0 ? 'This engine does not support it.' : `Available with ${capable.join(', ')}.`
+    throw invalidCombination(`EnableIAMDatabaseAuthentication cannot be true for ${engine} ${engineVersion}. ${hint}`)
+  }
+  return { iamAuthentication: wanted }
+}

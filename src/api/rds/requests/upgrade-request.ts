@@ -1,0 +1,67 @@
+/** Upgrades to another major version, as `ModifyDBCluster` asks for them. */
+import type { ModifyDBClusterMessage } from '@aws-sdk/client-rds'
+import { engineNamed } from '../../../engine/engines.ts'
+import type { Cluster } from '../../../records/clusters/descriptions.ts'
+import { parameterFamily } from '../../../records/resources/parameter-family.ts'
+import { defaultGroupName, type GroupKind } from '../../../records/resources/parameter-groups.ts'
+import type { ClusterChange } from '../../../records/settings/cluster-settings.ts'
+import { invalidCombination } from '../../errors/api-error.ts'
+import { parseUpgrade } from './engine-versions.ts'
+import { parameterGroupFor } from './group-choice.ts'
+import type { Call } from './operation.ts'
+
+const WHAT = { cluster: 'DB cluster', instance: 'DB instance' } as const satisfies Record<GroupKind, string>
+
+/**
+ * @param current the groups that the cluster or its instances have
+ * @param given the group that the request names
+ * @throws ApiError when a group has own values, which the new version may not know, and no other group is named
+ */
+function groupAfter(
+  call: Call,
+  kind: GroupKind,
+  current: readonly string[],
+  given: string | undefined,
+  { from, to }: { readonly from: string; readonly to: string },
+): string {
+  const custom = current.find((name) => name !== defaultGroupName(from))
+  if (custom !== undefined && !given)
+    throw invalidCombination(
+      `The current ${WHAT[kind]} parameter group ${custom} is custom. You must explicitly specify a new ${WHAT[kind]} parameter group, either default or custom, for the engine version upgrade.`,
+    )
+  return parameterGroupFor(call, kind, given, to)
+}
+
+/**
+ * @returns the new version, if the request names one, and for another major version the parameter groups
+ * @throws ApiError
+ */
+export function upgradeFrom(
+  input: ModifyDBClusterMessage,
+  cluster: Cluster,
+  call: Call,
+): Pick<ClusterChange, 'engineVersion' | 'upgradeGroups'> {
+  const { AllowMajorVersionUpgrade: isAllowed = false, DBInstanceParameterGroupName: instanceGroup } = input
+  const { engine, settings } = cluster
+  const engineVersion = parseUpgrade(engineNamed(engine), cluster.engineVersion, input.EngineVersion)
+  const from = parameterFamily(cluster)
+  const to = engineVersion === undefined ? from : parameterFamily({ engine, engineVersion })
+  if (from === to) {
+    if (instanceGroup)
+      throw invalidCombination(
+        'DBInstanceParameterGroupName can only be specified for an upgrade to a new major version, with AllowMajorVersionUpgrade.',
+      )
+    return engineVersion === undefined ? {} : { engineVersion }
+  }
+  if (!isAllowed)
+    throw invalidCombination('The AllowMajorVersionUpgrade flag must be present when upgrading to a new major version.')
+  const ofInstances = call.plane.instancesOf(cluster.name).map((each) => each.settings.parameterGroup)
+  const versions = { from, to }
+  return {
+    ...(engineVersion === undefined ? {} : { engineVersion }),
+    upgradeGroups: {
+      cluster: groupAfter(call, 'cluster', [settings.parameterGroup], input.DBClusterParameterGroupName, versions),
+      instance: groupAfter(call, 'instance', ofInstances, instanceGroup, versions),
+    },
+  }
+}

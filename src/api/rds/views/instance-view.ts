@@ -1,0 +1,123 @@
+/** Instances in the format of `DescribeDBInstances`. */
+import type { DBInstance, DBSubnetGroup } from '@aws-sdk/client-rds'
+import { engineNamed } from '../../../engine/engines.ts'
+import type { Cluster, Instance } from '../../../records/clusters/descriptions.ts'
+import { allTags, type Tag, tagsOf } from '../../../records/resources/tags.ts'
+import { showSecurityGroups } from '../requests/cluster-network.ts'
+import { arn, awsTags, type Call } from '../requests/operation.ts'
+import { defaultOptionGroup } from '../requests/option-group-names.ts'
+import { showEncryption } from '../requests/storage-encryption.ts'
+import { showVersionPolicy } from '../requests/version-policy.ts'
+import { showSubnetGroups } from './subnet-group-view.ts'
+
+export function showInstances(call: Call, instances: readonly Instance[]): DBInstance[] {
+  const { plane } = call
+  const clusters = new Map(plane.clusters().map((cluster) => [cluster.name, cluster]))
+  const tags = allTags(plane.database)
+  const groups = showSubnetGroups(call)
+  return instances.map((instance) => {
+    const own = arn(call, 'db', instance.name)
+    const cluster = clusters.get(instance.cluster)
+    return show(call, instance, {
+      own,
+      cluster,
+      tags: tags.get(own) ?? [],
+      group: groups.get(cluster?.settings.subnetGroup ?? ''),
+    })
+  })
+}
+
+/** Resources whose data is part of an instance's description. */
+interface RelatedResources {
+  /** The instance's ARN. */
+  readonly own: string
+  readonly cluster: Cluster | undefined
+  readonly tags: readonly Tag[]
+  readonly group: DBSubnetGroup | undefined
+}
+
+export function showInstance(call: Call, instance: Instance): DBInstance {
+  const { plane } = call
+  const own = arn(call, 'db', instance.name)
+  const cluster = plane.cluster(instance.cluster)
+  const group = showSubnetGroups(call).get(cluster?.settings.subnetGroup ?? '')
+  return show(call, instance, { own, cluster, tags: tagsOf(plane.database, own), group })
+}
+
+function show(call: Call, instance: Instance, { own, cluster, tags, group }: RelatedResources): DBInstance {
+  const { settings, pending, endpoint, certificateValidUntilMs } = instance
+  const { id: authority } = call.plane.authorities.resolve(settings.caIdentifier)
+  return {
+    DBInstanceIdentifier: instance.name,
+    DBInstanceClass: settings.instanceClass,
+    Engine: instance.engine,
+    DBInstanceStatus: instance.status,
+    MasterUsername: cluster?.masterUser,
+    DBName: cluster?.databaseName ?? undefined,
+    Endpoint:
+      endpoint === null
+        ? undefined
+        : { Address: endpoint.host, Port: endpoint.port, HostedZoneId: call.plane.hash.toUpperCase() },
+    AllocatedStorage: 1,
+    InstanceCreateTime: new Date(instance.createdMs),
+    PreferredBackupWindow: cluster?.settings.backupWindow,
+    BackupRetentionPeriod: cluster?.settings.backupRetentionDays,
+    DBSecurityGroups: [],
+    VpcSecurityGroups: cluster && showSecurityGroups(call, cluster.settings),
+    DBParameterGroups: [
+      { DBParameterGroupName: settings.parameterGroup, ParameterApplyStatus: instance.parameterStatus },
+    ],
+    AvailabilityZone: instance.zone,
+    DBSubnetGroup: group,
+    PreferredMaintenanceWindow: settings.maintenanceWindow,
+    PendingModifiedValues: {
+      DBInstanceIdentifier: pending.newName,
+      DBInstanceClass: pending.instanceClass,
+    },
+    MultiAZ: false,
+    EngineVersion: instance.engineVersion,
+    ...showVersionPolicy({ ...cluster?.settings, ...settings }),
+    ReadReplicaDBInstanceIdentifiers: [],
+    LicenseModel: engineNamed(instance.engine).licenseModel,
+    OptionGroupMemberships: [
+      {
+        OptionGroupName: defaultOptionGroup(instance),
+        Status: 'in-sync',
+      },
+    ],
+    PubliclyAccessible: settings.publiclyAccessible,
+    // AWS uses this only for read replicas, but has no other member for the reason of a problem.
+    StatusInfos: instance.problems.map(({ type, message }) => ({
+      StatusType: type,
+      Normal: false,
+      Status: 'error',
+      Message: message,
+    })),
+    StorageType: cluster?.settings.storageType,
+    DbInstancePort: 0,
+    DBClusterIdentifier: instance.cluster,
+    ...showEncryption(cluster?.storageKey?.kmsKey),
+    DbiResourceId: instance.resourceId,
+    CACertificateIdentifier: authority,
+    DomainMemberships: [],
+    CopyTagsToSnapshot: settings.copyTagsToSnapshot,
+    MonitoringInterval: settings.monitoringIntervalSeconds,
+    PromotionTier: settings.promotionTier,
+    DBInstanceArn: own,
+    IAMDatabaseAuthenticationEnabled: cluster?.settings.iamAuthentication,
+    DatabaseInsightsMode: 'standard',
+    PerformanceInsightsEnabled: false,
+    DeletionProtection: false,
+    AssociatedRoles: [],
+    TagList: awsTags(tags),
+    CustomerOwnedIpEnabled: false,
+    ActivityStreamStatus: 'stopped',
+    BackupTarget: 'region',
+    NetworkType: 'IPV4',
+    CertificateDetails:
+      certificateValidUntilMs === null
+        ? undefined
+        : { CAIdentifier: authority, ValidTill: new Date(certificateValidUntilMs) },
+    DedicatedLogVolume: false,
+  }
+}

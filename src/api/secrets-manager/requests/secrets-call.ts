@@ -1,0 +1,91 @@
+/** The type of Secrets Manager's operations, and functions that many of them use. */
+
+import { tagsOf } from '../../../records/resources/tags.ts'
+import type { ManagedPasswords } from '../../../services/secrets/managed-passwords.ts'
+import { SecretError, type SecretErrorCode } from '../../../services/secrets/secret-error.ts'
+import type { SecretRecord } from '../../../services/secrets/secret-records.ts'
+import type { SecretService } from '../../../services/secrets/secret-service.ts'
+import { authorize, type ConditionKeys, taggedKeys } from '../../calls/authorization.ts'
+import { pageByCount } from '../../calls/pages.ts'
+import type { RequestContext } from '../../calls/service.ts'
+import { authorizeServiceKey } from '../../kms/requests/key-access.ts'
+
+export interface SecretsCall {
+  readonly secrets: SecretService
+  readonly passwords: ManagedPasswords
+  readonly nowMs: number
+  /** `GetSecretValue` */
+  readonly operation: string
+  readonly context: RequestContext
+}
+
+export type SecretsOperation<Input, Output> = (input: Input, call: SecretsCall) => Output | Promise<Output>
+
+export const refuse = (code: SecretErrorCode, message: string): never => {
+  throw new SecretError(code, message)
+}
+
+export const date = (ms: number | null | undefined): Date | undefined => (ms == null ? undefined : new Date(ms))
+
+/** For requests that concern no secret. */
+export const authorizeAll = ({ context, operation }: SecretsCall): void =>
+  authorize(context, { action: `secretsmanager:${operation}`, resource: '*' })
+
+/** @returns the secret that a request names, also while it waits for its deletion @throws ApiError `AccessDenied` */
+export function anySecret(call: SecretsCall, id = '', keys: ConditionKeys = {}): SecretRecord {
+  const { secrets, context, operation } = call
+  const secret = secrets.find(id)
+  const { arn, name, policy } = secret
+  authorize(context, {
+    action: `secretsmanager:${operation}`,
+    resource: arn,
+    keys: {
+      'secretsmanager:SecretId': id,
+      'secretsmanager:Name': name,
+      ...taggedKeys('secretsmanager:ResourceTag', tagsOf(secrets.database, arn)),
+      ...keys,
+    },
+    policy: policy === undefined ? undefined : { document: policy, type: 'resource', ids: secret.principalIds },
+  })
+  return secret
+}
+
+/** @returns the secret that a request names @throws SecretError while it waits for its deletion */
+export const secretNamed = (call: SecretsCall, id: string | undefined, keys?: ConditionKeys): SecretRecord =>
+  call.secrets.usable(anySecret(call, id, keys).arn)
+
+/** @param key null: the default key, which all callers can use */
+export async function authorizeSecretKey(
+  { context }: SecretsCall,
+  key: string | null,
+  action: 'Decrypt' | 'GenerateDataKey',
+): Promise<void> {
+  if (key !== null) await authorizeServiceKey(context, { service: 'secretsmanager', reference: key, action })
+}
+
+/** Users can read, tag and rotate the secrets of clusters, but change them only through the cluster. */
+export function ownSecret(call: SecretsCall, id: string | undefined): SecretRecord {
+  const secret = secretNamed(call, id)
+  if (secret.managed !== undefined)
+    refuse('InvalidRequestException', `You can't change the secret ${secret.name} because it is managed by rds.`)
+  return secret
+}
+
+interface PageRequest {
+  readonly NextToken?: string | undefined
+  readonly MaxResults?: number | undefined
+}
+
+const PAGE_MAX = 100
+
+/** Part of a list. */
+export function page<T>(
+  items: readonly T[],
+  { NextToken: token, MaxResults: size = PAGE_MAX }: PageRequest,
+): { readonly items: readonly T[]; readonly NextToken?: string } {
+  if (!Number.isInteger(size) || size < 1 || size > PAGE_MAX)
+    refuse('InvalidParameterException', `MaxResults must be between 1 and ${PAGE_MAX}.`)
+  const found = pageByCount(items, { marker: token, size })
+  if (found === undefined) return refuse('InvalidNextTokenException', 'The token is invalid.')
+  return { items: found.items, ...(found.next !== undefined && { NextToken: found.next }) }
+}
