@@ -17,7 +17,7 @@ const SIDE_TEXT: Readonly<Record<SideName, string>> = {
 }
 
 const shown = ({ tables, rows, memoryMib, seconds, rounds }: SysbenchSettings) => ({
-  MySQL: MYSQL.selectVersion().name,
+  MySQL: MYSQL.versions.select().name,
   tables,
   rows,
   rounds,

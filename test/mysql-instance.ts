@@ -71,7 +71,7 @@ export class MysqlInstance {
     const instance: EngineInstance = {
       name: 'demo-1',
       role: 'writer',
-      version: mysql.selectVersion().name,
+      version: mysql.versions.select().name,
       home: engineHome,
       paths,
       account,

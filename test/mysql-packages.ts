@@ -9,7 +9,7 @@ const mysql = engineNamed('mysql')
 /** @returns why tests of MySQL are skipped, which is also printed; undefined when it is installed */
 export async function mysqlProblem(): Promise<string | undefined> {
   try {
-    await mysql.install(engineHome, mysql.selectVersion().name)
+    await mysql.programs.install(engineHome, mysql.versions.select().name)
     return undefined
   } catch (error) {
     const cannotInstall = error instanceof EngineError && ['NotInstalled', 'MachineNotReady'].includes(error.code)

@@ -8,7 +8,7 @@ const [clusters = 0, instances = 0] = process.argv.slice(2).map(Number)
 const api = await startApi({ settleMs: 1 })
 const { plane } = api
 
-const ENGINE = { engine: DEFAULT_ENGINE.name, engineVersion: DEFAULT_ENGINE.selectVersion().name }
+const ENGINE = { engine: DEFAULT_ENGINE.name, engineVersion: DEFAULT_ENGINE.versions.select().name }
 for (let i = 0; i < clusters; i++) {
   plane.createCluster({
     name: `cluster-${i}`,

@@ -115,7 +115,7 @@ export class VolumeServer {
       serverMemoryMib: SERVER_MEMORY_MIB,
       ...issueServer(authority, [address], validity),
       authorityCertificate: authority.certificate,
-      master: { name: engineNamed(engine.name).defaultMasterUser, password: generatePassword() },
+      master: { name: engineNamed(engine.name).logins.defaultMasterUser, password: generatePassword() },
       primary: null,
       parameters: {},
       control: null,

@@ -98,7 +98,7 @@ async function onVolume(folder: string, { memoryMib }: SysbenchSettings): Promis
   const server = await VolumeServer.start({
     folder,
     copies: 6,
-    engine: { name: MYSQL.name, version: MYSQL.selectVersion().name, memoryMib, administrator: ADMINISTRATOR },
+    engine: { name: MYSQL.name, version: MYSQL.versions.select().name, memoryMib, administrator: ADMINISTRATOR },
     address: nextAddress(),
     port: PORT,
     delays: undefined,

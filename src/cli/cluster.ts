@@ -34,7 +34,7 @@ async function create(home: Home, { values, positionals }: Input['create']): Pro
       DBClusterIdentifier: name,
       Engine: engine.name,
       EngineVersion: values['engine-version'],
-      MasterUsername: engine.defaultMasterUser,
+      MasterUsername: engine.logins.defaultMasterUser,
       MasterUserPassword: generatePassword(),
       Tags,
     })

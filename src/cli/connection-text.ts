@@ -26,14 +26,14 @@ export function connectionText({
     const writer = instances.find(({ cluster, role }) => cluster === name && role === 'writer')
     const endpoint = endpoints.find(({ cluster, type }) => cluster === name && type === 'writer')
     if (writer === undefined || endpoint === undefined) continue
-    const { productName, defaultDatabase, client } = engineNamed(engine)
+    const { productName, databases, client } = engineNamed(engine)
     const { host, dnsName, address, port } = endpoint
     const fields = {
       host,
       ...(host === address ? { name: dnsName } : { address }),
       port,
       user: master,
-      ...(defaultDatabase === null ? {} : { database: defaultDatabase }),
+      ...(databases.defaultName === null ? {} : { database: databases.defaultName }),
       password: `${COMMAND} cluster password ${name}`,
       url: `${COMMAND} cluster url ${name}`,
       tls: client.tlsOptions(homeAt(home).authorityCertificate),

@@ -43,7 +43,7 @@ export async function run(home: Home, { values, positionals }: Input<typeof defi
   const to = values.to === undefined ? undefined : parseHistoryPoint(values.to)
   const { engine } = await findCluster(home, name)
   const { compareStates } = await import('./data-states.ts')
-  const changes = await compareStates(home, name, { from, to }, (states) => engine.findTableChanges(states))
+  const changes = await compareStates(home, name, { from, to }, (states) => engine.files.findTableChanges(states))
   print(changesText(changes))
   if (changes.length > 0) print(`\n${NOTE}`)
   return 0

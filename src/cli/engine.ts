@@ -24,7 +24,7 @@ type Input = Inputs<typeof definition>
 const USES_SHOWN_MAX = 5
 
 /** @throws UsageError unless users can add servers to the engine */
-function serversOf({ addedServers, productName }: EngineKind): Promise<AddedServers> {
+function serversOf({ programs: { addedServers }, productName }: EngineKind): Promise<AddedServers> {
   if (addedServers !== undefined) return addedServers()
   throw new UsageError(
     `all versions of ${productName} are installed when they are needed: only ${choiceText(ADDABLE)} can be added and removed`,
@@ -93,7 +93,7 @@ async function add(home: Home, { values, positionals: [name] }: Input['add']): P
 /** @returns undefined after a note that says why the engine has no versions */
 function defaultVersionOf(engine: EngineKind): string | undefined {
   try {
-    return engine.selectVersion().name
+    return engine.versions.select().name
   } catch (error) {
     process.stderr.write(`${messageOf(error)}\n`)
     return undefined
@@ -105,9 +105,9 @@ async function list(home: Home): Promise<void> {
   const all = await readUses(home)
   const rows = []
   for (const engine of ENGINES) {
-    const servers = await engine.addedServers?.()
+    const servers = await engine.programs.addedServers?.()
     const defaultVersion = defaultVersionOf(engine)
-    for (const version of engine.versions()) {
+    for (const version of engine.versions.available()) {
       const { release = null, path = 'packages' } = servers?.originOf(home.root, version.name) ?? {}
       const uses = usesOf(all, engine, version)
       const clusters = uses.filter(({ kind }) => kind === 'cluster').length
@@ -123,15 +123,15 @@ async function remove(home: Home, { positionals: [name, wanted] }: Input['remove
   const engine = engineNamed(name)
   const servers = await serversOf(engine)
   const version =
-    engine.versions().find((each) => [each.name, each.major].includes(wanted)) ??
-    engine.versions().find((each) => servers.originOf(home.root, each.name).release === wanted)
+    engine.versions.available().find((each) => [each.name, each.major].includes(wanted)) ??
+    engine.versions.available().find((each) => servers.originOf(home.root, each.name).release === wanted)
   if (version === undefined)
     throw new UserError(`there is no ${engine.productName} ${wanted}: see ${COMMAND} engine list`)
   const product = `${engine.productName} ${version.major}`
   const uses = usesOf(await readUses(home), engine, version)
   if (uses.length > 0) throw new UserError(`${product} is needed by ${usesText(uses)}: delete them first`)
   await servers.remove(home.root, version.name)
-  const isOffered = engine.versions().some((each) => each.name === version.name)
+  const isOffered = engine.versions.available().some((each) => each.name === version.name)
   const next = isOffered
     ? `; new clusters get it from ${servers.originOf(home.root, version.name).path ?? 'packages'}`
     : ''

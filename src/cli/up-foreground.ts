@@ -174,7 +174,7 @@ export async function runRegion(options: UpOptions): Promise<void> {
 async function installDefault(name: string, home: string, say: (line: string) => void): Promise<void> {
   const engine = engineNamed(name)
   try {
-    await engine.install(home, engine.selectVersion().name)
+    await engine.programs.install(home, engine.versions.select().name)
   } catch (error) {
     say(messageOf(error))
   }

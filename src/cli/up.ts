@@ -17,9 +17,11 @@ import type { Input } from './usage/definition.ts'
 const MEMORY_RULE = { least: 1, most: 1 << 20, unit: 'mebibytes' } as const
 
 /** @throws UsageError unless the engine can use an installed server */
-function pathVariableOf({ pathVariable }: EngineKind): string {
+function pathVariableOf({ programs: { pathVariable } }: EngineKind): string {
   if (pathVariable !== undefined) return pathVariable
-  const able = ENGINES.filter((each) => each.pathVariable !== undefined).map(({ shortName }) => `--engine ${shortName}`)
+  const able = ENGINES.filter((each) => each.programs.pathVariable !== undefined).map(
+    ({ shortName }) => `--engine ${shortName}`,
+  )
   throw new UsageError(`--engine-path needs ${able.join(' or ')}`)
 }
 

@@ -4,7 +4,7 @@ import type { EngineKind } from '../engine/interface/engine.ts'
 import type { InstanceHosts } from '../host/interface/host-agent.ts'
 import type { LogFile } from '../records/clusters/descriptions.ts'
 
-const publicName = (engine: EngineKind, name: string): string => `${engine.logCategory(name)}/${name}`
+const publicName = (engine: EngineKind, name: string): string => `${engine.logs.category(name)}/${name}`
 
 export async function logFilesOf(
   hosts: InstanceHosts,

@@ -14,7 +14,7 @@ describe('engines', () => {
 
   it('are found by the parameter group families of their versions', () => {
     for (const engine of ENGINES)
-      for (const { family } of engine.versions()) {
+      for (const { family } of engine.versions.available()) {
         const found = findFamily(family)
         assert.deepEqual([found?.engine, found?.version.family], [engine, family])
       }

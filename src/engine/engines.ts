@@ -28,7 +28,7 @@ export function findFamily(
   family: string,
 ): { readonly engine: EngineKind; readonly version: EngineVersion } | undefined {
   for (const engine of ENGINES) {
-    const version = engine.versions().find((each) => each.family === family)
+    const version = engine.versions.available().find((each) => each.family === family)
     if (version !== undefined) return { engine, version }
   }
   return undefined

@@ -6,7 +6,7 @@
  * fs/fuse/file.c). A page of the file is copied as a whole if each copy is from one page of memory to one page of the cache,
  * because a copy that is interrupted at its start is repeated. This requires:
  *
- * - A source that is aligned to 4 KiB: `EngineKind.writesAlignedPages`.
+ * - A source that is aligned to 4 KiB: `EngineKind.files.writesAlignedPages`.
  * - Pages of memory of 4 KiB. Larger ones can contain the end of one aligned source and the start of the next.
  * - A cache that consists of single pages. Linux 7.4 uses larger units for FUSE, in which a copy can end anywhere.
  *

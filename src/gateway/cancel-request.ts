@@ -11,7 +11,7 @@ const RESPONSE_MS_MAX = 1000
 
 /** @param firstBytes what a client sent first */
 export const isCancelRequest = (firstBytes: Buffer): boolean =>
-  ENGINES.some((engine) => engine.isCancelRequest(firstBytes))
+  ENGINES.some((engine) => engine.client.isCancelRequest(firstBytes))
 
 /** Does not report failures: the client sees in its session whether the query was cancelled. */
 export function sendCancelRequest(request: Buffer, { address, port }: SocketAddress): void {

@@ -232,7 +232,7 @@ export class InstanceProcesses {
     const key = `${engine} ${version}`
     const known = this.#installed.get(key)
     if (known !== undefined) return known
-    const installed = engineNamed(engine).install(this.#options.home.root, version)
+    const installed = engineNamed(engine).programs.install(this.#options.home.root, version)
     this.#installed.set(key, installed)
     // The next start tries it again.
     installed.catch(() => this.#installed.delete(key))
@@ -242,7 +242,12 @@ export class InstanceProcesses {
   /** @throws EngineError */
   async prepareUpgrade({ name, engine, port, ...versions }: UpgradeOrder): Promise<void> {
     const { home } = this.#options
-    await engineNamed(engine).prepareUpgrade?.(home.root, versions, runFolder(instanceFolder(home, name)), port)
+    await engineNamed(engine).versions.prepareUpgrade?.(
+      home.root,
+      versions,
+      runFolder(instanceFolder(home, name)),
+      port,
+    )
   }
 
   /** @returns the path of the settings file, and the secrets as JSON @throws AddressInUse */

@@ -19,7 +19,7 @@ function logError(what: string, error: unknown): void {
 
 try {
   // Loaded before the process reports that it is ready, because a failover waits for everything after that.
-  await Promise.all(ENGINES.map((engine) => engine.fileRules()))
+  await Promise.all(ENGINES.map((engine) => engine.files.rules()))
   const kept = KeptServer.fromKeeper()
   if (kept === undefined) throw new Error('only the supervisor of an instance starts this program')
   process.exit(await new FileServer(kept, logError).run())

@@ -153,8 +153,9 @@ export class RegionCommands {
   async createCluster({ name, engine: engineName, engineVersion, readers }: NewCluster): Promise<void> {
     this.#checkNewName(name)
     const kind = engineNamed(engineName)
-    const { name: engine, defaultMasterUser: masterUser } = kind
-    const version = kind.selectVersion(engineVersion).name
+    const engine = kind.name
+    const masterUser = kind.logins.defaultMasterUser
+    const version = kind.versions.select(engineVersion).name
     const masterPassword = generatePassword()
     const { control } = this.#region
     const storageKey = await control.security.storageKeys.generateDefault(control.canEncrypt)

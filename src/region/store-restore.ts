@@ -47,7 +47,7 @@ export async function startStoreRestore(region: Region, restore: StoreRestore): 
   const { backup, cluster } = await describeBackup(repository, restore)
   const { engine, engineVersion, masterUser, masterPassword, databaseName, hasData, settings, tags } = cluster
   // Refuses a version that this region does not have, before anything is copied.
-  engineNamed(engine).selectVersion(engineVersion)
+  engineNamed(engine).versions.select(engineVersion)
   const port = await hosts
     .ofZone(ZONES[0])
     .request('allocateEnginePort', { port: settings.port, taken: [...store.addresses()] })

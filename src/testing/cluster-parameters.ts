@@ -64,6 +64,6 @@ export async function engineParameters(
   const definitions = await new EngineParameters(home).definitions(family)
   return {
     ...effectiveParameters(definitions, values, capacity),
-    ...engineNamed(cluster.engine).settingsFromAuroraParameters(values),
+    ...engineNamed(cluster.engine).parameters.settingsFromAurora(values),
   }
 }

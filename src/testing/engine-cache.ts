@@ -48,7 +48,7 @@ export async function installCached(
   const endReports = reportInstallations(cache, onProgress)
   try {
     const lock = await waitForLock(join(cache, 'lock'))
-    await engine.install(home.root, version.name).finally(() => lock.release())
+    await engine.programs.install(home.root, version.name).finally(() => lock.release())
   } finally {
     endReports()
   }

@@ -71,7 +71,7 @@ export class FolderClusters implements TestClusters {
 
   async prepare(options: RegionOptions, onProgress: (line: string) => void): Promise<ClusterLogin> {
     const kind = engineNamed(options.engine ?? DEFAULT_ENGINE.name)
-    const version = kind.selectVersion(options.engineVersion)
+    const version = kind.versions.select(options.engineVersion)
     await installCached(this.#home, kind, version, onProgress)
     this.#kind = kind
     this.#port = await freeEnginePort(kind.defaultPort, [])
@@ -84,7 +84,7 @@ export class FolderClusters implements TestClusters {
     const cluster = { engine: kind.name, engineVersion: version.name }
     const parameters = await engineParameters(this.#home.root, cluster, options.parameters, capacity)
     const authority = new Authority(this.#home)
-    const login = { name: kind.defaultMasterUser, password: generatePassword() }
+    const login = { name: kind.logins.defaultMasterUser, password: generatePassword() }
     this.#template = {
       role: 'writer',
       version: version.name,

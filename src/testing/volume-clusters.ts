@@ -83,7 +83,7 @@ export class VolumeClusters implements TestClusters {
 
   async prepare(options: RegionOptions, onProgress: (line: string) => void): Promise<ClusterLogin> {
     const engine = engineNamed(options.engine ?? DEFAULT_ENGINE.name)
-    const version = engine.selectVersion(options.engineVersion)
+    const version = engine.versions.select(options.engineVersion)
     await Promise.all([this.#region.start(true), installCached(this.#home, engine, version, onProgress)])
     const spec = await this.#clusterSpec(engine, version, options)
     this.#template = { spec, readers: options.readers }
@@ -91,7 +91,7 @@ export class VolumeClusters implements TestClusters {
   }
 
   async #clusterSpec(
-    { name, defaultMasterUser, defaultPort }: EngineKind,
+    { name, logins: { defaultMasterUser }, defaultPort }: EngineKind,
     version: EngineVersion,
     { database, parameters }: RegionOptions,
   ): Promise<ClusterSpec> {

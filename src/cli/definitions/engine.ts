@@ -3,7 +3,7 @@ import type { GroupDefinition } from '../usage/definition.ts'
 import { choiceText } from '../usage/suggestion.ts'
 
 /** The engines to which users can add servers. */
-export const ADDABLE = ENGINES.filter(({ addedServers }) => addedServers !== undefined).map(
+export const ADDABLE = ENGINES.filter(({ programs }) => programs.addedServers !== undefined).map(
   ({ shortName }) => shortName,
 )
 

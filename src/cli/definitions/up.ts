@@ -3,7 +3,7 @@ import { CLUSTER_READERS_MAX } from '../../records/quotas.ts'
 import type { CommandDefinition } from '../usage/definition.ts'
 import { engineOption } from './engine-option.ts'
 
-const PATH_VARIABLES = ENGINES.flatMap(({ shortName, pathVariable }) =>
+const PATH_VARIABLES = ENGINES.flatMap(({ shortName, programs: { pathVariable } }) =>
   pathVariable === undefined ? [] : `with \`--engine ${shortName}\` the same as \`${pathVariable}\``,
 )
 

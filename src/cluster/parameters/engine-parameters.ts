@@ -50,7 +50,7 @@ export class EngineParameters {
 
   async #load(family: string): Promise<ParameterDefinitions> {
     const { engine, version } = engineOf(family)
-    return engine.parameterDefinitions(this.#home, version.name)
+    return engine.parameters.definitions(this.#home, version.name)
   }
 
   /** @returns the first value that the engine does not accept; undefined when it accepts all @throws EngineError */
@@ -62,7 +62,7 @@ export class EngineParameters {
       const { isAuroraOnly = false, fixed = null } = definitions.get(name) ?? {}
       return !isFormula(value) && !isAuroraOnly && fixed === null
     })
-    return engine.findInvalidValue(this.#home, version.name, new Map(checked))
+    return engine.parameters.findInvalidValue(this.#home, version.name, new Map(checked))
   }
 
   /** Only values that differ from the defaults of instances. */
@@ -89,7 +89,7 @@ export class EngineParameters {
     }
     return {
       ...effectiveParameters(definitions, values, capacity),
-      ...engineNamed(cluster.engine).settingsFromAuroraParameters(values),
+      ...engineNamed(cluster.engine).parameters.settingsFromAurora(values),
     }
   }
 }

@@ -4,7 +4,7 @@ import type { RefusedParameter } from '../../engine/interface/parameter-definiti
 
 /** @param engine `EngineKind.name` @param setting the engine's name of it */
 export const groupParameterName = (engine: string, setting: string): string =>
-  engineNamed(engine).auroraParameterFor(setting) ?? setting
+  engineNamed(engine).parameters.auroraNameOf(setting) ?? setting
 
 /** @returns `work_mem = 1 (reason); ...` */
 export const refusalsText = (engine: string, refused: readonly RefusedParameter[]): string =>

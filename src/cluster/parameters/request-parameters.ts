@@ -35,14 +35,16 @@ export class RequestParameters implements FamilyParameters {
 
   async #ask<T>(family: string, question: () => Promise<T>): Promise<T | undefined> {
     const { engine, version } = engineOf(family)
-    return (await engine.isInstalled(this.#home, version.name)) ? within(this.#engineMsMax, question()) : undefined
+    return (await engine.programs.isInstalled(this.#home, version.name))
+      ? within(this.#engineMsMax, question())
+      : undefined
   }
 
   async definitions(family: string): Promise<ParameterDefinitions> {
     const { engine, version } = engineOf(family)
     const reported = () => this.#reported.definitions(family)
     // Only versions that the user has installed may lack a list.
-    return (await this.#ask(family, reported)) ?? (await engine.listedParameters(version.name)) ?? reported()
+    return (await this.#ask(family, reported)) ?? (await engine.parameters.listed(version.name)) ?? reported()
   }
 
   findInvalidValue(family: string, values: Values): Promise<InvalidValue | undefined> {

@@ -53,7 +53,7 @@ export class ClusterPasswords implements PasswordOwners {
 
   keepsPrevious(cluster: string): boolean {
     const engine = this.#cluster(cluster)?.engine
-    return engine !== undefined && engineNamed(engine).acceptsPreviousPassword === true
+    return engine !== undefined && engineNamed(engine).logins.acceptsPreviousPassword === true
   }
 
   change(cluster: string, change: PasswordChange): ChangeState {

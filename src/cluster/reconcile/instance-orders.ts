@@ -154,17 +154,17 @@ export class InstanceOrders {
       parameters: {
         ...values,
         ...(logsActivity(store.database, cluster.resourceId)
-          ? engineNamed(cluster.engine).activityLog.parameters(values)
+          ? engineNamed(cluster.engine).logs.activity.parameters(values)
           : {}),
         ...engineProxy(store, cluster)?.settings,
         ...(cluster.settings.iamAuthentication ? await this.#iamLogins(cluster) : {}),
-        ...(cluster.isTemporary === true ? engineNamed(cluster.engine).idleParameters : {}),
+        ...(cluster.isTemporary === true ? engineNamed(cluster.engine).parameters.idle : {}),
       },
     }
   }
 
   async #iamLogins({ engine, resourceId }: ClusterRecord): Promise<Readonly<Record<string, string>>> {
-    return engineNamed(engine).iamLoginSettings?.(await this.#options.iamLoginPort(), resourceId) ?? {}
+    return engineNamed(engine).logins.iamSettings?.(await this.#options.iamLoginPort(), resourceId) ?? {}
   }
 
   #memoryBytesOf(className: string): number {

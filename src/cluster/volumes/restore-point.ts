@@ -22,7 +22,7 @@ export async function withHistoryPoint<T>(
   if (keyProblem !== undefined) throw new UserError(`${name} cannot be decrypted: ${keyProblem.reason}`)
   const view = await openHistoryView(volumes, source, at)
   try {
-    if (!(await holdsDatabase(view, await engineNamed(engine).fileRules())))
+    if (!(await holdsDatabase(view, await engineNamed(engine).files.rules())))
       throw new UserError(`${name} had no database yet at LSN ${view.readPoint}: choose a later point`)
     const asked = at !== undefined && 'timeMs' in at ? { timeMs: at.timeMs } : {}
     const engineVersion = earlierVersion(source, view.record.id)

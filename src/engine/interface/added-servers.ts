@@ -37,7 +37,7 @@ export interface AddedServers {
 
 let offeredHome: string | undefined
 
-/** Makes `EngineKind.versions` include the servers that were added to this home. A process serves one home. */
+/** Makes `EngineKind.versions.available` include the servers that were added to this home. A process serves one home. */
 export function offerAddedServers(home: string): void {
   offeredHome = home
 }

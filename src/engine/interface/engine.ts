@@ -1,6 +1,6 @@
 /**
  * The interface of a database engine. Modules outside of an engine's folder only use these types, and get the engines from
- * `engines.ts`. `src/engine/postgres` is an implementation.
+ * `engines.ts`. `src/engine/postgres` and `src/engine/mysql` implement it.
  *
  * - `EngineKind` describes an engine. Importing one is fast, as its methods load other modules when they are called.
  * - `DatabaseEngine` (`database-engine.ts`) is one database server on the files of a volume.
@@ -58,7 +58,7 @@ export interface UrlOptions extends Omit<ClientConnection, 'authorityFile'> {
   readonly hasLoginInQuery?: boolean
 }
 
-/** The engine's command-line client. Unless it is installed with the engine, users install it themselves. */
+/** How clients connect. Users install the command-line client themselves, unless it comes with the engine. */
 export interface ClientProgram {
   /** The program's name, `psql`; also the name of the command that starts it: `borealis psql`. */
   readonly name: string
@@ -80,6 +80,11 @@ export interface ClientProgram {
   url(options: UrlOptions): string
   /** The options by which clients verify the server's certificate. */
   tlsOptions(authorityFile: string): string
+  /**
+   * Whether the first bytes of a connection are a request to cancel a query in another session, which load balancers have to
+   * send to all members of an endpoint. It must be false for clients of other engines.
+   */
+  isCancelRequest(firstBytes: Buffer): boolean
 }
 
 /** How log files are exported to CloudWatch Logs. */
@@ -103,6 +108,104 @@ export interface EngineProxy {
   address(host: string): string
 }
 
+export interface EngineVersions {
+  /** Versions available for this machine's processor, oldest first. */
+  available(): readonly EngineVersion[]
+  /** @param wanted a name or major version; default: the engine's default version @throws EngineError `UnknownVersion` */
+  select(wanted?: string): EngineVersion
+  /**
+   * Later releases to which a cluster can be upgraded, oldest first. Releases of the same major version use its data as it is.
+   * For others, the engine has `prepareUpgrade`, and upgrades the data itself (`EngineInstance.upgradesFrom`).
+   * @param from `EngineVersion.name`, also one that is no longer available for new clusters
+   */
+  upgradeTargets(from: string): readonly EngineVersion[]
+  /**
+   * Prepares the upgrade of a running writer's data to another major version: installs programs, and checks the data.
+   * @param runFolder the instance's folder with the engine's socket
+   * @throws EngineError that says what prevents the upgrade, and what to do
+   */
+  prepareUpgrade?(home: string, versions: VersionChange, runFolder: string, port: number): Promise<void>
+}
+
+/** The server's programs in a home. */
+export interface EnginePrograms {
+  /** Installs the programs and creates the template for new databases. @throws EngineError */
+  install(home: string, version: string): Promise<void>
+  /** Whether the home has programs of the version's family, so that questions about parameters need no download. */
+  isInstalled(home: string, version: string): Promise<boolean>
+  /** The environment variable that names an installed server to use instead of packages. `up --engine-path` sets it. */
+  readonly pathVariable?: string
+  /** Present if users can add their own servers. */
+  readonly addedServers?: () => Promise<AddedServers>
+}
+
+/** User names, passwords and tokens. */
+export interface EngineLogins {
+  /** The master user of clusters that commands create. */
+  readonly defaultMasterUser: string
+  /** @returns why a new cluster cannot have a master user of this name; undefined when it can */
+  masterNameProblem(name: string): string | undefined
+  readonly passwordCharsMax: number
+  /** Whether a user can have two passwords, so that clients have time to change theirs. */
+  readonly acceptsPreviousPassword?: true
+  /**
+   * Settings with which users log in with tokens of IAM.
+   * @param port of the LDAP server on this machine that verifies them @param cluster its resource id
+   */
+  iamSettings?(port: number, cluster: string): Readonly<Record<string, string>>
+}
+
+export interface DatabaseNames {
+  /** The database that exists in every cluster, and that clients connect to when they name none; null: none. */
+  readonly defaultName: string | null
+  readonly nameCharsMax: number
+  readonly reservedNames: readonly string[]
+}
+
+export interface ParameterRules {
+  /** All parameters of a version. Installs the engine if necessary. @throws EngineError */
+  definitions(home: string, version: string): Promise<ParameterDefinitions>
+  /** The parameters of a version without asking the engine (`parameter-lists.ts`); undefined: they are not listed. */
+  listed(version: string): Promise<ParameterDefinitions | undefined>
+  /** Lets the engine's program check the values. @returns the first value that it does not accept @throws EngineError */
+  findInvalidValue(
+    home: string,
+    version: string,
+    values: ReadonlyMap<string, string>,
+  ): Promise<InvalidValue | undefined>
+  /** The engine's own settings that follow from parameters that only Aurora has, such as `rds.logical_replication`. */
+  settingsFromAurora(values: ReadonlyMap<string, string>): Readonly<Record<string, string>>
+  /** The inverse. @returns the name of Aurora's parameter that determines the setting; undefined when users set it itself */
+  auroraNameOf(setting: string): string | undefined
+  /**
+   * Parameters for a server whose data must stay as it is: nothing runs in it by itself, such as scheduled events and
+   * replication from other servers.
+   */
+  readonly idle: Readonly<Record<string, string>>
+}
+
+export interface EngineLogs {
+  /** @returns the folder under which RDS lists a log file: `error`, `slowquery`, `general` */
+  category(fileName: string): string
+  readonly exports: LogExportRules
+  /** The source of activity streams. */
+  readonly activity: ActivityLog
+}
+
+/** The files of a database. */
+export interface DatabaseFiles {
+  /** The rules for the file server of an instance. */
+  rules(): Promise<FileRules>
+  /**
+   * Whether the engine writes pages of files (`FileRule.pageBytes`) only from memory that is aligned to 4 KiB. Then they can go
+   * through the kernel's page cache.
+   * @param version a name or major version
+   */
+  writesAlignedPages(version: string): boolean
+  /** Finds the tables that changed between two states of the data: rather too many than too few. */
+  findTableChanges(comparison: StateComparison): Promise<readonly TableChange[]>
+}
+
 export interface EngineKind {
   /** AWS's name, which the API and stored records use: `aurora-postgresql`. */
   readonly name: string
@@ -115,119 +218,22 @@ export interface EngineKind {
   /** `LicenseModel` of the API: `postgresql-license`. */
   readonly licenseModel: string
   readonly defaultPort: number
-  /** The master user of clusters that commands create. */
-  readonly defaultMasterUser: string
-  /** The database that exists in every cluster, and that clients connect to when they name none; null: none. */
-  readonly defaultDatabase: string | null
+
+  readonly versions: EngineVersions
+  readonly programs: EnginePrograms
   readonly client: ClientProgram
-  /** The environment variable that names an installed server to use instead of packages. `up --engine-path` sets it. */
-  readonly pathVariable?: string
-  /** Only engines to which users can add their own servers have it. */
-  readonly addedServers?: () => Promise<AddedServers>
-  /**
-   * Whether the first bytes of a connection are a request to cancel a query in another session, which load balancers have to
-   * send to all members of an endpoint. It must be false for clients of other engines.
-   */
-  isCancelRequest(firstBytes: Buffer): boolean
-
-  /** Versions available for this machine's processor, oldest first. */
-  versions(): readonly EngineVersion[]
-  /** @param wanted a name or major version; default: the engine's default version @throws EngineError `UnknownVersion` */
-  selectVersion(wanted?: string): EngineVersion
-  /**
-   * Later releases to which a cluster can be upgraded, oldest first. Those of the same major version use its data as it is. For
-   * others, the engine has `prepareUpgrade`, and upgrades the data itself (`EngineInstance.upgradesFrom`).
-   * @param from `EngineVersion.name`, also one that is no longer available for new clusters
-   */
-  upgradeTargets(from: string): readonly EngineVersion[]
-  /**
-   * Prepares the upgrade of a running writer's data to another major version: installs programs, and checks the data.
-   * @param runFolder the instance's folder with the engine's socket
-   * @throws EngineError that says what prevents the upgrade, and what to do
-   */
-  prepareUpgrade?(home: string, versions: VersionChange, runFolder: string, port: number): Promise<void>
-
-  /**
-   * Settings with which users log in with tokens of IAM.
-   * @param port of the LDAP server on this machine that verifies them @param cluster its resource id
-   */
-  iamLoginSettings?(port: number, cluster: string): Readonly<Record<string, string>>
-
+  readonly logins: EngineLogins
+  readonly databases: DatabaseNames
+  readonly parameters: ParameterRules
+  readonly logs: EngineLogs
+  readonly files: DatabaseFiles
+  readonly proxy?: EngineProxy
   /**
    * The features for which clusters can have IAM roles (`AddRoleToDBCluster`), if SQL can request services from the region
    * (`sql-request.ts`). An empty name: roles need no feature.
    */
   readonly roleFeatures?: readonly string[]
 
-  readonly proxy?: EngineProxy
-
-  /** Limits for the names of databases. */
-  readonly databaseNameCharsMax: number
-  readonly reservedDatabaseNames: readonly string[]
-  /** @returns why a new cluster cannot have a master user of this name; undefined when it can */
-  masterNameProblem(name: string): string | undefined
-  readonly passwordCharsMax: number
-  /** Whether a user can have two passwords, so that clients have time to change theirs. */
-  readonly acceptsPreviousPassword?: true
-
-  /**
-   * Compares two replication positions (`EngineReport.position`), which only the engine can interpret: negative when `a` is
-   * behind `b`. Unknown positions come first.
-   */
-  comparePositions(a: string | null, b: string | null): number
-
-  /** Installs the engine's programs and creates the template for new databases. @throws EngineError */
-  install(home: string, version: string): Promise<void>
-  /** All parameters of a version. Installs the engine if necessary. @throws EngineError */
-  parameterDefinitions(home: string, version: string): Promise<ParameterDefinitions>
-  /** Whether the home has programs of the version's family, so that questions about parameters need no download. */
-  isInstalled(home: string, version: string): Promise<boolean>
-  /** The parameters of a version without asking the engine (`parameter-lists.ts`); undefined: they are not listed. */
-  listedParameters(version: string): Promise<ParameterDefinitions | undefined>
-  /** Lets the engine's program check the values. @returns the first value that it does not accept @throws EngineError */
-  findInvalidValue(
-    home: string,
-    version: string,
-    values: ReadonlyMap<string, string>,
-  ): Promise<InvalidValue | undefined>
-  /**
-   * The engine's own settings that follow from values of parameters that only Aurora has, such as
-   * `rds.logical_replication`.
-   */
-  settingsFromAuroraParameters(values: ReadonlyMap<string, string>): Readonly<Record<string, string>>
-  /** The inverse. @returns the name of Aurora's parameter that determines the setting; undefined when users set it itself */
-  auroraParameterFor(setting: string): string | undefined
-
-  /**
-   * Whether the engine writes pages of files (`FileRule.pageBytes`) only from memory that is aligned to 4 KiB. Then they can go
-   * through the kernel's page cache.
-   * @param version a name or major version
-   */
-  writesAlignedPages(version: string): boolean
-  /**
-   * Writes the changes that a running writer has only in memory to its files, so that a branch from then on has little to
-   * recover. Engines without it recover more. @param runFolder the instance's folder with the engine's socket
-   */
-  checkpoint?(runFolder: string, port: number): Promise<void>
-
-  /** Reads the tables of a running server. @param runFolder the instance's folder with the engine's socket */
-  tableReader(runFolder: string, port: number): Promise<TableReader>
-  /**
-   * Parameters for a server whose data must stay as it is: nothing runs in it by itself, such as scheduled events and
-   * replication from other servers.
-   */
-  readonly idleParameters: Readonly<Record<string, string>>
-
-  /** @returns the folder under which RDS lists a log file: `error`, `slowquery`, `general` */
-  logCategory(fileName: string): string
-  readonly logExports: LogExportRules
-  /** For activity streams. */
-  readonly activityLog: ActivityLog
-
-  /** The rules for the file server of an instance. */
-  fileRules(): Promise<FileRules>
-  /** Finds the tables that changed between two states of the data: rather too many than too few. */
-  findTableChanges(comparison: StateComparison): Promise<readonly TableChange[]>
   /** Loads the modules that `open` needs, so that a later `open` does not wait for them. */
   preload(): Promise<void>
   /**
@@ -235,4 +241,16 @@ export interface EngineKind {
    * a writer has none. @throws EngineError
    */
   open(instance: EngineInstance, events: EngineEvents): Promise<DatabaseEngine>
+  /**
+   * Compares two replication positions (`EngineReport.position`), which only the engine can interpret: negative when `a` is
+   * behind `b`. Unknown positions come first.
+   */
+  comparePositions(a: string | null, b: string | null): number
+  /**
+   * Writes the changes that a running writer has only in memory to its files, so that a branch from then on has little to
+   * recover. Engines without it recover more. @param runFolder the instance's folder with the engine's socket
+   */
+  checkpoint?(runFolder: string, port: number): Promise<void>
+  /** Reads the tables of a running server. @param runFolder the instance's folder with the engine's socket */
+  tableReader(runFolder: string, port: number): Promise<TableReader>
 }

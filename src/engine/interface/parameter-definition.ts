@@ -23,7 +23,7 @@ export interface ParameterDefinition {
    * of the largest one.
    */
   readonly sameOnAllInstances: boolean
-  /** Whether only Aurora has it, and not the engine's configuration (`EngineKind.settingsFromAuroraParameters`). */
+  /** Whether only Aurora has it, and not the engine's configuration (`EngineKind.parameters.settingsFromAurora`). */
   readonly isAuroraOnly: boolean
   /** Checks what `allowedValues` cannot express. @returns why the value cannot be set; undefined if it can */
   valueProblem(value: string): string | undefined

@@ -22,4 +22,6 @@ export const MYSQL_CLIENT: ClientProgram = {
     return `mysql://${login}@${host}:${port}/${database}`
   },
   tlsOptions: (authorityFile) => `--ssl-mode=VERIFY_IDENTITY --ssl-ca=${authorityFile}`,
+  // Clients cancel queries with `KILL QUERY` in another session.
+  isCancelRequest: () => false,
 }

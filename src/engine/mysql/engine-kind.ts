@@ -22,7 +22,7 @@ function timeOfAddition(series: string): Pick<EngineVersion, 'addedMs'> {
   return stats === undefined ? {} : { addedMs: stats.ctimeMs }
 }
 
-const shown = ({ series, name }: MysqlVersion): EngineVersion => ({
+const toEngineVersion = ({ series, name }: MysqlVersion): EngineVersion => ({
   name,
   major: series,
   family: `${NAME}${series}`,
@@ -31,7 +31,7 @@ const shown = ({ series, name }: MysqlVersion): EngineVersion => ({
   ...timeOfAddition(series),
 })
 
-async function installed(home: string, version: string) {
+async function ensureInstalled(home: string, version: string) {
   const [{ installMysql }, { engineAccount }] = await Promise.all([
     import('./installation/installation.ts'),
     import('../../system/account.ts'),
@@ -46,83 +46,82 @@ export const MYSQL: EngineKind = {
   description: 'Aurora MySQL',
   licenseModel: 'general-public-license',
   defaultPort: 3306,
-  defaultMasterUser: 'admin',
-  defaultDatabase: null,
+
+  versions: {
+    available: () => availableVersions().map(toEngineVersion),
+    select: (wanted) => toEngineVersion(selectVersion(wanted)),
+    // A version is a release series, and another one changes the data.
+    upgradeTargets: () => [],
+  },
+
+  programs: {
+    async install(home, version) {
+      const { ensureTemplate } = await import('./installation/template.ts')
+      await ensureTemplate(await ensureInstalled(home, version))
+    },
+    async isInstalled(home, name) {
+      const { findInstallation } = await import('./installation/installation.ts')
+      const series = seriesOf(name)
+      return hostServer()?.series === series || findInstallation(home, { series, name }) !== undefined
+    },
+    pathVariable: 'BOREALIS_MYSQL',
+    addedServers: async () => (await import('./catalog/added-servers.ts')).MYSQL_SERVERS,
+  },
+
   client: MYSQL_CLIENT,
-  pathVariable: 'BOREALIS_MYSQL',
-  addedServers: async () => (await import('./catalog/added-servers.ts')).MYSQL_SERVERS,
-  // Clients of MySQL cancel queries with `KILL QUERY` in another session.
-  isCancelRequest: () => false,
 
-  versions: () => availableVersions().map(shown),
-  selectVersion: (wanted) => shown(selectVersion(wanted)),
-  // A version is a release series, and another one changes the data.
-  upgradeTargets: () => [],
+  logins: {
+    defaultMasterUser: 'admin',
+    masterNameProblem,
+    passwordCharsMax: 41,
+    acceptsPreviousPassword: true,
+    iamSettings: loginServerSettings,
+  },
 
-  databaseNameCharsMax: 64,
-  reservedDatabaseNames: ['mysql', 'sys', 'information_schema', 'performance_schema', 'innodb'],
-  masterNameProblem,
-  passwordCharsMax: 41,
-  acceptsPreviousPassword: true,
+  databases: {
+    defaultName: null,
+    nameCharsMax: 64,
+    reservedNames: ['mysql', 'sys', 'information_schema', 'performance_schema', 'innodb'],
+  },
 
-  roleFeatures: ['', 's3Import', 's3Export'],
+  parameters: {
+    async definitions(home, version) {
+      const [{ serverVariables }, { parameterDefinitions }] = await Promise.all([
+        import('./catalog/variable-catalog.ts'),
+        import('./catalog/parameter-definitions.ts'),
+      ])
+      return parameterDefinitions(await serverVariables(await ensureInstalled(home, version)))
+    },
+    async listed(version) {
+      const [{ readParameterList }, { parameterDefinitions }] = await Promise.all([
+        import('../parameters/parameter-lists.ts'),
+        import('./catalog/parameter-definitions.ts'),
+      ])
+      const variables = await readParameterList<ServerVariable>(`mysql-${seriesOf(version)}`)
+      return variables && parameterDefinitions(variables)
+    },
+    async findInvalidValue(home, version, values) {
+      const { checkValues } = await import('./parameters/value-check.ts')
+      return checkValues(await ensureInstalled(home, version), values)
+    },
+    settingsFromAurora: auditSettings,
+    auroraNameOf: () => undefined,
+    idle: { event_scheduler: 'OFF' },
+  },
+
+  logs: { category: logCategory, exports: MYSQL_LOG_EXPORTS, activity: MYSQL_ACTIVITY },
+
+  files: {
+    rules: async () => (await import('./files/file-rules.ts')).MYSQL_FILES,
+    // InnoDB has its own cache, and reads and writes with O_DIRECT.
+    writesAlignedPages: () => false,
+    async findTableChanges(comparison) {
+      return (await import('./changes/find-table-changes.ts')).findTableChanges(comparison)
+    },
+  },
+
   proxy: MYSQL_PROXY,
-  iamLoginSettings: loginServerSettings,
-  comparePositions,
-
-  async install(home, version) {
-    const { ensureTemplate } = await import('./installation/template.ts')
-    await ensureTemplate(await installed(home, version))
-  },
-
-  async parameterDefinitions(home, version) {
-    const [{ serverVariables }, { parameterDefinitions }] = await Promise.all([
-      import('./catalog/variable-catalog.ts'),
-      import('./catalog/parameter-definitions.ts'),
-    ])
-    return parameterDefinitions(await serverVariables(await installed(home, version)))
-  },
-
-  async isInstalled(home, name) {
-    const { findInstallation } = await import('./installation/installation.ts')
-    const series = seriesOf(name)
-    return hostServer()?.series === series || findInstallation(home, { series, name }) !== undefined
-  },
-
-  async listedParameters(version) {
-    const [{ readParameterList }, { parameterDefinitions }] = await Promise.all([
-      import('../parameters/parameter-lists.ts'),
-      import('./catalog/parameter-definitions.ts'),
-    ])
-    const variables = await readParameterList<ServerVariable>(`mysql-${seriesOf(version)}`)
-    return variables && parameterDefinitions(variables)
-  },
-
-  async findInvalidValue(home, version, values) {
-    const { checkValues } = await import('./parameters/value-check.ts')
-    return checkValues(await installed(home, version), values)
-  },
-
-  settingsFromAuroraParameters: auditSettings,
-  auroraParameterFor: () => undefined,
-  // InnoDB has its own cache, and reads and writes with O_DIRECT.
-  writesAlignedPages: () => false,
-
-  async tableReader(runFolder) {
-    const { MysqlTables } = await import('./export/table-reader.ts')
-    return new MysqlTables(runFolder)
-  },
-  idleParameters: { event_scheduler: 'OFF' },
-
-  logCategory,
-  logExports: MYSQL_LOG_EXPORTS,
-  activityLog: MYSQL_ACTIVITY,
-
-  fileRules: async () => (await import('./files/file-rules.ts')).MYSQL_FILES,
-
-  async findTableChanges(comparison) {
-    return (await import('./changes/find-table-changes.ts')).findTableChanges(comparison)
-  },
+  roleFeatures: ['', 's3Import', 's3Export'],
 
   async preload() {
     await import('./mysql-database.ts')
@@ -131,5 +130,12 @@ export const MYSQL: EngineKind = {
   async open(instance, events) {
     const { MysqlDatabase } = await import('./mysql-database.ts')
     return MysqlDatabase.open(instance, events)
+  },
+
+  comparePositions,
+
+  async tableReader(runFolder) {
+    const { MysqlTables } = await import('./export/table-reader.ts')
+    return new MysqlTables(runFolder)
   },
 }

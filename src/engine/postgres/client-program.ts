@@ -1,5 +1,6 @@
 /** How users connect with `psql` and other clients of PostgreSQL. */
 import type { ClientProgram } from '../interface/engine.ts'
+import { isCancelRequest } from './cancel-request.ts'
 
 const DATABASE = 'postgres'
 
@@ -38,4 +39,5 @@ export const PSQL: ClientProgram = {
     return `postgresql://${prefix}${host}:${port}/${encodeURIComponent(database)}${query}`
   },
   tlsOptions: (authorityFile) => `sslmode=${TLS_MODE} sslrootcert=${authorityFile}`,
+  isCancelRequest,
 }

@@ -1,6 +1,5 @@
 /** The description of PostgreSQL. Functions import large modules when they are called, so that this one loads quickly. */
 import type { EngineKind, EngineVersion } from '../interface/engine.ts'
-import { isCancelRequest } from './cancel-request.ts'
 import { PSQL } from './client-program.ts'
 import { compareWalPositions } from './files/wal-position.ts'
 import { POSTGRES_ACTIVITY } from './logs/activity-log.ts'
@@ -49,70 +48,91 @@ export const POSTGRES: EngineKind = {
   description: 'Aurora (PostgreSQL)',
   licenseModel: 'postgresql-license',
   defaultPort: 5432,
-  defaultMasterUser: 'postgres',
-  defaultDatabase: 'postgres',
+
+  versions: {
+    available: () => availableVersions().map(toEngineVersion),
+    select: (wanted) => toEngineVersion(selectVersion(wanted)),
+    upgradeTargets: (from) => upgradeTargets(from).map(toEngineVersion),
+    async prepareUpgrade(home, versions, runFolder, port) {
+      const [{ prepareUpgrade }, { engineAccount }] = await Promise.all([
+        import('./upgrade/prepare-upgrade.ts'),
+        import('../../system/account.ts'),
+      ])
+      await prepareUpgrade(home, versions, { folder: runFolder, port }, engineAccount())
+    },
+  },
+
+  programs: {
+    async install(home, version) {
+      const { ensureTemplate } = await import('./installation/template.ts')
+      await ensureTemplate(await ensureInstalled(home, version))
+    },
+    isInstalled: async (home, version) => (await findInstalled(home, version)) !== undefined,
+  },
+
   client: PSQL,
-  isCancelRequest,
 
-  versions: () => availableVersions().map(toEngineVersion),
-  selectVersion: (wanted) => toEngineVersion(selectVersion(wanted)),
-  upgradeTargets: (from) => upgradeTargets(from).map(toEngineVersion),
+  logins: {
+    defaultMasterUser: 'postgres',
+    masterNameProblem,
+    passwordCharsMax: 128,
+    iamSettings: (port, cluster) => ({ [IAM_LOGIN_SERVER]: `${port} ${cluster}` }),
+  },
 
-  async prepareUpgrade(home, versions, runFolder, port) {
-    const [{ prepareUpgrade }, { engineAccount }] = await Promise.all([
-      import('./upgrade/prepare-upgrade.ts'),
-      import('../../system/account.ts'),
-    ])
-    await prepareUpgrade(home, versions, { folder: runFolder, port }, engineAccount())
+  databases: { defaultName: 'postgres', nameCharsMax: 63, reservedNames: ['template0', 'template1', 'rdsadmin'] },
+
+  parameters: {
+    async definitions(home, version) {
+      const [{ engineParameters }, { parameterDefinitions }, { allowedPreloadLibraries }] = await Promise.all([
+        import('./parameters/parameter-catalog.ts'),
+        import('./catalog/parameter-definitions.ts'),
+        import('./parameters/preload-libraries.ts'),
+      ])
+      const binaries = await ensureAnyInstalled(home, version)
+      const libraries = allowedPreloadLibraries(binaries)
+      return parameterDefinitions(binaries.version.major, await engineParameters(binaries), libraries)
+    },
+    async listed(version) {
+      const { listedParameters } = await import('./catalog/listed-parameters.ts')
+      return listedParameters(selectVersion(version).major)
+    },
+    async findInvalidValue(home, version, values) {
+      const { checkValues } = await import('./parameters/value-check.ts')
+      return checkValues(await ensureAnyInstalled(home, version), Object.fromEntries(values))
+    },
+    settingsFromAurora: (values) => ({
+      ...(values.get('rds.logical_replication') === '1' ? { wal_level: 'logical' } : {}),
+      ...(values.get(FORCE_SSL) === '0' ? { [FORCE_SSL]: '0' } : {}),
+      ...planManagementSettings(values),
+    }),
+    auroraNameOf: (setting) => (setting === 'wal_level' ? 'rds.logical_replication' : undefined),
+    // Subscriptions would fetch changes, and with them take the position of the original database.
+    idle: { max_logical_replication_workers: '0', autovacuum: 'off' },
+  },
+
+  logs: { category: () => 'error', exports: POSTGRES_LOG_EXPORTS, activity: POSTGRES_ACTIVITY },
+
+  files: {
+    rules: async () => (await import('./files/file-rules.ts')).POSTGRES_FILES,
+    // PG_IO_ALIGN_SIZE, for buffers, new pages and index builds.
+    writesAlignedPages: (version) => selectVersion(version).major >= 16,
+    async findTableChanges(comparison) {
+      return (await import('./changes/find-table-changes.ts')).findTableChanges(comparison)
+    },
   },
 
   roleFeatures: ['s3Import', 's3Export', 'Lambda'],
-  iamLoginSettings: (port, cluster) => ({ [IAM_LOGIN_SERVER]: `${port} ${cluster}` }),
 
-  databaseNameCharsMax: 63,
-  reservedDatabaseNames: ['template0', 'template1', 'rdsadmin'],
-  masterNameProblem,
-  passwordCharsMax: 128,
+  async preload() {
+    await import('./postgres-database.ts')
+  },
+
+  async open(instance, events) {
+    const { PostgresDatabase } = await import('./postgres-database.ts')
+    return PostgresDatabase.open(instance, events)
+  },
 
   comparePositions: compareWalPositions,
-
-  async install(home, version) {
-    const { ensureTemplate } = await import('./installation/template.ts')
-    await ensureTemplate(await ensureInstalled(home, version))
-  },
-
-  async parameterDefinitions(home, version) {
-    const [{ engineParameters }, { parameterDefinitions }, { allowedPreloadLibraries }] = await Promise.all([
-      import('./parameters/parameter-catalog.ts'),
-      import('./catalog/parameter-definitions.ts'),
-      import('./parameters/preload-libraries.ts'),
-    ])
-    const binaries = await ensureAnyInstalled(home, version)
-    const libraries = allowedPreloadLibraries(binaries)
-    return parameterDefinitions(binaries.version.major, await engineParameters(binaries), libraries)
-  },
-
-  isInstalled: async (home, version) => (await findInstalled(home, version)) !== undefined,
-
-  async listedParameters(version) {
-    const { listedParameters } = await import('./catalog/listed-parameters.ts')
-    return listedParameters(selectVersion(version).major)
-  },
-
-  async findInvalidValue(home, version, values) {
-    const { checkValues } = await import('./parameters/value-check.ts')
-    return checkValues(await ensureAnyInstalled(home, version), Object.fromEntries(values))
-  },
-
-  settingsFromAuroraParameters: (values) => ({
-    ...(values.get('rds.logical_replication') === '1' ? { wal_level: 'logical' } : {}),
-    ...(values.get(FORCE_SSL) === '0' ? { [FORCE_SSL]: '0' } : {}),
-    ...planManagementSettings(values),
-  }),
-  auroraParameterFor: (setting) => (setting === 'wal_level' ? 'rds.logical_replication' : undefined),
-
-  // PG_IO_ALIGN_SIZE, for buffers, new pages and index builds.
-  writesAlignedPages: (version) => selectVersion(version).major >= 16,
 
   async checkpoint(runFolder, port) {
     const { withSession } = await import('./sql/session.ts')
@@ -122,26 +142,5 @@ export const POSTGRES: EngineKind = {
   async tableReader(runFolder, port) {
     const { PostgresTables } = await import('./export/table-reader.ts')
     return new PostgresTables({ folder: runFolder, port })
-  },
-  // Subscriptions would fetch changes, and with them take the position of the original database.
-  idleParameters: { max_logical_replication_workers: '0', autovacuum: 'off' },
-
-  logCategory: () => 'error',
-  logExports: POSTGRES_LOG_EXPORTS,
-  activityLog: POSTGRES_ACTIVITY,
-
-  fileRules: async () => (await import('./files/file-rules.ts')).POSTGRES_FILES,
-
-  async findTableChanges(comparison) {
-    return (await import('./changes/find-table-changes.ts')).findTableChanges(comparison)
-  },
-
-  async preload() {
-    await import('./postgres-database.ts')
-  },
-
-  async open(instance, events) {
-    const { PostgresDatabase } = await import('./postgres-database.ts')
-    return PostgresDatabase.open(instance, events)
   },
 }

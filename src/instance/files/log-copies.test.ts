@@ -39,7 +39,7 @@ describe('copies of the log for a reader without a connection to its writer', ()
     const run = mkdtempSync(join(tmpdir(), 'borealis-wal-'))
     const folder = join(run, 'wal')
     const errors: unknown[] = []
-    const rules = await engineNamed('postgres').fileRules()
+    const rules = await engineNamed('postgres').files.rules()
     const copier = rules.copiedLog?.open(new OwnedLogFolder(folder, undefined))
     assert(copier !== undefined)
     const copies = new LogCopies({

@@ -87,7 +87,7 @@ export const fileServerSettings = (
   scratchBytesMax,
   keys,
   engine,
-  cachesPages: engineNamed(engine).writesAlignedPages(version) && cacheKeepsPagesWhole(),
+  cachesPages: engineNamed(engine).files.writesAlignedPages(version) && cacheKeepsPagesWhole(),
   ...(account === undefined ? {} : { account }),
   ...(readPoint === undefined ? {} : { readPoint }),
 })

@@ -152,7 +152,7 @@ export class FileServer {
         left: left?.temporary,
         onError: this.#onError,
       })
-    const rules = await engineNamed(engine).fileRules()
+    const rules = await engineNamed(engine).files.rules()
     const fleet = openFleet(await openRegistry(registryPath))
     const open = role === 'writer' ? openWriter : openReader
     const served = await open({

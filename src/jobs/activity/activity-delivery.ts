@@ -181,7 +181,7 @@ export class ActivityDelivery {
   }
 
   async #deliverFiles(stream: ActivityStream, cluster: ClusterRecord, instance: InstanceRecord): Promise<void> {
-    const { activityLog } = engineNamed(cluster.engine)
+    const activityLog = engineNamed(cluster.engine).logs.activity
     const files = await this.#options.hosts.logFiles(instance.name)
     const sources = files.filter(({ name }) => activityLog.isSource(name))
     this.#checkDeleted(cluster, instance, files)
@@ -263,7 +263,7 @@ export class ActivityDelivery {
     events: Parameters<typeof packActivity>[0],
   ): Promise<void> {
     const source = {
-      version: engineNamed(engine).activityLog.recordVersion,
+      version: engineNamed(engine).logs.activity.recordVersion,
       cluster: stream.cluster,
       instance: resourceId,
     }

@@ -45,7 +45,7 @@ export class ActivityStreams {
   #needsRestart({ account, engine, settings }: StreamedCluster): boolean {
     const values = parameterValues(accountTables(this.#options.database, account), 'cluster', settings.parameterGroup)
     const given = Object.fromEntries([...values].map(([name, { value }]) => [name, value]))
-    return engineNamed(engine).activityLog.needsRestart(given)
+    return engineNamed(engine).logs.activity.needsRestart(given)
   }
 
   /** Call this in a transaction. @param kmsKey its ARN @param isImmediate false: a restart waits for the maintenance window */

@@ -23,7 +23,7 @@ export function withDataVersion(record: ClusterRecord): ClusterRecord {
   const { dataVersion: engineVersion, ...cluster } = record
   if (engineVersion === undefined) return record
   const { settings } = needsConversion(record) ? withVersion(cluster, { engineVersion }) : cluster
-  const { acceptsIamTokens = false } = engineNamed(cluster.engine).selectVersion(engineVersion)
+  const { acceptsIamTokens = false } = engineNamed(cluster.engine).versions.select(engineVersion)
   return {
     ...cluster,
     engineVersion,

@@ -11,6 +11,6 @@ export interface ClusterEngine {
 /** A release that is no longer available has the family of its major version. @throws EngineError for an unknown version */
 export function parameterFamily({ engine, engineVersion }: ClusterEngine): string {
   const kind = engineNamed(engine)
-  const available = kind.versions().find(({ major }) => `${engineVersion}.`.startsWith(`${major}.`))
-  return (available ?? kind.selectVersion(engineVersion)).family
+  const available = kind.versions.available().find(({ major }) => `${engineVersion}.`.startsWith(`${major}.`))
+  return (available ?? kind.versions.select(engineVersion)).family
 }

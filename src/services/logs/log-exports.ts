@@ -20,7 +20,7 @@ const IAM_LOG = 'iam-db-auth-error'
 
 /** What can be exported of a cluster: `EnableCloudwatchLogsExports`. */
 export const exportableLogs = (engine: EngineKind): readonly string[] =>
-  [...engine.logExports.types, IAM_LOG, INSTANCE_LOG].sort()
+  [...engine.logs.exports.types, IAM_LOG, INSTANCE_LOG].sort()
 
 export const exportGroup = (cluster: string, type: string): string => `/aws/rds/cluster/${cluster}/${type}`
 
@@ -124,7 +124,7 @@ export class LogExports {
   ): Promise<void> {
     const { hosts } = this.#options
     const { name } = instance
-    const { logExports } = engineNamed(cluster.engine)
+    const logExports = engineNamed(cluster.engine).logs.exports
     const files = await hosts.logFiles(name)
     for (const file of files) {
       const type = logExports.typeOf(file.name)

@@ -76,7 +76,7 @@ async function tryAll<Actor>(t: TestContext, who: string, actor: Actor, actions:
 /** @returns why this machine cannot run the version; undefined once it is installed */
 async function install(engine: EngineKind, version: string): Promise<string | undefined> {
   try {
-    await engine.install(engineHome, version)
+    await engine.programs.install(engineHome, version)
     return undefined
   } catch (error) {
     if (error instanceof EngineError && ['NotInstalled', 'MachineNotReady'].includes(error.code)) return error.message
@@ -126,7 +126,7 @@ describe('forbidden actions', { skip: whyNoMount() ?? false }, () => {
   })
 
   for (const engine of ENGINES)
-    for (const version of TESTS_ALL ? engine.versions() : [engine.selectVersion()])
+    for (const version of TESTS_ALL ? engine.versions.available() : [engine.versions.select()])
       it(`${engine.productName} ${version.name}`, async (t) => {
         const problem = await install(engine, version.name)
         if (problem !== undefined) return t.skip(problem)

@@ -13,7 +13,7 @@ import { falseServers, otherAuthority, withFalseServer } from '../../false-login
 import { authority, installed, PostgresInstance } from '../../postgres-instance.ts'
 
 const TOKEN = 'token-of-app'
-const versions = POSTGRES.versions().filter(({ acceptsIamTokens }) => acceptsIamTokens)
+const versions = POSTGRES.versions.available().filter(({ acceptsIamTokens }) => acceptsIamTokens)
 
 for (const version of TESTS_ALL ? versions.map(({ name }) => name) : ['17.12'])
   it(`PostgreSQL ${version} verifies the login server`, { timeout: 300_000 }, async (t) => {

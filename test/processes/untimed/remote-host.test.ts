@@ -87,7 +87,7 @@ describe('a host that is reached over TLS', { skip: whyNoMount() ?? false }, () 
       role: 'writer',
       volume,
       engine: DEFAULT_ENGINE.name,
-      version: DEFAULT_ENGINE.selectVersion().name,
+      version: DEFAULT_ENGINE.versions.select().name,
       address,
       port,
       memoryMib: null,

@@ -57,7 +57,7 @@ export const startActivityStream: Operation<StartActivityStreamRequest, StartAct
   if (mode !== 'async') throw invalidValue(`Invalid value ${mode} for Mode. It must be async.`)
   if (input.EngineNativeAuditFieldsIncluded)
     throw invalidCombination(`EngineNativeAuditFieldsIncluded is not supported for engine ${found.engine}.`)
-  const problem = engineNamed(found.engine).activityLog.problem(found.engineVersion)
+  const problem = engineNamed(found.engine).logs.activity.problem(found.engineVersion)
   if (problem !== undefined)
     throw invalidCombination(`Activity streams are not supported for this cluster: ${problem}.`)
   requireAvailable(found)

@@ -37,7 +37,7 @@ const describeVersion = ({ plane }: Call, { engine, version }: VersionOfEngine):
   DBParameterGroupFamily: version.family,
   DBEngineDescription: engine.description,
   DBEngineVersionDescription: version.description,
-  ValidUpgradeTarget: engine.upgradeTargets(version.name).map((target) => ({
+  ValidUpgradeTarget: engine.versions.upgradeTargets(version.name).map((target) => ({
     Engine: engine.name,
     EngineVersion: target.name,
     Description: target.description,
@@ -152,7 +152,7 @@ export const describeOrderableDBInstanceOptions: Operation<
         SupportsStorageAutoscaling: false,
         SupportsKerberosAuthentication: false,
         OutpostCapable: false,
-        SupportedActivityStreamModes: engine.activityLog.problem(version.name) === undefined ? ['async'] : [],
+        SupportedActivityStreamModes: engine.logs.activity.problem(version.name) === undefined ? ['async'] : [],
         SupportsGlobalDatabases: false,
         SupportsClusters: true,
         SupportedNetworkTypes: ['IPV4'],

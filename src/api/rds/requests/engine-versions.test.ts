@@ -5,7 +5,7 @@ import { ApiError } from '../../errors/api-error.ts'
 import { parseUpgrade } from './engine-versions.ts'
 
 describe('the version in a request to change a cluster', () => {
-  const [first, last] = POSTGRES.versions().filter(({ major }) => major === '17')
+  const [first, last] = POSTGRES.versions.available().filter(({ major }) => major === '17')
   assert(first !== undefined && last !== undefined)
   const upgrade = (from: string, wanted?: string) => parseUpgrade(POSTGRES, from, wanted)
 

@@ -11,7 +11,7 @@ export interface VersionOfEngine {
 
 /** All versions of all engines. */
 export const availableVersions = (): VersionOfEngine[] =>
-  ENGINES.flatMap((engine) => engine.versions().map((version) => ({ engine, version })))
+  ENGINES.flatMap((engine) => engine.versions.available().map((version) => ({ engine, version })))
 
 /** One version for each major version of each engine. */
 export const majorVersions = (): VersionOfEngine[] =>
@@ -22,7 +22,8 @@ export const majorVersions = (): VersionOfEngine[] =>
 /** Parameter group families. */
 export const families = (): string[] => majorVersions().map(({ version }) => version.family)
 
-export const isDefault = ({ engine, version }: VersionOfEngine): boolean => engine.selectVersion().name === version.name
+export const isDefault = ({ engine, version }: VersionOfEngine): boolean =>
+  engine.versions.select().name === version.name
 
 /** @param name only AWS's name is accepted, not the short one of commands */
 export function parseEngine(name: string | undefined): EngineKind {
@@ -34,13 +35,13 @@ export function parseEngine(name: string | undefined): EngineKind {
 
 /** @param wanted a release or a major version, `17.10` or `17`; the default version when it is not given */
 export function parseVersion(engine: EngineKind, wanted: string | undefined): EngineVersion {
-  const versions = engine.versions()
+  const versions = engine.versions.available()
   const isKnown = versions.some(({ name, major }) => wanted === name || wanted === major)
   if (wanted !== undefined && !isKnown) {
     const available = versions.map(({ name }) => name).join(', ')
     throw invalidCombination(`Cannot find version ${wanted} for ${engine.name}. Available here: ${available}`)
   }
-  return engine.selectVersion(wanted)
+  return engine.versions.select(wanted)
 }
 
 /**
@@ -51,7 +52,7 @@ export function parseVersion(engine: EngineKind, wanted: string | undefined): En
 export function parseUpgrade(engine: EngineKind, current: string, wanted: string | undefined): string | undefined {
   if (wanted === undefined || wanted === current) return wanted
   const { major, name } = parseVersion(engine, wanted)
-  const targets = engine.upgradeTargets(current)
+  const targets = engine.versions.upgradeTargets(current)
   const names = targets.map((each) => each.name)
   if (names.includes(name)) return name
   if (wanted === major && current.startsWith(`${major}.`)) return current

@@ -11,7 +11,7 @@ export function iamAuthenticationFrom(
 ): Partial<Pick<ClusterSettings, 'iamAuthentication'>> {
   if (wanted === undefined) return {}
   const capable = engineNamed(engine)
-    .versions()
+    .versions.available()
     .filter(({ acceptsIamTokens }) => acceptsIamTokens)
     .map(({ name }) => name)
   if (wanted && !capable.includes(engineVersion)) {

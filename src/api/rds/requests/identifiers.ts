@@ -31,7 +31,7 @@ export function parseGroupName(member: string, given: string): string {
 export function parseMasterUser(engine: EngineKind, given: string | undefined): string {
   if (given === undefined || given === '')
     throw invalidValue('The parameter MasterUsername must be provided and must not be blank.')
-  const problem = engine.masterNameProblem(given)
+  const problem = engine.logins.masterNameProblem(given)
   if (problem !== undefined) throw invalidValue(`MasterUsername ${given} cannot be used as ${problem}`)
   return given
 }
@@ -44,8 +44,8 @@ export function parseMasterPassword(engine: EngineKind, given: string | undefine
   const invalid = 'The parameter MasterUserPassword is not a valid password'
   if (given.length < PASSWORD_CHARS_MIN)
     throw invalidValue(`${invalid} because it is shorter than ${PASSWORD_CHARS_MIN} characters.`)
-  if (given.length > engine.passwordCharsMax)
-    throw invalidValue(`${invalid} because it is longer than ${engine.passwordCharsMax} characters.`)
+  if (given.length > engine.logins.passwordCharsMax)
+    throw invalidValue(`${invalid} because it is longer than ${engine.logins.passwordCharsMax} characters.`)
   if (!/^[!-~]+$/.test(given) || /[/@"]/.test(given))
     throw invalidValue(`${invalid}. Only printable ASCII characters besides '/', '@', '"', ' ' may be used.`)
   return given
@@ -53,9 +53,9 @@ export function parseMasterPassword(engine: EngineKind, given: string | undefine
 
 export function parseDatabaseName(engine: EngineKind, given: string | undefined): string | null {
   if (given === undefined || given === '') return null
-  if (!/^[A-Za-z_][A-Za-z0-9_]*$/.test(given) || given.length > engine.databaseNameCharsMax)
+  if (!/^[A-Za-z_][A-Za-z0-9_]*$/.test(given) || given.length > engine.databases.nameCharsMax)
     throw invalidValue('DatabaseName must begin with a letter and contain only alphanumeric characters.')
-  if (engine.reservedDatabaseNames.includes(given.toLowerCase()))
+  if (engine.databases.reservedNames.includes(given.toLowerCase()))
     throw invalidValue(`DatabaseName ${given} cannot be used as it is a reserved word used by the engine`)
   return given
 }

@@ -57,7 +57,7 @@ describe('an upgrade to another major version', () => {
     )
 
   it('gets the latest release and its default parameter groups', () => {
-    const latest = POSTGRES.upgradeTargets('17.12').at(-1)?.name
+    const latest = POSTGRES.versions.upgradeTargets('17.12').at(-1)?.name
     const expected = { engineVersion: latest, upgradeGroups: { cluster: DEFAULT_18, instance: DEFAULT_18 } }
     assert.deepEqual(upgrade('plain', TO_18), expected)
   })

@@ -17,7 +17,7 @@ export const generalLog = (folder: string): string => join(folder, GENERAL)
 export const discardedLog = (runFolder: string): string => join(runFolder, 'general.log')
 export const auditLog = (folder: string): string => join(folder, AUDIT)
 
-/** `EngineKind.logCategory` */
+/** `EngineKind.logs.category` */
 export function logCategory(name: string): string {
   if (name.startsWith(SLOW_QUERY)) return 'slowquery'
   if (name.startsWith(AUDIT)) return 'audit'

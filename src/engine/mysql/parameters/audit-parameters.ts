@@ -45,7 +45,7 @@ type Parameters = Readonly<Record<string, string>>
 
 const isOn = (value = ''): boolean => /^(?:ON|1|YES|TRUE)$/i.test(value)
 
-/** `EngineKind.settingsFromAuroraParameters` */
+/** `EngineKind.parameters.settingsFromAurora` */
 export const auditSettings = (values: ReadonlyMap<string, string>): Parameters =>
   Object.fromEntries([...values].filter(([name]) => name.startsWith(PREFIX) || isProxyParameter(name)))
 

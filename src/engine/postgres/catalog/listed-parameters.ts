@@ -6,7 +6,7 @@ import { expectedPreloadLibraries } from '../parameters/preload-libraries.ts'
 import type { Major } from '../versions/versions.ts'
 import { parameterDefinitions } from './parameter-definitions.ts'
 
-/** `EngineKind.listedParameters` */
+/** `EngineKind.parameters.listed` */
 export async function listedParameters(major: Major): Promise<ParameterDefinitions | undefined> {
   const listed = await readParameterList<EngineParameter>(`postgres-${major}`)
   return listed && parameterDefinitions(major, withExtensionParameters(listed, major), expectedPreloadLibraries(major))
