@@ -15,6 +15,7 @@ import { MessageType } from '../src/protocol/message.ts'
 import type { NodeOptions } from '../src/storage/context/node-options.ts'
 import { DEFAULT_NODE_OPTIONS } from '../src/storage/context/node-options.ts'
 import { StorageNode } from '../src/storage/node/storage-node.ts'
+import { KeyBoard } from '../src/storage/zone/key-board.ts'
 import { writeCopyCount } from '../src/volume/fleet/copy-count.ts'
 import { registerNode } from '../src/volume/fleet/fleet-nodes.ts'
 import { Membership } from '../src/volume/fleet/membership.ts'
@@ -112,6 +113,7 @@ export class LocalNode implements Endpoint {
       now: () => this.#fleet.nowMs,
       wallClock: () => this.#fleet.wallClockMs,
       random: () => this.#fleet.random(),
+      volumeKeys: this.#fleet.keys,
       reply: (connection: number, parts: readonly Uint8Array[]) => this.#fleet.reply(this, connection, parts),
       sendTo: (address: string, parts: readonly Uint8Array[]) => void this.#fleet.send(name, address, parts),
     }
@@ -234,17 +236,25 @@ export interface LocalFleetOptions {
   readonly node?: Partial<NodeOptions>
   /** The initial wall clock time, in milliseconds since 1970. */
   readonly wallClockMs?: number
+  /**
+   * For programs that also use real timers. An idle fleet sleeps instead of advancing its clock at once, and its wall clock is the
+   * machine's. Its own clock is never faster than real time, so a slow machine causes no time-outs.
+   */
+  readonly isPaced?: boolean
 }
 
 export class LocalFleet implements Disposable {
   readonly registry = new MemoryRegistry()
   readonly nodes = new Map<string, LocalNode>()
+  /** The data keys of encrypted volumes. */
+  readonly keys = new KeyBoard()
   drop: Drop | undefined
   /** The difference between the wall clock and the elapsed time. */
   wallClockOffsetMs: number
   /** The number of delivered messages by type. */
   readonly delivered: Record<number, number> = {}
   readonly #nodeOptions: NodeOptions
+  readonly #isPaced: boolean
   readonly #endpoints = new Map<string, Endpoint>()
   readonly #clients = new Set<LocalClient>()
   /** The numbers of connections between two endpoints, in each direction. */
@@ -252,6 +262,8 @@ export class LocalFleet implements Disposable {
   readonly #ends: (readonly [from: string, to: string])[] = []
   #queue: Sent[] = []
   #timers: { readonly atMs: number; readonly resolve: () => void }[] = []
+  /** Set while a paced fleet is idle. */
+  #sleep: NodeJS.Timeout | undefined
   #nowMs = 0
   #tickAtMs = TICK_MS
   #clientNames = 0
@@ -261,6 +273,7 @@ export class LocalFleet implements Disposable {
   private constructor(options: LocalFleetOptions) {
     this.wallClockOffsetMs = options.wallClockMs ?? 1_700_000_000_000
     this.#nodeOptions = { ...SMALL_NODE, ...options.node }
+    this.#isPaced = options.isPaced ?? false
   }
 
   static async start(options: LocalFleetOptions = {}): Promise<LocalFleet> {
@@ -278,7 +291,7 @@ export class LocalFleet implements Disposable {
   }
 
   get wallClockMs(): number {
-    return this.#nowMs + this.wallClockOffsetMs
+    return this.#isPaced ? Date.now() : this.#nowMs + this.wallClockOffsetMs
   }
 
   /** A deterministic random number. */
@@ -388,6 +401,7 @@ export class LocalFleet implements Disposable {
   send(from: string, to: string, parts: readonly Uint8Array[]): boolean {
     if (this.nodes.get(to)?.isUp !== true) return false
     this.#queue.push({ to, from, connection: this.#connection(from, to), message: joined(parts) })
+    this.#wake()
     return true
   }
 
@@ -416,7 +430,7 @@ export class LocalFleet implements Disposable {
 
   #turn(): void {
     if (this.#state === 'closed') return
-    setImmediate(() => this.#turn())
+    if (!this.#isPaced) setImmediate(() => this.#turn())
     const queue = this.#queue
     this.#queue = []
     for (const sent of queue) this.#deliver(sent)
@@ -425,11 +439,24 @@ export class LocalFleet implements Disposable {
     let more = queue.length > 0 || isTick
     for (const node of this.nodes.values()) if (node.turn(isTick)) more = true
     if (isTick) for (const client of this.#clients) client.tick()
+    if (this.#isPaced) this.#scheduleTurn(more || this.#queue.length > 0)
     this.#nowMs = more ? this.#nowMs + TURN_MS : this.#nextMs()
     const due = this.#timers.filter(({ atMs }) => atMs <= this.#nowMs)
     if (due.length === 0) return
     this.#timers = this.#timers.filter(({ atMs }) => atMs > this.#nowMs)
     for (const { resolve } of due) resolve()
+  }
+
+  #scheduleTurn(isBusy: boolean): void {
+    if (isBusy) setImmediate(() => this.#turn())
+    else this.#sleep = setTimeout(() => this.#wake(), TICK_MS)
+  }
+
+  #wake(): void {
+    if (this.#sleep === undefined) return
+    clearTimeout(this.#sleep)
+    this.#sleep = undefined
+    setImmediate(() => this.#turn())
   }
 
   #nextMs(): number {

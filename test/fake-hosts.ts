@@ -1,0 +1,234 @@
+/**
+ * Host agents without processes. Their instances are available as soon as they are started, report every second, and obey
+ * commands. `fake-region.ts` runs the real control plane on them.
+ */
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { FileSystem } from '../src/filesystem/file-system.ts'
+import { ROOT_INO } from '../src/filesystem/interface/file-operations.ts'
+import type {
+  Answers,
+  HostAgent,
+  HostEvent,
+  HostOperation,
+  InstanceOrder,
+  Takes,
+} from '../src/host/interface/host-agent.ts'
+import { type SeenInstance, updateSeen } from '../src/host/interface/seen-instance.ts'
+import { localClock } from '../src/instance/files/history-files.ts'
+import type { InstanceCommand } from '../src/instance/messages/instance-command.ts'
+import type { InstanceReport } from '../src/instance/messages/instance-report.ts'
+import { DATA_FOLDER } from '../src/instance/resources/instance-folder.ts'
+import { parseVolumeName } from '../src/protocol/lsn.ts'
+import type { Volumes } from '../src/volume/volumes.ts'
+import type { VolumeWriter } from '../src/volume/writing/writer.ts'
+import { reportOf } from './cluster-records.ts'
+
+const REPORT_EVERY_MS = 1000
+const ADDRESSES = 2000
+/** The files by which PostgreSQL's and MySQL's rules recognise a database. */
+const DATABASE_FILES = ['PG_VERSION', 'mysql.ibd']
+const OWNER = { uid: 0, gid: 0 }
+
+export const READER_LAG_MS = 7
+export const CONNECTIONS = 3
+
+/** One run of an instance. */
+export interface FakeInstance {
+  readonly order: InstanceOrder
+  /** What its engine is configured with. */
+  parameters: InstanceOrder['parameters']
+  certificate: string
+  /** The passwords that its engine accepts from the master user. */
+  passwords: readonly string[]
+  report: InstanceReport
+  writer?: VolumeWriter
+}
+
+export interface FakeHostOptions {
+  /** From 0 to 255: each host has addresses of its own. */
+  readonly number: number
+  /** Where writers create a database without content, so that it can be cloned and backed up; undefined: nowhere. */
+  readonly volumes?: Volumes | undefined
+}
+
+async function createDatabase(writer: VolumeWriter): Promise<void> {
+  await FileSystem.format(writer, { now: localClock })
+  const files = await FileSystem.attach(writer, { now: localClock })
+  const folder = await files.mkdir(ROOT_INO, DATA_FOLDER, 0o700, OWNER)
+  for (const name of DATABASE_FILES) await files.create(folder.ino, name, 0o600, OWNER)
+  await writer.sync()
+}
+
+type Operations = { readonly [O in HostOperation]?: (argument: Takes<O>) => Promise<Answers<O>> }
+
+export class FakeHost implements HostAgent {
+  /** Running instances by name. */
+  readonly instances = new Map<string, FakeInstance>()
+  /** The log files of engines by `INSTANCE/FILE`. */
+  readonly logs = new Map<string, Buffer>()
+  readonly #options: FakeHostOptions
+  readonly #seen = new Map<string, SeenInstance>()
+  readonly #listeners = new Set<(event: HostEvent) => void>()
+  readonly #timer = setInterval(() => this.#reportAll(), REPORT_EVERY_MS).unref()
+  #isLost = false
+  #held: Promise<void> | undefined
+
+  constructor(options: FakeHostOptions) {
+    this.#options = options
+  }
+
+  // -------------------------------------------------------------- for tests
+
+  /** The machine fails: its instances end, it reports nothing, and all requests fail. */
+  lose(): void {
+    this.#isLost = true
+    for (const name of this.instances.keys()) this.#end(name, 'its host was restarted')
+  }
+
+  /** A lost machine is back, without running instances. */
+  recover(): void {
+    this.#isLost = false
+    for (const listener of this.#listeners) listener(this.#state())
+  }
+
+  /** All processes of an instance end, which the host reports. */
+  crash(name: string): void {
+    this.#end(name, 'it ended')
+  }
+
+  /** Requests wait until the result is disposed, so that a test can look at a change in progress. Reports continue. */
+  hold(): Disposable {
+    const { promise, resolve } = Promise.withResolvers<void>()
+    this.#held = promise
+    return { [Symbol.dispose]: resolve }
+  }
+
+  close(): void {
+    clearInterval(this.#timer)
+    this.lose()
+  }
+
+  // -------------------------------------------------------------- the agent
+
+  subscribe(listener: (event: HostEvent) => void): () => void {
+    this.#listeners.add(listener)
+    listener(this.#state())
+    return () => this.#listeners.delete(listener)
+  }
+
+  /** Operations on zones and the gateway do nothing. */
+  async request<O extends HostOperation>(operation: O, argument: Takes<O>): Promise<Answers<O>> {
+    await nextTurn()
+    await this.#held
+    if (this.#isLost) throw new Error(`host ${this.#options.number} does not answer`)
+    return ((await this.#operations[operation]?.(argument)) ?? null) as Answers<O>
+  }
+
+  readonly #operations: Operations = {
+    startInstance: async (order) => {
+      await this.#start(order)
+      return null
+    },
+    endInstance: async ({ name }) => {
+      this.#end(name, 'stopped')
+      return null
+    },
+    removeInstance: async ({ name }) => {
+      this.#end(name, 'stopped')
+      this.#seen.delete(name)
+      this.#emit({ event: 'instance-removed', name })
+      return null
+    },
+    commandInstance: async ({ name, command }) => {
+      const instance = this.instances.get(name)
+      if (instance !== undefined) this.#obey(instance, command)
+      return null
+    },
+    listLogFiles: async ({ name }) =>
+      [...this.logs]
+        .filter(([path]) => path.startsWith(`${name}/`))
+        .map(([id, { length }]) => ({ id, name: id.slice(name.length + 1), bytes: length, writtenMs: Date.now() })),
+    readLogFile: async ({ name, file, offset, length }) =>
+      this.logs.get(`${name}/${file}`)?.toString('base64', offset, offset + length) ?? null,
+    allocateEnginePort: async ({ port }) => port,
+  }
+
+  // -------------------------------------------------------------- instances
+
+  async #start(order: InstanceOrder): Promise<void> {
+    const { name, run, role, primary, parameters, certificate, master, upgradesFrom } = order
+    if (this.instances.has(name)) throw new Error(`${name} is started twice`)
+    const isReader = role === 'reader'
+    const writer = isReader ? undefined : await this.#openVolume(order)
+    const report = reportOf(name, {
+      ...{ run, role, primary, state: upgradesFrom === undefined ? 'available' : 'upgraded' },
+      ...{ replication: 'certificate', refusedParameters: [], bytesUsed: 0, connections: CONNECTIONS },
+      ...(isReader && { streaming: true, lagMs: READER_LAG_MS }),
+    })
+    const instance = { order, parameters, certificate, passwords: [master.password], report, ...(writer && { writer }) }
+    this.instances.set(name, instance)
+    this.#report(instance)
+  }
+
+  async #openVolume(order: InstanceOrder): Promise<VolumeWriter | undefined> {
+    const { volumes } = this.#options
+    const volume = parseVolumeName(order.volume)
+    // A volume that is restored from the backup store stays incomplete.
+    if (volumes === undefined || volume === undefined || (await volumes.restoreState(volume)) !== undefined)
+      return undefined
+    const writer = await volumes.open(volume)
+    await createDatabase(writer).catch((error) => {
+      if (error.code !== 'EEXIST') throw error
+    })
+    return writer
+  }
+
+  #obey(instance: FakeInstance, command: InstanceCommand): void {
+    if (command.do === 'follow') instance.report = { ...instance.report, primary: command.primary }
+    else if (command.do === 'configure') {
+      instance.certificate = command.certificate
+      instance.parameters = command.parameters ?? instance.parameters
+    } else if (command.do === 'login') {
+      const { password, previous, id = null } = command
+      instance.passwords = previous === undefined ? [password] : [password, previous]
+      instance.report = { ...instance.report, login: id }
+    } else return
+    this.#report(instance)
+  }
+
+  #end(name: string, reason: string): void {
+    const instance = this.instances.get(name)
+    if (instance === undefined) return
+    this.instances.delete(name)
+    instance.writer?.close()
+    this.#see({ name, run: instance.order.run, phase: 'gone', report: instance.report, reason })
+  }
+
+  // -------------------------------------------------------------- events
+
+  #state(): HostEvent {
+    const addresses = Array.from(
+      { length: ADDRESSES },
+      (_, i) => `127.${this.#options.number}.${1 + Math.floor(i / 250)}.${1 + (i % 250)}`,
+    )
+    return { event: 'state', instances: [...this.#seen.values()], zones: [], addresses }
+  }
+
+  #reportAll(): void {
+    for (const instance of this.instances.values()) this.#report(instance)
+  }
+
+  #report({ order: { name, run }, report }: FakeInstance): void {
+    this.#see({ name, run, phase: 'running', report, reason: null })
+  }
+
+  #see(now: Parameters<typeof updateSeen>[1]): void {
+    const instance = updateSeen(this.#seen.get(now.name), now, performance.now())
+    this.#seen.set(now.name, instance)
+    this.#emit({ event: 'instance', instance })
+  }
+
+  #emit(event: HostEvent): void {
+    if (!this.#isLost) for (const listener of this.#listeners) listener(event)
+  }
+}
