@@ -84,14 +84,14 @@ const importedBesides = (file: SourceFile, allowed: readonly string[]): string[]
     .filter((specifier) => !specifier.startsWith('.') && !allowed.includes(specifier))
     .map((specifier) => `${file.path} imports ${specifier}`)
 
-/** `protocol` calls a compression library through FFI, which is as pure as `node:zlib`. */
-const FFI = '../system/ffi.ts'
+/** Pure files of `system`: the base class of errors, and FFI, through which `protocol` calls a compression library. */
+const PURE_SYSTEM_FILES = ['../system/coded-error.ts', '../system/ffi.ts']
 
 /** `src/protocol` is pure and synchronous: the same input always gives the same output. */
 export const pureProblems = (file: SourceFile): string[] => [
   ...importedBesides(file, ['node:zlib', 'node:crypto']),
   ...file.imports
-    .filter((specifier) => specifier.startsWith('../system/') && specifier !== FFI)
+    .filter((specifier) => specifier.startsWith('../system/') && !PURE_SYSTEM_FILES.includes(specifier))
     .map((specifier) => `${file.path} imports ${specifier}`),
   ...used(file, [CLOCK, RANDOMNESS, TIMERS, PROMISES]),
 ]

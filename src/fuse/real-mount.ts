@@ -1,4 +1,5 @@
 /** Mounts and unmounts without libfuse: mount(2) with a descriptor of /dev/fuse. */
+
 import { execFile } from 'node:child_process'
 import { closeSync, constants, openSync, readFileSync, realpathSync } from 'node:fs'
 import { statfs } from 'node:fs/promises'
@@ -6,6 +7,7 @@ import { constants as system } from 'node:os'
 import { basename, dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
+import { CodedError } from '../system/coded-error.ts'
 import { cString, errno, errorName, libc, NativeBytes } from '../system/libc.ts'
 import { negotiate, RECEIVE_BYTES } from './init.ts'
 import { LINUX_MIN } from './kernel-abi.ts'
@@ -42,13 +44,8 @@ export type MountErrorCode =
   | 'Failed'
 
 /** The message is one line for users: the cause and what to do. */
-export class MountError extends Error {
-  readonly code: MountErrorCode
-  constructor(code: MountErrorCode, message: string, options?: ErrorOptions) {
-    super(message, options)
-    this.name = 'MountError'
-    this.code = code
-  }
+export class MountError extends CodedError<MountErrorCode> {
+  override readonly name = 'MountError'
 }
 
 const codeOf = (error: unknown): string | undefined =>

@@ -4,6 +4,8 @@
  * Three families: `caller` (the request is wrong), `operation` (it cannot be done now), `invariant` (a rule that must
  * always hold is broken: the process or the segment stops).
  */
+import { CodedError } from '../system/coded-error.ts'
+
 export type ErrorFamily = 'caller' | 'operation' | 'invariant'
 
 interface CodeTraits {
@@ -56,13 +58,8 @@ const CODES = {
 
 export type ErrorCode = keyof typeof CODES
 
-export class VolumeError extends Error {
-  readonly code: ErrorCode
-  constructor(code: ErrorCode, message: string, options?: ErrorOptions) {
-    super(message, options)
-    this.name = 'VolumeError'
-    this.code = code
-  }
+export class VolumeError extends CodedError<ErrorCode> {
+  override readonly name = 'VolumeError'
   get family(): ErrorFamily {
     return CODES[this.code].family
   }

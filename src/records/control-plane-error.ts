@@ -1,3 +1,5 @@
+import { CodedError } from '../system/coded-error.ts'
+
 /** Why a command was refused. The API maps each code to an AWS fault. */
 export type ControlPlaneErrorCode =
   | 'ClusterNotFound'
@@ -35,12 +37,7 @@ export type ControlPlaneErrorCode =
   /** The account must not do this. */
   | 'AccessDenied'
 
-export class ControlPlaneError extends Error {
-  readonly code: ControlPlaneErrorCode
-  /** @param message one sentence, returned unchanged to the caller of the API */
-  constructor(code: ControlPlaneErrorCode, message: string, options?: ErrorOptions) {
-    super(message, options)
-    this.name = 'ControlPlaneError'
-    this.code = code
-  }
+/** The message is one sentence, returned unchanged to the caller of the API. */
+export class ControlPlaneError extends CodedError<ControlPlaneErrorCode> {
+  override readonly name = 'ControlPlaneError'
 }

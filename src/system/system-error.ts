@@ -1,35 +1,18 @@
-/**
- * Failures of the operating system, of connections and of files that other processes write. They are independent of
- * volumes: those have `VolumeError`, and database engines have `EngineError`.
- */
-interface CodeTraits {
-  /** The same request may succeed later. */
-  readonly retryable: boolean
-}
+import { CodedError } from './coded-error.ts'
 
-const CODES = {
+export type SystemErrorCode =
   /** A text that must be an IP address and a port. */
-  InvalidAddress: { retryable: false },
+  | 'InvalidAddress'
   /** JSON that cannot be parsed, or a field that is missing, unknown or of the wrong type. */
-  InvalidField: { retryable: false },
+  | 'InvalidField'
   /** Another process holds the lock. */
-  AlreadyExists: { retryable: true },
+  | 'AlreadyExists'
   /** The process at the other end, or the owner of a folder, is another user. */
-  Forbidden: { retryable: false },
+  | 'Forbidden'
   /** A system call failed, or no process listens on a socket. */
-  Unreachable: { retryable: true },
-} as const satisfies Record<string, CodeTraits>
+  | 'Unreachable'
 
-export type SystemErrorCode = keyof typeof CODES
-
-export class SystemError extends Error {
-  readonly code: SystemErrorCode
-  constructor(code: SystemErrorCode, message: string, options?: ErrorOptions) {
-    super(message, options)
-    this.name = 'SystemError'
-    this.code = code
-  }
-  get retryable(): boolean {
-    return CODES[this.code].retryable
-  }
+/** A failure of the operating system, of a connection, or of a file that another process writes. */
+export class SystemError extends CodedError<SystemErrorCode> {
+  override readonly name = 'SystemError'
 }

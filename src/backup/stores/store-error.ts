@@ -1,4 +1,6 @@
 /** Failures of a backup store. Their messages are for users, and name the store. */
+import { CodedError } from '../../system/coded-error.ts'
+
 const CODES = {
   /** The store has answered that there is no object with this key. */
   NotFound: { retryable: false },
@@ -20,13 +22,8 @@ const CODES = {
 
 export type StoreErrorCode = keyof typeof CODES
 
-export class StoreError extends Error {
-  readonly code: StoreErrorCode
-  constructor(code: StoreErrorCode, message: string, options?: ErrorOptions) {
-    super(message, options)
-    this.name = 'StoreError'
-    this.code = code
-  }
+export class StoreError extends CodedError<StoreErrorCode> {
+  override readonly name = 'StoreError'
   /** The same request may succeed later, perhaps after a user has done something. */
   get retryable(): boolean {
     return CODES[this.code].retryable

@@ -1,56 +1,33 @@
-/**
- * Errors of database engines, with a closed set of codes in two families, as in `protocol/errors.ts`: `caller` (the request was
- * wrong) and `operation` (it could not be carried out).
- */
-export type EngineErrorFamily = 'caller' | 'operation'
+import { CodedError } from '../../system/coded-error.ts'
 
-interface CodeTraits {
-  readonly family: EngineErrorFamily
-  /** The same request may succeed later. */
-  readonly retryable: boolean
-}
-
-const CODES = {
+export type EngineErrorCode =
   /** There is no such engine. */
-  UnknownEngine: { family: 'caller', retryable: false },
+  | 'UnknownEngine'
   /** There is no such engine version, or not for this machine. */
-  UnknownVersion: { family: 'caller', retryable: false },
+  | 'UnknownVersion'
   /** A parameter, name or path that the engine does not accept, or that would break guarantees of the storage. */
-  BadParameter: { family: 'caller', retryable: false },
+  | 'BadParameter'
   /** The folder contains no data of this engine, or incomplete data. */
-  NotADataDirectory: { family: 'caller', retryable: false },
+  | 'NotADataDirectory'
   /** The data is of another major version than the binaries. */
-  WrongVersion: { family: 'caller', retryable: false },
+  | 'WrongVersion'
   /** The folder for a new database is not empty. */
-  AlreadyExists: { family: 'caller', retryable: false },
+  | 'AlreadyExists'
   /** The operation is not possible in the engine's current state. */
-  WrongState: { family: 'caller', retryable: false },
+  | 'WrongState'
   /** Another process uses this data directory. */
-  InUse: { family: 'operation', retryable: true },
+  | 'InUse'
   /** The engine's programs could not be installed. */
-  NotInstalled: { family: 'operation', retryable: true },
+  | 'NotInstalled'
   /** The machine lacks something the engine needs. */
-  MachineNotReady: { family: 'operation', retryable: false },
+  | 'MachineNotReady'
   /** The engine ended before it accepted connections. */
-  StartFailed: { family: 'operation', retryable: true },
+  | 'StartFailed'
   /** The engine refused a request, or ended before it answered. */
-  OperationFailed: { family: 'operation', retryable: true },
-  TimedOut: { family: 'operation', retryable: true },
-} as const satisfies Record<string, CodeTraits>
+  | 'OperationFailed'
+  | 'TimedOut'
 
-export type EngineErrorCode = keyof typeof CODES
-
-export class EngineError extends Error {
-  readonly code: EngineErrorCode
-  constructor(code: EngineErrorCode, message: string, options?: ErrorOptions) {
-    super(message, options)
-    this.name = 'EngineError'
-    this.code = code
-  }
-  get family(): EngineErrorFamily {
-    return CODES[this.code].family
-  }
-  get retryable(): boolean {
-    return CODES[this.code].retryable
-  }
+/** A failure of a database engine, or a request that it cannot accept. */
+export class EngineError extends CodedError<EngineErrorCode> {
+  override readonly name = 'EngineError'
 }

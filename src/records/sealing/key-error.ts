@@ -1,3 +1,5 @@
+import { CodedError } from '../../system/coded-error.ts'
+
 /** Why a request for a key was refused: the names of KMS's errors. */
 export type KeyErrorCode =
   | 'AccessDeniedException'
@@ -21,11 +23,6 @@ export type KeyErrorCode =
   | 'UnsupportedOperationException'
   | 'ValidationException'
 
-export class KeyError extends Error {
-  readonly code: KeyErrorCode
-  constructor(code: KeyErrorCode, message: string, options?: ErrorOptions) {
-    super(message, options)
-    this.name = 'KeyError'
-    this.code = code
-  }
+export class KeyError extends CodedError<KeyErrorCode> {
+  override readonly name = 'KeyError'
 }

@@ -1,3 +1,5 @@
+import { CodedError } from '../../system/coded-error.ts'
+
 /** Why a request for a secret was refused: the names of Secrets Manager's errors. */
 export type SecretErrorCode =
   | 'DecryptionFailure'
@@ -10,11 +12,6 @@ export type SecretErrorCode =
   | 'ResourceExistsException'
   | 'ResourceNotFoundException'
 
-export class SecretError extends Error {
-  readonly code: SecretErrorCode
-  constructor(code: SecretErrorCode, message: string, options?: ErrorOptions) {
-    super(message, options)
-    this.name = 'SecretError'
-    this.code = code
-  }
+export class SecretError extends CodedError<SecretErrorCode> {
+  override readonly name = 'SecretError'
 }
