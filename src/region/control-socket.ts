@@ -4,7 +4,7 @@
  */
 
 import { rmSync } from 'node:fs'
-import { createServer, type Server, type Socket } from 'node:net'
+import type { Server, Socket } from 'node:net'
 import { createInterface } from 'node:readline'
 import type { Home } from '../host/home/home.ts'
 import type { ExportPermit } from '../jobs/exports/export-folders.ts'
@@ -12,7 +12,8 @@ import type { ForeignPlace } from '../jobs/snapshots/snapshot-records.ts'
 import type { CopyCount } from '../protocol/group.ts'
 import type { MemberAccount } from '../records/accounts/member-accounts.ts'
 import type { KeyType } from '../system/certificates.ts'
-import { connectLocally, isOurs, listenLocally, onLines } from '../system/local-stream.ts'
+import { sendLine, serveLines } from '../system/json-line-server.ts'
+import { connectLocally } from '../system/local-stream.ts'
 import { messageOf, UserError } from '../system/user-error.ts'
 import type { PastServer } from './past-servers.ts'
 import type { RegionState } from './region.ts'
@@ -91,14 +92,9 @@ const COMMAND_CHARS_MAX = 10_000
 const COMMAND_MS_MAX = 10_000
 /** Includes connections that have not sent a command yet. */
 const CLIENTS_MAX = 512
-/** A client that reads nothing any more is disconnected. */
-const UNREAD_BYTES_MAX = 16 << 20
 
 async function runCommand(socket: Socket, handlers: Handlers, line: string, state: RegionState): Promise<void> {
-  const answer = (message: object): void => {
-    if (socket.writableLength > UNREAD_BYTES_MAX) socket.destroy()
-    else if (socket.writable) socket.write(`${JSON.stringify(message)}\n`)
-  }
+  const answer = (message: object): void => sendLine(socket, message)
   const client = new AbortController()
   socket.once('close', () => client.abort())
   try {
@@ -118,20 +114,19 @@ async function runCommand(socket: Socket, handlers: Handlers, line: string, stat
   socket.end()
 }
 
-function serve(socket: Socket, handlers: Handlers, state: () => RegionState): void {
-  socket.on('error', () => socket.destroy())
-  if (!isOurs(socket)) return
+/** @returns the function that receives the client's lines, of which only the first is a command */
+function accept(socket: Socket, handlers: Handlers, state: () => RegionState): (line: string) => void {
   const late = setTimeout(() => socket.destroy(), COMMAND_MS_MAX)
   socket.once('close', () => clearTimeout(late))
   let hasCommand = false
-  onLines(socket, COMMAND_CHARS_MAX, (line) => {
+  return (line) => {
     if (hasCommand) return
     hasCommand = true
     clearTimeout(late)
     // The client reports that the region has ended.
     if (state() === 'stopped') socket.end()
     else void runCommand(socket, handlers, line, state())
-  })
+  }
 }
 
 /** The caller holds the lock of the home: an existing socket belongs to a region that has ended, or is about to end. */
@@ -141,9 +136,10 @@ export async function serveCommands(
   state: () => RegionState = () => 'running',
 ): Promise<Server> {
   rmSync(home.socket, { force: true })
-  const server = createServer((socket) => serve(socket, handlers, state))
+  const limits = { lineCharsMax: COMMAND_CHARS_MAX }
+  const { server } = await serveLines(home.socket, limits, (socket) => accept(socket, handlers, state))
+  // New clients are refused: disconnecting the oldest would abort its command.
   server.maxConnections = CLIENTS_MAX
-  await listenLocally(server, home.socket)
   return server
 }
 

@@ -2,9 +2,8 @@
  * The control socket of a process that outlives its parent: lines of JSON in both directions. Each client receives a greeting
  * and then all broadcasts. There may be several clients, such as the old and the new region process.
  */
-import { createServer, type Socket } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
-import { isOurs, listenLocally, onLines } from './local-stream.ts'
+import { sendLine, serveLines } from './json-line-server.ts'
 
 export interface ControlServer {
   /** Sends a message to all clients. */
@@ -14,9 +13,6 @@ export interface ControlServer {
 }
 
 const CLOSE_MS_MAX = 1000
-
-/** A client that does not read its messages is disconnected. */
-const UNREAD_BYTES_MAX = 4 << 20
 
 /** More than the settings of a thousand endpoints. */
 const LINE_CHARS_MAX = 4 << 20
@@ -34,28 +30,17 @@ export async function serveControl(
   onMessage: (message: unknown) => void,
   greet: () => object,
 ): Promise<ControlServer> {
-  const clients = new Set<Socket>()
-  const send = (client: Socket, message: object): void => {
-    if (client.writableLength > UNREAD_BYTES_MAX) client.destroy()
-    else if (client.writable) client.write(`${JSON.stringify(message)}\n`)
-  }
-  const server = createServer((client) => {
-    client.on('error', () => client.destroy())
-    if (!isOurs(client)) return
-    const [oldest] = clients
-    if (clients.size >= CLIENTS_MAX) oldest?.destroy()
-    clients.add(client)
-    client.once('close', () => clients.delete(client))
-    onLines(client, LINE_CHARS_MAX, (line) => {
+  const limits = { lineCharsMax: LINE_CHARS_MAX, clientsMax: CLIENTS_MAX }
+  const { server, clients } = await serveLines(path, limits, (client) => {
+    sendLine(client, greet())
+    return (line) => {
       const message = parseLine(line)
       if (message !== undefined) onMessage(message)
-    })
-    send(client, greet())
+    }
   })
-  await listenLocally(server, path)
   return {
     broadcast: (message) => {
-      for (const client of clients) send(client, message)
+      for (const client of clients) sendLine(client, message)
     },
     close: async () => {
       const closed = new Promise((resolve) => server.close(resolve))

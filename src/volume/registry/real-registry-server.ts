@@ -2,9 +2,9 @@
  * Serves the registry on a Unix socket to other processes of the region's user: lines of JSON, each a request or its answer.
  * Several processes can serve the same SQLite file, as each change is a transaction of its own.
  */
-import { createServer, type Socket } from 'node:net'
+import type { Socket } from 'node:net'
 import { VolumeError } from '../../protocol/errors.ts'
-import { isOurs, listenLocally, onLines } from '../../system/local-stream.ts'
+import { sendLine, serveLines } from '../../system/json-line-server.ts'
 import type { Cell, Registry } from './registry.ts'
 
 export type RegistryRequest =
@@ -21,8 +21,6 @@ export type RegistryAnswer =
 export const LINE_CHARS_MAX = 4 << 20
 /** A region has up to a few hundred instances, with a connection each. Beyond that, the oldest is closed: clients reconnect. */
 const CLIENTS_MAX = 512
-/** A client that reads nothing any more is disconnected. */
-const UNREAD_BYTES_MAX = 16 << 20
 
 async function carryOut(registry: Registry, request: RegistryRequest): Promise<Cell | null | boolean | string[]> {
   switch (request.do) {
@@ -45,7 +43,7 @@ export interface RegistryServer {
 
 /**
  * @param open called with the first request, or by `RegistryServer.open`
- * @throws VolumeError `Unreachable` when another process listens there
+ * @throws SystemError `Unreachable` when another process listens there
  */
 export async function serveRegistry(path: string, open: () => Promise<Registry>): Promise<RegistryServer> {
   let registry: Promise<Registry> | undefined
@@ -57,7 +55,6 @@ export async function serveRegistry(path: string, open: () => Promise<Registry>)
     })
     return registry
   }
-  const clients = new Set<Socket>()
 
   const answer = async (client: Socket, line: string): Promise<void> => {
     const { id, ...request } = JSON.parse(line) as RegistryRequest & { readonly id: number }
@@ -68,22 +65,13 @@ export async function serveRegistry(path: string, open: () => Promise<Registry>)
       const code = error instanceof VolumeError ? error.code : 'Unreachable'
       message = { id, error: { code, message: error instanceof Error ? error.message : String(error) } }
     }
-    if (client.writableLength > UNREAD_BYTES_MAX) client.destroy()
-    else if (client.writable) client.write(`${JSON.stringify(message)}\n`)
+    sendLine(client, message)
   }
 
-  const server = createServer((client) => {
-    client.on('error', () => client.destroy())
-    if (!isOurs(client)) return
-    const [oldest] = clients
-    if (clients.size >= CLIENTS_MAX) oldest?.destroy()
-    clients.add(client)
-    client.once('close', () => clients.delete(client))
-    onLines(client, LINE_CHARS_MAX, (line) => {
-      answer(client, line).catch(() => client.destroy())
-    })
+  const limits = { lineCharsMax: LINE_CHARS_MAX, clientsMax: CLIENTS_MAX }
+  const { server, clients } = await serveLines(path, limits, (client) => (line) => {
+    answer(client, line).catch(() => client.destroy())
   })
-  await listenLocally(server, path)
   return {
     open: async () => {
       // A request reports the error.
