@@ -11,8 +11,8 @@ import type { LayerIndex } from './layer-file.ts'
 import { BLOCK_END, GROUP_ENDS_IN_ZEROS } from './layer-file.ts'
 import type { LayerRef } from './layer-ref.ts'
 import type { LayerSet } from './layer-set.ts'
-import { visibleTrims } from './merge.ts'
 import { TrimIndex } from './range-trims.ts'
+import { visibleTrims } from './rewrite.ts'
 
 /** What may be collected. It must be durable before it is used, and is never withdrawn. */
 export interface Grant {

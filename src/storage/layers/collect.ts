@@ -2,14 +2,12 @@
 import { Chain } from './chain.ts'
 import type { CollectPlan } from './collect-plan.ts'
 import { BlockFolder, insertTrims } from './fold-block.ts'
-import { BLOCK_END } from './layer-file.ts'
 import type { LayerEdit } from './layer-ref.ts'
-import { LayerScan } from './layer-scan.ts'
 import type { LayerSet } from './layer-set.ts'
-import { LAYER_TARGET_BYTES, LayerWriter, SLICE_BYTES } from './layer-writer.ts'
-import { replaceInputs, visibleTrims } from './merge.ts'
+import { LAYER_TARGET_BYTES, LayerWriter } from './layer-writer.ts'
 import type { RangeTrim } from './range-trims.ts'
 import type { ParentRead } from './read-block.ts'
+import { openScans, replaceInputs, rewriteBlocks, visibleTrims } from './rewrite.ts'
 
 /**
  * Runs a job: writes one image layer for the plan's blocks, or for the first of them if they need several files. For each block it
@@ -32,11 +30,7 @@ export function* collect(layers: LayerSet, plan: CollectPlan, parentRead?: Paren
   const kept = trims.filter((t) => t.lsn + t.toCpl > cutoff)
   if (parentRead !== undefined) kept.push(...withoutCovered(settled, points))
 
-  const scans: LayerScan[] = []
-  for (const ref of inputs) {
-    scans.push(new LayerScan(layers.reader(ref), Math.max(ref.fromBlock, fromBlock), Math.min(ref.toBlock, toBlock)))
-    yield
-  }
+  const scans = yield* openScans(layers, inputs, fromBlock, toBlock)
   const writer = new LayerWriter(disk, layers.setting.folder, layers.setting, {
     id: layers.takeId(),
     kind: 'image',
@@ -48,16 +42,7 @@ export function* collect(layers: LayerSet, plan: CollectPlan, parentRead?: Paren
   const versions = new Chain()
   let done = false
   try {
-    let end = toBlock
-    let work = 0
-    for (;;) {
-      let block = BLOCK_END
-      for (const scan of scans) if (scan.block < block) block = scan.block
-      if (block === BLOCK_END) break
-      if (writer.bytes >= targetBytes) {
-        end = block
-        break
-      }
+    const stop = yield* rewriteBlocks(scans, writer, targetBytes, (block) => {
       versions.clear()
       for (const scan of scans) if (scan.block === block) scan.pushBlock(versions)
       if (trims.length > 0) {
@@ -65,16 +50,9 @@ export function* collect(layers: LayerSet, plan: CollectPlan, parentRead?: Paren
         if (covering.length > 0) insertTrims(versions, covering)
       }
       fold.fold(block, versions)
-      work += writer.takeWritten()
-      for (const scan of scans) {
-        work += scan.bytesRead
-        scan.bytesRead = 0
-      }
-      if (work >= SLICE_BYTES) {
-        work = 0
-        yield
-      }
-    }
+      return true
+    })
+    const end = stop ?? toBlock
     const empty = writer.groups === 0 && !kept.some((t) => t.first < end)
     if (empty) return { ...replaceInputs(inputs, fromBlock, end, []), collectedTo: cutoff }
     const ref = yield* writer.finish(kept, fromBlock, end)

@@ -13,9 +13,9 @@ import { Chain } from './chain.ts'
 import { blocksOf, reachesInto } from './digest.ts'
 import { entryKind, entryLength, entryLsn, IMAGE } from './entry.ts'
 import { BLOCK_END, GROUP_HEADER_BYTES } from './layer-file.ts'
-import { visibleTrims } from './merge.ts'
 import { clipTrims, joinTrims, RANGE_TRIM_BYTES, type RangeTrim, readRangeTrim, writeRangeTrim } from './range-trims.ts'
 import type { BlockSource } from './read-block.ts'
+import { visibleTrims } from './rewrite.ts'
 
 /** A page ends after the block or record with which it reaches this size. This takes about a millisecond. */
 const PAGE_BYTES = 256 << 10
