@@ -2,107 +2,48 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import fc from '../../test/properties.ts'
 import { checkAnswer } from './call-values.ts'
-import { type Calls, checkArgument, isMethod, type Method } from './calls.ts'
+import { checkArgument, isMethod } from './calls.ts'
 import { VolumeError } from './errors.ts'
 import { lsn, volumeId } from './lsn.ts'
-
-type Kind = 'number' | 'string' | 'boolean' | 'array' | 'object' | 'any'
-
-/** The arguments of each method, repeated here so that a member missing from the checked shapes is noticed. */
-const NEEDS: { readonly [M in Method]: { readonly [K in keyof Calls[M]['argument']]: Kind } } = {
-  fence: { volume: 'number', epoch: 'number' },
-  seal: { state: 'object' },
-  summaries: { volume: 'number', group: 'number', above: 'number' },
-  configure: { state: 'object', config: 'object', incarnation: 'string', create: 'boolean', below: 'any' },
-  pull: {
-    volume: 'number',
-    group: 'number',
-    volumeEpoch: 'number',
-    membershipEpoch: 'number',
-    from: 'number',
-    bytesMax: 'number',
-  },
-  layers: { volume: 'number', group: 'number', volumeEpoch: 'number', membershipEpoch: 'number', atLeast: 'number' },
-  layerBytes: { volume: 'number', group: 'number', layer: 'number', offset: 'number', length: 'number' },
-  verify: { volume: 'number', group: 'number', layer: 'number' },
-  history: {
-    volume: 'number',
-    group: 'number',
-    volumeEpoch: 'number',
-    membershipEpoch: 'number',
-    upTo: 'number',
-    from: 'number',
-    to: 'number',
-    after: 'number',
-    basis: 'string',
-  },
-  grant: { volume: 'number', cutoff: 'number', pins: 'array', grantVersion: 'number' },
-  head: { volume: 'number' },
-  lsnAt: { volume: 'number', wallClockMs: 'number' },
-  digest: { volume: 'number', group: 'number', readPoint: 'number', block: 'number', count: 'number' },
-  changes: {
-    volume: 'number',
-    group: 'number',
-    after: 'number',
-    readPoint: 'number',
-    block: 'number',
-    count: 'number',
-  },
-  drop: { volume: 'number' },
-  materialise: { volume: 'number', group: 'number' },
-  status: {},
-  space: {},
-}
-
-const METHODS = Object.keys(NEEDS) as Method[]
-const GOOD: Record<Kind, unknown> = { number: 7, string: 's', boolean: true, array: [1], object: {}, any: null }
-const BAD: Record<Kind, readonly unknown[]> = {
-  number: [undefined, null, '7', -1, 0.5, Number.NaN, 2 ** 53, true, [7], {}],
-  string: [undefined, null, 7, {}, ['s']],
-  boolean: [undefined, null, 0, 'true'],
-  array: [undefined, null, {}, 7, 'a'],
-  object: [undefined, null, [], 7, 'o'],
-  any: [],
-}
-
-const needsOf = (method: Method): [string, Kind][] => Object.entries(NEEDS[method]) as [string, Kind][]
-const goodFor = (method: Method): Record<string, unknown> =>
-  Object.fromEntries(needsOf(method).map(([name, kind]) => [name, GOOD[kind]]))
 
 const badRequest = (error: unknown): boolean => error instanceof VolumeError && error.code === 'BadRequest'
 
 describe('arguments of calls', () => {
-  for (const method of METHODS) {
-    it(`${method} accepts a complete argument, and names a missing or invalid member`, () => {
-      assert.ok(isMethod(method))
-      const good = goodFor(method)
-      assert.equal(checkArgument(method, good), good)
-      for (const [name, kind] of needsOf(method)) {
-        for (const value of BAD[kind]) {
-          assert.throws(
-            () => checkArgument(method, { ...good, [name]: value }),
-            (error) => badRequest(error) && String((error as Error).message).includes(name),
-            `${name} = ${JSON.stringify(value)}`,
-          )
-        }
-        if (kind === 'any') continue
-        const { [name]: _, ...without } = good
-        assert.throws(() => checkArgument(method, without), badRequest, `without ${name}`)
+  // The compiler checks the members of each method against its type. These two methods have members of every kind.
+  const configure = { state: {}, config: {}, incarnation: 's', create: true, below: null }
+  const grant = { volume: 7, cutoff: 0, pins: [1], grantVersion: 2 }
+
+  it('are accepted when they are complete', () => {
+    assert.equal(checkArgument('configure', configure), configure)
+    assert.equal(checkArgument('grant', grant), grant)
+  })
+
+  for (const [method, good, name, values] of [
+    ['grant', grant, 'cutoff', ['7', -1, 0.5, Number.NaN, 2 ** 53, true, [7], {}]],
+    ['grant', grant, 'pins', [{}, 7, 'a']],
+    ['configure', configure, 'incarnation', [7, {}, ['s']]],
+    ['configure', configure, 'create', [0, 'true']],
+    ['configure', configure, 'state', [[], 7, 'o']],
+  ] as const) {
+    it(`are refused with the name of a missing or invalid member: ${name} of ${method}`, () => {
+      for (const value of [undefined, null, ...values]) {
+        assert.throws(() => checkArgument(method, { ...good, [name]: value }), {
+          code: 'BadRequest',
+          message: new RegExp(name),
+        })
       }
     })
   }
 
-  it('must be objects', () => {
-    for (const method of METHODS) {
-      for (const argument of [undefined, null, 5, 'x', true]) {
-        assert.throws(() => checkArgument(method, argument), badRequest)
-      }
+  it('must be objects, also for a method without members', () => {
+    for (const argument of [undefined, null, 5, 'x', true]) {
+      assert.throws(() => checkArgument('status', argument), badRequest)
     }
   })
 
   it('are either accepted or refused with BadRequest, for any JSON', () => {
     fc.assert(
-      fc.property(fc.constantFrom(...METHODS), fc.jsonValue(), (method, argument) => {
+      fc.property(fc.constantFrom('configure', 'grant', 'status'), fc.jsonValue(), (method, argument) => {
         try {
           checkArgument(method, argument)
         } catch (error) {

@@ -229,8 +229,21 @@ export type Order = (typeof ORDERS)[number]
 
 export const isOrder = (method: Method): method is Order => (ORDERS as readonly Method[]).includes(method)
 
-type Kind = 'number' | 'string' | 'boolean' | 'array' | 'object' | 'any'
-const SHAPES: { readonly [M in Method]: { readonly [K in keyof Calls[M]['argument']]: Kind } } = {
+/** The kind that fits a member's type, so that the compiler rejects a wrong entry of `SHAPES`. */
+type KindOf<T> = [T] extends [number]
+  ? 'number'
+  : [T] extends [string]
+    ? 'string'
+    : [T] extends [boolean]
+      ? 'boolean'
+      : [T] extends [readonly unknown[]]
+        ? 'array'
+        : [T] extends [object]
+          ? 'object'
+          : 'any'
+const SHAPES: {
+  readonly [M in Method]: { readonly [K in keyof Calls[M]['argument']]: KindOf<Calls[M]['argument'][K]> }
+} = {
   fence: { volume: 'number', epoch: 'number' },
   seal: { state: 'object' },
   summaries: { volume: 'number', group: 'number', above: 'number' },
@@ -282,7 +295,7 @@ function kindOf(value: unknown): string {
 
 /** @throws VolumeError `BadRequest` with the name of a missing or invalid member */
 export function checkArgument<M extends Method>(method: M, argument: unknown): Calls[M]['argument'] {
-  const shape: Readonly<Record<string, Kind>> = SHAPES[method]
+  const shape: Readonly<Record<string, string>> = SHAPES[method]
   if (typeof argument !== 'object' || argument === null)
     throw new VolumeError('BadRequest', `the argument of ${method} must be an object`)
   for (const [name, kind] of Object.entries(shape)) {
