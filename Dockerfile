@@ -1,4 +1,4 @@
-# A region in a container: docs/containers.md
+# A region in a container: docs/use/containers.md
 FROM node:22-bookworm-slim AS system
 # The Node that Borealis runs on needs libatomic.
 RUN apt-get update \

@@ -1,11 +1,11 @@
-/** Writes the list of operations in docs/api.md: `node_modules/.bin/node scripts/api-reference.ts` updates it. */
+/** Writes the list of operations in docs/use/api.md: `node_modules/.bin/node scripts/api-reference.ts` updates it. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { OPERATION_SHAPES } from '../src/api/query/shapes.ts'
 import { OPERATIONS } from '../src/api/rds/operation-table.ts'
 import { UNSUPPORTED_RESOURCES } from '../src/api/rds/unsupported-resources.ts'
 
-const PATH = join(import.meta.dirname, '..', 'docs', 'api.md')
+const PATH = join(import.meta.dirname, '..', 'docs', 'use', 'api.md')
 const BEGIN = '<!-- operations: written by scripts/api-reference.ts -->'
 const END = '<!-- end of operations -->'
 
@@ -30,7 +30,7 @@ function operationsText(): string {
 export function apiPage(page: string): string {
   const [head, rest] = page.split(BEGIN)
   const tail = rest?.split(END)[1]
-  if (head === undefined || tail === undefined) throw new Error(`docs/api.md has no ${BEGIN} and ${END}`)
+  if (head === undefined || tail === undefined) throw new Error(`docs/use/api.md has no ${BEGIN} and ${END}`)
   return `${head}${BEGIN}\n\n${operationsText()}\n\n${END}${tail}`
 }
 

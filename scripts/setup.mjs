@@ -89,7 +89,7 @@ const compileCache = isClone
 const inherited = {
   // Node caches compiled code there, which reduces the start time of a process to a fifth.
   NODE_COMPILE_CACHE: compileCache,
-  // Large arrays use pages of 2 MiB if the kernel supports them (docs/host-settings.md).
+  // Large arrays use pages of 2 MiB if the kernel supports them (docs/operate/host.md).
   GLIBC_TUNABLES: 'glibc.malloc.hugetlb=1',
 }
 

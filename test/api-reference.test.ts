@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { it } from 'node:test'
 import { apiPage } from '../scripts/api-reference.ts'
 
-it('docs/api.md lists every operation (scripts/api-reference.ts updates it)', () => {
-  const page = readFileSync(`${import.meta.dirname}/../docs/api.md`, 'utf8')
+it('docs/use/api.md lists every operation (scripts/api-reference.ts updates it)', () => {
+  const page = readFileSync(`${import.meta.dirname}/../docs/use/api.md`, 'utf8')
   assert.equal(page, apiPage(page))
 })

@@ -16,7 +16,7 @@ const find = (pattern: string): string[] =>
 const pages = find('{*.md,{docs,src,sim,bench,scripts,test}/**/*.md}')
 const code = find('{bin/*,{src,sim,bench,scripts,test}/**/*.{ts,mjs}}')
 
-/** As GitHub makes them. */
+/** Returns the anchor that GitHub gives a heading. */
 const anchorOf = (heading: string): string =>
   heading
     .replace(/\[([^\]]*)\]\([^)]*\)/g, '$1')
@@ -46,13 +46,22 @@ describe('links resolve', () => {
 
   it('from pages and code to docs/', () => {
     const problems = [...pages, ...code].flatMap((file) =>
-      [...read(file).matchAll(/\bdocs\/(?:[\w-]+\/)*(?:[\w-]+\.md|\d{4}\b)/g)]
-        .map(([path]) => path)
+      [...read(file).matchAll(/\bdocs\/(?:[\w-]+\/)*(?:[\w-]+\.md(?:#[\w-]+)?|\d{4}\b)/g)]
+        .map(([link]) => link)
         // A decision may be cited by its number.
-        .filter((path) => !existsSync(join(root, path)) && find(`${path}-*.md`).length === 0)
-        .map((path) => `${file}: ${path}`),
+        .filter((link) => linkProblem('README.md', link) !== undefined && find(`${link}-*.md`).length === 0)
+        .map((link) => `${file}: ${link}`),
     )
     assert.deepEqual(problems, [])
+  })
+
+  it('from the index to every page', () => {
+    const index = read('docs/README.md')
+    const manual = find('docs/**/*.md').filter((page) => page !== 'docs/README.md' && !page.includes('/decisions/'))
+    assert.deepEqual(
+      manual.filter((page) => !index.includes(`](${page.slice('docs/'.length)})`)),
+      [],
+    )
   })
 })
 
@@ -67,8 +76,8 @@ it('files that pages and comments name exist', () => {
   assert.deepEqual(problems, [])
 })
 
-describe('docs/settings.md', () => {
-  const page = read('docs/settings.md')
+describe('docs/operate/settings.md', () => {
+  const page = read('docs/operate/settings.md')
 
   it('has all environment variables', () => {
     const names = new Set(code.flatMap((file) => read(file).match(/\bBOREALIS_[A-Z_]+\b/g) ?? []))
@@ -89,14 +98,14 @@ describe('docs/settings.md', () => {
   })
 })
 
-it('docs/commands.md is what the definitions of the commands produce', async () => {
-  assert.equal(read('docs/commands.md'), manualPage(await loadSections()), 'run npm run docs')
+it('docs/use/commands.md is what the definitions of the commands produce', async () => {
+  assert.equal(read('docs/use/commands.md'), manualPage(await loadSections()), 'run npm run docs')
 })
 
-it('docs/troubleshooting.md quotes messages that exist', () => {
+it('docs/operate/troubleshooting.md quotes messages that exist', () => {
   const sources = [...find('src/**/*.ts'), ...find('scripts/*.mjs')].filter((path) => !path.endsWith('.test.ts'))
   const text = sources.map(read).join('\n')
-  const tables = read('docs/troubleshooting.md').split(/^\| message \|.*$/m)
+  const tables = read('docs/operate/troubleshooting.md').split(/^\| message \|.*$/m)
   const quoted = tables.slice(1).flatMap((table) => {
     const rows = table.split(/\n\s*\n/)[0]?.match(/^\| [^|]+\|/gm) ?? []
     return rows.flatMap((row) => [...row.matchAll(/`([^`]+)`/g)].map(([, message = '']) => message))

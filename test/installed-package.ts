@@ -3,7 +3,7 @@
  *
  *   npm run test-package [-- --way file|git|global|pnpm|examples|ci ...]
  *
- * `examples` runs the examples of docs/testing.md, each with its test runner, and `ci` the commands of those in docs/ci.
+ * `examples` runs the examples of docs/use/testing.md, each with its test runner, and `ci` the commands of those in docs/ci.
  *
  * Needs the npm registry, `psql`, and what a region needs. Closes with `N passed, N failed`.
  */
@@ -104,7 +104,7 @@ function checkRegion(install: Install, packed: string): void {
 
 // -------------------------------------------------------------- the test library
 
-/** By the heading in docs/testing.md. */
+/** By the heading in docs/use/testing.md. */
 const RUNNERS: Readonly<Record<string, { readonly packages: readonly string[]; readonly command: readonly string[] }>> =
   {
     'node:test': { packages: [], command: ['node', '--test'] },
@@ -121,7 +121,7 @@ startCluster({ readers: 'one' })
 
 function exampleOf(page: string, heading: string): string {
   const [, code] = new RegExp(`^### ${heading}\\n+\`\`\`js\\n(.*?)^\`\`\``, 'ms').exec(page) ?? []
-  assert(code !== undefined, `docs/testing.md has no example for ${heading}`)
+  assert(code !== undefined, `docs/use/testing.md has no example for ${heading}`)
   return code
 }
 
@@ -135,7 +135,7 @@ function checkTypes(project: string): void {
 }
 
 function checkExamples(packed: string): void {
-  const page = readFileSync(join(ROOT, 'docs', 'testing.md'), 'utf8')
+  const page = readFileSync(join(ROOT, 'docs', 'use', 'testing.md'), 'utf8')
   inProject((project, folder) => {
     run(project, ['npm', 'install', packed, 'pg'])
     checkTypes(project)
@@ -163,7 +163,7 @@ const CI_COMMANDS: Readonly<Record<string, (workflow: Workflow) => readonly stri
 }
 
 function checkCiExamples(packed: string): void {
-  const page = readFileSync(join(ROOT, 'docs', 'testing.md'), 'utf8')
+  const page = readFileSync(join(ROOT, 'docs', 'use', 'testing.md'), 'utf8')
   assert.deepEqual(readdirSync(join(ROOT, 'docs', 'ci')).sort(), Object.keys(CI_COMMANDS).sort())
   inProject((project, folder) => {
     run(project, ['npm', 'install', packed, 'pg', 'yaml'])

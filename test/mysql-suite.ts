@@ -7,7 +7,7 @@
  *
  * Chooses tests at random (with `--no-restarts` only those that leave their server running, which are faster), and ends after
  * `--minutes`. Each different result is printed with the output. The last line is `N passed, N failed`: a test passes when its
- * results on both sides are the same (docs/outside-suites.md).
+ * results on both sides are the same (docs/develop/how-it-is-tested.md#external-test-suites).
  */
 import { fork } from 'node:child_process'
 import { once } from 'node:events'

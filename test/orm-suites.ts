@@ -4,7 +4,8 @@
  *
  *   node test/orm-suites.ts --django FOLDER --sqlalchemy FOLDER --sequelize FOLDER [--version 17] [--only TEXT]
  *
- * Each folder is a source tree (docs/outside-suites.md). Closes with `N passed, N failed`, where a difference is a failure.
+ * Each folder is a source tree (docs/develop/how-it-is-tested.md#external-test-suites). Closes with `N passed, N failed`, where
+ * a difference is a failure.
  */
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'

@@ -5,7 +5,7 @@
  *
  * Three kinds of clients of the writer and a reader: one keeps its session, one reads the secret before each login, and one
  * uses a password for a while, and reads the secret earlier only when a login fails. Exits with 1 if a client sees an error that
- * docs/secrets-manager.md does not describe.
+ * docs/use/secrets-manager.md does not describe.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'

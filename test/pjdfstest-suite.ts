@@ -1,6 +1,6 @@
 /**
  * Runs `pjdfstest`, a suite for POSIX file systems, in a folder. Its license does not permit including it here:
- * docs/outside-suites.md says how to get it.
+ * docs/develop/how-it-is-tested.md#external-test-suites says how to get it.
  */
 import { appendFileSync, cpSync, existsSync, globSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'

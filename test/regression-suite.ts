@@ -1,6 +1,6 @@
 /**
  * Runs PostgreSQL's own regression tests (`pg_regress`, its parallel schedule) against a running server. They are part
- * of the source of PostgreSQL and not included here: docs/outside-suites.md says how to get them.
+ * of the source of PostgreSQL and not included here: docs/develop/how-it-is-tested.md#external-test-suites says how to get them.
  */
 import {
   appendFileSync,

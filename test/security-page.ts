@@ -1,4 +1,4 @@
-/** Compares the tables of `docs/security.md` with a running region, as seen by another user of the machine. */
+/** Compares the tables of `docs/operate/security.md` with a running region, as seen by another user of the machine. */
 import { lstatSync, readdirSync, readFileSync, type Stats } from 'node:fs'
 import { join, relative } from 'node:path'
 import { childrenOf } from '../src/system/processes.ts'
@@ -6,7 +6,7 @@ import { type Ability, abilitiesOf, type Target } from './foreign-user.ts'
 import { type ListeningSocket, listeningSockets } from './listening-sockets.ts'
 import type { RegionHome } from './region-home.ts'
 
-const PAGE = join(import.meta.dirname, '..', 'docs', 'security.md')
+const PAGE = join(import.meta.dirname, '..', 'docs', 'operate', 'security.md')
 
 /** The rows of the table below a heading, split into cells. */
 function tableOf(heading: string): readonly (readonly string[])[] {

@@ -11,7 +11,10 @@ function enforcers(line: string): { readonly path: string; readonly words: strin
   })
 }
 
-for (const spec of globSync('docs/spec/*.md')) {
+/** These two pages describe designs, and have no numbered invariants. */
+const DESCRIPTIONS = ['docs/spec/fsync.md', 'docs/spec/storage-node.md']
+
+for (const spec of globSync('docs/spec/*.md').filter((page) => !DESCRIPTIONS.includes(page))) {
   describe(`invariants of ${spec}`, () => {
     const text = readFileSync(spec, 'utf8')
     const invariants = [...text.matchAll(/^(I\d+)\. ([\s\S]*?)(?=^I\d+\. |(?![\s\S]))/gm)]

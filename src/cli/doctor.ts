@@ -100,7 +100,7 @@ async function checkPort(home: Home): Promise<Finding> {
 
 function checkNames(): Finding {
   const { hostsFile } = nameSettings()
-  const advice = 'connect to addresses, or see docs/endpoints.md'
+  const advice = 'connect to addresses, or see docs/use/endpoints.md'
   if (hostsFile === null) return warning(`names of endpoints do not resolve (BOREALIS_HOSTS_FILE is none): ${advice}`)
   try {
     accessSync(hostsFile, constants.W_OK)

@@ -1,6 +1,6 @@
 /**
  * The data key of an encrypted volume: 32 random bytes. A volume's record contains only its id. Storage nodes have the keys
- * themselves, in memory (docs/encryption.md).
+ * themselves, in memory (docs/operate/encryption.md).
  */
 import { createHmac } from 'node:crypto'
 

@@ -1,6 +1,6 @@
 /**
- * Determines from mount options whether committed data on a file system survives a power cut. `docs/file-systems.md` has the table
- * for users.
+ * Determines from mount options whether committed data on a file system survives a power cut.
+ * `docs/operate/host.md#file-systems` has the table for users.
  */
 import type { Mount } from './mount-table.ts'
 

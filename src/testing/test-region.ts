@@ -39,7 +39,7 @@ async function openClusters(
   if (wanted === 'volume') throw new UserError(mounting)
   const notice =
     'the database works in an ordinary folder, without a volume: there are no copies, readers and failovers ' +
-    `(docs/testing.md). ${mounting}`
+    `(docs/use/testing.md). ${mounting}`
   return { clusters: FolderClusters.open(home, say), notice }
 }
 

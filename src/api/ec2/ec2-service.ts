@@ -22,7 +22,7 @@ async function respond(request: ReceivedRequest, context: RequestContext): Promi
   if (operation === undefined)
     throw ec2Error(
       'InvalidAction',
-      `This region does not support ${name.slice(0, 80)}. Of EC2 it has VPCs, subnets, security groups, route tables, network ACLs, internet and NAT gateways, and VPC endpoints (docs/networks.md)`,
+      `This region does not support ${name.slice(0, 80)}. Of EC2 it has VPCs, subnets, security groups, route tables, network ACLs, internet and NAT gateways, and VPC endpoints (docs/use/endpoints.md#networks)`,
     )
   context.onCall({ shape: { name, input: shapeOf(input, name), output: null }, input: toObject(input) })
   const output = context.plane.transaction(() => {

@@ -1,6 +1,6 @@
 import type { GroupDefinition } from '../usage/definition.ts'
 
-const page = 'iam.md#accounts'
+const page = 'operate/iam.md#accounts'
 
 export const definition = {
   summary: 'manage AWS accounts, each of which sees only its own resources',

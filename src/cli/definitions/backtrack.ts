@@ -6,5 +6,5 @@ export const definition = {
   details: 'A later call can go forward again.',
   arguments: [CLUSTER_NAME, { name: 'TIME', text: TIME_TEXT, keepsCase: true }],
   examples: ['backtrack demo "10 minutes ago"'],
-  page: 'backtrack.md',
+  page: 'use/earlier-data.md#backtrack',
 } as const satisfies CommandDefinition

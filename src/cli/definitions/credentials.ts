@@ -16,5 +16,5 @@ export const definition = {
     },
   },
   examples: ['credentials', 'credentials --format env --account staging'],
-  page: 'api.md',
+  page: 'use/api.md',
 } as const satisfies CommandDefinition

@@ -9,5 +9,5 @@ export const definition = {
     to: { value: 'TIME', text: 'a later time or LSN', defaultText: 'now' },
   },
   examples: ['diff demo --from "1 hour ago"'],
-  page: 'clones.md#what-changed',
+  page: 'use/earlier-data.md#what-changed',
 } as const satisfies CommandDefinition

@@ -5,5 +5,5 @@ export const definition = {
   details:
     'It checks the kernel, permissions, disk, memory, ports and names. The exit status is 1 if a region would not start.',
   examples: ['doctor'],
-  page: 'troubleshooting.md',
+  page: 'operate/troubleshooting.md',
 } as const satisfies CommandDefinition

@@ -4,5 +4,5 @@ export const definition = {
   summary: 'stop the region; no data is lost',
   details: 'It also stops the processes that a killed region has left running.',
   examples: ['down'],
-  page: 'starting-and-stopping.md',
+  page: 'operate/host.md#starting-and-stopping',
 } as const satisfies CommandDefinition

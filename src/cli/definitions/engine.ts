@@ -8,7 +8,7 @@ export const ADDABLE = ENGINES.filter(({ programs }) => programs.addedServers !=
 )
 
 const ENGINE = { name: 'ENGINE', text: choiceText(ADDABLE.map((name) => `\`${name}\``)), completes: ADDABLE } as const
-const page = 'mysql.md#other-versions'
+const page = 'use/mysql.md#other-versions'
 
 export const definition = {
   summary: 'add, list and remove versions of database engines',

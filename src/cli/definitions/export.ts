@@ -23,5 +23,5 @@ export const definition = {
     ...NO_WAIT,
   },
   examples: ['export demo --to ./exports', 'export nightly --to s3://lake/shop --only shop.public.orders'],
-  page: 'exports.md',
+  page: 'use/exports.md',
 } as const satisfies CommandDefinition

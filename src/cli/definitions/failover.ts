@@ -14,5 +14,5 @@ export const definition = {
     ...NO_WAIT,
   },
   examples: ['failover demo', 'failover demo --to demo-2'],
-  page: 'failover.md',
+  page: 'use/failover.md',
 } as const satisfies CommandDefinition

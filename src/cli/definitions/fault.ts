@@ -6,7 +6,7 @@ const STORAGE = {
   text: 'a zone or a storage node, as `status` shows them',
   completes: { of: ['zone', 'node'] },
 } as const
-const page = 'aurora-sql.md#fault-injection'
+const page = 'use/aurora-sql.md#fault-injection'
 
 const percent = { value: 'N', text: 'the share of operations, 0 to 100', default: '100' } as const
 const ms = { value: 'N[-N]', text: 'the delay in milliseconds or its range, 0 to 10,000', default: '20-100' } as const

@@ -19,7 +19,7 @@ export const definition = {
       ],
       options: { tier: { ...TIER, defaultText: '1' }, ...INSTANCE_CLASS, ...NO_WAIT },
       examples: ['instance create demo', 'instance create demo reports --tier 15 --class db.t4g.medium'],
-      page: 'readers.md',
+      page: 'use/readers.md',
     },
     modify: {
       summary: 'change the name, tier or class of an instance',

@@ -25,5 +25,5 @@ export const definition = {
     'restore --from /mnt/backups',
     'restore shop shop-2 --from s3://backups/main --key-file recovery.key --at "1 hour ago"',
   ],
-  page: 'continuous-backup.md#restore',
+  page: 'operate/backups.md#after-the-machine-is-lost',
 } as const satisfies CommandDefinition

@@ -14,7 +14,7 @@ export const definition = {
       ],
       options: NO_WAIT,
       examples: ['snapshot create demo before-migration'],
-      page: 'snapshots.md',
+      page: 'operate/backups.md#snapshots',
     },
     list: {
       summary: 'list snapshots',
@@ -35,7 +35,7 @@ export const definition = {
         'snapshot copy nightly kept',
         'snapshot copy nightly kept --from s3://backups/other --key-file other.key',
       ],
-      page: 'snapshots.md#copies-to-other-regions',
+      page: 'operate/backups.md#copies-to-other-regions',
     },
     restore: {
       summary: 'create a cluster with one instance from a snapshot',
@@ -51,7 +51,7 @@ export const definition = {
         ...NO_WAIT,
       },
       examples: ['snapshot restore before-migration shop'],
-      page: 'snapshots.md',
+      page: 'operate/backups.md#snapshots',
     },
     check: {
       summary: 'read and verify everything that a restore needs',
@@ -69,7 +69,7 @@ export const definition = {
       summary: 'print the recovery key',
       details: 'Keep it elsewhere: without it, snapshots are worthless when this machine is lost.',
       examples: ['snapshot key'],
-      page: 'snapshots.md#the-recovery-key',
+      page: 'operate/backups.md#the-recovery-key',
     },
   },
 } as const satisfies GroupDefinition

@@ -35,8 +35,12 @@ export const definition = {
       completes: 'path',
     },
     'memory-mib': { value: 'N', text: 'memory of every engine, whatever its class', defaultText: 'by instance class' },
-    set: { value: 'NAME=NUMBER', text: 'a setting of the storage nodes (docs/settings.md)', isRepeatable: true },
+    set: {
+      value: 'NAME=NUMBER',
+      text: 'a setting of the storage nodes (docs/operate/settings.md)',
+      isRepeatable: true,
+    },
   },
   examples: ['up', 'up --detach --no-demo --copies 1'],
-  page: 'starting-and-stopping.md',
+  page: 'operate/host.md#starting-and-stopping',
 } as const satisfies CommandDefinition

@@ -15,14 +15,14 @@ export const definition = {
       arguments: [CLUSTER_NAME, { name: 'FOLDER', text: 'an empty folder', keepsCase: true, completes: 'path' }],
       options: { ...AT, overlay: { text: 'allow changes, which are discarded when the mount ends' } },
       examples: ['volume mount demo /mnt/past --at "10 minutes ago"'],
-      page: 'clones.md#the-files-of-an-earlier-state',
+      page: 'use/earlier-data.md#the-files-of-an-earlier-state',
     },
     'replace-node': {
       summary: 'move the data of a storage node to a new one',
       arguments: [{ name: 'NODE', text: 'a storage node, as `status` shows it', completes: { of: ['node'] } }],
       options: { lost: { text: 'use only the other copies, for a node that does not answer or has a bad disk' } },
       examples: ['volume replace-node a1 --lost'],
-      page: 'copies.md#replacing-a-storage-node',
+      page: 'operate/storage.md#replacing-a-storage-node',
     },
   },
 } as const satisfies GroupDefinition

@@ -1,4 +1,4 @@
-/** The definition of a command, from which its parser, its help, its completions and `docs/commands.md` are derived. */
+/** The definition of a command, from which its parser, its help, its completions and `docs/use/commands.md` are derived. */
 import type { Home } from '../../host/home/home.ts'
 
 /** Things of the running region, whose names shells complete. */

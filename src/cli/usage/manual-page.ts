@@ -1,4 +1,4 @@
-/** Formats the definitions of commands as `docs/commands.md`. */
+/** Formats the definitions of commands as `docs/use/commands.md`. */
 import { type CommandDefinition, shownOptions } from './definition.ts'
 import { argumentRows, leavesOf, optionTerm, optionText, type Section, sentence, synopsis } from './help-text.ts'
 
@@ -6,7 +6,7 @@ const INTRODUCTION = `<!-- Generated from src/cli/definitions by npm run docs. D
 
 # Commands
 
-\`borealis help\` lists all commands. \`borealis COMMAND --help\`, \`-h\` and \`borealis help COMMAND\` print a section of this page. [\`borealis completion\`](#borealis-completion) sets up completion for bash, zsh and fish. [Settings](settings.md) has the environment variables.
+\`borealis help\` lists all commands. \`borealis COMMAND --help\`, \`-h\` and \`borealis help COMMAND\` print a section of this page. [\`borealis completion\`](#borealis-completion) sets up completion for bash, zsh and fish. [Settings](../operate/settings.md) has the environment variables.
 
 A command exits with 0 on success, 1 on failure and 2 on wrong usage. Commands that take a while print each status until they are done. Those for things that AWS has use the API: if you interrupt one with Ctrl-C, its request is carried out all the same, unless it was not sent yet; \`cluster describe\` tells.
 
@@ -28,7 +28,7 @@ function commandSection(path: string, definition: CommandDefinition): string[] {
   return [
     `### borealis ${path}`,
     indented([synopsis(path, definition)]),
-    [sentence(summary), details, page && `[More](${page})`].filter((part) => part !== undefined).join(' '),
+    [sentence(summary), details, page && `[More](../${page})`].filter((part) => part !== undefined).join(' '),
     ...(rows.length === 0 ? [] : [['| | default | meaning |', '|---|---|---|', ...rows].join('\n')]),
     examples.length === 1 ? 'Example:' : 'Examples:',
     indented(examples.map((example) => `borealis ${example}`)),

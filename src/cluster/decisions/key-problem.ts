@@ -1,5 +1,5 @@
 /**
- * Whether a cluster can be used, from the answer of the KMS that protects its data key (docs/encryption.md). Pure.
+ * Whether a cluster can be used, from the answer of the KMS that protects its data key (docs/operate/encryption.md). Pure.
  *
  * A running cluster stops only when the KMS refuses the key itself. Its data key is in memory, so it does not need a KMS that is
  * unreachable for a while, or a root key that is missing. A cluster that starts needs both.

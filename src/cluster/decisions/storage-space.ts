@@ -72,7 +72,7 @@ export function nextReportedSpace(reported: ReportedSpace, level: SpaceLevel, no
   return nowMs - betterSinceMs < BETTER_MS ? { ...reported, betterSinceMs } : { level, betterSinceMs: null }
 }
 
-const ADVICE = 'delete data, or free space on the disk: see docs/disk-space.md'
+const ADVICE = 'delete data, or free space on the disk: see docs/operate/storage.md#disk-space'
 
 /** For `status`; null: users need not do anything. */
 export function spaceAdvice({ level, freeBytes }: StorageSpace): string | null {

@@ -12,7 +12,7 @@ import type { ClusterChange } from '../../records/settings/cluster-settings.ts'
 export function requireVolume(databases: string | undefined, what: string): void {
   if (databases === undefined) return
   const reason = 'data is in ordinary folders, because file systems could not be mounted when the region was created'
-  throw new ControlPlaneError('ClusterState', `There are no ${what}: ${reason} (docs/containers.md).`)
+  throw new ControlPlaneError('ClusterState', `There are no ${what}: ${reason} (docs/use/containers.md).`)
 }
 
 /** @throws ControlPlaneError `NotRestorable` for data from before an upgrade to another major version */

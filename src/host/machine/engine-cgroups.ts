@@ -6,7 +6,7 @@
  *         root:.borealis:instances:demo-1     the engine with its sessions
  *
  * The group contains only the engine, so that the file server continues when queries use up everything that the class has.
- * If such a group cannot be created, the engine runs without limits ([why](../../../docs/host-settings.md)).
+ * If such a group cannot be created, the engine runs without limits (docs/operate/host.md#instance-classes-and-cgroups).
  */
 import { accessSync, constants, existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs'
 import { availableParallelism, totalmem } from 'node:os'

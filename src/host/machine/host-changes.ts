@@ -1,6 +1,7 @@
 /**
  * Settings of the machine that a region changes and reverts when it stops: modes of folders above its home
- * (`folder-modes.ts`) and the setting for large pages (`large-pages.ts`). docs/host-changes.md lists all changes.
+ * (`folder-modes.ts`) and the setting for large pages (`large-pages.ts`). docs/operate/host.md#changes-to-the-host lists all
+ * changes.
  *
  * Several regions may need the same change, and a region that was killed needs it until its next `up` or `down`. Therefore
  * the machine has one list, with the original value and the homes that need the change. The last home that no longer needs

@@ -1,8 +1,8 @@
 /**
  * How much of the local disk a reader's overlay may use. The instances of a machine share the free space, except for the
- * reserve in which tables do not grow (docs/disk-space.md). Each may use an equal part of it in addition to what it uses
- * already. So they cannot fill the disk together, a reader that needs more gets what the others leave, and the instances need
- * not communicate. Pure.
+ * reserve in which tables do not grow (docs/operate/storage.md#disk-space). Each may use an equal part of it in addition to
+ * what it uses already. So they cannot fill the disk together, a reader that needs more gets what the others leave, and the
+ * instances need not communicate. Pure.
  */
 import { DEFAULT_NODE_OPTIONS } from '../../storage/context/node-options.ts'
 

@@ -120,7 +120,7 @@ export class BackupStores {
     const isOnSameDisk = configured === undefined || (configured.startsWith('/') && isSameDisk(configured, home.root))
     if (!isOnSameDisk) return this.#rules.warning
     const place = configured ?? home.backups
-    return `snapshots are in ${place}, on the same disk as the databases: set BOREALIS_BACKUP_STORE to another one (docs/snapshots.md)`
+    return `snapshots are in ${place}, on the same disk as the databases: set BOREALIS_BACKUP_STORE to another one (docs/operate/backups.md#the-backup-store)`
   }
 
   /**
@@ -136,7 +136,7 @@ export class BackupStores {
     const warning =
       rules.length === 0
         ? undefined
-        : `lifecycle rules destroy the backups in ${store.location}: ${rules.join('; ')}. Remove them (docs/snapshots.md)`
+        : `lifecycle rules destroy the backups in ${store.location}: ${rules.join('; ')}. Remove them (docs/operate/backups.md#lifecycle-rules)`
     this.#rules = { checkedMs: nowMs, warning }
     return warning === before ? undefined : warning
   }

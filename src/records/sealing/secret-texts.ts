@@ -1,7 +1,8 @@
 /**
- * Secrets in the control plane's database, such as passwords and access keys, are stored encrypted (docs/secrets.md). The key
- * belongs to the connection: it gets it after it was opened (`keys/secrets-key.ts`). Until then the secrets are locked. Databases
- * of versions that did not encrypt them are converted when a region opens them.
+ * Secrets in the control plane's database, such as passwords and access keys, are stored encrypted
+ * (docs/operate/security.md#secrets-and-where-they-are). The key belongs to the connection: it gets it after it was opened
+ * (`keys/secrets-key.ts`). Until then the secrets are locked. Databases of versions that did not encrypt them are converted
+ * when a region opens them.
  */
 import type { DatabaseSync } from 'node:sqlite'
 import { statement } from '../../system/sqlite-statements.ts'

@@ -1,6 +1,6 @@
 /**
- * The data keys of clusters, which encrypt their volumes (docs/encryption.md). They are stored in the records of the clusters,
- * encrypted by a key of a KMS.
+ * The data keys of clusters, which encrypt their volumes (docs/operate/encryption.md). They are stored in the records of the
+ * clusters, encrypted by a key of a KMS.
  */
 import { volumeKeyId } from '../../protocol/volume-key.ts'
 import type { ClusterRecord, StorageKey } from '../../records/clusters/cluster-records.ts'

@@ -1,4 +1,4 @@
-/** Levels of free space on a node's disk. docs/disk-space.md describes what happens at each. */
+/** Levels of free space on a node's disk. docs/operate/storage.md#disk-space describes what happens at each. */
 import type { SpaceLevel } from '../../protocol/calls.ts'
 import type { NodeOptions } from './node-options.ts'
 

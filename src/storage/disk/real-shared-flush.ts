@@ -9,7 +9,7 @@
  * Hot path. Measured, writing a page to each of six logs on one disk until four have it (latency, processor time): 455 and
  * 410 us with a thread for each log, 380 and 245 us with three threads and this. One file for both logs would take 340 and
  * 222 us, but a single fault would damage two copies.
- * See `docs/storage-node.md`.
+ * See `docs/spec/storage-node.md`.
  */
 import { fdatasyncSync } from 'node:fs'
 import { EINTR, errno, ffi, libc, libcFailure, NativeBytes } from '../../system/libc.ts'

@@ -9,7 +9,7 @@
  *
  * Hot path. Measured (`npm run bench -- wire`): a round to six nodes takes 430-530 us of their processor time with one round at
  * a time, and 130-160 us with eight in parallel, nearly all of it in the kernel. Framing takes 0.1 us per message.
- * See `docs/storage-node.md`.
+ * See `docs/spec/storage-node.md`.
  */
 
 import { BufferBudget } from '../../protocol/buffer-budget.ts'

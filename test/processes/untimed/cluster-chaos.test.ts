@@ -1,6 +1,6 @@
 /**
  * Injects random faults into a cluster with readers under load. No acknowledged change may be lost, no other may appear, and
- * all sessions must see what docs/readers.md guarantees. `node test/cluster-chaos.ts --minutes N` runs longer.
+ * all sessions must see what docs/use/readers.md guarantees. `node test/cluster-chaos.ts --minutes N` runs longer.
  */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'

@@ -1,6 +1,6 @@
 /**
  * Runs `pjdfstest`, a suite for POSIX file systems, on the mount and on a local disk, and compares the results.
- * BOREALIS_PJDFSTEST must be the folder with the program and its tests (docs/outside-suites.md).
+ * BOREALIS_PJDFSTEST must be the folder with the program and its tests (docs/develop/how-it-is-tested.md#external-test-suites).
  */
 import assert from 'node:assert/strict'
 import { mkdirSync, readdirSync, statfsSync } from 'node:fs'
@@ -14,7 +14,8 @@ const timeout = 60 * 60_000
 const built = process.env.BOREALIS_PJDFSTEST
 
 function whyNot(): string | undefined {
-  if (built === undefined) return 'BOREALIS_PJDFSTEST is not set: see docs/outside-suites.md'
+  if (built === undefined)
+    return 'BOREALIS_PJDFSTEST is not set: see docs/develop/how-it-is-tested.md#external-test-suites'
   return process.getuid?.() === 0 ? whyNoMount() : 'the suite needs root'
 }
 

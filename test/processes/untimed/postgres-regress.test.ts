@@ -1,6 +1,7 @@
 /**
  * Runs PostgreSQL's own regression tests on the volume and on a local disk, with the same programs and settings, and compares
- * the results. BOREALIS_PG_REGRESS must be the folder `src/test/regress` of a built source tree (docs/outside-suites.md).
+ * the results. BOREALIS_PG_REGRESS must be the folder `src/test/regress` of a built source tree
+ * (docs/develop/how-it-is-tested.md#external-test-suites).
  */
 import assert from 'node:assert/strict'
 import { statfsSync } from 'node:fs'
@@ -25,7 +26,9 @@ const timeout = 30 * MINUTE_MS
 
 const regress = process.env.BOREALIS_PG_REGRESS
 const skip =
-  regress === undefined ? 'BOREALIS_PG_REGRESS is not set: see docs/outside-suites.md' : (whyNoMount() ?? false)
+  regress === undefined
+    ? 'BOREALIS_PG_REGRESS is not set: see docs/develop/how-it-is-tested.md#external-test-suites'
+    : (whyNoMount() ?? false)
 
 async function opened(run: string, port: number) {
   letEverybodyIn(run)

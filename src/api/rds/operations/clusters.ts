@@ -179,7 +179,7 @@ export const deleteDBCluster: Operation<DeleteDBClusterMessage, DeleteDBClusterR
   const keepsBackups = input.DeleteAutomatedBackups === false
   if (keepsBackups && !call.plane.hasBackupStore)
     throw invalidCombination(
-      'DeleteAutomatedBackups=false needs a backup store: start the region with BOREALIS_BACKUP_STORE (docs/snapshots.md).',
+      'DeleteAutomatedBackups=false needs a backup store: start the region with BOREALIS_BACKUP_STORE (docs/operate/backups.md#the-backup-store).',
     )
   const finalSnapshot = snapshot === undefined ? null : parseIdentifier('FinalDBSnapshotIdentifier', snapshot)
   const left = call.plane.instancesOf(cluster.name).filter(({ status }) => status !== 'deleting')

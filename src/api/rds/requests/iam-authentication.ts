@@ -1,4 +1,4 @@
-/** `EnableIAMDatabaseAuthentication`: whether users can log in with tokens of IAM (docs/iam.md). */
+/** `EnableIAMDatabaseAuthentication`: whether users can log in with tokens of IAM (docs/operate/iam.md). */
 
 import { engineNamed } from '../../../engine/engines.ts'
 import type { ClusterSettings } from '../../../records/settings/cluster-settings.ts'

@@ -19,7 +19,7 @@ export const showEncryption = (
 function storageKeysOf({ plane }: Call): StorageKeys {
   if (plane.canEncrypt) return plane.security.storageKeys
   throw invalidCombination(
-    'Storage cannot be encrypted in this region, because its databases are in ordinary folders (docs/containers.md).',
+    'Storage cannot be encrypted in this region, because its databases are in ordinary folders (docs/use/containers.md).',
   )
 }
 
