@@ -55,6 +55,39 @@ describe('the control plane’s database', () => {
     again.close()
   })
 
+  it('undoes a failed transaction in all lists, without reading the records again', () => {
+    const store = filled()
+    const before = store.instances()
+    const state = () => [
+      everything(store),
+      store.instancesOf('demo'),
+      store.instancesOf('new'),
+      store.endpointsOf('demo'),
+      store.clusterById(clusterRecord().resourceId),
+    ]
+    const expected = state()
+    const fail = (): never => {
+      store.putInstance(instanceRecord('demo-0'))
+      store.removeInstance('demo-2')
+      store.renameCluster('demo', 'new')
+      assert.equal(store.clusterById(clusterRecord().resourceId)?.name, 'new')
+      store.reload()
+      store.removeEndpoint('analytics')
+      throw new Error('refused')
+    }
+    assert.throws(() => store.transaction(fail), /refused/)
+    assert.deepEqual(state(), expected)
+    assert.equal(store.instance('demo-1'), before[0])
+    store.close()
+  })
+
+  it('does not build its lists for each call', () => {
+    const store = filled()
+    assert.equal(store.clusters(), store.clusters())
+    assert.equal(store.instances(), store.instances())
+    store.close()
+  })
+
   it('keeps committed changes when its process does not close it', () => {
     const path = newFile()
     const store = filled(path)

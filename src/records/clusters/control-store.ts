@@ -7,8 +7,10 @@ import { DatabaseSync } from 'node:sqlite'
 import { DEFAULT_ENGINE } from '../../engine/engines.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { parseJson } from '../../system/json-fields.ts'
+import { statement } from '../../system/sqlite-statements.ts'
 import { readCluster, SEALED_VERSION, sealCluster } from '../sealing/secret-texts.ts'
 import type { ClusterRecord, EndpointRecord, InstanceRecord } from './cluster-records.ts'
+import { RecordTable } from './record-table.ts'
 
 const SCHEMA_VERSION = 1
 /** Newer files are refused. */
@@ -28,20 +30,22 @@ const SCHEMA = `
 /** The last process that closes the file writes its checkpoint, which may be a command. */
 const BUSY_MS_MAX = 5000
 
-type Table = 'cluster' | 'instance' | 'endpoint'
-
-interface Rows {
-  readonly cluster: Map<string, ClusterRecord>
-  readonly instance: Map<string, InstanceRecord>
-  readonly endpoint: Map<string, EndpointRecord>
+interface Records {
+  readonly cluster: ClusterRecord
+  readonly instance: InstanceRecord
+  readonly endpoint: EndpointRecord
 }
 
-const byName = (a: { readonly name: string }, b: { readonly name: string }): number => (a.name < b.name ? -1 : 1)
+type Table = keyof Records
+
+/** Clusters are grouped by their resource id, instances and endpoints by their cluster. */
+type Rows = { readonly [T in Table]: RecordTable<Records[T]> }
 
 export class ControlStore {
   readonly database: DatabaseSync
   #rows: Rows
-  #depth = 0
+  /** Steps that undo the open transaction's changes in memory, oldest first; undefined outside of a transaction. */
+  #undo: (() => void)[] | undefined
 
   private constructor(database: DatabaseSync) {
     this.database = database
@@ -70,25 +74,28 @@ export class ControlStore {
   }
 
   #read(): Rows {
-    const all = <T>(table: Table): Map<string, T> =>
-      new Map(
-        this.database
-          .prepare(`SELECT name, record FROM ${table} ORDER BY name`)
-          .all()
-          .map(({ name, record }) => [String(name), parseJson(String(record), `${table} ${name}`) as T]),
-      )
-    const clusters = [...all<ClusterRecord>('cluster')].map(
-      ([name, record]) =>
-        [name, { ...readCluster(this.database, record), engine: record.engine ?? DEFAULT_ENGINE.name }] as const,
-    )
-    return { cluster: new Map(clusters), instance: all('instance'), endpoint: all('endpoint') }
+    const all = <T extends Table>(table: T): Records[T][] =>
+      this.database
+        .prepare(`SELECT name, record FROM ${table}`)
+        .all()
+        .map(({ name, record }) => parseJson(String(record), `${table} ${name}`) as Records[T])
+    const clusters = all('cluster').map((record) => ({
+      ...readCluster(this.database, record),
+      engine: record.engine ?? DEFAULT_ENGINE.name,
+    }))
+    return {
+      cluster: new RecordTable(clusters, ({ resourceId }) => resourceId),
+      instance: new RecordTable(all('instance'), ({ cluster }) => cluster),
+      endpoint: new RecordTable(all('endpoint'), ({ cluster }) => cluster),
+    }
   }
 
   /** Commits all changes of `body` durably, or none. A nested call joins the outer transaction. */
   transaction<T>(body: () => T): T {
-    if (this.#depth > 0) return body()
+    if (this.#undo !== undefined) return body()
     this.database.exec('BEGIN IMMEDIATE')
-    this.#depth++
+    const undo: (() => void)[] = []
+    this.#undo = undo
     try {
       const result = body()
       this.database.exec('COMMIT')
@@ -96,46 +103,55 @@ export class ControlStore {
     } catch (error) {
       // SQLite itself ends the transaction after some errors, such as a full disk.
       if (this.database.isTransaction) this.database.exec('ROLLBACK')
-      this.#rows = this.#read()
+      for (const step of undo.reverse()) step()
       throw error
     } finally {
-      this.#depth--
+      this.#undo = undefined
     }
   }
 
   /** To be called when secrets are no longer locked (`secret-texts.ts`). */
   reload(): void {
+    const before = this.#rows
+    this.#undo?.push(() => {
+      this.#rows = before
+    })
     this.#rows = this.#read()
   }
 
-  // -------------------------------------------------------------- reading
+  // -------------------------------------------------------------- reading; lists are sorted by name
 
-  clusters(): ClusterRecord[] {
-    return [...this.#rows.cluster.values()].sort(byName)
+  clusters(): readonly ClusterRecord[] {
+    return this.#rows.cluster.all()
   }
 
   cluster(name: string): ClusterRecord | undefined {
     return this.#rows.cluster.get(name)
   }
 
-  instances(): InstanceRecord[] {
-    return [...this.#rows.instance.values()].sort(byName)
+  /** Finds a cluster whatever its name is now. */
+  clusterById(resourceId: string): ClusterRecord | undefined {
+    return this.#rows.cluster.group(resourceId)[0]
+  }
+
+  instances(): readonly InstanceRecord[] {
+    return this.#rows.instance.all()
   }
 
   instancesOf(cluster: string): InstanceRecord[] {
-    return [...this.#rows.instance.values()].filter((each) => each.cluster === cluster).sort(byName)
+    return [...this.#rows.instance.group(cluster)]
   }
 
   instance(name: string): InstanceRecord | undefined {
     return this.#rows.instance.get(name)
   }
 
-  endpoints(): EndpointRecord[] {
-    return [...this.#rows.endpoint.values()].sort(byName)
+  endpoints(): readonly EndpointRecord[] {
+    return this.#rows.endpoint.all()
   }
 
-  endpointsOf(cluster: string): EndpointRecord[] {
-    return [...this.#rows.endpoint.values()].filter((each) => each.cluster === cluster).sort(byName)
+  endpointsOf(cluster: string): readonly EndpointRecord[] {
+    return this.#rows.endpoint.group(cluster)
   }
 
   endpoint(name: string): EndpointRecord | undefined {
@@ -156,31 +172,34 @@ export class ControlStore {
   putCluster(record: ClusterRecord): ClusterRecord {
     const sql = 'INSERT INTO cluster VALUES (?1, ?2) ON CONFLICT (name) DO UPDATE SET record = ?2'
     return this.transaction(() => {
-      this.database.prepare(sql).run(record.name, JSON.stringify(sealCluster(this.database, record)))
-      this.#rows.cluster.set(record.name, record)
+      statement(this.database, sql).run(record.name, JSON.stringify(sealCluster(this.database, record)))
+      this.#set('cluster', record.name, record)
       return record
     })
   }
 
   putInstance(record: InstanceRecord): InstanceRecord {
-    return this.#putMember('instance', this.#rows.instance, record)
+    return this.#putMember('instance', record)
   }
 
   putEndpoint(record: EndpointRecord): EndpointRecord {
-    return this.#putMember('endpoint', this.#rows.endpoint, record)
+    return this.#putMember('endpoint', record)
   }
 
-  #putMember<R extends { readonly name: string; readonly cluster: string }>(
-    table: Table,
-    rows: Map<string, R>,
-    record: R,
-  ): R {
+  #putMember<T extends 'instance' | 'endpoint'>(table: T, record: Records[T]): Records[T] {
     const sql = `INSERT INTO ${table} VALUES (?1, ?2, ?3) ON CONFLICT (name) DO UPDATE SET cluster = ?2, record = ?3`
     return this.transaction(() => {
-      this.database.prepare(sql).run(record.name, record.cluster, JSON.stringify(record))
-      rows.set(record.name, record)
+      statement(this.database, sql).run(record.name, record.cluster, JSON.stringify(record))
+      this.#set(table, record.name, record)
       return record
     })
+  }
+
+  #set<T extends Table>(table: T, name: string, record: Records[T] | undefined): void {
+    const rows = this.#rows[table]
+    const before = rows.get(name)
+    this.#undo?.push(() => rows.set(name, before))
+    rows.set(name, record)
   }
 
   removeCluster(name: string): void {
@@ -199,21 +218,23 @@ export class ControlStore {
   }
 
   #remove(table: Table, name: string): void {
-    this.database.prepare(`DELETE FROM ${table} WHERE name = ?`).run(name)
-    this.#rows[table].delete(name)
+    statement(this.database, `DELETE FROM ${table} WHERE name = ?`).run(name)
+    this.#set(table, name, undefined)
   }
 
   /** Also changes the cluster's name in its instances and endpoints. */
   renameCluster(name: string, newName: string): void {
     this.transaction(() => {
-      this.database
-        .prepare(`UPDATE cluster SET name = ?2, record = json_set(record, '$.name', ?2) WHERE name = ?1`)
-        .run(name, newName)
-      for (const table of ['instance', 'endpoint'])
-        this.database
-          .prepare(`UPDATE ${table} SET record = json_set(record, '$.cluster', ?1) WHERE cluster = ?1`)
-          .run(newName)
-      this.#rows = this.#read()
+      const cluster = this.cluster(name)
+      if (cluster === undefined) return
+      statement(
+        this.database,
+        `UPDATE cluster SET name = ?2, record = json_set(record, '$.name', ?2) WHERE name = ?1`,
+      ).run(name, newName)
+      this.#set('cluster', name, undefined)
+      this.#set('cluster', newName, { ...cluster, name: newName })
+      for (const each of this.instancesOf(name)) this.putInstance({ ...each, cluster: newName })
+      for (const each of this.endpointsOf(name)) this.putEndpoint({ ...each, cluster: newName })
     })
   }
 
