@@ -1,13 +1,13 @@
 /** Records lag, volume size and engine activity at regular intervals, as metrics of CloudWatch. */
 import { availableParallelism } from 'node:os'
-import type { EngineActivity, EngineMetric, MetricUnit } from '../engine/interface/engine-activity.ts'
+import type { EngineActivity, EngineMetric } from '../engine/interface/engine-activity.ts'
 import { instanceClass } from '../instance/resources/instance-classes.ts'
 import type { Cluster, Descriptions, Instance } from '../records/clusters/descriptions.ts'
-import { DAY_MS, type MetricHistory } from '../services/metrics/metric-history.ts'
+import { DAY_MS, type Measured, type MetricHistory } from '../services/metrics/metric-history.ts'
+import { forEachInSlices } from '../system/time-slices.ts'
 import type { ChangeRecords, StorageReport } from './decisions/storage-space.ts'
 
-type MetricSource = Pick<Descriptions, 'clusters' | 'instances'> & { readonly storage: StorageReport }
-type Measured = readonly [metric: string, unit: MetricUnit, value: number]
+type MetricSource = Pick<Descriptions, 'clusters' | 'instancesOf'> & { readonly storage: StorageReport }
 
 /** Rates between two readings of an engine's counters; none when the engine was restarted meanwhile. */
 function ratesBetween(before: EngineActivity | undefined, now: EngineActivity, vcpus: number): readonly Measured[] {
@@ -52,9 +52,11 @@ const stateOf = ({ atMs, startedMs, transactionIdsUsed }: EngineActivity): reado
   ...(transactionIdsUsed > 0 ? [['MaximumUsedTransactionIDs', 'Count', transactionIdsUsed] as const] : []),
 ]
 
+const HOST_VCPUS = availableParallelism()
+
 /** The most processors that the instance can use: those of its class, or of the host if that has fewer. */
 const vcpusOf = (className: string): number =>
-  Math.min(instanceClass(className)?.vcpus ?? Number.POSITIVE_INFINITY, availableParallelism())
+  Math.min(instanceClass(className)?.vcpus ?? Number.POSITIVE_INFINITY, HOST_VCPUS)
 
 /** CloudWatch has no unit for minutes. */
 function backtrackMetrics(
@@ -75,15 +77,6 @@ function backtrackMetrics(
   ]
 }
 
-function record(
-  history: MetricHistory,
-  nowMs: number,
-  dimensions: Readonly<Record<string, string>>,
-  measured: readonly Measured[],
-): void {
-  for (const [metric, unit, value] of measured) history.record(nowMs, { metric, unit, dimensions }, value)
-}
-
 /** Unknown values are not recorded, so that charts show a gap instead of 0. */
 export class MetricSampler {
   readonly #plane: MetricSource
@@ -97,32 +90,35 @@ export class MetricSampler {
     this.#historyOf = historyOf
   }
 
-  sample(nowMs: number): void {
-    const instances = this.#plane.instances()
-    for (const cluster of this.#plane.clusters()) {
-      const { name, volume } = cluster
+  async sample(nowMs: number): Promise<void> {
+    const activities = new Map<string, EngineActivity>()
+    await forEachInSlices(this.#plane.clusters(), (cluster) => {
       const history = this.#historyOf(cluster.account)
+      const instances = this.#plane.instancesOf(cluster.name)
       history.deleteBefore(nowMs - DAY_MS)
-      const of = { DBClusterIdentifier: name }
-      if (volume.bytesUsed !== null) record(history, nowMs, of, [['VolumeBytesUsed', 'Bytes', volume.bytesUsed]])
-      record(
-        history,
-        nowMs,
-        of,
-        backtrackMetrics(cluster, this.#plane.storage.changeRecords?.get(cluster.resourceId), nowMs),
-      )
-      const lags = instances.flatMap(({ cluster, lagMs }) => (cluster === name && lagMs !== null ? [lagMs] : []))
-      if (lags.length === 0) continue
-      record(history, nowMs, of, [
-        ['AuroraReplicaLagMaximum', 'Milliseconds', Math.max(...lags)],
-        ['AuroraReplicaLagMinimum', 'Milliseconds', Math.min(...lags)],
-      ])
-    }
-    const { localFreeBytes } = this.#plane.storage
-    const owners = new Map(this.#plane.clusters().map(({ name, account }) => [name, account]))
-    for (const instance of instances)
-      this.#sampleInstance(this.#historyOf(owners.get(instance.cluster)), nowMs, instance, localFreeBytes)
-    this.#activities = new Map(instances.flatMap(({ name, activity }) => (activity === null ? [] : [[name, activity]])))
+      this.#sampleCluster(history, nowMs, cluster, instances)
+      for (const instance of instances) {
+        this.#sampleInstance(history, nowMs, instance)
+        if (instance.activity !== null) activities.set(instance.name, instance.activity)
+      }
+    })
+    this.#activities = activities
+  }
+
+  #sampleCluster(history: MetricHistory, nowMs: number, cluster: Cluster, instances: readonly Instance[]): void {
+    const { bytesUsed } = cluster.volume
+    const lags = instances.flatMap(({ lagMs }) => lagMs ?? [])
+    const measured: readonly Measured[] = [
+      ...(bytesUsed === null ? [] : [['VolumeBytesUsed', 'Bytes', bytesUsed] as const]),
+      ...backtrackMetrics(cluster, this.#plane.storage.changeRecords?.get(cluster.resourceId), nowMs),
+      ...(lags.length === 0
+        ? []
+        : ([
+            ['AuroraReplicaLagMaximum', 'Milliseconds', Math.max(...lags)],
+            ['AuroraReplicaLagMinimum', 'Milliseconds', Math.min(...lags)],
+          ] as const)),
+    ]
+    history.recordAll(nowMs, [{ DBClusterIdentifier: cluster.name }], measured)
   }
 
   /** CloudWatch has each metric per instance, per role in the cluster, and for all instances of the cluster together. */
@@ -130,8 +126,8 @@ export class MetricSampler {
     history: MetricHistory,
     nowMs: number,
     { name, cluster, role, settings, lagMs, connections, activity }: Instance,
-    localFreeBytes: number | null,
   ): void {
+    const { localFreeBytes } = this.#plane.storage
     const before = this.#activities.get(name)
     // The engine may not have reported since the previous sample.
     const isNew = activity !== null && activity.atMs !== before?.atMs
@@ -147,9 +143,12 @@ export class MetricSampler {
           ]
         : []),
     ]
-    record(history, nowMs, { DBInstanceIdentifier: name }, measured)
-    record(history, nowMs, { DBClusterIdentifier: cluster }, measured)
-    record(history, nowMs, { DBClusterIdentifier: cluster, Role: role.toUpperCase() }, measured)
+    const ofCluster = { DBClusterIdentifier: cluster }
+    history.recordAll(
+      nowMs,
+      [{ DBInstanceIdentifier: name }, ofCluster, { ...ofCluster, Role: role.toUpperCase() }],
+      measured,
+    )
   }
 }
 
@@ -162,7 +161,7 @@ export function startSampling(
   historyOf: (member: string | undefined) => MetricHistory,
 ): () => void {
   const sampler = new MetricSampler(plane, historyOf)
-  const timer = setInterval(() => sampler.sample(Date.now()), SAMPLE_MS)
+  const timer = setInterval(() => void sampler.sample(Date.now()), SAMPLE_MS)
   timer.unref()
   return () => clearInterval(timer)
 }

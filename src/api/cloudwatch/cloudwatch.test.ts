@@ -5,6 +5,7 @@ import {
   GetMetricDataCommand,
   GetMetricStatisticsCommand,
   ListMetricsCommand,
+  paginateListMetrics,
 } from '@aws-sdk/client-cloudwatch'
 import { SmithyRpcV2CborProtocol } from '@smithy/core/cbor'
 import { startApi, type TestApi } from '../../../test/api-server.ts'
@@ -44,6 +45,22 @@ describe('CloudWatch', () => {
     assert.deepEqual((await client.send(new ListMetricsCommand({ Namespace: 'AWS/EC2' }))).Metrics, [])
     const other = [{ Name: 'DBInstanceIdentifier', Value: 'demo-1' }]
     assert.deepEqual((await client.send(new ListMetricsCommand({ Dimensions: other }))).Metrics, [])
+  })
+
+  it('lists at most 500 metrics on a page', async (context) => {
+    await using own = await startApi()
+    const { endpoint, region, credentials } = own
+    const client = new CloudWatchClient({ endpoint, region, credentials })
+    context.after(() => client.destroy())
+    const measured = ['A', 'B', 'C'].map((name) => [name, 'Count', 1] as const)
+    for (let i = 0; i < 400; i++) own.metrics.recordAll(Date.now(), [{ DBInstanceIdentifier: `db-${i}` }], measured)
+    const pages = await Array.fromAsync(paginateListMetrics({ client }, {}), ({ Metrics = [] }) => Metrics)
+    assert.deepEqual(
+      pages.map(({ length }) => length),
+      [498, 498, 204],
+    )
+    assert.equal(new Set(pages.flat().map((each) => JSON.stringify(each))).size, 1200)
+    await assert.rejects(client.send(new ListMetricsCommand({ NextToken: 'x' })), /NextToken is invalid/)
   })
 
   it('returns values, newest or oldest first', async () => {

@@ -14,8 +14,8 @@ import type {
 } from '@aws-sdk/client-cloudwatch'
 import {
   DAY_MS,
+  type Dimensions,
   type MetricHistory,
-  type MetricSeries,
   METRICS_NAMESPACE as NAMESPACE,
   STATISTIC_NAMES,
   STATISTICS,
@@ -30,27 +30,28 @@ export interface MetricsCall {
   readonly nowMs: number
 }
 
-const describeDimensions = ({ dimensions }: MetricSeries): Dimension[] =>
-  Object.entries(dimensions).map(([Name, Value]) => ({ Name, Value }))
+/** As on AWS. */
+const LISTED_METRICS_MAX = 500
 
-const describeMetric = (series: MetricSeries): Metric => ({
-  Namespace: NAMESPACE,
-  MetricName: series.metric,
-  Dimensions: describeDimensions(series),
-})
-
+/** A page ends between two groups of series, and its token is the number of the next group. */
 export function listMetrics(input: ListMetricsInput, { metrics, nowMs }: MetricsCall): ListMetricsOutput {
-  const { Namespace: namespace, MetricName: name, Dimensions: wanted = [] } = input
+  const { Namespace: namespace, MetricName: name, Dimensions: wanted = [], NextToken: token = '0' } = input
+  if (!/^\d{1,15}$/.test(token)) throw invalidValue('The parameter NextToken is invalid.')
   if (namespace !== undefined && namespace !== NAMESPACE) return { Metrics: [] }
-  const found = metrics.series(nowMs - DAY_MS).filter(
-    ({ metric, dimensions }) =>
-      (name === undefined || name === metric) &&
-      wanted.every(({ Name = '', Value }) => {
-        const value = Object.hasOwn(dimensions, Name) ? dimensions[Name] : undefined
-        return value !== undefined && (Value === undefined || Value === value)
-      }),
-  )
-  return { Metrics: found.map(describeMetric) }
+  metrics.deleteBefore(nowMs - DAY_MS)
+  const isWanted = (dimensions: Dimensions): boolean =>
+    wanted.every(
+      ({ Name = '', Value }) => Object.hasOwn(dimensions, Name) && (Value === undefined || Value === dimensions[Name]),
+    )
+  const found: Metric[] = []
+  for (const group of metrics.groups()) {
+    if (group.number < Number(token) || !isWanted(group.dimensions)) continue
+    const names = group.metrics().filter((metric) => name === undefined || name === metric)
+    if (found.length + names.length > LISTED_METRICS_MAX) return { Metrics: found, NextToken: `${group.number}` }
+    const dimensions = Object.entries(group.dimensions).map(([Name, Value]) => ({ Name, Value }))
+    found.push(...names.map((MetricName) => ({ Namespace: NAMESPACE, MetricName, Dimensions: dimensions })))
+  }
+  return { Metrics: found }
 }
 
 function statisticNamed(given: string): (statistics: Statistics) => number {

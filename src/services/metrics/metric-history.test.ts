@@ -1,10 +1,17 @@
 import assert from 'node:assert/strict'
-import { availableParallelism } from 'node:os'
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { availableParallelism, tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { describe, it } from 'node:test'
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
 import { MetricSampler } from '../../cluster/metric-sampler.ts'
 import type { EngineActivity, EngineMetric } from '../../engine/interface/engine-activity.ts'
 import type { Cluster, Instance } from '../../records/clusters/descriptions.ts'
 import { DAY_MS, MetricHistory, type MetricSeries } from './metric-history.ts'
+
+setFlagsFromString('--expose-gc')
+const collectGarbage: () => void = runInNewContext('gc')
 
 const MINUTE_MS = 60_000
 const lag: MetricSeries = {
@@ -12,6 +19,14 @@ const lag: MetricSeries = {
   unit: 'Milliseconds',
   dimensions: { DBInstanceIdentifier: 'demo-2' },
 }
+
+const cluster = (name: string, bytesUsed: number | null) =>
+  ({ name, resourceId: name, earliestBacktrackMs: name === 'demo' ? 0 : null, volume: { bytesUsed } }) as Cluster
+
+const listed = (history: MetricHistory): string[] =>
+  [...history.groups()].flatMap(({ dimensions, metrics }) =>
+    metrics().map((metric) => [metric, ...Object.values(dimensions)].join(' ')),
+  )
 
 describe('metrics', () => {
   it('are returned by period, without empty periods', () => {
@@ -37,43 +52,118 @@ describe('metrics', () => {
     const history = new MetricHistory()
     for (let minute = 0; minute <= 24 * 60; minute++) history.record(minute * MINUTE_MS, lag, minute)
     assert.equal(history.statistics(lag, 0, Number.MAX_SAFE_INTEGER, MINUTE_MS).length, 24 * 60)
-    assert.equal(history.series(DAY_MS).length, 1)
-    assert.equal(history.series(3 * DAY_MS).length, 0)
+    history.deleteBefore(DAY_MS)
+    assert.deepEqual(listed(history), ['AuroraReplicaLag demo-2'])
+    history.deleteBefore(DAY_MS + MINUTE_MS)
+    assert.deepEqual(listed(history), [])
   })
 
-  it('contain what the control plane knows, and gaps for unknown values', () => {
+  it('are the same from memory and from the file, over days with gaps, changes of roles and deleted series', (context) => {
+    const folder = mkdtempSync(join(tmpdir(), 'borealis-metrics-'))
+    const history = new MetricHistory({ folder, logError: assert.fail })
+    context.after(() => {
+      history.close()
+      rmSync(folder, { recursive: true })
+    })
+    const all: { minute: number; names: string[]; value: number }[] = []
+    for (let minute = 1; minute < 5 * 1440; minute++) {
+      const instance = `demo-${Math.floor(minute / 1700)}`
+      const role = minute % 700 < 333 ? 'writer' : 'reader'
+      history.deleteBefore(minute * MINUTE_MS - DAY_MS)
+      for (const names of minute % 97 < 45
+        ? []
+        : [
+            [instance, 'demo', role],
+            ['other', 'demo'],
+            ['other', 'demo'],
+          ]) {
+        const value = (all.length * 7919) % 1000
+        all.push({ minute, names, value })
+        history.recordAll(
+          minute * MINUTE_MS,
+          names.map((name) => ({ name })),
+          [['Lag', 'Count', value]],
+        )
+      }
+      if (minute % 211 !== 0) continue
+      for (const name of ['demo', 'other', 'writer', 'reader', instance]) {
+        const recent = all.filter((each) => each.minute > minute - 1440 && each.names.includes(name))
+        const expected = [...Map.groupBy(recent, (each) => each.minute - (each.minute % 7))].map(([start, found]) => {
+          const values = found.map(({ value }) => value)
+          const sum = values.reduce((a, b) => a + b)
+          return {
+            atMs: start * MINUTE_MS,
+            count: values.length,
+            sum,
+            least: Math.min(...values),
+            most: Math.max(...values),
+          }
+        })
+        const series = { metric: 'Lag', unit: 'Count', dimensions: { name } } as const
+        const fromMs = (minute - 1439) * MINUTE_MS
+        assert.deepEqual(
+          history.statistics(series, fromMs, 9 * DAY_MS, 7 * MINUTE_MS),
+          expected,
+          `${name} at ${minute}`,
+        )
+      }
+    }
+    assert.deepEqual(readdirSync(folder), [])
+  })
+
+  it('take no more memory after a day than after a minute', () => {
     const history = new MetricHistory()
-    const cluster = (name: string, bytesUsed: number | null) =>
-      ({ name, resourceId: name, earliestBacktrackMs: name === 'demo' ? 0 : null, volume: { bytesUsed } }) as Cluster
+    const measured = Array.from({ length: 200 }, (_, i) => [`metric${i}`, 'Count', i] as const)
+    const usedBytes = (): number => {
+      collectGarbage()
+      const { heapUsed, arrayBuffers } = process.memoryUsage()
+      return heapUsed + arrayBuffers
+    }
+    history.recordAll(0, [{}], measured)
+    const before = usedBytes()
+    for (let minute = 1; minute <= 1440; minute++) history.recordAll(minute * MINUTE_MS, [{}], measured)
+    // The values alone have 9 MB.
+    assert.ok(usedBytes() - before < 2_000_000)
+    history.close()
+  })
+
+  it('keep the last half hour when the file cannot be written, which is reported once', () => {
+    const errors: string[] = []
+    const history = new MetricHistory({ folder: '/dev/null/missing', logError: (what) => void errors.push(what) })
+    for (let minute = 0; minute <= 90; minute++) history.record(minute * MINUTE_MS, lag, minute)
+    const kept = history.statistics(lag, 0, DAY_MS, DAY_MS)
+    assert.deepEqual([kept[0]?.least, kept[0]?.count, errors.length], [61, 30, 1])
+  })
+
+  it('contain what the control plane knows, and gaps for unknown values', async () => {
+    const history = new MetricHistory()
     const changeRecords = new Map(['demo', 'new'].map((id) => [id, { stored: 5, created: 2 }]))
     const instance = (name: string, lagMs: number | null) =>
       ({ name, cluster: 'demo', role: 'reader', lagMs, connections: null, activity: null }) as Instance
     const plane = {
       storage: { space: null, localFreeBytes: null, changeRecords },
       clusters: () => [cluster('demo', 8192), cluster('new', null)],
-      instances: () => [instance('demo-1', null), instance('demo-2', 7), instance('demo-3', 3)],
+      instancesOf: (name: string) =>
+        name === 'demo' ? [instance('demo-1', null), instance('demo-2', 7), instance('demo-3', 3)] : [],
     }
-    new MetricSampler(plane, () => history).sample(0)
-    assert.deepEqual(
-      history.series(0).map(({ metric, dimensions }) => [metric, ...Object.values(dimensions)].join(' ')),
-      [
-        'VolumeBytesUsed demo',
-        'BacktrackWindowActual demo',
-        'BacktrackWindowAlert demo',
-        'BacktrackChangeRecordsStored demo',
-        'BacktrackChangeRecordsCreationRate demo',
-        'AuroraReplicaLagMaximum demo',
-        'AuroraReplicaLagMinimum demo',
-        'AuroraReplicaLag demo-2',
-        'AuroraReplicaLag demo',
-        'AuroraReplicaLag demo READER',
-        'AuroraReplicaLag demo-3',
-      ],
-    )
+    await new MetricSampler(plane, () => history).sample(0)
+    assert.deepEqual(listed(history), [
+      'VolumeBytesUsed demo',
+      'BacktrackWindowActual demo',
+      'BacktrackWindowAlert demo',
+      'BacktrackChangeRecordsStored demo',
+      'BacktrackChangeRecordsCreationRate demo',
+      'AuroraReplicaLagMaximum demo',
+      'AuroraReplicaLagMinimum demo',
+      'AuroraReplicaLag demo',
+      'AuroraReplicaLag demo-2',
+      'AuroraReplicaLag demo READER',
+      'AuroraReplicaLag demo-3',
+    ])
     assert.equal(history.statistics(lag, 0, 1, MINUTE_MS)[0]?.sum, 7)
   })
 
-  it('of an engine are rates between two readings, with a gap when the engine was restarted', () => {
+  it('of an engine are rates between two readings, with a gap when the engine was restarted', async () => {
     const history = new MetricHistory()
     const first = { atMs: 10_000, startedMs: 0, commits: 100, deadlocks: 1, blocksHit: 50, blocksRead: 50 }
     let activity: EngineActivity = { ...first, transactionIdsUsed: 7, processorMs: 0 }
@@ -81,8 +171,8 @@ describe('metrics', () => {
     const settings = { instanceClass: 'db.r6g.16xlarge' }
     const plane = {
       storage: { space: null, localFreeBytes: 5000 },
-      clusters: () => [],
-      instances: () =>
+      clusters: () => [cluster('demo', null)],
+      instancesOf: () =>
         [
           { name: 'demo-1', cluster: 'demo', role: 'writer', settings, lagMs: null, connections: 3, activity },
         ] as readonly unknown[] as Instance[],
@@ -92,7 +182,7 @@ describe('metrics', () => {
       const of = { metric, unit, dimensions: { DBClusterIdentifier: 'demo', Role: 'WRITER' } }
       return history.statistics(of, fromMs, fromMs + MINUTE_MS, MINUTE_MS)[0]?.sum
     }
-    sampler.sample(0)
+    await sampler.sample(0)
     assert.deepEqual(
       [value('CommitThroughput', 0), value('EngineUptime', 0), value('DatabaseConnections', 0)],
       [undefined, 10, 3],
@@ -105,24 +195,24 @@ describe('metrics', () => {
       blocksRead: 60,
       processorMs: 1000 * availableParallelism(),
     }
-    sampler.sample(MINUTE_MS)
+    await sampler.sample(MINUTE_MS)
     assert.deepEqual(
       ['CommitThroughput', 'Deadlocks', 'BufferCacheHitRatio'].map((metric) => value(metric, MINUTE_MS)),
       [5, 0, 90],
     )
     assert.equal(Math.round(value('CPUUtilization', MINUTE_MS, 'Percent') ?? 0), 10)
     // An unchanged reading adds no value.
-    sampler.sample(2 * MINUTE_MS)
+    await sampler.sample(2 * MINUTE_MS)
     assert.deepEqual(
       [value('CommitThroughput', 2 * MINUTE_MS), value('DatabaseConnections', 2 * MINUTE_MS)],
       [undefined, 3],
     )
     activity = { ...activity, atMs: 30_000, startedMs: 25_000, commits: 4 }
-    sampler.sample(3 * MINUTE_MS)
+    await sampler.sample(3 * MINUTE_MS)
     assert.deepEqual([value('CommitThroughput', 3 * MINUTE_MS), value('EngineUptime', 3 * MINUTE_MS)], [undefined, 5])
   })
 
-  it('that only some engines have are recorded by their kind', () => {
+  it('that only some engines have are recorded by their kind', async () => {
     const history = new MetricHistory()
     const metric = (kind: EngineMetric['kind'], value: number, count?: number): EngineMetric => ({
       ...{ name: kind, unit: 'Count', kind, value },
@@ -134,13 +224,13 @@ describe('metrics', () => {
       const settings = { instanceClass: 'db.r6g.large' }
       const instance = { name: 'demo-1', cluster: 'demo', role: 'writer', settings, lagMs: null, activity }
       activities.push({ ...instance, connections: null } as unknown as Instance)
-      sampler.sample(atMs)
+      return sampler.sample(atMs)
     }
     const activities: Instance[] = []
     const plane = {
       storage: { space: null, localFreeBytes: null },
-      clusters: () => [],
-      instances: () => activities.slice(-1),
+      clusters: () => [cluster('demo', null)],
+      instancesOf: () => activities.slice(-1),
     }
     const sampler = new MetricSampler(plane, () => history)
     const recorded = (atMs: number) =>
@@ -148,12 +238,22 @@ describe('metrics', () => {
         const series = { metric: name, unit: 'Count', dimensions: { DBInstanceIdentifier: 'demo-1' } } as const
         return history.statistics(series, atMs, atMs + MINUTE_MS, MINUTE_MS)[0]?.sum
       })
-    sampleAt(MINUTE_MS, [metric('value', 5), metric('growth', 10), metric('rate', 10), metric('average', 10, 1)])
+    await sampleAt(MINUTE_MS, [metric('value', 5), metric('growth', 10), metric('rate', 10), metric('average', 10, 1)])
     assert.deepEqual(recorded(MINUTE_MS), [5, undefined, undefined, undefined])
-    sampleAt(2 * MINUTE_MS, [metric('value', 4), metric('growth', 70), metric('rate', 70), metric('average', 70, 4)])
+    await sampleAt(2 * MINUTE_MS, [
+      metric('value', 4),
+      metric('growth', 70),
+      metric('rate', 70),
+      metric('average', 70, 4),
+    ])
     assert.deepEqual(recorded(2 * MINUTE_MS), [4, 60, 1, 20])
     // Nothing was counted, and a counter was reset.
-    sampleAt(3 * MINUTE_MS, [metric('value', 4), metric('growth', 0), metric('rate', 70), metric('average', 70, 4)])
+    await sampleAt(3 * MINUTE_MS, [
+      metric('value', 4),
+      metric('growth', 0),
+      metric('rate', 70),
+      metric('average', 70, 4),
+    ])
     assert.deepEqual(recorded(3 * MINUTE_MS), [4, undefined, 0, undefined])
   })
 })

@@ -1,22 +1,24 @@
-/** The metrics of the last day, in memory, with a resolution of one minute. They are lost when the region restarts. */
+/** The metrics of the last day, with a resolution of one minute. They are lost when the region restarts. */
+import { tmpdir } from 'node:os'
 import type { MetricUnit } from '../../engine/interface/engine-activity.ts'
+import { KEPT_MINUTES, MinuteFile, MinuteSeries, type Totals } from './minute-file.ts'
+
+/** `{ DBInstanceIdentifier: 'demo-1' }` */
+export type Dimensions = Readonly<Record<string, string>>
 
 /** Identifies one line in a chart. */
 export interface MetricSeries {
   /** CloudWatch's name of the metric. */
   readonly metric: string
   readonly unit: MetricUnit
-  /** `{ DBInstanceIdentifier: 'demo-1' }` */
-  readonly dimensions: Readonly<Record<string, string>>
+  readonly dimensions: Dimensions
 }
 
-export interface Statistics {
+export type Measured = readonly [metric: string, unit: MetricUnit, value: number]
+
+export interface Statistics extends Totals {
   /** The start of the period. */
   readonly atMs: number
-  readonly count: number
-  readonly sum: number
-  readonly least: number
-  readonly most: number
 }
 
 export const METRICS_NAMESPACE = 'AWS/RDS'
@@ -33,18 +35,31 @@ export type StatisticName = keyof typeof STATISTICS
 export const STATISTIC_NAMES = Object.keys(STATISTICS) as readonly StatisticName[]
 
 export const MINUTE_MS = 60_000
-const KEPT_MINUTES = 24 * 60
+export const DAY_MS = KEPT_MINUTES * MINUTE_MS
 
-interface Kept {
-  readonly series: MetricSeries
-  /** Oldest first. */
-  readonly minutes: Statistics[]
+/** Something that is measured, such as an instance in one role. Its values are stored once, and count for several groups. */
+interface Source {
+  readonly groups: readonly Group[]
+  readonly metrics: Map<string, { readonly unit: MetricUnit; readonly minutes: MinuteSeries }>
 }
 
-const keyOf = ({ metric, dimensions }: Omit<MetricSeries, 'unit'>): string =>
-  JSON.stringify([metric, Object.entries(dimensions).sort(([a], [b]) => (a < b ? -1 : 1))])
+/** The sources that a set of dimensions stands for. */
+interface Group {
+  /** Later groups have higher numbers. */
+  readonly number: number
+  readonly dimensions: Dimensions
+  readonly sources: Set<Source>
+}
 
-const merged = (a: Statistics, b: Omit<Statistics, 'atMs'>): Statistics => ({
+/** The series that have the same dimensions. */
+export interface SeriesGroup extends Pick<Group, 'number' | 'dimensions'> {
+  metrics(): readonly string[]
+}
+
+const keyOf = (dimensions: Dimensions): string =>
+  JSON.stringify(Object.entries(dimensions).sort(([a], [b]) => (a < b ? -1 : 1)))
+
+const merged = (a: Statistics, b: Totals): Statistics => ({
   atMs: a.atMs,
   count: a.count + b.count,
   sum: a.sum + b.sum,
@@ -52,36 +67,97 @@ const merged = (a: Statistics, b: Omit<Statistics, 'atMs'>): Statistics => ({
   most: Math.max(a.most, b.most),
 })
 
+export interface MetricHistoryOptions {
+  /** Where the file with the older minutes is (`minute-file.ts`). */
+  readonly folder: string
+  logError(what: string, error: unknown): void
+}
+
 export class MetricHistory {
-  readonly #kept = new Map<string, Kept>()
+  readonly #file: MinuteFile
+  readonly #sources = new Map<string, Source>()
+  /** In the order of their numbers. */
+  readonly #groups = new Map<string, Group>()
+  #groupCount = 0
+  #deletedBefore = Number.NEGATIVE_INFINITY
 
-  record(atMs: number, series: MetricSeries, value: number): void {
-    const key = keyOf(series)
-    const kept = this.#kept.get(key) ?? { series, minutes: [] }
-    this.#kept.set(key, kept)
-    const minuteMs = atMs - (atMs % MINUTE_MS)
-    const one = { atMs: minuteMs, count: 1, sum: value, least: value, most: value }
-    const last = kept.minutes.at(-1)
-    if (last !== undefined && last.atMs >= minuteMs) kept.minutes[kept.minutes.length - 1] = merged(last, one)
-    else kept.minutes.push(one)
-    if (kept.minutes.length > KEPT_MINUTES) kept.minutes.shift()
+  constructor(options?: MetricHistoryOptions) {
+    this.#file = new MinuteFile(options?.folder ?? tmpdir(), (error) =>
+      options?.logError('metrics that are older than 30 minutes have gaps', error),
+    )
   }
 
-  /** Deletes series without recent values, such as those of deleted instances. */
+  record(atMs: number, { metric, unit, dimensions }: MetricSeries, value: number): void {
+    this.recordAll(atMs, [dimensions], [[metric, unit, value]])
+  }
+
+  /** Records each value for each set of dimensions. */
+  recordAll(atMs: number, dimensions: readonly Dimensions[], measured: readonly Measured[]): void {
+    if (measured.length === 0) return
+    const key = JSON.stringify(dimensions)
+    const { metrics } = this.#sources.get(key) ?? this.#addSource(key, dimensions)
+    const minute = Math.floor(atMs / MINUTE_MS)
+    for (const [metric, unit, value] of measured) {
+      if (!metrics.has(metric)) metrics.set(metric, { unit, minutes: new MinuteSeries(this.#file, minute) })
+      metrics.get(metric)?.minutes.add(minute, value)
+    }
+  }
+
+  #addSource(key: string, all: readonly Dimensions[]): Source {
+    const groups = all.map((dimensions) => {
+      const group = this.#groups.get(keyOf(dimensions)) ?? {
+        number: this.#groupCount++,
+        dimensions,
+        sources: new Set(),
+      }
+      this.#groups.set(keyOf(dimensions), group)
+      return group
+    })
+    const source: Source = { groups, metrics: new Map() }
+    for (const { sources } of groups) sources.add(source)
+    this.#sources.set(key, source)
+    return source
+  }
+
+  /** Deletes series without recent values, such as those of deleted instances. Only the first call in a minute has work. */
   deleteBefore(sinceMs: number): void {
-    for (const [key, { minutes }] of this.#kept)
-      if ((minutes.at(-1)?.atMs ?? 0) < sinceMs - MINUTE_MS) this.#kept.delete(key)
+    const before = Math.floor(sinceMs / MINUTE_MS)
+    if (before === this.#deletedBefore) return
+    this.#deletedBefore = before
+    for (const [key, source] of this.#sources) {
+      for (const [metric, { minutes }] of source.metrics) {
+        if (minutes.lastMinute >= before) continue
+        minutes.free()
+        source.metrics.delete(metric)
+      }
+      if (source.metrics.size > 0) continue
+      this.#sources.delete(key)
+      for (const { dimensions, sources } of source.groups) {
+        sources.delete(source)
+        if (sources.size === 0) this.#groups.delete(keyOf(dimensions))
+      }
+    }
   }
 
-  /** Series with values since then. Older ones are deleted. */
-  series(sinceMs: number): readonly MetricSeries[] {
-    this.deleteBefore(sinceMs)
-    return [...this.#kept.values()].map(({ series }) => series)
+  /** All series, in the order of their groups' numbers. */
+  *groups(): Generator<SeriesGroup> {
+    for (const { number, dimensions, sources } of this.#groups.values())
+      yield {
+        number,
+        dimensions,
+        metrics: () => [...new Set([...sources].flatMap(({ metrics }) => [...metrics.keys()]))],
+      }
+  }
+
+  #partsOf({ metric, dimensions }: Omit<MetricSeries, 'unit'>) {
+    const sources = this.#groups.get(keyOf(dimensions))?.sources ?? []
+    return [...sources].flatMap(({ metrics }) => metrics.get(metric) ?? [])
   }
 
   /** @returns the series that has exactly these dimensions */
-  find(wanted: Omit<MetricSeries, 'unit'>): MetricSeries | undefined {
-    return this.#kept.get(keyOf(wanted))?.series
+  find({ metric, dimensions }: Omit<MetricSeries, 'unit'>): MetricSeries | undefined {
+    const [part] = this.#partsOf({ metric, dimensions })
+    return part && { metric, unit: part.unit, dimensions }
   }
 
   /**
@@ -95,15 +171,20 @@ export class MetricHistory {
     periodMs: number,
     originMs = 0,
   ): readonly Statistics[] {
+    const parts = this.#partsOf(series).map(({ minutes }) => minutes)
+    // A source that has ended still has minutes that the others have lost.
+    const kept = Math.max(...parts.map(({ lastMinute }) => lastMinute)) - KEPT_MINUTES + 1
     const periods = new Map<number, Statistics>()
-    for (const minute of this.#kept.get(keyOf(series))?.minutes ?? []) {
-      if (minute.atMs < fromMs || minute.atMs >= toMs) continue
-      const atMs = minute.atMs - ((minute.atMs - originMs) % periodMs)
-      const period = periods.get(atMs)
-      periods.set(atMs, period === undefined ? { ...minute, atMs } : merged(period, minute))
-    }
-    return [...periods.values()]
+    for (const part of parts)
+      part.forEach(Math.max(kept, Math.ceil(fromMs / MINUTE_MS)), Math.ceil(toMs / MINUTE_MS), (minute, totals) => {
+        const atMs = minute * MINUTE_MS - ((minute * MINUTE_MS - originMs) % periodMs)
+        const period = periods.get(atMs)
+        periods.set(atMs, period === undefined ? { atMs, ...totals } : merged(period, totals))
+      })
+    return [...periods.values()].sort((a, b) => a.atMs - b.atMs)
+  }
+
+  close(): void {
+    this.#file.close()
   }
 }
-
-export const DAY_MS = KEPT_MINUTES * MINUTE_MS
