@@ -4,10 +4,10 @@
  */
 import { closeSync, ftruncateSync, openSync, readFileSync, writeSync } from 'node:fs'
 import { crc32 } from 'node:zlib'
-import { MemoryDevice } from '../src/filesystem/devices/memory-device.ts'
 import type { BlockDevice, Change } from '../src/filesystem/interface/block-device.ts'
 import type { Eventual } from '../src/filesystem/interface/eventual.ts'
 import type { BlockNumber, Lsn } from '../src/protocol/lsn.ts'
+import { MemoryDevice } from './filesystem/memory-device.ts'
 
 /** The header of an entry: the length of the body and its checksum. */
 const HEAD_BYTES = 8

@@ -23,9 +23,9 @@ import { NodeClient } from '../src/volume/nodes/node-client.ts'
 import type { NodeTransport } from '../src/volume/nodes/transport.ts'
 import { BlockReader } from '../src/volume/reading/block-reader.ts'
 import type { VolumeDependencies } from '../src/volume/reading/volume-dependencies.ts'
-import { MemoryRegistry } from '../src/volume/registry/memory-registry.ts'
 import { type VolumeGeometry, Volumes } from '../src/volume/volumes.ts'
 import { MemoryDisk } from './memory-disk.ts'
+import { MemoryRegistry } from './memory-registry.ts'
 
 /** Small blocks and groups, so that tests reach the limits of each. */
 export const SMALL: VolumeGeometry = { blockBytes: 256, blocksPerGroup: 64 }

@@ -5,11 +5,11 @@
 import { once } from 'node:events'
 import { connect, createServer, type Socket } from 'node:net'
 import { isMainThread, parentPort, Worker } from 'node:worker_threads'
-import { MemoryDevice } from '../../src/filesystem/devices/memory-device.ts'
 import { FileSystem } from '../../src/filesystem/file-system.ts'
 import type { FileOperations, Timestamp } from '../../src/filesystem/interface/file-operations.ts'
 import { mountFiles } from '../../src/fuse/fuse-mount.ts'
 import type { Lsn } from '../../src/protocol/lsn.ts'
+import { MemoryDevice } from '../../test/filesystem/memory-device.ts'
 import { MemoryFiles } from '../../test/memory-files.ts'
 
 const MESSAGE_BYTES = 1024

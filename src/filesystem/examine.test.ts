@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { before, describe, it } from 'node:test'
+import { MemoryDevice } from '../../test/filesystem/memory-device.ts'
 import type { BlockNumber } from '../protocol/lsn.ts'
-import { MemoryDevice } from './devices/memory-device.ts'
 import { FileSystem } from './file-system.ts'
 import { type Ino, ROOT_INO, type Timestamp } from './interface/file-operations.ts'
 import {

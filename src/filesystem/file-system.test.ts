@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { MemoryDevice } from '../../test/filesystem/memory-device.ts'
+import { applyStep, OPERATIONS, type Step, simulateRestart } from '../../test/filesystem/random-operations.ts'
+import { describeTree, TreeModel } from '../../test/filesystem/tree-model.ts'
 import fc from '../../test/properties.ts'
 import type { BlockNumber } from '../protocol/lsn.ts'
-import { MemoryDevice } from './devices/memory-device.ts'
 import { FileSystem } from './file-system.ts'
 import type { Change } from './interface/block-device.ts'
 import type { Timestamp } from './interface/file-operations.ts'
-import { applyStep, OPERATIONS, type Step, simulateRestart } from './model/random-operations.ts'
-import { describeTree, TreeModel } from './model/tree-model.ts'
 
 let clock = 0
 const now = (): Timestamp => ({ seconds: 1_700_000_000 + Math.floor(clock++ / 3), nanoseconds: clock })

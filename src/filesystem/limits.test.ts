@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { MemoryDevice } from './devices/memory-device.ts'
+import { MemoryDevice } from '../../test/filesystem/memory-device.ts'
+import { describeTree } from '../../test/filesystem/tree-model.ts'
 import { FileSystem } from './file-system.ts'
 import { FILE_BYTES_MAX, FileType, type Ino, LINKS_MAX, ROOT_INO, type Timestamp } from './interface/file-operations.ts'
-import { describeTree } from './model/tree-model.ts'
 import { readBytes } from './read-bytes.ts'
 
 const now = (): Timestamp => ({ seconds: 1_700_000_000, nanoseconds: 1 })

@@ -1,9 +1,9 @@
 /** Bytes of log per operation, calculated like in a volume's writer. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { MemoryDevice } from '../../test/filesystem/memory-device.ts'
 import { diff } from '../protocol/delta.ts'
 import { recordBytes } from '../protocol/record.ts'
-import { MemoryDevice } from './devices/memory-device.ts'
 import { FileSystem } from './file-system.ts'
 import type { Change } from './interface/block-device.ts'
 import type { Eventual } from './interface/eventual.ts'

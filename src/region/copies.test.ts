@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { MemoryRegistry } from '../../test/memory-registry.ts'
 import { nodeId } from '../protocol/lsn.ts'
 import { registerNode } from '../volume/fleet/fleet-nodes.ts'
-import { MemoryRegistry } from '../volume/registry/memory-registry.ts'
 import { chooseCopies } from './copies.ts'
 
 const NODE = { node: nodeId('a1'), incarnation: 'disk', zone: 'a', address: 'a1', state: 'ready' } as const

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { MemoryRegistry } from '../../test/memory-registry.ts'
 import { endpointName, namespaceProblem } from '../gateway/endpoint-name.ts'
 import { UserError } from '../system/user-error.ts'
-import { MemoryRegistry } from '../volume/registry/memory-registry.ts'
 import { nameSettings, regionIdentity } from './region-names.ts'
 
 const DOMAIN = 'rds.borealis.internal'

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { MemoryRegistry } from '../../test/memory-registry.ts'
 import type { HostAgent, HostOperation, Takes, ZoneOrder } from '../host/interface/host-agent.ts'
 import { listNodes } from '../volume/fleet/fleet-nodes.ts'
-import { MemoryRegistry } from '../volume/registry/memory-registry.ts'
 import { planStorage } from './storage-layout.ts'
 import { StorageZones } from './storage-zones.ts'
 

@@ -5,8 +5,8 @@ import { join } from 'node:path'
 import { after, before, describe, it, mock } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
 import { type EchoThread, startEcho } from '../../test/echo-thread.ts'
+import { MemoryRegistry } from '../../test/memory-registry.ts'
 import { nodeId } from '../protocol/lsn.ts'
-import { MemoryRegistry } from './registry/memory-registry.ts'
 import { type Fleet, openFleet } from './tcp-fleet.ts'
 
 describe('a fleet', () => {

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { MemoryDevice } from '../../../test/filesystem/memory-device.ts'
+import { OPERATIONS, type Step, startStep } from '../../../test/filesystem/random-operations.ts'
+import { SlowDevice } from '../../../test/filesystem/slow-device.ts'
+import { describeTree } from '../../../test/filesystem/tree-model.ts'
 import fc from '../../../test/properties.ts'
-import { MemoryDevice } from '../devices/memory-device.ts'
-import { SlowDevice } from '../devices/slow-device.ts'
 import { FileSystem } from '../file-system.ts'
 import type { Change } from '../interface/block-device.ts'
 import { type AllocateMode, type Ino, ino, ROOT_INO, type Timestamp } from '../interface/file-operations.ts'
 import { FsError } from '../interface/fs-error.ts'
-import { OPERATIONS, type Step, startStep } from '../model/random-operations.ts'
-import { describeTree } from '../model/tree-model.ts'
 import { readBytes } from '../read-bytes.ts'
 
 let seconds = 1_700_000_000

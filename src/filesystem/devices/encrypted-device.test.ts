@@ -4,13 +4,13 @@ import { closeSync, fstatSync, mkdtempSync, openSync, readFileSync, rmSync } fro
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
+import { MemoryDevice } from '../../../test/filesystem/memory-device.ts'
 import fc from '../../../test/properties.ts'
 import { blockNumber } from '../../protocol/lsn.ts'
 import { BLOCK_KEY_BYTES, BlockCipher } from '../../system/block-cipher.ts'
 import { SparseFile } from '../../system/sparse-file.ts'
 import type { Change } from '../interface/block-device.ts'
 import { EncryptedDevice } from './encrypted-device.ts'
-import { MemoryDevice } from './memory-device.ts'
 
 const BYTES = 8192
 const BLOCKS = 40

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { ENGINE_RULES, PAGE_BYTES } from '../../../test/engine-rules.ts'
-import { MemoryDevice } from '../../filesystem/devices/memory-device.ts'
+import { MemoryDevice } from '../../../test/filesystem/memory-device.ts'
 import { FileSystem } from '../../filesystem/file-system.ts'
 import { type Ino, ROOT_INO } from '../../filesystem/interface/file-operations.ts'
 import { EngineFiles } from './engine-files.ts'

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { MemoryRegistry } from '../../../test/memory-registry.ts'
 import { lsn, volumeId, volumeName } from '../../protocol/lsn.ts'
 import type { VolumeDependencies } from '../reading/volume-dependencies.ts'
 import { changeVolume, createVolume, readVolume } from '../records/registry-cells.ts'
 import { newBranch, newVolume } from '../records/volume-record.ts'
 import { addPin } from '../records/volume-retention.ts'
-import { MemoryRegistry } from '../registry/memory-registry.ts'
 import { OrphanPins } from './orphan-pins.ts'
 
 const PARENT = volumeId(1)

@@ -1,7 +1,8 @@
 /** Blocks in memory: for tests, and for what is small and temporary. */
-import { type BlockNumber, type Lsn, lsn } from '../../protocol/lsn.ts'
-import { checkChanges } from '../../volume/records/change.ts'
-import type { BlockDevice, Change } from '../interface/block-device.ts'
+
+import type { BlockDevice, Change } from '../../src/filesystem/interface/block-device.ts'
+import { type BlockNumber, type Lsn, lsn } from '../../src/protocol/lsn.ts'
+import { checkChanges } from '../../src/volume/records/change.ts'
 
 export class MemoryDevice implements BlockDevice {
   readonly blockBytes: number

@@ -1,5 +1,5 @@
 /** A registry in memory, for tests. */
-import type { Cell, Registry } from './registry.ts'
+import type { Cell, Registry } from '../src/volume/registry/registry.ts'
 
 export class MemoryRegistry implements Registry {
   readonly #cells = new Map<string, Cell>()

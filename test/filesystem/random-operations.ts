@@ -1,8 +1,13 @@
 /** Random operations for tests, which must have the same outcome on a file system and on its model. */
 import { strict as assert } from 'node:assert'
-import type { FileSystem } from '../file-system.ts'
-import { type AllocateMode, FileType, type Ino, type RenameMode } from '../interface/file-operations.ts'
-import { FsError } from '../interface/fs-error.ts'
+import type { FileSystem } from '../../src/filesystem/file-system.ts'
+import {
+  type AllocateMode,
+  FileType,
+  type Ino,
+  type RenameMode,
+} from '../../src/filesystem/interface/file-operations.ts'
+import { FsError } from '../../src/filesystem/interface/fs-error.ts'
 import type { ModelNode, TreeModel } from './tree-model.ts'
 
 /** An operation, with random numbers that select its files and names. */

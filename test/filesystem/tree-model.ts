@@ -3,11 +3,11 @@
  * undefined.
  */
 import { crc32 } from 'node:zlib'
-import type { FileSystem } from '../file-system.ts'
-import type { AllocateMode, RenameMode } from '../interface/file-operations.ts'
-import { FileType, type Ino, ROOT_INO } from '../interface/file-operations.ts'
-import type { FsErrorCode } from '../interface/fs-error.ts'
-import { readBytes } from '../read-bytes.ts'
+import type { FileSystem } from '../../src/filesystem/file-system.ts'
+import type { AllocateMode, RenameMode } from '../../src/filesystem/interface/file-operations.ts'
+import { FileType, type Ino, ROOT_INO } from '../../src/filesystem/interface/file-operations.ts'
+import type { FsErrorCode } from '../../src/filesystem/interface/fs-error.ts'
+import { readBytes } from '../../src/filesystem/read-bytes.ts'
 
 export interface ModelNode {
   /** The inode number in the file system under test. */

@@ -1,7 +1,8 @@
-/** A device in memory that is slow in every way that a volume can be: for tests of what happens meanwhile. */
-import { VolumeError } from '../../protocol/errors.ts'
-import type { BlockNumber, Lsn } from '../../protocol/lsn.ts'
-import type { Change } from '../interface/block-device.ts'
+/** A memory device with configurable delays. */
+
+import type { Change } from '../../src/filesystem/interface/block-device.ts'
+import { VolumeError } from '../../src/protocol/errors.ts'
+import type { BlockNumber, Lsn } from '../../src/protocol/lsn.ts'
 import { MemoryDevice } from './memory-device.ts'
 
 export class SlowDevice extends MemoryDevice {
