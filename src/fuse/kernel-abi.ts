@@ -10,8 +10,6 @@ export const MINOR = 41
 export const MINOR_MIN = 32
 export const LINUX_MIN = '5.10'
 
-export const ROOT_NODE = 1
-
 export const IN_HEADER_BYTES = 40
 /** The offset of the data of a WRITE, after the header and `fuse_write_in`. */
 export const WRITE_DATA_AT = 80

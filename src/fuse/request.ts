@@ -114,7 +114,7 @@ export class Request {
     return this.#u32(32)
   }
 
-  // READ, READDIR, WRITE, LSEEK, FALLOCATE, COPY_FILE_RANGE, RELEASE, FSYNC start with a handle.
+  // READ, READDIR, WRITE, FALLOCATE, COPY_FILE_RANGE, RELEASE, FSYNC start with a handle.
   get handle(): number {
     return this.#u64(BODY)
   }
@@ -143,9 +143,6 @@ export class Request {
     if (end > this.#length)
       throw new MalformedRequest(`a write of ${this.size} bytes has a message of only ${this.#length}`)
     return this.bytes.subarray(WRITE_DATA_AT, end)
-  }
-  get whence(): number {
-    return this.#u32(BODY + 16)
   }
   get allocateLength(): number {
     return this.#u64(BODY + 16)
@@ -181,16 +178,7 @@ export class Request {
     return this.#u32(BODY + 4)
   }
 
-  // FORGET, INTERRUPT, LINK, RENAME, RENAME2
-  get lookups(): number {
-    return this.#u64(BODY)
-  }
-  get interruptedLow(): number {
-    return this.#u32(BODY)
-  }
-  get interruptedHigh(): number {
-    return this.#u32(BODY + 4)
-  }
+  // LINK, RENAME, RENAME2
   get linkedNode(): Ino {
     return this.#u64(BODY) as Ino
   }
@@ -207,9 +195,6 @@ export class Request {
   }
   forgottenNode(index: number): Ino {
     return this.#u64(BODY + 8 + index * BATCH_FORGET_ENTRY_BYTES) as Ino
-  }
-  forgottenLookups(index: number): number {
-    return this.#u64(BODY + 16 + index * BATCH_FORGET_ENTRY_BYTES)
   }
 
   // SETATTR

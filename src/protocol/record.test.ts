@@ -4,15 +4,7 @@ import { Random } from '../../sim/random.ts'
 import { applyRanges, applyRecord, diff, GRANULE_BYTES } from './delta.ts'
 import type { VolumeError } from './errors.ts'
 import { groupIndex, lsn } from './lsn.ts'
-import {
-  decodeRecords,
-  encodeRecord,
-  FLAG_SPARSE,
-  type RecordHeader,
-  RecordKind,
-  recordBytes,
-  visibleFrom,
-} from './record.ts'
+import { decodeRecords, encodeRecord, FLAG_SPARSE, type RecordHeader, RecordKind, recordBytes } from './record.ts'
 
 const corrupt = (error: VolumeError): boolean => error.code === 'Corrupt'
 
@@ -70,11 +62,6 @@ describe('a record', () => {
     for (let length = 1; length < bytes.length; length++) {
       assert.throws(() => decodeRecords(bytes.slice(0, length)), corrupt, `${length} bytes`)
     }
-  })
-
-  it('is visible from the end of its mini-transaction on', () => {
-    assert.equal(visibleFrom({ lsn: lsn(100), toCpl: 0 }), 100)
-    assert.equal(visibleFrom({ lsn: lsn(100), toCpl: 60 }), 160)
   })
 })
 

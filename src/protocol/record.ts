@@ -57,10 +57,6 @@ export interface RedoRecord extends RecordHeader {
   readonly encoded: Uint8Array
 }
 
-/** The first LSN at which a reader may see this record: the end of its mini-transaction. */
-export const visibleFrom = (record: { readonly lsn: Lsn; readonly toCpl: number }): Lsn =>
-  (record.lsn + record.toCpl) as Lsn
-
 export const recordBytes = (payloadBytes: number): number => RECORD_HEADER_BYTES + payloadBytes
 
 /** Writes a record at `offset`. @returns the offset behind it */

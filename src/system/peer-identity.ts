@@ -24,7 +24,7 @@ const credentialsView = new DataView(credentials.bytes.buffer)
 const lengthView = new DataView(credentialsLength.bytes.buffer)
 
 /** The user id of the process at the other end of a Unix socket. */
-export function peerUser(fd: number): number {
+function peerUser(fd: number): number {
   lengthView.setInt32(0, credentials.bytes.length, true)
   if (libc.getsockopt(fd, SOL_SOCKET, SO_PEERCRED, credentials.address, credentialsLength.address) !== 0)
     throw libcFailure('SO_PEERCRED')

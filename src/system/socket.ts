@@ -77,7 +77,7 @@ export function defaultSockets(): string {
  * Creates the folder for sockets, unless it exists.
  * @throws SystemError `Forbidden` when it belongs to another user, or others may enter it
  */
-export function makeSockets(folder: string): void {
+function makeSockets(folder: string): void {
   mkdirSync(folder, { recursive: true, mode: 0o700 })
   const { uid, mode } = lstatSync(folder)
   if (uid === process.geteuid?.() && (mode & constants.S_IFMT) === constants.S_IFDIR && (mode & 0o077) === 0) return

@@ -48,7 +48,7 @@ export interface VolumeGeometry {
 /**
  * Blocks of 8 KiB, the page size of PostgreSQL and half of InnoDB's, in groups of 10 GiB (SIGMOD 2017, section 2.2).
  */
-export const DEFAULT_GEOMETRY: VolumeGeometry = { blockBytes: 8192, blocksPerGroup: 1_310_720 }
+const DEFAULT_GEOMETRY: VolumeGeometry = { blockBytes: 8192, blocksPerGroup: 1_310_720 }
 
 const FIRST_GROUP = groupIndex(0)
 

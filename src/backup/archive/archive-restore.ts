@@ -10,7 +10,7 @@ import { LogReplay, LogUntil, type ReplayTarget } from './log-replay.ts'
 import type { VolumeArchive } from './volume-archive.ts'
 
 /** @throws StoreError `NotFound` when the archive does not have that time */
-export async function findRestorePlan(archive: VolumeArchive, timeMs: number | undefined): Promise<RestorePlan> {
+async function findRestorePlan(archive: VolumeArchive, timeMs: number | undefined): Promise<RestorePlan> {
   const plan = planRestore(findChains(await archive.list()), timeMs)
   if (plan !== undefined) return plan
   const what = timeMs === undefined ? 'a complete state' : new Date(timeMs).toISOString()

@@ -20,7 +20,7 @@ const NONCE_BYTES = 12
 const TAG_BYTES = 16
 const HEAD_BYTES = MAGIC.length + NONCE_BYTES
 /** Larger than any chunk or index. Limits the memory that a damaged frame can take. */
-export const CONTENT_BYTES_MAX = 64 << 20
+const CONTENT_BYTES_MAX = 64 << 20
 /** Results are collected in pieces of this size. Many small ones would fragment the memory of the process. */
 const PIECE_BYTES = 1 << 20
 

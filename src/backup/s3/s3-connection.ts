@@ -35,7 +35,7 @@ const MISSING_CODES = ['NoSuchKey', 'NoSuchUpload', 'NoSuchLifecycleConfiguratio
 const TEMPORARY_CODES = ['RequestTimeout', 'BadDigest', 'IncompleteBody', 'RequestTimeTooSkewed']
 
 /** An error answer of the service. */
-export class S3Error extends StoreError {
+class S3Error extends StoreError {
   readonly status: number
   /** Such as `NoSuchKey`; empty when the answer has none. */
   readonly s3Code: string

@@ -57,7 +57,7 @@ const idsIn = ({ first, last }: IdRange): number[] => Array.from({ length: last 
  * @param kept volumes that have files on this host: their ids are not used again
  * @throws UserError when no id is left
  */
-export function chooseId(host: HostIds, taken: ReadonlyMap<string, number>, kept: ReadonlySet<string>): number {
+function chooseId(host: HostIds, taken: ReadonlyMap<string, number>, kept: ReadonlySet<string>): number {
   const used = host.used()
   const isFree = (id: number): boolean => !used.has(id) && id !== STORED_ENGINE_ID && host.isMapped(id)
   const all = new Set(taken.values())

@@ -56,7 +56,7 @@ interface ChangesFile {
 }
 
 /** Exists while something is changed. Only root has access, as a process that holds its lock delays regions. */
-export const CHANGES_FOLDER = '/var/lib/borealis-host'
+const CHANGES_FOLDER = '/var/lib/borealis-host'
 
 const LOCK_EX_NB = 2 | 4
 const LOCK_POLL_MS = 5

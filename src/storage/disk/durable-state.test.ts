@@ -5,7 +5,7 @@ import { crc32 } from 'node:zlib'
 import { CrashDisk, PowerLoss } from '../../../test/crash-disk.ts'
 import fc from '../../../test/properties.ts'
 import { VolumeError } from '../../protocol/errors.ts'
-import { readState, removeState, type StoredState, writeState } from './durable-state.ts'
+import { readState, type StoredState, writeState } from './durable-state.ts'
 
 const hasCode = (code: string) => (error: unknown) => error instanceof VolumeError && error.code === code
 const read = (disk: CrashDisk): StoredState => readState(disk, 'node', 'promise')
@@ -28,8 +28,6 @@ describe('a state', () => {
     write(disk, { epoch: 2, pins: ['é'] })
     assert.deepEqual(read(disk), { status: 'present', value: { epoch: 2, pins: ['é'] }, sequence: 2, repaired: false })
     assert.deepEqual(disk.list('node'), ['promise.a', 'promise.b'])
-    removeState(disk, 'node', 'promise')
-    assert.deepEqual(read(disk), { status: 'absent' })
   })
 
   it('is the last or the next one after two power cuts at any time', () => {

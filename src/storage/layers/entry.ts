@@ -3,7 +3,7 @@
  * copy them (`README.md`, measurements).
  *
  * An entry does not depend on its position, so it is copied from a memtable to a layer, and between layers, without encoding it
- * again. It contains all header fields of the redo record, so that the record can be restored (`entryToRecord`). Links are stored
+ * again. It contains all header fields of the redo record, so that the record can be restored. Links are stored
  * as distances from the entry's own LSN, in 0, 2, 4 or 8 bytes. Little endian:
  *
  *      0 u32 bits 0..19 length of the whole entry, 20..22 kind, 24..31 flags
@@ -20,8 +20,8 @@
 import { decompress } from '../../protocol/compression.ts'
 import { applyRanges, diff } from '../../protocol/delta.ts'
 import { VolumeError } from '../../protocol/errors.ts'
-import { type GroupIndex, type Lsn, lsn, ZERO_LSN } from '../../protocol/lsn.ts'
-import { encodeRecord, FLAG_COMPRESSED, FLAG_SPARSE, RecordKind, recordBytes } from '../../protocol/record.ts'
+import { type Lsn, lsn, ZERO_LSN } from '../../protocol/lsn.ts'
+import { FLAG_COMPRESSED, FLAG_SPARSE, RecordKind } from '../../protocol/record.ts'
 
 /** A whole block that this node has computed. It has the LSN and `toCpl` of the last record in it. */
 export const IMAGE = 5
@@ -50,14 +50,8 @@ export interface EntryHead {
   readonly prevBlock: Lsn
 }
 
-/** A decoded entry, for tests and for restoring records. Hot paths read fields in place. */
-export interface Entry extends EntryHead {
-  readonly block: number
-  readonly payload: Uint8Array
-}
-
 const HIGH = 2 ** 32
-const WIDTH = [0, 2, 4, 8] as const
+export const WIDTH = [0, 2, 4, 8] as const
 /** The length of the variable fields, by the ten bits of widths. */
 const WIDTHS = Uint8Array.from({ length: 1024 }, (_, w) => {
   let sum = 0
@@ -79,7 +73,7 @@ function writeValue(view: DataView, at: number, code: number, value: number): nu
   return at + 8
 }
 
-function readValue(view: DataView, at: number, code: number): number {
+export function readValue(view: DataView, at: number, code: number): number {
   if (code === 0) return 0
   if (code === 1) return view.getUint16(at, true)
   const low = view.getUint32(at, true)
@@ -153,48 +147,6 @@ export function entryPrevBlock(view: DataView, at: number): number {
 /** Whether an entry is a base: it does not depend on the version below it. */
 export const isBase = (kind: EntryKind): boolean =>
   kind === IMAGE || kind === RecordKind.FULL || kind === RecordKind.TRIM
-
-/** Decodes the entry of `block` at `at`; its payload is a view of `bytes`. */
-export function decodeEntry(bytes: Uint8Array, view: DataView, at: number, block: number): Entry {
-  const own = entryLsn(view, at)
-  const widths = (view.getUint32(at + 8, true) >>> 21) & 1023
-  let from = at + 12
-  const next = (shift: number): number => {
-    const code = (widths >> shift) & 3
-    const value = readValue(view, from, code)
-    from += WIDTH[code]!
-    return value
-  }
-  const link = (far: number): Lsn => (far === 0 ? ZERO_LSN : lsn(own - far))
-  const toCpl = next(0)
-  const volumeEpoch = next(2)
-  const prevVolume = link(next(4))
-  const prevGroup = link(next(6))
-  const prevBlock = link(next(8))
-  return {
-    block,
-    kind: entryKind(view, at),
-    flags: entryFlags(view, at),
-    lsn: lsn(own),
-    toCpl,
-    volumeEpoch,
-    prevVolume,
-    prevGroup,
-    prevBlock,
-    payload: bytes.subarray(from, at + entryLength(view, at)),
-  }
-}
-
-/**
- * Restores the redo record of an entry.
- * @returns undefined for an image, and for the second and further entries of a TRIM record
- */
-export function entryToRecord(entry: Entry, group: GroupIndex): Uint8Array | undefined {
-  if (entry.kind === IMAGE || entry.flags & FLAG_EXPANDED) return undefined
-  const into = new Uint8Array(recordBytes(entry.payload.length))
-  encodeRecord(into, new DataView(into.buffer), 0, { ...entry, kind: entry.kind, group }, entry.payload)
-  return into
-}
 
 /** Copies the FULL entry at `at` as an image. @returns the end of the copy */
 export function copyAsImage(

@@ -46,14 +46,14 @@ export const SLICE_BYTES = 256 << 10
  * The target size of a group, which a read loads from the disk. Larger histories of a block are divided into several groups. It is
  * at least two blocks, so that a group can contain more than one image.
  */
-export const GROUP_BYTES = 32 << 10
+const GROUP_BYTES = 32 << 10
 /** The file is synced after this many bytes. Otherwise, the last sync would block the node while it writes the whole file. */
 const SYNC_BYTES = 4 << 20
 
 /** The suffix of incomplete files. Those that exist at start were left by a crash. */
-export const LAYER_TEMPORARY = '.tmp'
+const LAYER_TEMPORARY = '.tmp'
 export const LAYER_FILE_PREFIX = 'layer-'
-export const layerFileName = (id: number): string => `${LAYER_FILE_PREFIX}${String(id).padStart(8, '0')}`
+const layerFileName = (id: number): string => `${LAYER_FILE_PREFIX}${String(id).padStart(8, '0')}`
 
 export interface LayerHead {
   readonly id: number

@@ -26,7 +26,7 @@ import { newestTrim, type RangeTrim, TRIM_EXPANDED_MAX } from './range-trims.ts'
 export const DELTAS_MAX = 16
 
 /** With more range trims a memtable should be flushed, as each read searches their list. */
-export const RANGE_TRIMS_MAX = 1024
+const RANGE_TRIMS_MAX = 1024
 
 /** Slabs have 4 MiB. The first ones are smaller, because a node has hundreds of segments, of which most are idle. */
 const SLAB_BITS = 22

@@ -10,7 +10,7 @@ import type { LayerRef } from './layer-ref.ts'
 import type { LayerSet, LayerSlice } from './layer-set.ts'
 
 /** The minimum number of layers for a merge. With fewer, there would be more levels, and each record is written once for each. */
-export const FAN_IN_MIN = 4
+const FAN_IN_MIN = 4
 /** The maximum number of layers for a merge, which needs 256 KiB of memory for each. */
 export const FAN_IN_MAX = 8
 

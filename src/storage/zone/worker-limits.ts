@@ -8,7 +8,7 @@ import type { Connection } from './worker-connection.ts'
 export const CONNECTIONS_MAX = 4096
 /** Buffers of all connections of a thread. The largest messages are pieces of layers, up to 4 MiB. */
 export const BUFFERED_BYTES_MAX = 256 << 20
-export const LOOK_EVERY_MS = 1000
+const LOOK_EVERY_MS = 1000
 
 /** A reason that is not logged. */
 export const IDLE = 'it was idle'
@@ -24,7 +24,7 @@ export interface IdleLimits {
   readonly idleMsMax: number
 }
 
-export const IDLE_LIMITS: IdleLimits = {
+const IDLE_LIMITS: IdleLimits = {
   helloMsMax: 5000,
   messageMsMax: 30_000,
   unreadMsMax: 60_000,

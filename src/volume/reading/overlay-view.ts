@@ -56,14 +56,4 @@ export class OverlayView {
       } else this.#overlay.write(change.block, change.bytes)
     }
   }
-
-  /**
-   * Removes blocks from the overlay whose newer version is in the volume.
-   * @returns the number of removed blocks
-   */
-  reclaim(isSuperseded: (block: BlockNumber) => boolean): number {
-    const superseded = [...this.#overlay.blocks()].filter(isSuperseded)
-    for (const block of superseded) this.#overlay.remove(block)
-    return superseded.length
-  }
 }

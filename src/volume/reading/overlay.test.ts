@@ -42,30 +42,22 @@ describe('an overlay', () => {
         .record({ block: fc.nat(9), count: fc.integer({ min: 1, max: 4 }) })
         .map((each) => trim(each.block, each.count)),
     )
-    const step = fc.oneof(
-      { weight: 4, arbitrary: fc.record({ changes: fc.array(change, { maxLength: 5 }) }) },
-      { weight: 1, arbitrary: fc.record({ reclaim: fc.nat(9) }) },
-    )
+    const step = fc.array(change, { maxLength: 5 })
     await fc.assert(
       fc.asyncProperty(fc.array(step, { maxLength: 30 }), async (steps) => {
         const { view, store } = overlay()
         let model = new Map<number, number>()
-        for (const each of steps) {
-          if ('reclaim' in each) {
-            view.reclaim((block) => block === each.reclaim)
-            model.delete(each.reclaim)
-          } else {
-            const next = new Map(model)
-            for (const one of each.changes) {
-              if ('trim' in one) for (let i = 0; i < one.count; i++) next.set(one.trim + i, 0)
-              else next.set(one.block, one.bytes[0] as number)
-            }
-            try {
-              view.write(each.changes)
-              model = next
-            } catch (error) {
-              assert.ok(hasCode('DiskFull')(error) || hasCode('BadRequest')(error))
-            }
+        for (const changes of steps) {
+          const next = new Map(model)
+          for (const one of changes) {
+            if ('trim' in one) for (let i = 0; i < one.count; i++) next.set(one.trim + i, 0)
+            else next.set(one.block, one.bytes[0] as number)
+          }
+          try {
+            view.write(changes)
+            model = next
+          } catch (error) {
+            assert.ok(hasCode('DiskFull')(error) || hasCode('BadRequest')(error))
           }
           for (let block = 0; block < 14; block++) {
             const [value] = await view.read(blockNumber(block))

@@ -6,7 +6,6 @@
 import { ADMINISTRATOR } from '../sql/user-names.ts'
 
 export const AUDIT_EVENTS = ['CONNECT', 'QUERY', 'QUERY_DCL', 'QUERY_DDL', 'QUERY_DML'] as const
-export type AuditEvent = (typeof AUDIT_EVENTS)[number]
 
 export interface AuditSettings {
   readonly events: ReadonlySet<string>

@@ -37,8 +37,6 @@ const EXTENSIONS: Readonly<Record<string, AwsExtension>> = {
   },
 }
 
-export const AWS_EXTENSIONS: readonly string[] = Object.keys(EXTENSIONS)
-
 /** All users who can create extensions can create these; the script runs as the superuser. */
 const controlText = ({ version, comment, requires }: AwsExtension): string =>
   [
