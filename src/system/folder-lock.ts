@@ -1,10 +1,12 @@
 /** An exclusive lock on a folder, which is released when the process that holds it ends. */
 import { closeSync, constants, ftruncateSync, openSync, readFileSync, writeSync } from 'node:fs'
+import { setTimeout as pause } from 'node:timers/promises'
 import { EINTR, EWOULDBLOCK, errno, errorName, libc } from './libc.ts'
 import { isDiskFull } from './log-line.ts'
 import { SystemError } from './system-error.ts'
 
 const LOCK_EX_NB = 2 | 4
+const LOCKED_PAUSE_MS = 100
 
 export interface FolderLock {
   /** A child process that inherits it holds the lock as well. */
@@ -29,6 +31,18 @@ export function lockFolder(path: string): FolderLock {
     throw error
   }
   return { fd, release: () => closeSync(fd) }
+}
+
+/** Waits without a limit while another process holds the lock. */
+export async function waitForLock(path: string): Promise<FolderLock> {
+  for (;;) {
+    try {
+      return lockFolder(path)
+    } catch (error) {
+      if (!(error instanceof SystemError) || error.code !== 'AlreadyExists') throw error
+      await pause(LOCKED_PAUSE_MS)
+    }
+  }
 }
 
 /** Writes our process id for error messages. On a full disk it may be missing. Overwriting keeps the file's block. */

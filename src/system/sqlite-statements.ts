@@ -13,6 +13,23 @@ export function statement(database: DatabaseSync, sql: string): StatementSync {
 }
 
 /**
+ * Commits all changes of `body`, or none. Takes the write lock at once: a transaction that starts with a read cannot wait for it
+ * later.
+ */
+export function inTransaction<T>(database: DatabaseSync, body: () => T): T {
+  database.exec('BEGIN IMMEDIATE')
+  try {
+    const result = body()
+    database.exec('COMMIT')
+    return result
+  } catch (error) {
+    // SQLite itself ends the transaction after some errors, such as a full disk.
+    if (database.isTransaction) database.exec('ROLLBACK')
+    throw error
+  }
+}
+
+/**
  * Empties the database's log, which has earlier versions of changed pages.
  * @returns false while another process reads the database: try again later
  */

@@ -2,15 +2,11 @@
 import { chmodSync, mkdirSync, symlinkSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join, resolve } from 'node:path'
-import { setTimeout as pause } from 'node:timers/promises'
 import { enginesFolder } from '../engine/installation/engines-folder.ts'
 import { reportInstallations } from '../engine/installation/installation-reports.ts'
 import type { EngineKind, EngineVersion } from '../engine/interface/engine.ts'
 import type { Home } from '../host/home/home.ts'
-import { type FolderLock, lockFolder } from '../system/folder-lock.ts'
-import { SystemError } from '../system/system-error.ts'
-
-const LOCKED_PAUSE_MS = 100
+import { waitForLock } from '../system/folder-lock.ts'
 
 /** The engines of root run as other users, which have no access to root's own folder. */
 function cacheFolder(): string {
@@ -18,18 +14,6 @@ function cacheFolder(): string {
   if (given !== undefined && given !== '') return resolve(given)
   if (process.getuid?.() === 0) return '/var/cache/borealis'
   return join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'borealis')
-}
-
-/** Several test processes start at the same time: one of them downloads, the others wait. */
-async function waitForLock(path: string): Promise<FolderLock> {
-  for (;;) {
-    try {
-      return lockFolder(path)
-    } catch (error) {
-      if (!(error instanceof SystemError) || error.code !== 'AlreadyExists') throw error
-      await pause(LOCKED_PAUSE_MS)
-    }
-  }
 }
 
 /** Lets a new home use the engines of the cache, and installs the version that is needed. @throws EngineError */
@@ -47,6 +31,7 @@ export async function installCached(
   // Another process may be installing it.
   const endReports = reportInstallations(cache, onProgress)
   try {
+    // Several test processes start at the same time: one of them downloads, the others wait.
     const lock = await waitForLock(join(cache, 'lock'))
     await engine.programs.install(home.root, version.name).finally(() => lock.release())
   } finally {

@@ -1,5 +1,7 @@
 /** Changes the records of a backup store that is found at another location. */
+
 import type { DatabaseSync } from 'node:sqlite'
+import { inTransaction } from '../../system/sqlite-statements.ts'
 import { archiveRecord, archiveRecords, deleteArchiveRecord, putArchiveRecord } from './archive-records.ts'
 import { putSnapshotRecord, snapshotRecords } from './snapshot-records.ts'
 
@@ -14,8 +16,7 @@ export interface StoreMove {
 
 /** One transaction. The store may be a copy that lacks the newest snapshots: those stay at the old location. */
 export function recordStoreMove(database: DatabaseSync, move: StoreMove): void {
-  database.exec('BEGIN IMMEDIATE')
-  try {
+  inTransaction(database, () => {
     const { from, to, token } = move
     database.prepare('INSERT OR IGNORE INTO backup_claim VALUES (?, ?)').run(to, token)
     database.prepare('DELETE FROM backup_moved WHERE store = ?').run(to)
@@ -26,11 +27,7 @@ export function recordStoreMove(database: DatabaseSync, move: StoreMove): void {
       // The old location can become a new, empty store.
       database.prepare('DELETE FROM backup_claimed WHERE store = ?').run(from)
     }
-    database.exec('COMMIT')
-  } catch (error) {
-    if (database.isTransaction) database.exec('ROLLBACK')
-    throw error
-  }
+  })
 }
 
 /** @returns whether all of them are at the new location */

@@ -2,9 +2,10 @@
  * Log groups with their streams and events, as CloudWatch Logs has them. They are in a database of their own, which is created at
  * the first use: many regions export no logs, and a log must not delay the control plane's transactions.
  */
+
 import { chmodSync, existsSync, rmSync, writeFileSync } from 'node:fs'
 import { DatabaseSync } from 'node:sqlite'
-import { statement } from '../../system/sqlite-statements.ts'
+import { inTransaction, statement } from '../../system/sqlite-statements.ts'
 
 export interface LogGroupRecord {
   readonly id: number
@@ -105,17 +106,7 @@ export class LogStore {
   }
 
   transaction<T>(body: () => T): T {
-    const { database } = this
-    database.exec('BEGIN IMMEDIATE')
-    try {
-      const result = body()
-      database.exec('COMMIT')
-      return result
-    } catch (error) {
-      // SQLite itself ends the transaction after some errors, such as a full disk.
-      if (database.isTransaction) database.exec('ROLLBACK')
-      throw error
-    }
+    return inTransaction(this.database, body)
   }
 
   // -------------------------------------------------------------- groups and streams

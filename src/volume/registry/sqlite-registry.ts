@@ -4,10 +4,12 @@
  *
  * Calls block their thread: reads for microseconds, changes for one flush of the disk.
  */
+
 import { existsSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { DatabaseSync, type StatementSync } from 'node:sqlite'
 import { type ErrorCode, VolumeError } from '../../protocol/errors.ts'
+import { inTransaction } from '../../system/sqlite-statements.ts'
 import type { Cell, Registry } from './registry.ts'
 
 const SCHEMA_VERSION = 1
@@ -115,19 +117,6 @@ function checkSchema(database: DatabaseSync, path: string): void {
   if (version === 0) database.exec(SCHEMA)
   else if (version !== SCHEMA_VERSION) {
     throw new VolumeError('UnsupportedFormat', `${path} has schema ${version}; this version reads ${SCHEMA_VERSION}`)
-  }
-}
-
-/** Locks the file at once (IMMEDIATE): a transaction that starts with a read cannot wait for the write lock later. */
-function inTransaction<T>(database: DatabaseSync, body: () => T): T {
-  database.exec('BEGIN IMMEDIATE')
-  try {
-    const result = body()
-    database.exec('COMMIT')
-    return result
-  } catch (error) {
-    if (database.isTransaction) database.exec('ROLLBACK')
-    throw error
   }
 }
 

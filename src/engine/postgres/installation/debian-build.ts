@@ -5,9 +5,7 @@
 import { existsSync } from 'node:fs'
 import { glob, link, mkdir, readdir, readFile, realpath, rename, rm, symlink, writeFile } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
-import { setTimeout as pause } from 'node:timers/promises'
-import { type FolderLock, lockFolder } from '../../../system/folder-lock.ts'
-import { SystemError } from '../../../system/system-error.ts'
+import { waitForLock } from '../../../system/folder-lock.ts'
 import { makeTemporaryFolder, moveIntoPlace } from '../../installation/installation-folder.ts'
 import { EngineError } from '../../interface/engine-error.ts'
 import { PackageClient, packageNames } from '../../packages/package-client.ts'
@@ -188,7 +186,6 @@ export async function installDebianClient(version: PostgresVersion, temporary: s
   await moveIntoPlace(prefix, folder)
 }
 
-const LOCKED_PAUSE_MS = 200
 const COPY_DEADLINE_MS = 600_000
 
 /** Servers must not load a library that is still being written, so the files appear complete. */
@@ -196,18 +193,6 @@ async function linkFiles(from: string, to: string): Promise<void> {
   const options = ['--archive', '--link', '--force']
   const { status, errors } = await runProgram('cp', [...options, `${from}/.`, to], { deadlineMs: COPY_DEADLINE_MS })
   if (status !== 0) throw new EngineError('NotInstalled', `packages cannot be added: ${errors.trim().split('\n')[0]}`)
-}
-
-/** Several instances, which are processes of their own, may add packages at once. */
-async function waitForLock(path: string): Promise<FolderLock> {
-  for (;;) {
-    try {
-      return lockFolder(path)
-    } catch (error) {
-      if (!(error instanceof SystemError) || error.code !== 'AlreadyExists') throw error
-      await pause(LOCKED_PAUSE_MS)
-    }
-  }
 }
 
 /** Creates the links of a package among its files. */
@@ -237,6 +222,7 @@ async function extendInstallation(version: PostgresVersion, folder: string, addi
   const list = join(folder, PACKAGE_LIST)
   const isNeeded = async (): Promise<boolean> => addition.isNeeded(packageNames(await readFile(list, 'utf8')))
   if (!(await isNeeded())) return
+  // Several instances, which are processes of their own, may add packages at once.
   const lock = await waitForLock(join(folder, 'lock'))
   const temporary = await makeTemporaryFolder(folder)
   try {
