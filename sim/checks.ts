@@ -28,8 +28,8 @@ function firstDifference(a: Uint8Array, b: Uint8Array): number {
 }
 
 function requireEqual(rule: string, where: string, found: Uint8Array, expected: Uint8Array): void {
+  if (Buffer.compare(found, expected) === 0) return
   const at = firstDifference(found, expected)
-  if (at < 0) return
   throw new Violation(
     rule,
     `${where} differs from byte ${at} on: ${shown(found.subarray(at))} instead of ${shown(expected.subarray(at))}`,

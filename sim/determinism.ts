@@ -6,8 +6,31 @@ import { performance } from 'node:perf_hooks'
 
 /** Saved before it is replaced. */
 const realSetImmediate = setImmediate
+/**
+ * Node runs all promise callbacks and reports unhandled rejections between any two immediates. Scheduling many at once saves
+ * a turn of the event loop, with its system call, for each.
+ */
+const IMMEDIATES_PER_TURN = 64
+
+const waiting: (() => void)[] = []
+let spareImmediates = 0
+
+function resumeNext(): void {
+  const resume = waiting.shift()
+  if (resume === undefined) spareImmediates--
+  else resume()
+}
+
 /** Runs all pending promise callbacks. */
-export const drainPromises = (): Promise<void> => new Promise((resolve) => realSetImmediate(resolve))
+export const drainPromises = (): Promise<void> =>
+  new Promise((resolve) => {
+    for (let i = spareImmediates === 0 ? IMMEDIATES_PER_TURN : 0; i > 0; i--) {
+      realSetImmediate(resumeNext)
+      spareImmediates++
+    }
+    spareImmediates--
+    waiting.push(resolve)
+  })
 
 type Owner = Record<string, unknown>
 

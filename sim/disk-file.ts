@@ -4,6 +4,7 @@
  */
 import { VolumeError } from '../src/protocol/errors.ts'
 import type { Random } from './random.ts'
+import { allocate, copyOf } from './slab.ts'
 
 export const SECTOR_BYTES = 512
 
@@ -21,6 +22,8 @@ export interface Damage {
   /** Whether it was overwritten, though perhaps not durably. */
   isReplaced: boolean
 }
+
+const NO_BYTES: Uint8Array = new Uint8Array(0)
 
 const sectorOf = (offset: number): number => Math.floor(offset / SECTOR_BYTES)
 
@@ -40,7 +43,7 @@ export function eachSector(
 
 export class Inode {
   /** The content as the process sees it, with zeros behind `#size`. */
-  #bytes = new Uint8Array(4_096)
+  #bytes = NO_BYTES
   #size = 0
   /** The minimum size after a power cut. */
   #stableSize = 0
@@ -74,14 +77,14 @@ export class Inode {
         throw new VolumeError('Corrupt', `${path} cannot be read at ${d.from}`)
       }
     }
-    return this.#bytes.slice(offset, offset + length)
+    return copyOf(this.view(offset, offset + length))
   }
 
   resize(size: number): void {
     if (size > this.#bytes.length) {
       // Always whole sectors, so that each can be saved and restored.
       const sectors = Math.ceil(Math.max(size, 2 * this.#bytes.length) / SECTOR_BYTES)
-      const grown = new Uint8Array(sectors * SECTOR_BYTES)
+      const grown = allocate(sectors * SECTOR_BYTES)
       grown.set(this.#bytes)
       this.#bytes = grown
     }
@@ -93,7 +96,7 @@ export class Inode {
     this.resize(offset + bytes.length)
     eachSector(offset, bytes.length, (sector, from, to) => {
       const start = sector * SECTOR_BYTES
-      if (!this.#undo.has(sector)) this.#undo.set(sector, this.#bytes.slice(start, start + SECTOR_BYTES))
+      if (!this.#undo.has(sector)) this.#undo.set(sector, copyOf(this.view(start, start + SECTOR_BYTES)))
       for (const d of this.#damage) if (d.from >= from && d.to <= to) d.isReplaced = true
     })
     this.#bytes.set(bytes, offset)

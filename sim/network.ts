@@ -8,6 +8,7 @@
  */
 import type { EventQueue, Scheduled } from './events.ts'
 import type { Random } from './random.ts'
+import { allocate } from './slab.ts'
 
 export interface NetworkOptions {
   readonly delayUsMin: number
@@ -74,8 +75,6 @@ interface Site {
 /** Stands for a connection that could not be established. */
 const NO_CONNECTION = 0
 
-const linkKey = (from: string, to: string): string => `${from}>${to}`
-
 export class Network {
   readonly #events: EventQueue
   readonly #random: Random
@@ -86,6 +85,8 @@ export class Network {
   readonly #wanted = new Map<string, Wanted>()
   /** Directions in which all messages are lost. */
   readonly #cut = new Set<string>()
+  /** The keys of links, by both addresses. A new string for each message would be hashed again. */
+  readonly #linkKeys = new Map<string, Map<string, string>>()
   /** Planned events of `swizzle`. */
   #planned: Scheduled[] = []
   #nextId = 1
@@ -107,6 +108,20 @@ export class Network {
 
   zoneOf(address: string): string | undefined {
     return this.#sites.get(address)?.zone
+  }
+
+  #linkKey(from: string, to: string): string {
+    let keys = this.#linkKeys.get(from)
+    if (keys === undefined) {
+      keys = new Map()
+      this.#linkKeys.set(from, keys)
+    }
+    let key = keys.get(to)
+    if (key === undefined) {
+      key = `${from}>${to}`
+      keys.set(to, key)
+    }
+    return key
   }
 
   /** Adds a process at an address. */
@@ -133,7 +148,7 @@ export class Network {
 
   /** Keeps a connection from one address to another established. */
   want(from: string, to: string): void {
-    const key = linkKey(from, to)
+    const key = this.#linkKey(from, to)
     if (this.#wanted.has(key)) return
     this.#wanted.set(key, { from, to, current: undefined, queued: [] })
     this.#connect(from, to)
@@ -141,8 +156,8 @@ export class Network {
 
   /** Closes a connection, and does not establish it again. */
   unwant(from: string, to: string): void {
-    const wanted = this.#wanted.get(linkKey(from, to))
-    this.#wanted.delete(linkKey(from, to))
+    const wanted = this.#wanted.get(this.#linkKey(from, to))
+    this.#wanted.delete(this.#linkKey(from, to))
     const connection = wanted?.current === undefined ? undefined : this.#connections.get(wanted.current)
     if (connection === undefined) return
     connection.open[0] = false
@@ -151,16 +166,20 @@ export class Network {
 
   /** The established connection from one address to another. */
   connectionTo(from: string, to: string): number | undefined {
-    return this.#wanted.get(linkKey(from, to))?.current
+    return this.#wanted.get(this.#linkKey(from, to))?.current
+  }
+
+  #isCut(from: string, to: string): boolean {
+    return this.#cut.size > 0 && this.#cut.has(this.#linkKey(from, to))
   }
 
   #passes(from: string, to: string): boolean {
-    return this.#sites.has(from) && this.#sites.has(to) && !this.#cut.has(linkKey(from, to))
+    return this.#sites.has(from) && this.#sites.has(to) && !this.#isCut(from, to)
   }
 
   #connect(from: string, to: string): void {
     this.#events.after(2 * this.#delayUs(), () => {
-      const wanted = this.#wanted.get(linkKey(from, to))
+      const wanted = this.#wanted.get(this.#linkKey(from, to))
       if (wanted === undefined || wanted.current !== undefined) return
       if (!this.#passes(from, to) || !this.#passes(to, from)) {
         if (wanted.queued.length > 0) {
@@ -187,7 +206,7 @@ export class Network {
    */
   sendTo(from: string, to: string, parts: readonly Uint8Array[], atUs?: number): boolean {
     this.want(from, to)
-    const wanted = this.#wanted.get(linkKey(from, to))
+    const wanted = this.#wanted.get(this.#linkKey(from, to))
     if (wanted === undefined) return false
     if (wanted.current !== undefined) return this.send(wanted.current, from, parts, atUs)
     if (wanted.queued.length >= QUEUED_MAX) return false
@@ -219,7 +238,7 @@ export class Network {
   }
 
   #retry(connection: Connection): void {
-    const wanted = this.#wanted.get(linkKey(connection.from, connection.to))
+    const wanted = this.#wanted.get(this.#linkKey(connection.from, connection.to))
     if (wanted === undefined || wanted.current !== connection.id) return
     wanted.current = undefined
     this.#connect(connection.from, connection.to)
@@ -254,7 +273,7 @@ export class Network {
     const receiver = end === 0 ? connection.to : connection.from
     const message = joined(parts)
     this.counters.sent++
-    if (this.#cut.has(linkKey(sender, receiver)) || this.#random.chance(this.#options.lossChance)) {
+    if (this.#isCut(sender, receiver) || this.#random.chance(this.#options.lossChance)) {
       this.counters.lost++
       return true
     }
@@ -280,7 +299,7 @@ export class Network {
       const open = connection.open[end === 0 ? 1 : 0]
       const sender = end === 0 ? connection.from : connection.to
       const site = this.#sites.get(receiver)
-      if (!open || site === undefined || this.#cut.has(linkKey(sender, receiver))) {
+      if (!open || site === undefined || this.#isCut(sender, receiver)) {
         this.counters.lost++
         return
       }
@@ -297,11 +316,11 @@ export class Network {
 
   /** Loses all messages from one address to another, until `heal`. */
   cut(from: string, to: string): void {
-    this.#cut.add(linkKey(from, to))
+    this.#cut.add(this.#linkKey(from, to))
   }
 
   heal(from: string, to: string): void {
-    this.#cut.delete(linkKey(from, to))
+    this.#cut.delete(this.#linkKey(from, to))
   }
 
   /** Cuts all links between two sets of addresses, in both directions or only from the first to the second. */
@@ -357,7 +376,7 @@ export class Network {
 }
 
 function joined(parts: readonly Uint8Array[]): Uint8Array {
-  const message = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0))
+  const message = allocate(parts.reduce((sum, part) => sum + part.length, 0))
   let offset = 0
   for (const part of parts) {
     message.set(part, offset)

@@ -14,6 +14,8 @@ export interface RunOptions {
   readonly print?: (line: string) => void
   /** The number of copies of each protection group; undefined: each seed chooses it. */
   readonly copies?: CopyCount | undefined
+  /** False saves the time for the hash of the trace. */
+  readonly isHashed?: boolean
 }
 
 export interface RunResult {
@@ -43,7 +45,7 @@ export function createRunSeed(
 ): RunSeed {
   return async (seed, options) => {
     const events = new EventQueue()
-    const trace = new Trace(events, options.print)
+    const trace = new Trace(events, options.print, options.isHashed)
     const counts: Record<string, number> = {}
     const count = (what: string): void => {
       counts[what] = (counts[what] ?? 0) + 1

@@ -1,4 +1,5 @@
 /** Runs seeds in several threads, and stops those that hang. */
+import { setFlagsFromString } from 'node:v8'
 import { Worker } from 'node:worker_threads'
 import type { CopyCount } from '../src/protocol/group.ts'
 import { SimFailure } from './checks.ts'
@@ -8,6 +9,15 @@ import type { RunResult } from './scenario.ts'
 const SEED_MS_MAX = 300_000
 /** Most objects of a run are short-lived, so a larger young generation saves collections. */
 const RESOURCE_LIMITS = { maxYoungGenerationSizeMb: 192 }
+/**
+ * With V8's defaults, the buffers of each seed cause a full collection of the heap. Helper threads only add work while
+ * seeds use all cores.
+ */
+const V8_FLAGS = [
+  '--external-memory-accounted-in-global-limit',
+  '--initial-old-space-size=256',
+  '--no-parallel-scavenge',
+]
 
 export interface SeedFailure {
   readonly seed: number
@@ -59,6 +69,7 @@ export interface SeedsOptions {
 
 /** Resolves when every seed has passed or failed. */
 export async function runSeeds(options: SeedsOptions): Promise<void> {
+  for (const flag of V8_FLAGS) setFlagsFromString(flag)
   const counter = new SharedArrayBuffer(4)
   const { scenario, from, seeds, copies, workers } = options
   const task: WorkerTask = { scenario, from, seeds, copies, counter }

@@ -29,17 +29,18 @@ export class Trace {
   readonly #print: ((line: string) => void) | undefined
   readonly #ring: Line[] = []
   #lines = 0
-  #hash = 0
+  #hash: number | undefined
 
   /** @param print gets every line immediately */
-  constructor(events: EventQueue, print?: (line: string) => void) {
+  constructor(events: EventQueue, print?: (line: string) => void, isHashed = true) {
+    this.#hash = isHashed ? 0 : undefined
     this.#events = events
     this.#print = print
   }
 
   line(source: string, what: string): void {
     const line = { us: this.#events.nowUs, source, what }
-    this.#hash = hashText(hashText(this.#hash ^ line.us, source), what)
+    if (this.#hash !== undefined) this.#hash = hashText(hashText(this.#hash ^ line.us, source), what)
     this.#ring[this.#lines % KEPT_LINES] = line
     this.#lines++
     this.#print?.(format(line))
@@ -49,8 +50,9 @@ export class Trace {
     return this.#lines
   }
 
-  /** Equal for two runs only if all their lines are equal. */
+  /** Equal for two hashed runs only if all their lines are equal. */
   get hash(): string {
+    if (this.#hash === undefined) return `${this.#lines}-unhashed`
     return `${this.#lines}-${(this.#hash >>> 0).toString(16).padStart(8, '0')}`
   }
 

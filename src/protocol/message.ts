@@ -302,7 +302,6 @@ export function decodeVdl(body: Uint8Array): VdlAnnouncement {
 // ---------------------------------------------------------------- CALL and RESULT
 
 const EMPTY = new Uint8Array(0)
-const encoder = new TextEncoder()
 const decoder = new TextDecoder('utf-8', { fatal: true })
 
 export interface Call {
@@ -321,13 +320,15 @@ export interface Result {
 }
 
 function encodeJson(type: number, request: number, value: unknown, attachment: Uint8Array): Uint8Array[] {
-  const json = encoder.encode(JSON.stringify(value))
-  const head = new Uint8Array(9 + json.length)
-  const view = viewOf(head)
-  head[0] = type
-  view.setUint32(1, request, true)
-  view.setUint32(5, json.length, true)
-  head.set(json, 9)
+  const json = JSON.stringify(value)
+  const jsonBytes = Buffer.byteLength(json)
+  // Comes from Node's pool, which is several times faster than a new buffer. Every byte is written.
+  const pooled = Buffer.allocUnsafe(9 + jsonBytes)
+  pooled[0] = type
+  pooled.writeUInt32LE(request >>> 0, 1)
+  pooled.writeUInt32LE(jsonBytes, 5)
+  pooled.write(json, 9)
+  const head = new Uint8Array(pooled.buffer, pooled.byteOffset, pooled.length)
   return attachment.length === 0 ? [head] : [head, attachment]
 }
 

@@ -15,7 +15,7 @@ export class Reads {
   readonly #node: NodeContext
   readonly #table: SegmentTable
   readonly #repairs: Repairs
-  readonly #pages = new PagesEncoder()
+  #pages: PagesEncoder | undefined
 
   constructor(node: NodeContext, table: SegmentTable, repairs: Repairs) {
     this.#node = node
@@ -63,6 +63,7 @@ export class Reads {
     segment.checkReadable(readPoint, minScl)
     segment.volume.checkReadPoint(readPoint)
     const end = Math.min(block + Math.min(count, READ_BLOCKS_MAX), segment.volume.state.blocksPerGroup)
+    this.#pages ??= new PagesEncoder()
     const pages = this.#pages
     pages.start()
     try {

@@ -5,6 +5,8 @@
  */
 
 const CHUNK_BYTES = 2 << 20
+/** A chunk grows from this size, so that a node with little to write needs little memory. */
+const CHUNK_BYTES_MIN = 32 << 10
 /** Kept between commits. A larger batch gets more, which is freed afterwards. */
 const CHUNKS_MAX = 4
 
@@ -21,13 +23,15 @@ export class Staging {
       this.#used = 0
     }
     let chunk = this.#chunks[this.#chunk]
-    if (chunk === undefined) {
-      chunk = new Uint8Array(CHUNK_BYTES)
-      this.#chunks.push(chunk)
+    const end = this.#used + body.length
+    if (chunk === undefined || end > chunk.length) {
+      // Earlier copies keep the smaller chunk alive.
+      chunk = new Uint8Array(Math.min(CHUNK_BYTES, Math.max(CHUNK_BYTES_MIN, 2 * end)))
+      this.#chunks[this.#chunk] = chunk
     }
-    const copy = chunk.subarray(this.#used, this.#used + body.length)
+    const copy = chunk.subarray(this.#used, end)
     copy.set(body)
-    this.#used += body.length
+    this.#used = end
     return copy
   }
 
