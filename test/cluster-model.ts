@@ -8,9 +8,10 @@ import assert from 'node:assert/strict'
 import type { Random } from '../sim/random.ts'
 import type { Observation } from '../src/cluster/decisions/availability.ts'
 import { currentBacktrack } from '../src/cluster/decisions/backtrack.ts'
-import { planCluster, primaryAddress, type Step, stalledReaders } from '../src/cluster/decisions/cluster-plan.ts'
+import { planCluster, primaryAddress, stalledReaders } from '../src/cluster/decisions/cluster-plan.ts'
 import type { ClusterState } from '../src/cluster/decisions/cluster-state.ts'
 import { type Decision, decisionAfterRemoval } from '../src/cluster/decisions/decision.ts'
+import { type Action, isAction } from '../src/cluster/decisions/plan-steps.ts'
 import type { InstanceOrders } from '../src/cluster/reconcile/instance-orders.ts'
 import { type DecisionContext, recordDecision } from '../src/cluster/reconcile/record-decision.ts'
 import { earlierVersion } from '../src/cluster/volumes/history-point.ts'
@@ -51,8 +52,6 @@ interface RunningStep {
   /** What the control plane does afterwards. */
   readonly afterwards?: () => void
 }
-
-type Action = Exclude<Step, { readonly do: 'decide' }>
 
 export class ClusterModel {
   readonly store = ControlStore.open(':memory:')
@@ -331,6 +330,11 @@ export class ClusterModel {
     this.keyIsUsable = true
   }
 
+  get waits(): string[] {
+    const state = this.#state()
+    return state === undefined ? [] : planCluster(state).flatMap((step) => (step.do === 'wait' ? step.for : []))
+  }
+
   describe(): string {
     const { cluster, instances } = this
     const processes = [...this.processes.values()].map((each) => ({ ...each, state: each.state(this.#nowMs) }))
@@ -399,7 +403,7 @@ export class ClusterModel {
       const steps = planCluster(state)
       const decision = steps.find((step) => step.do === 'decide')
       if (decision === undefined) {
-        for (const step of steps) if (step.do !== 'decide') this.#begin(step, state)
+        for (const step of steps) if (isAction(step)) this.#begin(step, state)
         return
       }
       assert(decisions < DECISIONS_MAX, `the plan does not settle: ${JSON.stringify(decision)}`)

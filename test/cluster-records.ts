@@ -1,6 +1,9 @@
 /** Records and reports of a cluster and its instances, for tests of the control plane. */
 import type { Observation } from '../src/cluster/decisions/availability.ts'
+import { planCluster } from '../src/cluster/decisions/cluster-plan.ts'
 import type { ClusterState, DesiredState } from '../src/cluster/decisions/cluster-state.ts'
+import type { Decision } from '../src/cluster/decisions/decision.ts'
+import { isAction, type Step } from '../src/cluster/decisions/plan-steps.ts'
 import { DEFAULT_ENGINE } from '../src/engine/engines.ts'
 import type { EndpointNamespace } from '../src/gateway/endpoint-name.ts'
 import type { SeenInstance } from '../src/host/interface/seen-instance.ts'
@@ -90,3 +93,7 @@ export const clusterStateOf = (
   stalled: new Map(),
   ...change,
 })
+
+/** Lists the actions and decisions of a plan, without its waits. */
+export const plannedSteps = (state: ClusterState): Step<Decision>[] =>
+  planCluster(state).filter((step) => step.do === 'decide' || isAction(step))

@@ -13,6 +13,7 @@ const cluster = (name: string, rest: Partial<ClusterStatus>): ClusterStatus => (
   branchOf: null,
   createdAt: '2026-12-20T10:30:00Z',
   expiresAt: null,
+  waiting: [],
   backup: null,
   kmsKey: null,
   keyProblem: null,

@@ -1,5 +1,6 @@
 /** `borealis cluster`: creates, branches, shows, modifies, stops, starts and deletes clusters. */
 import type { DBCluster, DBInstance, ModifyDBClusterMessage, RDS } from '@aws-sdk/client-rds'
+import { waitText } from '../cluster/reconcile/cluster-waits.ts'
 import { type HistoryPoint, parseHistoryPoint, unixTimeHint } from '../cluster/volumes/history-point.ts'
 import { engineNamed, findEngine } from '../engine/engines.ts'
 import { generatePassword } from '../engine/logins/generated-password.ts'
@@ -116,7 +117,9 @@ const membersOf = ({ DBClusterMembers = [] }: DBCluster): string[] =>
 
 async function describe(home: Home, { positionals: [name] }: Input['describe']): Promise<void> {
   const cluster = await withApi(home, (rds) => describeCluster(rds, name))
-  print(JSON.stringify(cluster, undefined, 2))
+  const { waiting = [] } = (await ask(home, 'status', {})).clusters.find((each) => each.name === name) ?? {}
+  const Waiting = waiting.length === 0 ? undefined : waiting.map((wait) => `waiting ${waitText(wait)}`)
+  print(JSON.stringify({ ...cluster, Waiting }, undefined, 2))
 }
 
 async function modify(home: Home, { values, positionals }: Input['modify']): Promise<void> {

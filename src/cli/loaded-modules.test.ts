@@ -39,6 +39,7 @@ describe('modules that a command loads', () => {
     assert.deepEqual(loaded.filter((path) => !/^src\/(cli|engine)\//.test(path)).sort(), [
       'src/host/home/home.ts',
       'src/records/quotas.ts',
+      'src/system/coded-error.ts',
       'src/system/user-error.ts',
     ])
   })

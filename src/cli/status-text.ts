@@ -1,4 +1,5 @@
 /** What `borealis status` prints: a table for each kind of resource, then what needs attention. */
+import { waitText } from '../cluster/reconcile/cluster-waits.ts'
 import type { NamesStatus } from '../gateway/published-names.ts'
 import type { RegionStatus } from '../region/region-status.ts'
 import { sizeText } from '../system/size-text.ts'
@@ -97,7 +98,8 @@ export function statusText({
   if (secretsProblem !== null) tables.push(secretsProblem)
   const nowMs = Date.now()
   for (const cluster of clusters) {
-    const { keyProblem = null } = cluster
+    const { keyProblem = null, waiting = [] } = cluster
+    if (waiting.length > 0) tables.push(waiting.map((wait) => `${cluster.name}: waiting ${waitText(wait)}`).join('\n'))
     if (keyProblem !== null) tables.push(`${cluster.name} cannot be decrypted: ${keyProblem}`)
     const left = remainingText(cluster, nowMs)
     if (left === 'expired') tables.push(`${cluster.name} has expired, but is protected from deletion`)

@@ -98,10 +98,10 @@ export class RegionControl extends RegionResources implements ControlPlane {
   readonly archives: RegionArchives
   readonly exports: RegionExports
   readonly security: SecurityServices
+  readonly loops: ClusterLoops
   readonly #keys: KeySupply
   readonly #options: RegionControlOptions
   readonly #dependencies: ClusterLoopDependencies
-  readonly #loops: ClusterLoops
 
   constructor(options: RegionControlOptions) {
     super(options)
@@ -122,11 +122,11 @@ export class RegionControl extends RegionResources implements ControlPlane {
     const context = { ...options, region: this.region, account: this.account }
     this.#keys = new KeySupply({ ...context, storageKeys })
     this.#dependencies = { ...context, snapshots, keys: this.#keys }
-    this.#loops = new ClusterLoops(this.#dependencies)
+    this.loops = new ClusterLoops(this.#dependencies)
   }
 
   start(): void {
-    this.#loops.start()
+    this.loops.start()
     this.snapshots.start()
     this.archives.start()
     this.exports.begin()
@@ -134,7 +134,7 @@ export class RegionControl extends RegionResources implements ControlPlane {
 
   /** Resolves when all running steps have ended. Instances continue to run. */
   async stop(): Promise<void> {
-    const parts = [this.#loops, this.snapshots, this.archives, this.exports, this.accounts]
+    const parts = [this.loops, this.snapshots, this.archives, this.exports, this.accounts]
     await Promise.all(parts.map((each) => each.stop()))
   }
 
@@ -144,17 +144,12 @@ export class RegionControl extends RegionResources implements ControlPlane {
 
   /** @see ClusterLoops.onChange */
   onChange(listener: () => void): () => void {
-    return this.#loops.onChange(listener)
-  }
-
-  /** Resolves when something may have changed. */
-  nextChange(): Promise<void> {
-    return this.#loops.nextChange()
+    return this.loops.onChange(listener)
   }
 
   /** The failing step that prevents the start of an instance; undefined if there is none. */
   failingStep({ cluster, name }: InstanceRecord): FailingStep | undefined {
-    return this.#loops.failingStep(cluster, name)
+    return this.loops.failingStep(cluster, name)
   }
 
   #event(kind: EventKind, of: 'cluster' | 'db', name: string, details?: Readonly<Record<string, string>>): void {
@@ -223,7 +218,7 @@ export class RegionControl extends RegionResources implements ControlPlane {
 
   /** The point must be kept until all volumes that start there exist. */
   async #untilBranched(point: BranchPoint): Promise<void> {
-    while (this.store.clusters().some((each) => isBranchingFrom(each, point))) await this.nextChange()
+    while (this.store.clusters().some((each) => isBranchingFrom(each, point))) await this.loops.nextChange()
   }
 
   /**
@@ -243,7 +238,7 @@ export class RegionControl extends RegionResources implements ControlPlane {
     })
     this.store.putCluster(restored === undefined ? record : withRestoredData(record, restored))
     this.#event('clusterCreated', 'cluster', name)
-    this.#loops.wake(name)
+    this.loops.wake(name)
     return this.describeCluster(record)
   }
 
@@ -273,7 +268,7 @@ export class RegionControl extends RegionResources implements ControlPlane {
       }
       if (newName !== undefined && newName !== name) this.#rename(name, newName)
       const after = this.findCluster(newName ?? name)
-      this.#loops.wake(after.name)
+      this.loops.wake(after.name)
       return this.describeCluster(after)
     })
   }
@@ -293,7 +288,7 @@ export class RegionControl extends RegionResources implements ControlPlane {
       for (const each of this.store.instancesOf(name)) this.store.putInstance(nextRun(each, 'modified', 'stop'))
     })
     if (record.pending.iamAuthentication !== undefined) void this.reconfigureInstances(name)
-    this.#loops.wake(name)
+    this.loops.wake(name)
   }
 
   #rename(name: string, newName: string): void {
@@ -301,7 +296,7 @@ export class RegionControl extends RegionResources implements ControlPlane {
     this.store.renameCluster(name, newName)
     moveTags(owner.database, arnOf(owner, 'cluster', name), arnOf(owner, 'cluster', newName))
     this.#event('clusterRenamed', 'cluster', newName, { from: name, to: newName })
-    this.#loops.rename(name, newName)
+    this.loops.rename(name, newName)
     void this.reconfigureInstances(newName)
   }
 
@@ -313,7 +308,7 @@ export class RegionControl extends RegionResources implements ControlPlane {
       if (!keepsBackups) this.archives.delete(record.resourceId)
       const now = this.store.putCluster({ ...record, stage: 'deleting' })
       this.#event('clusterDeleted', 'cluster', name)
-      this.#loops.wake(name)
+      this.loops.wake(name)
       return this.describeCluster(now)
     })
   }
@@ -328,7 +323,7 @@ export class RegionControl extends RegionResources implements ControlPlane {
       const now = this.store.putCluster({ ...this.findCluster(name), wanted: 'running', stoppedMs: null })
       this.#event(event, 'cluster', name)
       for (const each of this.store.instancesOf(name)) this.store.putInstance(nextRun(each, 'started', 'kill'))
-      this.#loops.wake(name)
+      this.loops.wake(name)
       return this.describeCluster(now)
     })
   }
@@ -337,7 +332,7 @@ export class RegionControl extends RegionResources implements ControlPlane {
     const record = this.requireCluster(name)
     const now = this.store.putCluster({ ...record, wanted: 'stopped', stoppedMs: Date.now() })
     this.#event('clusterStopped', 'cluster', name)
-    this.#loops.wake(name)
+    this.loops.wake(name)
     return this.describeCluster(now)
   }
 
@@ -357,7 +352,7 @@ export class RegionControl extends RegionResources implements ControlPlane {
       why: 'it was requested',
       ...(inOrder ? { inOrder } : {}),
     })
-    this.#loops.wake(name)
+    this.loops.wake(name)
     return this.describeCluster(after)
   }
 
@@ -367,7 +362,7 @@ export class RegionControl extends RegionResources implements ControlPlane {
     requirePresentVersion(name, to)
     const backtrack = newBacktrack(to, toMs, this.#options.volumes.newId())
     this.store.putCluster(addBacktrack(record, backtrack))
-    this.#loops.wake(name)
+    this.loops.wake(name)
     return backtrack
   }
 
@@ -403,7 +398,7 @@ export class RegionControl extends RegionResources implements ControlPlane {
       this.store.putInstance(instance)
       // The first instance is the writer. Others may already wait for its data.
       if (record.writer === null) this.store.putCluster({ ...record, writer: name, term: record.term + 1 })
-      this.#loops.wake(cluster)
+      this.loops.wake(cluster)
       return this.describeInstance(instance)
     })
   }
@@ -420,7 +415,7 @@ export class RegionControl extends RegionResources implements ControlPlane {
       this.store.putInstance({ ...instance, settings, pending, pendingReboot: [...pendingReboot] })
       if (hasNewGroup) this.#event('instanceGroupChanged', 'db', name)
       if (applyImmediately && Object.keys(pending).length > 0) this.restartInstance(name, 'modified')
-      this.#loops.wake(instance.cluster)
+      this.loops.wake(instance.cluster)
       return this.describeInstance(this.findInstance(name))
     })
   }
@@ -429,7 +424,7 @@ export class RegionControl extends RegionResources implements ControlPlane {
     const instance = this.findInstance(name)
     if (instance.stage === 'deleting') refuse('InstanceState', `DB instance ${name} is being deleted already.`)
     const now = this.store.putInstance({ ...instance, stage: 'deleting' })
-    this.#loops.wake(instance.cluster)
+    this.loops.wake(instance.cluster)
     return this.describeInstance(now)
   }
 
@@ -450,7 +445,7 @@ export class RegionControl extends RegionResources implements ControlPlane {
       if (changed.hasNewClass) this.#event('instanceClassChanging', 'db', name)
       if (reason === 'rebooted') this.#event('instanceShutDown', 'db', name)
     })
-    this.#loops.wake(instance.cluster)
+    this.loops.wake(instance.cluster)
   }
 
   // -------------------------------------------------------------- custom endpoints
@@ -458,26 +453,26 @@ export class RegionControl extends RegionResources implements ControlPlane {
   createCustomEndpoint(spec: NewCustomEndpoint): CustomEndpoint {
     this.requireCluster(spec.cluster)
     const record = createCustomEndpoint(this.store, spec, this.#newAddress())
-    this.#loops.wake(spec.cluster)
+    this.loops.wake(spec.cluster)
     void this.reconfigureInstances(spec.cluster)
     return describeEndpoint(record, this.#options.names)
   }
 
   modifyCustomEndpoint(name: string, change: CustomEndpointChange): CustomEndpoint {
     const now = modifyCustomEndpoint(this.store, name, change)
-    this.#loops.wake(now.cluster)
+    this.loops.wake(now.cluster)
     return describeEndpoint(now, this.#options.names)
   }
 
   deleteCustomEndpoint(name: string): CustomEndpoint {
     const record = findCustomEndpoint(this.store, name)
     this.store.removeEndpoint(name)
-    this.#loops.wake(record.cluster)
+    this.loops.wake(record.cluster)
     return { ...describeEndpoint(record, this.#options.names), status: 'deleting' }
   }
 
   reconfigureInstances(cluster: string): Promise<void> {
-    return this.#loops.configureInstances(cluster)
+    return this.loops.configureInstances(cluster)
   }
 
   parameterGroupChanged(kind: GroupKind, group: string, needsReboot: boolean, member?: string): void {

@@ -117,7 +117,7 @@ export class PastServers {
         throw new UserError(
           `the earlier state cannot be opened: ${seen?.reason ?? seen?.report?.reason ?? 'it was stopped'}`,
         )
-      await Promise.race([control.nextChange(), pause(CHECK_MS)])
+      await Promise.race([control.loops.nextChange(), pause(CHECK_MS)])
     }
     throw new UserError(`the earlier state did not become available within ${START_MS_MAX / 1000} s`)
   }

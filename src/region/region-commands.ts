@@ -104,7 +104,7 @@ export class RegionCommands {
         return found
       }
       if (this.#region.state !== 'running') throw new UserError('the region was stopped')
-      await Promise.race([this.#region.control.nextChange(), pause(CHECK_MS)])
+      await Promise.race([this.#region.control.loops.nextChange(), pause(CHECK_MS)])
     }
   }
 

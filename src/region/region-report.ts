@@ -64,6 +64,7 @@ function clusterOf(region: Region, cluster: ClusterRecord): ClusterStatus {
     keyProblem: cluster.keyProblem?.reason ?? null,
     createdAt: new Date(cluster.createdMs).toISOString(),
     expiresAt: timeText(cluster.expiresMs),
+    waiting: region.control.loops.waits(cluster.name),
   }
 }
 

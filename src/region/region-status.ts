@@ -1,3 +1,4 @@
+import type { ClusterWait } from '../cluster/reconcile/cluster-waits.ts'
 import type { EndpointType } from '../gateway/endpoint-name.ts'
 import type { NamesStatus } from '../gateway/published-names.ts'
 import type { SpaceLevel } from '../protocol/calls.ts'
@@ -49,6 +50,8 @@ export interface ClusterStatus {
   readonly createdAt: string
   /** When a branch is deleted; null: never. */
   readonly expiresAt: string | null
+  /** What keeps it from its desired state, the longest wait first. */
+  readonly waiting: readonly ClusterWait[]
 }
 
 export interface InstanceStatus {

@@ -54,6 +54,7 @@ export const definition = {
     list: { summary: 'list clusters', examples: ['cluster list'] },
     describe: {
       summary: 'print a cluster as the API describes it, in JSON',
+      details: 'While it waits for something, the additional field `Waiting` says for what, and for how long.',
       arguments: [CLUSTER_NAME],
       examples: ['cluster describe demo'],
     },

@@ -7,6 +7,7 @@ import {
   clusterStateOf,
   instanceRecord,
   PORT,
+  plannedSteps,
   reportOf,
   seenInstance,
 } from '../../../test/cluster-records.ts'
@@ -14,7 +15,6 @@ import type { VolumeId } from '../../protocol/lsn.ts'
 import type { BacktrackState, ClusterRecord } from '../../records/clusters/cluster-records.ts'
 import { clusterStatus, instanceStatus } from '../resource-descriptions.ts'
 import { addBacktrack, currentBacktrack, volumesOf } from './backtrack.ts'
-import { planCluster } from './cluster-plan.ts'
 import type { DesiredState } from './cluster-state.ts'
 import { stateAfter } from './decision.ts'
 
@@ -32,7 +32,7 @@ const SEEN = [
   seenInstance(reportOf('demo-1', { role: 'writer' }), { heardMs: NOW_MS }),
   seenInstance(reportOf('demo-2', { primary: PRIMARY }), { heardMs: NOW_MS }),
 ]
-const plan = (state: DesiredState, seen = SEEN) => planCluster(clusterStateOf(state, seen, NOW_MS))
+const plan = (state: DesiredState, seen = SEEN) => plannedSteps(clusterStateOf(state, seen, NOW_MS))
 const GONE = SEEN.map((each) => ({ ...each, phase: 'gone' as const }))
 
 describe('a backtrack', () => {

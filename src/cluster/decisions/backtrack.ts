@@ -20,6 +20,7 @@ import type {
 } from '../../records/clusters/cluster-records.ts'
 import { isAvailable } from './availability.ts'
 import type { ClusterState, DesiredState } from './cluster-state.ts'
+import { decide, type Plan, waitFor } from './plan-steps.ts'
 
 /** Older backtracks are no longer listed. */
 const BACKTRACKS_MAX = 50
@@ -97,13 +98,8 @@ export function afterBacktrackDecision(
   }
 }
 
-export type BacktrackStep =
-  | { readonly do: 'branch-volume' }
-  | { readonly do: 'retire-volume' }
-  | { readonly do: 'decide'; readonly decision: BacktrackDecision }
-
-/** For a cluster that exists. A stopped cluster, and one without instances, has nothing to start. */
-export function planBacktrack(state: ClusterState): BacktrackStep[] {
+/** A stopped cluster, and one without instances, has nothing to start. @returns undefined without a backtrack */
+export function planBacktrack(state: ClusterState): Plan<BacktrackDecision> | undefined {
   const { cluster, instances } = state
   switch (currentBacktrack(cluster)?.state.is) {
     case 'branching':
@@ -114,10 +110,10 @@ export function planBacktrack(state: ClusterState): BacktrackStep[] {
       const writer = instances.find(({ name }) => name === cluster.writer)
       const isDone =
         cluster.wanted === 'stopped' || instances.length === 0 || (writer !== undefined && isAvailable(writer, state))
-      return isDone ? [{ do: 'decide', decision: { kind: 'backtrack-completed' } }] : []
+      return isDone ? decide({ kind: 'backtrack-completed' }) : waitFor('the writer to start after the backtrack')
     }
     default:
-      return []
+      return undefined
   }
 }
 

@@ -5,12 +5,12 @@ import {
   clusterStateOf,
   instanceRecord,
   PORT,
+  plannedSteps,
   reportOf,
   seenInstance,
 } from '../../../test/cluster-records.ts'
 import type { SeenInstance } from '../../host/interface/seen-instance.ts'
 import type { InstanceReport } from '../../instance/messages/instance-report.ts'
-import { planCluster } from './cluster-plan.ts'
 import { FOLLOW_EVERY_MS } from './follow-order.ts'
 import { BUSY_HOST_MS_MAX, HUNG_MS_MAX, LONE_WRITER_HUNG_MS_MAX } from './instance-health.ts'
 
@@ -23,13 +23,13 @@ function plan(
   writer: Partial<InstanceReport>,
   reader: Partial<InstanceReport>,
   writerSeen: Partial<SeenInstance> = {},
-): ReturnType<typeof planCluster> {
+): ReturnType<typeof plannedSteps> {
   const seen = NAMES.map((name, i) => {
     const report = i === 0 ? { role: 'writer' as const, ...writer } : { primary: PRIMARY, ...reader }
     return seenInstance(reportOf(name, report), { heardMs: NOW_MS, ...(i === 0 ? writerSeen : {}) })
   })
   const desired = { cluster: clusterRecord(), instances: NAMES.map((name) => instanceRecord(name)) }
-  return planCluster(clusterStateOf(desired, seen, NOW_MS))
+  return plannedSteps(clusterStateOf(desired, seen, NOW_MS))
 }
 
 describe('on an overloaded host', () => {

@@ -7,6 +7,7 @@ import {
   clusterStateOf,
   instanceRecord,
   PORT,
+  plannedSteps,
   reportOf,
   seenInstance,
 } from '../../../test/cluster-records.ts'
@@ -15,7 +16,7 @@ import type { SeenInstance } from '../../host/interface/seen-instance.ts'
 import type { InstanceReport } from '../../instance/messages/instance-report.ts'
 import type { InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import { SILENT_MS_MAX } from './availability.ts'
-import { FENCED_PAUSE_MS, planCluster, primaryAddress, restartPauseMs, stalledReaders } from './cluster-plan.ts'
+import { FENCED_PAUSE_MS, primaryAddress, restartPauseMs, stalledReaders } from './cluster-plan.ts'
 import type { ClusterState } from './cluster-state.ts'
 import {
   HUNG_MS_MAX,
@@ -49,7 +50,7 @@ const stateOf = ({ cluster, instances = three, seen = [], ...change }: Sketch): 
     NOW_MS,
     change,
   )
-const plan = (sketch: Sketch) => planCluster(stateOf(sketch))
+const plan = (sketch: Sketch) => plannedSteps(stateOf(sketch))
 const without = (state: ClusterState, ...names: readonly string[]): ClusterState => ({
   ...state,
   seen: new Map([...state.seen].filter(([name]) => !names.includes(name))),
@@ -165,7 +166,7 @@ describe('the new writer', () => {
 describe('a writer without a reader to promote', () => {
   const [only] = three as [InstanceRecord]
   const alone = (seen: SeenInstance, failures = 1) =>
-    planCluster(
+    plannedSteps(
       without(
         stateOf({ instances: [only], seen: [seen], failures: new Map([['demo-1', failures]]) }),
         'demo-2',
@@ -203,12 +204,12 @@ describe('an instance', () => {
     }
   })
   it('without a process is started', () =>
-    assert.deepEqual(planCluster(without(stateOf({}), 'demo-1', 'demo-3')), [
+    assert.deepEqual(plannedSteps(without(stateOf({}), 'demo-1', 'demo-3')), [
       { do: 'start', instance: 'demo-1' },
       { do: 'start', instance: 'demo-3' },
     ]))
   it('is not started as a reader before the cluster has data', () =>
-    assert.deepEqual(planCluster(without(stateOf({ cluster: { hasData: false } }), 'demo-1', 'demo-2', 'demo-3')), [
+    assert.deepEqual(plannedSteps(without(stateOf({ cluster: { hasData: false } }), 'demo-1', 'demo-2', 'demo-3')), [
       { do: 'start', instance: 'demo-1' },
     ]))
   it('that was adopted gets time for its first report', () => {
@@ -240,7 +241,7 @@ describe('an instance', () => {
     const since = (ms: number) => {
       const stalled = { position: '0/4000', sinceMs: NOW_MS - ms, disconnectedAtMs: NOW_MS - 500 }
       const state = stateOf({ seen, stalled: new Map([['demo-2', stalled]]) })
-      return planCluster({ ...state, stalled: stalledReaders(state) })
+      return plannedSteps({ ...state, stalled: stalledReaders(state) })
     }
     assert.deepEqual(since(STRANDED_MS_MAX), [])
     const [step] = since(STRANDED_MS_MAX + 1)
@@ -277,7 +278,7 @@ describe('a cluster', () => {
   it('without a writer uses any instance, available or not', () => {
     const state = without(stateOf({ cluster: { writer: null }, instances: [three[2] as InstanceRecord] }), 'demo-3')
     const why = 'there is no writer'
-    assert.deepEqual(planCluster(state), [{ do: 'decide', decision: { kind: 'failover', to: 'demo-3', why } }])
+    assert.deepEqual(plannedSteps(state), [{ do: 'decide', decision: { kind: 'failover', to: 'demo-3', why } }])
     assert.equal(primaryAddress(state), null)
   })
 })
@@ -394,6 +395,7 @@ describe('a simulated cluster with random faults and commands', () => {
         model.advance(30_000)
         assert.deepEqual(model.decisions.slice(decisions), [])
         assert.equal(model.isSettled, true, model.describe())
+        assert.deepEqual(model.waits, [])
         seen.failovers += model.decisions.filter(({ kind }) => kind === 'failover').length
         seen.backtracks += model.decisions.filter(({ kind }) => kind === 'backtrack').length
         seen.upgrades += model.decisions.filter(({ kind }) => kind === 'upgrade-completed').length

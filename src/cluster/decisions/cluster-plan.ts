@@ -10,12 +10,12 @@
  *     no process, but one is desired          -> start the desired run
  *     the desired run has ended by itself     -> decide: another writer, or another run
  *     a reader follows another instance       -> tell it to follow the writer
+ *     none of these                           -> say what the cluster waits for
  *
  * This is about availability, not safety: each time a volume is opened its epoch is raised, so a former writer can no longer
  * acknowledge anything (docs/spec/volume.md).
  */
 import { engineNamed } from '../../engine/engines.ts'
-import type { StopMode } from '../../host/interface/host-agent.ts'
 import type { SeenInstance } from '../../host/interface/seen-instance.ts'
 import type { Address } from '../../instance/messages/settings-file.ts'
 import { instanceClass } from '../../instance/resources/instance-classes.ts'
@@ -27,33 +27,15 @@ import type { ClusterState, DesiredState } from './cluster-state.ts'
 import type { Decision } from './decision.ts'
 import { isTurnToFollow, shouldReconnect } from './follow-order.ts'
 import { failureOf } from './instance-health.ts'
+import { planWaiting } from './instance-waits.ts'
 import { shouldRun } from './key-problem.ts'
+import { decide, doNothing, EARLIER_VOLUME_RETIRED, type Plan, waitFor } from './plan-steps.ts'
 import { type Candidate, choosePromotion } from './promotion.ts'
 import { START_FAILURES_MAX } from './start-failures.ts'
 import { isStranded, type StalledReader, stalledReader, versionProblem } from './stranded-readers.ts'
-import { isConverting, planUpgrade, waitsForUpgrade } from './upgrade.ts'
+import { isConverting, planUpgrade, planUpgradeWait } from './upgrade.ts'
 
-export type Step =
-  | { readonly do: 'decide'; readonly decision: Decision }
-  | { readonly do: 'start'; readonly instance: string }
-  | { readonly do: 'end'; readonly instance: string; readonly how: StopMode }
-  | { readonly do: 'follow'; readonly instance: string; readonly primary: Address | null }
-  /** Removes the instance's folder from its host. `decisionAfterRemoval` follows. */
-  | { readonly do: 'remove'; readonly instance: string }
-  | { readonly do: 'create-volume' }
-  /** Creates the volume with which the cluster continues after a backtrack. */
-  | { readonly do: 'branch-volume' }
-  /** Ends all writing to the volume that the cluster had before a backtrack. */
-  | { readonly do: 'retire-volume' }
-  /** Installs the programs of the release to which the cluster is upgraded. */
-  | { readonly do: 'install-engine' }
-  /** Creates the branch whose data is converted for another major version. */
-  | { readonly do: 'branch-for-upgrade' }
-  /** Ends all writing to the volume that the cluster had before such an upgrade. */
-  | { readonly do: 'retire-earlier-volume' }
-  /** Deletes the branch of an upgrade that has failed. */
-  | { readonly do: 'discard-branch' }
-  | { readonly do: 'remove-volume' }
+export type ClusterPlan = Plan<Decision>
 
 /** Another process has opened the volume of the desired writer, which takes it back after this pause. */
 export const FENCED_PAUSE_MS = 5000
@@ -71,7 +53,7 @@ export const restartPauseMs = (failures: number, failedRuns = 0): number =>
     failedRuns > START_FAILURES_MAX ? Math.min(RESTART_PAUSE_MS_MIN * 2 ** (failedRuns - 1), FAILING_PAUSE_MS_MAX) : 0,
   )
 
-const decide = (decision: Decision): Step[] => [{ do: 'decide', decision }]
+const KEY_WAIT = waitFor('its KMS key to become usable')
 
 const isDesiredRun = ({ run }: InstanceRecord, seen: SeenInstance | undefined): seen is SeenInstance =>
   seen?.run === run
@@ -115,22 +97,24 @@ export const canHandOver = (seen: SeenInstance | undefined, observation: Observa
   seen.report.storage === 'ok' &&
   (seen.report.answeredMsAgo ?? 0) <= SILENT_MS_MAX
 
-function planFailover(state: ClusterState, why: string, inOrder = false): Step[] | undefined {
+function planFailover(state: ClusterState, why: string, inOrder = false): ClusterPlan | undefined {
   const to = readerToPromote(state)?.name
   return to === undefined ? undefined : decide({ kind: 'failover', to, why, ...(inOrder ? { inOrder } : {}) })
 }
 
-/** For an instance whose desired run has ended. */
-function planRestart(instance: InstanceRecord, seen: SeenInstance, { nowMs, failures }: ClusterState): Step[] {
+const waitForRestart = (name: string): ClusterPlan => waitFor(`the next attempt to start ${name}, which has ended`)
+
+/** Plans the next run of an instance whose desired run has ended. */
+function planRestart(instance: InstanceRecord, seen: SeenInstance, { nowMs, failures }: ClusterState): ClusterPlan {
   const { name, run, availableRun } = instance
   const pauseMs =
     seen.report?.state === 'fenced' ? FENCED_PAUSE_MS : restartPauseMs(failures.get(name) ?? 1, run - availableRun)
-  if (nowMs - seen.heardMs < pauseMs) return []
+  if (nowMs - seen.heardMs < pauseMs) return waitForRestart(name)
   return decide({ kind: 'restart', instance: name, reason: 'failed', why: seen.reason ?? 'it ended', ending: 'kill' })
 }
 
 /** For a cluster whose writer is missing, or is being deleted. */
-function planNewWriter(writer: InstanceRecord | undefined, state: ClusterState): Step[] | undefined {
+function planNewWriter(writer: InstanceRecord | undefined, state: ClusterState): ClusterPlan | undefined {
   const why = writer === undefined ? 'there is no writer' : 'the writer is being deleted'
   const [first] = state.instances.filter(({ stage }) => stage === 'live')
   if (first === undefined)
@@ -140,7 +124,7 @@ function planNewWriter(writer: InstanceRecord | undefined, state: ClusterState):
   return planFailover(state, why, inOrder) ?? decide({ kind: 'failover', to: first.name, why })
 }
 
-function planWriter(state: ClusterState): Step[] | undefined {
+function planWriter(state: ClusterState): ClusterPlan | undefined {
   const { cluster } = state
   const writer = writerOf(state)
   if (writer === undefined || writer.stage === 'deleting') return planNewWriter(writer, state)
@@ -187,21 +171,21 @@ function strandedReason(name: string, { stalled, watchingSinceMs, nowMs }: Clust
   return `it cannot replay the log from ${found.position} on, and its writer is at another position`
 }
 
-function planFollowing(reader: SeenInstance, state: ClusterState): Step[] {
+function planFollowing(reader: SeenInstance, state: ClusterState): ClusterPlan {
   const { instances, seen, nowMs } = state
-  if (reader.report?.state !== 'available') return []
+  if (reader.report?.state !== 'available') return planWaiting(reader, state)
   const primary = primaryAddress(state)
+  const follow: ClusterPlan = [{ do: 'follow', instance: reader.name, primary }]
   const followsOther = !isSameAddress(reader.report.primary, primary)
   const writer = writerOf(state)
-  if (writer !== undefined) {
-    const index = instances.filter((each) => each !== writer).findIndex(({ name }) => name === reader.name)
-    const turn = [seen.get(writer.name), writer.run, index, nowMs] as const
-    if (followsOther ? !isTurnToFollow(...turn) : !shouldReconnect(reader, ...turn)) return []
-  }
-  return followsOther || writer !== undefined ? [{ do: 'follow', instance: reader.name, primary }] : []
+  if (writer === undefined) return followsOther ? follow : planWaiting(reader, state)
+  const index = instances.filter((each) => each !== writer).findIndex(({ name }) => name === reader.name)
+  const turn = [seen.get(writer.name), writer.run, index, nowMs] as const
+  if (followsOther) return isTurnToFollow(...turn) ? follow : waitFor(`${writer.name} to accept its readers`)
+  return shouldReconnect(reader, ...turn) ? follow : planWaiting(reader, state)
 }
 
-function planRunningReader(instance: InstanceRecord, seen: SeenInstance, state: ClusterState): Step[] {
+function planRunningReader(instance: InstanceRecord, seen: SeenInstance, state: ClusterState): ClusterPlan {
   const { name } = instance
   const writerReport = state.seen.get(state.cluster.writer ?? '')?.report
   const why =
@@ -228,20 +212,20 @@ function isHandingOver(state: ClusterState): boolean {
   return seen?.phase === 'running' && seen.run !== from?.run && silentMs(seen, state) <= SILENT_MS_MAX
 }
 
-function planRunning(instance: InstanceRecord, seen: SeenInstance, state: ClusterState): Step[] {
+function planRunning(instance: InstanceRecord, seen: SeenInstance, state: ClusterState): ClusterPlan {
   const { name, run, ending, wasAvailable, availableRun, refusedParameters = [] } = instance
   // It was adopted, and will report its run soon.
-  if (seen.run === null && silentMs(seen, state) <= SILENT_MS_MAX) return []
+  if (seen.run === null && silentMs(seen, state) <= SILENT_MS_MAX) return waitFor(`${name} to report its state`)
   if (seen.run !== run) return [{ do: 'end', instance: name, how: ending }]
   const refused = seen.report?.refusedParameters ?? null
   if (refused !== null && !sameRefusals(refused, refusedParameters))
     return decide({ kind: 'parameters-refused', instance: name, refused })
   if (seen.report?.state === 'available' && availableRun !== run)
     return decide({ kind: wasAvailable ? 'available-again' : 'first-available', instance: name })
-  return name === state.cluster.writer ? [] : planRunningReader(instance, seen, state)
+  return name === state.cluster.writer ? planWaiting(seen, state) : planRunningReader(instance, seen, state)
 }
 
-function planInstance(instance: InstanceRecord, state: ClusterState): Step[] {
+function planInstance(instance: InstanceRecord, state: ClusterState): ClusterPlan {
   const { cluster } = state
   const { name, stage, renamingTo } = instance
   const seen = state.seen.get(name)
@@ -249,24 +233,30 @@ function planInstance(instance: InstanceRecord, state: ClusterState): Step[] {
   if (seen?.phase === 'running')
     return isDesired ? planRunning(instance, seen, state) : [{ do: 'end', instance: name, how: 'stop' }]
   if (stage === 'deleting' || renamingTo !== undefined) return [{ do: 'remove', instance: name }]
-  if (!isDesired || isRetiring(cluster) || waitsForUpgrade(instance, state)) return []
+  if (!isDesired) return cluster.wanted === 'running' && cluster.keyProblem ? KEY_WAIT : doNothing('it is stopped')
+  if (isRetiring(cluster)) return waitFor(EARLIER_VOLUME_RETIRED)
+  const upgradeWait = planUpgradeWait(instance, state)
+  if (upgradeWait !== undefined) return upgradeWait
   if (name === cluster.writer) {
-    // `planWriter` handles a writer whose desired run has ended.
-    return isHandingOver(state) || isDesiredRun(instance, seen) ? [] : [{ do: 'start', instance: name }]
+    if (isHandingOver(state)) return waitFor(`${cluster.failover?.from} to shut down cleanly`)
+    // `planWriter` has decided on a writer whose desired run has ended, unless it has to pause.
+    return isDesiredRun(instance, seen) ? waitForRestart(name) : [{ do: 'start', instance: name }]
   }
-  // Readers need the data that the first writer creates.
-  if (!cluster.hasData || isAfterWriter(state, seen)) return []
+  if (!cluster.hasData) return waitFor('the writer to become available for the first time, before readers start')
+  if (isAfterWriter(state, seen)) return waitFor('the writer to recover, before readers start')
   return isDesiredRun(instance, seen) ? planRestart(instance, seen, state) : [{ do: 'start', instance: name }]
 }
 
-export function planCluster(state: ClusterState): Step[] {
+export function planCluster(state: ClusterState): ClusterPlan {
   const { cluster, instances } = state
-  if (cluster.stage === 'creating') return cluster.keyProblem === undefined ? [{ do: 'create-volume' }] : []
+  if (cluster.stage === 'creating') return cluster.keyProblem === undefined ? [{ do: 'create-volume' }] : KEY_WAIT
   if (cluster.stage === 'deleting' && instances.length === 0) return [{ do: 'remove-volume' }]
-  const writerSteps = (shouldRun(cluster) && !isConverting(cluster) ? planWriter(state) : undefined) ?? []
+  const forWriter = shouldRun(cluster) && !isConverting(cluster) ? planWriter(state) : undefined
   // A decision changes the desired state, so everything else is planned after it.
-  if (writerSteps.some((step) => step.do === 'decide')) return writerSteps
+  if (forWriter?.[0].do === 'decide') return forWriter
   const isUsable = cluster.stage === 'live' && cluster.keyProblem === undefined
-  const clusterSteps = isUsable ? [...planBacktrack(state), ...planUpgrade(state)] : []
-  return [...writerSteps, ...clusterSteps, ...instances.flatMap((instance) => planInstance(instance, state))]
+  const forCluster = isUsable ? [planBacktrack(state), planUpgrade(state)] : []
+  const forInstances = instances.map((instance) => planInstance(instance, state))
+  const [first, ...rest] = [forWriter, ...forCluster, ...forInstances].filter((plan) => plan !== undefined).flat()
+  return first === undefined ? doNothing('it has no instances') : [first, ...rest]
 }

@@ -5,27 +5,28 @@ import {
   clusterStateOf,
   instanceRecord,
   observationOf,
+  plannedSteps,
   reportOf,
   seenInstance,
 } from '../../../test/cluster-records.ts'
 import type { SeenInstance } from '../../host/interface/seen-instance.ts'
 import type { InstanceReport } from '../../instance/messages/instance-report.ts'
 import { SILENT_MS_MAX } from './availability.ts'
-import { canHandOver, planCluster, type Step } from './cluster-plan.ts'
+import { canHandOver } from './cluster-plan.ts'
 import { stateAfter } from './decision.ts'
 
 const NOW_MS = 1_000_000
-const START: Step = { do: 'start', instance: 'demo-2' }
+const START = { do: 'start', instance: 'demo-2' }
 
 const writer = (report: Partial<InstanceReport> = {}, seen: Partial<SeenInstance> = {}): SeenInstance =>
   seenInstance(reportOf('demo-1', { role: 'writer', ...report }), { heardMs: NOW_MS, ...seen })
 
 /** After the decision to fail over to the second instance, whose process as a reader has ended. */
-function steps(oldWriter: SeenInstance, inOrder: boolean): readonly Step[] {
+function steps(oldWriter: SeenInstance, inOrder: boolean) {
   const before = { cluster: clusterRecord(), instances: [instanceRecord('demo-1'), instanceRecord('demo-2')] }
   const desired = stateAfter(before, { kind: 'failover', to: 'demo-2', why: 'it was requested', inOrder }, 0)
   const reader = seenInstance(reportOf('demo-2'), { phase: 'gone', heardMs: NOW_MS })
-  return planCluster(clusterStateOf(desired, [oldWriter, reader], NOW_MS))
+  return plannedSteps(clusterStateOf(desired, [oldWriter, reader], NOW_MS))
 }
 
 describe('a writer that hands over', () => {

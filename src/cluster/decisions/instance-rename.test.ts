@@ -5,12 +5,12 @@ import {
   clusterStateOf,
   instanceRecord,
   PORT,
+  plannedSteps,
   reportOf,
   seenInstance,
 } from '../../../test/cluster-records.ts'
 import type { SeenInstance } from '../../host/interface/seen-instance.ts'
 import type { InstanceRecord } from '../../records/clusters/cluster-records.ts'
-import { planCluster } from './cluster-plan.ts'
 import { decisionAfterRemoval, stateAfter } from './decision.ts'
 
 const NOW_MS = 1_000_000
@@ -21,7 +21,7 @@ const primary = { host: renamed.address, port: PORT }
 const readerSeen = seenInstance(reportOf('demo-2', { primary }), { heardMs: NOW_MS })
 
 const desired = { cluster: clusterRecord(), instances: [renamed, other] }
-const plan = (...seen: readonly SeenInstance[]) => planCluster(clusterStateOf(desired, seen, NOW_MS))
+const plan = (...seen: readonly SeenInstance[]) => plannedSteps(clusterStateOf(desired, seen, NOW_MS))
 
 describe('an instance that gets a new name', () => {
   it('is stopped first, without a failover', () =>
@@ -41,6 +41,6 @@ describe('an instance that gets a new name', () => {
     assert.equal(after.cluster.term, before.cluster.term + 1)
     const { renamingTo: _, ...rest } = renamed
     assert.deepEqual(after.instances, [{ ...rest, name: 'primary', run: 3, reason: 'rebooted', ending: 'stop' }, other])
-    assert.deepEqual(planCluster(clusterStateOf(after, [readerSeen], NOW_MS)), [{ do: 'start', instance: 'primary' }])
+    assert.deepEqual(plannedSteps(clusterStateOf(after, [readerSeen], NOW_MS)), [{ do: 'start', instance: 'primary' }])
   })
 })

@@ -1,9 +1,15 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { clusterRecord, clusterStateOf, instanceRecord, reportOf, seenInstance } from '../../../test/cluster-records.ts'
+import {
+  clusterRecord,
+  clusterStateOf,
+  instanceRecord,
+  plannedSteps,
+  reportOf,
+  seenInstance,
+} from '../../../test/cluster-records.ts'
 import type { KeyProblem } from '../../records/clusters/cluster-records.ts'
 import type { KeyErrorCode } from '../../records/sealing/key-error.ts'
-import { planCluster } from './cluster-plan.ts'
 import { stateAfter } from './decision.ts'
 import { keyProblemAfter } from './key-problem.ts'
 
@@ -29,13 +35,13 @@ describe('a cluster whose KMS key', () => {
     const desired = { cluster: clusterRecord(), instances: names.map((name) => instanceRecord(name)) }
     const stopped = stateAfter(desired, { kind: 'key-refused', problem: DISABLED }, 0)
     assert.deepEqual(
-      planCluster(clusterStateOf(stopped, running, 0)),
+      plannedSteps(clusterStateOf(stopped, running, 0)),
       names.map((instance) => ({ do: 'end', instance, how: 'stop' })),
     )
     const gone = running.map((seen) => ({ ...seen, phase: 'gone' as const }))
-    assert.deepEqual(planCluster(clusterStateOf(stopped, gone, 0)), [])
+    assert.deepEqual(plannedSteps(clusterStateOf(stopped, gone, 0)), [])
     const usable = stateAfter(stopped, { kind: 'key-usable' }, 0)
-    assert.deepEqual(planCluster(clusterStateOf(usable, gone, 60_000)), [
+    assert.deepEqual(plannedSteps(clusterStateOf(usable, gone, 60_000)), [
       { do: 'start', instance: 'demo-1' },
       { do: 'start', instance: 'demo-2' },
     ])

@@ -6,6 +6,7 @@ import {
   instanceRecord,
   NAMES,
   observationOf,
+  plannedSteps,
   reportOf,
   seenInstance,
 } from '../../../test/cluster-records.ts'
@@ -15,7 +16,7 @@ import type { InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import { eventText } from '../../records/events/event-catalog.ts'
 import { eventsOfDecision } from '../events/decision-events.ts'
 import { describeInstance, instanceStatus } from '../resource-descriptions.ts'
-import { planCluster, restartPauseMs } from './cluster-plan.ts'
+import { restartPauseMs } from './cluster-plan.ts'
 import type { ClusterState } from './cluster-state.ts'
 import { stateAfter } from './decision.ts'
 
@@ -34,7 +35,7 @@ function failingRuns(first: InstanceRecord, runs: number): string[] {
     const starting = seenInstance(report)
     const ended = seenInstance(report, { phase: 'gone', reason: 'it does not start' })
     const statuses = [starting, ended].map((seen) => instanceStatus(cluster, instance, observationOf([seen])))
-    const [step] = planCluster(stateOf(instance, ended, 1e9))
+    const [step] = plannedSteps(stateOf(instance, ended, 1e9))
     assert(step?.do === 'decide' && step.decision.kind === 'restart')
     instance = stateAfter({ cluster, instances: [instance] }, step.decision, 0).instances[0] as InstanceRecord
     return statuses.join(' ')
@@ -86,11 +87,11 @@ describe('an instance whose engine has refused parameters', () => {
     seenInstance(reportOf('demo-1', { role: 'writer', refusedParameters }))
 
   it('is available, and shows the parameters with the reason', () => {
-    const [step] = planCluster(stateOf(running, seenWith([BAD])))
+    const [step] = plannedSteps(stateOf(running, seenWith([BAD])))
     assert(step?.do === 'decide' && step.decision.kind === 'parameters-refused')
     const [now] = stateAfter({ cluster, instances: [running] }, step.decision, 0).instances
     assert(now !== undefined)
-    assert.deepEqual(planCluster(stateOf(now, seenWith([BAD]))), [], 'the decision is made once')
+    assert.deepEqual(plannedSteps(stateOf(now, seenWith([BAD]))), [], 'the decision is made once')
     const options = { names: NAMES, certificateUntilMs: null, refusedIn: ['instance'] } as const
     const view = describeInstance(cluster, now, observationOf([seenWith([BAD])]), options)
     assert.equal(view.status, 'available')
@@ -106,8 +107,8 @@ describe('an instance whose engine has refused parameters', () => {
 
   it('keeps them until it reports that its engine accepts all', () => {
     const before = { ...running, refusedParameters: [BAD] }
-    assert.deepEqual(planCluster(stateOf(before, seenWith(null))), [])
-    const [step] = planCluster(stateOf(before, seenWith([])))
+    assert.deepEqual(plannedSteps(stateOf(before, seenWith(null))), [])
+    const [step] = plannedSteps(stateOf(before, seenWith([])))
     assert(step?.do === 'decide' && step.decision.kind === 'parameters-refused')
     const after = stateAfter({ cluster, instances: [before] }, step.decision, 0).instances[0]
     assert.deepEqual(

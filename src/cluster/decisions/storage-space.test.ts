@@ -28,7 +28,10 @@ describe('the storage of a region', () => {
 
   it('comes with advice', () => {
     for (const level of ['low', 'scarce', 'no-growth', 'full'] as const)
-      assert.match(spaceAdvice({ level, freeBytes: 3 << 20, nodes: [] }) ?? '', /3 MiB are free.*disk-space\.md/)
+      assert.match(
+        spaceAdvice({ level, freeBytes: 3 << 20, nodes: [] }) ?? '',
+        /3 MiB are free.*storage\.md#disk-space/,
+      )
     assert.equal(spaceAdvice({ level: 'ample', freeBytes: 1, nodes: [] }), null)
     assert.equal(sizeText(1.55 * 2 ** 30), '1.5 GiB')
   })

@@ -5,6 +5,7 @@ import {
   clusterStateOf,
   instanceRecord,
   PORT,
+  plannedSteps,
   reportOf,
   seenInstance,
   VERSION,
@@ -15,7 +16,6 @@ import { sourceOf } from '../../jobs/snapshots/snapshot-source.ts'
 import type { VolumeId } from '../../protocol/lsn.ts'
 import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
 import { clusterStatus, instanceStatus } from '../resource-descriptions.ts'
-import { planCluster } from './cluster-plan.ts'
 import type { DesiredState } from './cluster-state.ts'
 import { stateAfter } from './decision.ts'
 import { START_HUNG_MS_MAX } from './instance-health.ts'
@@ -32,7 +32,8 @@ const writerOfRun = (run: number, state: 'starting' | 'available' = 'available')
   seenInstance(reportOf('demo-1', { role: 'writer', run, state }), { heardMs: NOW_MS })
 const READER = seenInstance(reportOf('demo-2', { primary: PRIMARY }), { heardMs: NOW_MS })
 const gone = (seen: SeenInstance): SeenInstance => ({ ...seen, phase: 'gone' })
-const plan = (state: DesiredState, ...seen: readonly SeenInstance[]) => planCluster(clusterStateOf(state, seen, NOW_MS))
+const plan = (state: DesiredState, ...seen: readonly SeenInstance[]) =>
+  plannedSteps(clusterStateOf(state, seen, NOW_MS))
 const statusOf = ({ cluster, instances }: DesiredState) =>
   clusterStatus(cluster, instances, clusterStateOf({ cluster, instances }, [], NOW_MS))
 

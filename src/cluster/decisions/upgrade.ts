@@ -35,6 +35,7 @@ import { isAvailable } from './availability.ts'
 import { addFormer } from './backtrack.ts'
 import type { ClusterState, DesiredState } from './cluster-state.ts'
 import { failureOf } from './instance-health.ts'
+import { decide, doNothing, EARLIER_VOLUME_RETIRED, type Plan, waitFor } from './plan-steps.ts'
 import { failsToStart } from './start-failures.ts'
 
 export type UpgradeDecision =
@@ -175,36 +176,30 @@ export function afterUpgradeDecision(
   }
 }
 
-export type UpgradeStep =
-  /** Installs the programs of the release to which the cluster is upgraded. */
-  | { readonly do: 'install-engine' }
-  /** Creates the branch whose data is converted. */
-  | { readonly do: 'branch-for-upgrade' }
-  /** Ends all writing to the volume that the cluster had before. */
-  | { readonly do: 'retire-earlier-volume' }
-  /** Deletes the branch of an upgrade that has failed. */
-  | { readonly do: 'discard-branch' }
-  | { readonly do: 'decide'; readonly decision: UpgradeDecision }
+type UpgradePlan = Plan<UpgradeDecision>
 
-const decide = (decision: UpgradeDecision): UpgradeStep[] => [{ do: 'decide', decision }]
-const fail = (why: string): UpgradeStep[] => decide({ kind: 'upgrade-failed', why })
+const fail = (why: string): UpgradePlan => decide({ kind: 'upgrade-failed', why })
+const waitForConversion = (instance: string): Plan<never> =>
+  waitFor(`${instance} to convert the data to the new version`)
+const ALL_ENDED = 'all instances of the earlier version to end'
+const WRITER_STARTED = 'the writer to start with the new version'
 
-function planBranch(state: ClusterState): UpgradeStep[] {
+function planBranch(state: ClusterState): UpgradePlan {
   const { instances, seen } = state
-  if (instances.some(({ stage, renamingTo }) => stage === 'deleting' || renamingTo !== undefined)) return []
+  if (instances.some(({ stage, renamingTo }) => stage === 'deleting' || renamingTo !== undefined))
+    return waitFor('instances to be deleted or renamed before the upgrade')
   if (writerOf(state) === undefined) return fail('the cluster has no writer')
-  return instances.some(({ name }) => seen.get(name)?.phase === 'running') ? [] : [{ do: 'branch-for-upgrade' }]
+  return instances.some(({ name }) => seen.get(name)?.phase === 'running')
+    ? waitFor(ALL_ENDED)
+    : [{ do: 'branch-for-upgrade' }]
 }
 
-function planConversion(
-  state: ClusterState,
-  { instance, run }: Upgrade & { readonly is: 'converting' },
-): UpgradeStep[] {
+function planConversion(state: ClusterState, { instance, run }: Upgrade & { readonly is: 'converting' }): UpgradePlan {
   const writer = writerOf(state)
   const isReplaced = writer?.name !== instance || writer.run !== run || writer.stage === 'deleting'
   if (isReplaced) return fail(`the instance ${instance}, which converted the data, was restarted or deleted`)
   const seen = state.seen.get(instance)
-  if (seen?.run !== run) return []
+  if (seen?.run !== run) return waitForConversion(instance)
   if (seen.phase === 'gone') {
     // An instance that was killed has given no reason. One that could not be started has not reported.
     const reason = seen.report === null ? seen.reason : seen.report.reason
@@ -212,28 +207,29 @@ function planConversion(
   }
   if (seen.report?.state === 'upgraded') return decide({ kind: 'data-upgraded' })
   const why = failureOf(seen, 'lone writer', state)
-  return why === undefined ? [] : fail(`the instance ${instance} has failed: ${why}`)
+  return why === undefined ? waitForConversion(instance) : fail(`the instance ${instance} has failed: ${why}`)
 }
 
-function planRestarted(state: ClusterState, from: string | undefined): UpgradeStep[] {
+function planRestarted(state: ClusterState, from: string | undefined): UpgradePlan {
   const writer = writerOf(state)
   if (state.instances.length === 0 || (writer !== undefined && isAvailable(writer, state)))
     return decide({ kind: 'upgrade-completed' })
-  if (writer === undefined || !failsToStart(writer)) return []
+  if (writer === undefined || !failsToStart(writer))
+    return state.cluster.wanted === 'stopped' ? doNothing('it is stopped') : waitFor(WRITER_STARTED)
   // The new major version has started before, without clients. Now it fails as any instance can fail.
   return from === undefined
     ? decide({ kind: 'upgrade-completed' })
     : fail(writer.failure ?? 'the engine does not start')
 }
 
-/** For a cluster that exists. One that is stopped completes its upgrade when it is started. */
-export function planUpgrade(state: ClusterState): UpgradeStep[] {
+/** A stopped cluster completes its upgrade when it is started. @returns undefined without an upgrade */
+export function planUpgrade(state: ClusterState): UpgradePlan | undefined {
   const { upgrade, dataVersion, wanted } = state.cluster
   switch (upgrade?.is) {
     case undefined:
       return dataVersion !== undefined && wanted === 'running' && writerOf(state)?.stage === 'live'
         ? decide({ kind: 'upgrade-restored-data' })
-        : []
+        : undefined
     case 'installing':
       return [{ do: 'install-engine' }]
     case 'stopping':
@@ -249,22 +245,27 @@ export function planUpgrade(state: ClusterState): UpgradeStep[] {
   }
 }
 
-/** Whether an instance without a process must not start yet. */
-export function waitsForUpgrade({ name }: InstanceRecord, { cluster, instances, seen }: ClusterState): boolean {
+/** Plans for an instance without a process. @returns undefined if it may start */
+export function planUpgradeWait(
+  { name }: InstanceRecord,
+  { cluster, instances, seen }: ClusterState,
+): Plan<never> | undefined {
   const runsEarlierRelease = (each: InstanceRecord): boolean => {
     const process = seen.get(each.name)
     return process?.phase === 'running' && process.run !== each.run
   }
   switch (cluster.upgrade?.is) {
     case 'stopping':
+      return waitFor('the volume of the upgrade to be created')
     case 'retiring':
-      return true
+      return waitFor(EARLIER_VOLUME_RETIRED)
     case 'converting':
-      return name !== cluster.upgrade.instance
+      return name === cluster.upgrade.instance ? undefined : waitForConversion(cluster.upgrade.instance)
     case 'restarting':
-      return name !== cluster.writer || instances.some(runsEarlierRelease)
+      if (name !== cluster.writer) return waitFor(WRITER_STARTED)
+      return instances.some(runsEarlierRelease) ? waitFor(ALL_ENDED) : undefined
     default:
-      return cluster.dataVersion !== undefined
+      return cluster.dataVersion === undefined ? undefined : waitFor('the restored data to be upgraded')
   }
 }
 

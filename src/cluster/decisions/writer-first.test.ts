@@ -5,18 +5,19 @@ import {
   clusterStateOf,
   instanceRecord,
   PORT,
+  plannedSteps,
   reportOf,
   seenInstance,
 } from '../../../test/cluster-records.ts'
 import type { Failover } from '../../records/clusters/cluster-records.ts'
-import { planCluster, type Step, WRITER_FIRST_MS_MAX } from './cluster-plan.ts'
+import { WRITER_FIRST_MS_MAX } from './cluster-plan.ts'
 
 const NOW_MS = 1_000_000
 const FAILOVER: Failover = { from: 'demo-2', to: 'demo-1', sinceMs: 0, why: '' }
-const START: Step = { do: 'start', instance: 'demo-2' }
+const START = { do: 'start', instance: 'demo-2' }
 
 /** The old writer, `demo-2`, ended some time ago. */
-function steps(failover: Failover | null, newWriter: 'starting' | 'available', endedMsAgo: number): Step[] {
+function steps(failover: Failover | null, newWriter: 'starting' | 'available', endedMsAgo: number) {
   const old = instanceRecord('demo-2')
   const desired = {
     cluster: clusterRecord({ failover }),
@@ -27,7 +28,7 @@ function steps(failover: Failover | null, newWriter: 'starting' | 'available', e
     seenInstance(reportOf('demo-1', { role: 'writer', state: newWriter }), { heardMs: NOW_MS }),
     seenInstance(reportOf('demo-2', { primary }), { phase: 'gone', heardMs: NOW_MS - endedMsAgo }),
   ]
-  return planCluster(clusterStateOf(desired, seen, NOW_MS))
+  return plannedSteps(clusterStateOf(desired, seen, NOW_MS))
 }
 
 describe('after a failover, the old writer', () => {

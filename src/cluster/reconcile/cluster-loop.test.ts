@@ -12,6 +12,7 @@ import type { Volumes } from '../../volume/volumes.ts'
 import type { Decision } from '../decisions/decision.ts'
 import type { ClusterLoopDependencies } from './cluster-loop.ts'
 import { ClusterLoops } from './cluster-loops.ts'
+import { WAIT_EVENT_MS } from './cluster-waits.ts'
 import { InstanceObserver } from './instance-observer.ts'
 
 interface Changes extends Partial<Pick<InstanceHosts, 'start' | 'remove' | 'install'>> {
@@ -118,6 +119,26 @@ describe('the loop of a cluster', () => {
         assert(length === 1 || length === 2, `${what}: ${length} times in 1.5 s`)
         assert.equal(region.complaints[0], `cluster demo: ${what}: no`)
       }),
+    )
+  })
+
+  it('says what it waits for, with the error of a step that fails, and records an event after 30 s', async (t) => {
+    await using region = new Region({ makeOrder: fails })
+    region.store.putCluster(clusterRecord())
+    region.store.putInstance(instanceRecord('demo-1'))
+    region.loops.start()
+    await until('the step has failed', () => region.loops.waits('demo')[0]?.problem === 'no')
+    assert.deepEqual(
+      region.loops.waits('demo').map((wait) => wait.for),
+      ['its host to start demo-1'],
+    )
+    const now = performance.now.bind(performance)
+    t.mock.method(performance, 'now', () => now() + WAIT_EVENT_MS)
+    const events = () => region.store.database.prepare('SELECT * FROM event').all()
+    await until('the event is recorded', () => events().length > 0)
+    assert.match(
+      JSON.stringify(events()),
+      /waited \d\d+ s for its host to start demo-1 \(the last attempt failed: no\)\./,
     )
   })
 

@@ -13,15 +13,18 @@ import { VolumeError } from '../../protocol/errors.ts'
 import { lsn, type VolumeId, volumeName } from '../../protocol/lsn.ts'
 import type { ClusterRecord, InstanceRecord, RestoreSource } from '../../records/clusters/cluster-records.ts'
 import { needsConversion } from '../../records/clusters/inherited.ts'
+import { recordResourceEvent } from '../../records/events/resource-events.ts'
 import { requireSecret } from '../../records/sealing/secret-texts.ts'
 import { messageOf } from '../../system/user-error.ts'
 import type { Volumes } from '../../volume/volumes.ts'
 import { isAvailable } from '../decisions/availability.ts'
 import { currentBacktrack, volumesOf } from '../decisions/backtrack.ts'
-import { planCluster, type Step, stalledReaders } from '../decisions/cluster-plan.ts'
+import { type ClusterPlan, planCluster, stalledReaders } from '../decisions/cluster-plan.ts'
 import type { ClusterState, DesiredState } from '../decisions/cluster-state.ts'
 import { type Decision, decisionAfterRemoval } from '../decisions/decision.ts'
+import { type Action, isAction, resultOf } from '../decisions/plan-steps.ts'
 import { removeVolume } from '../volumes/volume-removal.ts'
+import { type ClusterWait, ClusterWaits, type PlannedWait, waitText } from './cluster-waits.ts'
 import type { InstanceObserver } from './instance-observer.ts'
 import { configureCommand, type InstanceOrders } from './instance-orders.ts'
 import type { KeySupply } from './key-supply.ts'
@@ -58,8 +61,6 @@ export interface FailingStep {
   readonly message: string
   readonly sinceMs: number
 }
-
-type Action = Exclude<Step, { readonly do: 'decide' }>
 
 const RECONCILE_EVERY_MS = 200
 /** The interval while there is nothing to do, and all instances are available and report in time. */
@@ -106,6 +107,9 @@ function originOf(
   return { restoredFrom: { ...restoredFrom, parent }, isRestoring: false, pastSinceMs: nowMs }
 }
 
+const keyOf = (action: Action): string =>
+  'instance' in action ? action.instance : action.do === 'install-engine' ? ENGINE : VOLUME
+
 const isQuiet = (state: ClusterState): boolean =>
   state.instances.every((each) => {
     const heardMs = state.seen.get(each.name)?.heardMs ?? Number.NEGATIVE_INFINITY
@@ -126,6 +130,7 @@ export class ClusterLoop {
   /** Counts changes of settings that instances get while they run. */
   #settingsCount = 0
   #stalled: ClusterState['stalled'] = new Map()
+  readonly #waits = new ClusterWaits()
   #available = ''
   #timer: NodeJS.Timeout | undefined
   #notBeforeMs = 0
@@ -193,6 +198,10 @@ export class ClusterLoop {
     return this.#failing.get(VOLUME) ?? this.#failing.get(instance)
   }
 
+  waits(): ClusterWait[] {
+    return this.#waits.list(performance.now())
+  }
+
   #reportError(what: string, error: unknown): void {
     this.#dependencies.logError(what, error)
     this.#onChange()
@@ -229,16 +238,28 @@ export class ClusterLoop {
       const steps = planCluster(state)
       const decision = steps.find((step) => step.do === 'decide')
       if (decision === undefined) {
-        for (const step of steps) if (step.do !== 'decide') this.#startStep(step, state)
+        const actions = steps.filter(isAction)
+        for (const action of actions) this.#startStep(action, state)
         // After the steps have begun, because clients wait for them in a failover.
         if (this.#updateAvailable(state) || decisions > 0) this.#onChange()
-        this.#isSteady = steps.length === 0 && this.#failures.size === 0 && this.#running.size === 0 && isQuiet(state)
+        this.#isSteady = actions.length === 0 && this.#failures.size === 0 && this.#running.size === 0 && isQuiet(state)
+        this.#noteWaits(steps, state.nowMs)
         return
       }
       if (decisions === DECISIONS_MAX)
         throw new Error(`the plan of cluster ${this.name} does not settle: ${JSON.stringify(decision)}`)
       this.#decide(state, decision.decision)
     }
+  }
+
+  #noteWaits(plan: ClusterPlan, nowMs: number): void {
+    const planned = plan.flatMap((step): PlannedWait[] => {
+      if (isAction(step)) return [{ for: resultOf(step), problem: this.#failing.get(keyOf(step))?.message ?? null }]
+      return step.do === 'wait' ? [{ for: step.for, problem: null }] : []
+    })
+    this.#waits.update(planned, nowMs, (wait) =>
+      recordResourceEvent(this.#dependencies, 'clusterWaits', 'cluster', this.name, { wait: waitText(wait) }),
+    )
   }
 
   /**
@@ -271,7 +292,7 @@ export class ClusterLoop {
 
   /** Each instance has at most one running step. */
   #startStep(step: Action, state: DesiredState): void {
-    const key = 'instance' in step ? step.instance : step.do === 'install-engine' ? ENGINE : VOLUME
+    const key = keyOf(step)
     if (this.#running.has(key)) return
     const running = this.#carryOut(step, state)
       .then(() => void this.#failing.delete(key))

@@ -1,5 +1,6 @@
 /** The loops of all clusters of a region. Each exists as long as its cluster. */
 import { ClusterLoop, type ClusterLoopDependencies, configureInstance, type FailingStep } from './cluster-loop.ts'
+import type { ClusterWait } from './cluster-waits.ts'
 
 export class ClusterLoops {
   readonly #dependencies: ClusterLoopDependencies
@@ -54,6 +55,10 @@ export class ClusterLoops {
 
   failingStep(cluster: string, instance: string): FailingStep | undefined {
     return this.#loops.get(cluster)?.failingStep(instance)
+  }
+
+  waits(cluster: string): ClusterWait[] {
+    return this.#loops.get(cluster)?.waits() ?? []
   }
 
   /** Call this after the desired state of a cluster has changed. */

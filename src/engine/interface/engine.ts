@@ -194,6 +194,8 @@ export interface EngineLogs {
 
 /** The files of a database. */
 export interface DatabaseFiles {
+  /** The log that a start replays, as messages name it: `WAL`. */
+  readonly logName: string
   /** The rules for the file server of an instance. */
   rules(): Promise<FileRules>
   /**

@@ -112,6 +112,7 @@ export const MYSQL: EngineKind = {
   logs: { category: logCategory, exports: MYSQL_LOG_EXPORTS, activity: MYSQL_ACTIVITY },
 
   files: {
+    logName: 'the redo log',
     rules: async () => (await import('./files/file-rules.ts')).MYSQL_FILES,
     // InnoDB has its own cache, and reads and writes with O_DIRECT.
     writesAlignedPages: () => false,

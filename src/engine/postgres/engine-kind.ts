@@ -113,6 +113,7 @@ export const POSTGRES: EngineKind = {
   logs: { category: () => 'error', exports: POSTGRES_LOG_EXPORTS, activity: POSTGRES_ACTIVITY },
 
   files: {
+    logName: 'WAL',
     rules: async () => (await import('./files/file-rules.ts')).POSTGRES_FILES,
     // PG_IO_ALIGN_SIZE, for buffers, new pages and index builds.
     writesAlignedPages: (version) => selectVersion(version).major >= 16,

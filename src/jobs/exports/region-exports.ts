@@ -58,7 +58,7 @@ export interface ExportClusters {
   /** The step that fails at present, and prevents the start of an instance. */
   failingStep(instance: InstanceRecord): { readonly message: string; readonly sinceMs: number } | undefined
   /** Resolves when something may have changed. */
-  nextChange(): Promise<void>
+  readonly loops: { nextChange(): Promise<void> }
 }
 
 export interface RegionExportsOptions {
@@ -368,7 +368,7 @@ export class RegionExports implements Exports {
       if (clusters.isAvailable(current)) return
       const problem = this.#startProblem(current)
       if (problem !== undefined) throw new ExportError(`its temporary server does not start: ${problem}`, false)
-      await Promise.race([clusters.nextChange(), pause(CHECK_MS)])
+      await Promise.race([clusters.loops.nextChange(), pause(CHECK_MS)])
     }
   }
 

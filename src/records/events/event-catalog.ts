@@ -33,6 +33,7 @@ export const EVENTS = {
     'notification',
     'DB cluster is being started due to it exceeding the maximum allowed time being stopped.',
   ),
+  clusterWaits: event('BOREALIS-EVENT-0061', 'db-cluster', 'notification', 'The DB cluster has waited {wait}.'),
   clusterCredentialsReset: event('0016', 'db-cluster', 'configuration change', 'Reset master credentials.'),
   clusterPatched: event('0173', 'db-cluster', 'maintenance', 'Database cluster has been patched.'),
   clusterUpgradeStarted: event('0417', 'db-cluster', 'maintenance', 'Database cluster engine version upgrade started.'),

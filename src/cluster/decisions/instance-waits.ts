@@ -1,0 +1,46 @@
+/** Says what a cluster waits for while the desired run of an instance has neither failed nor works as usual. Pure. */
+import { engineNamed } from '../../engine/engines.ts'
+import type { SeenInstance } from '../../host/interface/seen-instance.ts'
+import type { InstanceStateName } from '../../instance/messages/instance-state.ts'
+import { SILENT_MS_MAX, silentMs } from './availability.ts'
+import type { ClusterState } from './cluster-state.ts'
+import { doNothing, type Plan, waitFor } from './plan-steps.ts'
+import { drainingReader } from './reader-renewal.ts'
+
+function nextEvent(state: Exclude<InstanceStateName, 'available'>, log: string): string {
+  switch (state) {
+    case 'opening':
+      return 'open the volume'
+    case 'preparing':
+      return 'prepare its data files'
+    case 'starting':
+      return `replay ${log}`
+    case 'replacing':
+      return 'replace its file server'
+    case 'recovering':
+      return 'restart its engine'
+    case 'upgraded':
+    case 'stopping':
+    case 'stopped':
+    case 'fenced':
+    case 'failed':
+      return 'end'
+  }
+}
+
+export function planWaiting(seen: SeenInstance, state: ClusterState): Plan<never> {
+  const { name, report } = seen
+  const { cluster, stalled } = state
+  const log = engineNamed(cluster.engine).files.logName
+  if (report === null || silentMs(seen, state) > SILENT_MS_MAX) return waitFor(`${name} to report its state`)
+  if (report.storage === 'waiting') return waitFor(`a quorum of storage nodes to answer ${name}`)
+  if (report.state !== 'available') return waitFor(`${name} to ${nextEvent(report.state, log)}`)
+  if ((report.answeredMsAgo ?? 0) > SILENT_MS_MAX) return waitFor(`the engine of ${name} to answer`)
+  if (name === cluster.writer) return doNothing('it is available')
+  if (report.rebuild !== null)
+    return drainingReader(state) === name
+      ? waitFor(`the sessions of ${name} to end, to restart it with free disk space`)
+      : waitFor(`other readers to restart before ${name}`)
+  if (stalled.has(name) || report.streaming === false) return waitFor(`${name} to receive changes from the writer`)
+  return doNothing('it is available')
+}
