@@ -1,4 +1,4 @@
-/** The hosts of a region, each with the instances of some zones: the latest state of all of them, and requests to each. */
+/** The hosts of a region, one or more for each zone: the latest state of all of them, and requests to each. */
 import type { InstanceCommand } from '../instance/messages/instance-command.ts'
 import { UserError } from '../system/user-error.ts'
 import type {
@@ -15,7 +15,10 @@ import type { SeenInstance } from './interface/seen-instance.ts'
 import { hasChanged } from './interface/seen-instance.ts'
 
 export interface HostsOptions {
+  /** The host of each zone's storage nodes. One host can serve several zones. */
   readonly byZone: ReadonlyMap<string, HostAgent>
+  /** The hosts of each zone's instances. A zone without any uses the host of its storage nodes. */
+  readonly instanceHosts?: ReadonlyMap<string, readonly HostAgent[]> | undefined
   /** The zone of an instance that no host has reported. */
   readonly zoneOf: (instance: string) => string | undefined
   readonly onZone: (zone: ZoneStatus) => void
@@ -29,7 +32,8 @@ export class Hosts implements InstanceHosts {
   readonly #seen = new Map<string, SeenInstance>()
   /** The host on which an instance was started or last seen. */
   readonly #hostOf = new Map<string, HostAgent>()
-  readonly #addresses = new Map<HostAgent, readonly string[]>()
+  /** `set` is only built for zones with several hosts. */
+  readonly #addresses = new Map<HostAgent, { readonly list: readonly string[]; set?: ReadonlySet<string> }>()
   readonly #listeners: ((name: string) => void)[] = []
 
   constructor(options: HostsOptions) {
@@ -38,14 +42,19 @@ export class Hosts implements InstanceHosts {
   }
 
   all(): ReadonlySet<HostAgent> {
-    return new Set(this.#options.byZone.values())
+    const { byZone, instanceHosts } = this.#options
+    return new Set([...byZone.values(), ...[...(instanceHosts?.values() ?? [])].flat()])
   }
 
-  /** @throws Error for a zone without a host */
+  /** The host of a zone's storage nodes. @throws Error for a zone without a host */
   ofZone(zone: string | undefined): HostAgent {
     const host = this.#options.byZone.get(zone ?? '')
     if (host === undefined) throw new Error(`zone ${zone} has no host`)
     return host
+  }
+
+  #instanceHostsOf(zone: string): readonly HostAgent[] {
+    return this.#options.instanceHosts?.get(zone) ?? [this.ofZone(zone)]
   }
 
   #ofInstance(name: string): HostAgent {
@@ -60,7 +69,7 @@ export class Hosts implements InstanceHosts {
         const names = new Set(event.instances.map(({ name }) => name))
         for (const [name, of] of this.#hostOf) if (of === host && !names.has(name)) this.#set(host, name, undefined)
         for (const each of event.instances) this.#set(host, each.name, each)
-        this.#addresses.set(host, event.addresses)
+        this.#addresses.set(host, { list: event.addresses })
         for (const zone of event.zones) this.#options.onZone(zone)
         break
       }
@@ -98,14 +107,35 @@ export class Hosts implements InstanceHosts {
   /**
    * Chooses an address for an instance or a load balancer. Whether another program uses it shows when it is needed.
    * @param taken addresses that instances and load balancers have
+   * @param zone that of an instance, which will run on the host of the address; undefined: the gateway's host has the address
    * @throws UserError when none is left
    */
-  newAddress(taken: ReadonlySet<string>): string {
-    const free = [...this.#addresses.values()].flat().filter((address) => !taken.has(address))
-    // At random, as other regions on the same machine choose from the same addresses.
-    const address = free[Math.floor(Math.random() * free.length)]
-    if (address === undefined) throw new UserError('no address is left for an instance: delete some instances')
-    return address
+  newAddress(taken: ReadonlySet<string>, zone?: string): string {
+    const hosts =
+      zone === undefined ? [...this.all()].slice(0, 1) : this.#leastUsedFirst(this.#instanceHostsOf(zone), taken)
+    for (const host of hosts) {
+      const addresses = this.#addresses.get(host)?.list ?? []
+      // At random, as other regions on the same machine choose from the same addresses.
+      const start = Math.floor(Math.random() * addresses.length)
+      for (let i = 0; i < addresses.length; i++) {
+        const address = addresses[(start + i) % addresses.length]
+        if (address !== undefined && !taken.has(address)) return address
+      }
+    }
+    throw new UserError('no address is left for an instance: delete some instances')
+  }
+
+  #leastUsedFirst(hosts: readonly HostAgent[], taken: ReadonlySet<string>): readonly HostAgent[] {
+    if (hosts.length === 1) return hosts
+    const used = Map.groupBy(taken, (address) => hosts.find((host) => this.#hasAddress(host, address)))
+    return hosts.toSorted((a, b) => (used.get(a)?.length ?? 0) - (used.get(b)?.length ?? 0))
+  }
+
+  #hasAddress(host: HostAgent, address: string): boolean {
+    const addresses = this.#addresses.get(host)
+    if (addresses === undefined) return false
+    addresses.set ??= new Set(addresses.list)
+    return addresses.set.has(address)
   }
 
   // -------------------------------------------------------------- instances
@@ -127,7 +157,10 @@ export class Hosts implements InstanceHosts {
   }
 
   async start(order: InstanceOrder): Promise<void> {
-    const host = this.ofZone(order.zone)
+    const { zone, address } = order
+    // An instance from before the zone had hosts for instances stays where its address is.
+    const host =
+      this.#options.instanceHosts?.get(zone)?.find((each) => this.#hasAddress(each, address)) ?? this.ofZone(zone)
     // Commands for the instance may come before the host has reported it.
     this.#hostOf.set(order.name, host)
     await host.request('startInstance', order)

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs'
 import { isIPv4, isIPv6 } from 'node:net'
 import { type EndpointNamespace, namespaceProblem } from '../gateway/endpoint-name.ts'
 import { writeHostsFile } from '../gateway/hosts-file.ts'
-import { PublishedNames } from '../gateway/published-names.ts'
+import { PublishedNames, type PublishedNamesOptions } from '../gateway/published-names.ts'
 import type { SocketAddress } from '../gateway/socket-address.ts'
 import type { Home } from '../host/home/home.ts'
 import { VolumeError } from '../protocol/errors.ts'
@@ -44,7 +44,7 @@ export async function regionIdentity(registry: Registry, wanted?: string): Promi
   return { hash: raw.hash, region: raw.region }
 }
 
-export interface NameSettings {
+export interface NameSettings extends Pick<PublishedNamesOptions, 'resolve'> {
   /** undefined: that of the home, or the default in a new one. */
   readonly region?: string | undefined
   readonly domain: string
@@ -93,11 +93,11 @@ export function nameSettings(env: Readonly<Record<string, string | undefined>> =
 export async function openNames(
   home: Home,
   registry: Registry,
-  { region, domain, hostsFile, dnsAddresses: dnsPlaces }: NameSettings,
+  { region, domain, ...places }: NameSettings,
   say: (line: string) => void,
 ): Promise<PublishedNames> {
   const space = { ...(await regionIdentity(registry, region)), domain }
-  return PublishedNames.open({ namespace: space, home: home.root, hostsFile, dnsAddresses: dnsPlaces, say })
+  return PublishedNames.open({ namespace: space, home: home.root, ...places, say })
 }
 
 /** Removes the names that a killed region has left in the hosts file. The caller holds the lock of the home. */

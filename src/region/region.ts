@@ -22,7 +22,7 @@ import type { PublishedNames } from '../gateway/published-names.ts'
 import { runExportProcess } from '../host/export-process.ts'
 import { createHome, type Home, memberLogGroups } from '../host/home/home.ts'
 import type { MountingCommand } from '../host/home/mount-check.ts'
-import { Hosts } from '../host/hosts.ts'
+import { Hosts, type HostsOptions } from '../host/hosts.ts'
 import { LocalAgent } from '../host/local-agent.ts'
 import { ActivityDelivery } from '../jobs/activity/activity-delivery.ts'
 import { ActivityStreams } from '../jobs/activity/activity-streams.ts'
@@ -64,6 +64,8 @@ export interface RegionOptions {
   readonly mounting: MountingCommand
   /** The folder with the data of all databases; undefined: it is in volumes (`host/data-place.ts`). */
   readonly databases?: string | undefined
+  /** The hosts of each zone's instances; undefined: this machine. */
+  readonly instanceHosts?: HostsOptions['instanceHosts']
   readonly names: NameSettings
   /** Where the API listens. */
   readonly api: ApiAddress
@@ -161,6 +163,7 @@ export class Region {
     this.hosts = new Hosts({
       // This machine is the host of all zones.
       byZone: new Map(ZONES.map((zone) => [zone, this.#agent])),
+      instanceHosts: options.instanceHosts,
       // Temporary servers have no record.
       zoneOf: (instance) => store.instance(instance)?.zone ?? ZONES[0],
       onZone: (status) => {

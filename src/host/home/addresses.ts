@@ -3,9 +3,12 @@ import { createServer } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
 import { UserError } from '../../system/user-error.ts'
 
-/** Loopback addresses need no setup. Each instance has its own, so that all can use the engine's usual port. */
+/**
+ * Loopback addresses need no setup. Each instance has its own, so that all can use the engine's usual port. 127.20.0.0/17 is
+ * enough for the quota of clusters, each with all its instances and endpoints.
+ */
 export const ADDRESSES: readonly string[] = Array.from(
-  { length: 8 * 254 },
+  { length: 128 * 254 },
   (_, i) => `127.20.${Math.floor(i / 254)}.${(i % 254) + 1}`,
   // The DNS server has the first one.
 ).slice(1)
@@ -59,5 +62,5 @@ export async function freeEnginePort(port: number, taken: readonly string[]): Pr
   for (let tried = port; tried < port + PORTS_TRIED; tried++) {
     for (const address of addresses) if (await isFree(address, tried)) return tried
   }
-  throw new UserError('no address is free for an instance: stop the program that listens on 127.20.0.0/24')
+  throw new UserError('no address is free for an instance: stop the program that listens on 127.20.0.0/17')
 }

@@ -23,7 +23,7 @@ export interface InstanceOrder
   readonly memoryMib: number | null
   /** `db.r6g.large`: limits the engine's processors and memory, where the host can do that. */
   readonly instanceClass: string
-  /** Its availability zone, which decides on which host it runs. */
+  /** Its availability zone. It runs on the host of the zone that has its address. */
   readonly zone: string
 }
 
@@ -166,8 +166,8 @@ export interface HostAgent {
 
 /** The hosts of a region as the control plane sees them: instances by name, wherever they run. */
 export interface InstanceHosts {
-  /** An address for an instance or a load balancer. @param taken addresses that others have, which may be down */
-  newAddress(taken: ReadonlySet<string>): string
+  /** An address for an instance of a zone, or for a load balancer. @param taken addresses that others have, which may be down */
+  newAddress(taken: ReadonlySet<string>, zone?: string): string
   seen(): ReadonlyMap<string, SeenInstance>
   /** Calls back when anything but the figures of an instance has changed. */
   onChange(listener: (name: string) => void): void
