@@ -36,7 +36,17 @@ async function serve(path: string): Promise<void> {
   let control: ControlServer | undefined
   const report = (): GatewayReport => ({ pid: process.pid, endpoints: balancer.report() })
   const sendReport = (): void => control?.broadcast(report())
-  const balancer = new Balancer(sendReport)
+  let isReportDue = false
+  /** Each report has all endpoints, so listeners that open together share one. */
+  const reportSoon = (): void => {
+    if (isReportDue) return
+    isReportDue = true
+    setImmediate(() => {
+      isReportDue = false
+      sendReport()
+    })
+  }
+  const balancer = new Balancer(reportSoon)
   const stop = async (): Promise<void> => {
     await control?.close()
     process.exit(0)

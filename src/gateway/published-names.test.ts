@@ -125,6 +125,19 @@ describe('published names', () => {
     assert.equal(names.status().advice, null)
   })
 
+  it('are looked up again only if their endpoint has changed, apart from the first one', async () => {
+    const asked: string[] = []
+    const names = await publishing({
+      resolve: async (name) => (asked.push(name) > 0 ? ['127.20.0.2'] : []),
+    })
+    const many = Array.from({ length: 500 }, (_, i) => ({ ...WRITER, dnsName: `db-${i}.${NAMESPACE.domain}` }))
+    await publish(names, many)
+    assert.equal(asked.splice(0).length, 500)
+    await publish(names, [...many, WRITER])
+    assert.deepEqual(asked, [many[0]?.dnsName, WRITER.dnsName])
+    assert.equal(names.status().advice, null)
+  })
+
   it('change at once, even when resolving takes long', async () => {
     const names = await publishing({ resolve: () => new Promise(() => {}) })
     await names.publish([WRITER])

@@ -64,11 +64,13 @@ export class PublishedNames {
   #hostsProblem: string | undefined
   /** Inode, size and time of the hosts file when it was last found to be right. */
   #hostsVersion: string | undefined
+  /** Whether endpoints were published since the last change of the hosts file began. */
+  #isUnwritten = false
   /** Runs one change of the hosts file at a time. */
   #writes: Promise<unknown> = Promise.resolve()
 
-  /** The addresses that each name resolved to in the last try. */
-  #resolved: ReadonlyMap<string, readonly string[]> = new Map()
+  /** By name: the addresses that it resolved to in its last try, and the endpoint that it had then. */
+  readonly #resolved = new Map<string, { readonly endpoint: Endpoint; readonly addresses: readonly string[] }>()
   #lastAdvice: string | null = null
   #checks = 0
   /** The number of the check that tries again to resolve the names, and how many checks are between that try and the next. */
@@ -111,14 +113,20 @@ export class PublishedNames {
   /**
    * Replaces all endpoints. DNS has the new ones when this returns, the hosts file when the promise resolves; which names
    * resolve is known later (`resolutionChecked`).
+   * @param endpoints the names of objects that were published before are not tried again, if they resolved
    */
   async publish(endpoints: readonly Endpoint[]): Promise<void> {
     this.#endpoints = endpoints
     const names = new Set(endpoints.map(({ dnsName }) => dnsName))
-    for (const name of this.#rotations.keys()) if (!names.has(name)) this.#rotations.delete(name)
+    for (const byName of [this.#rotations, this.#resolved])
+      for (const name of byName.keys()) if (!names.has(name)) byName.delete(name)
     this.#checksBetweenTries = 1
-    const written = this.#afterOtherWrites(() => {
+    this.#isUnwritten = true
+    const written = this.#afterOtherWrites(async () => {
+      // The write of an earlier call has included them.
+      if (!this.#isUnwritten) return false
       this.#hostsVersion = undefined
+      this.#isUnwritten = false
       return this.#updateHostsFile()
     })
     void this.#tryNames(endpoints, written)
@@ -185,10 +193,10 @@ export class PublishedNames {
 
   async #resolveNames(endpoints: readonly Endpoint[]): Promise<void> {
     const didResolve = this.#resolved.size > 0
-    this.#resolved = await this.#lookUp(endpoints)
+    await this.#lookUpAll(endpoints)
     if (didResolve && this.status().advice !== null && endpoints === this.#endpoints) {
       await pause(CACHED_MS_MAX, undefined, { ref: false })
-      this.#resolved = await this.#lookUp(endpoints)
+      await this.#lookUpAll(endpoints)
     }
     if (endpoints !== this.#endpoints) return
     const { advice } = this.status()
@@ -198,19 +206,23 @@ export class PublishedNames {
     this.#checksBetweenTries = Math.min(2 * this.#checksBetweenTries, CHECKS_BETWEEN_TRIES_MAX)
   }
 
-  /** @returns the addresses of each name that resolves */
-  async #lookUp(endpoints: readonly Endpoint[]): Promise<ReadonlyMap<string, readonly string[]>> {
+  /** One name at a time: each lookup reads the whole hosts file, on a thread that also serves the region's files. */
+  async #lookUpAll(endpoints: readonly Endpoint[]): Promise<void> {
     const [first, ...others] = endpoints.filter((endpoint) => connectAddress(endpoint) !== undefined)
-    const resolved = new Map<string, readonly string[]>()
-    const resolve = async ({ dnsName }: Endpoint): Promise<void> => {
-      const addresses = await this.#resolve(dnsName)
-      if (addresses.length > 0) resolved.set(dnsName, addresses)
-    }
-    if (first === undefined) return resolved
-    await resolve(first)
     // When the first name is unknown, all are: the others would only cost time.
-    if (resolved.size > 0) await Promise.all(others.map(resolve))
-    return resolved
+    if (first === undefined || !(await this.#lookUp(first))) return this.#resolved.clear()
+    for (const endpoint of others) {
+      if (endpoints !== this.#endpoints) return
+      const last = this.#resolved.get(endpoint.dnsName)
+      if (last?.endpoint !== endpoint || !resolvesCorrectly(endpoint, last.addresses)) await this.#lookUp(endpoint)
+    }
+  }
+
+  /** @returns whether the name has any address */
+  async #lookUp(endpoint: Endpoint): Promise<boolean> {
+    const addresses = await this.#resolve(endpoint.dnsName)
+    this.#resolved.set(endpoint.dnsName, { endpoint, addresses })
+    return addresses.length > 0
   }
 
   async #resolve(name: string): Promise<readonly string[]> {
@@ -224,7 +236,7 @@ export class PublishedNames {
    */
   connectableHost(endpoint: Endpoint): string {
     const { dnsName } = endpoint
-    const resolves = resolvesCorrectly(endpoint, this.#resolved.get(dnsName) ?? [])
+    const resolves = resolvesCorrectly(endpoint, this.#resolved.get(dnsName)?.addresses ?? [])
     return resolves ? dnsName : (connectAddress(endpoint) ?? dnsName)
   }
 
