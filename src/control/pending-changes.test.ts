@@ -101,7 +101,7 @@ describe('the last request for a setting counts', () => {
       backupRetentionDays: fc.constantFrom(1, 7, 35),
       engineVersion: fc.constantFrom(VERSION, LATER_VERSION),
     })
-    const property = fc.property(changes, (steps) => {
+    const property = fc.asyncProperty(changes, async (steps) => {
       using region = demoRegion()
       const model = new Model({ port: PORT, iamAuthentication: false, backupRetentionDays: 1, engineVersion: VERSION })
       for (const { change: given, when } of steps) {
@@ -109,7 +109,7 @@ describe('the last request for a setting counts', () => {
         const change = model.current.engineVersion === VERSION ? given : { ...given, engineVersion: LATER_VERSION }
         const runs = region.runs()
         region.control.modifyCluster('demo', change, when === 'now')
-        if (when === 'before the window') runScheduledMaintenance(region.control, MAINTENANCE)
+        if (when === 'before the window') await runScheduledMaintenance(region.control, MAINTENANCE)
         region.settle()
         const applied = model.request(change, when !== 'later')
         const { settings, engineVersion, pending } = region.control.cluster('demo')!
@@ -119,7 +119,7 @@ describe('the last request for a setting counts', () => {
         assert.equal(region.runs() > runs, 'port' in applied || 'engineVersion' in applied, 'restarted')
       }
     })
-    fc.assert(property, { numRuns: 50 })
+    return fc.assert(property, { numRuns: 50 })
   })
 
   it('in any sequence of changes to an instance', () => {
@@ -127,13 +127,13 @@ describe('the last request for a setting counts', () => {
       instanceClass: fc.constantFrom(defaultInstanceClass(), 'db.r6g.large', 'db.r6g.xlarge'),
       newName: fc.constantFrom('demo-1', 'first', 'main'),
     })
-    const property = fc.property(changes, (steps) => {
+    const property = fc.asyncProperty(changes, async (steps) => {
       using region = demoRegion()
       const model = new Model({ instanceClass: defaultInstanceClass(), newName: 'demo-1' })
       for (const { change, when } of steps) {
         const runs = region.runs()
         region.control.modifyInstance(region.instance().name, change, when === 'now')
-        if (when === 'before the window') runScheduledMaintenance(region.control, MAINTENANCE)
+        if (when === 'before the window') await runScheduledMaintenance(region.control, MAINTENANCE)
         region.settle()
         const applied = model.request(change, when !== 'later')
         const { name, settings, pending } = region.instance()
@@ -142,6 +142,6 @@ describe('the last request for a setting counts', () => {
         assert.equal(region.runs() > runs, Object.keys(applied).length > 0, 'restarted')
       }
     })
-    fc.assert(property, { numRuns: 50 })
+    return fc.assert(property, { numRuns: 50 })
   })
 })

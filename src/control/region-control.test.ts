@@ -63,22 +63,22 @@ describe('a change of the engine version', () => {
     control.modifyCluster('demo', { engineVersion, maintenanceWindow: 'sun:04:00-sun:04:30' }, false).pending
   const upgradeOf = (control: RegionControl) => control.store.cluster('demo')?.upgrade
 
-  it('waits for the maintenance window', () => {
+  it('waits for the maintenance window', async () => {
     const control = twoClusters()
     assert.deepEqual(wait(control, '17.12'), { engineVersion: '17.12' })
-    runScheduledMaintenance(control, new Date(`${SUNDAY}T03:59:00Z`))
+    await runScheduledMaintenance(control, new Date(`${SUNDAY}T03:59:00Z`))
     assert.equal(upgradeOf(control), undefined)
-    runScheduledMaintenance(control, new Date(`${SUNDAY}T04:00:00Z`))
+    await runScheduledMaintenance(control, new Date(`${SUNDAY}T04:00:00Z`))
     assert.deepEqual(upgradeOf(control), { is: 'installing', to: '17.12' })
     const { status, engineVersion, pending } = control.cluster('demo') ?? {}
     assert.deepEqual([status, engineVersion, pending], ['upgrading', '17.10', { engineVersion: '17.12' }])
   })
 
-  it('can be withdrawn by asking for the present version', () => {
+  it('can be withdrawn by asking for the present version', async () => {
     const control = twoClusters()
     wait(control, '17.12')
     assert.deepEqual(wait(control, '17.10'), {})
-    runScheduledMaintenance(control, new Date(`${SUNDAY}T04:00:00Z`))
+    await runScheduledMaintenance(control, new Date(`${SUNDAY}T04:00:00Z`))
     assert.equal(upgradeOf(control), undefined)
   })
 })

@@ -2,22 +2,30 @@
 
 import { STOPPED_MS_MAX } from '../cluster/resource-descriptions.ts'
 import { isInWindow } from '../records/settings/maintenance-window.ts'
+import { forEachInSlices } from '../system/time-slices.ts'
 import { deleteExpiredBranches } from './branches.ts'
 import type { RegionControl } from './region-control.ts'
 
 /** Call this every few seconds. */
-export function runScheduledMaintenance(control: RegionControl, now: Date): void {
+export async function runScheduledMaintenance(control: RegionControl, now: Date): Promise<void> {
   deleteExpiredBranches(control, now.getTime())
-  for (const { name, pending, settings, stoppedMs } of control.store.clusters()) {
+  const hasPending = ({ pending }: { readonly pending: object }): boolean => Object.keys(pending).length > 0
+  const { store } = control
+  const waiting = store
+    .clusters()
+    .filter((each) => each.stoppedMs !== null || hasPending(each) || store.instancesOf(each.name).some(hasPending))
+  await forEachInSlices(waiting, ({ resourceId }) => {
+    const cluster = store.clusterById(resourceId)
+    if (cluster === undefined) return
+    const { name, settings, stoppedMs } = cluster
     const status = control.cluster(name)?.status
     if (status === 'stopped' && stoppedMs !== null && now.getTime() - stoppedMs > STOPPED_MS_MAX)
       control.startStoppedCluster(name, 'clusterStartedAfterDays')
-    if (status !== 'available') continue
-    if (Object.keys(pending).length > 0 && isInWindow(settings.maintenanceWindow, now))
-      control.applyPendingChanges(name)
-    for (const each of control.store.instancesOf(name)) {
-      const isDue = Object.keys(each.pending).length > 0 && isInWindow(each.settings.maintenanceWindow, now)
+    if (status !== 'available') return
+    if (hasPending(cluster) && isInWindow(settings.maintenanceWindow, now)) control.applyPendingChanges(name)
+    for (const each of store.instancesOf(name)) {
+      const isDue = hasPending(each) && isInWindow(each.settings.maintenanceWindow, now)
       if (isDue && control.instance(each.name)?.status === 'available') control.restartInstance(each.name, 'modified')
     }
-  }
+  })
 }

@@ -92,7 +92,7 @@ export class IamLogins {
       port: recordedPort(store.database),
       certificate: loginCertificate(authority),
       check: async (login) => {
-        const cluster = store.clusters().find(({ resourceId }) => resourceId === login.cluster)
+        const cluster = store.clusterById(login.cluster)
         if (cluster === undefined) return 'there is no such cluster'
         const reason = await refusalOfLogin(
           control().accounts.of(cluster.account).plane,

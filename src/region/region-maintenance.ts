@@ -146,7 +146,7 @@ export class RegionMaintenance {
 
   async #watch(): Promise<void> {
     const { control, hosts, observer, storage, topology, fleet } = this.#options
-    runScheduledMaintenance(control, new Date())
+    await runScheduledMaintenance(control, new Date())
     const seen = hosts.seen()
     storage.recordInstanceLimits(seen)
     topology.refresh()

@@ -1,4 +1,4 @@
-/** Connects the instances of this machine to the services that their SQL functions use (`../cluster/services`). */
+/** Connects the instances of this machine to the services that their SQL functions use (`services/engine-calls`). */
 import { join } from 'node:path'
 import { TRANSFER_FOLDER } from '../engine/interface/sql-request.ts'
 import { type Home, instanceFolder } from '../host/home/home.ts'
@@ -26,13 +26,20 @@ export function serveSqlRequests({ home, store, hosts, identities, region }: Sql
     region,
     answer: (instance, id, answer) => hosts.tell(instance, { do: 'taken', id, ...answer }),
   })
+  /** Instances whose latest report had requests. */
+  const waiting = new Set<string>()
   const callers = (): Caller[] =>
-    [...hosts.seen().values()].flatMap(({ name, phase, report }) => {
+    [...waiting].flatMap((name) => {
+      const { phase, report = null } = hosts.seen().get(name) ?? {}
       const cluster = store.cluster(store.instance(name)?.cluster ?? '')?.resourceId
       // Temporary servers have no record, and no rights.
       if (cluster === undefined || phase !== 'running' || report === null) return []
       const transferFolder = join(runFolder(instanceFolder(home, name)), TRANSFER_FOLDER)
       return [{ instance: name, cluster, transferFolder, requests: report.requests }]
     })
-  hosts.onChange(() => calls.begin(callers()))
+  hosts.onChange((name) => {
+    if (hosts.seen().get(name)?.report?.requests.length) waiting.add(name)
+    else waiting.delete(name)
+    calls.begin(callers())
+  })
 }

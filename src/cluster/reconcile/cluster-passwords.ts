@@ -43,7 +43,7 @@ export class ClusterPasswords implements PasswordOwners {
   }
 
   #cluster(resourceId: string): ClusterRecord | undefined {
-    return this.#options.store.clusters().find((each) => each.resourceId === resourceId)
+    return this.#options.store.clusterById(resourceId)
   }
 
   login(cluster: string): { readonly user: string; readonly password: string } | undefined {

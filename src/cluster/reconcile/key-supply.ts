@@ -2,10 +2,12 @@
  * Gives the storage nodes the data keys of all clusters, and notices when the KMS refuses one (`decisions/key-problem.ts`). Data
  * keys in plain text are only in memory.
  */
+
 import { setTimeout as pause } from 'node:timers/promises'
 import type { ClusterRecord, KeyProblem } from '../../records/clusters/cluster-records.ts'
 import { KeyError } from '../../records/sealing/key-error.ts'
 import type { KeyOwner, StorageKeys } from '../../services/keys/storage-keys.ts'
+import { nextSlice } from '../../system/time-slices.ts'
 import { messageOf } from '../../system/user-error.ts'
 import { keyProblemAfter } from '../decisions/key-problem.ts'
 import type { InstanceObserver } from './instance-observer.ts'
@@ -48,7 +50,13 @@ export class KeySupply {
    */
   async check(answerMsMax?: number): Promise<void> {
     const clusters = this.#dependencies.store.clusters().filter(isEncrypted)
-    await Promise.all(clusters.map((cluster) => this.#checkCluster(cluster, answerMsMax)))
+    await Promise.all(
+      clusters.map(async ({ resourceId }) => {
+        await nextSlice()
+        const cluster = this.#dependencies.store.clusterById(resourceId)
+        if (cluster !== undefined && isEncrypted(cluster)) await this.#checkCluster(cluster, answerMsMax)
+      }),
+    )
     this.#forgetUnusable()
     await this.#give()
   }
@@ -98,7 +106,7 @@ export class KeySupply {
 
   /** The cluster may have changed while the KMS was asked. */
   #find({ resourceId }: ClusterRecord): ClusterRecord | undefined {
-    return this.#dependencies.store.clusters().find((each) => each.resourceId === resourceId)
+    return this.#dependencies.store.clusterById(resourceId)
   }
 
   #record(checked: ClusterRecord, problem: KeyProblem | undefined): void {

@@ -110,7 +110,7 @@ export class FormerVolumes {
     if (!(await releaseVolume(step.volume))) return false
     await removeVolume(volumes, step.volume)
     // The cluster may have been renamed or deleted meanwhile.
-    const now = store.clusters().find(({ resourceId }) => resourceId === cluster.resourceId)
+    const now = store.clusterById(cluster.resourceId)
     if (now === undefined) return false
     store.putCluster({ ...now, formerVolumes: now.formerVolumes?.filter(({ volume }) => volume !== step.volume) ?? [] })
     return true

@@ -2,6 +2,7 @@
  * Copies the engines' log files into log groups, as RDS exports them to CloudWatch Logs: one group for each cluster and type of log,
  * with one stream for each instance. Events are added together with their position in the file, so that each is exported once.
  */
+
 import { setImmediate as turn } from 'node:timers/promises'
 import { engineNamed } from '../../engine/engines.ts'
 import type { EngineKind } from '../../engine/interface/engine.ts'
@@ -10,6 +11,7 @@ import type { ClusterRecord, InstanceRecord } from '../../records/clusters/clust
 import type { ControlStore } from '../../records/clusters/control-store.ts'
 import { accountTables } from '../../records/database/account-tables.ts'
 import { eventsOfInstance } from '../../records/events/event-log.ts'
+import { forEachInSlices } from '../../system/time-slices.ts'
 import { splitEntries } from './log-entries.ts'
 import type { LogStore } from './log-store.ts'
 
@@ -73,7 +75,7 @@ export class LogExports {
   /** Exports what is new. @param isStopping the rest is exported by a later call */
   async run(isStopping: () => boolean): Promise<void> {
     const instances = this.#options.store.instances()
-    for (const instance of instances) if (!isStopping()) await this.#export(instance, false)
+    await forEachInSlices(instances, (instance) => (isStopping() ? undefined : this.#export(instance, false)))
     const names = new Set(instances.map(({ name }) => name))
     for (const [name, logs] of this.#exported) if (!names.has(name)) this.#forget(name, logs)
   }
