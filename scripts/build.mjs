@@ -6,13 +6,12 @@ import { basename, join } from 'node:path'
 
 const root = join(import.meta.dirname, '..')
 const dist = join(root, 'dist')
-const PARAMETER_LISTS = join('engine', 'parameters', 'parameter-lists')
 
 if (process.env.npm_command !== 'ci') {
   rmSync(dist, { recursive: true, force: true })
   compile('tsconfig.build.json')
   renamePrograms()
-  cpSync(join(root, 'src', PARAMETER_LISTS), join(dist, PARAMETER_LISTS), { recursive: true })
+  copyDataFiles()
   // What other projects import is CommonJS: some test runners load nothing else, and everything else loads it, too.
   compile('tsconfig.library.json')
   writeFileSync(join(dist, 'library', 'package.json'), '{ "type": "commonjs" }\n')
@@ -24,6 +23,12 @@ function compile(project) {
   if (error === undefined && status === 0) return
   console.error(`the source was not compiled: ${error?.message ?? 'see the messages above'}`)
   process.exit(1)
+}
+
+/** Copies the files that modules read from their own folders: SQL, and lists of parameters. */
+function copyDataFiles() {
+  for (const file of readdirSync(join(root, 'src'), { recursive: true }))
+    if (/\.(sql|jsonl)$/.test(file)) cpSync(join(root, 'src', file), join(dist, file))
 }
 
 /** Renames programs in strings, such as those of child processes, because the compiler only renames imports. */

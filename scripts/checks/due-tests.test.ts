@@ -9,7 +9,8 @@ const FILES = {
   'src/cli/main.ts': "await import('./up.ts')",
   'src/cli/up.ts': "spawn(join(import.meta.dirname, '..', 'zone', 'zone-main.ts'))",
   'src/zone/zone-main.ts': "import { read } from './log.ts'",
-  'src/zone/log.ts': '',
+  'src/zone/log.ts': "readSql(import.meta.dirname, 'entries.sql')",
+  'src/zone/entries.sql': '',
   'src/zone/log.test.ts': "import './log.ts'",
   'src/other.test.ts': "read('fixtures/old.json') // unlike './zone/log.ts'",
   'test/fixtures/old.json': '',
@@ -44,6 +45,13 @@ describe('a test file is due', () => {
     clone.write('src/zone/log.ts', 'changed')
     assert.deepEqual(clone.run().among(TESTS), ['src/zone/log.test.ts', 'test/processes/region.test.ts'])
     assert.deepEqual(clone.run().among(TESTS, 2), ['src/zone/log.test.ts'])
+  })
+
+  it('after a change of an SQL file that one of its modules reads', () => {
+    using clone = repository()
+    clone.run().noteResult(TESTS, true)
+    clone.write('src/zone/entries.sql', 'changed')
+    assert.deepEqual(clone.run().among(TESTS), ['src/zone/log.test.ts', 'test/processes/region.test.ts'])
   })
 
   it('after a file that it names was deleted, or packages have changed', () => {

@@ -5,17 +5,28 @@
 import { existsSync } from 'node:fs'
 import { readFile, rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { APG_PLAN_MGMT } from '../plans/extension-script.ts'
-import { SCRIPT_SETTINGS } from '../sql/definer-settings.ts'
-import { AWS_COMMONS } from './aws-commons.ts'
-import { AWS_LAMBDA } from './aws-lambda.ts'
-import { AWS_S3 } from './aws-s3.ts'
+import { readSql } from '../../../system/sql-file.ts'
+import { TRANSFER_FOLDER } from '../../interface/sql-request.ts'
+import { planManagementScript } from '../plans/extension-script.ts'
+import { DEFINER_SETTINGS, SCRIPT_SETTINGS } from '../sql/definer-settings.ts'
+
+const FOLDER = import.meta.dirname
+const VALUES = { definerSettings: { sql: DEFINER_SETTINGS }, transferFolder: TRANSFER_FOLDER }
+
+const lambdaScript = (): string =>
+  [
+    readSql(FOLDER, 'aws-lambda.sql', VALUES),
+    ...['json', 'jsonb'].map((type) => readSql(FOLDER, 'lambda-overloads.sql', { type })),
+  ].join('\n')
+
+const s3Script = (): string =>
+  readSql(FOLDER, 'aws-s3.sql', { ...VALUES, copyOptions: { sql: readSql(FOLDER, 'copy-options.sql') } })
 
 interface AwsExtension {
   /** Aurora's. */
   readonly version: string
   readonly comment: string
-  readonly script: string
+  script(): string
   /** If this is not an extension of AWS, installations without it do not get the other one either. */
   readonly requires?: string
 }
@@ -24,15 +35,19 @@ const EXTENSIONS: Readonly<Record<string, AwsExtension>> = {
   apg_plan_mgmt: {
     version: '2.9',
     comment: 'Amazon Aurora with PostgreSQL compatibility Query Plan Management',
-    script: APG_PLAN_MGMT,
+    script: planManagementScript,
     requires: 'pg_hint_plan',
   },
-  aws_commons: { version: '1.2', comment: 'Common data types across AWS services', script: AWS_COMMONS },
-  aws_lambda: { version: '1.0', comment: 'AWS Lambda integration', script: AWS_LAMBDA, requires: 'aws_commons' },
+  aws_commons: {
+    version: '1.2',
+    comment: 'Common data types across AWS services',
+    script: () => readSql(FOLDER, 'aws-commons.sql'),
+  },
+  aws_lambda: { version: '1.0', comment: 'AWS Lambda integration', script: lambdaScript, requires: 'aws_commons' },
   aws_s3: {
     version: '1.2',
     comment: 'AWS S3 extension for importing data from S3',
-    script: AWS_S3,
+    script: s3Script,
     requires: 'aws_commons',
   },
 }
@@ -62,7 +77,7 @@ export async function writeAwsExtensions(folder: string): Promise<void> {
     const { requires } = extension
     if (requires !== undefined && !(requires in EXTENSIONS) && !existsSync(join(folder, `${requires}.control`)))
       continue
-    await update(join(folder, `${name}--${extension.version}.sql`), SCRIPT_SETTINGS + extension.script)
+    await update(join(folder, `${name}--${extension.version}.sql`), `${SCRIPT_SETTINGS}${extension.script()}\n`)
     await update(join(folder, `${name}.control`), controlText(extension))
   }
 }

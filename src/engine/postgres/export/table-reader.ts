@@ -2,6 +2,7 @@
  * Reads all tables of a PostgreSQL server as the superuser, whatever their owners and policies say. Sessions have fixed settings, as
  * owners of databases could have chosen other formats. No functions of users are called: only columns are read.
  */
+import { readSql } from '../../../system/sql-file.ts'
 import type { CsvRows, ExportColumn, ExportTable, ExportTables, TableReader } from '../../interface/table-reader.ts'
 import { newClient, type SessionAddress } from '../sql/session.ts'
 import { copyOut } from './copy-out.ts'
@@ -15,40 +16,8 @@ const DATABASES = `
   SELECT datname AS name, datallowconn AS "isOpen" FROM pg_database
   WHERE datname NOT IN ('template0', 'template1', 'rdsadmin') ORDER BY datname`
 
-/** Tables of users, without partitions, and what rows can be read from. Foreign tables would be read from other servers. */
-const TABLES = `
-  SELECT c.oid::int8::text AS id, n.nspname AS schema, c.relname AS name, c.relpersistence AS persistence,
-    ARRAY(
-      SELECT format('%I.%I', pn.nspname, p.relname)
-      FROM pg_partition_tree(c.oid) t JOIN pg_class p ON p.oid = t.relid JOIN pg_namespace pn ON pn.oid = p.relnamespace
-      WHERE c.relkind = 'p' AND t.isleaf AND p.relkind = 'r' ORDER BY 1
-    ) AS partitions,
-    CASE c.relkind
-      WHEN 'r' THEN pg_table_size(c.oid)
-      ELSE (SELECT coalesce(sum(pg_table_size(t.relid)), 0) FROM pg_partition_tree(c.oid) t WHERE t.isleaf)
-    END::float8 AS bytes,
-    format('%I.%I', n.nspname, c.relname) AS self
-  FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
-  WHERE c.relkind IN ('r', 'p') AND NOT c.relispartition
-    AND n.nspname <> 'information_schema' AND n.nspname NOT LIKE 'pg\\_%'
-  ORDER BY 2, 3`
-
-/** `information_schema.columns` has the same functions, and names types in the same way. */
-const COLUMNS = `
-  SELECT a.attrelid::int8::text AS id, a.attname AS name, quote_ident(a.attname) AS quoted,
-    CASE WHEN t.typnamespace = 'pg_catalog'::regnamespace THEN t.typname END AS type,
-    CASE
-      WHEN b.typelem <> 0 AND b.typlen = -1 THEN 'ARRAY'
-      WHEN b.typnamespace = 'pg_catalog'::regnamespace THEN format_type(b.oid, NULL)
-      ELSE 'USER-DEFINED'
-    END AS "originalType",
-    coalesce(information_schema._pg_char_max_length(b.oid, a.atttypmod), 0)::int4 AS "charsMax",
-    coalesce(information_schema._pg_numeric_precision(b.oid, a.atttypmod), 0)::int4 AS precision,
-    coalesce(information_schema._pg_datetime_precision(b.oid, a.atttypmod), 0)::int4 AS "timePrecision"
-  FROM pg_attribute a JOIN pg_class c ON c.oid = a.attrelid JOIN pg_type t ON t.oid = a.atttypid
-    JOIN pg_type b ON b.oid = CASE t.typtype WHEN 'd' THEN t.typbasetype ELSE t.oid END
-  WHERE a.attnum > 0 AND NOT a.attisdropped AND c.relkind IN ('r', 'p') AND NOT c.relispartition
-  ORDER BY a.attrelid, a.attnum`
+const TABLES = readSql(import.meta.dirname, 'tables.sql')
+const COLUMNS = readSql(import.meta.dirname, 'columns.sql')
 
 interface TableRow {
   readonly id: string

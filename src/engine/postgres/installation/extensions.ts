@@ -10,7 +10,7 @@ import { existsSync } from 'node:fs'
 import { lstat, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { writeAwsExtensions } from '../aws/extension-files.ts'
-import { HINT_VIEW } from '../plans/hint-view.ts'
+import { hintViewScript } from '../plans/extension-script.ts'
 import { SCRIPT_SETTINGS } from '../sql/definer-settings.ts'
 import {
   giveTables,
@@ -24,9 +24,9 @@ import {
 import { PROTECT_EXTENSION_TABLES } from '../sql/extension-tables.ts'
 import {
   SHARE_MYSQL_WRAPPER,
-  SHARE_PGLOGICAL_PROVIDER,
   SHARE_TDS_WRAPPER,
-  TAKE_PGLOGICAL_SCHEMA,
+  sharePglogicalProvider,
+  takePglogicalSchema,
 } from './restricted-extensions.ts'
 
 /** What is added to the script of an extension. */
@@ -45,7 +45,7 @@ const MEMBERS_ONLY: Additions = { first: REQUIRE_MEMBERSHIP }
  * Extensions that users may create although their authors reserve that for superusers. Extensions that can bypass privileges to
  * read files or pages, or can run programs, must not be here.
  */
-const MADE_TRUSTED: Readonly<Record<string, Additions>> = {
+const madeTrusted = (): Readonly<Record<string, Additions>> => ({
   // Part of PostgreSQL.
   amcheck: { last: grantObjects('amcheck', 'pg_proc') },
   autoinc: NOTHING,
@@ -80,13 +80,13 @@ const MADE_TRUSTED: Readonly<Record<string, Additions>> = {
   // Its functions for files only use the folders in a table, which stays empty.
   orafce: { ...MEMBERS_ONLY, last: safeBlock(PROTECT_EXTENSION_TABLES) },
   pg_cron: { ...MEMBERS_ONLY, last: SHARE_CRON_TABLES + safeBlock(PROTECT_EXTENSION_TABLES) },
-  pg_hint_plan: { ...MEMBERS_ONLY, last: HINT_VIEW },
+  pg_hint_plan: { ...MEMBERS_ONLY, last: hintViewScript() },
   // Later versions belong to the user who creates them.
   pg_partman: { ...MEMBERS_ONLY, last: giveTables('pg_partman') },
   pg_repack: { ...MEMBERS_ONLY, last: SHARE_REPACK_TABLES },
   pg_similarity: MEMBERS_ONLY,
   pgaudit: MEMBERS_ONLY,
-  pglogical: { first: REQUIRE_MEMBERSHIP + TAKE_PGLOGICAL_SCHEMA, last: SHARE_PGLOGICAL_PROVIDER, isLatestOnly: true },
+  pglogical: { first: REQUIRE_MEMBERSHIP + takePglogicalSchema(), last: sharePglogicalProvider(), isLatestOnly: true },
   pgrouting: MEMBERS_ONLY,
   plpgsql_check: MEMBERS_ONLY,
   postgis: { ...MEMBERS_ONLY, last: giveTables('postgis') },
@@ -97,7 +97,7 @@ const MADE_TRUSTED: Readonly<Record<string, Additions>> = {
   rum: MEMBERS_ONLY,
   tds_fdw: { ...MEMBERS_ONLY, last: SHARE_TDS_WRAPPER },
   vector: MEMBERS_ONLY,
-}
+})
 
 /** In the control files of extensions whose scripts run as the user who creates them. */
 const FOR_USERS = /^superuser\s*=\s*false/m
@@ -148,7 +148,7 @@ export async function adaptExtensions(folder: string, installation = folder): Pr
   const files = await readdir(folder)
   for (const name of files.filter((each) => LANGUAGE.test(each)))
     if (!(await hasInterpreter(folder, name))) await rm(join(folder, name), { force: true })
-  for (const [name, { first, last, isLatestOnly = false }] of Object.entries(MADE_TRUSTED)) {
+  for (const [name, { first, last, isLatestOnly = false }] of Object.entries(madeTrusted())) {
     const control = `${name}.control`
     if (!files.includes(control)) continue
     const settings = await readFile(join(folder, control), 'utf8')

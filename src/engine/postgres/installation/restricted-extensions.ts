@@ -3,6 +3,7 @@
  * superuser or the files of the machine. All can be repeated by an update of the extension.
  */
 
+import { readSql } from '../../../system/sql-file.ts'
 import { block, grantObjects, safeBlock } from '../sql/extension-scripts.ts'
 import { MASTER_GROUP } from '../sql/role-names.ts'
 
@@ -68,60 +69,12 @@ export const SHARE_TDS_WRAPPER = shareWrapper('tds_fdw', {
   restricted: {},
 })
 
-/**
- * The workers of `pglogical` are superusers, and find their tables by the name of the schema. PostgreSQL gives a schema to the user
- * who creates the extension, who could replace it by one with other tables.
- */
-export const TAKE_PGLOGICAL_SCHEMA = safeBlock(
-  `
-  IF EXISTS (SELECT FROM pg_depend WHERE refclassid = 'pg_namespace'::regclass AND refobjid = 'pglogical'::regnamespace
-      AND classid <> 'pg_extension'::regclass) THEN
-    RAISE EXCEPTION 'the schema pglogical must be empty' USING ERRCODE = 'object_not_in_prerequisite_state';
-  END IF;
-  ALTER SCHEMA pglogical OWNER TO CURRENT_USER;
-  FOR grantee IN
-    SELECT DISTINCT CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE a.grantee::regrole::text END
-      FROM pg_namespace n, aclexplode(n.nspacl) a WHERE n.nspname = 'pglogical' AND a.grantee <> n.nspowner
-  LOOP
-    EXECUTE format('REVOKE ALL ON SCHEMA pglogical FROM %s CASCADE', grantee);
-  END LOOP;`,
-  '  grantee text;',
-)
+export const takePglogicalSchema = (): string =>
+  safeBlock(readSql(import.meta.dirname, 'pglogical-schema.sql'), '  grantee text;')
 
-const CREATE_SUBSCRIPTION = `
-BEGIN
-  IF NOT (SELECT rolsuper FROM pg_roles WHERE rolname = current_user) THEN
-    RAISE EXCEPTION 'pglogical can only be used as a provider' USING ERRCODE = 'feature_not_supported',
-      DETAIL = 'Its subscriptions apply changes as a superuser.', HINT = 'Use CREATE SUBSCRIPTION.';
-  END IF;
-  RETURN pglogical.superuser_create_subscription(%s);
-END`
-
-/**
- * Lets the role use `pglogical` as a provider. A subscription runs triggers, expressions of indexes and statements from the provider
- * as a superuser, so users cannot create one: neither with the function, nor by writing its row as members of `pg_write_all_data`.
- * The library's own writes are not subject to row security.
- */
-export const SHARE_PGLOGICAL_PROVIDER =
-  safeBlock(
-    `
-  SELECT p.* INTO original FROM pg_proc p JOIN pg_language l ON l.oid = p.prolang
-    WHERE p.pronamespace = 'pglogical'::regnamespace AND p.proname = 'create_subscription' AND l.lanname = 'c';
-  IF FOUND THEN
-    DROP FUNCTION IF EXISTS pglogical.superuser_create_subscription;
-    ALTER FUNCTION pglogical.create_subscription RENAME TO superuser_create_subscription;
-    EXECUTE format('CREATE FUNCTION pglogical.create_subscription(%s) RETURNS oid LANGUAGE plpgsql
-      SET search_path = pg_catalog, pg_temp AS %L', pg_get_function_arguments(original.oid),
-      format($create$${CREATE_SUBSCRIPTION}$create$, array_to_string(original.proargnames, ', ')));
-  END IF;
-  REVOKE ALL ON ALL FUNCTIONS IN SCHEMA pglogical FROM PUBLIC;
-  FOR name IN SELECT relname FROM pg_class WHERE relnamespace = 'pglogical'::regnamespace AND relkind = 'r' AND NOT relrowsecurity
-  LOOP
-    EXECUTE format('ALTER TABLE pglogical.%I ENABLE ROW LEVEL SECURITY', name);
-    EXECUTE format('CREATE POLICY borealis ON pglogical.%I FOR SELECT USING (true)', name);
-  END LOOP;`,
-    '  original record;\n  name text;',
-  ) +
+/** Lets the role use `pglogical` as a provider. */
+export const sharePglogicalProvider = (): string =>
+  safeBlock(readSql(import.meta.dirname, 'pglogical-provider.sql'), '  original record;\n  name text;') +
   block(`
     GRANT USAGE ON SCHEMA pglogical TO ${MASTER_GROUP} WITH GRANT OPTION;
     GRANT SELECT ON ALL TABLES IN SCHEMA pglogical TO ${MASTER_GROUP} WITH GRANT OPTION;

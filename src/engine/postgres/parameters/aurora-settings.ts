@@ -11,7 +11,7 @@
 import { listItems } from '../../interface/parameter-definition.ts'
 import { KEEP_LOGS_MS } from '../../process/log-expiry.ts'
 import { ENABLE_PLAN_MANAGEMENT, LIBRARIES, PLAN_MANAGEMENT_SINCE } from '../plans/plan-management-settings.ts'
-import { type AuroraFunction, quoted } from '../sql/aurora-functions.ts'
+import { type AuroraFunction, quoted } from '../sql/catalog-function.ts'
 import { DEFINER_SETTINGS } from '../sql/definer-settings.ts'
 import { FORCE_SSL } from './force-ssl.ts'
 import type { Parameters } from './parameters.ts'

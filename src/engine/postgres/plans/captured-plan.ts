@@ -1,7 +1,12 @@
-/** Reads the plans that `auto_explain` logs while a session captures plans (`hint-view.ts`). */
+/** Reads the plans that `auto_explain` logs while a session captures plans (`hint-view.sql`). */
 
-import { CAPTURE_MARK, ORIGINS } from './hint-view.ts'
 import { type PlanNode, planHints } from './plan-hints.ts'
+
+/** Marks plans that `auto_explain` logs for this extension. The setting has no effect, as queries are not compiled. */
+export const CAPTURE_MARK = 'jit_optimize_above_cost'
+export const MARK_VALUES = { manual: 500001, automatic: 500002 } as const
+/** The column `origin`, by the value of the mark. */
+const ORIGINS: Readonly<Record<string, 'M' | 'A'>> = { [MARK_VALUES.manual]: 'M', [MARK_VALUES.automatic]: 'A' }
 
 /** An entry of PostgreSQL's log in the format `stderr`. Text is latin1, with one character for each byte. */
 export interface PlanEntry {

@@ -1,4 +1,4 @@
-/** The mailbox for requests of SQL functions to the instance's supervisor (`aurora-faults.ts`, `region-calls.ts`), in JSON. */
+/** The mailbox for requests of SQL functions to the instance's supervisor (`fault-functions.sql`, `region-call.sql`), in JSON. */
 import type { Account } from '../../../system/account.ts'
 import { below, type ConfinedPath, removeEntry } from '../../../system/confined-files.ts'
 import { invalidField, parseJson } from '../../../system/json-fields.ts'

@@ -3,7 +3,7 @@
  * run with the caller's privileges, so users see as much as in PostgreSQL's own views.
  */
 import { MAJORS, type Major } from '../versions/versions.ts'
-import { type AuroraFunction, createFunction } from './aurora-functions.ts'
+import { type AuroraFunction, createFunction } from './catalog-function.ts'
 
 type Column = readonly [name: string, type: string]
 

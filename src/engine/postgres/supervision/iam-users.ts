@@ -1,22 +1,8 @@
 /** Watches which users log in with tokens of IAM (`parameters/iam-logins.ts`). */
+import { readSql } from '../../../system/sql-file.ts'
 import { PersistentSession, type SessionAddress } from '../sql/session.ts'
 
-/**
- * Versions before 16 have neither option: members inherit. Since 16, who creates a role becomes its member by a grant to oneself,
- * which does not count.
- */
-const MEMBERS = `
-  WITH RECURSIVE member AS (
-    SELECT oid, rolname, rolcanlogin FROM pg_roles WHERE rolname = 'rds_iam'
-    UNION
-    SELECT role.oid, role.rolname, role.rolcanlogin
-    FROM member
-      JOIN pg_auth_members AS granted ON granted.roleid = member.oid AND granted.grantor <> granted.member
-      JOIN pg_roles AS role ON role.oid = granted.member AND NOT role.rolsuper
-    WHERE coalesce((to_jsonb(granted) ->> 'inherit_option')::boolean, true)
-      OR coalesce((to_jsonb(granted) ->> 'set_option')::boolean, true)
-  )
-  SELECT rolname AS name FROM member WHERE rolcanlogin ORDER BY name`
+const MEMBERS = readSql(import.meta.dirname, 'iam-users.sql')
 
 /** A new member can log in with a token after this time. */
 const POLL_MS = 1000

@@ -3,17 +3,18 @@
  * replication, and dumps do not contain them. A database that is created from `template0`, for example by a restore, gets them
  * at the next check.
  */
+
 import { createHash } from 'node:crypto'
+import { readSql } from '../../../system/sql-file.ts'
+import { TRANSFER_FOLDER } from '../../interface/sql-request.ts'
 import { SERVER_SETTING, settingsView } from '../parameters/aurora-settings.ts'
 import { resetUnusedHintTables } from '../plans/unused-hint-tables.ts'
-import { FAULT_FUNCTIONS, faultPrivileges } from '../sql/aurora-faults.ts'
-import { AURORA_FUNCTIONS, createFunction } from '../sql/aurora-functions.ts'
+import { createFunction } from '../sql/catalog-function.ts'
+import { DEFINER_SETTINGS } from '../sql/definer-settings.ts'
 import { PROTECT_EXTENSION_TABLES } from '../sql/extension-tables.ts'
-import { GRANT_SYSTEM_FUNCTIONS, restrictFunction } from '../sql/function-privileges.ts'
-import { MASTER_FUNCTIONS, masterFunctionPrivileges } from '../sql/master-functions.ts'
+import { restrictFunction } from '../sql/function-privileges.ts'
 import { grantMasterPrivileges } from '../sql/master-privileges.ts'
 import { ensurePredefinedRoles } from '../sql/predefined-roles.ts'
-import { REGION_CALL } from '../sql/region-calls.ts'
 import { REPLICATION_ROLE } from '../sql/role-names.ts'
 import { type Query, type SessionAddress, withSession } from '../sql/session.ts'
 import { STATISTICS_FUNCTIONS } from '../sql/statistics-functions.ts'
@@ -32,38 +33,66 @@ SET lock_timeout = ${LOCK_MS_MAX};
 SET statement_timeout = 0;
 SET allow_system_table_mods = on;`
 
-const DEFINITIONS = [
-  ...[...AURORA_FUNCTIONS, ...FAULT_FUNCTIONS, ...MASTER_FUNCTIONS, REGION_CALL, SERVER_SETTING].map(createFunction),
-  STATISTICS_FUNCTIONS,
-  settingsView(),
-].join('')
+const FOLDER = import.meta.dirname
+/** The functions of users' event triggers have names that begin with it. */
+export const EVENT_TRIGGER_PREFIX = 'borealis_event_trigger_'
 
-const EVERYTHING = [
-  DEFINITIONS,
-  faultPrivileges(),
-  masterFunctionPrivileges(),
-  GRANT_SYSTEM_FUNCTIONS,
-  restrictFunction(REGION_CALL, true),
-  `DO $borealis$ BEGIN${PROTECT_EXTENSION_TABLES} END $borealis$;`,
-].join('')
-
-/** Identifies the installed functions. If another version of Borealis has installed others, they are replaced. */
-const STAMP = createHash('sha256').update(EVERYTHING).digest('hex').slice(0, 16)
-const STAMP_BODY = `SELECT '${STAMP}'`
-const STAMP_TEXT = `
-CREATE OR REPLACE FUNCTION pg_catalog.borealis_surface() RETURNS text LANGUAGE sql IMMUTABLE PARALLEL SAFE
-  AS $borealis$${STAMP_BODY}$borealis$;
-COMMENT ON FUNCTION pg_catalog.borealis_surface IS 'The version of the functions that Borealis has installed in this database';`
-
-/** Statements in one message run in one transaction. */
-const INSTALLATION = `${SESSION_SETTINGS}${EVERYTHING}${STAMP_TEXT}`
+/** Functions for members of `rds_superuser`. */
+const MASTER_FUNCTIONS = [
+  ...[
+    'aurora_inject_crash',
+    'aurora_inject_replica_failure',
+    'aurora_inject_disk_failure',
+    'aurora_inject_disk_congestion',
+  ],
+  ...['borealis_create_event_trigger', 'borealis_enable_event_trigger', 'borealis_drop_event_trigger'],
+  'borealis_create_publication',
+]
 
 /**
- * Everything for the template of a server that has no roles yet. Nobody else than the superuser can call functions with special
- * privileges, until `AuroraSurface` installs them again.
+ * Defines the functions and views, and restricts the functions that only some users may call.
+ * @param hasRoles whether `rds_superuser` exists; otherwise only the superuser can call its functions
  */
-export const surfaceForTemplate = (): string =>
-  [DEFINITIONS, faultPrivileges(true), masterFunctionPrivileges(true), restrictFunction(REGION_CALL, true)].join('')
+function definitions(hasRoles: boolean): string {
+  const definerSettings = { sql: DEFINER_SETTINGS }
+  return [
+    readSql(FOLDER, 'aurora-functions.sql', { definerSettings }),
+    readSql(FOLDER, 'fault-functions.sql', { definerSettings }),
+    readSql(FOLDER, 'event-triggers.sql', { definerSettings, prefix: EVENT_TRIGGER_PREFIX }),
+    readSql(FOLDER, 'publications.sql', { definerSettings }),
+    readSql(FOLDER, 'region-call.sql', { definerSettings, transferFolder: TRANSFER_FOLDER }),
+    createFunction(SERVER_SETTING),
+    STATISTICS_FUNCTIONS,
+    settingsView(),
+    restrictFunction('borealis_request', true),
+    ...MASTER_FUNCTIONS.map((name) => restrictFunction(name, !hasRoles)),
+    hasRoles ? readSql(FOLDER, 'system-function-grants.sql') : '',
+    restrictFunction('borealis_call', true),
+  ].join('')
+}
+
+/** Everything for the template of a server that has no roles yet. `AuroraSurface` installs it again later. */
+export const surfaceForTemplate = (): string => definitions(false)
+
+interface Installation {
+  /** Statements in one message run in one transaction. */
+  readonly statements: string
+  /** The body of `borealis_surface`, which identifies the functions. If another version has installed others, they are replaced. */
+  readonly stamp: string
+}
+
+function readInstallation(): Installation {
+  const everything = `${definitions(true)}DO $borealis$ BEGIN${PROTECT_EXTENSION_TABLES} END $borealis$;`
+  const stamp = `SELECT '${createHash('sha256').update(everything).digest('hex').slice(0, 16)}'`
+  const statements = `${SESSION_SETTINGS}${everything}
+CREATE OR REPLACE FUNCTION pg_catalog.borealis_surface() RETURNS text LANGUAGE sql IMMUTABLE PARALLEL SAFE
+  AS $borealis$${stamp}$borealis$;
+COMMENT ON FUNCTION pg_catalog.borealis_surface IS 'The version of the functions that Borealis has installed in this database';`
+  return { statements, stamp }
+}
+
+/** Read at its first use: readers never need it. */
+let installation: Installation | undefined
 
 /**
  * The version changes when a database was dropped and created again (`oid`), and after `ALTER DATABASE` (`xmin`).
@@ -149,5 +178,6 @@ export class AuroraSurface {
 
 async function install(query: Query): Promise<void> {
   const [installed] = await query(CURRENT_STAMP)
-  if (installed?.body !== STAMP_BODY) await query(INSTALLATION)
+  installation ??= readInstallation()
+  if (installed?.body !== installation.stamp) await query(installation.statements)
 }

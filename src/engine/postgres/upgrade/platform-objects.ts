@@ -8,10 +8,9 @@ import { below } from '../../../system/confined-files.ts'
 import { replaceOwned } from '../../../system/owned-files.ts'
 import { EngineError } from '../../interface/engine-error.ts'
 import type { PostgresBinaries } from '../installation/binaries.ts'
-import { OWN_EVENT_TRIGGERS } from '../sql/event-triggers.ts'
 import { SUPERUSER } from '../sql/role-names.ts'
 import { type SessionAddress, withSession } from '../sql/session.ts'
-import { surfaceForTemplate } from '../surface/aurora-surface.ts'
+import { EVENT_TRIGGER_PREFIX, surfaceForTemplate } from '../surface/aurora-surface.ts'
 import { programOf } from './pg-upgrade.ts'
 import { databaseNames, type InstalledExtension } from './upgrade-check.ts'
 import { runUpgradeProcess, type UpgradeProcessOptions } from './upgrade-process.ts'
@@ -28,6 +27,17 @@ export interface EventTrigger {
   readonly function: string
   readonly isEnabled: boolean
 }
+
+/** Finds the `EventTrigger`s of the current database. */
+const OWN_EVENT_TRIGGERS = `
+SELECT e.evtname AS name, e.evtevent AS event, e.evttags AS tags, format('%I.%I', n.nspname, source.proname) AS function,
+    e.evtenabled <> 'D' AS "isEnabled"
+  FROM pg_event_trigger e
+    JOIN pg_proc own ON own.oid = e.evtfoid AND own.proname ^@ '${EVENT_TRIGGER_PREFIX}' AND own.pronamespace = 'pg_catalog'::regnamespace
+    JOIN pg_depend d ON d.classid = 'pg_proc'::regclass AND d.objid = own.oid AND d.refclassid = 'pg_proc'::regclass
+    JOIN pg_proc source ON source.oid = d.refobjid
+    JOIN pg_namespace n ON n.oid = source.pronamespace
+  ORDER BY e.evtname`
 
 /** Removes the event triggers of users from all databases. */
 export async function takeEventTriggers(socket: SessionAddress): Promise<readonly EventTrigger[]> {

@@ -11,27 +11,13 @@
  * the check have a schema, so that a superuser never runs functions or operators of another user.
  */
 
-import type { AuroraFunction } from './aurora-functions.ts'
-import { DEFINER_SETTINGS } from './definer-settings.ts'
-
-/** Logins are missing: a trigger that fails would lock out everybody who could drop it. */
-const EVENTS = ['ddl_command_start', 'ddl_command_end', 'sql_drop', 'table_rewrite']
-
-/** The names of our functions, followed by a hash of the trigger's name. */
-const PREFIX = 'borealis_event_trigger_'
-
 /**
- * The final `END` of a function's text, with a label and what may follow it. A nested block needs a semicolon behind it, which is
- * optional at the end of a function.
+ * Everybody can call it, as it runs for every statement that fires a trigger. It only does what `DO` can do.
+ *
+ * The regular expression finds the final `END` of the function's text, with a label and what may follow it. A nested block
+ * needs a semicolon behind it, which is optional at the end of a function.
  */
-const LAST_END = String.raw`(\mend\M(?:\s+\w+)?)(?:\s|;|--[^\n]*(?:\n|$)|/\*(?:[^*]|\*(?!/))*\*/)*$`
-
-const RUN: AuroraFunction = {
-  name: 'borealis_run_event_trigger',
-  parameters: '(source oid, event text, tag text)',
-  returns: 'void',
-  kind: 'LANGUAGE plpgsql VOLATILE',
-  body: `
+CREATE OR REPLACE FUNCTION pg_catalog.borealis_run_event_trigger(source oid, event text, tag text) RETURNS void LANGUAGE plpgsql VOLATILE AS $borealis$
 DECLARE
   body text;
   settings text[];
@@ -44,8 +30,8 @@ BEGIN
   END IF;
   SELECT p.prosrc, p.proconfig INTO body, settings FROM pg_catalog.pg_proc p WHERE p.oid OPERATOR(pg_catalog.=) source;
   IF body IS NULL THEN RETURN; END IF;
-  body := pg_catalog.format(E'DECLARE tg_event CONSTANT text := %L; tg_tag CONSTANT text := %L;\\nBEGIN\\n%s\\nEND', event, tag,
-    pg_catalog.regexp_replace(body, '${LAST_END}', '\\1;', 'i'));
+  body := pg_catalog.format(E'DECLARE tg_event CONSTANT text := %L; tg_tag CONSTANT text := %L;\nBEGIN\n%s\nEND', event, tag,
+    pg_catalog.regexp_replace(body, '(\mend\M(?:\s+\w+)?)(?:\s|;|--[^\n]*(?:\n|$)|/\*(?:[^*]|\*(?!/))*\*/)*$', '\1;', 'i'));
   FOREACH setting IN ARRAY coalesce(settings, '{}') LOOP
     name := pg_catalog.split_part(setting, '=', 1);
     previous := pg_catalog.array_append(previous, pg_catalog.current_setting(name, true));
@@ -55,25 +41,21 @@ BEGIN
   FOR i IN 1 .. pg_catalog.cardinality(previous) LOOP
     PERFORM pg_catalog.set_config(pg_catalog.split_part(settings[i], '=', 1), previous[i], true);
   END LOOP;
-END`,
-  description: "Runs a user's event trigger function, unless the current user is a superuser",
-}
+END$borealis$;
+COMMENT ON FUNCTION pg_catalog.borealis_run_event_trigger IS 'Runs a user''s event trigger function, unless the current user is a superuser';
 
-const DEFINER = `LANGUAGE plpgsql VOLATILE SECURITY DEFINER ${DEFINER_SETTINGS}`
-
-const CREATE: AuroraFunction = {
-  name: 'borealis_create_event_trigger',
-  parameters: `(name text, event text, function regproc, tags text[] DEFAULT NULL)`,
-  returns: 'void',
-  kind: DEFINER,
-  body: `
+/**
+ * Logins are not among the events: a trigger that fails would lock out everybody who could drop it. The name of our function
+ * is the prefix, followed by a hash of the trigger's name.
+ */
+CREATE OR REPLACE FUNCTION pg_catalog.borealis_create_event_trigger(name text, event text, function regproc, tags text[] DEFAULT NULL) RETURNS void LANGUAGE plpgsql VOLATILE SECURITY DEFINER {{definerSettings}} AS $borealis$
 DECLARE
   source pg_proc;
   own text;
   filter text = '';
 BEGIN
-  IF event IS NULL OR event <> ALL ('{${EVENTS.join(',')}}') THEN
-    RAISE EXCEPTION 'event must be one of ${EVENTS.join(', ')}' USING ERRCODE = 'invalid_parameter_value';
+  IF event IS NULL OR event <> ALL ('{ddl_command_start,ddl_command_end,sql_drop,table_rewrite}') THEN
+    RAISE EXCEPTION 'event must be one of ddl_command_start, ddl_command_end, sql_drop, table_rewrite' USING ERRCODE = 'invalid_parameter_value';
   END IF;
   IF EXISTS (SELECT FROM pg_event_trigger e WHERE e.evtname = name) THEN
     RAISE EXCEPTION 'event trigger "%" already exists', name USING ERRCODE = 'duplicate_object';
@@ -86,7 +68,7 @@ BEGIN
     RAISE EXCEPTION 'function % must be in PL/pgSQL, and SECURITY INVOKER', function
       USING ERRCODE = 'feature_not_supported', HINT = 'It can call other functions, which may be SECURITY DEFINER.';
   END IF;
-  own := '${PREFIX}' || left(md5(name), 16);
+  own := '{{prefix}}' || left(md5(name), 16);
   EXECUTE format('CREATE FUNCTION pg_catalog.%I() RETURNS event_trigger LANGUAGE plpgsql AS %L', own,
     format('BEGIN PERFORM pg_catalog.borealis_run_event_trigger(%s::pg_catalog.oid, tg_event, tg_tag); END', source.oid));
   IF cardinality(tags) > 0 THEN
@@ -96,57 +78,32 @@ BEGIN
   -- The user's function can only be dropped together with the trigger.
   INSERT INTO pg_depend (classid, objid, objsubid, refclassid, refobjid, refobjsubid, deptype)
     VALUES ('pg_proc'::regclass, to_regproc('pg_catalog.' || own), 0, 'pg_proc'::regclass, source.oid, 0, 'n');
-END`,
-  description: 'Creates an event trigger, which runs for all users except superusers',
-}
+END$borealis$;
+COMMENT ON FUNCTION pg_catalog.borealis_create_event_trigger IS 'Creates an event trigger, which runs for all users except superusers';
 
-/** Finds the function of an event trigger, and refuses those that were not created here. */
-const OWN_FUNCTION = `
+/** Refuses event triggers that were not created here. */
+CREATE OR REPLACE FUNCTION pg_catalog.borealis_enable_event_trigger(name text, enabled boolean DEFAULT true) RETURNS void LANGUAGE plpgsql VOLATILE SECURITY DEFINER {{definerSettings}} AS $borealis$
+DECLARE own regprocedure;
+BEGIN
   SELECT p.oid::regprocedure INTO own FROM pg_event_trigger e JOIN pg_proc p ON p.oid = e.evtfoid
-    WHERE e.evtname = name AND p.pronamespace = 'pg_catalog'::regnamespace AND p.proname ^@ '${PREFIX}';
+    WHERE e.evtname = name AND p.pronamespace = 'pg_catalog'::regnamespace AND p.proname ^@ '{{prefix}}';
   IF own IS NULL THEN
     RAISE EXCEPTION 'event trigger "%" does not exist', name USING ERRCODE = 'undefined_object';
-  END IF;`
-
-const ALTER: AuroraFunction = {
-  name: 'borealis_enable_event_trigger',
-  parameters: '(name text, enabled boolean DEFAULT true)',
-  returns: 'void',
-  kind: DEFINER,
-  body: `
-DECLARE own regprocedure;
-BEGIN${OWN_FUNCTION}
+  END IF;
   EXECUTE format('ALTER EVENT TRIGGER %I %s', name, CASE WHEN enabled THEN 'ENABLE' ELSE 'DISABLE' END);
-END`,
-  description: 'Enables or disables an event trigger',
-}
+END$borealis$;
+COMMENT ON FUNCTION pg_catalog.borealis_enable_event_trigger IS 'Enables or disables an event trigger';
 
-const DROP: AuroraFunction = {
-  name: 'borealis_drop_event_trigger',
-  parameters: '(name text)',
-  returns: 'void',
-  kind: DEFINER,
-  body: `
+/** Refuses other event triggers as well, and drops our function with the trigger. */
+CREATE OR REPLACE FUNCTION pg_catalog.borealis_drop_event_trigger(name text) RETURNS void LANGUAGE plpgsql VOLATILE SECURITY DEFINER {{definerSettings}} AS $borealis$
 DECLARE own regprocedure;
-BEGIN${OWN_FUNCTION}
+BEGIN
+  SELECT p.oid::regprocedure INTO own FROM pg_event_trigger e JOIN pg_proc p ON p.oid = e.evtfoid
+    WHERE e.evtname = name AND p.pronamespace = 'pg_catalog'::regnamespace AND p.proname ^@ '{{prefix}}';
+  IF own IS NULL THEN
+    RAISE EXCEPTION 'event trigger "%" does not exist', name USING ERRCODE = 'undefined_object';
+  END IF;
   EXECUTE format('DROP EVENT TRIGGER %I', name);
   EXECUTE format('DROP FUNCTION %s', own);
-END`,
-  description: 'Drops an event trigger',
-}
-
-/** Those of the current database that `borealis_create_event_trigger` has created, with what it was called with. */
-export const OWN_EVENT_TRIGGERS = `
-SELECT e.evtname AS name, e.evtevent AS event, e.evttags AS tags, format('%I.%I', n.nspname, source.proname) AS function,
-    e.evtenabled <> 'D' AS "isEnabled"
-  FROM pg_event_trigger e
-    JOIN pg_proc own ON own.oid = e.evtfoid AND own.proname ^@ '${PREFIX}' AND own.pronamespace = 'pg_catalog'::regnamespace
-    JOIN pg_depend d ON d.classid = 'pg_proc'::regclass AND d.objid = own.oid AND d.refclassid = 'pg_proc'::regclass
-    JOIN pg_proc source ON source.oid = d.refobjid
-    JOIN pg_namespace n ON n.oid = source.pronamespace
-  ORDER BY e.evtname`
-
-/** Everybody can call it, as it runs for every statement that fires a trigger. It only does what `DO` can do. */
-export const EVENT_TRIGGER_RUNNER = RUN
-/** For members of `rds_superuser`. */
-export const EVENT_TRIGGER_FUNCTIONS: readonly AuroraFunction[] = [CREATE, ALTER, DROP]
+END$borealis$;
+COMMENT ON FUNCTION pg_catalog.borealis_drop_event_trigger IS 'Drops an event trigger';

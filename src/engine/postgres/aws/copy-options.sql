@@ -1,24 +1,21 @@
 /**
  * The function that checks options of COPY, which users pass as text. They become part of a statement that the superuser runs, so
  * each part is recognised and written again. The file, and everything else but the format, is not up to the user.
+ *
+ * It accepts the options of the formats csv and text, but not `binary`, which needs the types of the table's columns. A
+ * token is a text in single quotes, with or without escapes, a text between dollars, a name, or punctuation.
  */
-
-/** Texts in single quotes, with or without escapes, texts between dollars, names, and punctuation. */
-const TOKEN = String.raw`[eE]'(?:[^'\\]|\\[^'])*'|'(?:[^']|'')*'|\$\$[^$]*\$\$|"(?:[^"]|"")+"|\w+|[(),*]`
-
-/** The options of both formats, without `binary`, which needs the types of the table's columns. */
-export const COPY_OPTIONS_FUNCTION = `
 CREATE FUNCTION aws_s3.borealis_copy_options(options text) RETURNS text
   LANGUAGE plpgsql IMMUTABLE SET search_path = pg_catalog, pg_temp AS $borealis$
 DECLARE
-  token constant text := $re$${TOKEN}$re$;
+  token constant text := $re$[eE]'(?:[^'\\]|\\[^'])*'|'(?:[^']|'')*'|\$\$[^$]*\$\$|"(?:[^"]|"")+"|\w+|[(),*]$re$;
   parts text[] := ARRAY(SELECT m[1] FROM regexp_matches(coalesce(options, ''), '(' || token || ')', 'g') AS m);
   name text;
   value text;
   result text[] := '{}';
   i integer := 1;
 BEGIN
-  IF regexp_replace(coalesce(options, ''), token, '', 'g') !~ '^\\s*$' THEN
+  IF regexp_replace(coalesce(options, ''), token, '', 'g') !~ '^\s*$' THEN
     RAISE EXCEPTION 'the options "%" are not valid', options USING ERRCODE = 'invalid_parameter_value';
   END IF;
   WHILE i <= cardinality(parts) LOOP
@@ -68,4 +65,3 @@ BEGIN
   RETURN CASE WHEN result = '{}' THEN '' ELSE ' WITH (' || array_to_string(result, ', ') || ')' END;
 END
 $borealis$;
-`

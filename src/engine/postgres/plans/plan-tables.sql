@@ -1,5 +1,4 @@
 /** The tables of the extension `apg_plan_mgmt`. */
-export const PLAN_TABLES = `
 CREATE SCHEMA apg_plan_mgmt;
 
 CREATE TABLE apg_plan_mgmt.plans (
@@ -46,4 +45,3 @@ CREATE VIEW apg_plan_mgmt.dba_plans AS
 
 -- Hints of an earlier installation.
 DELETE FROM borealis_hints.hints WHERE captured_at IS NOT NULL;
-`

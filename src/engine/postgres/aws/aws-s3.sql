@@ -6,27 +6,21 @@
  * as the user, the other one copies the table from or to a file, which the region transfers.
  *
  * Nothing of a user may run in the second part. An export copies a table, not a view or query, and types of users have no output
- * functions of their own. An import import copies into a new table that belongs to the superuser and has only columns of type text.
+ * functions of their own. An import copies into a new table that belongs to the superuser and has only columns of type text.
+ *
+ * Functions cannot delete files, so `COPY (SELECT WHERE false)` empties them to free the disk space.
  */
-import { TRANSFER_FOLDER } from '../../interface/sql-request.ts'
-import { DEFINER_SETTINGS } from '../sql/definer-settings.ts'
-import { COPY_OPTIONS_FUNCTION } from './copy-options.ts'
+CREATE SCHEMA aws_s3;
+GRANT USAGE ON SCHEMA aws_s3 TO @extowner@ WITH GRANT OPTION;
+{{copyOptions}}
 
-const DEFINER = `LANGUAGE plpgsql SECURITY DEFINER
-  ${DEFINER_SETTINGS} SET standard_conforming_strings = on`
-
-const PATH = `regexp_replace(current_setting('config_file'), '[^/]*$', '${TRANSFER_FOLDER}/') || id`
-
-/** Frees the disk space; functions cannot delete files. */
-const EMPTY_FILE = `EXECUTE format('COPY (SELECT WHERE false) TO %L', path);`
-
-const EXPORT = `
 CREATE FUNCTION aws_s3.borealis_export(bucket text, file_path text, region text, options text, kms_key text,
     OUT row_count bigint, OUT byte_count bigint)
-  ${DEFINER} AS $borealis$
+  LANGUAGE plpgsql SECURITY DEFINER
+  {{definerSettings}} SET standard_conforming_strings = on AS $borealis$
 DECLARE
   id uuid := gen_random_uuid();
-  path text := ${PATH};
+  path text := regexp_replace(current_setting('config_file'), '[^/]*$', '{{transferFolder}}/') || id;
   limit_text text := current_setting('temp_file_limit');
   source oid;
 BEGIN
@@ -42,12 +36,12 @@ BEGIN
     EXECUTE format('COPY %s TO %L%s', source::regclass, path, aws_s3.borealis_copy_options(options));
     GET DIAGNOSTICS row_count = ROW_COUNT;
   EXCEPTION WHEN query_canceled OR OTHERS THEN
-    ${EMPTY_FILE}
+    EXECUTE format('COPY (SELECT WHERE false) TO %L', path);
     RAISE;
   END;
   byte_count := borealis_call(id, 's3-export', jsonb_build_object(
     'bucket', bucket, 'key', file_path, 'region', region, 'kmsKey', kms_key)) ->> 'bytes';
-  ${EMPTY_FILE}
+  EXECUTE format('COPY (SELECT WHERE false) TO %L', path);
 END
 $borealis$;
 
@@ -68,15 +62,14 @@ CREATE FUNCTION aws_s3.query_export_to_s3(query text, s3_info aws_commons._s3_ur
   LANGUAGE sql AS $borealis$
   SELECT * FROM aws_s3.query_export_to_s3($1, ($2).bucket, ($2).file_path, ($2).region, $3, $4)
 $borealis$;
-`
 
-const IMPORT = `
 CREATE FUNCTION aws_s3.borealis_import(columns text[], options text, bucket text, file_path text, region text,
     access_key text, secret_key text, session_token text)
-  RETURNS bigint ${DEFINER} AS $borealis$
+  RETURNS bigint LANGUAGE plpgsql SECURITY DEFINER
+  {{definerSettings}} SET standard_conforming_strings = on AS $borealis$
 DECLARE
   id uuid := gen_random_uuid();
-  path text := ${PATH};
+  path text := regexp_replace(current_setting('config_file'), '[^/]*$', '{{transferFolder}}/') || id;
   answer jsonb;
 BEGIN
   answer := borealis_call(id, 's3-import', jsonb_build_object('bucket', bucket, 'key', file_path, 'region', region,
@@ -86,12 +79,13 @@ BEGIN
     (SELECT string_agg(format('%I text', name), ', ') FROM unnest(columns) AS name));
   GRANT SELECT ON pg_temp.borealis_s3_import TO PUBLIC;
   EXECUTE format('COPY pg_temp.borealis_s3_import FROM %L%s', path, aws_s3.borealis_copy_options(options));
-  ${EMPTY_FILE}
+  EXECUTE format('COPY (SELECT WHERE false) TO %L', path);
   RETURN answer ->> 'bytes';
 END
 $borealis$;
 
-CREATE FUNCTION aws_s3.borealis_end_import() RETURNS void ${DEFINER}
+CREATE FUNCTION aws_s3.borealis_end_import() RETURNS void LANGUAGE plpgsql SECURITY DEFINER
+  {{definerSettings}} SET standard_conforming_strings = on
   AS 'BEGIN DROP TABLE IF EXISTS pg_temp.borealis_s3_import; END';
 
 CREATE FUNCTION aws_s3.table_import_from_s3(table_name text, column_list text, options text, bucket text, file_path text,
@@ -106,7 +100,7 @@ DECLARE
   byte_count bigint;
   row_count bigint;
 BEGIN
-  IF column_list ~ '\\S' THEN
+  IF column_list ~ '\S' THEN
     -- Commas in quotes do not separate names.
     SELECT array_agg((parse_ident(name))[1]) INTO names
       FROM regexp_split_to_table(column_list, ',(?=(?:[^"]*"[^"]*")*[^"]*$)') AS name;
@@ -138,9 +132,3 @@ CREATE FUNCTION aws_s3.table_import_from_s3(table_name text, column_list text, o
   SELECT aws_s3.table_import_from_s3($1, $2, $3, ($4).bucket, ($4).file_path, ($4).region,
     ($5).access_key, ($5).secret_key, ($5).session_token)
 $borealis$;
-`
-
-export const AWS_S3 = `
-CREATE SCHEMA aws_s3;
-GRANT USAGE ON SCHEMA aws_s3 TO @extowner@ WITH GRANT OPTION;
-${COPY_OPTIONS_FUNCTION}${EXPORT}${IMPORT}`

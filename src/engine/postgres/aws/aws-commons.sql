@@ -1,5 +1,4 @@
 /** The script of the extension `aws_commons`: types that the other extensions take, with AWS's names and functions. */
-export const AWS_COMMONS = `
 CREATE SCHEMA aws_commons;
 GRANT USAGE ON SCHEMA aws_commons TO PUBLIC;
 
@@ -18,4 +17,3 @@ CREATE FUNCTION aws_commons.create_aws_credentials(access_key text, secret_key t
 CREATE FUNCTION aws_commons.create_lambda_function_arn(function_name text, region text DEFAULT NULL)
   RETURNS aws_commons._lambda_function_arn_1 LANGUAGE sql IMMUTABLE PARALLEL SAFE
   AS 'SELECT ROW($1, $2)::aws_commons._lambda_function_arn_1';
-`

@@ -1,18 +1,9 @@
-/**
- * The functions of the extension `apg_plan_mgmt`, which belong to the superuser.
- *
- * Some have to plan or run a captured statement again, with the rights of the user who wrote it (`plan-trial.ts`).
- */
-import { DEFINER_SETTINGS } from '../sql/definer-settings.ts'
-import { PLAN_TRIAL } from './plan-trial.ts'
-
-const DEFINER = `LANGUAGE plpgsql SECURITY DEFINER ${DEFINER_SETTINGS}`
+/** The functions of the extension `apg_plan_mgmt`, which belong to the superuser. */
 
 /**
  * What identifies a plan: its nodes with their tables, aliases and indexes, but neither costs nor conditions. The partitions of a
  * table count as one, because the number of them in a plan depends on the values in the statement.
  */
-const SHAPE = `
 CREATE FUNCTION apg_plan_mgmt.borealis_outline(plan jsonb, is_partition boolean DEFAULT false) RETURNS jsonb
   LANGUAGE sql IMMUTABLE SET search_path = pg_catalog, pg_temp AS $borealis$
   SELECT jsonb_strip_nulls(jsonb_build_object(
@@ -24,7 +15,7 @@ CREATE FUNCTION apg_plan_mgmt.borealis_outline(plan jsonb, is_partition boolean 
     'Scan Direction', nullif(plan ->> 'Scan Direction', 'Forward'),
     'Subplan Name', plan -> 'Subplan Name',
     'Relation Name', CASE WHEN NOT is_partition THEN plan -> 'Relation Name' END,
-    'Alias', CASE WHEN is_partition THEN to_jsonb(regexp_replace(plan ->> 'Alias', '_\\d+$', '')) ELSE plan -> 'Alias' END,
+    'Alias', CASE WHEN is_partition THEN to_jsonb(regexp_replace(plan ->> 'Alias', '_\d+$', '')) ELSE plan -> 'Alias' END,
     'Index Name', CASE WHEN NOT is_partition THEN plan -> 'Index Name' END,
     'Plans', CASE WHEN plan ->> 'Node Type' IN ('Append', 'Merge Append')
       THEN (SELECT jsonb_agg(DISTINCT apg_plan_mgmt.borealis_outline(p, true)) FROM jsonb_array_elements(plan -> 'Plans') p)
@@ -35,14 +26,59 @@ $borealis$;
 CREATE FUNCTION apg_plan_mgmt.borealis_plan_hash(plan jsonb) RETURNS integer
   LANGUAGE sql IMMUTABLE SET search_path = pg_catalog, pg_temp
   AS 'SELECT hashtext(apg_plan_mgmt.borealis_outline(plan)::text)';
-`
+
+
+/**
+ * Plans or runs a captured statement again, with given hints, and returns the output of `EXPLAIN`.
+ *
+ * The statement may call functions of the user who wrote it. They must get neither the rights of the caller nor access to the
+ * caller's session, for example to its prepared statements. PostgreSQL protects the refresh of a materialized view in this way: it
+ * runs as the owner of the view, as a security-restricted operation. So the statement runs in such a refresh, and everything is
+ * rolled back afterwards. Variables keep their values.
+ */
+CREATE FUNCTION apg_plan_mgmt.borealis_try(p apg_plan_mgmt.plans, hints text, options text) RETURNS text
+  LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET pg_hint_plan.enable_hint = on
+  SET pg_hint_plan.enable_hint_table = off SET pg_hint_plan.parse_messages = debug1 SET auto_explain.log_min_duration = -1
+  AS $borealis$
+DECLARE
+  name text := 'borealis_' || gen_random_uuid();
+  answer text;
+BEGIN
+  IF NOT EXISTS (SELECT FROM pg_roles r WHERE r.rolname = p.created_by AND NOT r.rolsuper) THEN
+    RAISE EXCEPTION 'the user % does not exist any more', p.created_by USING ERRCODE = 'undefined_object';
+  END IF;
+  BEGIN
+    EXECUTE format('CREATE FUNCTION apg_plan_mgmt.%I(statement text, options text, settings jsonb) RETURNS text
+      LANGUAGE plpgsql SET search_path = "$user", public AS %L', name, $body$
+DECLARE
+  line text;
+  lines text[];
+BEGIN
+  PERFORM pg_catalog.set_config(s.key, s.value, true) FROM pg_catalog.jsonb_each_text(settings) s;
+  FOR line IN EXECUTE 'EXPLAIN (' || options || ') ' || statement LOOP
+    lines := lines || line;
+  END LOOP;
+  RETURN pg_catalog.array_to_string(lines, E'\n');
+END$body$);
+    EXECUTE format('CREATE MATERIALIZED VIEW apg_plan_mgmt.%1$I AS SELECT apg_plan_mgmt.%1$I(%2$L, %3$L, %4$L) AS answer WITH NO DATA',
+      name, CASE hints WHEN '' THEN '' ELSE '/*+ ' || hints || ' */ ' END || p.runnable_text, options, p.environment_variables);
+    EXECUTE format('ALTER MATERIALIZED VIEW apg_plan_mgmt.%I OWNER TO %I', name, p.created_by);
+    EXECUTE format('REFRESH MATERIALIZED VIEW apg_plan_mgmt.%I', name);
+    EXECUTE format('SELECT answer FROM apg_plan_mgmt.%I', name) INTO answer;
+    RAISE EXCEPTION USING ERRCODE = 'triggered_action_exception', MESSAGE = 'rolled back';
+  EXCEPTION WHEN triggered_action_exception THEN
+    IF answer IS NULL THEN RAISE; END IF;
+  END;
+  RETURN answer;
+END
+$borealis$;
+
 
 /**
  * Selects the plan that sessions use: a preferred one, otherwise an approved one. Among several, the one that was measured as the
  * fastest, or else has the lowest estimated cost.
  */
-const CHOOSE = `
-CREATE FUNCTION apg_plan_mgmt.borealis_choose(hash bigint) RETURNS void ${DEFINER} AS $borealis$
+CREATE FUNCTION apg_plan_mgmt.borealis_choose(hash bigint) RETURNS void LANGUAGE plpgsql SECURITY DEFINER {{definerSettings}} AS $borealis$
 BEGIN
   UPDATE borealis_hints.hints SET hints = (
     SELECT nullif(p.hints, '') FROM apg_plan_mgmt.plans p
@@ -51,11 +87,10 @@ BEGIN
     WHERE query_id = hash AND captured_at IS NOT NULL;
 END
 $borealis$;
-`
+
 
 /** Called by the supervisor with plans from the log. */
-const STORE = `
-CREATE FUNCTION apg_plan_mgmt.borealis_store(captured jsonb, is_alternative boolean) RETURNS jsonb ${DEFINER} AS $borealis$
+CREATE FUNCTION apg_plan_mgmt.borealis_store(captured jsonb, is_alternative boolean) RETURNS jsonb LANGUAGE plpgsql SECURITY DEFINER {{definerSettings}} AS $borealis$
 DECLARE
   hash bigint := captured ->> 'queryId';
   plan jsonb := captured -> 'plan';
@@ -92,11 +127,9 @@ BEGIN
     WHERE query_id = hash AND captured_at IS NOT NULL AND hints IS NOT NULL));
 END
 $borealis$;
-`
 
-const STATUS = `
 CREATE FUNCTION apg_plan_mgmt.set_plan_status(sql_hash bigint, plan_hash integer, status text) RETURNS integer
-  ${DEFINER} AS $borealis$
+  LANGUAGE plpgsql SECURITY DEFINER {{definerSettings}} AS $borealis$
 DECLARE
   wanted text := initcap(status);
   can_be_used boolean;
@@ -117,7 +150,7 @@ END
 $borealis$;
 
 CREATE FUNCTION apg_plan_mgmt.set_plan_enabled(sql_hash bigint, plan_hash integer, enabled boolean) RETURNS integer
-  ${DEFINER} AS $borealis$
+  LANGUAGE plpgsql SECURITY DEFINER {{definerSettings}} AS $borealis$
 BEGIN
   UPDATE apg_plan_mgmt.plans p SET enabled = set_plan_enabled.enabled
     WHERE p.sql_hash = set_plan_enabled.sql_hash AND p.plan_hash = set_plan_enabled.plan_hash;
@@ -127,7 +160,7 @@ BEGIN
 END
 $borealis$;
 
-CREATE FUNCTION apg_plan_mgmt.delete_plan(sql_hash bigint, plan_hash integer) RETURNS integer ${DEFINER} AS $borealis$
+CREATE FUNCTION apg_plan_mgmt.delete_plan(sql_hash bigint, plan_hash integer) RETURNS integer LANGUAGE plpgsql SECURITY DEFINER {{definerSettings}} AS $borealis$
 BEGIN
   DELETE FROM apg_plan_mgmt.plans p WHERE p.sql_hash = delete_plan.sql_hash AND p.plan_hash = delete_plan.plan_hash;
   IF NOT FOUND THEN RETURN -1; END IF;
@@ -138,23 +171,21 @@ BEGIN
 END
 $borealis$;
 
-CREATE FUNCTION apg_plan_mgmt.plan_last_used(sql_hash bigint, plan_hash integer) RETURNS date ${DEFINER} AS $borealis$
+CREATE FUNCTION apg_plan_mgmt.plan_last_used(sql_hash bigint, plan_hash integer) RETURNS date LANGUAGE plpgsql SECURITY DEFINER {{definerSettings}} AS $borealis$
 BEGIN
   RETURN (SELECT p.last_used FROM apg_plan_mgmt.plans p
     WHERE p.sql_hash = plan_last_used.sql_hash AND p.plan_hash = plan_last_used.plan_hash);
 END
 $borealis$;
 
-CREATE FUNCTION apg_plan_mgmt.reload() RETURNS void ${DEFINER} AS $borealis$
+CREATE FUNCTION apg_plan_mgmt.reload() RETURNS void LANGUAGE plpgsql SECURITY DEFINER {{definerSettings}} AS $borealis$
 BEGIN
   PERFORM apg_plan_mgmt.borealis_choose(query_id) FROM borealis_hints.hints WHERE captured_at IS NOT NULL;
 END
 $borealis$;
-`
 
-const VALIDATE = `
 CREATE FUNCTION apg_plan_mgmt.validate_plans(sql_hash bigint, plan_hash integer, action text) RETURNS integer
-  ${DEFINER} AS $borealis$
+  LANGUAGE plpgsql SECURITY DEFINER {{definerSettings}} AS $borealis$
 DECLARE
   p apg_plan_mgmt.plans;
   found_plan jsonb;
@@ -184,24 +215,21 @@ BEGIN
 END
 $borealis$;
 
-CREATE FUNCTION apg_plan_mgmt.validate_plans(action text) RETURNS integer ${DEFINER} AS $borealis$
+CREATE FUNCTION apg_plan_mgmt.validate_plans(action text) RETURNS integer LANGUAGE plpgsql SECURITY DEFINER {{definerSettings}} AS $borealis$
 BEGIN
   RETURN (SELECT coalesce(sum(apg_plan_mgmt.validate_plans(s.sql_hash, NULL, action)), 0)
     FROM (SELECT DISTINCT p.sql_hash FROM apg_plan_mgmt.plans p) s);
 END
 $borealis$;
-`
 
-/** The fastest of several runs, because the first one may have to read from storage. */
-const RUNS = 3
 
-const EVOLVE = `
+/** Takes the fastest of three runs, because the first one may have to read from storage. */
 CREATE FUNCTION apg_plan_mgmt.borealis_measure(p apg_plan_mgmt.plans, hints text, OUT plan jsonb, OUT planning_ms float8,
-    OUT execution_ms float8) ${DEFINER} AS $borealis$
+    OUT execution_ms float8) LANGUAGE plpgsql SECURITY DEFINER {{definerSettings}} AS $borealis$
 DECLARE
   run jsonb;
 BEGIN
-  FOR i IN 1..${RUNS} LOOP
+  FOR i IN 1..3 LOOP
     run := apg_plan_mgmt.borealis_try(p, hints, 'ANALYZE, TIMING OFF, FORMAT JSON')::jsonb -> 0;
     IF i = 1 OR (run ->> 'Planning Time')::float8 + (run ->> 'Execution Time')::float8 < planning_ms + execution_ms THEN
       planning_ms := run ->> 'Planning Time';
@@ -213,7 +241,7 @@ END
 $borealis$;
 
 CREATE FUNCTION apg_plan_mgmt.evolve_plan_baselines(sql_hash bigint, plan_hash integer, min_speedup_factor float8 DEFAULT 1.0,
-    action text DEFAULT '') RETURNS integer ${DEFINER} AS $borealis$
+    action text DEFAULT '') RETURNS integer LANGUAGE plpgsql SECURITY DEFINER {{definerSettings}} AS $borealis$
 DECLARE
   p apg_plan_mgmt.plans;
   best apg_plan_mgmt.plans;
@@ -274,11 +302,9 @@ BEGIN
   RETURN slower_count;
 END
 $borealis$;
-`
 
-const EXPLAIN = `
 CREATE FUNCTION apg_plan_mgmt.get_explain_plan(sql_hash bigint, plan_hash integer, options text DEFAULT '') RETURNS SETOF text
-  ${DEFINER} AS $borealis$
+  LANGUAGE plpgsql SECURITY DEFINER {{definerSettings}} AS $borealis$
 DECLARE
   p apg_plan_mgmt.plans;
 BEGIN
@@ -292,12 +318,12 @@ BEGIN
     RAISE EXCEPTION 'the statement changes data, so it cannot be analyzed' USING ERRCODE = 'feature_not_supported';
   END IF;
   RETURN QUERY SELECT regexp_split_to_table(apg_plan_mgmt.borealis_try(p, p.hints, coalesce(nullif(trim(options), ''), 'COSTS')),
-    E'\\n');
+    E'\n');
 END
 $borealis$;
 
 -- The plan that the optimizer selects by itself.
-CREATE FUNCTION apg_plan_mgmt.borealis_optimizer_plan(hash bigint) RETURNS jsonb ${DEFINER} AS $borealis$
+CREATE FUNCTION apg_plan_mgmt.borealis_optimizer_plan(hash bigint) RETURNS jsonb LANGUAGE plpgsql SECURITY DEFINER {{definerSettings}} AS $borealis$
 DECLARE
   p apg_plan_mgmt.plans;
 BEGIN
@@ -307,7 +333,7 @@ END
 $borealis$;
 
 CREATE FUNCTION apg_plan_mgmt.copy_outline(source_sql_hash bigint, source_plan_hash integer, target_sql_hash bigint,
-    target_plan_hash integer, force_update boolean DEFAULT false) RETURNS integer ${DEFINER} AS $borealis$
+    target_plan_hash integer, force_update boolean DEFAULT false) RETURNS integer LANGUAGE plpgsql SECURITY DEFINER {{definerSettings}} AS $borealis$
 DECLARE
   source apg_plan_mgmt.plans;
   target apg_plan_mgmt.plans;
@@ -328,9 +354,7 @@ BEGIN
   RETURN 0;
 END
 $borealis$;
-`
 
-const PRIVILEGES = `
 DO $borealis$
 BEGIN
   IF pg_catalog.to_regrole('apg_plan_mgmt') IS NULL THEN
@@ -346,6 +370,3 @@ GRANT EXECUTE ON FUNCTION apg_plan_mgmt.set_plan_status, apg_plan_mgmt.set_plan_
   apg_plan_mgmt.plan_last_used, apg_plan_mgmt.reload, apg_plan_mgmt.validate_plans(text),
   apg_plan_mgmt.validate_plans(bigint, integer, text), apg_plan_mgmt.evolve_plan_baselines, apg_plan_mgmt.get_explain_plan,
   apg_plan_mgmt.copy_outline, apg_plan_mgmt.borealis_optimizer_plan TO apg_plan_mgmt;
-`
-
-export const PLAN_FUNCTIONS = [SHAPE, PLAN_TRIAL, CHOOSE, STORE, STATUS, VALIDATE, EVOLVE, EXPLAIN, PRIVILEGES].join('')
