@@ -1,40 +1,74 @@
-/** Parts of lists. Each service names the members differently, and refuses invalid markers with its own error. */
+/** Pages of lists. Services differ in the names of members, in sizes and in error codes, which each states as `Paging`. */
+import { refuse } from '../errors/api-error.ts'
 
-export interface PageRequest {
-  /** The marker of the page before; undefined: the first page. */
-  readonly marker: string | undefined
-  readonly size: number
+export interface Paging {
+  /** The request's member that limits a page. Without it, a page has `default` items, or else `max`. */
+  readonly size: { readonly member: string; readonly min?: number; readonly max: number; readonly default?: number }
+  /** The request's member with the token from the page before. */
+  readonly token: string
+  /** The response's member with the token for the next page. */
+  readonly next: string
+  /** The response's member that says whether another page follows, if the service has one. */
+  readonly truncated?: string
+  /** Error codes for an invalid size and an invalid token. */
+  readonly errors: { readonly size: string; readonly token: string }
 }
 
-export interface Page<T> {
-  readonly items: readonly T[]
-  /** undefined on the last page. */
-  readonly next: string | undefined
+type SizeRequest<P extends Paging> = { readonly [_ in P['size']['member']]?: number | undefined }
+type PageRequest<P extends Paging> = SizeRequest<P> & { readonly [_ in P['token']]?: string | undefined }
+
+type Page<P extends Paging, T> = { readonly items: T[] } & { readonly [_ in P['next']]?: string } & {
+  readonly [_ in Extract<P['truncated'], string>]: boolean
+}
+
+/** For lists that a store reads page by page. @throws ApiError */
+export function pageSize<const P extends Paging>({ size, errors }: P, request: SizeRequest<P>): number {
+  const { member, min = 1, max } = size
+  const given = (request as Readonly<Record<string, number | undefined>>)[member]
+  if (given === undefined) return size.default ?? max
+  if (Number.isInteger(given) && given >= min && given <= max) return given
+  refuse(errors.size, `Invalid value ${given} for ${member}. Must be between ${min} and ${max}`)
+}
+
+export function refuseToken(paging: Paging, token: string): never {
+  refuse(paging.errors.token, `Invalid ${paging.token}: ${token.slice(0, 80)}`)
+}
+
+const encodeKey = (key: string): string => Buffer.from(key).toString('base64url')
+
+/** @returns the sorted items whose key is greater than the token's */
+function afterKey<T>(paging: Paging, items: readonly T[], token: string, keyOf: (item: T) => string): T[] {
+  const after = Buffer.from(token, 'base64url').toString()
+  if (encodeKey(after) !== token) refuseToken(paging, token)
+  return items
+    .map((item) => ({ key: keyOf(item), item }))
+    .filter(({ key }) => token === '' || key > after)
+    .sort((a, b) => (a.key < b.key ? -1 : 1))
+    .map(({ item }) => item)
+}
+
+function afterCount<T>(paging: Paging, items: readonly T[], token: string): T[] {
+  return /^\d{0,9}$/.test(token) ? items.slice(Number(token)) : refuseToken(paging, token)
 }
 
 /**
- * For items that are sorted by a key. A marker contains the key of the page's last item, so when the list changes between pages, no
- * remaining item is repeated or skipped.
- * @returns undefined for an invalid marker
+ * Makes the function that returns the page that a request asks for, with the response's members for paging.
+ *
+ * With `keyOf`, it sorts the items, and a token contains the last key of its page: when the list changes between pages, no
+ * remaining item is repeated or skipped. Without it, the items keep their order, and a token is the number of items before a page.
  */
-export function pageByKey<T>(
-  items: readonly T[],
-  { marker, size }: PageRequest,
-  keyOf: (item: T) => string,
-): Page<T> | undefined {
-  const after = Buffer.from(marker ?? '', 'base64url').toString('utf8')
-  if (marker !== undefined && Buffer.from(after).toString('base64url') !== marker) return undefined
-  const rest = marker === undefined ? items : items.filter((item) => keyOf(item) > after)
-  const shown = rest.slice(0, size)
-  const last = shown.at(-1)
-  const hasMore = rest.length > size && last !== undefined
-  return { items: shown, next: hasMore ? Buffer.from(keyOf(last)).toString('base64url') : undefined }
-}
-
-/** For items in any order. A marker is the number of items before the page. @returns undefined for an invalid marker */
-export function pageByCount<T>(items: readonly T[], { marker, size }: PageRequest): Page<T> | undefined {
-  if (marker !== undefined && !/^\d{1,9}$/.test(marker)) return undefined
-  const from = Number(marker ?? 0)
-  const end = from + size
-  return { items: items.slice(from, end), next: end < items.length ? `${end}` : undefined }
-}
+export const pager =
+  <const P extends Paging>(paging: P) =>
+  <T>(all: readonly T[], request: PageRequest<P>, keyOf?: (item: T) => string): Page<P, T> => {
+    const size = pageSize(paging, request)
+    const token = (request as Readonly<Record<string, string | undefined>>)[paging.token] ?? ''
+    const rest = keyOf === undefined ? afterCount(paging, all, token) : afterKey(paging, all, token, keyOf)
+    const items = rest.slice(0, size)
+    const hasMore = rest.length > size
+    const next = (): string => (keyOf === undefined ? `${Number(token) + size}` : encodeKey(keyOf(items.at(-1) as T)))
+    return {
+      items,
+      ...(hasMore && { [paging.next]: next() }),
+      ...(paging.truncated !== undefined && { [paging.truncated]: hasMore }),
+    } as Page<P, T>
+  }

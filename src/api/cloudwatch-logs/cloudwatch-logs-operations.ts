@@ -1,5 +1,6 @@
 /** The operations of CloudWatch Logs, with AWS's schemas. Loaded at the first request. */
 import * as client from '@aws-sdk/client-cloudwatch-logs'
+import { refuse } from '../errors/api-error.ts'
 import type { JsonOperations } from '../protocols/json-service.ts'
 import { exportedOperations } from '../query/exported-operations.ts'
 import { operationShapes } from '../query/shapes.ts'
@@ -8,7 +9,7 @@ import * as events from './operations/events.ts'
 import * as groups from './operations/groups.ts'
 import * as streams from './operations/streams.ts'
 import * as tags from './operations/tags.ts'
-import { type LogsCall, type LogsOperation, refuse } from './requests/logs-call.ts'
+import type { LogsCall, LogsOperation } from './requests/logs-call.ts'
 
 const shapes = operationShapes(client)
 

@@ -18,7 +18,7 @@ export function oneOf<T extends string>(member: string, given: string | undefine
   return found
 }
 
-export function integerWithin(member: string, given: number | undefined, most: number): number {
+function integerWithin(member: string, given: number | undefined, most: number): number {
   if (given === undefined || !Number.isInteger(given) || given < 1 || given > most)
     throw validationError(`${member} must be a whole number between 1 and ${most}.`)
   return given

@@ -14,23 +14,29 @@ import {
   findAlarm,
 } from '../../services/alarms/alarm-records.ts'
 import { authorize, type ConditionKeys, requestedTagKeys } from '../calls/authorization.ts'
-import { pageByKey } from '../calls/pages.ts'
+import { pager, pageSize, refuseToken } from '../calls/pages.ts'
 import type { RequestContext } from '../calls/service.ts'
 import { addTags, tagProblem } from '../calls/tag-rules.ts'
 import { ApiError, invalidValue } from '../errors/api-error.ts'
-import { integerWithin, oneOf, parseAlarm, parseDimensions, showAlarm, validationError } from './alarm-definition.ts'
+import { oneOf, parseAlarm, parseDimensions, showAlarm, validationError } from './alarm-definition.ts'
 
 /** Runs in a transaction. */
 type Operation<Input, Output = undefined> = (input: Input, context: RequestContext) => Output
 
 /** AWS's limits. */
 const NAMES_MAX = 100
-const PAGE_MAX = 100
-const PAGE_DEFAULT = 50
 const REASON_CHARS_MAX = 1023
 const REASON_DATA_CHARS_MAX = 4000
 /** For an account. All are evaluated every minute. */
 const ALARMS_MAX = 5000
+
+const PAGING = {
+  size: { member: 'MaxRecords', max: 100 },
+  token: 'NextToken',
+  next: 'NextToken',
+  errors: { size: 'ValidationError', token: 'InvalidNextToken' },
+} as const
+const pageOfAlarms = pager({ ...PAGING, size: { ...PAGING.size, default: 50 } })
 
 const alarmArn = ({ plane }: RequestContext, name: string): string =>
   `arn:aws:cloudwatch:${plane.region}:${plane.account}:alarm:${name}`
@@ -57,8 +63,6 @@ const showAlarms = (context: RequestContext, list: readonly Alarm[]): aws.Metric
   list.map((alarm) => showAlarm(alarm, alarmArn(context, nameOf(alarm))))
 
 const byName = (a: Alarm, b: Alarm): number => (nameOf(a) < nameOf(b) ? -1 : 1)
-
-const invalidToken = (): ApiError => new ApiError('InvalidNextToken', 400, 'The NextToken is invalid.')
 
 const hasMetricAlarms = (types: readonly string[] = []): boolean => types.length === 0 || types.includes('MetricAlarm')
 
@@ -87,7 +91,7 @@ export const putMetricAlarm: Operation<aws.PutMetricAlarmInput> = (input, contex
 }
 
 export const describeAlarms: Operation<aws.DescribeAlarmsInput, aws.DescribeAlarmsOutput> = (input, context) => {
-  const { AlarmNames: names = [], AlarmNamePrefix: prefix = '', StateValue: state, MaxRecords = PAGE_DEFAULT } = input
+  const { AlarmNames: names = [], AlarmNamePrefix: prefix = '', StateValue: state } = input
   const named =
     names.length === 0 ? allAlarms(context, 'DescribeAlarms') : alarmsNamed(context, 'DescribeAlarms', names)
   if (names.length > 0 && prefix !== '')
@@ -99,10 +103,8 @@ export const describeAlarms: Operation<aws.DescribeAlarmsInput, aws.DescribeAlar
   const found = named.filter(
     (alarm) => isPossible && nameOf(alarm).startsWith(prefix) && (state === undefined || state === alarm.status.state),
   )
-  const size = integerWithin('MaxRecords', MaxRecords, PAGE_MAX)
-  const page = pageByKey(found.sort(byName), { marker: input.NextToken, size }, nameOf)
-  if (page === undefined) throw invalidToken()
-  return { MetricAlarms: showAlarms(context, page.items), CompositeAlarms: [], NextToken: page.next }
+  const { items, ...rest } = pageOfAlarms(found, input, nameOf)
+  return { MetricAlarms: showAlarms(context, items), CompositeAlarms: [], ...rest }
 }
 
 export const describeAlarmsForMetric: Operation<aws.DescribeAlarmsForMetricInput, aws.DescribeAlarmsForMetricOutput> = (
@@ -170,10 +172,10 @@ export const describeAlarmHistory: Operation<aws.DescribeAlarmHistoryInput, aws.
   input,
   context,
 ) => {
-  const { AlarmName: alarm, NextToken: token, MaxRecords = PAGE_MAX, ScanBy = 'TimestampDescending' } = input
+  const { AlarmName: alarm, NextToken: token, ScanBy = 'TimestampDescending' } = input
   authorizeAlarm(context, 'DescribeAlarmHistory', alarm ?? '*')
-  if (token !== undefined && !/^\d{1,15}$/.test(token)) throw invalidToken()
-  const size = integerWithin('MaxRecords', MaxRecords, PAGE_MAX)
+  if (token !== undefined && !/^\d{1,15}$/.test(token)) refuseToken(PAGING, token)
+  const size = pageSize(PAGING, input)
   const query = {
     alarm,
     type: input.HistoryItemType,

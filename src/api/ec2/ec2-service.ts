@@ -1,12 +1,12 @@
 /** The operations of EC2 that infrastructure tools call for databases: VPCs and what belongs to them. */
 
 import type { HttpResponse, RequestContext, Service } from '../calls/service.ts'
-import { ApiError, malformed } from '../errors/api-error.ts'
+import { ApiError, malformed, refuse } from '../errors/api-error.ts'
 import { respondForMissingService } from '../protocols/missing-service.ts'
 import { formValue, parseForm } from '../query/form.ts'
 import type { ReceivedRequest } from '../signature/verify.ts'
 import { Ec2Call } from './requests/ec2-call.ts'
-import { ec2Error, flagOf } from './requests/ec2-input.ts'
+import { flagOf } from './requests/ec2-input.ts'
 import { responseXml, shapeOf, toObject } from './requests/ec2-protocol.ts'
 
 export const EC2 = 'ec2'
@@ -20,7 +20,7 @@ async function respond(request: ReceivedRequest, context: RequestContext): Promi
   for (const each of ['Action', 'Version']) input.delete(each)
   const operation = (await import('./ec2-operations.ts')).EC2_OPERATIONS.get(name)
   if (operation === undefined)
-    throw ec2Error(
+    refuse(
       'InvalidAction',
       `This region does not support ${name.slice(0, 80)}. Of EC2 it has VPCs, subnets, security groups, route tables, network ACLs, internet and NAT gateways, and VPC endpoints (docs/use/endpoints.md#networks)`,
     )

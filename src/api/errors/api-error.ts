@@ -11,6 +11,11 @@ export class ApiError extends Error {
   }
 }
 
+/** Ends a request with an error of the caller. @param code the service's name for the error */
+export function refuse(code: string, message: string): never {
+  throw new ApiError(code, 400, message)
+}
+
 // Errors that the service returns, but that are not in its model.
 export const invalidValue = (message: string): ApiError => new ApiError('InvalidParameterValue', 400, message)
 export const invalidCombination = (message: string): ApiError =>

@@ -26,7 +26,8 @@ const CROSS_ACCOUNT: ReadonlySet<string> = new Set([
 
 /** Whether an error would reveal that another account has a key, or that it has not. */
 const isHidden = (error: unknown): boolean =>
-  error instanceof KeyError ? error.code === 'NotFoundException' : error instanceof ApiError && error.status === 403
+  (error instanceof ApiError && error.status === 403) ||
+  ((error instanceof KeyError || error instanceof ApiError) && error.code === 'NotFoundException')
 
 type AnyOperation = KmsOperation<Readonly<Record<string, unknown>>, object | undefined>
 

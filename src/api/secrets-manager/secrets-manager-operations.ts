@@ -19,9 +19,8 @@ const shapes = operationShapes(client)
 
 /** Whether an error would reveal that another account has a secret, or that it has not. */
 const isHidden = (error: unknown): boolean =>
-  error instanceof SecretError
-    ? error.code === 'ResourceNotFoundException'
-    : error instanceof ApiError && error.status === 403
+  (error instanceof ApiError && error.status === 403) ||
+  ((error instanceof SecretError || error instanceof ApiError) && error.code === 'ResourceNotFoundException')
 
 type AnyOperation = SecretsOperation<Readonly<Record<string, unknown>>, object | undefined>
 

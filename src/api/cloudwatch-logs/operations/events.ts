@@ -1,4 +1,5 @@
 /** Operations that read log events. */
+
 import type {
   FilterLogEventsRequest,
   FilterLogEventsResponse,
@@ -7,12 +8,14 @@ import type {
 } from '@aws-sdk/client-cloudwatch-logs'
 import { type EventPosition, type LogEvent, readEvents } from '../../../services/logs/log-reading.ts'
 import type { LogGroupRecord } from '../../../services/logs/log-store.ts'
+import { pageSize, refuseToken } from '../../calls/pages.ts'
+import { refuse } from '../../errors/api-error.ts'
 import { parseFilterPattern } from '../requests/filter-pattern.ts'
-import { groupNamed, type LogsCall, type LogsOperation, limitWithin, refuse } from '../requests/logs-call.ts'
+import { groupNamed, type LogsCall, type LogsOperation, PAGING } from '../requests/logs-call.ts'
 import { streamNamed } from './streams.ts'
 
 /** AWS's limits for a response. */
-const EVENTS_MAX = 10_000
+const EVENT_PAGING = { ...PAGING, size: { member: 'limit', max: 10_000 } } as const
 const RESPONSE_BYTES_MAX = 1 << 20
 /** A page of a search may be empty, so that no request occupies the region for long. */
 const SEARCHED_MAX = 4000
@@ -36,7 +39,7 @@ const token = (isBackwards: boolean, position: EventPosition): string =>
 
 function parseToken(given: string): Cursor {
   const [, direction, time, id] = /^([bf])\/(\d{16})(\d{20})$/.exec(given) ?? []
-  if (direction === undefined) return refuse('InvalidParameterException', 'The specified nextToken is invalid.')
+  if (direction === undefined) refuseToken(EVENT_PAGING, given)
   return { isBackwards: direction === 'b', after: { timeMs: Number(time), id: Number(id) } }
 }
 
@@ -72,7 +75,7 @@ function take(
 export const getLogEvents: LogsOperation<GetLogEventsRequest, GetLogEventsResponse> = (input, call) => {
   const { logStreamName: name, nextToken, startFromHead = false } = input
   const stream = streamNamed(call, groupNamed(call, input, name ?? ''), name)
-  const countMax = limitWithin(input.limit, EVENTS_MAX)
+  const countMax = pageSize(EVENT_PAGING, input)
   const cursor: Cursor =
     nextToken === undefined ? { isBackwards: !startFromHead, after: undefined } : parseToken(nextToken)
   const events = readEvents(call.logs, { of: { stream }, ...times(input), ...cursor })
@@ -110,7 +113,7 @@ function* ofStreams(events: Iterable<LogEvent>, streams: ReadonlyMap<number, str
 export const filterLogEvents: LogsOperation<FilterLogEventsRequest, FilterLogEventsResponse> = (input, call) => {
   const { nextToken, filterPattern = '', startFromHead = true } = input
   const group = groupNamed(call, input)
-  const countMax = limitWithin(input.limit, EVENTS_MAX)
+  const countMax = pageSize(EVENT_PAGING, input)
   const isMatch = filterPattern.trim() === '' ? undefined : parseFilterPattern(filterPattern)
   const cursor: Cursor =
     nextToken === undefined ? { isBackwards: !startFromHead, after: undefined } : parseToken(nextToken)

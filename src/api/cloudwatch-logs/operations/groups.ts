@@ -11,7 +11,7 @@ import type {
 import { replaceTags } from '../../../records/resources/tags.ts'
 import type { LogGroupRecord } from '../../../services/logs/log-store.ts'
 import { requestedTagKeys } from '../../calls/authorization.ts'
-import { pageByKey } from '../../calls/pages.ts'
+import { refuse } from '../../errors/api-error.ts'
 import {
   authorizeGroup,
   groupArn,
@@ -19,13 +19,10 @@ import {
   groupNamed,
   type LogsCall,
   type LogsOperation,
-  limitWithin,
-  refuse,
-  validPage,
+  page,
 } from '../requests/logs-call.ts'
 import { parseGroupTags } from './tags.ts'
 
-const GROUPS_SHOWN_MAX = 50
 const STANDARD = 'STANDARD'
 /** CloudWatch Logs accepts no others. */
 const RETENTION_DAYS: readonly number[] = [
@@ -86,10 +83,8 @@ export const describeLogGroups: LogsOperation<DescribeLogGroupsRequest, Describe
   const groups = call.logs
     .groups()
     .filter(({ name }) => name.startsWith(prefix) && name.includes(pattern) && (wanted?.includes(name) ?? true))
-  const request = { marker: input.nextToken, size: limitWithin(input.limit, GROUPS_SHOWN_MAX) }
-  const shown = logGroupClass === STANDARD ? groups : []
-  const { items, next } = validPage(pageByKey(shown, request, ({ name }) => name))
-  return { logGroups: items.map((each) => describe(call, each)), nextToken: next }
+  const { items, nextToken } = page(logGroupClass === STANDARD ? groups : [], input, ({ name }) => name)
+  return { logGroups: items.map((each) => describe(call, each)), nextToken }
 }
 
 export const putRetentionPolicy: LogsOperation<PutRetentionPolicyRequest, undefined> = (input, call) => {

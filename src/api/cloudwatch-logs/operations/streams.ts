@@ -6,18 +6,8 @@ import type {
 } from '@aws-sdk/client-cloudwatch-logs'
 import { timesOf } from '../../../services/logs/log-reading.ts'
 import type { LogGroupRecord, LogStreamRecord } from '../../../services/logs/log-store.ts'
-import { pageByCount } from '../../calls/pages.ts'
-import {
-  groupArn,
-  groupNamed,
-  type LogsCall,
-  type LogsOperation,
-  limitWithin,
-  refuse,
-  validPage,
-} from '../requests/logs-call.ts'
-
-const STREAMS_SHOWN_MAX = 50
+import { refuse } from '../../errors/api-error.ts'
+import { groupArn, groupNamed, type LogsCall, type LogsOperation, page } from '../requests/logs-call.ts'
 
 export const streamNamed = ({ logs }: LogsCall, group: LogGroupRecord, name: string | undefined): LogStreamRecord =>
   logs.streams(group).find((each) => each.name === name) ??
@@ -36,8 +26,7 @@ export const describeLogStreams: LogsOperation<DescribeLogStreamsRequest, Descri
     .filter(({ name }) => name.startsWith(prefix))
     .map((stream) => ({ stream, times: timesOf(call.logs, stream) }))
   if (orderBy === 'LastEventTime') streams.sort((a, b) => (a.times?.[1] ?? 0) - (b.times?.[1] ?? 0))
-  const request = { marker: input.nextToken, size: limitWithin(input.limit, STREAMS_SHOWN_MAX) }
-  const { items, next } = validPage(pageByCount(descending ? streams.reverse() : streams, request))
+  const { items, nextToken } = page(descending ? streams.reverse() : streams, input)
   return {
     logStreams: items.map(({ stream: { name, createdMs, ingestedMs }, times }) => ({
       logStreamName: name,
@@ -49,7 +38,7 @@ export const describeLogStreams: LogsOperation<DescribeLogStreamsRequest, Descri
       // AWS returns 0 since 2019.
       storedBytes: 0,
     })),
-    nextToken: next,
+    nextToken,
   }
 }
 

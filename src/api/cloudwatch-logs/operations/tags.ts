@@ -11,7 +11,8 @@ import type {
 import { removeTags, type Tag, tagsOf } from '../../../records/resources/tags.ts'
 import { authorize, requestedTagKeys } from '../../calls/authorization.ts'
 import { addTags, type TagProblem, tagProblem } from '../../calls/tag-rules.ts'
-import { groupArn, groupName, type LogsCall, type LogsOperation, refuse } from '../requests/logs-call.ts'
+import { refuse } from '../../errors/api-error.ts'
+import { groupArn, groupName, type LogsCall, type LogsOperation } from '../requests/logs-call.ts'
 
 const refuseTags = ({ what, message }: TagProblem): never =>
   refuse(what === 'too many' ? 'TooManyTagsException' : 'InvalidParameterException', message)

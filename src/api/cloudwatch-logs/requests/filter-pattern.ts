@@ -3,7 +3,7 @@
  * Patterns for JSON and for fields are refused, because logs of databases have neither.
  */
 import { createContext, Script } from 'node:vm'
-import { refuse } from './logs-call.ts'
+import { refuse } from '../../errors/api-error.ts'
 
 const TOKEN = /\s*([-?]?)(?:"((?:[^"\\]|\\.)*)"|%([^%]*)%|([^\s"%]+))/y
 const TERM = /^[\p{L}\p{N}_]+$/u

@@ -3,9 +3,9 @@
 import { tagsOf } from '../../../records/resources/tags.ts'
 import type { LogGroupRecord, LogStore } from '../../../services/logs/log-store.ts'
 import { authorize, type ConditionKeys, taggedKeys } from '../../calls/authorization.ts'
-import type { Page } from '../../calls/pages.ts'
+import { pager } from '../../calls/pages.ts'
 import type { RequestContext } from '../../calls/service.ts'
-import { ApiError } from '../../errors/api-error.ts'
+import { refuse } from '../../errors/api-error.ts'
 
 export interface LogsCall {
   readonly logs: LogStore
@@ -16,17 +16,6 @@ export interface LogsCall {
 }
 
 export type LogsOperation<Input, Output> = (input: Input, call: LogsCall) => Output
-
-type ErrorCode =
-  | 'InvalidOperationException'
-  | 'InvalidParameterException'
-  | 'ResourceAlreadyExistsException'
-  | 'ResourceNotFoundException'
-  | 'TooManyTagsException'
-
-export const refuse = (code: ErrorCode, message: string): never => {
-  throw new ApiError(code, 400, message)
-}
 
 const arnPrefix = ({ context: { plane } }: LogsCall): string =>
   `arn:aws:logs:${plane.region}:${plane.account}:log-group:`
@@ -69,13 +58,12 @@ export function groupNamed(call: LogsCall, of: GroupReference, stream?: string):
   return call.logs.group(name) ?? refuse('ResourceNotFoundException', 'The specified log group does not exist.')
 }
 
-/** @returns the number that limits a response */
-export function limitWithin(limit: number | undefined, max: number): number {
-  if (limit === undefined) return max
-  return Number.isInteger(limit) && limit >= 1 && limit <= max
-    ? limit
-    : refuse('InvalidParameterException', `limit must be between 1 and ${max}.`)
-}
+/** Pages of groups and streams. */
+export const PAGING = {
+  size: { member: 'limit', max: 50 },
+  token: 'nextToken',
+  next: 'nextToken',
+  errors: { size: 'InvalidParameterException', token: 'InvalidParameterException' },
+} as const
 
-export const validPage = <T>(page: Page<T> | undefined): Page<T> =>
-  page ?? refuse('InvalidParameterException', 'The specified nextToken is invalid.')
+export const page = pager(PAGING)

@@ -1,8 +1,9 @@
 /** Operations on internet gateways, NAT gateways and their Elastic IP addresses. No traffic passes them. */
+
 import type { ElasticIp, InternetGateway, NatGateway } from '../../../records/network/network-resources.ts'
-import { invalidCombination } from '../../errors/api-error.ts'
+import { invalidCombination, refuse } from '../../errors/api-error.ts'
 import { dependencyViolation, type Ec2Call, type Ec2Operation } from '../requests/ec2-call.ts'
-import { choiceOf, ec2Error, needValue, optionalValue, refuseParameters } from '../requests/ec2-input.ts'
+import { choiceOf, needValue, optionalValue, refuseParameters } from '../requests/ec2-input.ts'
 import { describe } from '../requests/ec2-lists.ts'
 import { type Output, textsOf } from '../requests/ec2-protocol.ts'
 
@@ -38,7 +39,7 @@ export const AttachInternetGateway: Ec2Operation = (input, call) => {
   const attached =
     gateway.vpc === null ? call.network.all('internet-gateway').find((each) => each.vpc === vpc.id) : gateway
   if (attached !== undefined)
-    throw ec2Error('Resource.AlreadyAssociated', `${attached.id} is already attached to the network ${attached.vpc}`)
+    refuse('Resource.AlreadyAssociated', `${attached.id} is already attached to the network ${attached.vpc}`)
   call.network.put({ ...gateway, vpc: vpc.id })
   return { return: true }
 }
@@ -46,8 +47,7 @@ export const AttachInternetGateway: Ec2Operation = (input, call) => {
 export const DetachInternetGateway: Ec2Operation = (input, call) => {
   const gateway = call.resource('internet-gateway', needValue(input, 'InternetGatewayId'))
   const vpc = call.resource('vpc', needValue(input, 'VpcId'))
-  if (gateway.vpc !== vpc.id)
-    throw ec2Error('Gateway.NotAttached', `${gateway.id} is not attached to the network ${vpc.id}`)
+  if (gateway.vpc !== vpc.id) refuse('Gateway.NotAttached', `${gateway.id} is not attached to the network ${vpc.id}`)
   call.network.put({ ...gateway, vpc: null })
   return { return: true }
 }
@@ -95,7 +95,7 @@ export const DescribeAddresses = describe('elastic-ip', {
   select(all, input) {
     const wanted = textsOf(input, 'PublicIp')
     const unknown = wanted.find((each) => !all.some(({ address }) => address === each))
-    if (unknown !== undefined) throw ec2Error('InvalidAddress.NotFound', `Address '${unknown}' not found.`)
+    if (unknown !== undefined) refuse('InvalidAddress.NotFound', `Address '${unknown}' not found.`)
     return all.filter(({ address }) => wanted.length === 0 || wanted.includes(address))
   },
   filters: () => ({ 'allocation-id': ({ id }) => id, 'public-ip': ({ address }) => address, domain: () => 'vpc' }),
@@ -112,7 +112,7 @@ export const DescribeAddressesAttribute = describe('elastic-ip', {
 export const ReleaseAddress: Ec2Operation = (input, call) => {
   const allocation = call.resource('elastic-ip', needValue(input, 'AllocationId'))
   const user = gatewayWith(allocation, call)
-  if (user !== undefined) throw ec2Error('InvalidIPAddress.InUse', `${allocation.address} is in use by ${user.id}`)
+  if (user !== undefined) refuse('InvalidIPAddress.InUse', `${allocation.address} is in use by ${user.id}`)
   call.delete(allocation.id)
   return { return: true }
 }
@@ -153,7 +153,7 @@ export const CreateNatGateway: Ec2Operation = (input, call) => {
   const allocation = isPrivate ? undefined : call.resource('elastic-ip', needValue(input, 'AllocationId'))
   const gateway = call.createOnce('natgateway', (id) => {
     const user = allocation && gatewayWith(allocation, call)
-    if (user !== undefined) throw ec2Error('Resource.AlreadyAssociated', `${user.elasticIp} is in use by ${user.id}`)
+    if (user !== undefined) refuse('Resource.AlreadyAssociated', `${user.elasticIp} is in use by ${user.id}`)
     return { id, vpc: subnet.vpc, subnet: subnet.id, elasticIp: allocation?.id ?? null, createdMs: call.nowMs }
   })
   return { natGateway: showNatGateway(gateway, call), clientToken: gateway.clientToken }

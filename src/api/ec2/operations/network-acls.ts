@@ -1,4 +1,5 @@
 /** Operations on network ACLs, their entries and their associations. */
+
 import { canonicalRange, familyOf } from '../../../records/network/address-ranges.ts'
 import {
   type AclEntry,
@@ -7,10 +8,10 @@ import {
   type Subnet,
 } from '../../../records/network/network-resources.ts'
 import { defaultAclId } from '../../../records/network/vpc-defaults.ts'
-import { invalidValue, missingParameter } from '../../errors/api-error.ts'
+import { invalidValue, missingParameter, refuse } from '../../errors/api-error.ts'
 import type { FormNode } from '../../query/form.ts'
 import { checkSameVpc, dependencyViolation, type Ec2Call, type Ec2Operation } from '../requests/ec2-call.ts'
-import { choiceOf, ec2Error, eitherRange, flagOf, needInteger, needValue, PORT_MAX } from '../requests/ec2-input.ts'
+import { choiceOf, eitherRange, flagOf, needInteger, needValue, PORT_MAX } from '../requests/ec2-input.ts'
 import { describe } from '../requests/ec2-lists.ts'
 import type { Output } from '../requests/ec2-protocol.ts'
 
@@ -98,7 +99,7 @@ export const ReplaceNetworkAclAssociation: Ec2Operation = (input, call) => {
   const acl = call.resource('network-acl', needValue(input, 'NetworkAclId'))
   const id = needValue(input, 'AssociationId')
   const subnet = call.network.all('subnet').find(({ networkAcl }) => networkAcl.id === id)
-  if (subnet === undefined) throw ec2Error('InvalidAssociationID.NotFound', `The association '${id}' does not exist`)
+  if (subnet === undefined) refuse('InvalidAssociationID.NotFound', `The association '${id}' does not exist`)
   call.authorize(subnet.id)
   checkSameVpc(acl.vpc, subnet)
   const networkAcl = { id: newNetworkId('aclassoc'), target: acl.id }
@@ -142,7 +143,7 @@ function parseEntry(input: FormNode): AclEntry {
 function entriesWithout({ id, entries }: NetworkAcl, { isEgress, number }: EntryKey): readonly AclEntry[] {
   const others = entries.filter((entry) => entry.isEgress !== isEgress || entry.number !== number)
   if (others.length === entries.length)
-    throw ec2Error('InvalidNetworkAclEntry.NotFound', `The network ACL ${id} has no entry ${number}`)
+    refuse('InvalidNetworkAclEntry.NotFound', `The network ACL ${id} has no entry ${number}`)
   return others
 }
 
@@ -151,12 +152,9 @@ export const CreateNetworkAclEntry: Ec2Operation = (input, call) => {
   const entry = parseEntry(input)
   const others = acl.entries.filter(({ isEgress }) => isEgress === entry.isEgress)
   if (others.some(({ number }) => number === entry.number))
-    throw ec2Error(
-      'NetworkAclEntryAlreadyExists',
-      `The network ACL entry identified by ${entry.number} already exists.`,
-    )
+    refuse('NetworkAclEntryAlreadyExists', `The network ACL entry identified by ${entry.number} already exists.`)
   if (others.length >= ENTRIES_MAX)
-    throw ec2Error('NetworkAclEntryLimitExceeded', `A network ACL can have ${ENTRIES_MAX} entries in each direction`)
+    refuse('NetworkAclEntryLimitExceeded', `A network ACL can have ${ENTRIES_MAX} entries in each direction`)
   call.network.put({ ...acl, entries: [...acl.entries, entry] })
   return { return: true }
 }

@@ -1,8 +1,8 @@
 /** What clients ask about the region, and lists of resources that no region has. */
+
 import { DEFAULT_VPC } from '../../../records/network/vpc-defaults.ts'
-import { invalidValue } from '../../errors/api-error.ts'
+import { invalidValue, refuse } from '../../errors/api-error.ts'
 import type { Ec2Operation } from '../requests/ec2-call.ts'
-import { ec2Error } from '../requests/ec2-input.ts'
 import { applyFilters } from '../requests/ec2-lists.ts'
 import { textsOf } from '../requests/ec2-protocol.ts'
 
@@ -44,7 +44,7 @@ const emptyList =
   (input, call) => {
     call.authorize()
     const [id] = textsOf(input, ids)
-    if (id !== undefined) throw ec2Error(notFound, `The ID '${id}' does not exist`)
+    if (id !== undefined) refuse(notFound, `The ID '${id}' does not exist`)
     return { [member]: [] }
   }
 

@@ -1,4 +1,5 @@
 /** Operations on route tables, their routes and their associations. */
+
 import { canonicalRange, familyOf, includesRange } from '../../../records/network/address-ranges.ts'
 import {
   type Association,
@@ -6,10 +7,10 @@ import {
   type Route,
   type RouteTable,
 } from '../../../records/network/network-resources.ts'
-import { invalidCombination, invalidValue } from '../../errors/api-error.ts'
+import { invalidCombination, invalidValue, refuse } from '../../errors/api-error.ts'
 import type { FormNode } from '../../query/form.ts'
 import { checkSameVpc, dependencyViolation, type Ec2Call, type Ec2Operation } from '../requests/ec2-call.ts'
-import { ec2Error, eitherRange, needValue, optionalValue, refuseParameters } from '../requests/ec2-input.ts'
+import { eitherRange, needValue, optionalValue, refuseParameters } from '../requests/ec2-input.ts'
 import { describe } from '../requests/ec2-lists.ts'
 import type { Output } from '../requests/ec2-protocol.ts'
 
@@ -139,7 +140,7 @@ function parseRoute(input: FormNode, table: RouteTable, call: Ec2Call): Route {
 function routesWithout({ id, routes }: RouteTable, destination: string): readonly Route[] {
   const others = routes.filter((route) => route.destination !== destination)
   if (others.length === routes.length)
-    throw ec2Error('InvalidRoute.NotFound', `There is no route to ${destination} in the route table ${id}`)
+    refuse('InvalidRoute.NotFound', `There is no route to ${destination} in the route table ${id}`)
   return others
 }
 
@@ -149,9 +150,8 @@ export const CreateRoute: Ec2Operation = (input, call) => {
   const existing = table.routes.find(({ destination }) => destination === route.destination)
   if (existing?.target === route.target) return { return: true }
   if (existing !== undefined)
-    throw ec2Error('RouteAlreadyExists', `The route identified by ${route.destination} already exists.`)
-  if (table.routes.length >= ROUTES_MAX)
-    throw ec2Error('RouteLimitExceeded', `A route table can have ${ROUTES_MAX} routes`)
+    refuse('RouteAlreadyExists', `The route identified by ${route.destination} already exists.`)
+  if (table.routes.length >= ROUTES_MAX) refuse('RouteLimitExceeded', `A route table can have ${ROUTES_MAX} routes`)
   call.network.put({ ...table, routes: [...table.routes, route] })
   return { return: true }
 }
@@ -180,7 +180,7 @@ function holderOf(input: FormNode, call: Ec2Call) {
   const vpc = call.network.all('vpc').find(({ mainRouteTable }) => mainRouteTable.id === id)
   call.authorize((subnet?.routeTable ?? vpc?.mainRouteTable)?.target)
   if (subnet !== undefined) return call.resource('subnet', subnet.id)
-  if (vpc === undefined) throw ec2Error('InvalidAssociationID.NotFound', `The association '${id}' does not exist`)
+  if (vpc === undefined) refuse('InvalidAssociationID.NotFound', `The association '${id}' does not exist`)
   return vpc
 }
 
@@ -191,7 +191,7 @@ export const AssociateRouteTable: Ec2Operation = (input, call) => {
   checkSameVpc(table.vpc, subnet)
   const routeTable = subnet.routeTable ?? newAssociation(table)
   if (routeTable.target !== table.id)
-    throw ec2Error('Resource.AlreadyAssociated', `${subnet.id} is already associated with ${routeTable.target}`)
+    refuse('Resource.AlreadyAssociated', `${subnet.id} is already associated with ${routeTable.target}`)
   call.network.put({ ...subnet, routeTable })
   return { associationId: routeTable.id, associationState: ASSOCIATED }
 }

@@ -1,4 +1,5 @@
 /** Operations on security groups and their rules. */
+
 import type { AddressFamily } from '../../../records/network/address-ranges.ts'
 import {
   newNetworkId,
@@ -8,10 +9,10 @@ import {
 } from '../../../records/network/network-resources.ts'
 import { DEFAULT_VPC, defaultGroupId, everythingOut } from '../../../records/network/vpc-defaults.ts'
 import { securityGroupIds } from '../../../services/network/connection-rules.ts'
-import { invalidValue } from '../../errors/api-error.ts'
+import { ApiError, invalidValue, refuse } from '../../errors/api-error.ts'
 import { type FormNode, formValue } from '../../query/form.ts'
 import { dependencyViolation, type Ec2Call, type Ec2Operation } from '../requests/ec2-call.ts'
-import { checkRange, ec2Error, needValue, optionalValue, PORT_MAX } from '../requests/ec2-input.ts'
+import { checkRange, needValue, optionalValue, PORT_MAX } from '../requests/ec2-input.ts'
 import { applyFilters, describe, type Filters, paginate } from '../requests/ec2-lists.ts'
 import { isNode, nodesOf, type Output, textsOf, type Value } from '../requests/ec2-protocol.ts'
 
@@ -26,7 +27,7 @@ function idOfName({ network }: Ec2Call, name: string): string | undefined {
 }
 
 const unknownName = (name: string) =>
-  ec2Error('InvalidGroup.NotFound', `The security group '${name}' does not exist in the default VPC`)
+  new ApiError('InvalidGroup.NotFound', 400, `The security group '${name}' does not exist in the default VPC`)
 
 /** @returns the group that the request changes */
 function groupOf(input: FormNode, call: Ec2Call): SecurityGroup {
@@ -52,7 +53,7 @@ export const CreateSecurityGroup: Ec2Operation = (input, call) => {
   const description = checkText('group description', needValue(input, 'GroupDescription'))
   if (name.startsWith('sg-')) throw invalidValue('Group names cannot start with sg-')
   if (call.network.all('security-group').some((group) => group.vpc === vpc && group.name === name))
-    throw ec2Error('InvalidGroup.Duplicate', `The security group '${name}' already exists for VPC '${vpc}'`)
+    refuse('InvalidGroup.Duplicate', `The security group '${name}' already exists for VPC '${vpc}'`)
   call.network.put({ id, vpc, name, description, rules: [everythingOut(newNetworkId('sgr'))] })
   return { return: true, groupId: id, securityGroupArn: call.arn(id), tagSet: call.showTags(id) }
 }
@@ -61,7 +62,7 @@ export const DeleteSecurityGroup: Ec2Operation = (input, call) => {
   const { id, vpc } = groupOf(input, call)
   const { plane, network } = call
   if (id === defaultGroupId(plane.account, vpc))
-    throw ec2Error('CannotDelete', `${id} is the default security group, which is deleted with its VPC`)
+    refuse('CannotDelete', `${id} is the default security group, which is deleted with its VPC`)
   const cluster = plane.clusters().find(({ settings }) => securityGroupIds(plane.account, settings).includes(id))
   if (cluster !== undefined) throw dependencyViolation(id, `the DB cluster ${cluster.name}`)
   call.delete(id)
@@ -185,7 +186,7 @@ const sourceOf = (kind: AddressFamily, cidr: string): RuleSource => ({ kind, cid
 /** Groups of other VPCs cannot be sources, because VPCs cannot be peered. */
 function groupSource(call: Ec2Call, { vpc }: SecurityGroup, id: string): RuleSource {
   if (call.find('security-group', id).vpc !== vpc)
-    throw ec2Error('InvalidGroup.NotFound', 'You have specified two resources that belong to different networks.')
+    refuse('InvalidGroup.NotFound', 'You have specified two resources that belong to different networks.')
   return { kind: 'group', id }
 }
 
@@ -206,7 +207,7 @@ const anyGroup: GroupSources = (id) => ({ kind: 'group', id })
 function sourcesOf(form: FormNode, groups: GroupSources): { source: RuleSource; description: string | null }[] {
   const one = (source: RuleSource, node: FormNode) => ({ source, description: descriptionOf(node) })
   if (nodesOf(form, 'PrefixListIds').length > 0)
-    throw ec2Error('InvalidPrefixListID.NotFound', 'This region has no prefix lists')
+    refuse('InvalidPrefixListID.NotFound', 'This region has no prefix lists')
   return [
     ...nodesOf(form, 'IpRanges').map((node) => one(sourceOf('ipv4', needValue(node, 'CidrIp')), node)),
     ...nodesOf(form, 'Ipv6Ranges').map((node) => one(sourceOf('ipv6', needValue(node, 'CidrIpv6')), node)),
@@ -224,7 +225,7 @@ function requestedRules(input: FormNode, isEgress: boolean, groups = anyGroup): 
     const ports = portsOf(form, protocol)
     return sourcesOf(form, groups).map((each) => ({ isEgress, protocol, ...ports, ...each }))
   })
-  if (rules.length === 0) throw ec2Error('MissingParameter', 'The request must contain the parameter ipPermissions')
+  if (rules.length === 0) refuse('MissingParameter', 'The request must contain the parameter ipPermissions')
   return rules
 }
 
@@ -260,10 +261,10 @@ const authorize =
       ...rule,
     }))
     if (added.some((rule) => known.has(keyOf(rule))))
-      throw ec2Error('InvalidPermission.Duplicate', 'the specified rule already exists')
+      refuse('InvalidPermission.Duplicate', 'the specified rule already exists')
     const rules = [...group.rules, ...added]
     if (rules.filter((rule) => rule.isEgress === isEgress).length > RULES_MAX)
-      throw ec2Error('RulesPerSecurityGroupLimitExceeded', `A security group can have ${RULES_MAX} rules`)
+      refuse('RulesPerSecurityGroupLimitExceeded', `A security group can have ${RULES_MAX} rules`)
     call.network.put({ ...group, rules })
     for (const { id } of added) call.putNewTags(id)
     return { return: true, securityGroupRuleSet: added.map((rule) => showRule(call, group.id, rule)) }
@@ -279,7 +280,7 @@ const revoke =
       rule.isEgress === isEgress && wanted.includes(ids.length > 0 ? rule.id : keyOf(rule))
     const revoked = group.rules.filter(isWanted)
     if (revoked.length < new Set(wanted).size)
-      throw ec2Error('InvalidPermission.NotFound', 'The specified rule does not exist in this security group.')
+      refuse('InvalidPermission.NotFound', 'The specified rule does not exist in this security group.')
     call.network.put({ ...group, rules: group.rules.filter((rule) => !isWanted(rule)) })
     for (const { id } of revoked) call.deleteTags(id)
     return { return: true }
@@ -298,7 +299,7 @@ export const DescribeSecurityGroupRules: Ec2Operation = (input, call) => {
   const ids = textsOf(input, 'SecurityGroupRuleId')
   const unknown = ids.find((id) => !all.some((each) => each.id === id))
   if (unknown !== undefined)
-    throw ec2Error('InvalidSecurityGroupRuleId.NotFound', `The security group rule ID '${unknown}' does not exist`)
+    refuse('InvalidSecurityGroupRuleId.NotFound', `The security group rule ID '${unknown}' does not exist`)
   const found = applyFilters(
     all.filter(({ id }) => ids.length === 0 || ids.includes(id)),
     input,
@@ -317,7 +318,7 @@ export const ModifySecurityGroupRules: Ec2Operation = (input, call) => {
       const before = group.rules.find((rule) => rule.id === id)
       const form = change.get('SecurityGroupRule')
       if (before === undefined || !isNode(form))
-        throw ec2Error('InvalidSecurityGroupRuleId.NotFound', `The security group rule ID '${id}' does not exist`)
+        refuse('InvalidSecurityGroupRuleId.NotFound', `The security group rule ID '${id}' does not exist`)
       const [v4, v6] = [formValue(form, 'CidrIpv4'), formValue(form, 'CidrIpv6')]
       const referenced = formValue(form, 'ReferencedGroupId')
       const protocol = needValue(form, 'IpProtocol').toLowerCase()

@@ -1,10 +1,12 @@
 /** Operations on subnets. */
+
 import { includesRange, overlap, prefixOf } from '../../../records/network/address-ranges.ts'
 import type { Subnet } from '../../../records/network/network-resources.ts'
 import { newSubnet } from '../../../records/network/vpc-defaults.ts'
 import { subnetGroups } from '../../../records/resources/subnet-groups.ts'
+import { refuse } from '../../errors/api-error.ts'
 import { dependencyViolation, type Ec2Call, type Ec2Operation } from '../requests/ec2-call.ts'
-import { choiceOf, ec2Error, flagOf, needValue, refuseParameters } from '../requests/ec2-input.ts'
+import { choiceOf, flagOf, needValue, refuseParameters } from '../requests/ec2-input.ts'
 import { describe } from '../requests/ec2-lists.ts'
 import type { Output } from '../requests/ec2-protocol.ts'
 import { parseCidrBlock } from '../requests/ec2-ranges.ts'
@@ -44,11 +46,11 @@ export const CreateSubnet: Ec2Operation = (input, call) => {
   refuseParameters(input, ['OutpostArn'], 'specify an AvailabilityZone')
   const cidr = parseCidrBlock(input, 'InvalidSubnet.Range')
   if (!vpc.ranges.some((range) => includesRange(range.cidr, cidr)))
-    throw ec2Error('InvalidSubnet.Range', `The CIDR '${cidr}' is invalid: it is not within the ranges of ${vpc.id}`)
+    refuse('InvalidSubnet.Range', `The CIDR '${cidr}' is invalid: it is not within the ranges of ${vpc.id}`)
   const others = call.network.all('subnet').filter((each) => each.vpc === vpc.id)
   const conflict = others.find((each) => overlap(each.cidr, cidr))
   if (conflict !== undefined)
-    throw ec2Error('InvalidSubnet.Conflict', `The CIDR '${cidr}' conflicts with the subnet ${conflict.id}`)
+    refuse('InvalidSubnet.Conflict', `The CIDR '${cidr}' conflicts with the subnet ${conflict.id}`)
   const { zones, account } = call.plane
   const subnetsIn = (zone: string): number => others.filter((each) => each.zone === zone).length
   const zone =

@@ -4,9 +4,10 @@ import { NETWORK_KINDS } from '../../../records/network/network-resources.ts'
 import { removeTags } from '../../../records/resources/tags.ts'
 import { type ConditionKeys, requestedTagKeys } from '../../calls/authorization.ts'
 import { addTags } from '../../calls/tag-rules.ts'
+import { refuse } from '../../errors/api-error.ts'
 import { type FormNode, formValue } from '../../query/form.ts'
 import { type Ec2Call, type Ec2Operation, typeOfId } from '../requests/ec2-call.ts'
-import { ec2Error, needValue, parseTags } from '../requests/ec2-input.ts'
+import { needValue, parseTags } from '../requests/ec2-input.ts'
 import { applyFilters, paginate } from '../requests/ec2-lists.ts'
 import { nodesOf, textsOf } from '../requests/ec2-protocol.ts'
 
@@ -21,7 +22,7 @@ function taggedIds(input: FormNode, call: Ec2Call, keys: ConditionKeys): readonl
   const rules = new Set(ruleIds(call))
   for (const id of ids.filter((each) => !rules.has(each))) {
     const type = typeOfId(id)
-    if (type === undefined || type === 'security-group-rule') throw ec2Error('InvalidID', `The ID '${id}' is not valid`)
+    if (type === undefined || type === 'security-group-rule') refuse('InvalidID', `The ID '${id}' is not valid`)
     call.find(type, id)
   }
   return ids
@@ -31,7 +32,7 @@ export const CreateTags: Ec2Operation = (input, call) => {
   const tags = parseTags(nodesOf(input, 'Tag'))
   for (const id of taggedIds(input, call, requestedTagKeys(tags)))
     addTags(call.plane.database, call.arn(id), tags, ({ message }) => {
-      throw ec2Error('TagLimitExceeded', message)
+      refuse('TagLimitExceeded', message)
     })
   return { return: true }
 }

@@ -2,10 +2,10 @@
 
 import type { VpcEndpoint } from '../../../records/network/network-resources.ts'
 import { defaultGroupId } from '../../../records/network/vpc-defaults.ts'
-import { invalidValue } from '../../errors/api-error.ts'
+import { invalidValue, refuse } from '../../errors/api-error.ts'
 import type { FormNode } from '../../query/form.ts'
 import { checkSameVpc, type Ec2Call, type Ec2Operation } from '../requests/ec2-call.ts'
-import { choiceOf, ec2Error, flagOf, needValue, refuseParameters } from '../requests/ec2-input.ts'
+import { choiceOf, flagOf, needValue, refuseParameters } from '../requests/ec2-input.ts'
 import { applyFilters, describe } from '../requests/ec2-lists.ts'
 import { type Output, textsOf } from '../requests/ec2-protocol.ts'
 
@@ -26,10 +26,7 @@ function servicesOf({ plane }: Ec2Call): readonly EndpointService[] {
 function servicesNamed(call: Ec2Call, name: string): readonly EndpointService[] {
   const found = servicesOf(call).filter(({ id }) => id === name)
   if (found.length === 0)
-    throw ec2Error(
-      'InvalidServiceName',
-      `The Vpc Endpoint Service '${name}' does not exist. There are ${SERVICES.join(', ')}`,
-    )
+    refuse('InvalidServiceName', `The Vpc Endpoint Service '${name}' does not exist. There are ${SERVICES.join(', ')}`)
   return found
 }
 

@@ -1,10 +1,11 @@
 /** Operations on VPCs and their ranges. */
+
 import { includesRange, overlap } from '../../../records/network/address-ranges.ts'
 import { newNetworkId, type Vpc, type VpcRange } from '../../../records/network/network-resources.ts'
 import { DEFAULT_VPC, defaultAclId, defaultGroupId, newVpc } from '../../../records/network/vpc-defaults.ts'
-import { invalidCombination } from '../../errors/api-error.ts'
+import { invalidCombination, refuse } from '../../errors/api-error.ts'
 import { dependencyViolation, type Ec2Call, type Ec2Operation } from '../requests/ec2-call.ts'
-import { choiceOf, ec2Error, flagOf, needValue, refuseParameters } from '../requests/ec2-input.ts'
+import { choiceOf, flagOf, needValue, refuseParameters } from '../requests/ec2-input.ts'
 import { describe } from '../requests/ec2-lists.ts'
 import type { Output } from '../requests/ec2-protocol.ts'
 import { parseCidrBlock } from '../requests/ec2-ranges.ts'
@@ -99,8 +100,8 @@ export const AssociateVpcCidrBlock: Ec2Operation = (input, call) => {
   const vpc = call.resource('vpc', needValue(input, 'VpcId'))
   const range = { id: newNetworkId('vpc-cidr-assoc'), cidr: parseCidrBlock(input, 'InvalidVpc.Range') }
   const other = vpc.ranges.find(({ cidr }) => overlap(cidr, range.cidr))
-  if (other !== undefined) throw ec2Error('CidrConflict', `The CIDR '${range.cidr}' conflicts with ${other.cidr}`)
-  if (vpc.ranges.length >= RANGES_MAX) throw ec2Error('CidrLimitExceeded', `A VPC can have ${RANGES_MAX} CIDR blocks`)
+  if (other !== undefined) refuse('CidrConflict', `The CIDR '${range.cidr}' conflicts with ${other.cidr}`)
+  if (vpc.ranges.length >= RANGES_MAX) refuse('CidrLimitExceeded', `A VPC can have ${RANGES_MAX} CIDR blocks`)
   call.network.put({ ...vpc, ranges: [...vpc.ranges, range] })
   return { vpcId: vpc.id, cidrBlockAssociation: showRange(range) }
 }
@@ -109,16 +110,14 @@ export const DisassociateVpcCidrBlock: Ec2Operation = (input, call) => {
   const id = needValue(input, 'AssociationId')
   const vpc = call.network.all('vpc').find(({ ranges }) => ranges.some((range) => range.id === id))
   call.authorize(vpc?.id)
-  if (vpc === undefined)
-    throw ec2Error('InvalidVpcCidrBlockAssociationID.NotFound', `The association '${id}' does not exist`)
+  if (vpc === undefined) refuse('InvalidVpcCidrBlockAssociationID.NotFound', `The association '${id}' does not exist`)
   const [primary, ...others] = vpc.ranges
   const range = others.find((each) => each.id === id)
-  if (range === undefined)
-    throw ec2Error('OperationNotPermitted', `The primary CIDR block of ${vpc.id} cannot be removed`)
+  if (range === undefined) refuse('OperationNotPermitted', `The primary CIDR block of ${vpc.id} cannot be removed`)
   const user = call.network
     .all('subnet')
     .find((subnet) => subnet.vpc === vpc.id && includesRange(range.cidr, subnet.cidr))
-  if (user !== undefined) throw ec2Error('InvalidCidrBlock.InUse', `The subnet ${user.id} is in ${range.cidr}`)
+  if (user !== undefined) refuse('InvalidCidrBlock.InUse', `The subnet ${user.id} is in ${range.cidr}`)
   call.network.put({ ...vpc, ranges: [primary, ...others.filter((each) => each !== range)] })
   return { vpcId: vpc.id, cidrBlockAssociation: showRange(range, 'disassociated') }
 }

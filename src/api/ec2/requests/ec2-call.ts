@@ -1,4 +1,5 @@
 /** One request to EC2: finds, creates and deletes the resources of the caller's account, and checks the caller's rights to them. */
+
 import type { ControlPlane } from '../../../control/interface/control-plane.ts'
 import { Network } from '../../../records/network/network.ts'
 import {
@@ -11,9 +12,9 @@ import {
 import { replaceTags, type Tag, tagsOf } from '../../../records/resources/tags.ts'
 import { authorize, type ConditionKeys, requestedTagKeys, taggedKeys } from '../../calls/authorization.ts'
 import type { RequestContext } from '../../calls/service.ts'
-import { type ApiError, invalidValue } from '../../errors/api-error.ts'
+import { ApiError, invalidValue, refuse } from '../../errors/api-error.ts'
 import type { FormNode } from '../../query/form.ts'
-import { ec2Error, optionalValue, parseTags } from './ec2-input.ts'
+import { optionalValue, parseTags } from './ec2-input.ts'
 import { nodesOf, type Output, type Value } from './ec2-protocol.ts'
 
 /** Runs in a transaction. It must check rights before anything else, with `resource`, `create`, `describe` or `authorize`. */
@@ -61,7 +62,7 @@ export const typeOfId = (id: string): ResourceType | undefined =>
   id.startsWith('sgr-') ? 'security-group-rule' : kindOfId(id)
 
 export const dependencyViolation = (id: string, user: string): ApiError =>
-  ec2Error('DependencyViolation', `resource ${id} has a dependent object: ${user}`)
+  new ApiError('DependencyViolation', 400, `resource ${id} has a dependent object: ${user}`)
 
 export function checkSameVpc(vpc: string, other: { readonly id: string; readonly vpc: string | null }): void {
   if (other.vpc !== vpc) throw invalidValue(`${other.id} does not belong to the network ${vpc}`)
@@ -110,7 +111,7 @@ export class Ec2Call {
   /** @returns a resource that the operation only refers to, which needs no right */
   find<K extends NetworkKind>(kind: K, id: string): NetworkResources[K] {
     const found = this.network.find(kind, id)
-    if (found === undefined) throw ec2Error(KINDS[kind].notFound, `The ${KINDS[kind].noun} '${id}' does not exist`)
+    if (found === undefined) refuse(KINDS[kind].notFound, `The ${KINDS[kind].noun} '${id}' does not exist`)
     return found
   }
 
@@ -125,8 +126,7 @@ export class Ec2Call {
     const id = newNetworkId(ID_PREFIXES[kind])
     this.#authorizeCreation(kind)
     const { noun, tooMany, max } = KINDS[kind]
-    if (this.network.all(kind).length >= max)
-      throw ec2Error(tooMany, `An account can have ${max} of this kind: ${noun}`)
+    if (this.network.all(kind).length >= max) refuse(tooMany, `An account can have ${max} of this kind: ${noun}`)
     this.putNewTags(id)
     return id
   }
@@ -159,7 +159,7 @@ export class Ec2Call {
   /** Deletes a resource with its tags, and those of its rules. */
   delete(id: string): void {
     if (this.network.isBuiltIn(id))
-      throw ec2Error('OperationNotPermitted', `${id} is part of the default network, and cannot be deleted`)
+      refuse('OperationNotPermitted', `${id} is part of the default network, and cannot be deleted`)
     for (const rule of this.network.find('security-group', id)?.rules ?? []) this.deleteTags(rule.id)
     this.network.delete(id)
     this.deleteTags(id)

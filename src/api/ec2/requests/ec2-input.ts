@@ -1,14 +1,13 @@
 /** Reads and checks the parameters of EC2's requests. */
+
 import { type AddressFamily, cidrProblem } from '../../../records/network/address-ranges.ts'
 import type { Tag } from '../../../records/resources/tags.ts'
 import { tagProblem } from '../../calls/tag-rules.ts'
-import { ApiError, invalidValue } from '../../errors/api-error.ts'
+import { invalidValue, refuse } from '../../errors/api-error.ts'
 import { type FormNode, formValue } from '../../query/form.ts'
 import { isNode } from './ec2-protocol.ts'
 
 export const PORT_MAX = 65_535
-
-export const ec2Error = (code: string, message: string): ApiError => new ApiError(code, 400, message)
 
 /** @param name may have parts: `PortRange.From` @returns undefined also for an empty text */
 export function optionalValue(input: FormNode, name: string): string | undefined {
@@ -21,7 +20,7 @@ export function optionalValue(input: FormNode, name: string): string | undefined
 /** @throws ApiError `MissingParameter` */
 export function needValue(input: FormNode, name: string): string {
   const value = optionalValue(input, name)
-  if (value === undefined) throw ec2Error('MissingParameter', `The request must contain the parameter ${name}`)
+  if (value === undefined) refuse('MissingParameter', `The request must contain the parameter ${name}`)
   return value
 }
 
@@ -56,7 +55,7 @@ export function eitherRange(input: FormNode, ipv4: string, ipv6: string): string
   const other = optionalValue(input, ipv6)
   if (other === undefined) return checkRange('ipv4', needValue(input, ipv4))
   if (optionalValue(input, ipv4) !== undefined)
-    throw ec2Error('InvalidParameterCombination', `The parameters ${ipv4} and ${ipv6} cannot both be specified`)
+    refuse('InvalidParameterCombination', `The parameters ${ipv4} and ${ipv6} cannot both be specified`)
   return checkRange('ipv6', other)
 }
 
@@ -66,8 +65,7 @@ const asksForSomething = (value: FormNode | string | undefined): boolean =>
 /** Refuses parameters for features that a region lacks. @param instead what it has */
 export function refuseParameters(input: FormNode, names: readonly string[], instead: string): void {
   const given = names.filter((name) => asksForSomething(input.get(name)))
-  if (given.length > 0)
-    throw ec2Error('UnsupportedOperation', `This region does not support ${given.join(', ')}: ${instead}`)
+  if (given.length > 0) refuse('UnsupportedOperation', `This region does not support ${given.join(', ')}: ${instead}`)
 }
 
 export function parseTags(nodes: readonly FormNode[]): Tag[] {

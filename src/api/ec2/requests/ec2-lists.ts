@@ -2,11 +2,11 @@
 
 import type { NetworkKind, NetworkResources } from '../../../records/network/network-resources.ts'
 import { matchesPattern, patternOf } from '../../../services/iam/policy-matching.ts'
-import { pageByKey } from '../../calls/pages.ts'
-import { invalidValue } from '../../errors/api-error.ts'
+import { pager } from '../../calls/pages.ts'
+import { invalidValue, refuse } from '../../errors/api-error.ts'
 import type { FormNode } from '../../query/form.ts'
 import type { Ec2Call, Ec2Operation } from './ec2-call.ts'
-import { ec2Error, needInteger, needValue, optionalValue } from './ec2-input.ts'
+import { needInteger, needValue, optionalValue } from './ec2-input.ts'
 import { nodesOf, type Output, textsOf, type Value } from './ec2-protocol.ts'
 
 type FilterValue = string | number | boolean | null | undefined
@@ -39,10 +39,7 @@ export function applyFilters<T extends { readonly id: string }>(
   }))
   const patterns = given.flatMap(({ wanted }) => wanted)
   if (patterns.length > FILTER_VALUES_MAX || patterns.some(({ length }) => length > FILTER_CHARS_MAX))
-    throw ec2Error(
-      'FilterLimitExceeded',
-      `Filters can have ${FILTER_VALUES_MAX} values of ${FILTER_CHARS_MAX} characters`,
-    )
+    refuse('FilterLimitExceeded', `Filters can have ${FILTER_VALUES_MAX} values of ${FILTER_CHARS_MAX} characters`)
   return given.reduce((left, { name, wanted }) => {
     // EC2 also accepts names in camel case: `availabilityZone`.
     const known = name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
@@ -56,17 +53,17 @@ export function applyFilters<T extends { readonly id: string }>(
   }, items)
 }
 
+const page = pager({
+  size: { member: 'MaxResults', default: Number.POSITIVE_INFINITY, max: PAGE_MAX },
+  token: 'NextToken',
+  next: 'nextToken',
+  errors: { size: 'InvalidParameterValue', token: 'InvalidPaginationToken' },
+})
+
 /** Applies `MaxResults` and `NextToken`. Without them, the answer has all items. */
-export function paginate<T>(
-  items: readonly T[],
-  input: FormNode,
-  keyOf: (item: T) => string,
-): { readonly items: readonly T[]; readonly nextToken: string | undefined } {
-  const size = input.has('MaxResults') ? needInteger(input, 'MaxResults', 1, PAGE_MAX) : items.length
-  const sorted = items.toSorted((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1))
-  const page = pageByKey(sorted, { marker: optionalValue(input, 'NextToken'), size }, keyOf)
-  if (page === undefined) throw ec2Error('InvalidPaginationToken', 'The NextToken is invalid')
-  return { items: page.items, nextToken: page.next }
+export function paginate<T>(items: readonly T[], input: FormNode, keyOf: (item: T) => string) {
+  const size = input.has('MaxResults') ? needInteger(input, 'MaxResults', 1, PAGE_MAX) : undefined
+  return page(items, { MaxResults: size, NextToken: optionalValue(input, 'NextToken') }, keyOf)
 }
 
 export interface Listing<T> {

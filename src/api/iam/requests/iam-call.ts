@@ -4,7 +4,7 @@ import type { Tag as IamTag } from '@aws-sdk/client-iam'
 import { type Tag, tagsOf } from '../../../records/resources/tags.ts'
 import type { IdentityKind, IdentityRecord } from '../../../services/iam/identity-records.ts'
 import type { CallerIdentity, IdentityService } from '../../../services/iam/identity-service.ts'
-import { pageByCount } from '../../calls/pages.ts'
+import { pager } from '../../calls/pages.ts'
 import { type TagProblem, tagProblem } from '../../calls/tag-rules.ts'
 import { ApiError } from '../../errors/api-error.ts'
 
@@ -60,25 +60,13 @@ export function parseTags(tags: readonly IamTag[] = []): Tag[] {
 export const showTags = ({ database }: IamCall, arn: string): IamTag[] =>
   tagsOf(database, arn).map(({ key, value }) => ({ Key: key, Value: value }))
 
-interface PageRequest {
-  readonly Marker?: string | undefined
-  readonly MaxItems?: number | undefined
-}
-
-const PAGE_MAX = 1000
-
-/** Part of a list. */
-export function page<T>(
-  items: readonly T[],
-  { Marker: marker, MaxItems: size = 100 }: PageRequest,
-): { readonly items: T[]; readonly IsTruncated: boolean; readonly Marker?: string } {
-  if (!Number.isInteger(size) || size < 1 || size > PAGE_MAX)
-    throw invalidInput(`MaxItems must be between 1 and ${PAGE_MAX}.`)
-  const found = pageByCount(items, { marker, size })
-  if (found === undefined) throw invalidInput('Invalid Marker.')
-  const { items: shown, next } = found
-  return { items: [...shown], IsTruncated: next !== undefined, ...(next !== undefined && { Marker: next }) }
-}
+export const page = pager({
+  size: { member: 'MaxItems', default: 100, max: 1000 },
+  token: 'Marker',
+  next: 'Marker',
+  truncated: 'IsTruncated',
+  errors: { size: 'ValidationError', token: 'ValidationError' },
+})
 
 /** As IAM returns policies. */
 export const encodeDocument = (document: string): string =>

@@ -14,6 +14,7 @@ import {
   putAlias,
 } from '../../../services/keys/key-records.ts'
 import { authorize } from '../../calls/authorization.ts'
+import { refuse } from '../../errors/api-error.ts'
 import {
   authorizeAll,
   changeableKey,
@@ -23,7 +24,6 @@ import {
   keyNamed,
   ownKey,
   page,
-  refuse,
 } from '../requests/kms-call.ts'
 
 /** AWS's limit for one key. */

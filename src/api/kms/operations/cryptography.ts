@@ -16,8 +16,9 @@ import type {
 } from '@aws-sdk/client-kms'
 import type { KeyRecord } from '../../../services/keys/key-records.ts'
 import type { EncryptionContext } from '../../../services/keys/key-service.ts'
+import { refuse } from '../../errors/api-error.ts'
 import { keysWith } from '../requests/key-access.ts'
-import { authorizeAll, type KmsCall, type KmsOperation, ownKey, refuse } from '../requests/kms-call.ts'
+import { authorizeAll, type KmsCall, type KmsOperation, ownKey } from '../requests/kms-call.ts'
 
 const PLAINTEXT_BYTES_MAX = 4096
 const CIPHERTEXT_BYTES_MAX = 6144

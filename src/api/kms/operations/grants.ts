@@ -14,17 +14,9 @@ import type {
 import type { PrincipalIds } from '../../../services/iam/named-principals.ts'
 import { PrincipalDirectory, UnknownPrincipal } from '../../../services/iam/principal-directory.ts'
 import { deleteGrant, type GrantRecord, grants, grantsOf, putGrant } from '../../../services/keys/key-records.ts'
+import { refuse } from '../../errors/api-error.ts'
 import { isPrincipal } from '../requests/key-access.ts'
-import {
-  authorizeAll,
-  date,
-  type KmsCall,
-  type KmsOperation,
-  keyNamed,
-  ownKey,
-  page,
-  refuse,
-} from '../requests/kms-call.ts'
+import { authorizeAll, date, type KmsCall, type KmsOperation, keyNamed, ownKey, page } from '../requests/kms-call.ts'
 
 /** Those of symmetric keys. */
 const OPERATIONS: ReadonlySet<string> = new Set([

@@ -18,6 +18,7 @@ import type {
 import { putTags } from '../../../records/resources/tags.ts'
 import { type KeyRecord, keyRecords, putKey } from '../../../services/keys/key-records.ts'
 import { authorize, requestedTagKeys } from '../../calls/authorization.ts'
+import { refuse } from '../../errors/api-error.ts'
 import {
   authorizeAll,
   changeableKey,
@@ -27,7 +28,6 @@ import {
   keyNamed,
   ownKey,
   page,
-  refuse,
 } from '../requests/kms-call.ts'
 import { parsePolicy } from './policies.ts'
 import { parseKeyTags } from './tags.ts'

@@ -11,7 +11,8 @@ import { PolicyError } from '../../../services/iam/policy-document.ts'
 import { PrincipalDirectory, UnknownPrincipal } from '../../../services/iam/principal-directory.ts'
 import { type KeyRecord, putKey } from '../../../services/keys/key-records.ts'
 import { refusalOf } from '../../calls/authorization.ts'
-import { type KmsCall, type KmsOperation, keyNamed, ownKey, refuse } from '../requests/kms-call.ts'
+import { refuse } from '../../errors/api-error.ts'
+import { type KmsCall, type KmsOperation, keyNamed, ownKey } from '../requests/kms-call.ts'
 
 /** AWS's limit. */
 const POLICY_BYTES_MAX = 32_768
@@ -19,7 +20,7 @@ const NAME = 'default'
 
 /**
  * @param options unless they say otherwise, the caller must be able to change the policy again
- * @throws KeyError `MalformedPolicyDocumentException`, `LimitExceededException`
+ * @throws ApiError `MalformedPolicyDocumentException`, `LimitExceededException`
  */
 export function parsePolicy(
   { context, keys }: KmsCall,

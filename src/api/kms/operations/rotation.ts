@@ -11,7 +11,8 @@ import type {
 } from '@aws-sdk/client-kms'
 import { materialsOf, putKey } from '../../../services/keys/key-records.ts'
 import { ROTATION_DAYS } from '../../../services/keys/key-service.ts'
-import { changeableKey, date, type KmsOperation, keyNamed, page, refuse } from '../requests/kms-call.ts'
+import { refuse } from '../../errors/api-error.ts'
+import { changeableKey, date, type KmsOperation, keyNamed, page } from '../requests/kms-call.ts'
 
 const DAY_MS = 86_400_000
 const PERIOD_DAYS = { min: 90, max: 2560 }

@@ -8,7 +8,8 @@ import type {
 } from '@aws-sdk/client-kms'
 import { removeTags, type Tag, tagsOf } from '../../../records/resources/tags.ts'
 import { addTags, type TagProblem, tagProblem } from '../../calls/tag-rules.ts'
-import { changeableKey, type KmsOperation, keyNamed, page, refuse } from '../requests/kms-call.ts'
+import { refuse } from '../../errors/api-error.ts'
+import { changeableKey, type KmsOperation, keyNamed, page } from '../requests/kms-call.ts'
 
 const refuseTags = ({ what, message }: TagProblem): never =>
   refuse(what === 'too many' ? 'LimitExceededException' : 'TagException', message)

@@ -1,10 +1,11 @@
 /** The type of KMS's operations, and functions that many of them use. */
-import { KeyError, type KeyErrorCode } from '../../../records/sealing/key-error.ts'
+
 import type { KeyRecord } from '../../../services/keys/key-records.ts'
 import type { KeyService } from '../../../services/keys/key-service.ts'
 import { authorize } from '../../calls/authorization.ts'
-import { pageByKey } from '../../calls/pages.ts'
+import { pager } from '../../calls/pages.ts'
 import type { RequestContext } from '../../calls/service.ts'
+import { refuse } from '../../errors/api-error.ts'
 import { authorizeKey, type KeyUse } from './key-access.ts'
 
 export interface KmsCall {
@@ -16,10 +17,6 @@ export interface KmsCall {
 }
 
 export type KmsOperation<Input, Output> = (input: Input, call: KmsCall) => Output | Promise<Output>
-
-export const refuse = (code: KeyErrorCode, message: string): never => {
-  throw new KeyError(code, message)
-}
 
 export const date = (ms: number): Date => new Date(ms)
 
@@ -54,23 +51,10 @@ export async function changeableKey(call: KmsCall, reference: string | undefined
   return key
 }
 
-interface PageRequest {
-  readonly Marker?: string | undefined
-  readonly Limit?: number | undefined
-}
-
-const PAGE_MAX = 1000
-
-/** Part of a sorted list. */
-export function page<T>(
-  items: readonly T[],
-  { Marker: marker, Limit: limit = 100 }: PageRequest,
-  id: (item: T) => string,
-): { readonly items: readonly T[]; readonly Truncated: boolean; readonly NextMarker?: string } {
-  if (!Number.isInteger(limit) || limit < 1 || limit > PAGE_MAX)
-    refuse('ValidationException', `Limit must be between 1 and ${PAGE_MAX}.`)
-  const found = pageByKey(items, { marker, size: limit }, id)
-  if (found === undefined) return refuse('InvalidMarkerException', 'Invalid marker.')
-  const { items: shown, next } = found
-  return next === undefined ? { items: shown, Truncated: false } : { items: shown, Truncated: true, NextMarker: next }
-}
+export const page = pager({
+  size: { member: 'Limit', default: 100, max: 1000 },
+  token: 'Marker',
+  next: 'NextMarker',
+  truncated: 'Truncated',
+  errors: { size: 'ValidationException', token: 'InvalidMarkerException' },
+})

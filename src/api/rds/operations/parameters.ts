@@ -33,7 +33,7 @@ import { ApiError, invalidCombination, invalidValue, missingParameter } from '..
 import { families } from '../requests/engine-versions.ts'
 import { fault } from '../requests/fault.ts'
 import { arn, type Call, type ListRequest, type Operation } from '../requests/operation.ts'
-import { applyFilters, type Page, paginate } from '../requests/pagination.ts'
+import { applyFilters, paginate } from '../requests/pagination.ts'
 import { groupNamed } from './parameter-groups.ts'
 
 /** AWS's limit for one request. */
@@ -65,7 +65,7 @@ function describePage(
   values: ReadonlyMap<string, ParameterValue>,
   paged: ListRequest,
   source?: string,
-): Page<Parameter> {
+) {
   if (source !== undefined && !SOURCES.includes(source))
     throw invalidValue(`Invalid parameter source: ${source}. Valid are ${SOURCES.join(', ')}.`)
   const all = [...definitions.values()]

@@ -11,7 +11,8 @@ import type {
 import { PolicyError } from '../../../services/iam/policy-document.ts'
 import { PrincipalDirectory, UnknownPrincipal } from '../../../services/iam/principal-directory.ts'
 import { putSecret } from '../../../services/secrets/secret-records.ts'
-import { anySecret, refuse, type SecretsCall, type SecretsOperation, secretNamed } from '../requests/secrets-call.ts'
+import { refuse } from '../../errors/api-error.ts'
+import { anySecret, type SecretsCall, type SecretsOperation, secretNamed } from '../requests/secrets-call.ts'
 
 /** AWS's limit. */
 const POLICY_CHARS_MAX = 20_480

@@ -1,6 +1,7 @@
 import { randomInt } from 'node:crypto'
 import type { GetRandomPasswordRequest, GetRandomPasswordResponse } from '@aws-sdk/client-secrets-manager'
-import { authorizeAll, refuse, type SecretsOperation } from '../requests/secrets-call.ts'
+import { refuse } from '../../errors/api-error.ts'
+import { authorizeAll, type SecretsOperation } from '../requests/secrets-call.ts'
 
 const LENGTH_MAX = 4096
 const UPPER = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ'

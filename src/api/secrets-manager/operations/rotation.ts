@@ -2,7 +2,8 @@
 import type { RotateSecretRequest, RotateSecretResponse } from '@aws-sdk/client-secrets-manager'
 import { periodMs } from '../../../services/secrets/rotation-schedule.ts'
 import { putSecret } from '../../../services/secrets/secret-records.ts'
-import { refuse, type SecretsOperation, secretNamed } from '../requests/secrets-call.ts'
+import { refuse } from '../../errors/api-error.ts'
+import { type SecretsOperation, secretNamed } from '../requests/secrets-call.ts'
 
 export const rotateSecret: SecretsOperation<RotateSecretRequest, RotateSecretResponse> = async (input, call) => {
   const secret = secretNamed(call, input.SecretId)

@@ -17,6 +17,7 @@ import { replaceTags } from '../../../records/resources/tags.ts'
 import { putSecret, type SecretRecord, secretRecord, versionsOf } from '../../../services/secrets/secret-records.ts'
 import { CURRENT, type SecretValue } from '../../../services/secrets/secret-service.ts'
 import { authorize, requestedTagKeys } from '../../calls/authorization.ts'
+import { refuse } from '../../errors/api-error.ts'
 import { describeRecord, listed } from '../requests/secret-view.ts'
 import {
   anySecret,
@@ -25,7 +26,6 @@ import {
   date,
   ownSecret,
   page,
-  refuse,
   type SecretsOperation,
 } from '../requests/secrets-call.ts'
 import { parseSecretTags } from './tags.ts'

@@ -2,7 +2,8 @@
 import type { Tag as SecretTag, TagResourceRequest, UntagResourceRequest } from '@aws-sdk/client-secrets-manager'
 import { removeTags, type Tag } from '../../../records/resources/tags.ts'
 import { addTags, type TagProblem, tagProblem } from '../../calls/tag-rules.ts'
-import { refuse, type SecretsOperation, secretNamed } from '../requests/secrets-call.ts'
+import { refuse } from '../../errors/api-error.ts'
+import { type SecretsOperation, secretNamed } from '../requests/secrets-call.ts'
 
 const refuseTags = ({ message }: TagProblem): never => refuse('InvalidParameterException', message)
 

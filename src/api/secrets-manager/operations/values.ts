@@ -15,7 +15,7 @@ import type {
 import { SecretError } from '../../../services/secrets/secret-error.ts'
 import { putSecret, type SecretRecord, type Stage, versionsOf } from '../../../services/secrets/secret-records.ts'
 import { CURRENT, type SecretValue } from '../../../services/secrets/secret-service.ts'
-import { ApiError } from '../../errors/api-error.ts'
+import { ApiError, refuse } from '../../errors/api-error.ts'
 import { listed } from '../requests/secret-view.ts'
 import {
   authorizeAll,
@@ -23,7 +23,6 @@ import {
   date,
   ownSecret,
   page,
-  refuse,
   type SecretsCall,
   type SecretsOperation,
   secretNamed,

@@ -8,7 +8,8 @@ import type {
 import { tagsOf } from '../../../records/resources/tags.ts'
 import { periodDays } from '../../../services/secrets/rotation-schedule.ts'
 import { type SecretRecord, secretRecords, versionsOf } from '../../../services/secrets/secret-records.ts'
-import { date, refuse, type SecretsCall } from './secrets-call.ts'
+import { refuse } from '../../errors/api-error.ts'
+import { date, type SecretsCall } from './secrets-call.ts'
 
 export function describeRecord(
   { secrets }: SecretsCall,

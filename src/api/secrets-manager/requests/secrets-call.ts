@@ -2,12 +2,12 @@
 
 import { tagsOf } from '../../../records/resources/tags.ts'
 import type { ManagedPasswords } from '../../../services/secrets/managed-passwords.ts'
-import { SecretError, type SecretErrorCode } from '../../../services/secrets/secret-error.ts'
 import type { SecretRecord } from '../../../services/secrets/secret-records.ts'
 import type { SecretService } from '../../../services/secrets/secret-service.ts'
 import { authorize, type ConditionKeys, taggedKeys } from '../../calls/authorization.ts'
-import { pageByCount } from '../../calls/pages.ts'
+import { pager } from '../../calls/pages.ts'
 import type { RequestContext } from '../../calls/service.ts'
+import { refuse } from '../../errors/api-error.ts'
 import { authorizeServiceKey } from '../../kms/requests/key-access.ts'
 
 export interface SecretsCall {
@@ -20,10 +20,6 @@ export interface SecretsCall {
 }
 
 export type SecretsOperation<Input, Output> = (input: Input, call: SecretsCall) => Output | Promise<Output>
-
-export const refuse = (code: SecretErrorCode, message: string): never => {
-  throw new SecretError(code, message)
-}
 
 export const date = (ms: number | null | undefined): Date | undefined => (ms == null ? undefined : new Date(ms))
 
@@ -71,21 +67,9 @@ export function ownSecret(call: SecretsCall, id: string | undefined): SecretReco
   return secret
 }
 
-interface PageRequest {
-  readonly NextToken?: string | undefined
-  readonly MaxResults?: number | undefined
-}
-
-const PAGE_MAX = 100
-
-/** Part of a list. */
-export function page<T>(
-  items: readonly T[],
-  { NextToken: token, MaxResults: size = PAGE_MAX }: PageRequest,
-): { readonly items: readonly T[]; readonly NextToken?: string } {
-  if (!Number.isInteger(size) || size < 1 || size > PAGE_MAX)
-    refuse('InvalidParameterException', `MaxResults must be between 1 and ${PAGE_MAX}.`)
-  const found = pageByCount(items, { marker: token, size })
-  if (found === undefined) return refuse('InvalidNextTokenException', 'The token is invalid.')
-  return { items: found.items, ...(found.next !== undefined && { NextToken: found.next }) }
-}
+export const page = pager({
+  size: { member: 'MaxResults', max: 100 },
+  token: 'NextToken',
+  next: 'NextToken',
+  errors: { size: 'InvalidParameterException', token: 'InvalidNextTokenException' },
+})
