@@ -19,6 +19,7 @@ import type { ReplicationStall } from '../interface/fault-request.ts'
 import type { RefusedParameter } from '../interface/parameter-definition.ts'
 import type { SqlAnswer } from '../interface/sql-request.ts'
 import { copyDatabase, UNFINISHED } from '../process/database-copy.ts'
+import { stallReader } from '../process/replication-stall.ts'
 import { TopologyFile } from '../process/topology-file.ts'
 import { DATABASE_FILE, IDENTITY_FILE, LOWER_CASE_FILE, LOWER_CASE_NAMES } from './files/data-directory.ts'
 import { auroraVariables } from './installation/aurora-variables.ts'
@@ -40,9 +41,7 @@ import { MysqlServer } from './process/mysql-server.ts'
 import type { ProxySettings } from './proxy/proxy-messages.ts'
 import { ProxyProcess } from './proxy/proxy-process.ts'
 import { hasProxy, loginServer, MYSQL_PROXY, S3_ROLE } from './proxy/proxy-settings.ts'
-import { stallApplier } from './replication/applier-stall.ts'
-import { replicateFrom } from './replication/source.ts'
-import { SourceOrders } from './replication/source-orders.ts'
+import { FollowRequests, replicateFrom } from './replication/source.ts'
 import { type Query, withSession } from './sql/session.ts'
 import { ensureTokenUsers } from './sql/token-users.ts'
 import { AccountWatch } from './supervision/account-watch.ts'
@@ -94,7 +93,7 @@ export class MysqlDatabase implements DatabaseEngine {
   #source: EngineAddress | null
   /** What the server was told last. */
   #replicated: EngineAddress | null
-  readonly #sourceOrders = new SourceOrders()
+  readonly #followRequests = new FollowRequests()
   #starting: StartWatch | undefined
   #running: Watches | undefined
   #auditedLog: AuditedGeneralLog | undefined
@@ -431,7 +430,7 @@ export class MysqlDatabase implements DatabaseEngine {
   async follow(source: EngineAddress | null): Promise<void> {
     this.#source = source
     // A server that is starting gets the source when it is ready.
-    if (this.#server.state.name !== 'running' || !this.#sourceOrders.isNew(source, performance.now())) return
+    if (this.#server.state.name !== 'running' || !this.#followRequests.isNew(source, performance.now())) return
     return this.#change(() => this.#whileRunning((query) => this.#replicate(query)))
   }
 
@@ -454,8 +453,8 @@ export class MysqlDatabase implements DatabaseEngine {
   }
 
   async stallReplication(stall: ReplicationStall): Promise<void> {
-    const run = (statement: string) => this.#whileRunning(async (query) => void (await query(statement)))
-    if (this.#isReader) await stallApplier(run, stall)
+    const run = (statement: string) => () => this.#whileRunning(async (query) => void (await query(statement)))
+    if (this.#isReader) await stallReader(stall, run('STOP REPLICA SQL_THREAD'), run('START REPLICA SQL_THREAD'))
   }
 
   // -------------------------------------------------------------- stopping

@@ -2,6 +2,7 @@
  * The PostgreSQL server of an instance. For a writer, it creates the database if there is none, and accepts writes. For a
  * reader, it replays the writer's WAL and answers queries.
  */
+
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import type {
@@ -18,6 +19,7 @@ import type {
 import { EngineError } from '../interface/engine-error.ts'
 import type { ReplicationStall } from '../interface/fault-request.ts'
 import type { SqlAnswer } from '../interface/sql-request.ts'
+import { stallReader } from '../process/replication-stall.ts'
 import { TopologyFile } from '../process/topology-file.ts'
 import { type DataNeed, readDataNeeds, withDataNeeds } from './catalog/data-needs.ts'
 import { openTriedParameters } from './catalog/parameter-trials.ts'
@@ -45,7 +47,6 @@ import type { PlanEntry } from './plans/captured-plan.ts'
 import { startPast } from './process/past-start.ts'
 import { PostgresServer } from './process/postgres-server.ts'
 import { protectWorkers } from './process/worker-protection.ts'
-import { stallReplay } from './replication/replay-stall.ts'
 import { ensureMaster, ensureReplicationRole, protectServerRoles } from './sql/roles.ts'
 import type { Query } from './sql/session.ts'
 import { NO_FIGURES, StartWatch } from './supervision/engine-watch.ts'
@@ -433,7 +434,9 @@ export class PostgresDatabase implements DatabaseEngine {
   }
 
   async stallReplication(stall: ReplicationStall): Promise<void> {
-    if (this.#instance.role === 'reader') await stallReplay(this.#server, stall)
+    const run = (statement: string) => this.#server.session((query) => query(statement))
+    const resume = async () => this.#server.state.name === 'running' && run('SELECT pg_wal_replay_resume()')
+    if (this.#instance.role === 'reader') await stallReader(stall, () => run('SELECT pg_wal_replay_pause()'), resume)
   }
 
   // -------------------------------------------------------------- stopping

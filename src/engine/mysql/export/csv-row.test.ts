@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { ExportType } from '../../interface/table-reader.ts'
+import { PacketReader } from '../sql/packets.ts'
 import { CsvRowWriter } from './csv-row.ts'
 import { exportType } from './export-types.ts'
-import { MessageReader } from './row-stream.ts'
 
 /** A value of the text protocol. */
 function value(text: string | Buffer | null): Buffer {
@@ -49,7 +49,7 @@ describe('messages of MySQL', () => {
       packet(Buffer.from('bc')),
     ])
     for (const size of [65_536, sent.length]) {
-      const reader = new MessageReader()
+      const reader = new PacketReader({ joinsPackets: true })
       const received: Buffer[] = []
       for (let at = 0; at < sent.length; at += size) received.push(...reader.push(sent.subarray(at, at + size)))
       assert.deepEqual(

@@ -4,46 +4,11 @@ import type { Socket } from 'node:net'
 import { ConfinedSocket } from '../../../system/confined-socket.ts'
 import { RowChunks } from '../../tables/row-chunks.ts'
 import { socketFile } from '../files/socket-file.ts'
-import { errorIn, LoginReply, queryPacket } from '../sql/packets.ts'
+import { END, ERROR, errorIn, LoginReply, PACKET_BYTES_MAX, PacketReader, queryPacket } from '../sql/packets.ts'
 import { ADMINISTRATOR } from '../sql/user-names.ts'
 
-const HEADER_BYTES = 4
-const PACKET_BYTES_MAX = 0xff_ff_ff
-const ERROR = 0xff
-const END = 0xfe
 /** The length of a number. */
 const TWO_BYTES = 0xfc
-
-/** Joins packets of the greatest length with those that follow. */
-export class MessageReader {
-  #chunks: Buffer[] = []
-  #available = 0
-  #needed = HEADER_BYTES
-  #parts: Buffer[] = []
-
-  push(bytes: Buffer): readonly Buffer[] {
-    const messages: Buffer[] = []
-    this.#chunks.push(bytes)
-    this.#available += bytes.length
-    if (this.#available < this.#needed) return messages
-    let left = this.#chunks.length === 1 ? bytes : Buffer.concat(this.#chunks)
-    this.#chunks = []
-    for (;;) {
-      this.#needed = HEADER_BYTES + (left.length < HEADER_BYTES ? 0 : left.readUIntLE(0, 3))
-      if (left.length < this.#needed) break
-      const payload = left.subarray(HEADER_BYTES, this.#needed)
-      left = left.subarray(this.#needed)
-      this.#parts.push(payload)
-      if (payload.length === PACKET_BYTES_MAX) continue
-      const message = this.#parts.length === 1 ? payload : Buffer.concat(this.#parts)
-      this.#parts = []
-      messages.push(message)
-    }
-    this.#chunks = left.length === 0 ? [] : [left]
-    this.#available = left.length
-    return messages
-  }
-}
 
 /** The answer to each statement: all but the last one return no rows. */
 class Conversation {
@@ -102,7 +67,7 @@ export async function* streamRows(
 ) {
   const socket = new ConfinedSocket().connect(socketFile(runFolder))
   const conversation = new Conversation(socket, statements, convert)
-  const reader = new MessageReader()
+  const reader = new PacketReader({ joinsPackets: true })
   socket.on('error', (error) => conversation.rows.fail(error))
   socket.on('close', () => conversation.rows.fail(new Error('the server ended the session')))
   socket.on('data', (bytes) => {

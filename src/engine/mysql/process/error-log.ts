@@ -1,12 +1,5 @@
 /** Why a server ended, from its error log. */
-import { inItsFolder, readTail } from '../../../system/confined-files.ts'
-
-const TAIL_BYTES = 64 * 1024
-
-async function tail(path: string): Promise<readonly string[]> {
-  const text = await readTail(inItsFolder(path), TAIL_BYTES).catch(() => undefined)
-  return text?.split('\n') ?? []
-}
+import { lastLines } from '../../process/log-tail.ts'
 
 /** `2026-12-20T07:40:13.201190Z 1 [ERROR] [MY-013577] [InnoDB] Text` */
 const ERROR_LINE = /^(\S+Z) \d+ \[ERROR\] \[MY-\d+\] \[\w+\] (.*)/
@@ -35,7 +28,7 @@ const EARLY_LINE = /^(?:setpriv|.*mysqld|.*ld-linux[^:]*): (.*)/
 
 /** @param startupLog what the server wrote before it opened its error log */
 export async function endReason(errorLog: string, startupLog: string, sinceMs: number): Promise<string | undefined> {
-  const early = await tail(startupLog)
-  const reason = findReason(await tail(errorLog), sinceMs) ?? findReason(early, sinceMs)
+  const early = await lastLines(startupLog)
+  const reason = findReason(await lastLines(errorLog), sinceMs) ?? findReason(early, sinceMs)
   return reason ?? EARLY_LINE.exec(early.findLast((line) => EARLY_LINE.test(line)) ?? '')?.[1]
 }

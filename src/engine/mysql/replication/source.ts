@@ -8,7 +8,7 @@ import { REPLICATION_USER } from '../sql/user-names.ts'
 const SILENT_SECONDS_MAX = 4
 const HEARTBEAT_SECONDS = 1
 /** Between two attempts to connect: the least that MySQL allows. */
-export const CONNECT_SECONDS = 1
+const CONNECT_SECONDS = 1
 
 function sourceOptions({ host, port }: EngineAddress, runFolder: string): string {
   const tls = replicationTls(runFolder)
@@ -43,4 +43,20 @@ export async function replicateFrom(query: Query, source: EngineAddress | null, 
   await query(`SET GLOBAL replica_net_timeout = ${SILENT_SECONDS_MAX}`)
   await query(`CHANGE REPLICATION SOURCE TO ${sourceOptions(source, runFolder)}`)
   await query('START REPLICA')
+}
+
+/**
+ * The control plane repeats the request to follow a writer until changes arrive. Each request interrupts the connection that is being
+ * made, so a repetition is ignored if the server soon tries again by itself.
+ */
+export class FollowRequests {
+  #last: { readonly text: string; readonly atMs: number } | undefined
+
+  /** @returns whether the request has to be carried out */
+  isNew(source: EngineAddress | null, nowMs: number): boolean {
+    const text = JSON.stringify(source && [source.host, source.port])
+    if (this.#last?.text === text && nowMs - this.#last.atMs < CONNECT_SECONDS * 1000) return false
+    this.#last = { text, atMs: nowMs }
+    return true
+  }
 }

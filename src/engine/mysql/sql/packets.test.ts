@@ -19,6 +19,12 @@ describe('packets of the MySQL protocol', () => {
     }
   })
 
+  it('are refused at their header if they continue in the next one, unless the reader joins them', () => {
+    const header = Buffer.of(0xff, 0xff, 0xff, 0)
+    assert.throws(() => new PacketReader().push(header), /too long/)
+    assert.deepEqual(new PacketReader({ joinsPackets: true }).push(header), [])
+  })
+
   it('log in without a password', () => {
     assert.match(loginPacket('rdsadmin').toString('latin1'), /rdsadmin\0\0caching_sha2_password\0$/)
   })

@@ -4,7 +4,7 @@
  * 0.3 s of processor time at its start and 28 MB of memory (`mysql2` 3.27).
  */
 
-const PACKET_BYTES_MAX = 0xff_ff_ff
+export const PACKET_BYTES_MAX = 0xff_ff_ff
 const HEADER_BYTES = 4
 
 /** Capabilities: CLIENT_LONG_PASSWORD, PROTOCOL_41, TRANSACTIONS, SECURE_CONNECTION, PLUGIN_AUTH, DEPRECATE_EOF. */
@@ -19,8 +19,8 @@ const OK = 0x00
 const MORE_DATA = 0x01
 const NULL_VALUE = 0xfb
 const LOCAL_FILE = 0xfb
-const END = 0xfe
-const ERROR = 0xff
+export const END = 0xfe
+export const ERROR = 0xff
 
 export class MysqlError extends Error {
   /** As in MySQL's reference: 1045, 1290. */
@@ -52,21 +52,41 @@ export function loginPacket(user: string): Buffer {
 export const queryPacket = (statement: string): Buffer =>
   packet(0, Buffer.concat([Buffer.of(COM_QUERY), Buffer.from(statement)]))
 
-/** Splits what a server sends into packets. */
+/** Splits what a server sends into the payloads of its packets. */
 export class PacketReader {
-  #bytes: Buffer = Buffer.alloc(0)
+  readonly #joinsPackets: boolean
+  #chunks: Buffer[] = []
+  #available = 0
+  #needed = HEADER_BYTES
+  #parts: Buffer[] = []
 
-  push(bytes: Buffer): Buffer[] {
-    this.#bytes = this.#bytes.length === 0 ? bytes : Buffer.concat([this.#bytes, bytes])
-    const packets: Buffer[] = []
+  /** @param joinsPackets whether a payload may continue in the next packet, which lets it have any length */
+  constructor({ joinsPackets = false } = {}) {
+    this.#joinsPackets = joinsPackets
+  }
+
+  /** @throws RangeError if a payload is too long */
+  push(bytes: Buffer): readonly Buffer[] {
+    const payloads: Buffer[] = []
+    this.#chunks.push(bytes)
+    this.#available += bytes.length
+    if (this.#available < this.#needed) return payloads
+    let rest = this.#chunks.length === 1 ? bytes : Buffer.concat(this.#chunks)
     for (;;) {
-      if (this.#bytes.length < HEADER_BYTES) return packets
-      const length = this.#bytes.readUIntLE(0, 3)
-      if (length === PACKET_BYTES_MAX) throw new RangeError('a value is too long')
-      if (this.#bytes.length < HEADER_BYTES + length) return packets
-      packets.push(this.#bytes.subarray(HEADER_BYTES, HEADER_BYTES + length))
-      this.#bytes = this.#bytes.subarray(HEADER_BYTES + length)
+      const length = rest.length < HEADER_BYTES ? 0 : rest.readUIntLE(0, 3)
+      if (length === PACKET_BYTES_MAX && !this.#joinsPackets) throw new RangeError('a value is too long')
+      this.#needed = HEADER_BYTES + length
+      if (rest.length < this.#needed) break
+      const part = rest.subarray(HEADER_BYTES, this.#needed)
+      rest = rest.subarray(this.#needed)
+      this.#parts.push(part)
+      if (length === PACKET_BYTES_MAX) continue
+      payloads.push(this.#parts.length === 1 ? part : Buffer.concat(this.#parts))
+      this.#parts = []
     }
+    this.#chunks = rest.length === 0 ? [] : [rest]
+    this.#available = rest.length
+    return payloads
   }
 }
 

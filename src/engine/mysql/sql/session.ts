@@ -1,10 +1,9 @@
 /** Sessions of the supervisor with its server, over the local socket, as the administrator and without a password. */
 
-import type { Socket } from 'node:net'
 import { ConfinedSocket } from '../../../system/confined-socket.ts'
-import { EngineError } from '../../interface/engine-error.ts'
 import { socketFile } from '../files/socket-file.ts'
-import { LoginReply, MysqlError, PacketReader, type Progress, QueryReply, queryPacket, type Row } from './packets.ts'
+import { Connection } from './connection.ts'
+import { LoginReply, MysqlError, type Row } from './packets.ts'
 import { ADMINISTRATOR } from './user-names.ts'
 
 export { MysqlError, type Row }
@@ -53,82 +52,23 @@ export const isNotAccepting = (error: unknown): boolean =>
     ? NOT_ACCEPTING.includes(error.number)
     : NOT_LISTENING.includes((error as NodeJS.ErrnoException | undefined)?.code ?? '')
 
-interface Reply<T> {
-  push(packet: Buffer): Progress<T>
-}
-
-/** One connection, with one statement at a time. */
-class Connection {
-  readonly #socket: Socket
-  readonly #reader = new PacketReader()
-  #onPacket: (packet: Buffer) => void = () => {}
-  #onBroken: (error: Error) => void = () => {}
-  #broken: Error | undefined
+/** A connection of the administrator. */
+class Session extends Connection {
   #isPrepared = false
 
-  constructor(path: string) {
-    this.#socket = new ConfinedSocket().connect(path)
-    this.#socket.on('error', (error) => this.destroy(error))
-    this.#socket.on('close', () =>
-      this.destroy(Object.assign(new Error('the server ended the session'), { code: 'ECONNRESET' })),
-    )
-    this.#socket.on('data', (bytes) => {
-      try {
-        for (const packet of this.#reader.push(bytes as Buffer)) this.#onPacket(packet)
-      } catch (error) {
-        this.destroy(error as Error)
-      }
-    })
-  }
-
-  destroy(error: Error): void {
-    this.#broken ??= error
-    this.#onBroken(this.#broken)
-    this.#socket.destroy()
-  }
-
-  #exchange<T>(reply: Reply<T>, request?: Buffer): Promise<T> {
-    return new Promise((resolve, reject) => {
-      if (this.#broken !== undefined) return reject(this.#broken)
-      this.#onBroken = reject
-      this.#onPacket = (packet) => {
-        try {
-          const progress = reply.push(packet)
-          if (progress.done) resolve(progress.value)
-          else if (progress.send !== undefined) this.#socket.write(progress.send)
-        } catch (error) {
-          reject(error)
-        }
-      }
-      if (request !== undefined) this.#socket.write(request)
-    })
+  constructor(runFolder: string) {
+    super(new ConfinedSocket().connect(socketFile(runFolder)))
   }
 
   login(): Promise<undefined> {
-    return this.#exchange(new LoginReply(ADMINISTRATOR))
+    return this.exchange(new LoginReply(ADMINISTRATOR))
   }
 
-  async query(statement: string): Promise<readonly Row[]> {
+  override async query(statement: string): Promise<readonly Row[]> {
     // Most sessions only check that the server accepts them.
-    if (!this.#isPrepared) await this.#exchange(new QueryReply(), queryPacket(BEGIN_SESSION))
+    if (!this.#isPrepared) await super.query(BEGIN_SESSION)
     this.#isPrepared = true
-    return this.#exchange(new QueryReply(), queryPacket(statement))
-  }
-
-  close(): void {
-    this.#onBroken = () => {}
-    this.#socket.destroySoon()
-  }
-}
-
-/** Breaks the connection unless `work` is done in time. @throws EngineError `TimedOut` */
-async function inTime<T>(connection: Connection, deadlineMs: number, work: () => Promise<T>): Promise<T> {
-  const late = new EngineError('TimedOut', `no answer within ${deadlineMs} ms`)
-  const deadline = setTimeout(() => connection.destroy(late), deadlineMs)
-  try {
-    return await work()
-  } finally {
-    clearTimeout(deadline)
+    return super.query(statement)
   }
 }
 
@@ -138,21 +78,21 @@ export async function withSession<T>(
   deadlineMs: number,
   use: (query: Query) => Promise<T>,
 ): Promise<T> {
-  const connection = new Connection(socketFile(runFolder))
+  const session = new Session(runFolder)
   try {
-    return await inTime(connection, deadlineMs, async () => {
-      await connection.login()
-      return use((statement) => connection.query(statement))
+    return await session.within(deadlineMs, async () => {
+      await session.login()
+      return use((statement) => session.query(statement))
     })
   } finally {
-    connection.close()
+    session.close()
   }
 }
 
 /** A session for a statement that is repeated; a new one after each failure. */
 export class KeptSession {
   readonly #runFolder: string
-  #connection: Connection | undefined
+  #session: Session | undefined
 
   constructor(runFolder: string) {
     this.#runFolder = runFolder
@@ -160,13 +100,13 @@ export class KeptSession {
 
   /** One statement at a time. */
   async query(statement: string, deadlineMs: number): Promise<readonly Row[]> {
-    const isNew = this.#connection === undefined
-    this.#connection ??= new Connection(socketFile(this.#runFolder))
-    const connection = this.#connection
+    const isNew = this.#session === undefined
+    this.#session ??= new Session(this.#runFolder)
+    const session = this.#session
     try {
-      return await inTime(connection, deadlineMs, async () => {
-        if (isNew) await connection.login()
-        return connection.query(statement)
+      return await session.within(deadlineMs, async () => {
+        if (isNew) await session.login()
+        return session.query(statement)
       })
     } catch (error) {
       this.close()
@@ -175,7 +115,7 @@ export class KeptSession {
   }
 
   close(): void {
-    this.#connection?.close()
-    this.#connection = undefined
+    this.#session?.close()
+    this.#session = undefined
   }
 }

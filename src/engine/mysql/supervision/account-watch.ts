@@ -1,5 +1,5 @@
 /** Restores roles of the service that users of a writer have dropped or changed, which MySQL cannot refuse. */
-import { setTimeout as pause } from 'node:timers/promises'
+import { repeat } from '../../process/repeat.ts'
 import type { RepairOptions } from '../sql/account-repair.ts'
 import type { Membership } from '../sql/account-state.ts'
 import { isNotAccepting, KeptSession, type Query, withSession } from '../sql/session.ts'
@@ -38,20 +38,14 @@ export class AccountWatch {
       if (!signal.aborted && !isNotAccepting(error) && String(error) !== reported) onError(what, error)
       reported = String(error)
     }
-    for (; !signal.aborted; await pause(CHECK_MS, undefined, { signal }).catch(() => {})) {
-      try {
-        const [{ position } = {}] = await this.#session.query(
-          'SELECT @@GLOBAL.gtid_executed AS position',
-          ANSWER_MS_MAX,
+    const check = async (): Promise<void> => {
+      const [{ position } = {}] = await this.#session.query('SELECT @@GLOBAL.gtid_executed AS position', ANSWER_MS_MAX)
+      if (position !== checked)
+        memberships = await withSession(runFolder, ANSWER_MS_MAX, (query) =>
+          restore(query, { earlier: memberships, onError: report }),
         )
-        if (position !== checked)
-          memberships = await withSession(runFolder, ANSWER_MS_MAX, (query) =>
-            restore(query, { earlier: memberships, onError: report }),
-          )
-        checked = position
-      } catch (error) {
-        report("checking the service's accounts", error)
-      }
+      checked = position
     }
+    await repeat(signal, CHECK_MS, check, (error) => report("checking the service's accounts", error))
   }
 }

@@ -1,7 +1,8 @@
 /** Reads the counters of a server for metrics, in a session of its own: what this waits for does not count as a hang. */
-import { setTimeout as pause } from 'node:timers/promises'
+
 import { processorMsOf } from '../../../system/processor-time.ts'
 import type { EngineActivity } from '../../interface/engine-activity.ts'
+import { repeat } from '../../process/repeat.ts'
 import { KeptSession, type Row } from '../sql/session.ts'
 import { INNODB, metricsOf, type ServerCounters, STATUS, TIMES } from './activity-metrics.ts'
 
@@ -39,7 +40,14 @@ export class ActivityWatch {
   constructor(runFolder: string, isReader: boolean) {
     this.#isReader = isReader
     this.#session = new KeptSession(runFolder)
-    void this.#watch()
+    void repeat(
+      this.#end.signal,
+      QUERY_MS,
+      () => this.#update(),
+      () => {
+        this.activity = null
+      },
+    )
   }
 
   /** The server is ending, or has ended. */
@@ -48,19 +56,12 @@ export class ActivityWatch {
     this.#session.close()
   }
 
-  async #watch(): Promise<void> {
-    const { signal } = this.#end
-    for (; !signal.aborted; await pause(QUERY_MS, undefined, { signal }).catch(() => {})) {
-      try {
-        const counters = await this.#read()
-        const nowMs = Date.now()
-        // The same in all readings, by which a restart is recognised.
-        this.#startedMs ??= startOf(counters, nowMs)
-        this.activity = activityOf(counters, nowMs, this.#startedMs)
-      } catch {
-        this.activity = null
-      }
-    }
+  async #update(): Promise<void> {
+    const counters = await this.#read()
+    const nowMs = Date.now()
+    // The same in all readings, by which a restart is recognised.
+    this.#startedMs ??= startOf(counters, nowMs)
+    this.activity = activityOf(counters, nowMs, this.#startedMs)
   }
 
   async #read(): Promise<ServerCounters> {

@@ -1,20 +1,14 @@
 /** Finds the reason why an engine ended in its log files, and deletes old ones. */
 
 import { join } from 'node:path'
-import { below, inItsFolder, listNames, readTail } from '../../../system/confined-files.ts'
+import { below, listNames } from '../../../system/confined-files.ts'
 import { deleteExpiredLogs } from '../../process/log-expiry.ts'
+import { lastLines } from '../../process/log-tail.ts'
 
 /** The engine's messages before its log collector runs. Emptied at each start. */
 export const startupLog = (folder: string): string => join(folder, 'startup.log')
 
 export const LOG_FILE = /^postgresql\.log\./
-const TAIL_BYTES = 64 * 1024
-
-const tail = (path: string): Promise<string[]> =>
-  readTail(inItsFolder(path), TAIL_BYTES).then(
-    (text) => text.split('\n'),
-    () => [],
-  )
 
 async function newestLog(folder: string): Promise<string | undefined> {
   const names = await listNames(below(folder)).catch(() => [])
@@ -57,10 +51,10 @@ export function linesSince(lines: readonly string[], sinceMs: number): readonly 
 /** The reason why the engine that started at `sinceMs` has ended; undefined if the log does not contain it. */
 export async function lastLogMessage(folder: string, sinceMs: number): Promise<string | undefined> {
   const newest = await newestLog(folder)
-  const collected = newest === undefined ? [] : linesSince(await tail(newest), sinceMs)
+  const collected = newest === undefined ? [] : linesSince(await lastLines(newest), sinceMs)
   if (findReason(collected) !== undefined) return findReason(collected)
   // A message may continue on the next lines.
-  const lines = (await tail(startupLog(folder)))
+  const lines = (await lastLines(startupLog(folder)))
     .join('\n')
     .replaceAll(/\n(?!\d{4}-|\w+: )/g, ' ')
     .split('\n')

@@ -37,7 +37,17 @@ import { hasLibraries, hasOldIndexes, updateCollations } from '../sql/collation-
 import { isDatabaseClosed, isNotAccepting, type Query, reopenDatabase, withSession } from '../sql/session.ts'
 import { Postmaster } from './postmaster.ts'
 import { Promotion, promotionSettings } from './promotion.ts'
-import type { EngineState, StopMode } from './server-state.ts'
+
+export type StopMode = 'smart' | 'fast' | 'immediate' | 'kill'
+
+/** Changes as `engine-transitions.ts` allows. */
+export type EngineState =
+  | { readonly name: 'stopped' }
+  | { readonly name: 'preparing' }
+  | { readonly name: 'starting'; readonly pid: number }
+  | { readonly name: 'running'; readonly pid: number }
+  | { readonly name: 'stopping'; readonly pid: number; readonly mode: StopMode }
+  | { readonly name: 'failed'; readonly reason: string }
 
 export interface ServerOptions {
   readonly binaries: PostgresBinaries

@@ -2,9 +2,10 @@
  * Reads the counters of an engine for metrics. It has a session of its own, since these queries may have to read files: an
  * engine that waits for them must not look as if it hung (`engine-watch.ts`).
  */
-import { setTimeout as pause } from 'node:timers/promises'
+
 import { processorMsOf } from '../../../system/processor-time.ts'
 import { type EngineActivity, readActivity } from '../../interface/engine-activity.ts'
+import { repeat } from '../../process/repeat.ts'
 import { PersistentSession, type Row, type SessionAddress } from '../sql/session.ts'
 import { SLOTS } from './slot-limits.ts'
 
@@ -34,7 +35,7 @@ export class ActivityWatch {
   }
 
   start(): void {
-    void this.#watch()
+    void repeat(this.#end.signal, QUERY_MS, () => this.#read())
   }
 
   /** The engine is ending, or has ended. */
@@ -43,16 +44,12 @@ export class ActivityWatch {
     this.#session.close()
   }
 
-  async #watch(): Promise<void> {
-    const { signal } = this.#end
-    while (!signal.aborted) {
-      this.activity = await this.#session.query(COUNTERS, ANSWER_MS_MAX).then(
-        ([row]) => readActivity({ ...row, processorMs: processorMsOf(process.pid) }),
-        () => null,
-      )
-      if (this.#onSlots !== undefined && !signal.aborted)
-        await this.#session.query(SLOTS, ANSWER_MS_MAX).then(this.#onSlots, () => {})
-      await pause(QUERY_MS, undefined, { signal }).catch(() => {})
-    }
+  async #read(): Promise<void> {
+    this.activity = await this.#session.query(COUNTERS, ANSWER_MS_MAX).then(
+      ([row]) => readActivity({ ...row, processorMs: processorMsOf(process.pid) }),
+      () => null,
+    )
+    if (this.#onSlots !== undefined && !this.#end.signal.aborted)
+      this.#onSlots(await this.#session.query(SLOTS, ANSWER_MS_MAX))
   }
 }

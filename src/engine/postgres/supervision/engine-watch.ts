@@ -2,8 +2,9 @@
  * Checks whether an engine answers, and how far it is: with a query twice a second in a session that stays open (once if
  * there are no clients), and every second with a probe of the postmaster, which shows whether new connections are accepted.
  */
-import { setTimeout as pause } from 'node:timers/promises'
+
 import { HEARTBEAT_MS, nextHeartbeat } from '../../../system/heartbeat.ts'
+import { repeat } from '../../process/repeat.ts'
 import { parseWalLsn, walFileAt } from '../files/wal-position.ts'
 import { lagOf, type ReplayState } from '../replication/reader-lag.ts'
 import { SUPERUSER } from '../sql/role-names.ts'
@@ -71,13 +72,14 @@ const textOrNull = (value: unknown): string | null => (typeof value === 'string'
  * listens, however long the recovery takes.
  */
 export class StartWatch {
-  readonly #place: SessionAddress
   readonly #end = new AbortController()
   #answeredAtMs = performance.now()
 
   constructor(place: SessionAddress) {
-    this.#place = place
-    void this.#probeRepeatedly()
+    void repeat(this.#end.signal, QUERIES_PER_PROBE * QUERY_MS, async () => {
+      await probePostmaster(place, ANSWER_MS_MAX)
+      this.#answeredAtMs = performance.now()
+    })
   }
 
   /** At first, when the watch began. */
@@ -87,20 +89,6 @@ export class StartWatch {
 
   stop(): void {
     this.#end.abort()
-  }
-
-  async #probeRepeatedly(): Promise<void> {
-    const { signal } = this.#end
-    while (!signal.aborted) {
-      await pause(QUERIES_PER_PROBE * QUERY_MS, undefined, { signal }).catch(() => {})
-      const isAnswered = signal.aborted
-        ? false
-        : await probePostmaster(this.#place, ANSWER_MS_MAX).then(
-            () => true,
-            () => false,
-          )
-      if (isAnswered) this.#answeredAtMs = performance.now()
-    }
   }
 }
 

@@ -1,5 +1,7 @@
 /** Watches which users log in with tokens of IAM (`parameters/iam-logins.ts`). */
+
 import { readSql } from '../../../system/sql-file.ts'
+import { repeat } from '../../process/repeat.ts'
 import { PersistentSession, type SessionAddress } from '../sql/session.ts'
 
 const MEMBERS = readSql(import.meta.dirname, 'iam-users.sql')
@@ -10,35 +12,20 @@ const ANSWER_MS_MAX = 2000
 
 export class IamUserWatch {
   readonly #session: PersistentSession
-  readonly #onChange: (users: readonly string[]) => void
-  readonly #timer: NodeJS.Timeout
-  #users: string | undefined
-  #isAsking = false
+  readonly #end = new AbortController()
 
   constructor(place: SessionAddress, onChange: (users: readonly string[]) => void) {
     this.#session = new PersistentSession(place)
-    this.#onChange = onChange
-    this.#timer = setInterval(() => void this.#ask(), POLL_MS)
-    void this.#ask()
-  }
-
-  async #ask(): Promise<void> {
-    if (this.#isAsking) return
-    this.#isAsking = true
-    try {
-      const rows = await this.#session.query(MEMBERS, ANSWER_MS_MAX)
-      const users = rows.map(({ name }) => String(name))
-      if (this.#users !== JSON.stringify(users)) this.#onChange(users)
-      this.#users = JSON.stringify(users)
-    } catch {
-      // The engine is ending, or has too many connections: the next attempt is soon.
-    } finally {
-      this.#isAsking = false
-    }
+    let known: string | undefined
+    void repeat(this.#end.signal, POLL_MS, async () => {
+      const users = (await this.#session.query(MEMBERS, ANSWER_MS_MAX)).map(({ name }) => String(name))
+      if (known !== JSON.stringify(users)) onChange(users)
+      known = JSON.stringify(users)
+    })
   }
 
   stop(): void {
-    clearInterval(this.#timer)
+    this.#end.abort()
     this.#session.close()
   }
 }

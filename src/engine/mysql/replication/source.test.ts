@@ -1,23 +1,23 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { SourceOrders } from './source-orders.ts'
+import { FollowRequests } from './source.ts'
 
-describe('orders to follow a writer', () => {
+describe('requests to follow a writer', () => {
   it('are carried out once a second unless the writer is another one', () => {
-    const orders = new SourceOrders()
+    const requests = new FollowRequests()
     const [a, b] = [
       { host: '127.0.0.1', port: 3306 },
       { host: '127.0.0.2', port: 3306 },
     ]
     const carriedOut = [
-      orders.isNew(a, 0),
-      orders.isNew({ ...a }, 100),
-      orders.isNew({ ...a }, 900),
-      orders.isNew(b, 950),
-      orders.isNew(null, 960),
-      orders.isNew(null, 970),
-      orders.isNew(a, 980),
-      orders.isNew(a, 1980),
+      requests.isNew(a, 0),
+      requests.isNew({ ...a }, 100),
+      requests.isNew({ ...a }, 900),
+      requests.isNew(b, 950),
+      requests.isNew(null, 960),
+      requests.isNew(null, 970),
+      requests.isNew(a, 980),
+      requests.isNew(a, 1980),
     ]
     assert.deepEqual(carriedOut, [true, false, false, true, true, false, true, true])
   })

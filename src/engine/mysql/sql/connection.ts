@@ -1,0 +1,75 @@
+/** A connection to a MySQL server, with one exchange at a time. */
+import type { Socket } from 'node:net'
+import { EngineError } from '../../interface/engine-error.ts'
+import { PacketReader, type Progress, QueryReply, queryPacket, type Row } from './packets.ts'
+
+export interface Reply<T> {
+  push(packet: Buffer): Progress<T>
+}
+
+export class Connection {
+  readonly #socket: Socket
+  readonly #reader = new PacketReader()
+  #onPacket: (packet: Buffer) => void = () => {}
+  #onBroken: (error: Error) => void = () => {}
+  #broken: Error | undefined
+
+  constructor(socket: Socket) {
+    this.#socket = socket
+    this.#socket.on('error', (error) => this.destroy(error))
+    this.#socket.on('close', () =>
+      this.destroy(Object.assign(new Error('the server ended the session'), { code: 'ECONNRESET' })),
+    )
+    this.#socket.on('data', (bytes) => {
+      try {
+        for (const packet of this.#reader.push(bytes as Buffer)) this.#onPacket(packet)
+      } catch (error) {
+        this.destroy(error as Error)
+      }
+    })
+  }
+
+  destroy(error: Error): void {
+    this.#broken ??= error
+    this.#onBroken(this.#broken)
+    this.#socket.destroy()
+  }
+
+  /** Sends the request, and passes packets to `reply` until it is done. */
+  exchange<T>(reply: Reply<T>, request?: Buffer): Promise<T> {
+    return new Promise((resolve, reject) => {
+      if (this.#broken !== undefined) return reject(this.#broken)
+      this.#onBroken = reject
+      this.#onPacket = (packet) => {
+        try {
+          const progress = reply.push(packet)
+          if (progress.done) resolve(progress.value)
+          else if (progress.send !== undefined) this.#socket.write(progress.send)
+        } catch (error) {
+          reject(error)
+        }
+      }
+      if (request !== undefined) this.#socket.write(request)
+    })
+  }
+
+  query(statement: string): Promise<readonly Row[]> {
+    return this.exchange(new QueryReply(), queryPacket(statement))
+  }
+
+  /** Breaks the connection unless `work` is done in time. @throws EngineError `TimedOut` */
+  async within<T>(deadlineMs: number, work: () => Promise<T>): Promise<T> {
+    const late = new EngineError('TimedOut', `no answer within ${deadlineMs} ms`)
+    const deadline = setTimeout(() => this.destroy(late), deadlineMs)
+    try {
+      return await work()
+    } finally {
+      clearTimeout(deadline)
+    }
+  }
+
+  close(): void {
+    this.#onBroken = () => {}
+    this.#socket.destroySoon()
+  }
+}
