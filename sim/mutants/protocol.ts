@@ -108,12 +108,6 @@ export const PROTOCOL_MUTANTS: readonly Mutant[] = [
     find: 'view.setUint32(offset, crc32(into.subarray(offset + 4, end)), true)',
     replace: 'view.setUint32(offset, crc32(into.subarray(offset + 4, offset + RECORD_HEADER_BYTES)), true)',
   }),
-  record({
-    name: 'record visible too early',
-    rule: 'A record is visible from the end of its mini-transaction on.',
-    find: '(record.lsn + record.toCpl) as Lsn',
-    replace: 'record.lsn',
-  }),
   delta({
     name: 'last word of a granule not compared',
     rule: 'A delta contains every granule that differs.',

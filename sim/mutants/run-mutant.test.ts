@@ -22,10 +22,10 @@ describe('the catalogue of mutants', () => {
 describe('a mutant', () => {
   const mutant: Mutant = {
     name: 'test of the harness',
-    rule: 'A record is visible from the end of its mini-transaction on.',
+    rule: 'A record consists of a header and a payload.',
     file: 'src/protocol/record.ts',
-    find: '(record.lsn + record.toCpl) as Lsn',
-    replace: 'record.lsn',
+    find: '=> RECORD_HEADER_BYTES + payloadBytes',
+    replace: '=> payloadBytes',
     runner: { kind: 'test', file: 'src/protocol/record.test.ts' },
   }
 
@@ -42,7 +42,7 @@ describe('a mutant', () => {
   })
 
   it('survives if its change has no effect', async () => {
-    assert.equal((await runMutant({ ...mutant, replace: '(record.toCpl + record.lsn) as Lsn' })).verdict, 'survived')
+    assert.equal((await runMutant({ ...mutant, replace: '=> payloadBytes + RECORD_HEADER_BYTES' })).verdict, 'survived')
   })
 
   it('is not applied if the test does not load its file, or crashes', async () => {
@@ -52,7 +52,7 @@ describe('a mutant', () => {
   })
 
   it('is detected if the test hangs', async () => {
-    const hangs: Mutant = { ...mutant, replace: '((): Lsn => { for (;;); })()' }
+    const hangs: Mutant = { ...mutant, replace: '=> { for (;;); }' }
     assert.equal((await runMutant(hangs, 3_000)).verdict, 'detected')
   })
 })
