@@ -4,8 +4,8 @@
  *   node_modules/.bin/node scripts/parameter-lists.ts HOME postgres|mysql VERSION
  */
 import { writeFileSync } from 'node:fs'
-import { serverVariables } from '../src/engine/mysql/catalog/variable-catalog.ts'
 import { installMysql } from '../src/engine/mysql/installation/installation.ts'
+import { serverVariables } from '../src/engine/mysql/parameter-groups/variable-catalog.ts'
 import { parameterListFile, parameterListText } from '../src/engine/parameters/parameter-lists.ts'
 import { installPostgres } from '../src/engine/postgres/installation/binaries.ts'
 import { engineParameters } from '../src/engine/postgres/parameters/parameter-catalog.ts'

@@ -8,7 +8,7 @@ import { createDataDirectory } from '../../src/engine/postgres/files/data-direct
 import type { PostgresBinaries } from '../../src/engine/postgres/installation/binaries.ts'
 import { ensureTemplate } from '../../src/engine/postgres/installation/template.ts'
 import { SUPERUSER } from '../../src/engine/postgres/sql/role-names.ts'
-import { LargeBuffers } from '../../src/instance/resources/large-buffers.ts'
+import { LargeBuffers } from '../../src/instance/supervisor/large-buffers.ts'
 import { engineAccount } from '../../src/system/account.ts'
 import { endWithUs } from '../../test/child-processes.ts'
 import { runProgram } from '../../test/fuse-mounts.ts'

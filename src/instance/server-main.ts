@@ -10,7 +10,7 @@ import { ENGINES } from '../engine/engines.ts'
 import { KeptServer } from '../fuse/kept-server.ts'
 import { writeLogLine } from '../system/log-line.ts'
 import { messageOf } from '../system/user-error.ts'
-import { FileServer } from './server/file-server.ts'
+import { FileServer } from './file-server/file-server.ts'
 
 function logError(what: string, error: unknown): void {
   const detail = process.env.BOREALIS_DEBUG === '1' && error instanceof Error ? `\n${error.stack}` : ''

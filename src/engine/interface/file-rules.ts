@@ -1,5 +1,5 @@
 /**
- * How an engine uses its files: rules for the file server (`src/instance/server/file-server.ts`). Paths are relative to the data
+ * How an engine uses its files: rules for the file server (`src/instance/file-server/file-server.ts`). Paths are relative to the data
  * directory, which is ''.
  */
 export interface FileRule {

@@ -2,11 +2,11 @@
 import { statSync } from 'node:fs'
 import { homeOfAddedServers } from '../interface/added-servers.ts'
 import type { EngineKind, EngineVersion } from '../interface/engine.ts'
-import type { ServerVariable } from './catalog/variable-catalog.ts'
 import { MYSQL_CLIENT } from './client-program.ts'
 import { MYSQL_ACTIVITY } from './logs/activity-log.ts'
 import { MYSQL_LOG_EXPORTS } from './logs/log-exports.ts'
 import { logCategory } from './logs/log-files.ts'
+import type { ServerVariable } from './parameter-groups/variable-catalog.ts'
 import { auditSettings } from './parameters/audit-parameters.ts'
 import { loginServerSettings, MYSQL_PROXY } from './proxy/proxy-settings.ts'
 import { comparePositions } from './replication/gtid-set.ts'
@@ -65,7 +65,7 @@ export const MYSQL: EngineKind = {
       return hostServer()?.series === series || findInstallation(home, { series, name }) !== undefined
     },
     pathVariable: 'BOREALIS_MYSQL',
-    addedServers: async () => (await import('./catalog/added-servers.ts')).MYSQL_SERVERS,
+    addedServers: async () => (await import('./added-servers.ts')).MYSQL_SERVERS,
   },
 
   client: MYSQL_CLIENT,
@@ -87,15 +87,15 @@ export const MYSQL: EngineKind = {
   parameters: {
     async definitions(home, version) {
       const [{ serverVariables }, { parameterDefinitions }] = await Promise.all([
-        import('./catalog/variable-catalog.ts'),
-        import('./catalog/parameter-definitions.ts'),
+        import('./parameter-groups/variable-catalog.ts'),
+        import('./parameter-groups/parameter-definitions.ts'),
       ])
       return parameterDefinitions(await serverVariables(await ensureInstalled(home, version)))
     },
     async listed(version) {
       const [{ readParameterList }, { parameterDefinitions }] = await Promise.all([
         import('../parameters/parameter-lists.ts'),
-        import('./catalog/parameter-definitions.ts'),
+        import('./parameter-groups/parameter-definitions.ts'),
       ])
       const variables = await readParameterList<ServerVariable>(`mysql-${seriesOf(version)}`)
       return variables && parameterDefinitions(variables)

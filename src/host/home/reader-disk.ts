@@ -2,7 +2,7 @@ import { UserError } from '../../system/user-error.ts'
 
 /**
  * The limit that `BOREALIS_READER_DISK_MIB` sets for each reader's local disk space. Without it, readers share what is free
- * (`src/instance/server/overlay-limit.ts`).
+ * (`src/instance/file-server/overlay-limit.ts`).
  * @throws UserError for an invalid value
  */
 export function readerDiskMib(text = process.env.BOREALIS_READER_DISK_MIB): number | undefined {

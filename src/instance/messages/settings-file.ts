@@ -29,7 +29,7 @@ export interface InstanceSettingsFile {
   readonly dataFolder?: string
   /** The region's folder, in which engines are installed. */
   readonly home: string
-  /** The registry's address (`volume/real-registry.ts`). */
+  /** The registry's address (`real-registry.ts`). */
   readonly registry: string
   /** `vol-0a1b2c3d` */
   readonly volume: string

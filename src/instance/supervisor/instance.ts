@@ -43,12 +43,12 @@ import {
 } from '../messages/server-report.ts'
 import type { InstanceSettingsFile } from '../messages/settings-file.ts'
 import { lockInstance, mountPath, openScratchFile, syncFileSystem } from '../resources/instance-folder.ts'
-import { LargeBuffers } from '../resources/large-buffers.ts'
 import { endProcessesBelow } from '../resources/leftover-processes.ts'
-import { waitForDiskSpace } from '../resources/local-disk-space.ts'
 import { newLocalKeys, TemporaryMount } from '../resources/temporary-mount.ts'
 import { CrashBudget } from './crash-budget.ts'
 import { engineInstance } from './engine-instance.ts'
+import { LargeBuffers } from './large-buffers.ts'
+import { waitForDiskSpace } from './local-disk-space.ts'
 
 const MIB = 1 << 20
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import type pg from 'pg'
-import { ensurePredefinedRoles } from '../../../src/engine/postgres/sql/predefined-roles.ts'
+import { ensurePredefinedRoles } from '../../../src/engine/postgres/roles/predefined-roles.ts'
 import { installed, MASTER, PostgresInstance } from '../../postgres-instance.ts'
 
 // CREATEROLE permits granting most roles up to version 15, but not from version 16 on.

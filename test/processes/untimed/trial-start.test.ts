@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { it } from 'node:test'
-import { withTrialStarts } from '../../../src/engine/postgres/catalog/trial-start.ts'
+import { withTrialStarts } from '../../../src/engine/postgres/parameter-trials/trial-start.ts'
 import { installed, PostgresInstance } from '../../postgres-instance.ts'
 
 for (const version of ['14', '18']) {

@@ -9,8 +9,8 @@
  * mini-transaction, so no page is torn, and InnoDB's doublewrite buffer is not needed.
  */
 
+import { UNFINISHED } from '../../files/database-copy.ts'
 import type { DataFiles, FileRules } from '../../interface/file-rules.ts'
-import { UNFINISHED } from '../../process/database-copy.ts'
 import { BINARY_LOG, DATABASE_FILE, PROCESS_FILE } from './data-directory.ts'
 
 const BINARY_LOG_FILE = new RegExp(`^${BINARY_LOG}\\.\\d{6,}$`)

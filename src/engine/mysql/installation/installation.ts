@@ -6,13 +6,13 @@ import { existsSync } from 'node:fs'
 import { mkdir, readdir, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { Account } from '../../../system/account.ts'
+import { checkReachable } from '../../files/reachable-paths.ts'
 import { makeTemporaryFolder, moveIntoPlace } from '../../installation/installation-folder.ts'
 import { EngineError } from '../../interface/engine-error.ts'
 import { PackageClient } from '../../packages/package-client.ts'
 import { debianSource, HOST_REPOSITORIES, hostRepositories, type PackageSource } from '../../packages/package-source.ts'
 import { PrivatePrograms } from '../../packages/private-programs.ts'
 import { runProgram } from '../../process/program.ts'
-import { checkReachable } from '../../process/reachable-paths.ts'
 import {
   addedFolder,
   addedServer,

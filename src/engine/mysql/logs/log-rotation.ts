@@ -2,7 +2,7 @@
 
 import { setTimeout as pause } from 'node:timers/promises'
 import { below, moveEntry, statEntry } from '../../../system/confined-files.ts'
-import { deleteExpiredLogs } from '../../process/log-expiry.ts'
+import { deleteExpiredLogs } from '../../logs/log-expiry.ts'
 import { withSession } from '../sql/session.ts'
 import { CURRENT_LOGS, EARLIER_LOG } from './log-files.ts'
 

@@ -1,5 +1,5 @@
 /** Why a server ended, from its error log. */
-import { lastLines } from '../../process/log-tail.ts'
+import { lastLines } from '../../logs/log-tail.ts'
 
 /** `2026-12-20T07:40:13.201190Z 1 [ERROR] [MY-013577] [InnoDB] Text` */
 const ERROR_LINE = /^(\S+Z) \d+ \[ERROR\] \[MY-\d+\] \[\w+\] (.*)/

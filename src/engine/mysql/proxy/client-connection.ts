@@ -7,8 +7,6 @@ import type { Duplex } from 'node:stream'
 import { connect as connectTls, type SecureContext, TLSSocket } from 'node:tls'
 import type { RequestedFault } from '../../interface/fault-request.ts'
 import { packet } from '../sql/packets.ts'
-import { accountStatementProblem } from './account-statement.ts'
-import { mayBeAuroraStatement, parseAuroraStatement } from './aurora-statement.ts'
 import {
   CAPABILITY,
   COMMAND,
@@ -22,11 +20,13 @@ import { ColumnRenamer } from './column-renamer.ts'
 import { CommandReader } from './command-reader.ts'
 import { scrambleOf } from './login-packet.ts'
 import { readPacket } from './packet-stream.ts'
-import { earlierColumnName, translateRemovedSyntax } from './removed-syntax.ts'
-import { parseS3Statement, type S3Statement } from './s3-statement.ts'
 import { SessionCommands } from './session-commands.ts'
+import { accountStatementProblem } from './statements/account-statement.ts'
+import { mayBeAuroraStatement, parseAuroraStatement } from './statements/aurora-statement.ts'
+import { earlierColumnName, translateRemovedSyntax } from './statements/removed-syntax.ts'
+import { parseS3Statement, type S3Statement } from './statements/s3-statement.ts'
+import { parseTokenStatement } from './statements/token-statement.ts'
 import type { TokenLogins } from './token-logins.ts'
-import { parseTokenStatement } from './token-statement.ts'
 
 export interface ProxyContext {
   readonly server: { readonly host: string; readonly port: number }

@@ -7,12 +7,12 @@ import { statfs } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { inItsFolder, statEntry } from '../../../system/confined-files.ts'
 import { messageOf } from '../../../system/user-error.ts'
-import { checkUsage } from '../../process/temporary-usage.ts'
+import { checkUsage } from '../../supervision/temporary-usage.ts'
 import { literal, type Query } from '../sql/session.ts'
 import { accessDenied, errorPacket, syntaxError } from './client-protocol.ts'
 import type { RegionCalls } from './region-calls.ts'
-import type { LoadStatement, S3Statement, SaveStatement } from './s3-statement.ts'
 import type { Answer, SessionCommands } from './session-commands.ts'
+import type { LoadStatement, S3Statement, SaveStatement } from './statements/s3-statement.ts'
 
 export interface S3Dependencies {
   readonly region: RegionCalls

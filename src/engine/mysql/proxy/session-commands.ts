@@ -1,7 +1,7 @@
 /** Commands that the proxy runs in the session of a client, between two commands of the client. */
 import { errorIn, type MysqlError, PacketReader, packet } from '../sql/packets.ts'
 import { CAPABILITY, COMMAND, ERROR, OK } from './client-protocol.ts'
-import type { Column } from './s3-statement.ts'
+import type { Column } from './statements/s3-statement.ts'
 
 /** Types of MySQL's protocol that are numbers: DECIMAL to DOUBLE, LONGLONG, INT24, YEAR, NEWDECIMAL. */
 const NUMBER_TYPES = [0, 1, 2, 3, 4, 5, 8, 9, 13, 246]

@@ -1,7 +1,7 @@
 /** Restores roles of the service that users of a writer have dropped or changed, which MySQL cannot refuse. */
-import { repeat } from '../../process/repeat.ts'
-import type { RepairOptions } from '../sql/account-repair.ts'
-import type { Membership } from '../sql/account-state.ts'
+import { repeat } from '../../supervision/repeat.ts'
+import type { RepairOptions } from '../accounts/account-repair.ts'
+import type { Membership } from '../accounts/account-state.ts'
 import { isNotAccepting, KeptSession, type Query, withSession } from '../sql/session.ts'
 
 /** Members of a dropped role are without it for this long. A check after commits takes a few milliseconds. */

@@ -2,7 +2,7 @@
 
 import { processorMsOf } from '../../../system/processor-time.ts'
 import type { EngineActivity } from '../../interface/engine-activity.ts'
-import { repeat } from '../../process/repeat.ts'
+import { repeat } from '../../supervision/repeat.ts'
 import { KeptSession, type Row } from '../sql/session.ts'
 import { INNODB, metricsOf, type ServerCounters, STATUS, TIMES } from './activity-metrics.ts'
 

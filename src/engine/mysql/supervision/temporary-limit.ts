@@ -2,7 +2,7 @@
 import { statfs } from 'node:fs/promises'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { EngineEvents } from '../../interface/database-engine.ts'
-import { checkUsage, FreeSpaceWatch, type TemporaryUsage } from '../../process/temporary-usage.ts'
+import { checkUsage, FreeSpaceWatch, type TemporaryUsage } from '../../supervision/temporary-usage.ts'
 import { isNotAccepting, withSession } from '../sql/session.ts'
 import { bytesBySession, namedFiles, SESSIONS, unnamedFiles } from './temporary-files.ts'
 

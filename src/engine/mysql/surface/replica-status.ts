@@ -69,7 +69,7 @@ const HASH = `CONV(LEFT(SHA2(CONCAT(member.host, ':', member.port), 256), 8), 16
  */
 const SERVER_ID = `CAST(GREATEST(CAST(${HASH} AS UNSIGNED), 1) AS UNSIGNED)`
 
-/** `information_schema.replica_host_status` of Aurora, in which the proxy runs queries of that (`../proxy/aurora-statement.ts`). */
+/** `information_schema.replica_host_status` of Aurora, in which the proxy runs queries of that (`../proxy/statements/aurora-statement.ts`). */
 const HOST_COLUMNS: Readonly<Record<string, string | null>> = {
   SERVER_ID: COLUMNS.Server_id!,
   SESSION_ID: COLUMNS.Session_id!,

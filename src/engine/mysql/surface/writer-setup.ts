@@ -1,7 +1,7 @@
 /** What the service keeps in the data of a cluster, in the order in which the parts depend on each other. */
 import type { EngineLogin } from '../../interface/database-engine.ts'
-import { type RepairOptions, repairAccounts } from '../sql/account-repair.ts'
-import type { Membership } from '../sql/account-state.ts'
+import { type RepairOptions, repairAccounts } from '../accounts/account-repair.ts'
+import type { Membership } from '../accounts/account-state.ts'
 import type { Query } from '../sql/session.ts'
 import { grantRoutines, installAuroraSurface } from './aurora-surface.ts'
 import { setFileAccess } from './s3-access.ts'

@@ -18,8 +18,8 @@ import {
 } from '../../../system/confined-files.ts'
 import { createOwned } from '../../../system/owned-files.ts'
 import { isAlive, processesIn } from '../../../system/processes.ts'
+import { copyDatabase, UNFINISHED } from '../../files/database-copy.ts'
 import { EngineError } from '../../interface/engine-error.ts'
-import { copyDatabase, UNFINISHED } from '../../process/database-copy.ts'
 import type { PostgresVersion } from '../versions/versions.ts'
 import {
   clearMinRecoveryPoint,

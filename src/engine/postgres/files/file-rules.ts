@@ -6,8 +6,8 @@
  * be links out of the data directory, but only superusers can create them, so there are none.
  */
 
+import { UNFINISHED } from '../../files/database-copy.ts'
 import type { FileRules } from '../../interface/file-rules.ts'
-import { UNFINISHED } from '../../process/database-copy.ts'
 import { VERSION_FILE } from './data-directory-names.ts'
 import { syncIsDurable } from './durable-syncs.ts'
 import { readAheadOfRecovery } from './redo-ahead.ts'

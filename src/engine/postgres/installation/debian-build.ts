@@ -11,10 +11,10 @@ import { EngineError } from '../../interface/engine-error.ts'
 import { PackageClient, packageNames } from '../../packages/package-client.ts'
 import { debianSource, HOST_REPOSITORIES, hasDebianKeys, hostRepositories } from '../../packages/package-source.ts'
 import { runProgram } from '../../process/program.ts'
+import { adaptExtensions } from '../extensions/trusted-extensions.ts'
 import { requestPackage } from '../sql/extension-scripts.ts'
 import type { PostgresVersion } from '../versions/versions.ts'
 import { EXTENSION_PACKAGES, LATER_PACKAGES, type LaterPackage, packageName } from './extension-packages.ts'
-import { adaptExtensions } from './extensions.ts'
 import { addLaunchers, LOCALES, programFolder } from './launchers.ts'
 
 /** Needed by scripts that are not run, or by the compiler for queries, which takes 35 MB and is off in Aurora as well. */

@@ -2,8 +2,8 @@
 
 import { join } from 'node:path'
 import { below, listNames } from '../../../system/confined-files.ts'
-import { deleteExpiredLogs } from '../../process/log-expiry.ts'
-import { lastLines } from '../../process/log-tail.ts'
+import { deleteExpiredLogs } from '../../logs/log-expiry.ts'
+import { lastLines } from '../../logs/log-tail.ts'
 
 /** The engine's messages before its log collector runs. Emptied at each start. */
 export const startupLog = (folder: string): string => join(folder, 'startup.log')

@@ -4,7 +4,7 @@
  */
 import { join, relative } from 'node:path'
 import type { Account } from '../../../system/account.ts'
-import { NamedPipe } from '../../process/named-pipe.ts'
+import { NamedPipe } from '../../logs/named-pipe.ts'
 import type { PlanEntry } from '../plans/captured-plan.ts'
 import { CsvMasking, JsonMasking, type LogMasking, StderrMasking } from './log-entries.ts'
 import { LogFiles, type LogRotation } from './log-files.ts'

@@ -9,7 +9,7 @@
  */
 
 import { listItems } from '../../interface/parameter-definition.ts'
-import { KEEP_LOGS_MS } from '../../process/log-expiry.ts'
+import { KEEP_LOGS_MS } from '../../logs/log-expiry.ts'
 import { ENABLE_PLAN_MANAGEMENT, LIBRARIES, PLAN_MANAGEMENT_SINCE } from '../plans/plan-management-settings.ts'
 import { type AuroraFunction, quoted } from '../sql/catalog-function.ts'
 import { DEFINER_SETTINGS } from '../sql/definer-settings.ts'

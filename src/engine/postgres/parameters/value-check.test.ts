@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { refusalReason } from '../catalog/trial-start.ts'
+import { refusalReason } from '../parameter-trials/trial-start.ts'
 import { findRefusedValue } from './value-check.ts'
 
 const AT = '2026-12-20 02:59:08.210 GMT [25906]'

@@ -5,9 +5,10 @@ import { setTimeout as pause } from 'node:timers/promises'
 import type { Account } from '../../../system/account.ts'
 import { below, inItsFolder, removeEntry, resolveFolder } from '../../../system/confined-files.ts'
 import { messageOf } from '../../../system/user-error.ts'
+import { checkReachable } from '../../files/reachable-paths.ts'
 import { EngineError } from '../../interface/engine-error.ts'
 import { mayBecome } from '../../interface/engine-transitions.ts'
-import { checkReachable } from '../../process/reachable-paths.ts'
+import { creatableExtensions } from '../extensions/trusted-extensions.ts'
 import {
   checkDataDirectory,
   clearStalePid,
@@ -18,7 +19,6 @@ import {
 } from '../files/data-directory.ts'
 import type { PostgresBinaries } from '../installation/binaries.ts'
 import { collationLibraries } from '../installation/debian-build.ts'
-import { creatableExtensions } from '../installation/extensions.ts'
 import { PackageRequests } from '../installation/package-requests.ts'
 import type { SettingsOptions } from '../installation/settings.ts'
 import { logRotation } from '../logs/log-files.ts'

@@ -7,7 +7,7 @@ import { below, readText } from '../../../system/confined-files.ts'
 import { replaceOwned } from '../../../system/owned-files.ts'
 import { listItems } from '../../interface/parameter-definition.ts'
 import type { Configuration } from '../parameters/configuration.ts'
-import { ensureServiceSettings, SERVICE_SETTINGS_TEXT } from '../sql/service-settings.ts'
+import { ensureServiceSettings, SERVICE_SETTINGS_TEXT } from '../roles/service-settings.ts'
 import type { PostgresServer, ServerOptions } from './postgres-server.ts'
 
 const SERVICE_SETTINGS_FILE = 'borealis.service-settings'

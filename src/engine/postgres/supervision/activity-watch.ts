@@ -5,7 +5,7 @@
 
 import { processorMsOf } from '../../../system/processor-time.ts'
 import { type EngineActivity, readActivity } from '../../interface/engine-activity.ts'
-import { repeat } from '../../process/repeat.ts'
+import { repeat } from '../../supervision/repeat.ts'
 import { PersistentSession, type Row, type SessionAddress } from '../sql/session.ts'
 import { SLOTS } from './slot-limits.ts'
 

@@ -4,7 +4,7 @@
  */
 
 import { HEARTBEAT_MS, nextHeartbeat } from '../../../system/heartbeat.ts'
-import { repeat } from '../../process/repeat.ts'
+import { repeat } from '../../supervision/repeat.ts'
 import { parseWalLsn, walFileAt } from '../files/wal-position.ts'
 import { lagOf, type ReplayState } from '../replication/reader-lag.ts'
 import { SUPERUSER } from '../sql/role-names.ts'

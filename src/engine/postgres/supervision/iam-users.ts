@@ -1,7 +1,7 @@
 /** Watches which users log in with tokens of IAM (`parameters/iam-logins.ts`). */
 
 import { readSql } from '../../../system/sql-file.ts'
-import { repeat } from '../../process/repeat.ts'
+import { repeat } from '../../supervision/repeat.ts'
 import { PersistentSession, type SessionAddress } from '../sql/session.ts'
 
 const MEMBERS = readSql(import.meta.dirname, 'iam-users.sql')

@@ -1,5 +1,5 @@
 /**
- * The function with which the functions of AWS's extensions call the region (`../aws`). It writes a request to the instance's
+ * The function with which the functions of AWS's extensions call the region (`../extensions/aws`). It writes a request to the instance's
  * mailbox (`aurora-requests.ts`) and waits for the answer, as long as the region shows that it works on the request.
  *
  * - The request is reported to the region until it is answered, for a day at most.

@@ -1,6 +1,6 @@
 /** The part of an upgrade that needs a running server of the new release. Clients cannot connect yet. */
 import { messageOf } from '../../../system/user-error.ts'
-import { grantAdminOptions, grantMasterRoles } from '../sql/roles.ts'
+import { grantAdminOptions, grantMasterRoles } from '../roles/roles.ts'
 import { type Query, type SessionAddress, withSession } from '../sql/session.ts'
 import { AuroraSurface } from '../surface/aurora-surface.ts'
 import { collectRoughStatistics } from './collect-statistics.ts'

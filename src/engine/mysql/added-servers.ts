@@ -1,0 +1,181 @@
+/** Adds servers to a home, and removes them. A server is tried in a temporary folder, which is renamed when it has run. */
+import { randomBytes } from 'node:crypto'
+import { existsSync, renameSync } from 'node:fs'
+import { chmod, open, realpath, rm, stat, writeFile } from 'node:fs/promises'
+import { join, relative, resolve } from 'node:path'
+import { closedFolders, engineAccount } from '../../system/account.ts'
+import { messageOf } from '../../system/user-error.ts'
+import { checkReachable } from '../files/reachable-paths.ts'
+import { enginesFolder } from '../installation/engines-folder.ts'
+import { makeTemporaryFolder, syncFolder } from '../installation/installation-folder.ts'
+import type { AddedServers, AddedVersion, Addition, ServerOrigin } from '../interface/added-servers.ts'
+import { EngineError } from '../interface/engine-error.ts'
+import { addedInstallation, linkPlugins, presentRelease } from './installation/added-installation.ts'
+import { findInstallation } from './installation/installation.ts'
+import { unpackServer } from './installation/server-archive.ts'
+import { serverVariables } from './parameter-groups/variable-catalog.ts'
+import {
+  ADDED_SERVER_FILE,
+  type AddedServer,
+  addedFolder,
+  addedServer,
+  namesInEngines,
+  recordedHostServer,
+  seriesFolder,
+} from './versions/server-records.ts'
+import {
+  compareReleases,
+  findServerProgram,
+  hostServer,
+  seriesOf,
+  serverRelease,
+  versionOf,
+} from './versions/versions.ts'
+
+/** The folder of an unpacked archive, beside the record. */
+const UNPACKED = 'server'
+
+/** Templates and lists of variables have it in their names (`MysqlInstallation.cacheKey`). */
+const addedKey = (series: string): string => `added-${series}`
+
+async function removeCaches(home: string, key: string, keptKey?: string): Promise<void> {
+  const hasKey = (name: string, wanted: string): boolean =>
+    ['template', 'variables'].some((kind) => name.startsWith(`mysql-${kind}-${wanted}-`))
+  for (const name of namesInEngines(home))
+    if (hasKey(name, key) && !(keptKey !== undefined && hasKey(name, keptKey)))
+      await rm(join(enginesFolder(home), name), { recursive: true, force: true })
+}
+
+/** Removes a folder, or replaces it, without a moment in which only some of its files exist. */
+async function replaceFolder(folder: string, replacement: string | undefined): Promise<void> {
+  const discarded = await makeTemporaryFolder(folder)
+  try {
+    const hadFolder = existsSync(folder)
+    if (hadFolder) renameSync(folder, join(discarded, 'old'))
+    try {
+      if (replacement !== undefined) renameSync(replacement, folder)
+    } catch (error) {
+      if (hadFolder) renameSync(join(discarded, 'old'), folder)
+      throw error
+    }
+    await syncFolder(discarded)
+  } finally {
+    await rm(discarded, { recursive: true, force: true })
+  }
+}
+
+/** @returns whether it is a file that is no program */
+async function isArchive(path: string): Promise<boolean> {
+  const stats = await stat(path).catch((cause: NodeJS.ErrnoException) => {
+    throw cause.code === 'ENOENT'
+      ? new EngineError('NotInstalled', 'there is no such file or folder', { cause })
+      : cause
+  })
+  if (stats.isDirectory()) return false
+  if (!stats.isFile()) throw new EngineError('NotInstalled', 'it is neither a file nor a folder')
+  if (stats.size === 0) throw new EngineError('NotInstalled', 'the file is empty')
+  await using file = await open(path)
+  const start = (await file.read(Buffer.alloc(4))).buffer.toString('latin1')
+  return start !== '\x7fELF' && !start.startsWith('#!')
+}
+
+/** Puts the server, or links to it, into the folder. @returns `AddedServer.program` */
+async function placeServer(folder: string, { from, say, signal }: Addition): Promise<string> {
+  if (await isArchive(from)) {
+    say(`unpacking ${from}`)
+    await unpackServer(from, join(folder, UNPACKED), signal)
+    return relative(folder, findServerProgram(join(folder, UNPACKED)))
+  }
+  const program = await realpath(findServerProgram(from))
+  if (program.startsWith(`${resolve(folder, '..')}/`))
+    throw new EngineError(
+      'NotInstalled',
+      'it is among the engines of this home, which may be replaced: copy it elsewhere',
+    )
+  const [closed] = await closedFolders(program, engineAccount())
+  if (closed !== undefined)
+    throw new EngineError(
+      'MachineNotReady',
+      `engines run as other users, which have no access to ${closed}: allow it (chmod o+x)`,
+    )
+  await linkPlugins(folder, program)
+  return program
+}
+
+/** The release that clusters of the series have been using; undefined when that cannot be known any more. */
+async function formerRelease(home: string, series: string): Promise<string | undefined> {
+  const added = addedServer(home, series)
+  if (added !== undefined) return presentRelease(addedFolder(home, series), added).catch(() => added.release)
+  const server = findInstallation(home, versionOf(series))?.server
+  if (server === undefined || !existsSync(server[0])) return undefined
+  const release = serverRelease(server)
+  return seriesOf(release) === series ? release : undefined
+}
+
+async function tryAndAdd(home: string, folder: string, addition: Addition): Promise<AddedVersion> {
+  const { from, say, signal } = addition
+  await checkReachable([folder], engineAccount())
+  const program = await placeServer(folder, addition)
+  for (const each of [folder, join(folder, 'plugin')]) if (existsSync(each)) await chmod(each, 0o755)
+  const release = serverRelease([resolve(folder, program)], engineAccount())
+  const version = versionOf(seriesOf(release))
+  const { series } = version
+  const names = { name: version.name, major: series }
+  const check = async (): Promise<void> => {
+    const former = await formerRelease(home, series)
+    await addition.check(names, former !== undefined && compareReleases(former, release) > 0 ? former : undefined)
+    signal.throwIfAborted()
+  }
+  await check()
+  const id = `${addedKey(series)}-${randomBytes(4).toString('hex')}`
+  const added: AddedServer = { id, release, from, program, changedMs: (await stat(resolve(folder, program))).ctimeMs }
+  try {
+    say(`trying MySQL ${release}: creating a database, and starting the server`)
+    await serverVariables(addedInstallation(folder, added, version))
+    await writeFile(join(folder, ADDED_SERVER_FILE), `${JSON.stringify(added)}\n`)
+    await chmod(join(folder, ADDED_SERVER_FILE), 0o644)
+    await syncFolder(folder)
+    await check()
+    await replaceFolder(addedFolder(home, series), folder)
+  } catch (error) {
+    await removeCaches(home, id)
+    throw error
+  }
+  await removeCaches(home, addedKey(series), id)
+  return names
+}
+
+async function add(home: string, addition: Addition): Promise<AddedVersion> {
+  const folder = await makeTemporaryFolder(addedFolder(home, 'new'))
+  try {
+    return await tryAndAdd(home, folder, addition)
+  } catch (cause) {
+    const problem = addition.signal.aborted
+      ? 'it was interrupted'
+      : messageOf(cause).replaceAll(`${join(folder, UNPACKED)}/`, '')
+    throw new EngineError('NotInstalled', `${addition.from} was not added: ${problem}`, { cause })
+  } finally {
+    await rm(folder, { recursive: true, force: true })
+  }
+}
+
+async function remove(home: string, name: string): Promise<void> {
+  const series = seriesOf(name)
+  if (hostServer()?.series === series)
+    throw new EngineError('InUse', `MySQL ${series} comes from BOREALIS_MYSQL: unset it first`)
+  const isAdded = existsSync(addedFolder(home, series))
+  const folder = isAdded ? addedFolder(home, series) : seriesFolder(home, series)
+  if (!existsSync(folder)) throw new EngineError('NotInstalled', `MySQL ${series} is not installed in ${home}`)
+  await replaceFolder(folder, undefined)
+  await removeCaches(home, isAdded ? addedKey(series) : series)
+}
+
+function originOf(home: string, name: string): ServerOrigin {
+  const series = seriesOf(name)
+  const named = hostServer()
+  if (named?.series === series) return { release: undefined, path: named.program }
+  const added = addedServer(home, series)
+  return { release: added?.release, path: added?.from ?? recordedHostServer(home, series)?.program }
+}
+
+export const MYSQL_SERVERS: AddedServers = { originOf, add, remove }

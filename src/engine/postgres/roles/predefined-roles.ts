@@ -1,0 +1,10 @@
+/** Keeps Aurora's predefined roles. */
+import { readSql } from '../../../system/sql-file.ts'
+import type { Query } from '../sql/session.ts'
+
+const ENSURE_ROLES = readSql(import.meta.dirname, 'predefined-roles.sql')
+
+/** Creates missing roles, and reverts changes of their names. Writes nothing if everything is correct. */
+export async function ensurePredefinedRoles(query: Query): Promise<void> {
+  await query(ENSURE_ROLES)
+}

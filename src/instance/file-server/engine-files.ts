@@ -1,0 +1,206 @@
+/**
+ * Applies an engine's rules (`FileRules`) to the files of a volume. Rules depend on paths, but operations name inodes, so the
+ * rules of an inode are determined when it is looked up. Everything else is passed on.
+ *
+ * The kernel looks up or creates a file by name before it uses it. If it did so in a previous file server, `lookUpAll` is
+ * needed. The rules of an open file without a name are unknown after a replacement: then every fsync waits, and partial pages
+ * are accepted, since the file does not exist after a crash.
+ */
+import type { FileRules } from '../../engine/interface/file-rules.ts'
+import { andThen, type Eventual } from '../../filesystem/interface/eventual.ts'
+import {
+  type AllocateMode,
+  type AttributeChange,
+  type Attributes,
+  type ByteName,
+  type DirectoryEntry,
+  type FileOperations,
+  FileType,
+  type Ino,
+  type Owner,
+  type RenameMode,
+  ROOT_INO,
+  type Statistics,
+} from '../../filesystem/interface/file-operations.ts'
+import { FsError } from '../../filesystem/interface/fs-error.ts'
+import { VolumeDataFiles } from '../files/data-files.ts'
+import { DATA_FOLDER } from '../resources/instance-folder.ts'
+
+/** Every file may grow to this size: space is allocated in units of it, and an empty index of any kind is smaller. */
+const FIRST_BYTES = 64 << 10
+
+/** The entries `.` and `..` come first in every directory. */
+const DOTS = 2
+
+export class EngineFiles implements FileOperations {
+  readonly fsync: FileOperations['fsync']
+  readonly #files: FileOperations
+  readonly #rules: FileRules
+  readonly #data: VolumeDataFiles
+  /** Paths of folders relative to the data directory, which is ''. Other folders are missing. */
+  readonly #folders = new Map<Ino, string>()
+  readonly #pageBytes = new Map<Ino, number>()
+  /** Files and folders whose fsync need not wait for durability, only for the order of writes. */
+  readonly #ordered = new Set<Ino>()
+  /** Files that must not grow while the volume is short of space. */
+  readonly #limited = new Set<Ino>()
+  isShortOfSpace = false
+
+  constructor(files: FileOperations, rules: FileRules) {
+    this.fsync = files.fsync
+    this.#files = files
+    this.#rules = rules
+    this.#data = new VolumeDataFiles(files)
+  }
+
+  /** Hot path: called for each write. */
+  pageBytesOf(file: Ino): number | undefined {
+    return this.#pageBytes.get(file)
+  }
+
+  syncIsDurable(file: Ino): boolean {
+    return !this.#ordered.has(file)
+  }
+
+  /** For files that the kernel looked up in a previous file server, as it will not do so again. */
+  lookUpAll(): void {
+    this.#lookUpIn(ROOT_INO)
+  }
+
+  #lookUpIn(directory: Ino): void {
+    for (const { name, type } of this.#files.readdir(directory, DOTS, Number.MAX_SAFE_INTEGER)) {
+      const { ino } = this.lookup(directory, name)
+      if (type === FileType.DIRECTORY && this.#folders.has(ino)) this.#lookUpIn(ino)
+    }
+  }
+
+  /** Determines the rules of a file that was looked up, created or renamed. */
+  #applyRules(parent: Ino, name: ByteName, attributes: Attributes): Attributes {
+    if (name === '.' || name === '..') return attributes
+    const { ino, mode } = attributes
+    // Inode numbers are reused.
+    this.#pageBytes.delete(ino)
+    this.#ordered.delete(ino)
+    this.#limited.delete(ino)
+    this.#folders.delete(ino)
+    const folder = this.#folders.get(parent)
+    const isData = parent === ROOT_INO && name === DATA_FOLDER
+    if (folder === undefined && !isData) return attributes
+    const path = isData ? '' : folder === '' ? name : `${folder}/${name}`
+    const type = mode & FileType.MASK
+    const kind = type === FileType.DIRECTORY ? 'folder' : type === FileType.REGULAR ? 'file' : 'other'
+    if (kind === 'folder') this.#folders.set(ino, path)
+    const { pageBytes, syncIsDurable, growthIsLimited } = this.#rules.ruleOf(path, kind)
+    if (pageBytes !== undefined) this.#pageBytes.set(ino, pageBytes)
+    if (!syncIsDurable) this.#ordered.add(ino)
+    if (growthIsLimited) this.#limited.add(ino)
+    return attributes
+  }
+
+  /** Whether a write up to `end` would make a file grow that must not grow now. */
+  #isLimited(file: Ino, end: number): boolean {
+    return this.isShortOfSpace && end > FIRST_BYTES && this.#limited.has(file) && end > this.#files.getattr(file).size
+  }
+
+  /** @throws FsError ENOSPC unless the engine needs the space for its recovery */
+  #checkGrowth(): Eventual<void> {
+    return andThen(this.#rules.mayGrow(this.#data), (mayGrow) => {
+      if (!mayGrow) throw new FsError('ENOSPC', 'the volume is short of space: tables cannot grow')
+    })
+  }
+
+  get readOnly(): boolean {
+    return this.#files.readOnly
+  }
+
+  lookup(parent: Ino, name: ByteName): Attributes {
+    return this.#applyRules(parent, name, this.#files.lookup(parent, name))
+  }
+
+  create(parent: Ino, name: ByteName, mode: number, owner: Owner): Eventual<Attributes> {
+    return andThen(this.#files.create(parent, name, mode, owner), (made) => this.#applyRules(parent, name, made))
+  }
+
+  mkdir(parent: Ino, name: ByteName, mode: number, owner: Owner): Eventual<Attributes> {
+    return andThen(this.#files.mkdir(parent, name, mode, owner), (made) => this.#applyRules(parent, name, made))
+  }
+
+  mknod(parent: Ino, name: ByteName, mode: number, owner: Owner, rdev?: number): Eventual<Attributes> {
+    return andThen(this.#files.mknod(parent, name, mode, owner, rdev), (made) => this.#applyRules(parent, name, made))
+  }
+
+  link(target: Ino, newParent: Ino, newName: ByteName): Eventual<Attributes> {
+    return andThen(this.#files.link(target, newParent, newName), (made) => this.#applyRules(newParent, newName, made))
+  }
+
+  /** The kernel does not look up the new name, so this does. */
+  rename(parent: Ino, name: ByteName, newParent: Ino, newName: ByteName, mode?: RenameMode): Eventual<void> {
+    return andThen(this.#files.rename(parent, name, newParent, newName, mode), () => {
+      this.lookup(newParent, newName)
+      if (mode === 'exchange') this.lookup(parent, name)
+    })
+  }
+
+  getattr(target: Ino): Attributes {
+    return this.#files.getattr(target)
+  }
+
+  setattr(target: Ino, change: AttributeChange): Eventual<Attributes> {
+    return this.#files.setattr(target, change)
+  }
+
+  symlink(parent: Ino, name: ByteName, target: ByteName, owner: Owner): Eventual<Attributes> {
+    return this.#files.symlink(parent, name, target, owner)
+  }
+
+  unlink(parent: Ino, name: ByteName): Eventual<void> {
+    return this.#files.unlink(parent, name)
+  }
+
+  rmdir(parent: Ino, name: ByteName): Eventual<void> {
+    return this.#files.rmdir(parent, name)
+  }
+
+  readlink(target: Ino): ByteName {
+    return this.#files.readlink(target)
+  }
+
+  open(target: Ino, truncate?: boolean): Eventual<void> {
+    return this.#files.open(target, truncate)
+  }
+
+  release(target: Ino): Eventual<void> {
+    return this.#files.release(target)
+  }
+
+  read(target: Ino, offset: number, into: Uint8Array): Eventual<number> {
+    return this.#files.read(target, offset, into)
+  }
+
+  write(target: Ino, offset: number, bytes: Uint8Array, onAccepted?: () => void): Eventual<number> {
+    if (!this.#isLimited(target, offset + bytes.length)) return this.#files.write(target, offset, bytes, onAccepted)
+    return andThen(this.#checkGrowth(), () => this.#files.write(target, offset, bytes, onAccepted))
+  }
+
+  copyRange(source: Ino, offset: number, target: Ino, targetOffset: number, length: number): Eventual<number> {
+    const end = targetOffset + Math.min(length, this.#files.getattr(source).size - offset)
+    return andThen(this.#isLimited(target, end) ? this.#checkGrowth() : undefined, () =>
+      this.#files.copyRange(source, offset, target, targetOffset, length),
+    )
+  }
+
+  fallocate(target: Ino, mode: AllocateMode, offset: number, length: number): Eventual<void> {
+    const isLimited = mode !== 'punch-hole' && this.#isLimited(target, offset + length)
+    return andThen(isLimited ? this.#checkGrowth() : undefined, () =>
+      this.#files.fallocate(target, mode, offset, length),
+    )
+  }
+
+  readdir(target: Ino, after: number, count: number): readonly DirectoryEntry[] {
+    return this.#files.readdir(target, after, count)
+  }
+
+  statfs(): Statistics {
+    return this.#files.statfs()
+  }
+}

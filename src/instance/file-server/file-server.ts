@@ -1,0 +1,282 @@
+/**
+ * The file server of an instance: it opens the volume and its file system, and answers the kernel's requests. A file server
+ * can be replaced while the engine runs: the next one continues from what the previous one left (`FilesLeft`).
+ *
+ * Its process must never touch the mount with a blocking call, since it would wait for its own answer.
+ */
+import { join } from 'node:path'
+import { engineNamed } from '../../engine/engines.ts'
+import { type FuseMount, serveFiles } from '../../fuse/fuse-mount.ts'
+import { type GivenTurn, type KeptServer, STATUS_REPLACE_ME } from '../../fuse/kept-server.ts'
+import { unmount } from '../../fuse/real-mount.ts'
+import { VolumeError } from '../../protocol/errors.ts'
+import { lsn } from '../../protocol/lsn.ts'
+import { RealFile } from '../../storage/disk/real-file.ts'
+import { BlockCipher } from '../../system/block-cipher.ts'
+import { saveCompiledCode } from '../../system/compile-cache.ts'
+import { messageOf } from '../../system/user-error.ts'
+import { openRegistry } from '../../volume/registry/real-registry.ts'
+import { openFleet } from '../../volume/tcp-fleet.ts'
+import { engineOwners, ourAccount } from '../files/engine-owners.ts'
+import {
+  CACHED_FILES_LEFT_FORMAT,
+  ENCRYPTED_FILES_LEFT_FORMAT,
+  FILES_LEFT_FORMAT,
+  type FilesLeft,
+  parseFilesLeft,
+} from '../files/volume-files.ts'
+import type { StorageState } from '../messages/instance-state.ts'
+import { type FileServerSettings, parseFileServerSettings } from '../messages/server-command.ts'
+import {
+  type FileServerCommand,
+  type FileServerMessage,
+  INITIAL_REPORT,
+  STATUS_FENCED,
+} from '../messages/server-report.ts'
+import { runFolder, temporaryFolder } from '../resources/instance-folder.ts'
+import { killProcessesBelow } from '../resources/leftover-processes.ts'
+import { MemoryBudget } from '../resources/memory-budget.ts'
+import { LogCopies } from './log-copies.ts'
+import { OwnedLogFolder } from './owned-log-folder.ts'
+import { openReader } from './reader-files.ts'
+import type { ServedFiles } from './served-files.ts'
+import { StorageWatch } from './storage-watch.ts'
+import { TemporaryFiles } from './temporary-files.ts'
+import { openWriter } from './writer-files.ts'
+
+/** While writes are pending, and otherwise. */
+const CHECK_MS = 250
+const IDLE_CHECK_MS = 500
+/**
+ * The part of the block cache that scans use if the kernel caches their pages. The engine writes pages back that it has marked
+ * during a scan; then their previous versions should still be there.
+ */
+const SCAN_BYTES_MAX = 8 << 20
+/**
+ * At least with every idle check, or with every other one if nothing was written, to show that the process works. Timers are not
+ * exact.
+ */
+const REPORT_MS = IDLE_CHECK_MS - 50
+const QUIET_REPORT_MS = 2 * IDLE_CHECK_MS - 50
+
+export class FileServer {
+  readonly #kept: KeptServer
+  readonly #onError: (what: string, error: unknown) => void
+  /** undefined until the files are open. */
+  #memory: MemoryBudget | undefined
+  #served: ServedFiles | undefined
+  /** undefined if the supervisor is of an earlier version: then the engine has them on the local disk. */
+  #temporary: TemporaryFiles | undefined
+  #copies: LogCopies | undefined
+  #watch: StorageWatch | undefined
+  #storage: StorageState = 'ok'
+  #timer: NodeJS.Timeout | undefined
+  /** The durable point in the last report. */
+  #vdl: number | undefined
+  #reportedAtMs = Number.NEGATIVE_INFINITY
+  #isWanted = true
+  #abandoning: Promise<never> | undefined
+
+  /** @param onError logs errors that do not end the file server */
+  constructor(kept: KeptServer, onError: (what: string, error: unknown) => void) {
+    this.#kept = kept
+    this.#onError = onError
+  }
+
+  /** @returns the exit status: the process must end then */
+  async run(): Promise<number> {
+    const turn = await Promise.race([this.#kept.turn, this.#kept.keeperGone])
+    if (turn === undefined) return 1
+    const { path, fd, generation } = turn
+    const asked = Promise.withResolvers<'leave' | 'stop' | 'abandon'>()
+    const abandon = (): void => {
+      asked.resolve('abandon')
+      void this.#abandon(path)
+    }
+    void this.#kept.keeperGone.then(abandon)
+    process.on('SIGTERM', abandon)
+    this.#kept.onAsked((what) => {
+      this.#isWanted = false
+      asked.resolve(what)
+    })
+    this.#watch = new StorageWatch(performance.now())
+    this.#checkLater()
+    try {
+      const before = turn.left === undefined ? undefined : parseFilesLeft(turn.left)
+      const settings = parseFileServerSettings(turn.settings)
+      // Files that the previous file server opened without the cache are still open.
+      const cachesPages = settings.cachesPages && before?.format !== FILES_LEFT_FORMAT
+      const { files } = await this.#open(settings, turn, before, cachesPages)
+      this.#report()
+      await this.#kept.serving()
+      saveCompiledCode()
+      this.#temporary?.serve()
+      const mount = serveFiles({ path, fd, generation }, files, {
+        cachesPages,
+        inherited: before?.openOrphans ?? [],
+        owners: engineOwners(settings.account),
+        onFailure: this.#onError,
+      })
+      const what = await Promise.race([asked.promise, mount.ended])
+      switch (what) {
+        case 'leave':
+          return await this.#leave(mount, cachesPages)
+        case 'stop':
+          return await this.#stop(mount)
+        case 'abandon':
+          return await this.#abandon(path)
+        default:
+          throw new Error(`the files of the instance were ${what} by another program`)
+      }
+    } catch (error) {
+      return this.#fail(error)
+    } finally {
+      clearTimeout(this.#timer)
+    }
+  }
+
+  async #open(
+    settings: FileServerSettings,
+    { descriptors: [scratch, _lock, mounted, content], generation }: GivenTurn,
+    left: FilesLeft | undefined,
+    cachesPages: boolean,
+  ): Promise<ServedFiles> {
+    const { role, registryPath, volume, folder, cacheBytes, memoryBytes, scratchBytesMax, account, engine } = settings
+    const { readPoint, keys } = settings
+    if (scratch === undefined) throw new Error('the scratch file is missing')
+    if (keys !== undefined && mounted !== undefined && content !== undefined)
+      this.#temporary = await TemporaryFiles.open({
+        mounted: { fd: mounted, path: temporaryFolder(folder), generation },
+        content,
+        key: keys.temporary,
+        left: left?.temporary,
+        onError: this.#onError,
+      })
+    const rules = await engineNamed(engine).files.rules()
+    const fleet = openFleet(await openRegistry(registryPath))
+    const open = role === 'writer' ? openWriter : openReader
+    const served = await open({
+      rules,
+      fleet,
+      volume,
+      readPoint: readPoint === undefined ? undefined : lsn(readPoint),
+      folder,
+      cacheBytes,
+      scanBytesMax: cachesPages ? SCAN_BYTES_MAX : cacheBytes,
+      scratch: {
+        file: new RealFile('the scratch file', scratch),
+        bytesMax: scratchBytesMax,
+        cipher: keys && new BlockCipher(Buffer.from(keys.scratch, 'base64')),
+      },
+      left,
+      isWanted: () => this.#isWanted,
+      onFenced: () => this.#endFenced(),
+      onError: (what, error) => this.#onError(what, error),
+    })
+    if (left !== undefined) served.files.lookUpAll()
+    this.#served = served
+    this.#memory = new MemoryBudget(memoryBytes, cacheBytes)
+    // A past state must not continue with later changes.
+    if (role === 'reader' && readPoint === undefined && rules.copiedLog !== undefined) {
+      const { folder: name, open: openCopier } = rules.copiedLog
+      const copies =
+        (await this.#temporary?.addLogFolder(name, account ?? ourAccount())) ??
+        new OwnedLogFolder(join(runFolder(folder), name), account)
+      this.#copies = new LogCopies({ fleet, volume, copier: openCopier(copies), onError: this.#onError })
+    }
+    this.#kept.onTold((command) => this.#execute(command as FileServerCommand))
+    return served
+  }
+
+  #execute(command: FileServerCommand): void {
+    if ('ahead' in command) this.#served?.readAhead()
+    else this.#copies?.request(command.walFrom ?? undefined)
+  }
+
+  // -------------------------------------------------------------- reports
+
+  #send(message: FileServerMessage): Promise<void> {
+    return this.#kept.tell(message)
+  }
+
+  #report(): void {
+    this.#reportedAtMs = performance.now()
+    const { figures, overlayBytes, rebuild, rebuildWhen } = this.#served ?? INITIAL_REPORT
+    const oldestWal = this.#copies?.oldest ?? null
+    void this.#send({ report: { storage: this.#storage, figures, overlayBytes, rebuild, rebuildWhen, oldestWal } })
+  }
+
+  #checkLater(): void {
+    const isIdle = this.#served?.durability.unackedBytes === 0
+    this.#timer = setTimeout(
+      () => {
+        this.#check()
+        this.#checkLater()
+      },
+      isIdle ? IDLE_CHECK_MS : CHECK_MS,
+    )
+  }
+
+  #check(): void {
+    const now = performance.now()
+    const storage = this.#watch?.check(this.#served?.durability, now) ?? 'ok'
+    const vdl = this.#served?.durability.vdl
+    const reportMs = vdl === this.#vdl ? QUIET_REPORT_MS : REPORT_MS
+    const isDue = storage !== this.#storage || now - this.#reportedAtMs >= reportMs
+    if (isDue) this.#vdl = vdl
+    this.#storage = storage
+    if (isDue) this.#report()
+    const cacheBytes = this.#memory?.update(process.memoryUsage.rss(), now)
+    if (cacheBytes !== undefined) this.#served?.limitCache(cacheBytes)
+  }
+
+  // -------------------------------------------------------------- ending
+
+  async #leave(mount: FuseMount, cachesPages: boolean): Promise<number> {
+    const [temporary] = await Promise.all([this.#temporary?.leave(), mount.leave()])
+    const left = this.#served!.leave()
+    if (temporary !== undefined) await this.#kept.left({ ...left, format: ENCRYPTED_FILES_LEFT_FORMAT, temporary })
+    else await this.#kept.left(cachesPages ? { ...left, format: CACHED_FILES_LEFT_FORMAT } : left)
+    return STATUS_REPLACE_ME
+  }
+
+  async #stop(mount: FuseMount): Promise<number> {
+    await this.#served!.sync()
+    await mount.unmount()
+    await this.#served!.close()
+    return 0
+  }
+
+  /** Ends without another answer: the volume belongs to another writer now, so data may be outdated and writes are lost. */
+  #endFenced(): never {
+    void this.#send({ fenced: true })
+    process.exit(STATUS_FENCED)
+  }
+
+  async #fail(error: unknown): Promise<number> {
+    // The instance was stopped before its volume was open.
+    if (!this.#isWanted && error instanceof VolumeError && error.code === 'Closed') return 0
+    if (error instanceof VolumeError && error.code === 'Fenced') this.#endFenced()
+    this.#onError('the file server has failed', error)
+    await this.#send({ failed: messageOf(error) })
+    return 1
+  }
+
+  /** Runs once, although the supervisor's end is noticed in several ways: closed channel, signal, failed request. */
+  #abandon(path: string): Promise<never> {
+    this.#abandoning ??= this.#endWithSupervisor(path)
+    return this.#abandoning
+  }
+
+  /** The supervisor has ended, and the engine too, except for processes that wait for the mount. Removes both. */
+  async #endWithSupervisor(path: string): Promise<never> {
+    try {
+      killProcessesBelow(path)
+      // This also releases processes that wait for an answer from the mount, which may include the supervisor.
+      for (const each of [path, this.#temporary?.path]) if (each !== undefined) await unmount(each, 'cut')
+    } catch (error) {
+      this.#onError('unmounting', error)
+    }
+    process.exit(1)
+  }
+}

@@ -1,0 +1,62 @@
+/** The files of a writer: the current state of the volume, and scratch directories on the local disk. */
+
+import type { RestoringVolume } from '../../backup/snapshots/restoring-volume.ts'
+import type { Fleet } from '../../volume/tcp-fleet.ts'
+import type { VolumeWriter } from '../../volume/writing/writer.ts'
+import { attachFiles, openVolume } from '../files/volume-files.ts'
+import { EngineFiles } from './engine-files.ts'
+import { readAhead } from './read-ahead.ts'
+import type { ServedFiles, ServedVolume } from './served-files.ts'
+import { UsedBytes } from './used-bytes.ts'
+import { VolumeSpaceWatch } from './volume-space.ts'
+
+/** @returns undefined for a volume that is complete */
+async function resumeRestore({ volumes }: Fleet, writer: VolumeWriter): Promise<RestoringVolume | undefined> {
+  if ((await volumes.restoreState(writer.volume.volume)) === undefined) return undefined
+  // Most instances do not need these modules.
+  const { RestoringVolume } = await import('../../backup/snapshots/restoring-volume.ts')
+  return RestoringVolume.resume(volumes, writer)
+}
+
+/** @throws VolumeError `NotFound`, `Fenced`, `Closed` when the instance is stopping; StoreError for a volume that is being restored */
+export async function openWriter(served: ServedVolume): Promise<ServedFiles> {
+  const { rules, fleet, volume, cacheBytes, scanBytesMax, scratch, left, isWanted, onFenced, onError } = served
+  const writer = await openVolume(fleet, volume, { cacheBytes, scanBytesMax }, isWanted)
+  writer.onFenced(onFenced)
+  const restoring = await resumeRestore(fleet, writer)
+  const attached = await attachFiles(restoring ?? writer, rules, scratch, left)
+  void restoring?.run(onError)
+  const files = new EngineFiles(attached.files, rules)
+  const usedBytes = new UsedBytes(() => attached.usedBytes())
+  const watched = {
+    client: fleet.dependencies.client,
+    groups: () => [...writer.replication.groups.values()].map(({ config }) => config),
+    position: () => writer.lastLsn,
+  }
+  const space = new VolumeSpaceWatch(watched, (hasSpace) => {
+    files.isShortOfSpace = !hasSpace
+  })
+  // The disks may have been full before this start. Not awaited, as tables may grow during a recovery anyway.
+  void space.check()
+  return {
+    files,
+    durability: writer,
+    get figures() {
+      return { epoch: writer.volume.epoch, vdl: writer.vdl, bytesUsed: usedBytes.update(performance.now()) }
+    },
+    overlayBytes: null,
+    rebuild: null,
+    rebuildWhen: 'at-once',
+    readAhead: () => readAhead(rules, attached.files, cacheBytes),
+    limitCache: (bytesMax) => writer.limitCache(bytesMax),
+    sync: () => writer.sync(),
+    close: async () => {
+      restoring?.stop()
+      space.stop()
+    },
+    leave: () => {
+      restoring?.stop()
+      return attached.leave()
+    },
+  }
+}
