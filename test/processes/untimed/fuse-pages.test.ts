@@ -103,7 +103,7 @@ describe('a page whose source is not in memory', { skip }, () => {
     await using server = await startServer(place.path, '--memory', '--paged')
     const { output } = await runProgram('sh', [
       '-c',
-      `printf x > "${place.path}/file"; stat -c %s "${place.path}/file"`,
+      `exec 2>&1; printf x > "${place.path}/file"; stat -c %s "${place.path}/file"`,
     ])
     assert.match(output, /[Ii]nput\/output error|I\/O error/)
     assert.match(output, /\n0\n$/)

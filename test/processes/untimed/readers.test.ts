@@ -7,7 +7,6 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import type pg from 'pg'
-import { DEFAULT_ENGINE } from '../../../src/engine/engines.ts'
 import { WAL_FOLDER } from '../../../src/engine/postgres/files/data-directory-names.ts'
 import { temporaryFolder } from '../../../src/instance/resources/instance-folder.ts'
 import { parseVolumeName, volumeName } from '../../../src/protocol/lsn.ts'
@@ -24,8 +23,6 @@ const skip = whyNoMount() ?? false
 const SILENT_MS = 2500
 /** Longer than the time after which a reader searches the volume for missing WAL. */
 const STANDING_MS = 5000
-/** Instances report once a second. */
-const REPORTED_MS = 2000
 
 async function rowsOf(instance: InstanceProcess): Promise<number> {
   const [row] = await instance.query('SELECT count(*)::int AS rows FROM t')
@@ -358,20 +355,21 @@ describe('a cluster with readers', { skip }, () => {
       await stranger.until('writing WAL', ({ walLsn }) => walLsn !== null)
       second.ask({ do: 'follow', primary: stranger.address })
       await second.until('cut off', (now) => now.streaming === false)
-      // It replays what it has received before.
-      await pause(REPORTED_MS)
-      const walLsn = second.report?.walLsn ?? null
       // Even if the other WAL is longer, and after the reader has searched the volume and reconnected several times.
       await stranger.query('INSERT INTO t SELECT -id FROM generate_series(1, 1000) AS id')
       for (const endMs = performance.now() + STANDING_MS; performance.now() < endMs; await pause(250))
-        assert.equal(second.report?.walLsn, walLsn)
-      assert(DEFAULT_ENGINE.comparePositions(stranger.report?.walLsn ?? null, walLsn) > 0)
+        assert.equal(await rowsOf(second), rows + 1)
+      // Its position may move: the right writer adds WAL by itself now and then, which the reader finds in the volume.
+      await insert(first, rows + 2)
+      await shows(second, rows + 2)
+      assert.deepEqual(await second.query('SELECT id FROM t WHERE id < 0'), [])
     } finally {
       await stranger.remove()
     }
     second.ask({ do: 'follow', primary: first.address })
-    await insert(first, rows + 2)
-    await shows(second, rows + 2)
+    await second.until('streaming', ({ streaming }) => streaming === true)
+    await insert(first, rows + 3)
+    await shows(second, rows + 3)
   })
 
   it('has readers that request a rebuild when the writer starts with larger limits than theirs', async () => {
