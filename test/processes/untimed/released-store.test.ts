@@ -1,38 +1,47 @@
 /**
- * A home of commit a25ef2e0 and its backup store must open with all their content. Both were written at other paths, so the store
- * has moved together with its home.
+ * The home and the backup store of each release must open with all their content (`test/release-home.ts`). Both were written at
+ * other paths, so the store has moved together with its home.
  */
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { constants, zstdDecompressSync } from 'node:zlib'
 import { IAM } from '@aws-sdk/client-iam'
 import { KMS } from '@aws-sdk/client-kms'
+import { RDS } from '@aws-sdk/client-rds'
 import { SecretsManager } from '@aws-sdk/client-secrets-manager'
-import { readAccessKey } from '../../../src/cli/credentials.ts'
-import { homeAt } from '../../../src/host/home/home.ts'
 import { whyNoMount } from '../../fuse-mounts.ts'
 import { mysqlProblem } from '../../mysql-packages.ts'
 import { RegionHome } from '../../region-home.ts'
+import { clientConfig, SMALL_LOG } from '../../release-home.ts'
 import { until } from '../../waiting.ts'
 
-/** The folders `borealis` and `backups`. */
-const FIXTURE = join(import.meta.dirname, '../../fixtures/home-and-store-a25ef2e0.tar.zst')
+const FIXTURES = join(import.meta.dirname, '../../fixtures')
+const RELEASES = readdirSync(FIXTURES).flatMap((name) => /^home-and-store-(.+)\.tar\.zst$/.exec(name)?.[1] ?? [])
 const LEDGER = 'SELECT count(*)::int, min(id), bool_and(id = 0 OR v = md5(id::text)) FROM ledger'
 const noMysql = await mysqlProblem()
 
-describe('a home of a25ef2e0 with its backup store', { skip: whyNoMount() ?? false }, () => {
+it('the release a25ef2e0 is among those that are opened', () => assert(RELEASES.includes('a25ef2e0')))
+
+for (const release of RELEASES)
+  describe(`a home of ${release} with its backup store`, { skip: whyNoMount() ?? false }, () => openHome(release))
+
+function openHome(release: string): void {
+  // The home of a25ef2e0 was packed by hand. `src/control` has a test of its accounts.
+  const isScripted = release !== 'a25ef2e0'
   let home: RegionHome
   let stores = ''
   before(async () => {
-    home = await RegionHome.make(['--no-demo', '--memory-mib', '256'])
+    home = await RegionHome.make(['--no-demo', '--memory-mib', '256', ...(isScripted ? SMALL_LOG : [])])
     stores = mkdtempSync(join(tmpdir(), 'borealis-released-'))
     const store = join(stores, 'moved')
     mkdirSync(store)
-    const input = zstdDecompressSync(readFileSync(FIXTURE), { params: { [constants.ZSTD_d_windowLogMax]: 30 } })
+    const input = zstdDecompressSync(readFileSync(join(FIXTURES, `home-and-store-${release}.tar.zst`)), {
+      params: { [constants.ZSTD_d_windowLogMax]: 30 },
+    })
     for (const [folder, to] of Object.entries({ borealis: home.root, backups: store })) {
       const tar = spawnSync('tar', ['-x', '--strip-components=1', '-C', to, folder], { input })
       assert.equal(tar.status, 0, `${tar.stderr}`)
@@ -83,12 +92,7 @@ describe('a home of a25ef2e0 with its backup store', { skip: whyNoMount() ?? fal
   })
 
   it('has its tags, endpoint, key, secrets and IAM user', async () => {
-    const { id: accessKeyId, secret: secretAccessKey, region } = await readAccessKey(homeAt(home.root))
-    const config = {
-      endpoint: `http://${(await home.status()).api}`,
-      region,
-      credentials: { accessKeyId, secretAccessKey },
-    }
+    const config = await clientConfig(home)
     const { DBClusters = [] } = await home.api((rds) => rds.describeDBClusters({}))
     const [shop, sealed] = ['shop', 'sealed'].map((name) =>
       DBClusters.find((each) => each.DBClusterIdentifier === name),
@@ -103,6 +107,20 @@ describe('a home of a25ef2e0 with its backup store', { skip: whyNoMount() ?? fal
     assert.deepEqual((await new IAM(config).listUserPolicies({ UserName: 'alice' })).PolicyNames, ['read'])
   })
 
+  if (isScripted)
+    it('has the resources of its second account', async () => {
+      const config = await clientConfig(home, 'staging')
+      const { DBClusters = [] } = await new RDS(config).describeDBClusters({})
+      assert.deepEqual(
+        DBClusters.map((each) => [each.DBClusterIdentifier, each.TagList]),
+        [['staged', [{ Key: 'team', Value: 'sales' }]]],
+      )
+      assert.equal(
+        (await new SecretsManager(config).getSecretValue({ SecretId: 'app' })).SecretString,
+        'Staging-Secret-1',
+      )
+    })
+
   it('recognises its store, with the snapshots in it', async () => {
     await run('snapshot', 'create', 'shop', 'shop-2nd')
     await run('snapshot', 'restore', 'shop-1st', 'first')
@@ -114,4 +132,4 @@ describe('a home of a25ef2e0 with its backup store', { skip: whyNoMount() ?? fal
     await run('restore', 'shop', 'newest', '--from', join(stores, 'unchanged'))
     assert.deepEqual(await ask('newest', LEDGER), [1001, 0, true])
   })
-})
+}

@@ -1,0 +1,75 @@
+import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { mkdirSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describe, it } from 'node:test'
+import { NOTHING, ONE_FAILED, ONE_PASSED } from '../checks/tally.ts'
+import { prepareRelease, type ReleaseSteps } from './release.ts'
+
+const CHANGES = '# Changes\n\n## Unreleased\n\n- New.\n\n## 0.9.0\n\n- Old.\n'
+
+function checkout(changes = CHANGES) {
+  const folder = mkdtempDisposableSync(join(tmpdir(), 'borealis-release-'))
+  const git = (...args: string[]) => execFileSync('git', args, { cwd: folder.path, encoding: 'utf8' })
+  const write = (name: string, text: string) => writeFileSync(join(folder.path, name), text)
+  mkdirSync(join(folder.path, 'test/fixtures'), { recursive: true })
+  write('CHANGELOG.md', changes)
+  write('package.json', '{"version":"0.9.0"}')
+  write('package-lock.json', '{"version":"0.9.0","packages":{"":{"version":"0.9.0"},"pg":{"version":"0.9.0"}}}')
+  git('init', '--quiet')
+  git('add', '--all')
+  git('-c', 'user.name=a', '-c', 'user.email=a@example.com', '-c', 'commit.gpgsign=false', 'commit', '-qm', 'first')
+  return {
+    ...folder,
+    write,
+    read: (name: string) => readFileSync(join(folder.path, name), 'utf8'),
+    changed: () => git('status', '--porcelain', '--untracked-files'),
+    release: (version: string, steps: Partial<ReleaseSteps> = {}) =>
+      prepareRelease(folder.path, version, '2027-01-02', {
+        testUpgrades: async () => ONE_PASSED,
+        packHome: async (file) => writeFileSync(file, 'home'),
+        testEverything: async () => ({ passed: 1, failed: 0, skipped: 1 }),
+        ...steps,
+      }),
+  }
+}
+
+describe('preparing a release', () => {
+  it('sets the version, begins its section of the change log, and packs a home', async () => {
+    using project = checkout()
+    await project.release('0.10.0')
+    assert.equal(project.read('CHANGELOG.md'), CHANGES.replace('- New', '## 0.10.0 (2027-01-02)\n\n- New'))
+    assert.equal(JSON.parse(project.read('package.json')).version, '0.10.0')
+    assert.deepEqual(project.read('package-lock.json').match(/0\.\d+\.0/g), ['0.10.0', '0.10.0', '0.9.0'])
+    assert.equal(project.read('test/fixtures/home-and-store-0.10.0.tar.zst'), 'home')
+  })
+
+  const refusals: [string, string, Partial<ReleaseSteps>, RegExp][] = [
+    ['a text that is no version', '1.0', {}, /not a version/],
+    ['the present version', '0.9.0', {}, /later than 0\.9\.0/],
+    ['a failed upgrade', '1.0.0', { testUpgrades: async () => ({ passed: 9, failed: 1, skipped: 0 }) }, /upgrades/],
+    ['a skipped upgrade', '1.0.0', { testUpgrades: async () => ({ passed: 9, failed: 0, skipped: 1 }) }, /upgrades/],
+    ['no upgrade at all', '1.0.0', { testUpgrades: async () => NOTHING }, /upgrades/],
+    ['a home that cannot be packed', '1.0.0', { packHome: () => Promise.reject(new Error('no engine')) }, /no engine/],
+    ['a failed test', '1.0.0', { testEverything: async () => ONE_FAILED }, /all tests must pass: 0 passed, 1 failed/],
+  ]
+  for (const [what, version, steps, message] of refusals)
+    it(`refuses ${what}, and changes nothing`, async () => {
+      using project = checkout()
+      await assert.rejects(project.release(version, steps), message)
+      assert.equal(project.changed(), '')
+    })
+
+  it('refuses uncommitted changes, and keeps them', async () => {
+    using project = checkout()
+    project.write('CHANGELOG.md', `${CHANGES}mine`)
+    await assert.rejects(project.release('1.0.0'), /uncommitted/)
+    assert.match(project.read('CHANGELOG.md'), /mine$/)
+  })
+
+  it('refuses a release without changes', async () => {
+    using project = checkout(CHANGES.replace('- New.\n\n', ''))
+    await assert.rejects(project.release('1.0.0'), /no changes under "Unreleased"/)
+  })
+})

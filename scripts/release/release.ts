@@ -1,0 +1,66 @@
+/** Prepares a release in a checkout: its version, its section of the change log, and a home that later versions must open. */
+import { execFileSync } from 'node:child_process'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { UserError } from '../../src/system/user-error.ts'
+import { type Tally, tallyLine } from '../checks/tally.ts'
+
+export interface ReleaseSteps {
+  /** Opens the homes and backup stores of all earlier releases. */
+  testUpgrades(): Promise<Tally>
+  packHome(file: string): Promise<void>
+  testEverything(): Promise<Tally>
+}
+
+const VERSION = /^(?:0|[1-9]\d{0,5})(?:\.(?:0|[1-9]\d{0,5})){2}$/
+const UNRELEASED = /^## Unreleased\n(.*?)(?=^## |$(?!\n))/ms
+const CHANGED_FILES = ['package.json', 'package-lock.json', 'CHANGELOG.md']
+
+const fixtureOf = (version: string): string => `test/fixtures/home-and-store-${version}.tar.zst`
+
+/** @returns the new content of `CHANGED_FILES` */
+function releasedTexts(root: string, version: string, date: string): string[] {
+  const [manifestText = '', lockText = '', changes = ''] = CHANGED_FILES.map((name) =>
+    readFileSync(join(root, name), 'utf8'),
+  )
+  const [manifest, lock] = [JSON.parse(manifestText), JSON.parse(lockText)]
+  if (!VERSION.test(version)) throw new UserError(`${JSON.stringify(version)} is not a version such as 1.2.3`)
+  if (version.localeCompare(manifest.version, 'en', { numeric: true }) <= 0)
+    throw new UserError(`the version must be later than ${manifest.version}`)
+  if (!UNRELEASED.exec(changes)?.[1]?.trim()) throw new UserError('CHANGELOG.md has no changes under "Unreleased"')
+  for (const each of [manifest, lock, lock.packages['']]) each.version = version
+  return [
+    ...[manifest, lock].map((each) => `${JSON.stringify(each, undefined, 2)}\n`),
+    changes.replace(/^## Unreleased\n/m, `## Unreleased\n\n## ${version} (${date})\n`),
+  ]
+}
+
+/** Changes files, but does not commit them. @throws UserError when it refuses; nothing has changed then */
+export async function prepareRelease(root: string, version: string, date: string, steps: ReleaseSteps): Promise<void> {
+  const git = (...args: readonly string[]): string => execFileSync('git', args, { cwd: root, encoding: 'utf8' })
+  const texts = releasedTexts(root, version, date)
+  if (git('status', '--porcelain') !== '') throw new UserError('there are uncommitted changes: commit them first')
+
+  const upgrades = await steps.testUpgrades()
+  // A skipped test proves nothing, for example on a machine that cannot mount file systems.
+  if (upgrades.passed === 0 || upgrades.failed + upgrades.skipped > 0)
+    throw new UserError(`all tests of upgrades must run and pass: ${tallyLine(upgrades)}`)
+
+  const fixture = join(root, fixtureOf(version))
+  const undo = (): void => {
+    git('checkout', '--quiet', '--', ...CHANGED_FILES)
+    rmSync(fixture, { force: true })
+  }
+  process.once('exit', undo)
+  try {
+    for (const [i, name] of CHANGED_FILES.entries()) writeFileSync(join(root, name), texts[i] ?? '')
+    await steps.packHome(fixture)
+    const tests = await steps.testEverything()
+    if (tests.passed === 0 || tests.failed > 0) throw new UserError(`all tests must pass: ${tallyLine(tests)}`)
+  } catch (error) {
+    undo()
+    throw error
+  } finally {
+    process.off('exit', undo)
+  }
+}
