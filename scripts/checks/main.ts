@@ -6,6 +6,7 @@ import { parseArgs } from 'node:util'
 import { DueTests } from './due-tests.ts'
 import { type Selection, STAGES, type Stage } from './stages.ts'
 import { addTallies, NOTHING, ONE_FAILED, type Tally, tallyLine } from './tally.ts'
+import { failureReports } from './test-files.ts'
 
 const USAGE = `npm test -- [--only STAGE[,STAGE]] [--all] [PART-OF-A-PATH ...], where STAGE is one of ${STAGES.map((s) => s.name).join(', ')}`
 
@@ -66,6 +67,7 @@ const total = results.reduce((sum, { tally }) => addTallies(sum, tally), NOTHING
 const nothingRan = total.passed + total.failed + total.skipped === 0
 if (nothingRan) console.log(`no test file's path contains ${only.join(' or ')}`)
 
+for (const report of failureReports) console.log(`\n${report}`)
 console.log('')
 for (const { name, tally, seconds } of results) {
   console.log(`${name.padEnd(10)} ${`${seconds.toFixed(1)} s`.padStart(8)}  ${tallyLine(tally)}`)

@@ -46,6 +46,12 @@ export function skippedLine({ name, file, skip }: SkippedEvent): string | undefi
 /** Processes that take longer are listed. */
 const SECONDS_SHOWN = 10
 
+/** Enough for the first errors of a file; those after them often follow from these. */
+const FAILURE_CHARS_MAX = 3000
+
+/** The errors of each process with failed tests, to repeat them at the end of a long output. */
+export const failureReports: string[] = []
+
 export interface RunOptions {
   /** Asked when it is the turn of a file, which is left out otherwise. */
   readonly mayStart?: (path: string) => boolean
@@ -93,7 +99,10 @@ async function runProcess(paths: readonly string[], timeout: number, signal: Abo
       skipped: counts.skipped + counts.todo + suitesSkipped,
     }
   })
-  process.stdout.write(await text(events.compose(withoutTotals).compose(spec)))
+  const report = await text(events.compose(withoutTotals).compose(spec))
+  process.stdout.write(report)
+  const failures = report.indexOf('✖ failing tests:')
+  if (failures >= 0) failureReports.push(report.slice(failures, failures + FAILURE_CHARS_MAX))
   return { paths, tally, skipped, seconds: (performance.now() - startedMs) / 1000 }
 }
 
