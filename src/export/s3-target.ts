@@ -4,10 +4,12 @@
  *
  * AWS's documented policy for exports allows neither listing nor aborting uploads, so an export does not depend on that.
  */
+
 import { readFile, rm } from 'node:fs/promises'
-import { hasS3Code, type MultipartUpload, S3Connection, type S3Credentials } from '../backup/s3/s3-connection.ts'
+import { hasS3Code, type MultipartUpload, S3Connection } from '../backup/s3/s3-connection.ts'
 import type { S3Location } from '../backup/s3/s3-location.ts'
 import { StoreError } from '../backup/stores/store-error.ts'
+import type { AwsCredentials } from '../system/aws-credentials.ts'
 import type { ExportTarget } from './export-target.ts'
 
 /** An upload that remains only takes space, so it is not worth a long wait. */
@@ -27,7 +29,7 @@ export class S3Target implements ExportTarget {
   readonly #incomplete = new Set<MultipartUpload>()
 
   /** @param place of the export itself */
-  constructor(place: S3Location, credentials: S3Credentials) {
+  constructor(place: S3Location, credentials: AwsCredentials) {
     this.#prefix = place.prefix
     this.#connection = new S3Connection(place, credentials)
     this.#aborting = new S3Connection(place, credentials, { triesMax: ABORT_TRIES_MAX })

@@ -2,17 +2,14 @@
  * Requests to a bucket in S3 or a compatible service, with AWS's client. Requests that may succeed later are repeated, so a request
  * may take effect although its answer was lost. The client takes long to load: import this module at the first use.
  */
+
 import { createHash } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import { type GetObjectCommandInput, type PutObjectCommandInput, S3 } from '@aws-sdk/client-s3'
+import { type AwsCredentials, credentialOptions } from '../../system/aws-credentials.ts'
 import { messageOf } from '../../system/user-error.ts'
 import { StoreError, type StoreErrorCode } from '../stores/store-error.ts'
 import type { S3Location } from './s3-location.ts'
-
-/** `search`: the client looks for them as AWS's tools do, also in the metadata of an EC2 instance. */
-export type S3Credentials =
-  | { readonly accessKeyId: string; readonly secretAccessKey: string; readonly sessionToken?: string }
-  | 'search'
 
 export interface S3Timing {
   /** A request is repeated this often, with pauses that double. */
@@ -96,17 +93,16 @@ export class S3Connection {
   readonly #timing: S3Timing
   readonly #client: S3
 
-  constructor(place: S3Location, credentials: S3Credentials, timing: Partial<S3Timing> = {}) {
+  constructor(place: S3Location, credentials: AwsCredentials, timing: Partial<S3Timing> = {}) {
     this.location = `s3://${place.bucket}/${place.prefix}`
     this.#place = place
     this.#timing = { ...TIMING, ...timing }
     const { silentMsMax } = this.#timing
     this.#client = new S3({
       ...{ endpoint: place.endpoint, region: place.region, forcePathStyle: true },
-      // With explicit credentials, the client looks for no others.
-      ...(credentials === 'search' ? {} : { credentials: { ...credentials } }),
-      // Otherwise they come from the user's AWS configuration, where `auto` asks the metadata of the instance.
-      ...{ defaultsMode: 'standard', useFipsEndpoint: false, useDualstackEndpoint: false },
+      ...credentialOptions(credentials),
+      // The user's AWS configuration may turn these on, and the client then refuses an endpoint.
+      ...{ useFipsEndpoint: false, useDualstackEndpoint: false },
       // Backblaze B2 and Cloudflare R2 refuse the default checksums.
       ...{ requestChecksumCalculation: 'WHEN_REQUIRED', responseChecksumValidation: 'WHEN_REQUIRED' },
       expectContinueHeader: false,

@@ -1,8 +1,9 @@
 /** A backup store in S3 or a compatible service. */
+import type { AwsCredentials } from '../../system/aws-credentials.ts'
 import type { ObjectStore } from '../stores/object-store.ts'
 import { StoreError } from '../stores/store-error.ts'
 import { harmfulRules } from './lifecycle-rules.ts'
-import { hasS3Code, hasStatus, S3Connection, type S3Credentials, type S3Timing } from './s3-connection.ts'
+import { hasS3Code, hasStatus, S3Connection, type S3Timing } from './s3-connection.ts'
 import type { S3Location } from './s3-location.ts'
 
 /** Requests that delete objects at the same time. */
@@ -15,7 +16,7 @@ export class S3Store implements ObjectStore {
   /** Backblaze B2 and others answer 501 to `If-None-Match`. Nothing relies on it: it saves versions of repeated writes. */
   #hasConditions = true
 
-  constructor(place: S3Location, credentials: S3Credentials, timing?: Partial<S3Timing>) {
+  constructor(place: S3Location, credentials: AwsCredentials, timing?: Partial<S3Timing>) {
     this.#connection = new S3Connection(place, credentials, timing)
     this.location = this.#connection.location
     this.#prefix = place.prefix

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { appendFileSync, mkdtempSync, readdirSync, rmSync, statSync, utimesSync } from 'node:fs'
+import { appendFileSync, mkdtempSync, readdirSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs'
 import { createServer, type IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -81,6 +81,36 @@ describe('Kinesis', () => {
     server.closeAllConnections()
     server.close()
     await assert.rejects(target.put('one', 'db-1', ['d']))
+  })
+
+  it('gets the credentials of a profile, and its refusals are reported with their code', async (context) => {
+    const folder = mkdtempSync(join(tmpdir(), 'borealis-profile-'))
+    writeFileSync(join(folder, 'keys'), '[audit]\naws_access_key_id = AKIAPROFILE\naws_secret_access_key = secret\n')
+    let authorization = ''
+    await using server = createServer((request, response) => {
+      authorization = `${request.headers.authorization}`
+      const refusal = { __type: 'AccessDeniedException', message: 'not allowed' }
+      response.writeHead(400, { connection: 'close' }).end(JSON.stringify(refusal))
+    })
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    // The client reads the variables of the process. It must find nothing but this profile and this server.
+    const { env } = process
+    context.after(() => {
+      process.env = env
+      rmSync(folder, { recursive: true })
+    })
+    process.env = {
+      BOREALIS_ACTIVITY_STREAMS: 'kinesis://eu-central-1',
+      AWS_PROFILE: 'audit',
+      AWS_SHARED_CREDENTIALS_FILE: join(folder, 'keys'),
+      AWS_CONFIG_FILE: '/dev/null',
+      AWS_EC2_METADATA_DISABLED: 'true',
+      AWS_ENDPOINT_URL_KINESIS: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    }
+    await assert.rejects(configuredTarget('/none').put('one', 'db-1', ['a']), {
+      message: 'Kinesis answered AccessDeniedException: not allowed',
+    })
+    assert.match(authorization, /Credential=AKIAPROFILE\//)
   })
 
   it('needs valid settings', () => {

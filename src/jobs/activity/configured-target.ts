@@ -1,5 +1,7 @@
 /** Chooses where the records of activity streams go: a folder, or Kinesis Data Streams. */
+
 import { isAbsolute, normalize } from 'node:path'
+import { awsCredentials, NEEDS_CREDENTIALS } from '../../system/aws-credentials.ts'
 import { UserError } from '../../system/user-error.ts'
 import type { ActivityTarget } from './activity-target.ts'
 import { FolderTarget } from './folder-target.ts'
@@ -19,15 +21,11 @@ export function configuredTarget(ownFolder: string, env: NodeJS.ProcessEnv = pro
   const region = KINESIS.exec(place)?.[1]
   if (region === undefined)
     throw new UserError(`BOREALIS_ACTIVITY_STREAMS=${place}: it must be an absolute path or kinesis://REGION`)
-  const { AWS_ACCESS_KEY_ID: accessKeyId = '', AWS_SECRET_ACCESS_KEY: secretAccessKey = '' } = env
-  if (accessKeyId === '' || secretAccessKey === '')
-    throw new UserError(`${place} needs credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY`)
-  const { AWS_SESSION_TOKEN: sessionToken, AWS_ENDPOINT_URL_KINESIS: endpoint } = env
-  const settings = {
-    region,
-    endpoint: endpoint || `https://kinesis.${region}.amazonaws.com`,
-    credentials: { accessKeyId, secretAccessKey, ...(sessionToken ? { sessionToken } : {}) },
-  }
+  const credentials = awsCredentials(env)
+  if (credentials === undefined) throw new UserError(`${place} ${NEEDS_CREDENTIALS}`)
+  const { AWS_ENDPOINT_URL_KINESIS: endpoint } = env
+  // Always explicit: the client would use `AWS_ENDPOINT_URL`, which often is the API of this region.
+  const settings = { region, endpoint: endpoint || `https://kinesis.${region}.amazonaws.com`, credentials }
   if (!/^https?:$/.test(URL.canParse(settings.endpoint) ? new URL(settings.endpoint).protocol : ''))
     throw new UserError(
       `AWS_ENDPOINT_URL_KINESIS=${endpoint}: it must be an address such as https://kinesis.example.com`,

@@ -1,12 +1,8 @@
 /** A bucket in S3 or a compatible service. Large objects are transferred in parts. */
-import {
-  hasS3Code,
-  hasStatus,
-  type ObjectPart,
-  S3Connection,
-  type S3Credentials,
-} from '../../backup/s3/s3-connection.ts'
+
+import { hasS3Code, hasStatus, type ObjectPart, S3Connection } from '../../backup/s3/s3-connection.ts'
 import type { S3Location } from '../../backup/s3/s3-location.ts'
+import type { AwsCredentials } from '../../system/aws-credentials.ts'
 import { UserError } from '../../system/user-error.ts'
 import { type Bucket, MissingObject, type ObjectContent, type WriteOptions } from './bucket.ts'
 
@@ -19,7 +15,7 @@ export class S3Bucket implements Bucket {
   readonly #connection: S3Connection
   readonly #encryption: { readonly ServerSideEncryption?: 'aws:kms'; readonly SSEKMSKeyId?: string }
 
-  constructor(place: S3Location, credentials: S3Credentials, { kmsKey }: WriteOptions = {}) {
+  constructor(place: S3Location, credentials: AwsCredentials, { kmsKey }: WriteOptions = {}) {
     this.#place = place
     // Sessions wait for the result, so repeated failures are reported soon.
     this.#connection = new S3Connection(place, credentials, { triesMax: 5 })
@@ -78,7 +74,7 @@ export class S3Bucket implements Bucket {
       const tags: string[] = []
       for (let at = 0; at < content.bytes; ) {
         const body = await content.read(at, partBytes)
-        if (body.length === 0) throw new UserError('the data to export has become shorter')
+        if (body.length === 0) throw new UserError('the file was truncated during the export')
         at += body.length
         tags.push(await this.#connection.uploadPart(upload, tags.length + 1, body))
       }

@@ -2,8 +2,10 @@
  * Data keys encrypt large amounts of data, and are stored next to it, encrypted by a key of a KMS. That is the built-in one, or
  * AWS KMS or a compatible service (`external-kms.ts`).
  */
+
 import { randomBytes } from 'node:crypto'
 import { KEY_BYTES } from '../../records/sealing/sealing.ts'
+import { awsCredentials, NEEDS_CREDENTIALS } from '../../system/aws-credentials.ts'
 import { UserError } from '../../system/user-error.ts'
 import type { DataKey, EncryptedDataKey } from './data-key.ts'
 import type { ExternalKms } from './external-kms.ts'
@@ -110,7 +112,6 @@ export function configuredExternalKey(env: NodeJS.ProcessEnv = process.env): str
     throw new UserError(
       'BOREALIS_KMS_KEY must be the ARN of a key, such as arn:aws:kms:eu-central-1:111122223333:key/ID',
     )
-  if (!env.AWS_ACCESS_KEY_ID || !env.AWS_SECRET_ACCESS_KEY)
-    throw new UserError('BOREALIS_KMS_KEY needs credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY')
+  if (awsCredentials(env) === undefined) throw new UserError(`BOREALIS_KMS_KEY ${NEEDS_CREDENTIALS}`)
   return arn
 }

@@ -1,4 +1,5 @@
 /** Data keys from AWS KMS or a compatible service. */
+
 import {
   DecryptCommand,
   EncryptCommand,
@@ -7,6 +8,7 @@ import {
   KMSServiceException,
 } from '@aws-sdk/client-kms'
 import { KeyError, type KeyErrorCode } from '../../records/sealing/key-error.ts'
+import { awsCredentials, credentialOptions, NEEDS_CREDENTIALS } from '../../system/aws-credentials.ts'
 import { messageOf } from '../../system/user-error.ts'
 import type { DataKey, EncryptedDataKey } from './data-key.ts'
 import type { EncryptionContext } from './key-service.ts'
@@ -20,34 +22,33 @@ const isTemporary = ({ $metadata, name }: KMSServiceException): boolean =>
 
 export class ExternalKms {
   readonly #env: NodeJS.ProcessEnv
+  readonly #requestMsMax: number
   readonly #clients = new Map<string, KMSClient>()
 
   /** @param env the variables that AWS's tools use */
-  constructor(env: NodeJS.ProcessEnv = process.env) {
+  constructor(env: NodeJS.ProcessEnv = process.env, requestMsMax = REQUEST_MS_MAX) {
     this.#env = env
+    this.#requestMsMax = requestMsMax
   }
 
   #client(arn: string): KMSClient {
     const [, , , region = ''] = arn.split(':')
-    const {
-      AWS_ACCESS_KEY_ID: accessKeyId = '',
-      AWS_SECRET_ACCESS_KEY: secretAccessKey = '',
-      AWS_SESSION_TOKEN: sessionToken,
-      AWS_ENDPOINT_URL_KMS: endpoint,
-    } = this.#env
-    if (accessKeyId === '' || secretAccessKey === '')
-      throw new KeyError(
-        'AccessDeniedException',
-        `The key ${arn} is in another KMS, which needs credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.`,
-      )
+    const { AWS_ENDPOINT_URL_KMS: endpoint } = this.#env
+    const credentials = awsCredentials(this.#env)
+    if (credentials === undefined)
+      throw new KeyError('AccessDeniedException', `The key ${arn} is in another KMS, which ${NEEDS_CREDENTIALS}.`)
     const client =
       this.#clients.get(region) ??
       new KMSClient({
         region,
-        // Explicit credentials: the client looks for no others.
-        credentials: { accessKeyId, secretAccessKey, ...(sessionToken ? { sessionToken } : {}) },
+        ...credentialOptions(credentials),
         ...(endpoint ? { endpoint } : {}),
-        requestHandler: { connectionTimeout: CONNECT_MS_MAX, requestTimeout: REQUEST_MS_MAX },
+        // Without the last option, the client only prints a warning and keeps waiting.
+        requestHandler: {
+          connectionTimeout: CONNECT_MS_MAX,
+          requestTimeout: this.#requestMsMax,
+          throwOnRequestTimeout: true,
+        },
       })
     this.#clients.set(region, client)
     return client
