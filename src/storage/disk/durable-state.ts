@@ -79,12 +79,6 @@ export function writeState(disk: Disk, folder: string, name: string, value: unkn
   replace(disk, folder, name, encode(Math.max(sequenceOf(a), sequenceOf(b)) + 1, value), COPIES)
 }
 
-/** Removes both copies. A crash in between leaves the state as it was. */
-export function removeState(disk: Disk, folder: string, name: string): void {
-  for (const copy of [...COPIES, ...COPIES.map(temporary)]) disk.remove(pathOf(folder, name, copy))
-  disk.syncFolder(folder)
-}
-
 const temporary = (copy: CopyName): string => `${copy}.tmp`
 const sequenceOf = (copy: Copy): number => (copy.kind === 'missing' ? 0 : (copy.sequence ?? 0))
 const isSame = (copy: Copy, newest: Copy & { kind: 'good' }): boolean =>
