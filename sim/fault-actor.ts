@@ -83,7 +83,7 @@ export class FaultActor {
       case 'crashProcess':
       case 'cutPower':
         if (host.state === 'down') return false
-        // Half of the processes stop in an orderly way and save their memory for the next start.
+        // Half of the processes shut down cleanly and save their memory for the next start.
         if (fault === 'crashProcess' && host.effects % 2 === 0) host.stop()
         else host.crash(fault === 'cutPower' ? 'power' : 'process')
         this.#restart(host)

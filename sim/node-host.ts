@@ -138,7 +138,7 @@ export class NodeHost implements Endpoint {
     if (how === 'power') this.options.disk.losePower()
   }
 
-  /** Stops the process in an orderly way. */
+  /** Shuts the process down cleanly. */
   stop(): void {
     const run = this.#run
     if (run === undefined) return

@@ -139,7 +139,7 @@ export const VOLUME_MUTANTS: readonly Mutant[] = [
   changes({
     name: 'membership change without a fence',
     rule: 'The remaining members refuse all epochs below the last claimed one.',
-    find: "if (record.epoch > 0) await client.order(address, record, 'fence', { volume, epoch: record.epoch })",
+    find: "if (record.epoch > 0) await client.signedCall(address, record, 'fence', { volume, epoch: record.epoch })",
     replace: '',
   }),
   writer({

@@ -16,7 +16,7 @@ const EXPORTED_TYPES: Readonly<Partial<Record<ExportType, string>>> = {
   BLOB: 'binary',
 }
 
-/** What Parquet stores decimals as, by their greatest precision. */
+/** Parquet's types for decimals, by their greatest precision. */
 const DECIMAL_TYPES = [
   [9, 'int32'],
   [18, 'int64'],

@@ -18,7 +18,7 @@ import { exportTables } from './export-tables.ts'
 import type { ExportTarget } from './export-target.ts'
 import { FolderTarget } from './folder-target.ts'
 
-/** What databases need on their disk. */
+/** The free space that databases need on their disk. */
 const FREE_BYTES_MIN = 2 ** 31
 const PROGRESS_EVERY_MS = 500
 
@@ -77,7 +77,7 @@ async function run(given: ExportOrder): Promise<void> {
   }
 }
 
-/** DuckDB would finish its file before an orderly exit. */
+/** DuckDB would finish its file before a normal exit. */
 async function abort(): Promise<void> {
   await Promise.race([cleanUp().catch(() => {}), pause(CLEAN_UP_MS_MAX)])
   process.kill(process.pid, 'SIGKILL')

@@ -1,4 +1,4 @@
-/** What the process of an export gets on its input, and reports on its output, as lines of JSON. */
+/** The input and output of the process of an export, as lines of JSON. */
 
 /** Only shown in the export's description. */
 export interface ExportDetails {
@@ -15,7 +15,7 @@ export interface ExportDetails {
 
 export interface ExportedTable {
   readonly target: string
-  /** Of its Parquet files. */
+  /** The size of the table's Parquet files. */
   readonly bytes: number
   readonly startedMs: number
   readonly endedMs: number

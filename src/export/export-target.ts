@@ -12,6 +12,6 @@ export interface ExportTarget {
   publish(folder: string, markers: readonly string[]): Promise<void>
   /** Creates or replaces a file in the root of the export. @throws StoreError */
   describe(name: string, content: string): Promise<void>
-  /** To be called after an export, complete or not. Published tables stay. */
+  /** Removes temporary data after an export, complete or not. Published tables stay. */
   cleanUp(): Promise<void>
 }

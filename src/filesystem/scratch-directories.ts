@@ -39,7 +39,7 @@ export interface ScratchOptions {
   readonly device: BlockDevice
   /** Paths from the root, separated by `/`. */
   readonly directories: readonly ByteName[]
-  /** As for `FileSystem.attach`; only those in scratch directories are used here. */
+  /** Open inodes, as for `FileSystem.attach`; only those in scratch directories are used here. */
   readonly stillOpen?: readonly Ino[]
 }
 
@@ -50,12 +50,12 @@ interface Location {
 }
 
 export class ScratchDirectories implements FileOperations {
-  /** That of the main file system: the content of scratch directories is never durable. */
+  /** The `fsync` of the main file system: the content of scratch directories is never durable. */
   readonly fsync: FileOperations['fsync']
   readonly #main: FileSystem
   readonly #scratch: FileSystem
   readonly #paths: readonly (readonly ByteName[])[]
-  /** For each scratch directory, by its inode in the main file system: the directory in the other that has its content. */
+  /** The directory in the other file system that has the content of a scratch directory, by its inode in the main one. */
   readonly #inner = new Map<Ino, Ino>()
   /** The reverse of `#inner`. */
   readonly #outer = new Map<Ino, Ino>()

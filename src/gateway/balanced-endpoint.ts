@@ -47,7 +47,7 @@ export class BalancedEndpoint {
   readonly name: string
   readonly #listener: Listener
   #members: readonly Member[] = []
-  /** They get no new connections, but still have some. */
+  /** Former members that still have connections, and get no new ones. */
   #formerMembers: readonly Member[] = []
   readonly #clients = new Set<Socket>()
   #choices = 0

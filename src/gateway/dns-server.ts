@@ -18,7 +18,7 @@ const UNREAD_BYTES_MAX = 65_536
 /** How many ports are tried when any free one may be used. */
 const TRIES_MAX = 20
 
-/** Over TCP, two bytes before each message contain its length. */
+/** Answers queries over TCP, where two bytes before each message contain its length. */
 function serveConnection(socket: Socket, answer: AnswerQuery): void {
   let pending = Buffer.alloc(0)
   socket.setTimeout(IDLE_MS_MAX, () => socket.destroy())

@@ -18,7 +18,7 @@ const custom = (type: CustomMembership['type'], lists: Partial<CustomMembership>
   ...lists,
 })
 
-/** At most one writer, and unique names. */
+/** Clusters with at most one writer, and unique names. */
 const clusters = fc
   .uniqueArray(fc.record({ name: fc.constantFrom('a', 'b', 'c', 'd', 'e', 'f'), available: fc.boolean() }), {
     selector: ({ name }) => name,

@@ -5,7 +5,7 @@ export interface EndpointInstance {
   readonly role: 'writer' | 'reader'
   /** Whether it accepts connections. */
   readonly available: boolean
-  /** It will be restarted when its sessions have ended. */
+  /** Whether the instance will be restarted when its sessions have ended. */
   readonly draining?: boolean
 }
 
@@ -13,7 +13,7 @@ export interface CustomMembership {
   readonly type: 'READER' | 'WRITER' | 'ANY'
   /** Only these instances; when empty, all, including future ones. Deleted instances may be in the list. */
   readonly staticMembers: readonly string[]
-  /** These instances are never members. */
+  /** Instances that are never members. */
   readonly excludedMembers: readonly string[]
 }
 

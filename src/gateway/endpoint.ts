@@ -2,7 +2,7 @@
 import type { EndpointType } from './endpoint-name.ts'
 
 export interface Endpoint {
-  /** In lower case. */
+  /** The name in DNS, in lower case. */
   readonly dnsName: string
   readonly type: EndpointType
   readonly port: number

@@ -4,7 +4,7 @@ import type { SocketAddress } from './socket-address.ts'
 
 /** An endpoint whose connections are distributed over its members. */
 export interface BalancedEndpointSettings {
-  /** Its host name, which identifies it in later commands. */
+  /** The endpoint's host name, which identifies it in later commands. */
   readonly name: string
   readonly listen: SocketAddress
   readonly members: readonly SocketAddress[]

@@ -20,7 +20,7 @@ import { writeHostsFile } from './hosts-file.ts'
 
 const OWNER: BlockOwner = { hash: 'k3j9x0q2m4zt', home: '/root/.borealis' }
 const ENTRIES = [{ name: 'a.example', address: '127.20.0.2' }]
-/** Without a newline at the end, and with a byte that is not UTF-8. */
+/** A file without a newline at the end, and with a byte that is not UTF-8. */
 const HOSTS = Buffer.from('127.0.0.1 localhost\n# caf\xe9', 'latin1')
 const WITH_BLOCK = replaceBlock(HOSTS, OWNER, ENTRIES)
 

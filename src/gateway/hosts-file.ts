@@ -10,7 +10,10 @@ const PAUSE_MS = 20
 /** A replacement file that is older belongs to a killed region. */
 const WAIT_MS_MAX = 1000
 
-/** With SELinux, a new file would get another label, and some programs might not be allowed to read it. */
+/**
+ * A file that exists with SELinux, where a new hosts file would get another label that some programs might not be allowed to
+ * read.
+ */
 const SELINUX = '/sys/fs/selinux/enforce'
 
 const codeOf = (error: unknown): string | undefined => (error as NodeJS.ErrnoException).code

@@ -9,7 +9,7 @@ export interface Candidate {
   readonly lastChoice: number
 }
 
-/** Until the control plane removes a failed member, only a few clients wait for it. */
+/** The time for which a failed member is avoided, so that few clients wait for it until the control plane removes it. */
 const AVOID_FAILED_MS = 1000
 
 /**

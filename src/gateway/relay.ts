@@ -7,7 +7,7 @@
  */
 import type { Socket, TcpNetConnectOpts } from 'node:net'
 
-/** For both sockets of a relay. */
+/** The options of both sockets of a relay. */
 export const SOCKET_OPTIONS = {
   // Each direction is closed separately.
   allowHalfOpen: true,

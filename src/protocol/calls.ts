@@ -7,7 +7,7 @@ import type { GroupConfig } from './group.ts'
 import type { GroupIndex, Lsn, VolumeId } from './lsn.ts'
 import type { Truncation } from './truncation.ts'
 
-/** What a node stores about a volume besides its log. It is durable on the node before the call returns. */
+/** The state that a node stores about a volume besides its log. It is durable on the node before the call returns. */
 export interface VolumeState {
   readonly volume: VolumeId
   readonly blockBytes: number
@@ -17,7 +17,7 @@ export interface VolumeState {
   readonly truncations: readonly Truncation[]
   /** The oldest epoch whose truncation is still listed. An older copy cannot catch up from the log. */
   readonly truncationsFromEpoch: number
-  /** For a branch: the parent, whose content at this LSN is visible where the branch has no data of its own. */
+  /** The parent of a branch, whose content at this LSN is visible where the branch has no data of its own. */
   readonly parent: Ancestor | null
   /** Where the volume's own log begins: 0, or the LSN of the branch. */
   readonly base: Lsn
@@ -26,7 +26,7 @@ export interface VolumeState {
   readonly pins: readonly Lsn[]
   /** The version of the registry cell that cutoff and pins were read from. Nodes keep the newest. */
   readonly grantVersion: number
-  /** The key that signs orders (`Order`). Missing in volumes of the first release until they are opened again. */
+  /** The key that signs calls (`SignedCall`). Missing in volumes of the first release until they are opened again. */
   readonly orderKey?: string
   /** The data key that encrypts the volume on the nodes' disks (`volumeKeyId`). Missing: it is not encrypted. */
   readonly keyId?: string
@@ -50,7 +50,7 @@ export interface SegmentReport {
   /** The segment may have lost acknowledged log, so it counts in no quorum. */
   readonly suspect: boolean
   readonly membershipEpoch: number
-  /** Everything up to this LSN is in layers on disk, without known damage. */
+  /** The LSN up to which all records are in layers on disk, without known damage. */
   readonly flushed: Lsn
   /** Blocks that cannot be read because of damaged layers, until a peer has sent them. */
   readonly damagedBlocks: number
@@ -59,7 +59,7 @@ export interface SegmentReport {
 }
 
 export interface LayerSource {
-  /** What the source was allowed to delete. A node that copies its layers must refuse the same read points. */
+  /** The history that the source was allowed to delete. A node that copies its layers must refuse the same read points. */
   readonly grant: Grant
   readonly flushed: Lsn
   readonly completeTo: Lsn
@@ -71,7 +71,7 @@ export interface LayerSource {
 
 /** A page of the history of blocks. The history itself is the attachment. */
 export interface HistoryAnswer {
-  /** As in `LayerSource`. */
+  /** The history that the source was allowed to delete, as in `LayerSource`. */
   readonly grant: Grant
   /** TRIM records up to this LSN may have been deleted. */
   readonly collectedTo: Lsn
@@ -211,7 +211,7 @@ export interface NodeStatus {
     readonly vdl: Lsn
     readonly epoch: number
     readonly segments: readonly SegmentReport[]
-    /** What the node stores of it. Missing in reports of earlier versions. */
+    /** The size of the volume's data on this node. Missing in reports of earlier versions. */
     readonly bytes?: number
   }[]
   readonly counters: Readonly<Record<string, number>>
@@ -220,14 +220,15 @@ export interface NodeStatus {
 export type Method = keyof Calls
 
 /**
- * Orders are calls that could take over a volume or destroy its data. A node executes them only when they are signed
- * with the volume's order key, which is in the registry (`storage/node/order-proof.ts`).
+ * Signed calls could take over a volume or destroy its data. A node executes them only when they are signed
+ * with the volume's `orderKey`, which is in the registry (`storage/node/call-signature.ts`).
  */
-const ORDERS = ['fence', 'seal', 'configure', 'grant', 'drop'] as const satisfies readonly Method[]
+const SIGNED_CALLS = ['fence', 'seal', 'configure', 'grant', 'drop'] as const satisfies readonly Method[]
 
-export type Order = (typeof ORDERS)[number]
+export type SignedCall = (typeof SIGNED_CALLS)[number]
 
-export const isOrder = (method: Method): method is Order => (ORDERS as readonly Method[]).includes(method)
+export const isSignedCall = (method: Method): method is SignedCall =>
+  (SIGNED_CALLS as readonly Method[]).includes(method)
 
 /** The kind that fits a member's type, so that the compiler rejects a wrong entry of `SHAPES`. */
 type KindOf<T> = [T] extends [number]

@@ -19,7 +19,7 @@ const CODES = {
   BadRequest: { family: 'caller', retryable: false },
   NotFound: { family: 'caller', retryable: false },
   AlreadyExists: { family: 'caller', retryable: false },
-  /** The caller lacks permission: it runs as another user, or the request is not signed with the volume's order key. */
+  /** The caller lacks permission: it runs as another user, or the request is not signed with the volume's `orderKey`. */
   Forbidden: { family: 'caller', retryable: false },
   /** The read point is below the cutoff and not pinned: that version may have been deleted. */
   ReadPointTooOld: { family: 'caller', retryable: false },

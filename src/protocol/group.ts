@@ -63,7 +63,7 @@ function writeQuorumOfSet(config: GroupConfig, set: readonly number[]): Quorum {
   return anyOf([atLeast(copyRules(set.length).writeCopies, set.map(member)), allOf(full.map(member))])
 }
 
-/** Needs in every set 4 of 6 or all full members, 2 of 3, or the only member. */
+/** The write quorum: 4 of 6 or all full members, 2 of 3, or the only one. During a membership change, every set needs one. */
 export const writeQuorum = (config: GroupConfig): Quorum =>
   allOf(config.sets.map((set) => writeQuorumOfSet(config, set)))
 

@@ -41,7 +41,7 @@ const fixture = (name: string): Uint8Array => Uint8Array.from(readFileSync(new U
 const whole = (parts: readonly Uint8Array[]): Uint8Array => Uint8Array.from(Buffer.concat(parts))
 
 const [volume, group] = [volumeId(0x0a1b_2c3d), groupIndex(5)]
-/** Above 32 bits. */
+/** A number above 32 bits. */
 const FAR = 5 * 2 ** 32
 
 const APPEND = { volume, group, volumeEpoch: 3, membershipEpoch: 2, vdl: lsn(FAR + 900), groupPoint: lsn(FAR + 800) }

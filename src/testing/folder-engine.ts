@@ -9,7 +9,7 @@ import { CrashBudget } from '../instance/supervisor/crash-budget.ts'
 import { messageOf, UserError } from '../system/user-error.ts'
 import { whileSuspended } from './suspended-engine.ts'
 
-/** After this time it is killed. */
+/** The time after which an engine that does not stop is killed. */
 const END_MS_MAX = 2000
 const NO_CONTROL_PLANE = 'this fault needs a region, and the database works in an ordinary folder'
 

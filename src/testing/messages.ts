@@ -1,6 +1,6 @@
 /**
- * What a test process and the process of its region (`region-main.ts`) send each other: lines of JSON over the standard input
- * and output of the latter. Requests are answered in any order.
+ * The messages that a test process and the process of its region (`region-main.ts`) send each other: lines of JSON over the
+ * standard input and output of the latter. Requests are answered in any order.
  */
 
 /**

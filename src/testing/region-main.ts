@@ -9,7 +9,7 @@ import type { Message, Operations, Request } from './messages.ts'
 import { removeAbandonedHomes } from './temporary-home.ts'
 import { TestRegion } from './test-region.ts'
 
-/** After the first queries of the tests. */
+/** The delay before abandoned homes are removed, so that the first queries of the tests come first. */
 const CLEAN_AFTER_MS = 5000
 
 const send = (message: Message): void => void process.stdout.write(`${JSON.stringify(message)}\n`)

@@ -31,7 +31,7 @@ function pinnedNode(folder: string): string {
   throw new Error('borealis runs on Linux on x64 and arm64: install it again there, with its optional dependencies')
 }
 
-/** As for all processes of Borealis (`scripts/setup.mjs`). */
+/** Returns the environment that all processes of Borealis have (`scripts/setup.mjs`). */
 function environment(): NodeJS.ProcessEnv {
   const cache = process.env.XDG_CACHE_HOME || join(homedir(), '.cache')
   // Options of the test's own Node, such as loaders and coverage, are not for another version.

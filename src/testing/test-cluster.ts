@@ -3,7 +3,7 @@ import type { ClusterStorage, StartedCluster } from './messages.ts'
 import { RegionProcess } from './region-process.ts'
 
 export interface ClusterOptions {
-  /** As AWS or Borealis names it. @defaultValue Aurora PostgreSQL */
+  /** The engine, as AWS or Borealis names it. @defaultValue Aurora PostgreSQL */
   readonly engine?: string
   /** A major version or a release, such as `16` or `16.14`. */
   readonly engineVersion?: string

@@ -1,6 +1,6 @@
 /**
- * What the test library needs of the place where its clusters run. They are on volumes (`volume-clusters.ts`), or in ordinary
- * folders where file systems cannot be mounted (`folder-clusters.ts`).
+ * The interface between the test library and the place where its clusters run. They are on volumes (`volume-clusters.ts`), or
+ * in ordinary folders where file systems cannot be mounted (`folder-clusters.ts`).
  */
 import type { EngineKind } from '../engine/interface/engine.ts'
 import type { SocketAddress } from '../gateway/socket-address.ts'

@@ -26,7 +26,7 @@ const CLUSTER = 'test'
 const PIN = 'snapshot'
 const MIB = 1 << 20
 
-/** For as many connections as tests open in parallel; the engine uses only the memory that its data needs. */
+/** Enough for as many connections as tests open in parallel; the engine uses only the memory that its data needs. */
 export const ENGINE_MEMORY_MIB = 1024
 
 /** Tests have little data, and several regions may share a small disk. */

@@ -200,7 +200,7 @@ export class Volumes {
     return new VolumeLog(this.#dependencies, id, from)
   }
 
-  /** On how many nodes each block of a volume should be. */
+  /** Returns the number of nodes that should have each block of a volume. */
   async countFullCopies(id: VolumeId): Promise<number> {
     const { placement } = await this.get(id)
     const { record } = await readGroup(this.#dependencies.registry, placement, FIRST_GROUP)
@@ -344,7 +344,9 @@ export class Volumes {
     const { record, version } = await readVolume(this.#dependencies.registry, id)
     const { cutoff, pins, grantVersion } = volumeState(record, version)
     const argument: Calls['grant']['argument'] = { volume: id, cutoff, pins, grantVersion }
-    await this.#callAllNodes(record, (address) => this.#dependencies.client.order(address, record, 'grant', argument))
+    await this.#callAllNodes(record, (address) =>
+      this.#dependencies.client.signedCall(address, record, 'grant', argument),
+    )
   }
 
   async #callAllNodes(
@@ -377,7 +379,7 @@ export class Volumes {
     // This also prevents new groups.
     const { record } = await changeVolume(registry, id, markDeleting)
     const errors = await this.#callAllNodes(record, (address) =>
-      this.#dependencies.client.order(address, record, 'drop', { volume: id }),
+      this.#dependencies.client.signedCall(address, record, 'drop', { volume: id }),
     )
     if (errors[0] !== undefined)
       throw new VolumeError('Unreachable', `not all nodes of ${volumeName(id)} could delete it`, {

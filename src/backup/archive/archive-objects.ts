@@ -13,8 +13,8 @@ export interface ArchivePoint {
   readonly id: string
   readonly lsn: number
   /**
-   * In milliseconds since 1970. Everything that was acknowledged before is at this point, or within a second behind it. If the point
-   * has a base, nothing at it was written later.
+   * The time in milliseconds since 1970. Everything that was acknowledged before is at this point, or within a second behind
+   * it. If the point has a base, nothing at it was written later.
    */
   readonly timeMs: number
 }
@@ -53,7 +53,7 @@ const isNewer = (a: ArchivePoint, b: ArchivePoint): boolean =>
   a.timeMs > b.timeMs || (a.timeMs === b.timeMs && a.lsn > b.lsn)
 
 /**
- * Of several branches, which two copies of a home have made, only the one that ends last counts.
+ * Finds the chains of objects. If two copies of a home have made several branches, only the one that ends last counts.
  * @returns what can be restored, the newest part last
  */
 export function findChains(objects: readonly ArchiveObject[]): readonly ArchiveChain[] {

@@ -18,11 +18,11 @@ export interface LogPiece {
 
 export interface PieceLimits {
   readonly bytes: number
-  /** From the first record on. */
+  /** The age of a piece, from its first record on. */
   readonly ms: number
   /** The log has the time once a second, but less often when the storage is too slow for the writer. */
   readonly untimedBytes: number
-  /** It is also missing at the end of a volume whose writer was killed, until there is another one. */
+  /** The time is also missing at the end of a volume whose writer was killed, until there is another one. */
   readonly untimedMs: number
 }
 
@@ -55,7 +55,7 @@ export class LogCollector {
     this.#limits = limits
   }
 
-  /** Everything up to here was read. */
+  /** The LSN up to which the log was read. */
   get position(): Lsn {
     return this.#log.position
   }
@@ -89,7 +89,7 @@ export class LogCollector {
     return isUntimed ? this.#cut(this.#records.length) : undefined
   }
 
-  /** What was read and not returned; undefined when there is nothing. */
+  /** Returns the records that were read and not returned yet; undefined when there are none. */
   take(): LogPiece | undefined {
     return this.#records.length === 0 ? undefined : this.#cut(this.#records.length)
   }

@@ -94,7 +94,7 @@ class Archiving {
     this.#follow(point)
   }
 
-  /** What was collected is lost, and read again. */
+  /** Drops the collected log, which is then read again. */
   restart(): void {
     if (this.#point !== undefined) this.#follow(this.#point)
   }

@@ -27,9 +27,9 @@ const PIECE_BYTES = 1 << 20
 /** @param input the content, or its frame */
 const pieceBytes = (input: Uint8Array): number => Math.min(PIECE_BYTES, Math.max(1024, input.length))
 
-/** What makes objects unreadable and unchangeable for others. */
+/** Encrypts and authenticates objects. */
 export interface Seal {
-  /** The same for the same content, which it does not reveal. */
+  /** Returns a keyed hash of the content. */
   idOf(content: Uint8Array): string
   seal(name: string, content: Uint8Array): Promise<Uint8Array>
   /** @throws StoreError `Corrupt` for an object that is damaged, or was sealed with another name or key */

@@ -9,7 +9,7 @@ const KEY_BYTES = 32
 /** Detects typing errors. */
 const CHECK_BYTES = 4
 
-/** As text: 48 characters of base64url. */
+/** The key as text: 48 characters of base64url. */
 export type RecoveryKey = string
 
 const checkOf = (key: Uint8Array): Buffer => createHash('sha256').update(key).digest().subarray(0, CHECK_BYTES)

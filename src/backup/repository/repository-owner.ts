@@ -59,7 +59,7 @@ export class RepositoryOwner {
     return owner
   }
 
-  /** To be called before anything is changed that another copy could rely on. @throws StoreError as `claim` */
+  /** Verifies the claim. Call it before changing anything that another copy could rely on. @throws StoreError as `claim` */
   async check(): Promise<void> {
     const claims = await listClaims(this.#store, this.#folder)
     if (claims.length === 0) throw emptyStoreError(this.#store.location)

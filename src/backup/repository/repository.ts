@@ -99,7 +99,7 @@ export class Repository {
   }
 
   /**
-   * As `writeContent`, for a store that is known to have damaged objects: reads the existing object, and replaces it if it is damaged.
+   * Writes content to a store that is known to have damaged objects: reads the existing object, and replaces it if it is damaged.
    * @param intact content that was verified before; the result is added
    */
   async repairContent(content: Uint8Array, intact: ContentIds): Promise<string> {

@@ -5,7 +5,7 @@ export interface S3Location {
   readonly bucket: string
   /** Empty, or ends with a slash. */
   readonly prefix: string
-  /** Without a slash at the end. */
+  /** The URL of the service, without a slash at the end. */
   readonly endpoint: string
   readonly region: string
 }

@@ -1,4 +1,4 @@
-/** What only stores in S3 have. `../object-stores.test.ts` tests their requests. */
+/** Features that only stores in S3 have. `../object-stores.test.ts` tests their requests. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer } from 'node:http'

@@ -22,7 +22,7 @@ export interface RestoreOrigin {
 
 /** Chunks that were recorded as complete together. */
 export interface CompletedChunks {
-  /** Their blocks are in the volume at this LSN. They can only have been changed after it. */
+  /** The LSN at which the chunks' blocks are in the volume. They can only have been changed after it. */
   readonly lsn: number
   /** Positions in the list of chunks. */
   readonly chunks: readonly number[]
@@ -87,7 +87,7 @@ export interface RestoredChunk {
   /** Counted over all groups: those of each group follow those of the group before. */
   readonly number: number
   readonly id: string
-  /** Its first block in the volume. */
+  /** The chunk's first block in the volume. */
   readonly first: number
 }
 

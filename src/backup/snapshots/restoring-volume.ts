@@ -28,12 +28,12 @@ import {
 import { decodeChunk } from './snapshot-contents.ts'
 
 interface MissingChunk {
-  /** Its bit in `RestoreState.complete`. */
+  /** The chunk's bit in `RestoreState.complete`. */
   readonly bit: number
   readonly id: string
-  /** Its first block in the volume. */
+  /** The chunk's first block in the volume. */
   readonly first: number
-  /** Its blocks are in the volume, and can be read. */
+  /** Whether the chunk's blocks are in the volume, and can be read. */
   isWritten: boolean
   writing: Promise<void> | undefined
 }
@@ -45,14 +45,14 @@ const TRANSACTION_BYTES = 1 << 20
 const RETRY_MS = 1000
 /** An engine that starts needs many chunks. Copying others at the same time would take processor time from it. */
 const QUIET_MS = 1000
-/** From then on, everything is copied whatever else needs chunks. */
+/** The time after which copying continues even if the engine still needs chunks. */
 const QUIET_MS_MAX = 20_000
 const QUIET_CHECK_MS = 100
 const COLLECT_PAUSE_MS = 50
 /** A reader that has opened a view must find later ones in the list, or it tries again. */
 const RECENT_MAX = 64
 
-/** It is a block device, as file systems need it. */
+/** A volume that is being restored, as a block device for file systems. */
 export class RestoringVolume {
   readonly readOnly = false
   readonly blockBytes: number
@@ -61,7 +61,7 @@ export class RestoringVolume {
   readonly #writer: VolumeWriter
   readonly #repository: Repository
   #state: RestoreState
-  /** By number: those of each group follow those of the group before. */
+  /** Missing chunks by number. The numbers of each group follow those of the group before. */
   readonly #missing = new Map<number, MissingChunk>()
   #fetching = 0
   readonly #waiting: (() => void)[] = []
@@ -330,7 +330,7 @@ export class RestoringVolume {
     return this.readInPlace(block, (bytes) => bytes.slice())
   }
 
-  /** As `append`, and waits until it can. */
+  /** Appends changes, and waits first if `append` cannot take them yet. */
   async write(changes: readonly Change[]): Promise<Lsn> {
     let appended = this.append(changes)
     for (; appended instanceof Promise; appended = this.append(changes)) await appended

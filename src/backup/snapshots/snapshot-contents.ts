@@ -30,7 +30,7 @@ export interface SnapshotContents {
 }
 
 export interface Chunk {
-  /** Its first block in the group, divided by `blocksPerChunk`. */
+  /** The chunk's first block in the group, divided by `blocksPerChunk`. */
   readonly number: number
   readonly id: string
   readonly blocks: number

@@ -14,7 +14,7 @@ const CHECK_MS = 200
 
 /** The volume to create. */
 export interface RestoreTarget {
-  /** From `Volumes.newId`. Nothing else may write to the volume. */
+  /** An id from `Volumes.newId`. Nothing else may write to the volume. */
   readonly id: VolumeId
   /** The data key that encrypts it (`Volumes.create`); undefined: it is not encrypted. */
   readonly keyId?: string | undefined

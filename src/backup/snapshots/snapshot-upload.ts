@@ -33,7 +33,7 @@ export interface UploadOptions {
   readonly repository: Repository
   /** An earlier snapshot of the same volume, whose unchanged chunks are not read again. */
   readonly previous: SnapshotContents | undefined
-  /** After damage was found: verifies all objects that the store has already, and replaces damaged ones. */
+  /** Verifies all objects that the store has already, and replaces damaged ones. Set after damage was found. */
   readonly isRepair?: boolean
   readonly signal: AbortSignal
   /** @param fraction from 0 to 1 */

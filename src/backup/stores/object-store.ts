@@ -3,7 +3,7 @@
  * hyphens and slashes. All methods throw `StoreError`.
  */
 export interface ObjectStore {
-  /** For messages. It contains no credentials. */
+  /** The name of the store in messages. It contains no credentials. */
   readonly location: string
   /**
    * Stores an object durably, unless the key exists. After an error the object may exist, but never with a part of its content.

@@ -39,7 +39,7 @@ export class CopyOnWrite {
   }
 
   /**
-   * For a chunk whose extent is shared: moves blocks to a patch that no other file has.
+   * Moves blocks of a chunk whose extent is shared to a patch that no other file has.
    * @param unused other blocks, behind the end of the file: they are zeros wherever they are
    */
   #moveToPatch(transaction: Transaction, inode: Inode, chunk: number, wanted: number, unused: number): void {
@@ -58,7 +58,7 @@ export class CopyOnWrite {
     extents.turnIntoExtent(transaction, inode, chunk, patch)
   }
 
-  /** For a chunk whose extent is not shared (any more): moves blocks from patches to the extent. */
+  /** Moves blocks from patches to the extent, for a chunk whose extent is no longer shared. */
   #moveToExtent(transaction: Transaction, inode: Inode, chunk: number, wanted: number, unused: number): void {
     const patched = blocksOf(inode.extents.patchesOf(chunk))
     if ((patched & wanted) === 0) return

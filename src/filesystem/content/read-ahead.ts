@@ -23,7 +23,7 @@ export class ReadAhead {
     this.#blocks = blocks
   }
 
-  /** To be called for each read, with its blocks [first, end). */
+  /** Notes a read of the blocks [first, end). Call it for each read. */
   onRead(inode: Inode, first: number, end: number): void {
     const scan = inode.scans.find(({ nextBlock }) => first >= nextBlock && first - nextBlock <= GAP_BLOCKS_MAX)
     if (scan === undefined) {

@@ -41,7 +41,7 @@ export class EncryptedDevice implements BlockDevice {
   readonly blockBytes: number
   readonly readOnly = false
   readonly #options: EncryptedDeviceOptions
-  /** For what is read from the file, until it is decrypted. */
+  /** A buffer for data from the file, until it is decrypted. */
   #stored = new Uint8Array(0)
   readonly #zeros: Uint8Array
   #appended = 0

@@ -9,7 +9,7 @@ import { toFsError } from './fs-error.ts'
 
 export type { Change }
 
-/** For `BlockDevice.readInPlace`, when the caller needs bytes of its own. */
+/** Copies the bytes that `BlockDevice.readInPlace` passes, for a caller that keeps them. */
 export const copyBytes = (bytes: Uint8Array): Uint8Array => bytes.slice()
 
 export interface BlockDevice {
@@ -24,7 +24,7 @@ export interface BlockDevice {
    */
   readInPlace<T>(block: BlockNumber, take: (bytes: Uint8Array) => T): Eventual<T>
   /**
-   * As `readInPlace`, for `count` neighbouring blocks. `take` gets each once, in any order, with its position in the run.
+   * Reads `count` neighbouring blocks in place. `take` gets each once, in any order, with its position in the run.
    * Absent on devices that are as fast with single blocks.
    */
   readRun?(first: BlockNumber, count: number, take: (bytes: Uint8Array, index: number) => void): Eventual<void>

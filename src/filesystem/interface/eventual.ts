@@ -30,7 +30,7 @@ export function untilDone(step: () => Eventual<boolean>): Eventual<void> {
   }
 }
 
-/** Unlike `Promise.all`, rejects only when all promises are settled: nothing writes to the caller's buffer afterwards. */
+/** Waits like `Promise.all`, but rejects only when all promises are settled: nothing writes to the caller's buffer afterwards. */
 export function whenSettled(waits: readonly Promise<void>[]): Eventual<void> {
   const [first] = waits
   if (waits.length <= 1) return first

@@ -99,7 +99,7 @@ export class Directory {
     this.#byName = new Map(this.#inOrder.map((entry) => [entry.name, entry]))
   }
 
-  /** Up to `count` entries with higher sequence numbers. */
+  /** Returns up to `count` entries with higher sequence numbers. */
   entriesAfter(sequence: number, count: number): Entry[] {
     const entries: Entry[] = []
     let low = 0

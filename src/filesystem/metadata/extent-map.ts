@@ -30,7 +30,7 @@ const NO_PATCHES: readonly Patch[] = []
 
 export class ExtentMap {
   readonly #extents: Extent[] = []
-  /** By chunk of the file. Nearly all files have none. */
+  /** The patches by chunk of the file. Nearly all files have none. */
   #patches: Map<number, readonly Patch[]> | undefined
   #chunks = 0
   /** The result of the last search: the next access is often in the same extent. */

@@ -349,7 +349,7 @@ export class ExtentTable {
   }
 }
 
-/** Those of `count` chunks of a file, from `first` on, that have patches. */
+/** Returns the chunks that have patches, among `count` chunks of a file from `first` on. */
 function patchedChunks({ extents: { patches } }: ExtentOwner, first: number, count: number): readonly number[] {
   if (patches === undefined) return []
   if (count > patches.size) return [...patches.keys()].filter((chunk) => chunk >= first && chunk < first + count)

@@ -22,7 +22,7 @@ export class InodeTable {
   readonly #grow: (transaction: Transaction, table: MetadataTable) => void
   readonly #perBlock: number
   /**
-   * By number. An array, because numbers are reused: deleting and setting the same key of a large Map builds a chain that
+   * Inodes by number. An array, because numbers are reused: deleting and setting the same key of a large Map builds a chain that
    * every access to the key walks (measured: 200 us after 50,000 times in a Map of 150,000).
    */
   readonly #inodes: (Inode | undefined)[] = []
@@ -124,7 +124,7 @@ export class InodeTable {
     })
   }
 
-  /** To be called before an inode is changed. Its record is written when the transaction commits. */
+  /** Saves an inode for a rollback. Call it before the inode is changed. Its record is written when the transaction commits. */
   willChange(transaction: Transaction, inode: Inode): void {
     const before = inode.snapshot()
     transaction.onRollback(() => Object.assign(inode, before))

@@ -15,7 +15,7 @@ const SECTOR_BYTES = 512
 
 export interface SymlinkTarget {
   readonly name: string
-  /** Its record in the name table. */
+  /** The position of the target's record in the name table. */
   readonly at: number
 }
 

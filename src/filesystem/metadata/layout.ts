@@ -18,7 +18,10 @@ export const CAPACITY_CHUNKS_MAX = 2 ** 31
 
 /** The format of a new file system. */
 const FORMAT_VERSION = 1
-/** As version 1, but files may share chunks, and there may be patches. A program that does not know them would damage files. */
+/**
+ * The format that extends version 1: files may share chunks, and there may be patches. A program that does not know them would
+ * damage files.
+ */
 const SHARING_FORMAT_VERSION = 2
 /** `Borealis` */
 const MAGIC = [0x65726f42, 0x73696c61] as const
@@ -178,9 +181,9 @@ export const EXTENT_BYTES = GRANULE_BYTES
 export interface ExtentRecord {
   /** The inode number of a file or a table; 0 if the slot is free. */
   readonly owner: number
-  /** In chunks of the file. */
+  /** The position in the file, in chunks. */
   readonly logical: number
-  /** In chunks of the device. */
+  /** The position on the device, in chunks. */
   readonly physical: number
   readonly count: number
   /** 0, or the blocks of a patch (`Patch` in extent-map.ts), which always has one chunk. */

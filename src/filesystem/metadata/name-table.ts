@@ -11,11 +11,11 @@ export class NameTable {
   readonly table: MetadataTable
   readonly #grow: (transaction: Transaction, table: MetadataTable) => void
   readonly #perBlock: number
-  /** For each block, a byte per granule: 1 if it is in use. */
+  /** A byte for each granule of each block: 1 if it is in use. */
   readonly #used: Uint8Array[] = []
   /** The longest free run of each block, in granules. */
   readonly #longestFree: number[] = []
-  /** By number of granules: no block before this one has a free run of that length. */
+  /** The start of the search, by number of granules: no earlier block has a free run of that length. */
   readonly #firstWith: number[]
 
   constructor(table: MetadataTable, grow: (transaction: Transaction, table: MetadataTable) => void) {

@@ -10,7 +10,7 @@ import type { Transaction } from './transaction.ts'
 const PAGE_CHUNKS = 4096
 
 export class SharedChunks {
-  /** By page of the device, the owners of each chunk after the first one. */
+  /** The owners of each chunk after the first one, by page of the device. */
   readonly #pages = new Map<number, Uint32Array>()
   #additional = 0
 
@@ -55,7 +55,7 @@ export class SharedChunks {
     if (this.#additional === 0) this.#pages.clear()
   }
 
-  /** As `add`, for a transaction. */
+  /** Adds an owner to chunks, as part of a transaction. */
   share(transaction: Transaction, first: number, count: number): void {
     this.#change(first, count, 1)
     transaction.onRollback(() => this.#change(first, count, -1))

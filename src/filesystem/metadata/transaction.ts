@@ -33,7 +33,7 @@ export class Transaction {
   readonly #encodeActions: (() => void)[] = []
   readonly #commitActions: (() => void)[] = []
 
-  /** To be called before a part of a metadata block is changed: saves its bytes. */
+  /** Saves the bytes of a part of a metadata block. Call it before they are changed. */
   willEdit(block: MetadataBlock, offset: number, length: number): void {
     this.#blocks.add(block)
     this.#overwritten.push({ block, offset, bytes: block.bytes.slice(offset, offset + length) })

@@ -92,7 +92,7 @@ class TestHome implements AsyncDisposable {
     await until('the archive is checked', () => this.record.checkedMs !== 0)
   }
 
-  /** What the region does each second. */
+  /** Does the region's work of each second. */
   async pass(seconds: number): Promise<void> {
     for (let second = 0; second < seconds; second++) {
       await this.fleet.pass(STEP_MS)

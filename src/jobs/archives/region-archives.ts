@@ -81,7 +81,7 @@ export class RegionArchives {
     await Promise.all([this.#lane.stop(), ...[...this.#followed.values()].map(({ running }) => running)])
   }
 
-  /** What fails at present, and is tried again. */
+  /** The operations that fail at present, and are tried again. */
   get problems(): readonly string[] {
     return this.#lane.problems
   }
@@ -92,7 +92,7 @@ export class RegionArchives {
 
   // -------------------------------------------------------------- following the volumes
 
-  /** To be called every second. */
+  /** Advances all archives. Call it every second. */
   async follow(nowMs: number): Promise<void> {
     const { store, stores, databases, logError } = this.#options
     if (!stores.isConfigured || databases !== undefined || this.#stopped.signal.aborted) return
@@ -231,7 +231,7 @@ export class RegionArchives {
     }
     const [volume, object] = parseKey(key)
     const record = volume && archiveRecord(this.#options.store.database, volume, stores.current)
-    // Nobody needs the log of an archive that is being deleted.
+    // An archive that is being deleted needs no more log.
     if (record && record.state.is !== 'deleting') {
       await repository.store.create(key, await unsent.store.read(key))
       const now = archiveRecord(this.#options.store.database, record.volume, record.store)
@@ -243,7 +243,7 @@ export class RegionArchives {
 
   // -------------------------------------------------------------- everything else
 
-  /** To be called every minute. */
+  /** Does the scheduled work. Call it every minute. */
   async runSchedule(nowMs: number): Promise<void> {
     const { scope, store, stores } = this.#options
     const { database } = store

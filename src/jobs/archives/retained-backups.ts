@@ -6,7 +6,7 @@ import type { SnapshotCluster } from '../snapshots/snapshot.ts'
 
 /** One archive. A cluster begins another one with each major upgrade, backtrack and change of the backup store. */
 export interface RetainedPart {
-  /** What the cluster was at the end, with the engine version of this data. */
+  /** The cluster as it was at the end, with the engine version of this data. */
   readonly cluster: SnapshotCluster
   readonly earliestMs: number
   readonly latestMs: number

@@ -15,7 +15,7 @@ export interface StoredArchive {
   /** `vol-0a1b2c3d` */
   readonly volume: string
   readonly cluster: SnapshotCluster
-  /** What can be restored, the newest part last. */
+  /** The times that can be restored, the newest part last. */
   readonly ranges: readonly { readonly fromMs: number; readonly toMs: number }[]
 }
 
@@ -36,7 +36,7 @@ async function describeFrom(
   return parseSnapshotCluster((await archive.readJson(object)).cluster, 'cluster')
 }
 
-/** Those that the key opens. @throws StoreError */
+/** Lists the archives that the key opens. @throws StoreError */
 export async function listStoredArchives(
   store: ObjectStore,
   key: RecoveryKey,

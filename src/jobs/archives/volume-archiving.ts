@@ -64,7 +64,10 @@ export class VolumeArchiving {
     this.#system = dependencies.system ?? REAL_SYSTEM
   }
 
-  /** To be called every second, and again only when it has resolved. @throws VolumeError, StoreError when it can be tried again */
+  /**
+   * Advances the archive. Call it every second, and again only when it has resolved. @throws VolumeError, StoreError when it
+   * can be tried again
+   */
   async step(nowMs: number): Promise<void> {
     const record = this.#dependencies.record()
     if (record?.state.is !== 'active' || nowMs < this.#idleUntilMs) return

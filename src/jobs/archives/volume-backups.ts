@@ -1,4 +1,4 @@
-/** What the loops of clusters need of all kinds of backups. */
+/** The operations on all kinds of backups that the loops of clusters need. */
 import type { ClusterLoopDependencies } from '../../cluster/reconcile/cluster-loop.ts'
 import type { RegionSnapshots } from '../snapshots/region-snapshots.ts'
 import type { RegionArchives } from './region-archives.ts'

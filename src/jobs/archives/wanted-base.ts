@@ -25,7 +25,7 @@ export interface ArchiveState {
 
 /** Log before the retention period can only be deleted up to a base. */
 const BASE_MS_MAX = 86_400_000
-/** By how much less log a restore has to apply if the cluster had time for a complete copy after it was written. */
+/** The factor by which a restore has less log to apply if the cluster had time for a complete copy after it was written. */
 const QUIET_DIVISOR = 8
 
 export interface SinceBase {

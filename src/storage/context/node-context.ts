@@ -1,4 +1,4 @@
-/** What all parts of a storage node share: its disk, settings, identity, clock, counters and calls to other nodes. */
+/** The state that all parts of a storage node share: its disk, settings, identity, clock, counters and calls to other nodes. */
 import type { Disk } from '../disk/disk.ts'
 import { VolumeEncryption } from '../encryption/volume-encryption.ts'
 import { NO_KEYS } from '../encryption/volume-keys.ts'

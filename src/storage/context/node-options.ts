@@ -18,13 +18,13 @@ export interface NodeOptions {
   readonly layerBytes: number
   /** Layer indexes held in memory. */
   readonly indexCacheBytes: number
-  /** With less free space than this, the region warns. */
+  /** The free space below which the region warns. */
   readonly lowBytes: number
-  /** With less, optional data is removed: history of volumes, log that is kept for peers. */
+  /** The free space below which optional data is removed: history of volumes, log that is kept for peers. */
   readonly scarceBytes: number
-  /** With less, tables stop growing: the rest is for WAL, changes of existing pages, and deleting. */
+  /** The free space below which tables stop growing: the rest is for WAL, changes of existing pages, and deleting. */
   readonly growthReserveBytes: number
-  /** With less, appends are refused, so that background work can still free space. Half of it is for recoveries. */
+  /** The free space below which appends are refused, so that background work can still free space. Half of it is for recoveries. */
   readonly reserveBytes: number
   /** Bytes of layers that are verified each second while the node is idle: 10 GiB in three hours. */
   readonly scrubBytesPerSecond: number

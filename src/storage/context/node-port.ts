@@ -25,17 +25,17 @@ export interface NodePort {
   tick(): void
   /** Whether no duty is due within a second, unless a message arrives. */
   readonly isResting: boolean
-  /** An orderly stop; never called after the node has thrown. */
+  /** Shuts the node down cleanly; never called after the node has thrown. */
   close(): void
 }
 
-/** What a node needs. Any exception that a node throws stops its thread and is logged. */
+/** The dependencies of a node. Any exception that a node throws stops its thread and is logged. */
 export interface NodeDependencies {
   /** Monotonic, in ms with fractions; from an arbitrary start. */
   now(): number
   /** Ms since 1970. May jump. */
   wallClock(): number
-  /** From 0 to 1, without 1. */
+  /** Returns a number in [0, 1). */
   random(): number
   /** Default: none. */
   readonly volumeKeys?: VolumeKeys

@@ -17,7 +17,7 @@ const CHECK_MS = 100
  * writes the pages that this changes.
  */
 const RECOVERY_SHARE = 0.25
-/** After this time, the rest is available to the next recovery. */
+/** The time after which the rest of the reserve is available to the next recovery. */
 const RECOVERY_MS = 300_000
 
 interface Recovery {

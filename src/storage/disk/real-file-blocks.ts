@@ -85,7 +85,7 @@ function extentsOf(fd: number): Extent[] | undefined {
 export interface DirectWrites {
   /** Required alignment of direct writes; 0 when they go through the cache, undefined before Linux 6.1. */
   readonly alignment: number | undefined
-  /** As FS_IOC_GETFLAGS returns them. */
+  /** The file's flags, as FS_IOC_GETFLAGS returns them. */
   readonly flags: number
 }
 

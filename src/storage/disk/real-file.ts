@@ -56,8 +56,8 @@ export class RealFile implements DiskFile, SharingFile {
   /** Undefined when a flush of another file does not make durable writes of this one durable. */
   #blocks: FileBlocks | undefined
   /**
-   * After a failed sync, all later ones fail as well: an earlier write is lost, but the kernel reports that only once, marks the
-   * pages clean, and lets the next sync succeed.
+   * The error of a failed sync, with which all later ones fail as well: an earlier write is lost, but the kernel reports that
+   * only once, marks the pages clean, and lets the next sync succeed.
    */
   #syncFailure: unknown
 

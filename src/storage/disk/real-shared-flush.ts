@@ -31,7 +31,7 @@ const CALLS_OF: Readonly<Record<string, AioCalls>> = {
 
 /** Two frames of a bulk load (`frameBytes` in `writer-options.ts`). Each write is copied, so larger ones are executed alone. */
 const WRITE_BYTES_MAX = 512 << 10
-/** With more nodes in a thread, there are several rounds. */
+/** The writes of one round. A thread with more nodes needs several rounds. */
 const WRITES_MAX = 4
 
 /** `struct iocb` and `struct io_event` of the kernel's AIO. */

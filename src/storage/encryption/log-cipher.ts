@@ -12,7 +12,7 @@ import { APPEND_HEADER_BYTES } from '../../protocol/message.ts'
 import { decrypt, HEAD_BYTES, SALT_BYTES, StreamCipher, streamKey } from './message-cipher.ts'
 import { needKey, type VolumeKeys } from './volume-keys.ts'
 
-/** Without the type byte of the message. */
+/** The header of an append, without the type byte of the message. */
 const HEADER_BYTES = APPEND_HEADER_BYTES - 1
 /** How much longer an encrypted entry is. */
 export const ENTRY_CIPHER_BYTES = SALT_BYTES + HEAD_BYTES

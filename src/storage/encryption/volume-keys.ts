@@ -11,7 +11,7 @@ export interface VolumeKeys {
   readonly fillRandom: FillRandom
 }
 
-/** For nodes that have no encrypted volumes. */
+/** The keys of a node that has no encrypted volumes. */
 export const NO_KEYS: VolumeKeys = { version: 0, get: () => undefined, fillRandom: () => {} }
 
 /** @throws VolumeError `KeyUnavailable` */

@@ -30,7 +30,7 @@ export class Chain {
   based = false
   /** If the base is a trim, its LSN; 0: the base is the last entry. */
   zeroLsn = 0
-  /** Nothing else uses the buffer of the base, so that deltas can be applied to it in place. */
+  /** Whether the chain alone uses the buffer of the base, so that deltas can be applied to it in place. */
   baseOwned = false
   /** The number of layers from which data was read. */
   layers = 0

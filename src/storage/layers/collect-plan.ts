@@ -14,11 +14,11 @@ import type { LayerSet } from './layer-set.ts'
 import { TrimIndex } from './range-trims.ts'
 import { visibleTrims } from './rewrite.ts'
 
-/** What may be collected. It must be durable before it is used, and is never withdrawn. */
+/** The history that may be collected. It must be durable before it is used, and is never withdrawn. */
 export interface Grant {
   /** Lower read points are no longer used, except for the pins. */
   readonly cutoff: Lsn
-  /** In any order. Those at or above the cutoff have no effect. */
+  /** The pinned LSNs, in any order. Pins at or above the cutoff have no effect. */
   readonly pins: readonly Lsn[]
 }
 

@@ -12,7 +12,7 @@ import { scrub } from './scrub.ts'
 import { BLOCKS, Dice, HOT_BLOCKS, Workload, type WorkloadSetting } from './test/workload.ts'
 import { wallClock } from './wall-clock.ts'
 
-/** One of several copies with the same records, which can flush and collect at different times. */
+/** A copy that has the same records as others, but can flush and collect at different times. */
 class Copy extends Workload {
   readonly compaction: Compaction
 

@@ -21,7 +21,7 @@ export interface CompactionSetting {
   readonly minGarbageBytes?: number
 }
 
-/** After a search that found no garbage, the next one starts when the cutoff has advanced by 1/32 of the retained history. */
+/** A search that found no garbage is repeated when the cutoff has advanced by 1/32 of the retained history. */
 const REPEAT_SHARE = 32
 
 export class Compaction {

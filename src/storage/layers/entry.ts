@@ -25,7 +25,7 @@ import { FLAG_COMPRESSED, FLAG_SPARSE, RecordKind } from '../../protocol/record.
 
 /** A whole block that this node has computed. It has the LSN and `toCpl` of the last record in it. */
 export const IMAGE = 5
-/** One of the kinds of a record, or an image. The numbers are part of the format. */
+/** The kind of a record, or an image. The numbers are part of the format. */
 export type EntryKind = RecordKind | typeof IMAGE
 
 /** Flag of the second and further TRIM entries that belong to the same record. */
@@ -37,7 +37,7 @@ export const ENTRY_HEAD_BYTES_MAX = 44
 /** The header fields of an entry, which a `RedoRecord` has as well. */
 export interface EntryHead {
   readonly kind: EntryKind
-  /** As in the record (`FLAG_SPARSE`, `FLAG_PACKED`), and `FLAG_EXPANDED`. */
+  /** The flags of the record (`FLAG_SPARSE`, `FLAG_PACKED`), and `FLAG_EXPANDED`. */
   readonly flags: number
   readonly lsn: Lsn
   /** Bytes from `lsn` to the consistency point of its mini-transaction. The entry is visible at R if `lsn + toCpl <= R`. */

@@ -18,7 +18,7 @@ const BLOCKS_PER_SLICE = 256
 const IMAGE_WEIGHT = 20
 
 export interface FlushSetting {
-  /** It must be frozen, and all its records must be durable in the volume, as layers are never truncated. */
+  /** The memtable must be frozen, and all its records must be durable in the volume, as layers are never truncated. */
   readonly memtable: Memtable
   readonly layers: LayerSet
   readonly parentRead?: ParentRead | undefined

@@ -152,7 +152,7 @@ export class LayerReader implements Cached {
     return bytes
   }
 
-  /** As `readGroup`. In a run of blocks, it also reads the groups of the next blocks. */
+  /** Reads a group like `readGroup`, and in a run of blocks also the groups of the next blocks. */
   #readGroupOfRun(g: number): Uint8Array {
     const { index } = this.#opened()
     const { groups } = this.#cache

@@ -31,11 +31,11 @@ export interface LayerRef {
   readonly zeros: number
   /** The first and last time in its control entries, in ms since 1970; null if there are none. */
   readonly wallMs: readonly [min: number, max: number] | null
-  /** For an image layer, the cutoff of the garbage collection that wrote it; otherwise 0. */
+  /** The cutoff of the garbage collection that wrote an image layer; 0 for other layers. */
   readonly collectedTo: number
-  /** For an image layer, the size of the versions that were the newest at `collectedTo`. */
+  /** The size of the versions in an image layer that were the newest at `collectedTo`. */
   readonly liveBytes: number
-  /** For an image layer, the size of the versions that only a pin needs, as [LSN of the pin, bytes]. */
+  /** The size of the versions in an image layer that only a pin needs, as [LSN of the pin, bytes]. */
   readonly pinned: readonly (readonly [lsn: number, bytes: number])[]
 }
 

@@ -144,7 +144,7 @@ export class LayerSet {
     return this.reader(ref).index.bytesIn(Math.max(from, ref.fromBlock), Math.min(to, ref.toBlock))
   }
 
-  /** As `bytesIn`, but returns the size of the whole layer if its index is damaged. */
+  /** Returns `bytesIn`, or the size of the whole layer if its index is damaged. */
   #bytesLeft(ref: LayerRef, from: number, to: number): number {
     try {
       return this.bytesIn(ref, from, to)

@@ -25,7 +25,7 @@ import { newestTrim, type RangeTrim, TRIM_EXPANDED_MAX } from './range-trims.ts'
 /** The maximum number of deltas above a base. After that, an image is added. */
 export const DELTAS_MAX = 16
 
-/** With more range trims a memtable should be flushed, as each read searches their list. */
+/** A memtable with more range trims should be flushed, as each read searches their list. */
 const RANGE_TRIMS_MAX = 1024
 
 /** Slabs have 4 MiB. The first ones are smaller, because a node has hundreds of segments, of which most are idle. */
@@ -48,7 +48,10 @@ interface Slab {
  * 4 KiB of new memory can take 8 to 12 us, several times as long as writing entries to it.
  */
 const spareSlabs = new Map<number, Slab[]>()
-/** For each size. The largest ones have as much memory as a memtable that is written (`flushBytes` in `node-options.ts`). */
+/**
+ * The spare slabs of each size. The largest ones have as much memory as a memtable that is written (`flushBytes` in
+ * `node-options.ts`).
+ */
 const SPARE_SLABS_MAX = 8
 
 /** The complete state of a memtable: values, and the bytes of its arrays. */
@@ -83,14 +86,14 @@ export class Memtable {
   #state: 'active' | 'frozen' = 'active'
   readonly #slabs: Slab[] = []
   #slabUsed = 0
-  /** For each entry: slab << 22 | offset. */
+  /** The place of each entry: slab << 22 | offset. */
   #place = new Uint32Array(ENTRIES_FIRST)
-  /** For each entry: 1 + the next older entry of its block; 0 if there is none. */
+  /** The link of each entry: 1 + the next older entry of its block; 0 if there is none. */
   #older = new Uint32Array(ENTRIES_FIRST)
-  /** For each entry: the number of deltas since the last base of its block in this memtable, including itself; at most 255. */
+  /** The number of deltas up to each entry since the last base of its block in this memtable, including the entry; at most 255. */
   #run = new Uint8Array(ENTRIES_FIRST)
   #used = 0
-  /** For each block: 1 + its newest entry. */
+  /** The head of each block's list: 1 + its newest entry. */
   readonly #newest = new Map<number, number>()
   #trims: RangeTrim[] = []
   #coalesce: { block: number; entry: number }[] = []

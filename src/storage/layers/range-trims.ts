@@ -70,7 +70,7 @@ export function newestTrim(trims: readonly RangeTrim[], block: number, bound: nu
 /** Finds the trims of a layer by block. */
 export class TrimIndex {
   readonly trims: readonly RangeTrim[]
-  /** For each trim, the highest end among it and all before it. The search for a block stops where this is not above the block. */
+  /** The highest end among each trim and all before it. The search for a block stops where this is not above the block. */
   readonly #highestEnd: Float64Array
 
   constructor(trims: readonly RangeTrim[]) {
@@ -87,7 +87,7 @@ export class TrimIndex {
     return this.trims.length
   }
 
-  /** As `newestTrim`. */
+  /** Finds the same trim as `newestTrim`, by binary search. */
   newest(block: number, bound: number, byLsn: boolean): number {
     const trims = this.trims
     let low = 0

@@ -139,7 +139,10 @@ function takeVersion(source: BlockSource, block: number, readPoint: Lsn, chain: 
   return take(version.lsn, 0, version.bytes ?? ZEROS)
 }
 
-/** As `readBlock`, but includes all records up to the LSN `version`, even if their mini-transaction is not complete there. */
+/**
+ * Reads like `readBlock`, but includes all records up to the LSN `version`, even if their mini-transaction is not complete
+ * there.
+ */
 export function readVersion(source: BlockSource, block: number, version: Lsn): BlockRead {
   return read(source, block, version, true)
 }

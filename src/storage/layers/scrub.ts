@@ -9,7 +9,7 @@ export interface ScrubReport {
   readonly layers: number
   readonly groups: number
   readonly bytes: number
-  /** One for each damaged block that is visible in its layer, and one for each layer with a damaged index or file. */
+  /** An item for each damaged block that is visible in its layer, and one for each layer with a damaged index or file. */
   readonly damages: readonly LayerDamage[]
 }
 

@@ -20,7 +20,7 @@ import { HotLog } from './hot-log.ts'
 const hasCode = (code: string) => (error: unknown) => error instanceof VolumeError && error.code === code
 
 describe('appended entries are replayed exactly once, in order,', () => {
-  it('after an orderly end, over many files, with releases', () => {
+  it('after a clean shutdown, over many files, with releases', () => {
     fc.assert(
       fc.property(fc.integer(), (seed) => {
         const life = new Life(seed)

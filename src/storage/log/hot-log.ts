@@ -110,7 +110,7 @@ export class HotLog {
   /**
    * Replays the log on a disk. The caller must note damage durably before the first append: after that, losses at the former
    * end of the log can no longer be distinguished from a torn tail.
-   * @param end where the log ended after an orderly stop, if known: when it still ends there, nothing is replayed
+   * @param end where the log ended after a clean shutdown, if known: when it still ends there, nothing is replayed
    * @throws VolumeError `Corrupt` for a file of another size, `UnsupportedFormat`
    */
   static open(
@@ -144,7 +144,7 @@ export class HotLog {
   get oldestFile(): number {
     return this.#files.live[0]?.number ?? 0
   }
-  /** For the next `open`; undefined when the content of the disk is unknown. */
+  /** The end of the log, for the next `open`; undefined when the content of the disk is unknown. */
   get end(): LogEnd | undefined {
     if (this.#state !== 'open') return undefined
     return {

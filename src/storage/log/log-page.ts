@@ -32,7 +32,7 @@ const HIGH = 2 ** 32
 
 /** Where a page belongs. */
 export interface PagePosition {
-  /** From the node's incarnation, so that another node's log is never mistaken for this one's. */
+  /** A tag derived from the node's incarnation, so that another node's log is never mistaken for this one's. */
   readonly nodeTag: number
   readonly file: number
   readonly slot: number

@@ -39,7 +39,7 @@ export interface DamagedPage {
 /** Lost batches that were acknowledged, or may have been. */
 export interface Damage {
   readonly firstSequence: number
-  /** At the end of the log the number is not always known: then this is the lowest possible value. */
+  /** The last lost sequence. At the end of the log it is not always known: then this is the lowest possible value. */
   readonly lastSequence: number
   /** Pages that show the damage, at most `PAGES_NAMED_MAX`; none when the batches left no trace. */
   readonly pages: readonly DamagedPage[]
@@ -70,7 +70,7 @@ interface OpenBatch {
 
 export class Replay {
   readonly damage: Damage[] = []
-  /** The page after the last one that was written in this use of the current file, intact or not. */
+  /** The next page to write in the current file. Damaged pages count as written. */
   nextPage = 0
   /** The last batch that is complete. */
   complete = 0
@@ -82,7 +82,7 @@ export class Replay {
   readonly #chunk: Uint8Array
   /** Memory for batches of several pages. */
   #stream = new Uint8Array(0)
-  /** According to some page or file name, all batches were complete up to here. */
+  /** The sequence up to which all batches were complete, according to some page or file name. */
   #claimed = 0
   #sequenceMax = 0
   /** Damaged pages since the last complete batch. */
@@ -110,7 +110,7 @@ export class Replay {
     if (last < fromFile) this.#lost(this.complete + 1, this.complete + 1, [])
   }
 
-  /** For the next batch: above all sequences that have been used, as far as is known. */
+  /** The sequence of the next batch: above all that have been used, as far as is known. */
   get nextSequence(): number {
     return Math.max(this.complete, this.#claimed, this.#sequenceMax) + this.#rotten + 1
   }

@@ -45,7 +45,7 @@ export class EntryReplay {
     if (vdl > 0) this.#announcements.push(() => segment.applyAnnouncement(vdl, groupPoint))
   }
 
-  /** To be called after the last entry. @returns segments that may have lost log, as entries could not be decrypted */
+  /** Ends the replay, after the last entry. @returns segments that may have lost log, as entries could not be decrypted */
   finish(): ReadonlySet<Segment> {
     for (const announce of this.#announcements) announce()
     return this.#damaged

@@ -14,7 +14,7 @@ import type { SegmentTable } from '../segment/segment-table.ts'
 import type { BackgroundWork } from '../writing/background-work.ts'
 import type { VolumeLocks } from './volume-locks.ts'
 
-/** At full speed a log file lasts longer. */
+/** The interval between checks. Even at full speed a log file lasts longer. */
 const CHECK_MS = 100
 /** A tail asks this often whether it may drop its log: it may have to wait long for a full member that is away. */
 const DEMAND_MS = 1000

@@ -4,7 +4,7 @@ import {
   type Calls,
   checkArgument,
   isMethod,
-  isOrder,
+  isSignedCall,
   type LayerSource,
   type Method,
   type NodeStatus,
@@ -25,7 +25,7 @@ import type { NodeVolume } from '../segment/node-volume.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { SegmentTable } from '../segment/segment-table.ts'
 import type { BackgroundWork } from '../writing/background-work.ts'
-import { checkOrder } from './order-proof.ts'
+import { checkSignature } from './call-signature.ts'
 import type { SegmentChanges } from './segment-changes.ts'
 
 interface Answered<M extends Method> {
@@ -92,9 +92,9 @@ export class NodeCalls {
   #dispatch<M extends Method>(method: M, call: Call): Uint8Array[] {
     const argument = checkArgument(method, call.argument)
     VALUES[method]?.(argument)
-    if (isOrder(method)) {
+    if (isSignedCall(method)) {
       const { volume } = 'state' in argument ? argument.state : (argument as Calls['drop']['argument'])
-      checkOrder(this.#table.stateOf(volume)?.orderKey, method, call.argument, call.proof)
+      checkSignature(this.#table.stateOf(volume)?.orderKey, method, call.argument, call.proof)
     }
     const answered = this.#handlers[method](argument)
     return encodeResult(call.request, answered.value, answered.attachment)

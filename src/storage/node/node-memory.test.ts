@@ -41,7 +41,7 @@ function knownOf(lone: LoneNode) {
 
 const remembers = (lone: LoneNode): boolean => lone.node.counters.startsWithMemory === 1
 
-describe('a node that was stopped in order', () => {
+describe('a node that was shut down cleanly', () => {
   it('has its complete state after the start without reading its log', () => {
     const { lone, last } = begun()
     const known = knownOf(lone)

@@ -1,5 +1,5 @@
 /**
- * Saves a node's memory at an orderly stop, so that the next start does not have to replay the log, which takes ten times as
+ * Saves a node's memory at a clean shutdown, so that the next start does not have to replay the log, which takes ten times as
  * long. The file is used once and removed before anything can make it outdated. When anything about it is wrong, the log is
  * replayed, as after a crash.
  */

@@ -101,7 +101,7 @@ export class SegmentChanges {
     }
   }
 
-  /** It is not known any more which parts of the logs of these segments were annulled. */
+  /** Forgets the logs of a volume's segments, because it is no longer known which parts were annulled. */
   forgetLogs(volume: VolumeId): void {
     for (const segment of this.#users.table.of(volume)) segment.forgetLog()
   }

@@ -261,7 +261,7 @@ export class StorageNode implements NodePort {
     return this.work.slice() || this.#log.isPreparing
   }
 
-  /** An orderly stop: the next start continues with the memory of this one. */
+  /** Shuts down cleanly: the next start continues with the memory of this one. */
   close(): void {
     if (this.#log.end !== undefined) saveMemory(this.#node, this.#log.end, this.#appends.last, this.table.all())
     this.#log.close()

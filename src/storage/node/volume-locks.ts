@@ -26,7 +26,10 @@ export class VolumeLocks {
   readonly #dependencies: SegmentDependencies
   readonly #encryption: VolumeEncryption
   readonly #parts: LockedParts
-  /** Of the keys when the volumes were last checked. The first tick checks them, as a key may have arrived during the start. */
+  /**
+   * The version of the keys when the volumes were last checked. The first tick checks them, as a key may have arrived during
+   * the start.
+   */
   #version = -1
 
   constructor(node: NodeContext, dependencies: SegmentDependencies, parts: LockedParts) {

@@ -91,7 +91,8 @@ export class Repairs {
   }
 
   /**
-   * What gossip proved may not fit on a full disk. It is still true in memory; after a restart it has to be proved again.
+   * Tolerates a full disk, on which the results of gossip may not fit. They stay valid in memory; after a restart they have to
+   * be proved again.
    */
   #guard(action: () => void): void {
     try {

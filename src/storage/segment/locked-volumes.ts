@@ -13,7 +13,7 @@ export const keyMissing = (id: VolumeId): VolumeError =>
 
 export interface LockedVolume {
   readonly volume: NodeVolume
-  /** Without their log. */
+  /** The segments of the volume, without their log. */
   readonly segments: readonly Segment[]
   /** Entries of the hot log that have to be replayed. */
   entries: LogPosition[]

@@ -84,8 +84,8 @@ export class NodeVolume {
   }
 
   /**
-   * Everything up to here is durable. Only durable LSNs are pinned or become the cutoff, so a node knows this even if it was restarted
-   * after the last writer. It may be between two records.
+   * The LSN up to which the log is known to be durable. Only durable LSNs are pinned or become the cutoff, so a node knows this
+   * even if it was restarted after the last writer. It may be between two records.
    */
   get durable(): Lsn {
     const { cutoff, pins } = this.#state
@@ -133,7 +133,7 @@ export class NodeVolume {
   }
 
   /**
-   * As `adopt`, for a writer that is about to write under this epoch.
+   * Adopts a state like `adopt`, for a writer that is about to write under this epoch.
    * @throws VolumeError `StaleVolumeEpoch` when a higher epoch was promised
    */
   seal(state: VolumeState, forgetLogs: () => void = () => {}): boolean {

@@ -1,4 +1,4 @@
-/** What a segment needs from its node. */
+/** The parts of a node that a segment needs. */
 import type { Ancestor } from '../../protocol/calls.ts'
 import type { GroupIndex, Lsn } from '../../protocol/lsn.ts'
 import type { Disk } from '../disk/disk.ts'

@@ -120,7 +120,7 @@ export class SegmentTable {
   }
 
   /**
-   * What a branch reads of its ancestor: a block as it was when the branch was made, or before.
+   * Reads a block of a branch's ancestor as it was when the branch was made, or before.
    * @returns undefined or version 0 when the ancestor never wrote it
    * @throws VolumeError as `Segment.read`; `SuspectSegment` while damage there is being repaired
    */

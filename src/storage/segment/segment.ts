@@ -248,14 +248,14 @@ export class Segment {
     }
   }
 
-  /** What is only in memory; undefined while the segment is suspect or has gaps. */
+  /** Returns the state that is only in memory; undefined while the segment is suspect or has gaps. */
   save(): SavedSegment | undefined {
     if (this.#state !== 'active' || this.#chain.waiting > 0) return undefined
     const { memtables } = this.memory
     return { flushed: this.#flushed, scl: this.scl, complete: this.#complete.saved, log: this.log.save(), memtables }
   }
 
-  /** Used instead of a replay after an orderly stop. */
+  /** Used instead of a replay after a clean shutdown. */
   restore({ scl, complete, log, memtables }: Omit<SavedSegment, 'flushed'>): void {
     this.#chain.restart(scl, () => false, this.#chained)
     this.#complete.restore(complete)

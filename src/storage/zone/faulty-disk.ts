@@ -10,7 +10,7 @@ import type { FaultBoard } from './node-faults.ts'
 export interface FaultDependencies {
   /** Ms since 1970. */
   now(): number
-  /** From 0 to 1, without 1. */
+  /** Returns a number in [0, 1). */
   random(): number
   /** Blocks the thread, as a slow disk does. */
   sleep(ms: number): void

@@ -14,7 +14,7 @@ export interface HostedNodeOptions {
 export class Listener {
   readonly fd: number
   readonly owner: HostedNode
-  /** Its index in the `PollSet`. */
+  /** The listener's index in the `PollSet`. */
   slot = -1
 
   constructor(fd: number, owner: HostedNode) {
@@ -29,9 +29,9 @@ export class HostedNode {
   readonly log: (line: string) => void
   /** Undefined while the node starts. */
   node: NodePort | undefined
-  /** It has received messages since its last commit. */
+  /** Whether the node has received messages since its last commit. */
   hasReceived = false
-  /** It may have background work. */
+  /** Whether the node may have background work. */
   isBusy = true
   isCut = false
   readonly #isCutNow: () => boolean

@@ -11,13 +11,13 @@ import type { VolumeKeys } from '../encryption/volume-keys.ts'
 /** Keys in base64, by id. */
 export type KeyTable = Readonly<Record<string, string>>
 
-/** One for each encrypted cluster with its branches; a region has far fewer. */
+/** The limit of keys, one for each encrypted cluster with its branches; a region has far fewer. */
 export const KEYS_MAX = 10_000
 
 /** Odd while the main thread writes. */
 const VERSION = 0
 const COUNT = 1
-/** For random bytes, at a fixed address. */
+/** A buffer for random bytes, at a fixed address. */
 const random = new NativeBytes(64)
 
 /** Asks the kernel each time: it notices when a machine continues from an image, which a generator in the process would not. */
@@ -47,7 +47,7 @@ export class KeyBoard implements VolumeKeys {
   readonly fillRandom = fillRandom
   readonly #cells: Int32Array
   readonly #bytes: Uint8Array
-  /** What `get` has read, and its version. */
+  /** The keys that `get` has read, and their version. */
   #known = new Map<string, KeyObject>()
   #version = 0
 

@@ -23,7 +23,7 @@ const FAULT_KINDS = ['failing-disk', 'slow-disk', 'cut'] as const
 
 /** A longer fault is probably a mistake in the unit. */
 export const FAULT_SECONDS_MAX = 86_400
-/** With longer delays a node is useless: use `cut` instead. */
+/** A node with longer delays is useless: use `cut` instead. */
 export const DELAY_MS_MAX = 10_000
 
 const FAIL_PERCENT = 0

@@ -15,7 +15,7 @@ export type ZoneCommand =
   | { readonly do: 'heal'; readonly node: string | null }
   /** Replaces the data keys of encrypted volumes. */
   | { readonly do: 'keys'; readonly keys: KeyTable }
-  /** Ends the thread without an orderly stop, and so all nodes of the zone. */
+  /** Ends the thread without a clean shutdown, and so all nodes of the zone. */
   | { readonly do: 'crash'; readonly node: string }
   | { readonly do: 'stop' }
 

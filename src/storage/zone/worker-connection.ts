@@ -29,9 +29,9 @@ export class Connection {
   readonly address: string | undefined
   readonly owner: HostedNode
   readonly decoder: FrameDecoder
-  /** Its index in the `PollSet`. */
+  /** The connection's index in the `PollSet`. */
   slot = -1
-  /** There is something to send in this step. */
+  /** Whether there is something to send in this step. */
   hasOutput = false
   /** Set when the connection has to be closed at the end of the step. */
   closeReason: string | undefined

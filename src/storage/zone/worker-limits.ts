@@ -8,19 +8,19 @@ import type { Connection } from './worker-connection.ts'
 export const CONNECTIONS_MAX = 4096
 /** Buffers of all connections of a thread. The largest messages are pieces of layers, up to 4 MiB. */
 export const BUFFERED_BYTES_MAX = 256 << 20
-const LOOK_EVERY_MS = 1000
+const CHECK_INTERVAL_MS = 1000
 
 /** A reason that is not logged. */
 export const IDLE = 'it was idle'
 
 export interface IdleLimits {
-  /** Until the preamble, which clients send immediately. */
+  /** The time until the preamble, which clients send immediately. */
   readonly helloMsMax: number
-  /** For the rest of a message that has begun, normally milliseconds. */
+  /** The time for the rest of a message that has begun, normally milliseconds. */
   readonly messageMsMax: number
-  /** Without progress while replies wait to be read. A process that is only paused continues earlier. */
+  /** The time without progress while replies wait to be read. A process that is only paused continues earlier. */
   readonly unreadMsMax: number
-  /** Without any message. A program reconnects with its next message, in a fraction of a millisecond. */
+  /** The time without any message. A program reconnects with its next message, in a fraction of a millisecond. */
   readonly idleMsMax: number
 }
 
@@ -48,18 +48,18 @@ export class ConnectionWatch {
   }
 
   isDue(nowMs: number): boolean {
-    return nowMs - this.#lookedMs >= LOOK_EVERY_MS
+    return nowMs - this.#lookedMs >= CHECK_INTERVAL_MS
   }
 
   /** @returns the connections to close, with the reason */
   findUseless(connections: Iterable<Connection>, nowMs: number): readonly (readonly [Connection, string])[] {
     // After a pause of this process, the other ends had no chance to make progress.
-    const hasStoodStill = nowMs - this.#lookedMs > 3 * LOOK_EVERY_MS
+    const wasSuspended = nowMs - this.#lookedMs > 3 * CHECK_INTERVAL_MS
     this.#lookedMs = nowMs
     const seen = new Map<Connection, Seen>()
     const useless: (readonly [Connection, string])[] = []
     for (const connection of connections) {
-      const before = hasStoodStill || connection.owner.isCut ? undefined : this.#seen.get(connection)
+      const before = wasSuspended || connection.owner.isCut ? undefined : this.#seen.get(connection)
       const { decoder, queuedBytes } = connection
       const { body } = decoder
       const now: Seen = {

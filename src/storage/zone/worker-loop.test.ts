@@ -202,7 +202,7 @@ describe('the thread of a node', () => {
     assert.equal((await good.answer()).body.length, 8 << 20)
   })
 
-  it('stops in order on request', async () => {
+  it('shuts down cleanly on request', async () => {
     const thread = await start()
     const one = client(thread.address)
     await one.state()

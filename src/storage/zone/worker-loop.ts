@@ -36,7 +36,7 @@ const QUIET_AFTER_MS = 60
 /** The interval of nodes that rest: idle regions should use hardly any processor time. */
 const RESTING_TICK_MS = 1000
 const REST_AFTER_MS = 1000
-/** Under load, background work still gets a slice of about 1 ms in this interval, a tenth of the time. */
+/** Background work gets a slice of about 1 ms in this interval even under load, a tenth of the time. */
 const BACKGROUND_WAIT_MS_MAX = 10
 /** When the slices of some nodes have taken this long, the loop checks for messages before the next node's slice. */
 const SLICES_MS_MAX = 0.5

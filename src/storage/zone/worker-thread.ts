@@ -15,11 +15,11 @@ export type NodeThreadSettings = Omit<NodeWorkerSettings, 'stopFd' | 'module' | 
 }
 
 export interface NodeThread {
-  /** In the order of the settings. */
+  /** The nodes, in the order of the settings. */
   readonly nodes: readonly ReadyNode[]
-  /** Resolves when the thread has ended: with undefined after an orderly stop, otherwise with the reason. */
+  /** Resolves when the thread has ended: with undefined after a clean shutdown, otherwise with the reason. */
   readonly ended: Promise<Error | undefined>
-  /** Requests an orderly stop. @returns `ended` */
+  /** Requests a clean shutdown. @returns `ended` */
   stop(): Promise<Error | undefined>
   /** Ends the thread immediately, like a crash. */
   crash(): void

@@ -50,7 +50,7 @@ describe('a process with storage nodes', () => {
   after(() => rmSync(root, { recursive: true }))
 
   for (const signal of ['SIGTERM', 'SIGINT'] as const) {
-    it(`reports when it is ready, and ends in order on ${signal}`, async () => {
+    it(`reports when it is ready, and shuts down cleanly on ${signal}`, async () => {
       const [a1, a2] = [join(root, `${signal}1`), join(root, `${signal}:2=x`)]
       const host = new Host('--zone', 'a', '--node', `a1=${a1}:0`, '--node', `a2=${a2}:0`, '--module', module)
       const { zone, nodes } = await host.ready()

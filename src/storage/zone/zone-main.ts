@@ -12,7 +12,7 @@
  * keys of encrypted volumes from stdin (`key-board.ts`).
  *
  * Prints one line of JSON, {"ready":true,"zone","nodes":[{"node","address","incarnation"}]}, when all nodes listen; port 0 selects
- * a free one. SIGTERM and SIGINT stop the process in order, with status 0. When a node fails, the process prints one line to
+ * a free one. SIGTERM and SIGINT shut the process down cleanly, with status 0. When a node fails, the process prints one line to
  * stderr and ends with status 1. Wrong usage is status 2.
  */
 import { readFileSync } from 'node:fs'

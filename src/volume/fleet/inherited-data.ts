@@ -46,7 +46,7 @@ export async function copyInherited(
 }
 
 /**
- * As `copyInherited`, for all groups of a branch that was detached. Members that joined while it was being detached
+ * Runs `copyInherited` for all groups of a branch that was detached. Members that joined while it was being detached
  * still read the parent, which must keep its pin until this returns true. Later ones are created without a parent.
  */
 export async function copyAllInherited(dependencies: VolumeDependencies, branch: VolumeRecord): Promise<boolean> {

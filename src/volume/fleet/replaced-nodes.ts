@@ -18,7 +18,7 @@ const parse = (json: string): ReplacedNodes =>
     return new Map(entries.map(([zone, number]) => [zone, integer(number, `replaced.numbers.${zone}`, 1)]))
   })
 
-/** Without a record, no node was replaced. @throws VolumeError `Corrupt`, `UnsupportedFormat` */
+/** Reads the replaced nodes; none if there is no record. @throws VolumeError `Corrupt`, `UnsupportedFormat` */
 export async function readReplacedNodes(registry: Registry): Promise<ReplacedNodes> {
   const cell = await registry.get(KEY)
   return cell === undefined ? new Map() : parse(cell.value)

@@ -48,7 +48,7 @@ export async function configureMember(
   create: boolean,
 ): Promise<void> {
   const state = volumeState(volume.record, volume.version)
-  await dependencies.client.order(member.address, state, 'configure', {
+  await dependencies.client.signedCall(member.address, state, 'configure', {
     state,
     config,
     incarnation: member.incarnation,
@@ -57,7 +57,7 @@ export async function configureMember(
   })
 }
 
-/** Like `configureMember`, for the node at an address, with the current state of the registry. */
+/** Runs `configureMember` for the node at an address, with the current state of the registry. */
 export async function configureNode(
   dependencies: VolumeDependencies,
   id: VolumeId,

@@ -2,7 +2,7 @@
  * Sends requests to storage nodes, matches answers to them, and applies timeouts. Acknowledgements go to the writer of
  * their volume. One client serves all volumes of a program.
  */
-import type { Calls, Method, Order } from '../../protocol/calls.ts'
+import type { Calls, Method, SignedCall } from '../../protocol/calls.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import type { VolumeId } from '../../protocol/lsn.ts'
 import {
@@ -16,7 +16,7 @@ import {
   type ReadRequest,
 } from '../../protocol/message.ts'
 import { type BlockRun, decodePages, runOfPage } from '../../protocol/pages.ts'
-import { proveOrder } from '../../storage/node/order-proof.ts'
+import { signCall } from '../../storage/node/call-signature.ts'
 import type { Clock } from './clock.ts'
 import type { NodeTransport } from './transport.ts'
 
@@ -114,14 +114,14 @@ export class NodeClient {
     })
   }
 
-  /** Like `call`, signed with the volume's order key. The second parameter is the volume's record or state. */
-  order<M extends Order>(
+  /** Makes a call that is signed with the volume's `orderKey`. The second parameter is the volume's record or state. */
+  signedCall<M extends SignedCall>(
     address: string,
     { orderKey }: { readonly orderKey?: string },
     method: M,
     argument: Calls[M]['argument'],
   ): Promise<Answer<M>> {
-    const proof = orderKey === undefined ? undefined : proveOrder(orderKey, method, argument)
+    const proof = orderKey === undefined ? undefined : signCall(orderKey, method, argument)
     return this.call(address, method, argument, CALL_MS_MAX, proof)
   }
 

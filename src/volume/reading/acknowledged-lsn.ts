@@ -47,7 +47,7 @@ async function findStoredLsn(dependencies: VolumeDependencies, record: VolumeRec
 }
 
 /**
- * For a volume with a writer.
+ * Finds the acknowledged LSN of a volume that has a writer.
  * @throws VolumeError `ReadPointAhead` when the writer does not announce its durable point, `Unreachable`
  */
 export async function findAcknowledgedLsn(dependencies: VolumeDependencies, record: VolumeRecord): Promise<Lsn> {

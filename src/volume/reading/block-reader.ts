@@ -42,9 +42,9 @@ const HEDGE_MS_MIN = 1
 const HEDGE_FACTOR = 4
 /** Weight of the newest measurement in a member's average latency. */
 const LATENCY_WEIGHT = 0.1
-/** With this many pending requests, a member's latency counts twice. */
+/** The number of pending requests at which a member's latency counts twice. */
 const BUSY_REQUESTS = 8
-/** This many further blocks in a request take as long as a request of one block. */
+/** The number of further blocks in a request that take as long as a request of one block. */
 const BLOCKS_PER_WEIGHT = 16
 
 /** Whether a read may have failed because members have left the group, and their segments or nodes are gone. */

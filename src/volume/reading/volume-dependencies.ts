@@ -12,7 +12,7 @@ export interface VolumeDependencies {
   /** A random number from 0 up to, not including, 1. */
   random(): number
   /**
-   * Generates the secret key that signs orders to a volume's nodes. Without a key, nodes accept orders from any process
+   * Generates the secret key that signs calls to a volume's nodes. Without a key, nodes accept such calls from any process
    * that can connect to them.
    */
   newKey?(): string

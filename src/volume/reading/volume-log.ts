@@ -27,7 +27,7 @@ interface GroupProgress {
   end: Lsn
   /** Counts the members that were asked. */
   asked: number
-  /** Since when a read quorum has answered that it lacks the next records, and the other members have not answered. */
+  /** The time since which a read quorum has answered that it lacks the next records, and the other members have not answered. */
   missingSinceMs?: number | undefined
 }
 

@@ -80,11 +80,14 @@ export async function requireDurable(
 export interface ViewOptions {
   /** A fixed view cannot follow the head. It keeps only the versions visible at its LSN, not all later ones. */
   readonly isFixed?: boolean
-  /** For a volume that is being restored. The caller finds out which blocks are missing (`backup/restoring-view.ts`). */
+  /**
+   * Allows a view of a volume that is being restored. The caller finds out which blocks are missing
+   * (`backup/restoring-view.ts`).
+   */
   readonly isRestoring?: boolean
 }
 
-/** What is needed to read blocks at the LSN of a view. */
+/** The part of a view that reads blocks. */
 export type BlockView = Pick<VolumeView, 'record' | 'readPoint' | 'state' | 'read' | 'readRun' | 'close'>
 
 interface NodeAnswer {
@@ -181,7 +184,7 @@ export class VolumeView {
   }
 
   /**
-   * As `read`, for `count` neighbouring blocks, which are passed to `take` in order. The blocks before one that cannot be
+   * Reads `count` neighbouring blocks, and passes them to `take` in order. The blocks before one that cannot be
    * read were passed on, too.
    */
   async readRun(first: BlockNumber, count: number, take: TakeBlock, at: Lsn = this.#readPoint): Promise<void> {

@@ -31,13 +31,13 @@ export function claimEpoch(volume: VolumeRecord): VolumeRecord {
   return { ...volume, epoch: volume.epoch + 1 }
 }
 
-/** As `claimEpoch`, for the last opening, which fences the last writer. Can be repeated. */
+/** Claims the epoch of the last opening, which fences the last writer. Can be repeated. */
 export function claimLastEpoch(volume: VolumeRecord): VolumeRecord {
   checkLive(volume)
   return { ...volume, stage: 'retired', epoch: volume.epoch + 1 }
 }
 
-/** Adds the key that signs orders to nodes, to new volumes and those of the first release. The key never changes. */
+/** Adds the key that signs calls to nodes, to new volumes and those of the first release. The key never changes. */
 export const withOrderKey = (volume: VolumeRecord, key: string | undefined): VolumeRecord =>
   key === undefined || volume.orderKey !== undefined ? volume : { ...volume, orderKey: key }
 

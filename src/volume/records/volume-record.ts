@@ -29,7 +29,7 @@ export interface Pin {
   readonly id: string
   readonly kind: PinKind
   readonly lsn: Lsn
-  /** In milliseconds since 1970. Only for pins that expire. */
+  /** The expiry in milliseconds since 1970. Only for pins that expire. */
   readonly expiresAtMs?: number
 }
 

@@ -94,12 +94,12 @@ export class BlockCache {
     return slot
   }
 
-  /** As `get`, for a scan, which does not need the block again. */
+  /** Looks a block up for a scan, which does not need it again. */
   peek(block: BlockNumber): CachedBlock | undefined {
     return this.#blocks.get(block)
   }
 
-  /** As `put`, for a block that was read or written with many others, and will probably not be needed again. */
+  /** Stores a block that was read or written with many others, and will probably not be needed again. */
   putSequential(block: BlockNumber, bytes: Uint8Array, lsn: Lsn, vdl: Lsn): void {
     if (this.#sequentialMax < this.#blocksMax) {
       const oldest = this.#sequential[this.#sequentialAt]

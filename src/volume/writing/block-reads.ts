@@ -29,7 +29,7 @@ export interface BlockReadsDependencies {
   readonly trimmed: TrimmedRanges
   /** Groups that exist only in an ancestor. */
   readonly inherited: ReadonlySet<GroupIndex>
-  /** As in `WriterOptions`. */
+  /** See `WriterOptions`. */
   readonly readTriesMax: number
   /** @throws VolumeError `Fenced`, `Closed` */
   check(): void
@@ -74,7 +74,7 @@ class RunEnd {
 }
 
 export class BlockReads {
-  /** In blocks. */
+  /** Counts of blocks. */
   readonly stats = { reads: 0, cacheHits: 0 }
   readonly #dependencies: BlockReadsDependencies
   readonly #pending: PendingReads
@@ -96,7 +96,7 @@ export class BlockReads {
     })
   }
 
-  /** As `VolumeWriter.readInPlace`. */
+  /** Implements `VolumeWriter.readInPlace`. */
   read<T>(block: BlockNumber, take: (bytes: Uint8Array) => T): T | Promise<T> {
     this.#dependencies.check()
     checkBlock(block)
@@ -107,7 +107,7 @@ export class BlockReads {
     return take(local)
   }
 
-  /** As `VolumeWriter.readRun`. */
+  /** Implements `VolumeWriter.readRun`. */
   readRun(first: BlockNumber, count: number, take: TakeBlock): Promise<void> | undefined {
     this.#dependencies.check()
     checkBlock(first)

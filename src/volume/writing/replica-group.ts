@@ -28,7 +28,7 @@ export interface Replica {
   probeAfterMs: number
 }
 
-/** About as long as a node does not answer during a large write. A probe costs little. */
+/** A node is silent for about this long during a large write. A probe costs little. */
 const PROBE_AFTER_MS_MIN = 50
 const PROBE_AFTER_MS_MAX = 2000
 

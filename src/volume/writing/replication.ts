@@ -301,7 +301,7 @@ export class Replication {
     }
   }
 
-  /** After a read failed on all full members: resolves when it should be retried, with the current membership. */
+  /** Resolves when a read that failed on all full members should be retried, with the current membership. */
   async prepareReadRetry(index: GroupIndex, error: VolumeError): Promise<void> {
     const group = this.groups.get(index)
     if (error.code !== 'StaleMembership') await this.#dependencies.pause(READ_RETRY_MS)

@@ -119,7 +119,7 @@ export class VolumeOpening {
    *
    * Each opening renews a change only once. Branches share memberships, and members with different epochs do not
    * communicate: openings that kept renewing each other's epochs would never end.
-   * @param before memberships that this opening has already renewed; it does not matter who renewed them again
+   * @param before memberships that this opening has already renewed; it does not matter which process renewed them again
    */
   async #renewMemberships(record: VolumeRecord, before: readonly GroupConfig[] = []): Promise<GroupConfig[]> {
     const active = [...record.groups].filter(([, stage]) => stage === 'active')
@@ -203,7 +203,7 @@ export class VolumeOpening {
       record,
       await this.#renewMemberships(record, before),
       async (address) =>
-        (await this.#dependencies.client.order(address, record, 'fence', { volume: this.#volume, epoch })).value,
+        (await this.#dependencies.client.signedCall(address, record, 'fence', { volume: this.#volume, epoch })).value,
       (answers, of) => {
         const reports = new Map([...answers].map(([address, { segments }]) => [address, segments]))
         return of.every((config) =>
@@ -295,7 +295,7 @@ export class VolumeOpening {
   ): Promise<readonly GroupConfig[]> {
     const state = volumeState(sealed.record, sealed.version)
     const seal = async (address: string): Promise<readonly SegmentReport[]> =>
-      (await this.#dependencies.client.order(address, state, 'seal', { state })).value.segments
+      (await this.#dependencies.client.signedCall(address, state, 'seal', { state })).value.segments
     for (let present = found; ; ) {
       const { configs } = await this.#askUntil(
         'sealing',

@@ -21,7 +21,8 @@ export function createWriterControl(dependencies: VolumeDependencies, id: Volume
     },
     seal: async (address) => {
       const { record, version } = await readVolume(registry, id)
-      if (record.epoch === epoch) await client.order(address, record, 'seal', { state: volumeState(record, version) })
+      if (record.epoch === epoch)
+        await client.signedCall(address, record, 'seal', { state: volumeState(record, version) })
     },
     configure: (address, config) => configureNode(dependencies, id, config.group, address),
     readInherited: (first, count, take) => readInherited(dependencies, id, epoch, first, count, take),

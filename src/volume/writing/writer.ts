@@ -52,7 +52,7 @@ const CONTROL_RECORD_MS = 1000
 
 export class VolumeWriter implements AckListener {
   readonly options: WriterOptions
-  /** With `blockBytes`, for file systems: a writer is their `BlockDevice`. */
+  /** Makes a writer a `BlockDevice` for file systems, together with `blockBytes`. */
   readonly readOnly = false
   readonly stats = { records: 0, userBytes: 0, logBytes: 0 }
   readonly #dependencies: WriterDependencies
@@ -260,7 +260,7 @@ export class VolumeWriter implements AckListener {
     const transaction = new MiniTransaction(this.#volume.blockBytes, this.options.compressBytesMin)
     const { blocksPerGroup } = this.#volume
     const trimmed: { readonly first: number; readonly end: number }[] = []
-    /** In the order of the changes: when a block is written and trimmed, the later change counts. */
+    /** Updates in the order of the changes: when a block is written and trimmed, the later change counts. */
     const cacheUpdates: ((cpl: Lsn) => void)[] = []
     for (const change of changes) {
       if ('trim' in change) {
@@ -397,14 +397,14 @@ export class VolumeWriter implements AckListener {
   }
 
   /**
-   * Like `read`, without a copy: `take` gets the block, which is valid during the call only and must not be changed.
+   * Reads a block without a copy: `take` gets the block, which is valid during the call only and must not be changed.
    * @returns the result of `take`; a promise when the block must be read from a storage node
    */
   readInPlace<T>(block: BlockNumber, take: (bytes: Uint8Array) => T): T | Promise<T> {
     return this.#reads.read(block, take)
   }
 
-  /** As `readInPlace`, for `count` neighbouring blocks. `take` gets each once, in any order. */
+  /** Reads `count` neighbouring blocks in place. `take` gets each once, in any order. */
   readRun(first: BlockNumber, count: number, take: TakeBlock): Promise<void> | undefined {
     return this.#reads.readRun(first, count, take)
   }

@@ -90,7 +90,7 @@ export class Workload {
   active = new Memtable()
   frozen: Memtable | undefined
   manifest: string
-  /** By block, oldest first. */
+  /** The versions of each block, oldest first. */
   readonly model = new Map<number, Version[]>()
   readonly controls: { lsn: number; wallMs: number }[] = []
   head: number

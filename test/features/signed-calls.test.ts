@@ -1,9 +1,9 @@
-/** Calls that can take over or destroy a volume are *orders*. They need a proof with a key from the registry. */
+/** Calls that can take over or destroy a volume need a proof with a key from the registry. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Calls, Order } from '../../src/protocol/calls.ts'
+import type { Calls, SignedCall } from '../../src/protocol/calls.ts'
 import { blockNumber, groupIndex, type VolumeId } from '../../src/protocol/lsn.ts'
-import { proveOrder } from '../../src/storage/node/order-proof.ts'
+import { signCall } from '../../src/storage/node/call-signature.ts'
 import { readGroup, readVolume } from '../../src/volume/records/registry-cells.ts'
 import { volumeState } from '../../src/volume/records/volume-record.ts'
 import { volumeKey } from '../../src/volume/registry/registry.ts'
@@ -21,14 +21,14 @@ async function writtenVolume(fleet: LocalFleet): Promise<VolumeId> {
   return id
 }
 
-/** Every order, with arguments that would do harm. */
-async function harmfulOrders(fleet: LocalFleet, volume: VolumeId, address: string) {
+/** Every signed call, with arguments that would do harm. */
+async function harmfulCalls(fleet: LocalFleet, volume: VolumeId, address: string) {
   const { record, version } = await readVolume(fleet.registry, volume)
   const { record: config } = await readGroup(fleet.registry, record.placement, groupIndex(0))
   const state = { ...volumeState(record, version), epoch: record.epoch + 1, grantVersion: version + 1 }
   const incarnation = config.members.find((member) => member.address === address)?.incarnation ?? ''
   const others = config.members.filter((member) => member.address !== address)
-  const orders: { readonly [M in Order]: Calls[M]['argument'] } = {
+  const calls: { readonly [M in SignedCall]: Calls[M]['argument'] } = {
     fence: { volume, epoch: record.epoch + 100 },
     seal: { state: { ...state, truncations: [{ epoch: state.epoch, from: record.base, to: record.base }] } },
     configure: {
@@ -41,10 +41,10 @@ async function harmfulOrders(fleet: LocalFleet, volume: VolumeId, address: strin
     grant: { volume, cutoff: state.cutoff, pins: [], grantVersion: version + 100 },
     drop: { volume },
   }
-  return Object.entries(orders) as [Order, Calls[Order]['argument']][]
+  return Object.entries(calls) as [SignedCall, Calls[SignedCall]['argument']][]
 }
 
-describe('orders to nodes', () => {
+describe('signed calls to nodes', () => {
   it('are refused without a proof, and then change nothing', async () => {
     using fleet = await LocalFleet.start()
     const id = await writtenVolume(fleet)
@@ -52,15 +52,19 @@ describe('orders to nodes', () => {
     const { orderKey = '' } = (await readVolume(fleet.registry, other)).record
     const { dependencies: context, volumes } = fleet.client()
     for (const address of fleet.nodes.keys()) {
-      for (const [order, argument] of await harmfulOrders(fleet, id, address)) {
+      for (const [method, argument] of await harmfulCalls(fleet, id, address)) {
         const proofs = [
           undefined,
           '',
-          proveOrder('guessed', order, argument),
-          proveOrder(`${orderKey}x`, order, argument),
+          signCall('guessed', method, argument),
+          signCall(`${orderKey}x`, method, argument),
         ]
         for (const proof of proofs)
-          await assert.rejects(context.client.call(address, order, argument, 1000, proof), { code: 'Forbidden' }, order)
+          await assert.rejects(
+            context.client.call(address, method, argument, 1000, proof),
+            { code: 'Forbidden' },
+            method,
+          )
       }
     }
     const writer = await volumes.open(id)
@@ -72,7 +76,7 @@ describe('orders to nodes', () => {
     const id = await writtenVolume(fleet)
     const { orderKey = '' } = (await readVolume(fleet.registry, id)).record
     const { client } = fleet.client().dependencies
-    const proof = proveOrder(orderKey, 'fence', { volume: id, epoch: 1 })
+    const proof = signCall(orderKey, 'fence', { volume: id, epoch: 1 })
     await assert.rejects(client.call('a1', 'fence', { volume: id, epoch: 9 }, 1000, proof), { code: 'Forbidden' })
     await assert.rejects(client.call('a1', 'drop', { volume: id }, 1000, proof), { code: 'Forbidden' })
   })
