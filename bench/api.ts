@@ -98,7 +98,7 @@ async function describing(log: (line: string) => void): Promise<BenchTable[]> {
         ratio: { column: 'processor', baseline: 'one cluster, 1 client', better: 'lower' },
         rows,
         notes: [
-          'the API and an in-memory control plane run in one process, the clients in another',
+          'the API and the control plane, on fake hosts, run in one process, the clients in another',
           '"per core" is derived from the processor time of the server, so other load on the machine does not matter',
         ],
       },

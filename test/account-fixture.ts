@@ -1,5 +1,5 @@
 /** Resources of every kind in one account, and requests that name them, for tests that use the credentials of another account. */
-import { setTimeout as pause } from 'node:timers/promises'
+import { after, mock } from 'node:test'
 import * as monitoring from '@aws-sdk/client-cloudwatch'
 import * as logs from '@aws-sdk/client-cloudwatch-logs'
 import * as iam from '@aws-sdk/client-iam'
@@ -109,12 +109,21 @@ export function absent(named: Named, word: string): Named {
   }
 }
 
-/** Creates one resource of each kind. @param member their owner; undefined: the region's first account */
+/** Stops the clock until the present test ends. */
+function stopClock(): void {
+  const nowMs = Date.now()
+  const now = mock.method(Date, 'now', () => nowMs)
+  after(() => now.mock.restore())
+}
+
+/**
+ * Creates one resource of each kind. Nothing changes by itself afterwards, not even the latest restorable time.
+ * @param member their owner; undefined: the region's first account
+ */
 export async function createResources(api: TestApi, word: string, member?: string): Promise<Named> {
-  const { plane } = api
+  const { plane, fake } = api
   const account = member ?? plane.account
   using own = new AccountClients(signingOf(api, member))
-  const settled = (): Promise<void> => pause(60)
   const Tags = [{ Key: 'of', Value: word }]
   await own.call('rds', 'CreateDBParameterGroup', {
     DBParameterGroupName: `${word}-group`,
@@ -137,12 +146,16 @@ export async function createResources(api: TestApi, word: string, member?: strin
   const { DBCluster } = await own.call('rds', 'CreateDBCluster', { ...cluster, ...user, ...options })
   const retained = { DBClusterIdentifier: `${word}-retained` }
   const { DBCluster: former } = await own.call('rds', 'CreateDBCluster', { ...retained, ...user })
-  await settled()
-  for (const number of [1, 2])
-    await own.call('rds', 'CreateDBInstance', {
-      ...{ ...cluster, DBInstanceIdentifier: `${word}-instance-${number}` },
-      ...{ Engine: ENGINE, DBInstanceClass: 'db.r6g.large' },
+  const addInstance = (to: object, name: string) =>
+    own.call('rds', 'CreateDBInstance', {
+      ...{ ...to, DBInstanceIdentifier: `${word}-${name}`, Engine: ENGINE, DBInstanceClass: 'db.r6g.large' },
     })
+  await addInstance(cluster, 'instance-1')
+  await addInstance(cluster, 'instance-2')
+  await addInstance(retained, 'deleted')
+  await fake.settled()
+  await fake.backUp()
+  await own.call('rds', 'DeleteDBInstance', { DBInstanceIdentifier: `${word}-deleted` })
   await own.call('rds', 'DeleteDBCluster', { ...retained, SkipFinalSnapshot: true, DeleteAutomatedBackups: false })
   await own.call('rds', 'CreateDBClusterEndpoint', {
     ...{ ...cluster, DBClusterEndpointIdentifier: `${word}-endpoint`, EndpointType: 'ANY' },
@@ -152,7 +165,7 @@ export async function createResources(api: TestApi, word: string, member?: strin
     DBClusterSnapshotIdentifier: `${word}-snapshot`,
     Tags,
   })
-  plane.logs.set(`${word}-instance-1:error/postgresql.log`, Buffer.from(`${word} line`))
+  fake.hostOf(`${word}-instance-1`).logs.set(`${word}-instance-1/postgresql.log`, Buffer.from(`${word} line`))
   const { KeyMetadata } = await own.call('kms', 'CreateKey', { Description: word })
   const { KeyId: keyId = '' } = KeyMetadata as kms.KeyMetadata
   await own.call('kms', 'CreateAlias', { AliasName: `alias/${word}`, TargetKeyId: keyId })
@@ -195,13 +208,16 @@ export async function createResources(api: TestApi, word: string, member?: strin
     },
     ...{ EvaluationPeriods: 1, ComparisonOperator: 'GreaterThanThreshold', Threshold: 90 },
   })
-  if (member === undefined)
+  if (member === undefined) {
+    const SourceArn = `arn:aws:rds:${api.region}:${account}:cluster:${word}-cluster`
     await own.call('rds', 'StartExportTask', {
-      ...{ ExportTaskIdentifier: `${word}-export`, S3BucketName: 'exports', IamRoleArn: GranteePrincipal },
-      ...{ SourceArn: `arn:aws:rds:${api.region}:${account}:cluster:${word}-cluster`, KmsKeyId: keyId },
+      ...{ ExportTaskIdentifier: `${word}-export`, S3BucketName: fake.permitExport(`${word}-export`, SourceArn) },
+      ...{ SourceArn, IamRoleArn: GranteePrincipal, KmsKeyId: keyId },
     })
+  }
   const securityGroup = await new Ec2Client(signingOf(api, member)).createGroup(`${word}-sg`)
-  await settled()
+  await fake.settled()
+  stopClock()
   return {
     ...{ account, word, keyId, securityGroup },
     clusterId: (DBCluster as rds.DBCluster).DbClusterResourceId ?? '',

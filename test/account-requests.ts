@@ -153,7 +153,7 @@ export function requestsFor(named: Named, fresh: () => string): Requests {
         ...[clusterId, retainedId].map((SourceDbClusterResourceId) => ({ SourceDbClusterResourceId })),
       ].map((source) => ({ ...source, DBClusterIdentifier: fresh(), UseLatestRestorableTime: true })),
       StartExportTask: [arn('cluster', 'cluster'), arn('cluster-snapshot', 'snapshot')].map((SourceArn) => ({
-        ...{ SourceArn, ExportTaskIdentifier: fresh(), S3BucketName: 'exports' },
+        ...{ SourceArn, ExportTaskIdentifier: fresh(), S3BucketName: '/exports' },
         ...{ IamRoleArn: role, KmsKeyId: keyId },
       })),
       CancelExportTask: [{ ExportTaskIdentifier: `${word}-export` }],

@@ -1,41 +1,19 @@
-/** Starts the API on a free port with an in-memory control plane, and creates an AWS SDK client for it. */
+/** Starts the API on a free port for a region on fake hosts, and creates an AWS SDK client for it. */
 import assert from 'node:assert/strict'
 import { after, before } from 'node:test'
 import { RDSClient } from '@aws-sdk/client-rds'
 import { ApiServer } from '../src/api/server.ts'
-import type { FamilyParameters } from '../src/cluster/parameters/engine-parameters.ts'
-import { parameterDefinitions } from '../src/engine/postgres/catalog/parameter-definitions.ts'
-import type { EngineParameter } from '../src/engine/postgres/parameters/engine-parameter.ts'
+import type { RegionControl } from '../src/control/region-control.ts'
 import { accessKeys } from '../src/records/accounts/account.ts'
 import type { MetricHistory } from '../src/services/metrics/metric-history.ts'
-import { engineParameter as parameter } from './engine-parameter.ts'
-import { MemoryControlPlane, type MemoryOptions } from './memory-control-plane.ts'
+import { FakeRegion, type FakeRegionOptions } from './fake-region.ts'
 import type { Signing } from './signed-request.ts'
-
-/** A few parameters of PostgreSQL, and enough meaningless ones to fill more than one page of results. */
-const PARAMETERS: readonly EngineParameter[] = [
-  parameter('fsync', { type: 'bool', context: 'sighup', defaultValue: 'on' }),
-  parameter('log_statement', { type: 'enum', choices: ['none', 'ddl', 'mod', 'all'], defaultValue: 'none' }),
-  parameter('max_connections', { context: 'postmaster', least: '1', most: '262143', defaultValue: '100' }),
-  parameter('shared_preload_libraries', { type: 'string', context: 'postmaster' }),
-  parameter('timezone', { type: 'string' }),
-  parameter('work_mem', { unit: 'kB', least: '64', most: '2147483647', defaultValue: '4096' }),
-  ...Array.from({ length: 150 }, (_, i) => parameter(`x${`${i}`.padStart(3, '0')}`, { least: '0', most: '9' })),
-]
-
-/** Does not ask an engine to check values; `test/processes/untimed/parameter-catalog.test.ts` does. */
-const parameters: FamilyParameters = {
-  definitions: async (family) => parameterDefinitions(family.endsWith('16') ? 16 : 17, PARAMETERS),
-  findInvalidValue: async (_, values) => {
-    const name = [...values.keys()].find((each) => values.get(each) === 'Nowhere')
-    return name === undefined ? undefined : { name, reason: 'there is no such place' }
-  },
-}
 
 export type LoggedCall = Readonly<Record<string, unknown>>
 
 export interface TestApi extends Signing, AsyncDisposable {
-  readonly plane: MemoryControlPlane
+  readonly fake: FakeRegion
+  readonly plane: RegionControl
   readonly metrics: MetricHistory
   readonly server: ApiServer
   readonly client: RDSClient
@@ -45,8 +23,9 @@ export interface TestApi extends Signing, AsyncDisposable {
   readonly calls: readonly LoggedCall[]
 }
 
-export async function startApi(options: MemoryOptions = {}): Promise<TestApi> {
-  const plane = new MemoryControlPlane(options)
+export async function startApi(options: FakeRegionOptions = {}): Promise<TestApi> {
+  const fake = await FakeRegion.start(options)
+  const { control: plane, parameters } = fake
   const { metrics } = plane.accounts.of(undefined)
   const log: string[] = []
   const calls: LoggedCall[] = []
@@ -58,13 +37,19 @@ export async function startApi(options: MemoryOptions = {}): Promise<TestApi> {
     port: 0,
     log: (line) => log.push(line),
     logCall: (line) => calls.push(JSON.parse(line)),
-    ...(options.now === undefined ? {} : { now: options.now }),
   })
   const key = accessKeys(plane.database)[0] ?? { id: '', secret: '' }
   const credentials = { accessKeyId: key.id, secretAccessKey: key.secret }
   const endpoint = `http://${server.address}`
-  const client = new RDSClient({ endpoint, region: plane.region, credentials, maxAttempts: 1 })
+  const client = new RDSClient({
+    endpoint,
+    region: plane.region,
+    credentials,
+    maxAttempts: 1,
+    disableClockSkewCorrection: true,
+  })
   return {
+    fake,
     plane,
     metrics,
     server,
@@ -77,20 +62,21 @@ export async function startApi(options: MemoryOptions = {}): Promise<TestApi> {
     async [Symbol.asyncDispose]() {
       client.destroy()
       await server.stop()
-      plane.close()
+      await fake[Symbol.asyncDispose]()
     },
   }
 }
 
-/** Starts one API for all tests of a suite. The suite fails if the server logged an error. */
-export function suiteApi(options: MemoryOptions = {}): TestApi {
+/** Starts one API for all tests of a suite. The suite fails if the server or the control plane logged an error. */
+export function suiteApi(options: FakeRegionOptions = {}): TestApi {
   const api = {} as TestApi
   before(async () => {
     Object.assign(api, await startApi(options))
   })
   after(async () => {
-    assert.deepEqual(api.log, [])
+    const errors = [...api.log, ...api.fake.errors]
     await api[Symbol.asyncDispose]()
+    assert.deepEqual(errors, [])
   })
   return api
 }

@@ -8,17 +8,14 @@ import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { gzipSync } from 'node:zlib'
 import type pg from 'pg'
+import type { RegionControl } from '../src/control/region-control.ts'
 import { TRANSFER_FOLDER } from '../src/engine/interface/sql-request.ts'
 import { RequestMailbox } from '../src/engine/postgres/sql/aurora-requests.ts'
 import { accessKeys } from '../src/records/accounts/account.ts'
-import {
-  addAssociatedRole,
-  createAssociatedRoleTable,
-  removeAssociatedRole,
-} from '../src/records/resources/associated-roles.ts'
+import { addAssociatedRole, removeAssociatedRole } from '../src/records/resources/associated-roles.ts'
 import { ServiceCalls } from '../src/services/engine-calls/service-calls.ts'
 import { putIdentity } from '../src/services/iam/identity-records.ts'
-import { MemoryControlPlane } from './memory-control-plane.ts'
+import { FakeRegion } from './fake-region.ts'
 import type { PostgresInstance } from './postgres-instance.ts'
 import { S3_CREDENTIALS, S3Server } from './s3-server.ts'
 
@@ -35,7 +32,8 @@ const POLICY = {
 /** @param instance a running engine with Aurora's functions */
 export function testAwsExtensions(instance: () => PostgresInstance): void {
   describe("AWS's extensions", () => {
-    const plane = new MemoryControlPlane()
+    let region: FakeRegion
+    let plane: RegionControl
     const earlier = { ...process.env }
     let folder: string
     let s3: S3Server
@@ -45,6 +43,8 @@ export function testAwsExtensions(instance: () => PostgresInstance): void {
     const role = (feature: string) => ({ arn: `arn:aws:iam::${plane.account}:role/shop`, feature })
 
     before(async () => {
+      region = await FakeRegion.start()
+      plane = region.control
       folder = await mkdtemp(join(tmpdir(), 'borealis-buckets-'))
       await mkdir(join(folder, 'files', 'private'), { recursive: true })
       s3 = await S3Server.start()
@@ -62,7 +62,6 @@ export function testAwsExtensions(instance: () => PostgresInstance): void {
       process.env.AWS_ACCESS_KEY_ID = S3_CREDENTIALS.accessKeyId
       process.env.AWS_SECRET_ACCESS_KEY = S3_CREDENTIALS.secretAccessKey
 
-      createAssociatedRoleTable(plane.database)
       putIdentity(plane.database, {
         ...{ kind: 'role', name: 'shop', id: 'AROATEST', path: '/', createdMs: 0, attached: [] },
         inline: { all: JSON.stringify(POLICY) },
@@ -96,7 +95,7 @@ export function testAwsExtensions(instance: () => PostgresInstance): void {
       mailbox?.close()
       functions?.close()
       await s3?.[Symbol.asyncDispose]()
-      plane.close()
+      await region?.[Symbol.asyncDispose]()
       for (const name of ['BOREALIS_BUCKETS', 'BOREALIS_FUNCTIONS', 'AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'])
         if (earlier[name] === undefined) delete process.env[name]
         else process.env[name] = earlier[name]

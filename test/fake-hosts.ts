@@ -2,9 +2,11 @@
  * Host agents without processes. Their instances are available as soon as they are started, report every second, and obey
  * commands. `fake-region.ts` runs the real control plane on them.
  */
+import { randomUUID } from 'node:crypto'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { FileSystem } from '../src/filesystem/file-system.ts'
 import { ROOT_INO } from '../src/filesystem/interface/file-operations.ts'
+import { FsError } from '../src/filesystem/interface/fs-error.ts'
 import type {
   Answers,
   HostAgent,
@@ -18,7 +20,7 @@ import { localClock } from '../src/instance/files/history-files.ts'
 import type { InstanceCommand } from '../src/instance/messages/instance-command.ts'
 import type { InstanceReport } from '../src/instance/messages/instance-report.ts'
 import { DATA_FOLDER } from '../src/instance/resources/instance-folder.ts'
-import { parseVolumeName } from '../src/protocol/lsn.ts'
+import { parseVolumeName, type VolumeId } from '../src/protocol/lsn.ts'
 import type { Volumes } from '../src/volume/volumes.ts'
 import type { VolumeWriter } from '../src/volume/writing/writer.ts'
 import { reportOf } from './cluster-records.ts'
@@ -51,12 +53,20 @@ export interface FakeHostOptions {
   readonly volumes?: Volumes | undefined
 }
 
-async function createDatabase(writer: VolumeWriter): Promise<void> {
-  await FileSystem.format(writer, { now: localClock })
-  const files = await FileSystem.attach(writer, { now: localClock })
-  const folder = await files.mkdir(ROOT_INO, DATA_FOLDER, 0o700, OWNER)
-  for (const name of DATABASE_FILES) await files.create(folder.ino, name, 0o600, OWNER)
-  await writer.sync()
+/** Does nothing if there is one. */
+async function createDatabase(volumes: Volumes, volume: VolumeId): Promise<void> {
+  const writer = await volumes.open(volume)
+  try {
+    await FileSystem.format(writer, { now: localClock })
+    const files = await FileSystem.attach(writer, { now: localClock })
+    const folder = await files.mkdir(ROOT_INO, DATA_FOLDER, 0o700, OWNER)
+    for (const name of DATABASE_FILES) await files.create(folder.ino, name, 0o600, OWNER)
+    await writer.sync()
+  } catch (error) {
+    if (!(error instanceof FsError) || error.code !== 'EEXIST') throw error
+  } finally {
+    writer.close()
+  }
 }
 
 type Operations = { readonly [O in HostOperation]?: (argument: Takes<O>) => Promise<Answers<O>> }
@@ -176,10 +186,12 @@ export class FakeHost implements HostAgent {
     // A volume that is restored from the backup store stays incomplete.
     if (volumes === undefined || volume === undefined || (await volumes.restoreState(volume)) !== undefined)
       return undefined
+    await createDatabase(volumes, volume)
+    // The first change after an opening follows a record of the time, so that the database can be restored to the present at once.
     const writer = await volumes.open(volume)
-    await createDatabase(writer).catch((error) => {
-      if (error.code !== 'EEXIST') throw error
-    })
+    const files = await FileSystem.attach(writer, { now: localClock })
+    await files.create(ROOT_INO, randomUUID(), 0o600, OWNER)
+    await writer.sync()
     return writer
   }
 

@@ -6,7 +6,7 @@
  *   await region.settled()
  *   region.hostOf('demo-1').lose()
  */
-import { mkdirSync, mkdtempSync, realpathSync, rmSync } from 'node:fs'
+import { globSync, mkdirSync, mkdtempSync, realpathSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { ObjectStore } from '../src/backup/stores/object-store.ts'
@@ -22,11 +22,12 @@ import { Hosts } from '../src/host/hosts.ts'
 import { ActivityStreams } from '../src/jobs/activity/activity-streams.ts'
 import { BackupStores } from '../src/jobs/snapshots/backup-stores.ts'
 import { ControlStore } from '../src/records/clusters/control-store.ts'
+import { ControlPlaneError } from '../src/records/control-plane-error.ts'
 import { defaultClusterSettings, defaultInstanceSettings } from '../src/records/settings/defaults.ts'
 import { Authority } from '../src/services/certificates/authority.ts'
 import { LogStore } from '../src/services/logs/log-store.ts'
 import { messageOf } from '../src/system/user-error.ts'
-import { ENGINE, NAMES, PORT } from './cluster-records.ts'
+import { ENGINE, PORT, NAMES as TEST_NAMES } from './cluster-records.ts'
 import { engineParameter as parameter } from './engine-parameter.ts'
 import { FakeHost, type FakeInstance } from './fake-hosts.ts'
 import { LocalFleet } from './local-fleet.ts'
@@ -34,6 +35,7 @@ import { MemoryRootKey } from './memory-root-key.ts'
 import { MemoryStore } from './memory-store.ts'
 import { until } from './waiting.ts'
 
+const NAMES = { ...TEST_NAMES, domain: 'rds.borealis.internal' }
 const LOGIN_PORT = 3890
 
 /** A few parameters of PostgreSQL, and enough meaningless ones to fill more than one page of results. */
@@ -143,7 +145,18 @@ export class FakeRegion implements AsyncDisposable {
       }),
       ...options.control,
     })
+    this.#refuseBuckets()
     this.control.start()
+  }
+
+  /** The control plane would ask AWS whether the bucket of an export can be written. */
+  #refuseBuckets(): void {
+    const { exports } = this.control
+    const start = exports.start.bind(exports)
+    exports.start = async (spec) => {
+      if (!spec.bucket.startsWith('/')) throw new ControlPlaneError('ExportTarget', 'This region has no buckets.')
+      return start(spec)
+    }
   }
 
   static async start(options: FakeRegionOptions = {}): Promise<FakeRegion> {
@@ -159,15 +172,14 @@ export class FakeRegion implements AsyncDisposable {
       ...{ name, ...ENGINE, masterUser: 'boss', masterPassword: 'correct-horse', databaseName: null },
       ...{ zones: null, storageKey: null, settings: defaultClusterSettings(ENGINE, PORT) },
     })
-    for (let i = 0; i < instances; i++) {
-      const zone = zones[i] === undefined ? null : control.region + zones[i]
-      control.createInstance({
-        name: `${name}-${i + 1}`,
-        cluster: name,
-        zone,
-        settings: defaultInstanceSettings(ENGINE),
-      })
-    }
+    for (let i = 0; i < instances; i++) this.createInstance(name, `${name}-${i + 1}`, zones[i])
+  }
+
+  /** Requests an instance. The first one of a cluster creates its data. */
+  createInstance(cluster: string, name = `${cluster}-1`, zone?: string): void {
+    const { control, store } = this
+    const settings = defaultInstanceSettings(store.cluster(cluster) ?? ENGINE)
+    control.createInstance({ name, cluster, zone: zone === undefined ? null : control.region + zone, settings })
   }
 
   hostOf(instance: string): FakeHost {
@@ -177,6 +189,22 @@ export class FakeRegion implements AsyncDisposable {
   /** undefined: it does not run. */
   instance(name: string): FakeInstance | undefined {
     return this.hostOf(name).instances.get(name)
+  }
+
+  /** Allows one export. @returns the folder for it */
+  permitExport(name: string, sourceArn: string): string {
+    const folder = this.home.root
+    this.control.exports.folders.permit({ name, sourceArn, folder })
+    return folder
+  }
+
+  /** Begins the continuous backups of all clusters with data, and resolves when they can be restored. */
+  async backUp(): Promise<void> {
+    const { archives } = this.control
+    await until('all clusters have a backup', async () => {
+      await archives.follow(Date.now())
+      return archives.records().every(({ state, latestMs }) => state.is !== 'active' || latestMs !== null)
+    })
   }
 
   /** Holds the requests to all hosts. @see FakeHost.hold */
@@ -194,12 +222,16 @@ export class FakeRegion implements AsyncDisposable {
       ({ status }) => !atRest(status),
     )
     if (found !== undefined) return `${found.name} is ${found.status}`
+    const task = control.exports.all().find(({ endedMs }) => endedMs === null)
+    if (task !== undefined || store.clusters().some(({ isTemporary }) => isTemporary)) return 'an export runs'
+    const unsent = globSync('unsent/archives/*/*/*', { cwd: this.home.backups })
+    if (unsent.length + control.archives.slowJobs().length > 0) return 'a continuous backup changes'
     // The loop records it a moment after the status has changed.
     const unrecorded = store.instances().find((each) => control.isAvailable(each) && each.availableRun !== each.run)
     return unrecorded && `${unrecorded.name} has just become available`
   }
 
-  /** Resolves when all requested changes of clusters, instances and snapshots are complete. */
+  /** Resolves when all requested changes of clusters, instances, backups and exports are complete. */
   async settled(deadlineMs?: number): Promise<void> {
     try {
       await until('the region settles', () => this.changing === undefined, deadlineMs)

@@ -5,11 +5,12 @@ import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promis
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
+import type { RegionControl } from '../src/control/region-control.ts'
 import { MYSQL_PROXY } from '../src/engine/mysql/proxy/proxy-settings.ts'
-import { addAssociatedRole, createAssociatedRoleTable } from '../src/records/resources/associated-roles.ts'
+import { addAssociatedRole } from '../src/records/resources/associated-roles.ts'
 import { ServiceCalls } from '../src/services/engine-calls/service-calls.ts'
 import { putIdentity } from '../src/services/iam/identity-records.ts'
-import { MemoryControlPlane } from './memory-control-plane.ts'
+import { FakeRegion } from './fake-region.ts'
 import type { MysqlInstance } from './mysql-instance.ts'
 import { S3_CREDENTIALS, S3Server } from './s3-server.ts'
 import { until } from './waiting.ts'
@@ -34,19 +35,21 @@ export const proxyOf = (supervisor: number): number =>
 /** @param instance a running server */
 export function testMysqlS3(instance: () => MysqlInstance): void {
   describe('statements for S3', () => {
-    const plane = new MemoryControlPlane()
+    let region: FakeRegion
+    let plane: RegionControl
     const earlier = { ...process.env }
     let folder: string
     let s3: S3Server
 
     before(async () => {
+      region = await FakeRegion.start()
+      plane = region.control
       folder = await mkdtemp(join(tmpdir(), 'borealis-buckets-'))
       for (const name of ['private', 'many']) await mkdir(join(folder, 'files', name), { recursive: true })
       s3 = await S3Server.start()
       process.env.BOREALIS_BUCKETS = `${folder}, ${s3.location}`
       process.env.AWS_ACCESS_KEY_ID = S3_CREDENTIALS.accessKeyId
       process.env.AWS_SECRET_ACCESS_KEY = S3_CREDENTIALS.secretAccessKey
-      createAssociatedRoleTable(plane.database)
       putIdentity(plane.database, {
         ...{ kind: 'role', name: 'shop', id: 'AROATEST', path: '/', createdMs: 0, attached: [] },
         inline: { all: JSON.stringify(POLICY) },
@@ -70,7 +73,7 @@ export function testMysqlS3(instance: () => MysqlInstance): void {
     after(async () => {
       await instance().engine.configure({ parameters: {} })
       await s3?.[Symbol.asyncDispose]()
-      plane.close()
+      await region?.[Symbol.asyncDispose]()
       for (const name of ['BOREALIS_BUCKETS', 'AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'])
         if (earlier[name] === undefined) delete process.env[name]
         else process.env[name] = earlier[name]

@@ -3,13 +3,14 @@ import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { LoginServer } from '../src/api/rds-db/login-server.ts'
 import { refusalOfLogin } from '../src/api/rds-db/login-token.ts'
+import type { RegionControl } from '../src/control/region-control.ts'
 import { LOGIN_SERVER_HOST } from '../src/engine/logins/login-server-address.ts'
 import { loginServerSettings, MYSQL_PROXY } from '../src/engine/mysql/proxy/proxy-settings.ts'
 import { accessKeys } from '../src/records/accounts/account.ts'
 import { issueServer } from '../src/system/certificates.ts'
+import { FakeRegion } from './fake-region.ts'
 import { falseServers, withFalseServer } from './false-login-servers.ts'
 import { loginToken } from './login-token.ts'
-import { MemoryControlPlane } from './memory-control-plane.ts'
 import { authority, type MysqlInstance } from './mysql-instance.ts'
 import { until } from './waiting.ts'
 
@@ -21,10 +22,13 @@ const HOST = 'shop.example'
 /** @param instance a running server */
 export function testMysqlTokens(instance: () => MysqlInstance): void {
   describe('logins with tokens of IAM', () => {
-    const plane = new MemoryControlPlane()
+    let region: FakeRegion
+    let plane: RegionControl
     let logins: LoginServer
 
     before(async () => {
+      region = await FakeRegion.start()
+      plane = region.control
       const check = (login: Parameters<typeof refusalOfLogin>[1]) =>
         refusalOfLogin(plane, login, new Set([HOST]), Date.now())
       const certificate = issueServer(authority, [LOGIN_SERVER_HOST], { nowMs: Date.now(), days: 1 })
@@ -36,7 +40,7 @@ export function testMysqlTokens(instance: () => MysqlInstance): void {
     after(async () => {
       await instance().engine.configure({ parameters: {} })
       await logins?.stop()
-      plane.close()
+      await region?.[Symbol.asyncDispose]()
     })
 
     const token = (user: string) => {

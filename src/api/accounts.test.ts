@@ -1,13 +1,11 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
-import { setTimeout as pause } from 'node:timers/promises'
 import type * as kms from '@aws-sdk/client-kms'
 import type * as rds from '@aws-sdk/client-rds'
 import { AccountClients, type ServiceName, signingOf } from '../../test/account-fixture.ts'
 import { suiteApi } from '../../test/api-server.ts'
 
 const ENGINE = 'aurora-postgresql'
-const settled = (): Promise<void> => pause(60)
 
 const policyFor = (principal: string, action: string, more: object = {}): string =>
   JSON.stringify({
@@ -42,10 +40,10 @@ describe('several accounts', () => {
       const cluster = { DBClusterIdentifier: name }
       const user = { MasterUsername: 'boss', MasterUserPassword: 'correct-horse' }
       await first.call('rds', 'CreateDBCluster', { ...cluster, Engine: ENGINE, ...user, StorageEncrypted: isEncrypted })
-      await settled()
+      await api.fake.settled()
       await first.call('rds', 'CreateDBClusterSnapshot', { ...cluster, DBClusterSnapshotIdentifier: `${name}-noon` })
     }
-    await settled()
+    await api.fake.settled()
   })
   after(() => {
     for (const each of [first, other, dev]) each[Symbol.dispose]()
@@ -130,7 +128,7 @@ describe('several accounts', () => {
     const { Arn: key = '' } = KeyMetadata as kms.KeyMetadata
     const own = { SourceDBClusterSnapshotIdentifier: 'sealed-noon', TargetDBClusterSnapshotIdentifier: 'sealed-copy' }
     await first.call('rds', 'CopyDBClusterSnapshot', { ...own, KmsKeyId: key })
-    await settled()
+    await api.fake.settled()
     await assert.rejects(share('sealed-copy', { ValuesToAdd: ['all'] }), { name: 'InvalidParameterCombination' })
     await share('sealed-copy', { ValuesToAdd: [member] })
     await assert.rejects(restore(arnOf('sealed-copy'), 'direct'), { name: 'InvalidDBClusterSnapshotStateFault' })
@@ -144,7 +142,7 @@ describe('several accounts', () => {
     const { DBClusterSnapshot } = await copy('sealed-copy', 'ours', { KmsKeyId })
     const made = DBClusterSnapshot as rds.DBClusterSnapshot
     assert.deepEqual([made.KmsKeyId, made.SourceDBClusterSnapshotArn], [KmsKeyId, arnOf('sealed-copy')])
-    await settled()
+    await api.fake.settled()
     const { DBCluster } = await restore('ours', 'unsealed')
     assert.equal((DBCluster as rds.DBCluster).KmsKeyId, KmsKeyId)
   })

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
-import { MemoryControlPlane } from '../../../test/memory-control-plane.ts'
+import { FakeRegion } from '../../../test/fake-region.ts'
+import type { RegionControl } from '../../control/region-control.ts'
 import { putIdentity } from '../../services/iam/identity-records.ts'
 import { ApiError } from '../errors/api-error.ts'
 import { IAM } from '../iam/iam-operations.ts'
@@ -12,7 +13,7 @@ import { SECRETS_MANAGER } from '../secrets-manager/secrets-manager-operations.t
 import type { RequestContext } from './service.ts'
 
 /** Values with which requests get as far as possible, by the names of members. */
-async function valuesFor(plane: MemoryControlPlane): Promise<Readonly<Record<string, unknown>>> {
+async function valuesFor(plane: RegionControl): Promise<Readonly<Record<string, unknown>>> {
   const { keys, secrets } = plane.security
   const key = await keys.create({ description: '', policy: keys.defaultPolicy() }, (each) => each)
   const secret = { arn: secrets.newArn('s'), name: 's', description: '', kmsKey: null }
@@ -28,11 +29,13 @@ async function valuesFor(plane: MemoryControlPlane): Promise<Readonly<Record<str
 }
 
 describe('a user without policies', () => {
-  const plane = new MemoryControlPlane()
-  after(() => plane.close())
+  let region: FakeRegion
+  after(() => region[Symbol.asyncDispose]())
   let context: RequestContext
   let values: Readonly<Record<string, unknown>> = {}
   before(async () => {
+    region = await FakeRegion.start()
+    const plane = region.control
     values = await valuesFor(plane)
     const user = { kind: 'user', name: 'a', path: '/', id: 'AIDA', createdMs: 0, inline: {}, attached: [] } as const
     putIdentity(plane.database, user)

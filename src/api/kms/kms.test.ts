@@ -154,7 +154,7 @@ describe('KMS, with AWS’s client', () => {
   })
 
   it('answers that the root key is missing, and other services continue', async () => {
-    const giveBack = api.plane.rootKey.remove()
+    const giveBack = api.fake.rootKey.remove()
     const encrypt = new kms.EncryptCommand({ KeyId: key, Plaintext: HELLO })
     await assert.rejects(client.send(encrypt), kms.KeyUnavailableException)
     await client.send(new kms.DescribeKeyCommand({ KeyId: key }))
@@ -184,7 +184,7 @@ describe('KMS, with AWS’s client', () => {
     await client.send(new kms.DisableKeyCommand({ KeyId: key }))
     await assert.rejects(dataKeys.check(again, context), { code: 'DisabledException' })
     await client.send(new kms.EnableKeyCommand({ KeyId: key }))
-    const giveBack = api.plane.rootKey.remove()
+    const giveBack = api.fake.rootKey.remove()
     await assert.rejects(dataKeys.decrypt(made, context), { code: 'KeyUnavailableException' })
     giveBack()
     // Keys of its own region stay there.

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
-import { setTimeout } from 'node:timers/promises'
 import { startApi, type TestApi } from '../../../test/api-server.ts'
 import fc from '../../../test/properties.ts'
 import { send } from '../../../test/signed-request.ts'
@@ -9,9 +8,6 @@ import { parseForm } from '../query/form.ts'
 import { parseInput } from '../query/parse-input.ts'
 import { errorXml, escapeXml } from '../query/response-xml.ts'
 import { OPERATION_SHAPES } from '../query/shapes.ts'
-
-/** Longer than the in-memory control plane needs for a change. */
-const SETTLED_MS = 20
 
 const inputOf = (operation: string, form: string) => {
   const shape = OPERATION_SHAPES.get(operation) ?? assert.fail(`there is no ${operation}`)
@@ -90,23 +86,23 @@ describe('responses', () => {
 function stateOf({ plane }: TestApi): unknown {
   const tables = plane.database.prepare("SELECT name FROM sqlite_master WHERE type = 'table' ORDER BY name").all()
   const rows = tables.map(({ name }) => [name, plane.database.prepare(`SELECT * FROM "${name}"`).all()])
-  return structuredClone([plane.clusters(), plane.instances(), plane.customEndpoints(), rows])
+  return structuredClone([plane.store.clusters(), plane.store.instances(), plane.store.endpoints(), rows])
 }
 
 describe('an invalid request gets an error response', () => {
   let api: TestApi
   before(async () => {
-    api = await startApi({ settleMs: 0 })
+    api = await startApi()
     const common = 'Engine=aurora-postgresql&DBClusterIdentifier=demo'
-    const made = await Promise.all([
-      send(
+    const made = [
+      await send(
         api,
         `Action=CreateDBCluster&${common}&MasterUsername=app&MasterUserPassword=secret-1&DeletionProtection=true`,
       ),
-      send(api, `Action=CreateDBInstance&${common}&DBInstanceIdentifier=demo-1&DBInstanceClass=db.t4g.medium`),
-    ])
+      await send(api, `Action=CreateDBInstance&${common}&DBInstanceIdentifier=demo-1&DBInstanceClass=db.t4g.medium`),
+    ]
     for (const { status, text } of made) assert.equal(status, 200, text)
-    await setTimeout(SETTLED_MS)
+    await api.fake.settled()
   })
   after(() => api[Symbol.asyncDispose]())
 
@@ -170,7 +166,7 @@ describe('an invalid request gets an error response', () => {
         const { status, text } = await send(api, form.toString())
         assert.ok(status < 500, text)
         if (status === 200) {
-          if (!/^(Describe|List)/.test(action)) await setTimeout(SETTLED_MS)
+          if (!/^(Describe|List)/.test(action)) await api.fake.settled()
           return
         }
         assert.match(text, /<Code>\w+<\/Code>/)

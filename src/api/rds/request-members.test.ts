@@ -4,8 +4,7 @@
  */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
-import { setTimeout as pause } from 'node:timers/promises'
-import { MemoryControlPlane } from '../../../test/memory-control-plane.ts'
+import { FakeRegion } from '../../../test/fake-region.ts'
 import { OPERATION_SHAPES, type Shape } from '../query/shapes.ts'
 import { OPERATIONS } from './operation-table.ts'
 import { refuseUnsupportedMembers } from './unsupported-members.ts'
@@ -150,21 +149,19 @@ function sampleOf(shape: Shape): unknown {
 }
 
 describe('every parameter of a request is used or refused by', () => {
-  const plane = new MemoryControlPlane({ settleMs: 0 })
-  const parameters = { definitions: async () => new Map(), findInvalidValue: async () => undefined }
-  const call = { plane, nowMs: Date.now(), parameters }
+  let region: FakeRegion
   let count = 0
   const perform = async (name: string, input: Request): Promise<unknown> => {
     refuseUnsupportedMembers(name, input)
-    return OPERATIONS.get(name)?.(input, call)
+    return OPERATIONS.get(name)?.(input, { plane: region.control, nowMs: Date.now(), parameters: region.parameters })
   }
   const create = async (name: string, own: Request): Promise<void> => {
     await perform(name, { ...REQUESTS[name], ...own })
-    // Until it is available.
-    await pause(5)
+    await region.settled()
   }
 
-  before(async () => {
+  async function startRegion(): Promise<void> {
+    region = await FakeRegion.start()
     await create('CreateDBParameterGroup', { DBParameterGroupName: 'own' })
     await create('CreateDBClusterParameterGroup', { DBClusterParameterGroupName: 'own' })
     await create('CreateDBSubnetGroup', { DBSubnetGroupName: 'own' })
@@ -173,8 +170,9 @@ describe('every parameter of a request is used or refused by', () => {
     await create('CreateDBInstance', { DBInstanceIdentifier: 'shop-2' })
     await create('CreateDBClusterEndpoint', { DBClusterEndpointIdentifier: 'own' })
     await create('CreateDBClusterSnapshot', SNAPSHOT)
-  })
-  after(() => plane.close())
+  }
+  before(startRegion)
+  after(() => region[Symbol.asyncDispose]())
 
   /** Calls an operation. @returns the parameters that it looked at */
   async function parametersRead(operation: string, request: Request): Promise<ReadonlySet<string | symbol>> {
@@ -184,11 +182,21 @@ describe('every parameter of a request is used or refused by', () => {
       get(target, key) {
         read.add(key)
         const value = Reflect.get(target, key)
-        return typeof value === 'string' ? value.replace(ACCOUNT, plane.account).replace(NEW_NAME, name) : value
+        return typeof value === 'string'
+          ? value.replace(ACCOUNT, region.control.account).replace(NEW_NAME, name)
+          : value
       },
     })
     // An error is fine: it does not matter whether the value is used or refused.
     await perform(operation, input).catch(() => {})
+    await region.settled()
+    const { control } = region
+    // The operation may have stopped, renamed or deleted what others need.
+    const needed = [control.instance('shop-2'), control.customEndpoint('own'), control.snapshots.find('noon')]
+    if (control.cluster('shop')?.status !== 'available' || needed.includes(undefined)) {
+      await region[Symbol.asyncDispose]()
+      await startRegion()
+    }
     return read
   }
 

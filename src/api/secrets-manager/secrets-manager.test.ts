@@ -92,7 +92,7 @@ describe('Secrets Manager, with AWS’s client', () => {
   })
 
   it('cannot be read without the root key', async () => {
-    const giveBack = api.plane.rootKey.remove()
+    const giveBack = api.fake.rootKey.remove()
     await assert.rejects(read('app/text'), sm.DecryptionFailure)
     await assert.rejects(
       client.send(new sm.CreateSecretCommand({ Name: 'z', SecretString: 'z' })),

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { MemoryControlPlane } from '../../../test/memory-control-plane.ts'
+import { FakeRegion } from '../../../test/fake-region.ts'
 import { MINUTE_MS } from '../metrics/metric-history.ts'
 import { startAlarmMonitor } from './alarm-monitor.ts'
 import { type AlarmDefinition, defineAlarm, findAlarm } from './alarm-records.ts'
@@ -12,10 +12,10 @@ const ALARM: AlarmDefinition = {
 }
 
 describe('the monitor of alarms', () => {
-  it('evaluates the alarms of each account with its own metrics, every minute until it is stopped', (context) => {
+  it('evaluates the alarms of each account with its own metrics, every minute until it is stopped', async (context) => {
+    await using fake = await FakeRegion.start()
+    const region = fake.control
     context.mock.timers.enable({ apis: ['setTimeout', 'Date'], now: 100 * MINUTE_MS + 5000 })
-    const region = new MemoryControlPlane()
-    context.after(() => region.close())
     region.accounts.create('member', Date.now())
     const accounts = [...region.accounts.all()]
     const stop = startAlarmMonitor(region.accounts, assert.fail)
@@ -29,5 +29,6 @@ describe('the monitor of alarms', () => {
     assert.deepEqual(afterMinute(0, 1), ['OK', 'ALARM'])
     stop()
     assert.deepEqual(afterMinute(1, 0), ['OK', 'ALARM'])
+    context.mock.timers.reset()
   })
 })

@@ -1,22 +1,43 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { clusterRecord } from '../../../test/cluster-records.ts'
-import { MemoryPasswords } from '../../../test/memory-passwords.ts'
 import { MemoryRootKey } from '../../../test/memory-root-key.ts'
 import { until } from '../../../test/waiting.ts'
 import { createResourceTables } from '../../control/database/resource-tables.ts'
 import { ControlStore } from '../../records/clusters/control-store.ts'
-import type { Cluster } from '../../records/clusters/descriptions.ts'
 import { SecurityServices } from '../security-services.ts'
+import type { ChangeState, PasswordOwners } from './managed-passwords.ts'
 
 const ID = clusterRecord().resourceId
+
+/** One cluster, whose engine can be slow to change its password. */
+class Owner implements PasswordOwners {
+  exists = true
+  isWaiting = false
+  recorded = ''
+
+  login() {
+    return this.exists ? { user: 'postgres', password: this.recorded } : undefined
+  }
+
+  keepsPrevious(): boolean {
+    return true
+  }
+
+  change(): ChangeState {
+    return this.isWaiting ? 'sent' : 'done'
+  }
+
+  record(_: string, password: string): void {
+    this.recorded = password
+  }
+}
 
 /** A cluster with a managed password. */
 async function open() {
   const store = ControlStore.open(':memory:')
   createResourceTables(store.database)
-  const clusters = [clusterRecord()] as unknown as Cluster[]
-  const owners = new MemoryPasswords(() => clusters)
+  const owners = new Owner()
   const options = { scope: { region: 'local-1', account: '123456789012' }, store, rootKey: new MemoryRootKey() }
   const start = () => new SecurityServices(options, owners)
   const { passwords, secrets } = start()
@@ -25,7 +46,7 @@ async function open() {
   const current = async (): Promise<unknown> =>
     JSON.parse((await secrets.read(secrets.version(secret, { stage: 'AWSCURRENT' }))).toString()).password
   const statusOf = () => passwords.statuses().get(ID)?.status
-  return { clusters, owners, start, passwords, secret, current, statusOf }
+  return { owners, start, passwords, secret, current, statusOf }
 }
 
 describe('the rotation of a password', () => {
@@ -41,7 +62,7 @@ describe('the rotation of a password', () => {
     await next.passwords.runSchedule()
     await until('the password is rotated', () => statusOf() === 'active')
     assert.equal(next.secrets.version(secret, { stage: 'AWSCURRENT' }).id, version)
-    assert.equal(owners.recorded.get(ID), await current())
+    assert.equal(owners.recorded, await current())
     assert.notEqual(await current(), before)
   })
 
@@ -56,10 +77,10 @@ describe('the rotation of a password', () => {
   })
 
   it('ends with the cluster, whose secret is deleted', async () => {
-    const { clusters, owners, passwords, secret } = await open()
+    const { owners, passwords, secret } = await open()
     owners.isWaiting = true
     await passwords.rotate(secret)
-    clusters.pop()
+    owners.exists = false
     await until('the secret is deleted', async () => {
       await passwords.runSchedule()
       return passwords.of(ID) === undefined

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict'
 import { before, describe, it } from 'node:test'
+import { isDeepStrictEqual } from 'node:util'
 import {
   CreateDBClusterCommand,
+  CreateDBInstanceCommand,
   DescribeDBClustersCommand,
   ModifyActivityStreamCommand,
   StartActivityStreamCommand,
@@ -26,9 +28,11 @@ describe('activity streams', () => {
     const { keys } = api.plane.security
     key = await keys.create({ description: '', policy: keys.defaultPolicy() }, ({ id }) => keys.arn(`key/${id}`))
     const login = { MasterUsername: 'admin', MasterUserPassword: 'correct-horse' }
-    const cluster = { DBClusterIdentifier: 'shop', Engine: 'aurora-mysql', ...login }
-    arn = (await api.client.send(new CreateDBClusterCommand(cluster))).DBCluster?.DBClusterArn ?? ''
-    await until('it is available', async () => (await described())?.Status === 'available')
+    const names = { DBClusterIdentifier: 'shop', Engine: 'aurora-mysql' }
+    arn = (await api.client.send(new CreateDBClusterCommand({ ...names, ...login }))).DBCluster?.DBClusterArn ?? ''
+    const instance = { DBInstanceIdentifier: 'shop-1', DBInstanceClass: 'db.t4g.medium' }
+    await api.client.send(new CreateDBInstanceCommand({ ...names, ...instance }))
+    await api.fake.settled()
   })
 
   it('are refused with a reason, and change nothing', async () => {
@@ -46,6 +50,8 @@ describe('activity streams', () => {
   })
 
   it('are started, described and stopped', async () => {
+    const running = api.fake.instance('shop-1') ?? assert.fail('the instance does not run')
+    const isAsBefore = () => isDeepStrictEqual(running.parameters, running.order.parameters)
     const { Status, KinesisStreamName, KmsKeyId, Mode } = await start()
     const { DbClusterResourceId, ...cluster } = (await described()) ?? {}
     assert.deepEqual([Status, KmsKeyId, Mode], ['starting', key, 'async'])
@@ -55,11 +61,10 @@ describe('activity streams', () => {
     assert.equal(cluster.ActivityStreamKmsKeyId, key)
     assert.equal(cluster.ActivityStreamKinesisStreamName, KinesisStreamName)
     await assert.rejects(start(), { name: 'InvalidDBClusterStateFault' })
+    await until('the engine logs its activity', () => !isAsBefore())
     const stopped = await api.client.send(new StopActivityStreamCommand({ ResourceArn: arn }))
     assert.deepEqual([stopped.Status, stopped.KmsKeyId], ['stopping', key])
-    assert.deepEqual(api.plane.activityChanges, [
-      { cluster: 'shop', restarts: false },
-      { cluster: 'shop', restarts: false },
-    ])
+    await until('the engine no longer logs it', isAsBefore)
+    assert.equal(api.plane.store.instance('shop-1')?.run, 1)
   })
 })

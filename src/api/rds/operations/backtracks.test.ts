@@ -7,7 +7,6 @@ import {
   DescribeDBClusterBacktracksCommand,
   DescribeDBClustersCommand,
   ModifyDBClusterCommand,
-  waitUntilDBClusterAvailable,
 } from '@aws-sdk/client-rds'
 import { suiteApi } from '../../../../test/api-server.ts'
 
@@ -16,11 +15,6 @@ const HOUR_MS = 3_600_000
 describe('backtracking a cluster', () => {
   const api = suiteApi()
   const user = { MasterUsername: 'boss', MasterUserPassword: 'correct-horse' }
-  const available = (name: string) =>
-    waitUntilDBClusterAvailable(
-      { client: api.client, maxWaitTime: 60, minDelay: 0.05, maxDelay: 0.1 },
-      { DBClusterIdentifier: name },
-    )
   const describeCluster = async (name: string) =>
     (await api.client.send(new DescribeDBClustersCommand({ DBClusterIdentifier: name }))).DBClusters?.[0]
   const backtrack = (input: Partial<BacktrackDBClusterMessage>) =>
@@ -36,8 +30,9 @@ describe('backtracking a cluster', () => {
     ] as const) {
       const wanted = { DBClusterIdentifier: name, Engine, BacktrackWindow, ...user }
       await api.client.send(new CreateDBClusterCommand(wanted))
-      await available(name)
+      api.fake.createInstance(name)
     }
+    await api.fake.settled()
   })
 
   it('shows the window and the earliest time', async () => {
@@ -53,7 +48,7 @@ describe('backtracking a cluster', () => {
     const { BacktrackIdentifier = '', Status, BacktrackTo } = await backtrack({ BacktrackTo: to })
     assert.match(BacktrackIdentifier, /^[0-9a-f-]{36}$/)
     assert.deepEqual([Status, BacktrackTo], ['pending', to])
-    await available('demo')
+    await api.fake.settled()
     const [only, ...others] = (await list()) ?? []
     assert.deepEqual([only?.Status, only?.DBClusterIdentifier, others], ['completed', 'demo', []])
     assert.equal((await list({ BacktrackIdentifier }))?.length, 1)
@@ -73,7 +68,7 @@ describe('backtracking a cluster', () => {
     const early = { BacktrackTo: new Date(0), UseEarliestTimeOnPointInTimeUnavailable: true }
     const { BacktrackTo } = await backtrack(early)
     assert.deepEqual(BacktrackTo, (await describeCluster('demo'))?.EarliestBacktrackTime)
-    await available('demo')
+    await api.fake.settled()
   })
 
   it('can be enabled and disabled, with a window of up to 72 hours', async () => {

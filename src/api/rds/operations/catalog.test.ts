@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
+import { basename } from 'node:path'
 import { describe, it } from 'node:test'
 import {
   CreateDBClusterCommand,
@@ -221,7 +222,7 @@ describe('the API', () => {
     const instance = { DBInstanceIdentifier: 'demo-1' }
     const LogFileName = 'error/postgresql.log.2026-11-20-1400'
     const lines = Array.from({ length: 30_000 }, (_, i) => `line ${i} ${'x'.repeat(40)}\n`)
-    api.plane.logs.set(`demo-1:${LogFileName}`, Buffer.from(lines.join('')))
+    api.fake.hostOf('demo-1').logs.set(`demo-1/${basename(LogFileName)}`, Buffer.from(lines.join('')))
     const { DescribeDBLogFiles: files } = await api.client.send(new DescribeDBLogFilesCommand(instance))
     assert.deepEqual(
       files?.map((file) => [file.LogFileName, file.Size]),

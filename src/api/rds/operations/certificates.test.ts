@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict'
+import { X509Certificate } from 'node:crypto'
 import { it } from 'node:test'
 import * as rds from '@aws-sdk/client-rds'
 import { suiteApi } from '../../../../test/api-server.ts'
-import { createAuthority } from '../../../system/certificates.ts'
+import { until } from '../../../../test/waiting.ts'
 
 const [FIRST, SECOND] = ['rds-ca-ecc256-g1', 'rds-ca-ecc256-g2']
 const api = suiteApi()
 
 it('an instance gets certificates of the authority that a request names, without a restart', async () => {
-  const { plane, client } = api
-  const { certificate } = createAuthority('another', { nowMs: Date.now(), days: 1 })
-  plane.authorityList.push({ id: SECOND, keyType: 'ecc256', certificate })
+  const { fake, client } = api
+  const { issuer } = new X509Certificate(fake.authority.add().certificate)
   const { Certificates, DefaultCertificateForNewLaunches } = await client.send(new rds.DescribeCertificatesCommand({}))
   assert.deepEqual(
     Certificates?.map((each) => each.CertificateIdentifier),
@@ -21,7 +21,7 @@ it('an instance gets certificates of the authority that a request names, without
   const Engine = 'aurora-postgresql'
   const login = { MasterUsername: 'postgres', MasterUserPassword: 'correct-horse' }
   await client.send(new rds.CreateDBClusterCommand({ DBClusterIdentifier, Engine, ...login }))
-  await rds.waitUntilDBClusterAvailable({ client, minDelay: 0.05, maxWaitTime: 5 }, { DBClusterIdentifier })
+  await fake.settled()
   const create = { DBInstanceIdentifier, DBClusterIdentifier, Engine, DBInstanceClass: 'db.t4g.small' }
   const unknown = { name: 'CertificateNotFoundFault' }
   await assert.rejects(
@@ -29,7 +29,7 @@ it('an instance gets certificates of the authority that a request names, without
     unknown,
   )
   await client.send(new rds.CreateDBInstanceCommand(create))
-  await rds.waitUntilDBInstanceAvailable({ client, minDelay: 0.05, maxWaitTime: 5 }, { DBInstanceIdentifier })
+  await fake.settled()
   const modify = (CACertificateIdentifier: string) =>
     client.send(new rds.ModifyDBInstanceCommand({ DBInstanceIdentifier, CACertificateIdentifier }))
   await assert.rejects(modify('rds-ca-rsa2048-g2'), { ...unknown, message: /Valid are .*rds-ca-rsa2048-g1/ })
@@ -38,14 +38,16 @@ it('an instance gets certificates of the authority that a request names, without
     [DBInstance?.CACertificateIdentifier, DBInstance?.CertificateDetails?.CAIdentifier],
     [SECOND, SECOND],
   )
-  assert.deepEqual(plane.reconfigured, [DBClusterIdentifier])
+  const running = fake.instance(DBInstanceIdentifier) ?? assert.fail('the instance does not run')
+  await until('it has the certificate', () => new X509Certificate(running.certificate).issuer === issuer)
+  assert.equal(running.order.run, 1)
   const choice = (input: rds.ModifyCertificatesMessage) => client.send(new rds.ModifyCertificatesCommand(input))
   const { Certificate } = await choice({ CertificateIdentifier: SECOND })
   assert.deepEqual([Certificate?.CertificateIdentifier, Certificate?.CustomerOverride], [SECOND, true])
   assert.equal((await choice({ RemoveCustomerOverride: true })).Certificate?.CertificateIdentifier, FIRST)
   await assert.rejects(choice({}), { name: 'InvalidParameterCombination' })
   // The default replaces one that was deleted.
-  plane.authorityList.pop()
+  fake.authority.remove(SECOND)
   const { DBInstances } = await client.send(new rds.DescribeDBInstancesCommand({}))
   assert.equal(DBInstances?.[0]?.CACertificateIdentifier, FIRST)
 })
@@ -68,5 +70,5 @@ it("an authority with one of AWS's names exists from the first request that name
   assert.deepEqual(await listed({}), [FIRST])
   assert.equal((await create('db.t4g.small')).DBInstance?.CACertificateIdentifier, RSA)
   assert.deepEqual(await listed({ CertificateIdentifier: ECC }), [ECC])
-  assert.deepEqual(await listed({}), [FIRST, ECC, RSA])
+  assert.deepEqual((await listed({}))?.toSorted(), [FIRST, ECC, RSA])
 })

@@ -122,6 +122,7 @@ describe('the life of a cluster, with AWS’s client and its waiters', () => {
     const { DBCluster } = await api.client.send(new FailoverDBClusterCommand(cluster))
     assert.equal(DBCluster?.Status, 'failing-over')
     await waitUntilDBClusterAvailable(wait(), cluster)
+    await waitUntilDBInstanceAvailable(wait(), { DBInstanceIdentifier: 'demo-1' })
     const writer = (await described())?.DBClusterMembers?.find(({ IsClusterWriter }) => IsClusterWriter)
     assert.equal(writer?.DBInstanceIdentifier, 'demo-2')
   })
@@ -177,6 +178,7 @@ describe('the life of a cluster, with AWS’s client and its waiters', () => {
     await assert.rejects(api.client.send(new StopDBClusterCommand(cluster)), { name: 'InvalidDBClusterStateFault' })
     await api.client.send(new StartDBClusterCommand(cluster))
     await waitUntilDBClusterAvailable(wait(), cluster)
+    await waitUntilDBInstanceAvailable(wait(), { DBInstanceIdentifier: 'demo-1' })
   })
 
   it('has instances that can be rebooted', async () => {
@@ -220,7 +222,14 @@ describe('the life of a cluster, with AWS’s client and its waiters', () => {
     )
     assert.deepEqual(
       Events?.map(({ Message }) => Message),
-      ['DB cluster created.', 'Completed failover to DB instance: demo-2.', 'DB cluster deleted.'],
+      [
+        'DB cluster created.',
+        'Started cross AZ failover to DB instance: demo-2.',
+        'Completed failover to DB instance: demo-2.',
+        'DB cluster stopped.',
+        'DB cluster started.',
+        'DB cluster deleted.',
+      ],
     )
   })
 })

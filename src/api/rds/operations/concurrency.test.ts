@@ -19,7 +19,7 @@ const made = (DBClusterIdentifier: string) =>
   })
 
 it('200 concurrent Describe requests succeed with consistent results while clusters are created and deleted', async () => {
-  await using api = await startApi({ settleMs: 1 })
+  await using api = await startApi()
   for (let i = 0; i < 10; i++) await api.client.send(made(`stays-${i}`))
   const changes = (async () => {
     for (let i = 0; i < 10; i++) {

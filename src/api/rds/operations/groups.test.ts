@@ -24,6 +24,7 @@ import {
   ResetDBClusterParameterGroupCommand,
 } from '@aws-sdk/client-rds'
 import { suiteApi } from '../../../../test/api-server.ts'
+import { until } from '../../../../test/waiting.ts'
 
 describe('groups', () => {
   const api = suiteApi()
@@ -66,12 +67,11 @@ describe('groups', () => {
     assert.equal(names.length, 161)
   })
 
-  it('change values, and inform the clusters and instances that use them', async () => {
+  it('change values', async () => {
     await modify(
       parameter('work_mem', '{DBInstanceClassMemory/32768}'),
       parameter('max_connections', 'LEAST({DBInstanceClassMemory/9531392},5000)', 'pending-reboot'),
     )
-    assert.deepEqual(api.plane.groupChanges.at(-1), { kind: 'cluster', group: 'mine', needsReboot: true })
     assert.deepEqual(
       (await set()).map(({ ParameterName, ParameterValue, Source }) => [ParameterName, ParameterValue, Source]),
       [
@@ -227,7 +227,7 @@ describe('groups', () => {
         Description: 'd',
       }),
     )
-    while (api.plane.cluster('demo')?.status !== 'available') await new Promise((resolve) => setTimeout(resolve, 5))
+    await api.fake.settled()
     await api.client.send(
       new ModifyDBClusterCommand({ DBClusterIdentifier: 'demo', DBClusterParameterGroupName: 'sixteen' }),
     )
@@ -239,6 +239,26 @@ describe('groups', () => {
     await assert.rejects(api.client.send(new DescribeDBClusterParameterGroupsCommand(mine)), {
       name: 'DBParameterGroupNotFoundFault',
     })
+  })
+
+  it('give changed values to the instances that use them, and show which need a reboot', async () => {
+    const group = { DBClusterParameterGroupName: 'used' }
+    const family = { DBParameterGroupFamily: 'aurora-postgresql17', Description: 'd' }
+    await api.client.send(new CreateDBClusterParameterGroupCommand({ ...group, ...family }))
+    for (const name of ['user', 'other']) api.fake.createCluster(name)
+    await api.fake.settled()
+    await api.client.send(new ModifyDBClusterCommand({ DBClusterIdentifier: 'user', ...group }))
+    api.plane.rebootInstance('user-1', false)
+    await api.fake.settled()
+    const change = (given: Parameter) =>
+      api.client.send(new ModifyDBClusterParameterGroupCommand({ ...group, Parameters: [given] }))
+    const statuses = () => ['user-1', 'other-1'].map((name) => api.plane.instance(name)?.clusterParameterStatus)
+    await change(parameter('work_mem', '8192'))
+    await until('the instance has the value', () => api.fake.instance('user-1')?.parameters.work_mem === '8192')
+    assert.equal(api.fake.instance('other-1')?.parameters.work_mem, undefined)
+    assert.deepEqual(statuses(), ['in-sync', 'in-sync'])
+    await change(parameter('max_connections', '200', 'pending-reboot'))
+    assert.deepEqual(statuses(), ['pending-reboot', 'in-sync'])
   })
 
   it('for subnets cover at least two zones', async () => {

@@ -7,8 +7,6 @@ import {
   DescribeDBClusterAutomatedBackupsCommand,
   DescribeDBClustersCommand,
   RestoreDBClusterToPointInTimeCommand,
-  waitUntilDBClusterAvailable,
-  waitUntilDBClusterDeleted,
 } from '@aws-sdk/client-rds'
 import { suiteApi } from '../../../../test/api-server.ts'
 import { archiveRecords, deleteArchiveRecord, putArchiveRecord } from '../../../jobs/snapshots/archive-records.ts'
@@ -29,7 +27,9 @@ describe('a restored or cloned cluster', () => {
         BackupRetentionPeriod: 7,
       }),
     )
-    await waitUntilDBClusterAvailable({ client: api.client, maxWaitTime: 60, minDelay: 0.05, maxDelay: 0.1 }, source)
+    api.fake.createInstance('demo')
+    await api.fake.settled()
+    await api.fake.backUp()
   })
 
   for (const [what, change, name, message] of [
@@ -128,10 +128,11 @@ describe('a restored or cloned cluster', () => {
     const id = described.DBClusters?.[0]?.DbClusterResourceId
     const active = new DeleteDBClusterAutomatedBackupCommand({ DbClusterResourceId: id })
     await assert.rejects(api.client.send(active), { name: 'InvalidDBClusterAutomatedBackupStateFault' })
+    api.plane.deleteInstance('demo-1')
     await api.client.send(
       new DeleteDBClusterCommand({ ...source, SkipFinalSnapshot: true, DeleteAutomatedBackups: false }),
     )
-    await waitUntilDBClusterDeleted({ client: api.client, maxWaitTime: 60, minDelay: 0.05, maxDelay: 0.1 }, source)
+    await api.fake.settled()
     const describeBackups = new DescribeDBClusterAutomatedBackupsCommand({ DbClusterResourceId: id })
     const { DBClusterAutomatedBackups: [backup] = [] } = await api.client.send(describeBackups)
     assert.deepEqual([backup?.Status, backup?.DBClusterIdentifier, backup?.Port], ['retained', 'demo', 6000])
@@ -142,6 +143,7 @@ describe('a restored or cloned cluster', () => {
     })
     const { DBCluster } = await api.client.send(new RestoreDBClusterToPointInTimeCommand(restore))
     assert.deepEqual([DBCluster?.Status, DBCluster?.MasterUsername, DBCluster?.Port], ['creating', 'boss', 6000])
+    await api.fake.settled()
     // The cluster was upgraded.
     const [last = assert.fail()] = archiveRecords(api.plane.database)
     const old = { volume: (last.volume + 100) as VolumeId, earliestMs: 1000, latestMs: 5000 }
@@ -164,6 +166,10 @@ describe('a restored or cloned cluster', () => {
       )
     await assert.rejects(at(6000), { name: 'InvalidRestoreFault', message: /can be restored from .*, and from / })
     assert.equal((await at(3000)).DBCluster?.DBClusterParameterGroup, 'default.aurora-postgresql14')
+    for (const name of ['later', 'older']) api.plane.deleteCluster(name)
+    await api.fake.settled()
+    // The earlier part has no data in the store, which its restore reports.
+    api.fake.errors.length = 0
     deleteArchiveRecord(api.plane.database, { ...last, ...old })
     const deleted = await api.client.send(new DeleteDBClusterAutomatedBackupCommand({ DbClusterResourceId: id }))
     assert.equal(deleted.DBClusterAutomatedBackup?.Status, 'deleting')

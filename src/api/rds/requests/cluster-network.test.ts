@@ -3,14 +3,13 @@ import { before, describe, it } from 'node:test'
 import * as rds from '@aws-sdk/client-rds'
 import { suiteApi } from '../../../../test/api-server.ts'
 import { Ec2Client, filter } from '../../../../test/ec2-client.ts'
-import { until } from '../../../../test/waiting.ts'
 
 const DEFAULT_SUBNETS = ['subnet-local-1a', 'subnet-local-1b']
 const Engine = 'aurora-postgresql'
 const UNKNOWN = 'sg-0123456789abcdef0'
 
 describe('the network of a cluster', () => {
-  const api = suiteApi({ settleMs: 0 })
+  const api = suiteApi()
   let ec2: Ec2Client
   before(() => {
     ec2 = new Ec2Client(api)
@@ -20,14 +19,12 @@ describe('the network of a cluster', () => {
     api.client.send(new rds.CreateDBSubnetGroupCommand({ DBSubnetGroupName, DBSubnetGroupDescription: 'd', SubnetIds }))
   const modifySubnetGroup = (DBSubnetGroupName: string, SubnetIds: string[]) =>
     api.client.send(new rds.ModifyDBSubnetGroupCommand({ DBSubnetGroupName, SubnetIds }))
-  const available = (name: string) =>
-    until(`${name} is available`, () => api.plane.cluster(name)?.status === 'available')
   async function create(DBClusterIdentifier: string, more: Partial<rds.CreateDBClusterMessage> = {}) {
     const user = { Engine, MasterUsername: 'root', MasterUserPassword: 'correct-horse' }
     const { DBCluster } = await api.client.send(
       new rds.CreateDBClusterCommand({ DBClusterIdentifier, ...user, ...more }),
     )
-    await available(DBClusterIdentifier)
+    await api.fake.settled()
     return DBCluster
   }
   const assign = async (DBClusterIdentifier: string, ...VpcSecurityGroupIds: string[]) =>
@@ -83,14 +80,17 @@ describe('the network of a cluster', () => {
     const subnetGroup = { DBSubnetGroupName: 'inner' }
     await createSubnetGroup('inner', subnets)
     assert.deepEqual(groupsOf(await create('inner', subnetGroup)), [await ec2.defaultGroup(VpcId)])
+    api.fake.createInstance('inner')
+    await api.fake.settled()
     const backups = await api.client.send(
       new rds.DescribeDBClusterAutomatedBackupsCommand({ DBClusterIdentifier: 'inner' }),
     )
     assert.equal(backups.DBClusterAutomatedBackups?.[0]?.VpcId, VpcId)
+    api.plane.deleteInstance('inner-1')
     await api.client.send(
       new rds.DeleteDBClusterCommand({ DBClusterIdentifier: 'inner', FinalDBSnapshotIdentifier: 'last' }),
     )
-    await until('it is deleted', () => api.plane.cluster('inner') === undefined)
+    await api.fake.settled()
     await api.client.send(new rds.DeleteDBSubnetGroupCommand(subnetGroup))
     const { DBClusterSnapshots } = await api.client.send(
       new rds.DescribeDBClusterSnapshotsCommand({ DBClusterIdentifier: 'inner' }),
@@ -99,7 +99,7 @@ describe('the network of a cluster', () => {
       DBClusterSnapshots?.map((each) => each.VpcId),
       [VpcId],
     )
-    await until('the snapshot is complete', () => api.plane.snapshots.find('last')?.status === 'available')
+    await api.fake.settled()
     const restore = new rds.RestoreDBClusterFromSnapshotCommand({
       DBClusterIdentifier: 'again',
       SnapshotIdentifier: 'last',
@@ -111,10 +111,12 @@ describe('the network of a cluster', () => {
   it('has no security groups that are unknown or in another VPC', async () => {
     const foreign = await ec2.createGroup('foreign', (await ec2.createVpc()).VpcId)
     await create('source')
+    api.fake.createInstance('source')
+    await api.fake.settled()
     await api.client.send(
       new rds.CreateDBClusterSnapshotCommand({ DBClusterIdentifier: 'source', DBClusterSnapshotIdentifier: 'one' }),
     )
-    await until('the snapshot is complete', () => api.plane.snapshots.find('one')?.status === 'available')
+    await api.fake.settled()
     for (const [id, name] of [
       [UNKNOWN, 'InvalidParameterValue'],
       [foreign, 'InvalidParameterCombination'],
@@ -138,7 +140,7 @@ describe('the network of a cluster', () => {
     )
     await create('old', { DBSubnetGroupName: 'old' })
     api.plane.modifyCluster('old', { securityGroups: [UNKNOWN] }, true)
-    await available('old')
+    await api.fake.settled()
     assert.deepEqual(groupsOf(await assign('old', UNKNOWN, 'sg-1')), [UNKNOWN, 'sg-1'])
     assert.deepEqual(await ec2.values('vpcId', 'DescribeSecurityGroups', filter('group-name', 'old')), ['vpc-default'])
     const { DBSubnetGroup } = await modifySubnetGroup('old', ['subnet-1', 'subnet-2', 'subnet-local-1c'])

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { after, before, describe, it } from 'node:test'
+import { after, before, describe, it, mock } from 'node:test'
 import {
   CreateDBClusterCommand,
   type DBCluster,
@@ -11,20 +11,29 @@ import * as sm from '@aws-sdk/client-secrets-manager'
 import { suiteApi } from '../../../../test/api-server.ts'
 import { until } from '../../../../test/waiting.ts'
 
-const CLUSTER = { Engine: 'aurora-postgresql', MasterUsername: 'app' }
+/** MySQL accepts the previous password for a while. */
+const CLUSTER = { Engine: 'aurora-mysql', MasterUsername: 'app' }
 const DAY_MS = 86_400_000
 
 describe('passwords of master users in Secrets Manager', () => {
+  before(() => mock.timers.enable({ apis: ['Date'], now: Date.now() }))
+  after(() => mock.timers.reset())
   const api = suiteApi()
   let client: sm.SecretsManagerClient
   before(() => {
     const { endpoint, region, credentials } = api
-    client = new sm.SecretsManagerClient({ endpoint, region, credentials, maxAttempts: 1 })
+    client = new sm.SecretsManagerClient({
+      endpoint,
+      region,
+      credentials,
+      maxAttempts: 1,
+      disableClockSkewCorrection: true,
+    })
   })
   after(() => client.destroy())
   /** Everything that is due is done at once. */
   const advance = async (ms: number): Promise<void> => {
-    api.plane.securityAheadMs += ms
+    mock.timers.tick(ms)
     await api.plane.security.passwords.runSchedule()
   }
 
@@ -41,9 +50,11 @@ describe('passwords of master users in Secrets Manager', () => {
   }
   const create = async (name: string, more = {}): Promise<DBCluster> => {
     await api.client.send(new CreateDBClusterCommand({ ...CLUSTER, DBClusterIdentifier: name, ...more }))
-    await until('available', async () => (await describeCluster(name)).Status === 'available')
+    api.fake.createInstance(name)
+    await api.fake.settled()
     return describeCluster(name)
   }
+  const acceptedBy = (cluster: string) => api.fake.instance(`${cluster}-1`)?.passwords
   const untilRotated = (name: string) =>
     until('rotated', async () => (await describeCluster(name)).MasterUserSecret?.SecretStatus === 'active')
 
@@ -58,7 +69,7 @@ describe('passwords of master users in Secrets Manager', () => {
     await untilRotated('managed')
     const { password } = await read(cluster)
     assert.notEqual(password, before.password)
-    assert.equal(api.plane.passwords.recorded.get(cluster.DbClusterResourceId ?? ''), password)
+    assert.equal(api.plane.store.cluster('managed')?.masterPassword, password)
     const secret = await client.send(new sm.DescribeSecretCommand({ SecretId: cluster.MasterUserSecret?.SecretArn }))
     assert.deepEqual([secret.OwningService, secret.RotationRules?.AutomaticallyAfterDays], ['rds', 7])
   })
@@ -77,25 +88,24 @@ describe('passwords of master users in Secrets Manager', () => {
     await untilRotated('managed')
     assert.notEqual((await read(cluster)).password, second.password)
     const { NextRotationDate } = await client.send(new sm.DescribeSecretCommand({ SecretId }))
-    const expectedMs = Date.now() + api.plane.securityAheadMs + 30 * DAY_MS
-    assert.ok(Math.abs((NextRotationDate?.getTime() ?? 0) - expectedMs) < 60_000)
+    assert.equal(NextRotationDate?.getTime(), Date.now() + 30 * DAY_MS)
   })
 
   it('are valid whenever they are read, also during a rotation', async () => {
     const cluster = await describeCluster('managed')
-    const id = cluster.DbClusterResourceId ?? ''
-    const { passwords } = api.plane
-    passwords.isWaiting = true
+    using held = api.fake.hold()
     await modify('managed', { RotateMasterUserPassword: true })
     const reading = read(cluster)
     assert.equal((await describeCluster('managed')).MasterUserSecret?.SecretStatus, 'rotating')
-    passwords.isWaiting = false
+    held[Symbol.dispose]()
     const { password } = await reading
-    assert.equal(passwords.valid.get(id)?.[0], password)
-    assert.equal(passwords.valid.get(id)?.length, 2)
+    assert.ok(acceptedBy('managed')?.includes(password))
+    await untilRotated('managed')
+    const { password: current } = await read(cluster)
+    assert.deepEqual([acceptedBy('managed')?.[0], acceptedBy('managed')?.length], [current, 2])
     // The previous password is retired after an hour.
     await advance(3_600_000)
-    assert.deepEqual(passwords.valid.get(id), [password])
+    await until('only one is valid', () => acceptedBy('managed')?.join() === current)
   })
 
   it('can be turned on and off', async () => {
@@ -106,7 +116,7 @@ describe('passwords of master users in Secrets Manager', () => {
     await untilRotated('late')
     const { MasterUserSecret } = await describeCluster('late')
     const { password } = await read({ MasterUserSecret })
-    assert.equal(api.plane.passwords.valid.get(cluster.DbClusterResourceId ?? '')?.[0], password)
+    assert.equal(acceptedBy('late')?.[0], password)
     for (const wrong of [
       { MasterUserPassword: 'correct-horse' },
       { ManageMasterUserPassword: false },
@@ -125,7 +135,7 @@ describe('passwords of master users in Secrets Manager', () => {
   })
 
   it('need a KMS key that can be used', async () => {
-    const giveBack = api.plane.rootKey.remove()
+    const giveBack = api.fake.rootKey.remove()
     await assert.rejects(create('keyless', { ManageMasterUserPassword: true }), { name: 'KMSKeyNotAccessibleFault' })
     await advance(40 * DAY_MS)
     assert.equal((await describeCluster('managed')).MasterUserSecret?.SecretStatus, 'impaired')

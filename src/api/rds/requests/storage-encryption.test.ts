@@ -13,7 +13,7 @@ import {
   RestoreDBClusterFromSnapshotCommand,
   RestoreDBClusterToPointInTimeCommand,
 } from '@aws-sdk/client-rds'
-import { suiteApi } from '../../../../test/api-server.ts'
+import { startApi, suiteApi } from '../../../../test/api-server.ts'
 import { until } from '../../../../test/waiting.ts'
 
 const Engine = 'aurora-postgresql'
@@ -46,6 +46,10 @@ describe('encryption of storage', () => {
     const input = { DBClusterIdentifier: name, Engine, MasterUsername: 'app', MasterUserPassword: 'correct-horse' }
     const { DBCluster } = await api.client.send(new CreateDBClusterCommand({ ...input, ...more }))
     return untilAvailable(name, DBCluster)
+  }
+  const addWriter = (cluster: string) => {
+    api.fake.createInstance(cluster, `${cluster}-writer`)
+    return api.fake.settled()
   }
   const clone = async (source: string, name: string, more = {}) => {
     const input = { SourceDBClusterIdentifier: source, DBClusterIdentifier: name, UseLatestRestorableTime: true }
@@ -84,6 +88,7 @@ describe('encryption of storage', () => {
     other = await newKey()
     await create('plain', { StorageEncrypted: false })
     await create('secret', { KmsKeyId: own })
+    for (const name of ['plain', 'secret']) await addWriter(name)
   })
   after(() => client.destroy())
 
@@ -144,6 +149,7 @@ describe('encryption of storage', () => {
     const refused = { name: 'KMSKeyNotAccessibleFault' }
     const KeyId = await newKey()
     await create('doomed', { KmsKeyId: KeyId })
+    await addWriter('doomed')
     await client.send(new kms.DisableKeyCommand({ KeyId }))
     await assert.rejects(create('late', { KmsKeyId: KeyId }), refused)
     await assert.rejects(clone('doomed', 'late', { KmsKeyId: own }), refused)
@@ -151,12 +157,10 @@ describe('encryption of storage', () => {
   })
 
   it('is refused in a region without volumes', async () => {
-    api.plane.canEncrypt = false
-    try {
-      await assert.rejects(create('folder', { StorageEncrypted: true }), { ...REFUSED, message: /ordinary folders/ })
-      assert.deepEqual(await create('folder'), PLAIN)
-    } finally {
-      api.plane.canEncrypt = true
-    }
+    await using folders = await startApi({ control: { databases: api.fake.home.databases } })
+    const input = { DBClusterIdentifier: 'folder', Engine, MasterUsername: 'app', MasterUserPassword: 'correct-horse' }
+    const send = (more = {}) => folders.client.send(new CreateDBClusterCommand({ ...input, ...more }))
+    await assert.rejects(send({ StorageEncrypted: true }), { ...REFUSED, message: /ordinary folders/ })
+    assert.deepEqual(encryptionOf((await send()).DBCluster), PLAIN)
   })
 })

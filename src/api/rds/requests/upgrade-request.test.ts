@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
-import { setTimeout as pause } from 'node:timers/promises'
 import type { ModifyDBClusterMessage } from '@aws-sdk/client-rds'
-import { MemoryControlPlane } from '../../../../test/memory-control-plane.ts'
+import { FakeRegion } from '../../../../test/fake-region.ts'
 import { POSTGRES } from '../../../engine/postgres/engine-kind.ts'
 import { ApiError } from '../../errors/api-error.ts'
 import { OPERATIONS } from '../operation-table.ts'
@@ -12,16 +11,15 @@ const DEFAULT_18 = 'default.aurora-postgresql18'
 const TO_18 = { EngineVersion: '18', AllowMajorVersionUpgrade: true }
 
 describe('an upgrade to another major version', () => {
-  const plane = new MemoryControlPlane({ settleMs: 0 })
-  const parameters = { definitions: async () => new Map(), findInvalidValue: async () => undefined }
-  const call = { plane, nowMs: Date.now(), parameters }
+  let region: FakeRegion
+  const call = () => ({ plane: region.control, nowMs: Date.now(), parameters: region.parameters })
   const perform = async (name: string, input: Readonly<Record<string, unknown>>): Promise<void> => {
-    await OPERATIONS.get(name)?.(input, call)
-    // Until it is available.
-    await pause(5)
+    await OPERATIONS.get(name)?.(input, call())
+    await region.settled()
   }
 
   before(async () => {
+    region = await FakeRegion.start()
     for (const major of ['17', '18']) {
       const group = { DBParameterGroupFamily: `aurora-postgresql${major}`, Description: 'own' }
       await perform('CreateDBClusterParameterGroup', { ...group, DBClusterParameterGroupName: `own${major}` })
@@ -42,12 +40,12 @@ describe('an upgrade to another major version', () => {
       })
     }
   })
-  after(() => plane.close())
+  after(() => region[Symbol.asyncDispose]())
 
   const upgrade = (name: string, input: ModifyDBClusterMessage | object) => {
-    const cluster = plane.cluster(name)
+    const cluster = region.control.cluster(name)
     assert(cluster !== undefined)
-    return upgradeFrom({ DBClusterIdentifier: name, ...input }, cluster, call)
+    return upgradeFrom({ DBClusterIdentifier: name, ...input }, cluster, call())
   }
   const isRefused = (name: string, input: object, message: RegExp): void =>
     assert.throws(
