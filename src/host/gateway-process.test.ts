@@ -8,8 +8,8 @@ import { after, before, describe, it } from 'node:test'
 import { until } from '../../test/waiting.ts'
 import { isAlive } from '../system/process-identity.ts'
 import { GatewayProcess } from './gateway-process.ts'
-import { isFree } from './home/addresses.ts'
 import { createHome, homeAt } from './home/home.ts'
+import { isFree } from './machine/addresses.ts'
 import { type ListedProcess, ProcessList } from './processes/process-list.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'borealis-gateway-'))

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { ADDRESSES } from './home/addresses.ts'
 import { Hosts } from './hosts.ts'
 import type { HostAgent, InstanceOrder } from './interface/host-agent.ts'
+import { ADDRESSES } from './machine/addresses.ts'
 
 function host(addresses: readonly string[]) {
   const started: string[] = []

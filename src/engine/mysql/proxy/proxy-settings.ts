@@ -10,7 +10,7 @@ const LOGIN_SERVER = `${OWN_PREFIX}iam_login_server`
 /** Aurora's parameter: the ARN of the IAM role for S3, if the cluster has several. */
 export const S3_ROLE = 'aws_default_s3_role'
 
-/** Half of an octet apart from the addresses of instances (`src/host/home/addresses.ts`). */
+/** Half of an octet apart from the addresses of instances (`src/host/machine/addresses.ts`). */
 const ADDRESS_DISTANCE = 64
 
 export const MYSQL_PROXY: EngineProxy = {
