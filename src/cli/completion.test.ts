@@ -37,7 +37,7 @@ describe('the next word', () => {
     it(`after "${line}"`, () => assert.deepEqual(offered(line), wanted))
 })
 
-/** What is typed before the tab key, and the command line after it. */
+/** The command line before and after the tab key. */
 const COMPLETED = {
   'borealis snapshot rest': 'borealis snapshot restore',
   'borealis up --engine=my': 'borealis up --engine=mysql',

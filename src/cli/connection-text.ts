@@ -1,4 +1,4 @@
-/** What `borealis up` prints when the region is up: how to connect to clusters and to the API. */
+/** The text that `borealis up` prints when the region is up: how to connect to clusters and to the API. */
 
 import { engineNamed } from '../engine/engines.ts'
 import { homeAt } from '../host/home/home.ts'

@@ -17,7 +17,7 @@ import { print } from './print.ts'
 
 interface Finding {
   readonly level: 'ok' | 'warning' | 'problem'
-  /** What was found; for problems, also how to fix it. */
+  /** The result; for problems, also how to fix them. */
   readonly text: string
 }
 

@@ -20,7 +20,7 @@ import { choiceText } from './usage/suggestion.ts'
 
 type Input = Inputs<typeof definition>
 
-/** In a message. */
+/** The limit of uses that a message lists. */
 const USES_SHOWN_MAX = 5
 
 /** @throws UsageError unless users can add servers to the engine */

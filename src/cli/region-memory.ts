@@ -7,11 +7,11 @@ const INHERITED = 'glibc.malloc.hugetlb=1'
 /** `scripts/setup.mjs` has the same text, for regions in the foreground. */
 const OF_REGION = `${INHERITED}:glibc.malloc.mmap_threshold=1048576`
 
-/** Nothing changes for users who have set the variable. */
+/** Returns the region's tunables, unless the user has set the variable. */
 export const regionTunables = ({ GLIBC_TUNABLES: set }: NodeJS.ProcessEnv): NodeJS.ProcessEnv =>
   set === INHERITED ? { GLIBC_TUNABLES: OF_REGION } : {}
 
-/** To be called in the region before it starts other programs. */
+/** Restores the tunables for other programs. Call it in the region before it starts any. */
 export function inheritTunables(env: NodeJS.ProcessEnv): void {
   if (env.GLIBC_TUNABLES === OF_REGION) env.GLIBC_TUNABLES = INHERITED
 }

@@ -23,7 +23,7 @@ import type { Input } from './usage/definition.ts'
 interface StoredBackups {
   /** Oldest first. */
   readonly snapshots: readonly StoredSnapshot[]
-  /** Those that end last come last. */
+  /** The archives, sorted by their end. */
   readonly archives: readonly StoredArchive[]
 }
 

@@ -1,4 +1,4 @@
-/** What `borealis status` prints: a table for each kind of resource, then what needs attention. */
+/** The text that `borealis status` prints: a table for each kind of resource, then what needs attention. */
 import { waitText } from '../cluster/reconcile/cluster-waits.ts'
 import type { NamesStatus } from '../gateway/published-names.ts'
 import type { RegionStatus } from '../region/region-status.ts'

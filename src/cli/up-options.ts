@@ -1,4 +1,4 @@
-/** What `borealis up` was asked to start, in the foreground or in the background. */
+/** The options of `borealis up`, in the foreground or in the background. */
 import type { SocketAddress } from '../gateway/socket-address.ts'
 import type { Home } from '../host/home/home.ts'
 import type { CopyCount } from '../protocol/group.ts'

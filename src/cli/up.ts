@@ -13,7 +13,7 @@ import { parseNumber, parsePath } from './typed-values.ts'
 import type { UpOptions } from './up-options.ts'
 import type { Input } from './usage/definition.ts'
 
-/** Up to a tebibyte. */
+/** The range of memory sizes, up to a tebibyte. */
 const MEMORY_RULE = { least: 1, most: 1 << 20, unit: 'mebibytes' } as const
 
 /** @throws UsageError unless the engine can use an installed server */

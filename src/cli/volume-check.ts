@@ -11,7 +11,7 @@ import { SqliteRegistry } from '../volume/registry/sqlite-registry.ts'
 import { type Fleet, openFleet } from '../volume/tcp-fleet.ts'
 import { findVolume } from './find-volume.ts'
 
-/** For each kind of problem. */
+/** The limit for each kind of problem. */
 const PROBLEMS_SHOWN_MAX = 20
 /** Copies on nodes that are still starting are compared, too. */
 const START_MS_MAX = 10_000

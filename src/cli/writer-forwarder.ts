@@ -51,7 +51,10 @@ class RefusalLog {
   }
 }
 
-/** After a failover, new connections go to the new writer. @throws UserError when the address cannot be used */
+/**
+ * Forwards connections to the writer; after a failover, new ones go to the new writer. @throws UserError when the address
+ * cannot be used
+ */
 export async function forwardToWriter(
   region: Region,
   cluster: string,

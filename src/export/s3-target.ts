@@ -23,7 +23,7 @@ export class S3Target implements ExportTarget {
   readonly #connection: S3Connection
   readonly #aborting: S3Connection
   readonly #prefix: string
-  /** By table. */
+  /** The uploads by table. */
   readonly #files = new Map<string, { readonly upload: MultipartUpload; readonly tag: string }[]>()
   /** Uploads of this process that are not complete. */
   readonly #incomplete = new Set<MultipartUpload>()

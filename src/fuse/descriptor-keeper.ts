@@ -3,26 +3,26 @@
  * lets callers wait instead of returning errors, and then sends the unanswered requests to the next server.
  *
  * The server is a program of its own (its side is `kept-server.ts`). Exit status 0 means that it has unmounted, and
- * `STATUS_REPLACE_ME` that it has left in order; any other end is a *death*. For a replacement, the next server is started
- * first and loads its code; only then the current one is asked to leave.
+ * `STATUS_REPLACE_ME` that it has shut down cleanly; any other end is a *death*. For a replacement, the next server is started
+ * first and loads its code; only then the current one is asked to exit.
  *
  * The keeper must never access the mounted files with a blocking call, or it waits for a server that only it could start. This
  * includes starting a program in a directory of the mount, because Node blocks until the child has changed to it.
  *
  * A new server must have every change that its predecessor acknowledged. This holds if the predecessor only acknowledged
- * durable changes (`replyWhen: 'durable'`), left in order, or had not started to serve. After any other death, the memory of
+ * durable changes (`replyWhen: 'durable'`), shut down cleanly, or had not started to serve. After any other death, the memory of
  * an engine may contain changes that the files have lost, so the engine has to be restarted as well: `onDeath` decides.
  */
 import { closeSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
-import type { Left } from './kept-server.ts'
+import type { HandoverState } from './kept-server.ts'
 import { countMounts, openAndMount, resolveMountPoint, unmount } from './real-mount.ts'
 import { type ServerEnd, ServerProcess } from './server-process.ts'
 
 /** If servers die more often than this, the next one would probably die, too. */
 const DEATHS_MAX = 5
 const DEATHS_WITHIN_MS = 60_000
-/** Before a restart, so that a program that fails at once does not use up the processor. */
+/** The pause before a restart, so that a program that fails at once does not use up the processor. */
 const PAUSE_MS = 50
 const STOP_MS_MAX = 15_000
 /** The time to load the code on a busy machine. */
@@ -51,9 +51,9 @@ export interface KeeperOptions {
   /** Decides whether to start a successor. @defaultValue always */
   readonly onDeath?: (death: Death) => boolean
   /** Called just before a server gets its turn. */
-  readonly onTurn?: (server: ServerProcess, generation: number) => void
+  readonly onActivated?: (server: ServerProcess, generation: number) => void
   /** Called with messages of the current server. */
-  readonly onTold?: (told: unknown) => void
+  readonly onProgramMessage?: (told: unknown) => void
 }
 
 export type KeeperEnd =
@@ -76,7 +76,7 @@ export class DescriptorKeeper {
   #server: ServerProcess
   /** A started replacement that waits for its turn. */
   #next: ServerProcess | undefined
-  #left: Left
+  #left: HandoverState
   #deathsAtMs: number[] = []
   #onServing: ((generation: number) => void)[] = []
 
@@ -114,12 +114,12 @@ export class DescriptorKeeper {
   }
 
   #giveTurn(server: ServerProcess): void {
-    const { descriptors = [], settings, onTold, onTurn } = this.#options
+    const { descriptors = [], settings, onProgramMessage, onActivated } = this.#options
     const generation = ++this.#generation
     this.#server = server
-    onTurn?.(server, generation)
+    onActivated?.(server, generation)
     server.give({ path: this.path, generation, left: this.#left, settings }, [this.#fd, ...descriptors], (told) => {
-      if (server === this.#server) onTold?.(told)
+      if (server === this.#server) onProgramMessage?.(told)
     })
     server.serving.then(
       () => this.#onServerServing(generation),
@@ -136,15 +136,15 @@ export class DescriptorKeeper {
 
   #onServerEnd(generation: number, { left, ...end }: ServerEnd): void {
     if (end.status === 0 || this.#state !== 'keeping') return void this.#finish('stopped')
-    if (end.inOrder) this.#left = left
+    if (end.isClean) this.#left = left
     const isWanted = this.#options.onDeath?.({ generation, ...end }) ?? true
     // `abort` may have been called meanwhile.
     if (this.#state !== 'keeping') return
-    if (!isWanted || (!end.inOrder && this.#isDyingTooOften())) return void this.#finish('given-up')
+    if (!isWanted || (!end.isClean && this.#isDyingTooOften())) return void this.#finish('given-up')
     const next = this.#next
     this.#next = undefined
     if (next !== undefined) this.#giveTurn(next)
-    else void this.#startSuccessor(end.inOrder ? 0 : PAUSE_MS)
+    else void this.#startSuccessor(end.isClean ? 0 : PAUSE_MS)
   }
 
   async #startSuccessor(pauseMs: number): Promise<void> {

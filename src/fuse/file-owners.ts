@@ -3,9 +3,9 @@
  * if programs use ids that are only valid on one machine.
  */
 export interface IdMap {
-  /** From a stored id to the kernel's id. */
+  /** Maps a stored id to the kernel's id. */
   readonly toKernel: (stored: number) => number
-  /** From the id of a process or a chown to the stored id. */
+  /** Maps the id of a process or a chown to the stored id. */
   readonly toStored: (id: number) => number
 }
 

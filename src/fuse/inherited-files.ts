@@ -27,7 +27,7 @@ export class InheritedFiles {
     this.#pinned = new Set(pinned)
   }
 
-  /** To be called before a name is removed or replaced by another file. */
+  /** Keeps an inherited file alive. Call it before a name is removed or replaced by another file. */
   pinBeforeRemoval(parent: Ino, name: ByteName): Eventual<void> {
     const found = this.#find(parent, name)
     if (found === undefined || this.#pinned.has(found.ino)) return
@@ -49,7 +49,7 @@ export class InheritedFiles {
     }
   }
 
-  /** To be called when the kernel forgets an inode. */
+  /** Releases an inode that the kernel has forgotten. */
   forget(file: Ino): Eventual<void> {
     if (!this.#pinned.delete(file)) return
     // A file that has a name again, or whose removal failed, is only closed.

@@ -7,7 +7,7 @@ import type { Request } from './request.ts'
 /** The maximum of one read or write: 256 pages, the default limit of the kernel. */
 export const WRITE_BYTES_MAX = 1 << 20
 const PAGES_MAX = 256
-/** For writes that the kernel has kept: nobody waits for them, and a long one delays the requests of other mounts. */
+/** The limit for writes that the kernel has kept: no program waits for them, and a long one delays the requests of other mounts. */
 const KEPT_PAGES_MAX = 32
 /** The largest request, with its header. The kernel does not accept smaller receive buffers. */
 export const RECEIVE_BYTES = WRITE_BYTES_MAX + 4096

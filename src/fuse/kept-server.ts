@@ -11,22 +11,22 @@
 import type { HandedDescriptor } from './fuse-mount.ts'
 import { receiveDescriptors, redirectOutput } from './real-descriptors.ts'
 
-/** Exit status of a server that left in order, with everything durable, for a successor: EX_TEMPFAIL. */
+/** Exit status of a server that shut down cleanly, with everything durable, for a successor: EX_TEMPFAIL. */
 export const STATUS_REPLACE_ME = 75
 
 /** The server's end of the socket pair for descriptors. */
 const CHANNEL_FD = 3
 
-/** What a server leaves for its successor: JSON, which the keeper does not interpret. */
-export type Left = unknown
+/** The state that a server hands over to its successor: JSON, which the keeper does not interpret. */
+export type HandoverState = unknown
 
 export interface Turn {
   readonly path: string
   /** 0 for the first server of a mount. */
   readonly generation: number
   /** undefined for the first server. */
-  readonly left: Left
-  /** What to serve; the keeper does not interpret it. */
+  readonly left: HandoverState
+  /** The server's settings, which the keeper does not interpret. */
   readonly settings: unknown
   /** The last descriptor is for the output of the server. */
   readonly prints: boolean
@@ -52,7 +52,7 @@ export type FromServer =
   /** Sent before the first reply to the kernel. */
   | { readonly is: 'serving' }
   /** Sent when everything is durable, before the process ends. */
-  | { readonly is: 'left'; readonly left: Left }
+  | { readonly is: 'left'; readonly left: HandoverState }
   /** A message for the program that uses the keeper. */
   | { readonly is: 'told'; readonly told: unknown }
 
@@ -71,7 +71,7 @@ export class KeptServer {
   readonly keeperGone: Promise<void>
   readonly #listeners: ((asked: Asked) => void)[] = []
   #asked: Asked | undefined
-  #onTold: (told: unknown) => void = () => {}
+  #onProgramMessage: (message: unknown) => void = () => {}
 
   private constructor() {
     const { promise, resolve } = Promise.withResolvers<GivenTurn>()
@@ -79,7 +79,7 @@ export class KeptServer {
     process.on('message', (message: FromKeeper) => {
       if ('turn' in message) resolve(receiveTurn(message.turn))
       else if ('asked' in message) this.#ask(message.asked)
-      else this.#onTold(message.told)
+      else this.#onProgramMessage(message.told)
     })
     this.keeperGone = new Promise((gone) => process.once('disconnect', gone))
     // Ctrl-C in a terminal is for the keeper, which then stops its server.
@@ -106,8 +106,8 @@ export class KeptServer {
   }
 
   /** Calls `listener` with each message of the program that uses the keeper. */
-  onTold(listener: (told: unknown) => void): void {
-    this.#onTold = listener
+  onProgramMessage(listener: (message: unknown) => void): void {
+    this.#onProgramMessage = listener
   }
 
   /** Resolves when the message is sent, so that it arrives even if this process ends. */
@@ -125,7 +125,7 @@ export class KeptServer {
   }
 
   /** Call and await this when everything is durable, before the process ends with `STATUS_REPLACE_ME`. */
-  left(left: Left): Promise<void> {
+  left(left: HandoverState): Promise<void> {
     return this.#send({ is: 'left', left })
   }
 

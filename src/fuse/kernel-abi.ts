@@ -128,7 +128,7 @@ export const OpenFlag = {
   ACCMODE: 0o3,
   TRUNC: 0o1000,
   DSYNC: 0o10000,
-  /** Without the DSYNC that O_SYNC contains. */
+  /** O_SYNC without the DSYNC that it contains. */
   SYNC_ALONE: 0o4000000,
 } as const
 

@@ -31,9 +31,9 @@ const HELD_BYTES_MAX = 64 << 20
 const SPARE_BUFFERS_MAX = 32
 
 export type EndReason =
-  /** It is not mounted any more, and the last file was closed. */
+  /** The file system was unmounted, and the last file was closed. */
   | 'unmounted'
-  /** Through /sys/fs/fuse/connections/*\/abort. */
+  /** The connection was aborted through /sys/fs/fuse/connections/*\/abort. */
   | 'aborted'
   /** `close` was called. */
   | 'closed'

@@ -39,7 +39,7 @@ export type MountErrorCode =
   /** A file system of Borealis is mounted there and served. */
   | 'InUse'
   | 'BadPlace'
-  /** Its version of the FUSE protocol is not supported. */
+  /** The kernel's version of the FUSE protocol is not supported. */
   | 'KernelTooOld'
   | 'Failed'
 

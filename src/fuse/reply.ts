@@ -202,7 +202,7 @@ export class Reply {
     this.#u32(BODY + 48, blockBytes)
   }
 
-  /** As many entries as fit into the kernel's buffer. */
+  /** Writes as many entries as fit into the kernel's buffer. */
   entries(low: number, high: number, entries: readonly DirectoryEntry[], bufferBytes: number): void {
     const end = BODY + Math.min(bufferBytes, this.bytes.length - BODY)
     let at = BODY

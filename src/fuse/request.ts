@@ -69,7 +69,7 @@ export class Request {
     this.#buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
   }
 
-  /** To be called when a message was received. @throws MalformedRequest */
+  /** Checks and parses a message that was received. @throws MalformedRequest */
   receive(length: number): void {
     this.#length = length
     if (length < IN_HEADER_BYTES || this.#u32(0) !== length) {

@@ -1,7 +1,14 @@
 /** The keeper's side of a server process: see `kept-server.ts`. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync } from 'node:fs'
-import { type Asked, type FromKeeper, type FromServer, type Left, STATUS_REPLACE_ME, type Turn } from './kept-server.ts'
+import {
+  type Asked,
+  type FromKeeper,
+  type FromServer,
+  type HandoverState,
+  STATUS_REPLACE_ME,
+  type Turn,
+} from './kept-server.ts'
 import { descriptorChannel, sendDescriptors } from './real-descriptors.ts'
 
 export interface ServerCommand {
@@ -14,12 +21,12 @@ export interface ServerCommand {
 export interface ServerEnd {
   readonly status: number | null
   readonly signal: NodeJS.Signals | null
-  /** It had started to serve: acknowledged changes may be lost, unless it left in order. */
+  /** Whether the server had started to serve: acknowledged changes may be lost, unless it shut down cleanly. */
   readonly served: boolean
-  /** It left in order: no acknowledged change can be lost. */
-  readonly inOrder: boolean
-  /** What it left for its successor. */
-  readonly left: Left
+  /** Whether the server shut down cleanly: no acknowledged change can be lost. */
+  readonly isClean: boolean
+  /** The state that the server handed over to its successor. */
+  readonly left: HandoverState
 }
 
 /** How long to wait for messages that are still in the channel when the process has ended. */
@@ -40,11 +47,11 @@ export class ServerProcess {
   /** The keeper's end of the socket pair for descriptors, until they are sent. */
   #channel: number | undefined
   #generation = BEFORE_ITS_TURN
-  #onTold: (told: unknown) => void = () => {}
+  #onProgramMessage: (message: unknown) => void = () => {}
   readonly #becomeReady: () => void
   readonly #begin: () => void
   #served = false
-  #left: Left
+  #left: HandoverState
 
   constructor({ command: [program, ...args], env, quiet = false }: ServerCommand) {
     this.#quiet = quiet
@@ -75,7 +82,7 @@ export class ServerProcess {
     })
   }
 
-  /** Its number among the servers of the mount; -1 before its turn. */
+  /** The server's number among the servers of the mount; -1 before its turn. */
   get generation(): number {
     return this.#generation
   }
@@ -91,7 +98,7 @@ export class ServerProcess {
   #onMessage(message: FromServer): void {
     if (message.is === 'ready') this.#becomeReady()
     else if (message.is === 'left') this.#left = message.left
-    else if (message.is === 'told') this.#onTold(message.told)
+    else if (message.is === 'told') this.#onProgramMessage(message.told)
     else {
       this.#served = true
       this.#begin()
@@ -110,7 +117,7 @@ export class ServerProcess {
         setTimeout(resolve, LAST_MESSAGES_MS_MAX).unref()
       })
     }
-    return { status, signal, served: this.#served, inOrder: status === STATUS_REPLACE_ME, left: this.#left }
+    return { status, signal, served: this.#served, isClean: status === STATUS_REPLACE_ME, left: this.#left }
   }
 
   #send(message: FromKeeper): void {
@@ -118,10 +125,10 @@ export class ServerProcess {
     if (this.child.connected) this.child.send(message, () => {})
   }
 
-  /** Gives the server its turn. @param onTold called with its messages for the program that uses the keeper */
-  give(turn: Omit<Turn, 'prints'>, descriptors: readonly number[], onTold: (told: unknown) => void): void {
+  /** Gives the server its turn. @param onProgramMessage called with its messages for the program that uses the keeper */
+  give(turn: Omit<Turn, 'prints'>, descriptors: readonly number[], onProgramMessage: (message: unknown) => void): void {
     this.#generation = turn.generation
-    this.#onTold = onTold
+    this.#onProgramMessage = onProgramMessage
     // `ended` reports that the process has ended.
     if (this.#channel === undefined) return
     // Standard error may be another file than when the server was started.

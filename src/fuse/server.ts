@@ -83,7 +83,7 @@ export interface ServerOptions {
   readonly isVolatile?: (file: Ino) => boolean
   /**
    * Whether the kernel keeps writes to files that are not `isDirect` for a while, and sends them later and in larger pieces: for
-   * files that nobody needs after a crash. A write that fails then has been reported as done.
+   * files that are not needed after a crash. A write that fails then has been reported as done.
    *
    * The kernel also sends the times of files that have been removed: that fails, and so does a later syncfs(2), but no data is lost.
    * @defaultValue false

@@ -24,7 +24,7 @@ export class WritePrivileges {
     this.#files = files
   }
 
-  /** To be called before a write by a user other than root. */
+  /** Removes the set-user-ID and set-group-ID bits. Call it before a write by a user other than root. */
   drop(file: Ino): Eventual<void> {
     if (this.#plain.has(file)) return
     const { mode } = this.#files.getattr(file)
@@ -34,7 +34,7 @@ export class WritePrivileges {
     this.#plain.add(file)
   }
 
-  /** To be called with the new attributes whenever a file was created or changed. */
+  /** Notes the new attributes of a file. Call it whenever one was created or changed. */
   update({ ino, mode }: Attributes): void {
     if ((mode & (S_ISUID | S_ISGID)) !== 0) this.#plain.delete(ino)
   }

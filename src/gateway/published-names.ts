@@ -30,7 +30,7 @@ export interface PublishedNamesOptions {
   readonly resolve?: (name: string) => Promise<readonly string[]>
 }
 
-/** For `borealis status`. */
+/** The state of the names, for `borealis status`. */
 export interface NamesStatus {
   readonly domain: string
   /** null when the file does not contain the names. */
@@ -42,11 +42,11 @@ export interface NamesStatus {
 
 /** When another program (a DHCP client, a container runtime, an editor) removes the names, they are back after this time. */
 const CHECK_MS = 5000
-/** Names that do not resolve are tried less and less often, because the queries may go to someone else's DNS server. */
+/** Names that do not resolve are tried less and less often, because the queries may go to a third party's DNS server. */
 const CHECKS_BETWEEN_TRIES_MAX = 64
 /** A resolver that waits for its own DNS servers does not know these names. */
 const RESOLVE_MS_MAX = 2000
-/** After a change, a caching resolver may return its old answer until the TTL has passed. */
+/** A caching resolver may return its old answer after a change, until the TTL has passed. */
 const CACHED_MS_MAX = 2 * TTL_SECONDS * 1000
 
 const resolveHere = async (name: string): Promise<string[]> =>
@@ -231,7 +231,7 @@ export class PublishedNames {
   }
 
   /**
-   * What a client on this machine can connect to: the endpoint's name when it resolves correctly, or when the endpoint has
+   * Returns the host for clients on this machine: the endpoint's name when it resolves correctly, or when the endpoint has
    * no address; otherwise the address.
    */
   connectableHost(endpoint: Endpoint): string {

@@ -13,7 +13,7 @@ const RESTART_PAUSE_MS = 500
 const STOP_MS_MAX = 5000
 const LIMITS = {
   checkMs: 1000,
-  /** It reports every second once its program is loaded. */
+  /** The gateway reports every second once its program is loaded. */
   silentMsMax: 5000,
   startSilentMsMax: 30_000,
   /** The program that listens at an endpoint's address may be about to end, such as the gateway of an earlier region. */

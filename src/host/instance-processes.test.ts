@@ -30,7 +30,7 @@ const openHost = (): InstanceProcesses => {
   return host
 }
 
-/** It ignores SIGTERM. */
+/** Starts a process that ignores SIGTERM. */
 async function startStubbornProcess(): Promise<ProcessIdentity> {
   const child = endWithUs(spawn('sh', ['-c', "trap '' TERM; echo; while :; do sleep 1; done"]))
   await once(child.stdout as Readable, 'data')

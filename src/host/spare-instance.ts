@@ -11,7 +11,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import type { SpareAssignment } from '../instance/supervisor/spare.ts'
 import { openLog } from '../system/process-log.ts'
 
-/** After a start, the instance has the machine to itself until it is available, or until the longer time is over. */
+/** A started instance has the machine to itself until it is available, or until the longer time is over. */
 const PREPARE_AFTER_MS = 1500
 const PREPARE_AFTER_MS_MAX = 5000
 const LOOK_MS = 100

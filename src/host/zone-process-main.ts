@@ -12,7 +12,10 @@ import { type RegistryServer, serveRegistry } from '../volume/registry/real-regi
 
 const [registry = '', socket = ''] = process.argv.splice(2, 2)
 
-/** After the start of the region, which is busy enough. A request that comes earlier does not wait for this. */
+/**
+ * The delay until the registry is opened, as a region that starts is busy enough. A request that comes earlier does not wait
+ * for this.
+ */
 const OPEN_AFTER_MS = 2000
 
 let server: RegistryServer | undefined

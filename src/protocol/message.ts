@@ -309,7 +309,7 @@ export interface Call {
   readonly method: string
   readonly argument: unknown
   readonly attachment: Uint8Array
-  /** The signature of an order (`storage/node/order-proof.ts`). */
+  /** The signature of a `SignedCall` (`storage/node/call-signature.ts`). */
   readonly proof?: string
 }
 

@@ -3,7 +3,7 @@ import { type Home, logFile } from '../host/home/home.ts'
 import { RotatedLog } from '../system/rotated-log.ts'
 import { messageOf } from '../system/user-error.ts'
 
-/** About 20,000 calls in each file, and 300,000 in all. */
+/** Room for about 20,000 calls in each file, and 300,000 in all. */
 const FILES = { bytesMax: 16 << 20, keptMax: 15 }
 const PROBLEM_EVERY_MS = 60_000
 

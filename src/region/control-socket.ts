@@ -79,10 +79,10 @@ export type Handlers = {
   ) => Promise<Commands[C]['result']>
 }
 
-/** Their connection stays open after the result, until the client ends. */
+/** Commands whose connection stays open after the result, until the client ends. */
 const HELD: readonly string[] = ['openPast'] satisfies Command[]
 
-/** They change nothing, or wait for the end of the region. */
+/** Commands that change nothing, or wait for the end of the region. */
 const WHILE_STOPPING: readonly string[] = ['status', 'secretsKey', 'down'] satisfies Command[]
 
 /** Commands have only a few short arguments. */

@@ -15,12 +15,12 @@ export async function chooseCopies(registry: Registry, wanted: CopyCount | undef
   return wanted
 }
 
-/** For `up` and `status`; null when the region survives the loss of a disk. */
+/** Returns the warning for `up` and `status`; null when the region survives the loss of a disk. */
 export const copiesWarning = (copies: CopyCount): string | null =>
   copies === 1
     ? 'storage keeps one copy of all data: damage is detected, but cannot be repaired, and a lost disk loses all databases (docs/operate/storage.md#number-of-copies)'
     : null
 
-/** Instead of the above, for a region whose databases have their data in ordinary folders (`host/data-place.ts`). */
+/** The warning for a region whose databases have their data in ordinary folders (`host/data-place.ts`). */
 export const FOLDER_WARNING =
   'databases have their data in ordinary folders, as file systems could not be mounted: there are no copies, readers, clones, snapshots and backups (docs/use/containers.md)'

@@ -26,9 +26,9 @@ import { ZONES } from './storage-layout.ts'
 
 /** Names of instances have no two hyphens together. */
 const PREFIX = 'past--'
-/** Each has the memory of a small instance. */
+/** The limit of servers. Each has the memory of a small instance. */
 const SERVERS_MAX = 16
-/** For configuration, log files and what the recovery writes. */
+/** The space for configuration, log files and what the recovery writes. */
 const FREE_BYTES_MIN = 64 << 20
 const START_MS_MAX = 120_000
 const CHECK_MS = 250

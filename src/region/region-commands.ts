@@ -35,7 +35,7 @@ export interface NewBranch {
   readonly source: string
   /** null: the current data. */
   readonly at: HistoryPoint | null
-  /** After how many milliseconds it is deleted; null: never. */
+  /** The milliseconds after which the branch is deleted; null: never. */
   readonly ttlMs?: number | null
 }
 
@@ -64,7 +64,7 @@ export interface BacktrackResult {
 
 /** A step that fails for longer is reported. The control plane continues to try it. */
 const FAILING_MS_MAX = 5000
-/** For changes that the control plane does not report. */
+/** The interval for checking changes that the control plane does not report. */
 const CHECK_MS = 250
 
 export class RegionCommands {

@@ -18,7 +18,7 @@ const FORMAT = 1
 
 export type RegionIdentity = Pick<EndpointNamespace, 'hash' | 'region'>
 
-/** As in Aurora's names: 62 bits. */
+/** The length of the hash in Aurora's names: 62 bits. */
 const HASH_CHARS = 12
 
 const newHash = (): string => Array.from({ length: HASH_CHARS }, () => randomInt(36).toString(36)).join('')

@@ -16,21 +16,21 @@ export interface ClusterStatus {
     readonly epoch: number | null
     readonly vdl: number | null
     readonly bytesUsed: number | null
-    /** What the volume stores itself, with its history and counting one copy: a branch owns only its own changes. */
+    /** The size of the volume's own data, with its history and counting one copy: a branch owns only its own changes. */
     readonly ownBytes: number | null
   }
   readonly storage: string
   readonly master: string
   /** Whether it uses the proxy of its engine. */
   readonly proxy: boolean
-  /** Its continuous backup, with times in ISO 8601; null while there is none. */
+  /** The cluster's continuous backup, with times in ISO 8601; null while there is none. */
   readonly backup: {
     /** The times that can be restored from the backup store. */
     readonly earliest: string
     readonly latest: string
     /** The last time whose data was compared with the volume; null before the first comparison. */
     readonly verified: string | null
-    /** What was wrong with it; null when nothing was. */
+    /** The problem that the comparison found; null if there was none. */
     readonly problem: string | null
   } | null
   /** The cluster that it was branched from, which may have been deleted, and the point. */
@@ -78,7 +78,7 @@ export interface InstanceStatus {
   readonly instanceClass: string
   /** Counts its starts. */
   readonly run: number
-  /** What a reader has written on the local disk. */
+  /** The bytes that a reader has written on the local disk. */
   readonly overlayBytes: number | null
   /** Client sessions. */
   readonly connections: number | null
@@ -88,10 +88,10 @@ export interface EndpointStatus {
   readonly name: string
   readonly cluster: string
   readonly type: EndpointType
-  /** To connect to, from this machine: its name in DNS where that resolves, otherwise the address. */
+  /** The host for clients on this machine: the name in DNS where that resolves, otherwise the address. */
   readonly host: string
   readonly port: number
-  /** It never changes. It may not resolve. */
+  /** The name in DNS, which never changes. It may not resolve. */
   readonly dnsName: string
   /** null while no instance is available for it. */
   readonly address: string | null
@@ -100,7 +100,7 @@ export interface EndpointStatus {
 export interface RegionStatus {
   /** How many copies storage keeps of all data. */
   readonly copies: CopyCount
-  /** What is not protected with so few copies; null with three and six. */
+  /** A warning about too few copies; null with three and six. */
   readonly copiesWarning: string | null
   /** Where all changes are backed up continuously; null when no place was chosen. */
   readonly backupStore: string | null
@@ -121,14 +121,14 @@ export interface RegionStatus {
   /** Room for data; null while no storage node has said anything. */
   readonly storage: {
     readonly level: SpaceLevel
-    /** On the disk with the least room. */
+    /** The free space on the fullest disk. */
     readonly freeBytes: number
     /** null: nothing has to be done. */
     readonly advice: string | null
   } | null
   readonly endpoints: readonly EndpointStatus[]
   readonly names: NamesStatus
-  /** What is changed of the machine outside of the home for as long as the region runs (docs/host-changes.md). */
+  /** The changes to the machine outside of the home, while the region runs (docs/operate/host.md#changes-to-the-host). */
   readonly hostChanges: readonly string[]
   /** Why committed data may not outlive a power cut, such as a home in memory; null when it does. */
   readonly durabilityProblem: string | null

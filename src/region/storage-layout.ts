@@ -1,4 +1,4 @@
-/** Which storage nodes a region runs, and which of them may get segments. Pure. */
+/** The storage nodes that a region runs, and which of them may get segments. Pure. */
 import { type CopyCount, copyRules } from '../protocol/group.ts'
 import type { FleetNode } from '../volume/fleet/placement.ts'
 import type { ReplacedNodes } from '../volume/fleet/replaced-nodes.ts'

@@ -38,7 +38,7 @@ function openZones(registry = new MemoryRegistry()) {
   return { registry, host, zones, names, reportReady }
 }
 
-/** For requests that were not waited for. */
+/** Waits for requests that were not waited for. */
 const settled = () => new Promise((resolve) => setImmediate(resolve))
 
 describe('the storage zones of a region', () => {

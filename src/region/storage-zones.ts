@@ -125,13 +125,13 @@ export class StorageZones {
     return this.#notStarted.length === 0
   }
 
-  /** To be called when no writer has to recover any more. */
+  /** Starts the remaining zones. Call it when no writer has to recover any more. */
   startRest(): void {
     for (const order of this.#notStarted) this.#start(order)
     this.#notStarted = []
   }
 
-  /** To be called with the status that a host reports. */
+  /** Handles the status that a host reports. */
   async onStatus(status: ZoneStatus): Promise<void> {
     const { zone, state, nodes } = status
     this.#status.set(zone, status)

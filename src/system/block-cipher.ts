@@ -2,7 +2,7 @@
  * Encrypts the blocks of a file that are overwritten in place, as disk encryption does: AES-256-XTS with the number of the block.
  * It is for files that end with the process, so their key only exists in memory.
  *
- * XTS needs no space beside the block. It hides the content from everyone who reads the disk, but does not detect changes.
+ * XTS needs no space beside the block. It hides the content on the disk, but does not detect changes.
  * Authenticated encryption would need 28 bytes of memory for each block, or a second write. Measured: 5 us for 8 KiB, 8 us for 16 KiB.
  */
 import { createCipheriv, createDecipheriv, createSecretKey, type KeyObject } from 'node:crypto'

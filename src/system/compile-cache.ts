@@ -1,10 +1,10 @@
 /**
- * Node keeps compiled code in the folder `NODE_COMPILE_CACHE`, and writes it when a process ends in order. Processes of instances
+ * Node keeps compiled code in the folder `NODE_COMPILE_CACHE`, and writes it when a process exits normally. Processes of instances
  * are usually killed, and the next ones would compile everything again.
  */
 import { flushCompileCache } from 'node:module'
 
-/** By then, clients of a new instance have had their first answers. */
+/** The delay after which clients of a new instance have had their first answers. */
 const AFTER_MS = 3000
 
 /** Saves the code of all modules that are loaded by then. This takes time only if some of it is new. */

@@ -118,7 +118,7 @@ export async function withEntry<T>(path: ConfinedPath, use: (entry: string) => P
 
 /**
  * Opens a regular file; the caller closes it. A named pipe is refused without waiting, and so is a hard link to a file of another
- * user, which kernels without `fs.protected_hardlinks` let everyone create.
+ * user, which kernels without `fs.protected_hardlinks` let any user create.
  * @param flags without O_TRUNC, which would act before the checks
  */
 export const openFile = (path: ConfinedPath, flags = O_RDONLY, mode = 0o600): Promise<FileHandle> =>

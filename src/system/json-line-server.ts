@@ -5,7 +5,7 @@ import { isOurs, listenLocally, onLines } from './local-stream.ts'
 export interface LineLimits {
   /** A client that sends a longer line is disconnected. */
   readonly lineCharsMax: number
-  /** Above this number the oldest client is disconnected, so clients must reconnect. */
+  /** The number of clients above which the oldest is disconnected, so clients must reconnect. */
   readonly clientsMax?: number
 }
 

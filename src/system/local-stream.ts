@@ -38,7 +38,7 @@ export async function listenLocally(server: Server, path: string): Promise<void>
   })
 }
 
-/** For the rest of a line that has begun, normally milliseconds. */
+/** The time for the rest of a line that has begun, normally milliseconds. */
 const LINE_MS_MAX = 30_000
 
 /** Calls `onLine` for each received line. Disconnects a client that sends a longer line, or does not finish one. */

@@ -61,7 +61,7 @@ export function parseAddress(address: string): HostPort {
   return { host, port }
 }
 
-/** For valid addresses only. `isIPv6` compiles a large pattern, which takes 20 ms in each thread. */
+/** Checks the version of a valid address. `isIPv6` compiles a large pattern, which takes 20 ms in each thread. */
 const isOfVersion6 = (host: string): boolean => host.includes(':')
 
 export const formatAddress = ({ host, port }: HostPort): string =>
@@ -159,7 +159,7 @@ export function listenAt(path: string): number {
 export interface NodeListener {
   readonly fd: number
   readonly path: string
-  /** With the selected port when port 0 was requested. */
+  /** The address, with the selected port when port 0 was requested. */
   readonly address: HostPort
 }
 
@@ -213,7 +213,7 @@ export function acceptFrom(listener: number): number {
   return fd
 }
 
-/** Nothing to receive, or no space to send: poll tells when to try again. */
+/** The result when there is nothing to receive, or no space to send: poll tells when to try again. */
 export const WOULD_BLOCK = -1
 /** The connection is broken. */
 export const BROKEN = -2

@@ -13,7 +13,7 @@ const { fallocate } = ffi.dlopen('libc.so.6', {
   fallocate: { return: 'i32', arguments: ['i32', 'i32', 'i64', 'i64'] },
 }).functions
 
-/** For file systems that cannot free a range: small enough to write without blocking other work for long. */
+/** Zeros for file systems that cannot free a range: small enough to write without blocking other work for long. */
 const ZEROS = new Uint8Array(1 << 20)
 
 export class SparseFile {

@@ -63,7 +63,7 @@ describe('a keeper', { skip }, () => {
       assert.equal(status, 0, output)
       t.diagnostic(output.trim())
       assert.deepEqual(
-        deaths.map(({ signal, inOrder, generation }) => [signal, inOrder, generation]),
+        deaths.map(({ signal, isClean, generation }) => [signal, isClean, generation]),
         [0, 1, 2, 3].map((generation) => ['SIGKILL', false, generation]),
       )
       const { names, pages } = JSON.parse(output) as { names: number; pages: number }
@@ -92,7 +92,7 @@ describe('a keeper', { skip }, () => {
       assert.equal(status, 0, output)
       t.diagnostic(output.trim())
       assert.deepEqual(
-        deaths.map(({ inOrder }) => inOrder),
+        deaths.map(({ isClean }) => isClean),
         [true, true, true],
       )
     } finally {
@@ -118,7 +118,7 @@ describe('a keeper', { skip }, () => {
       become(`exec ${process.execPath} ${SERVER} --memory`)
       await keeper.replaceServer()
       assert.notEqual(keeper.server.pid, pid)
-      assert.deepEqual(deaths, [{ generation: 0, status: 75, signal: null, served: true, inOrder: true }])
+      assert.deepEqual(deaths, [{ generation: 0, status: 75, signal: null, served: true, isClean: true }])
     } finally {
       await keeper.stop()
     }
@@ -130,7 +130,7 @@ describe('a keeper', { skip }, () => {
     const keeper = await DescriptorKeeper.start({
       path: place.path,
       command: [process.execPath, SERVER, '--memory'],
-      onTurn: (server, generation) => void (generation > 0 && generation < 3 && server.kill()),
+      onActivated: (server, generation) => void (generation > 0 && generation < 3 && server.kill()),
       onDeath: (death) => deaths.push(death) > 0,
       quiet: true,
     })
@@ -138,7 +138,7 @@ describe('a keeper', { skip }, () => {
       await keeper.server.serving
       await keeper.replaceServer()
       assert.deepEqual(
-        deaths.map(({ generation, served, inOrder }) => [generation, served, inOrder]),
+        deaths.map(({ generation, served, isClean }) => [generation, served, isClean]),
         [
           [0, true, true],
           [1, false, false],
@@ -172,7 +172,7 @@ describe('a keeper', { skip }, () => {
       path: place.path,
       // Killed while the first request, INIT, waits.
       command: [process.execPath, SERVER, '--memory'],
-      onTurn: (server) => void (server.generation === 0 && server.kill()),
+      onActivated: (server) => void (server.generation === 0 && server.kill()),
       quiet: true,
     })
     try {

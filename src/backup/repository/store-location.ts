@@ -23,7 +23,7 @@ export function s3Credentials(location: string, env: NodeJS.ProcessEnv = process
   return credentials
 }
 
-/** Nothing is sent before the first request. @throws StoreError `BadLocation`, `Forbidden` */
+/** Opens a store. Nothing is sent before the first request. @throws StoreError `BadLocation`, `Forbidden` */
 export async function openStore(
   location: string,
   options: FolderStoreOptions = {},

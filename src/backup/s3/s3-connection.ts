@@ -15,7 +15,7 @@ export interface S3Timing {
   /** A request is repeated this often, with pauses that double. */
   readonly triesMax: number
   readonly pauseMs: number
-  /** Without any byte from the service for this time, a request has failed. */
+  /** A request fails after this time without any byte from the service. */
   readonly silentMsMax: number
   /** The whole request, as a service may answer a byte at a time. */
   readonly requestMsMax: number
@@ -87,7 +87,7 @@ export interface ObjectPart {
 
 /** Keys include the prefix of the location. All methods throw `StoreError`: `S3Error` if the service has answered. */
 export class S3Connection {
-  /** For messages. */
+  /** The name of the store in messages. */
   readonly location: string
   readonly #place: S3Location
   readonly #timing: S3Timing

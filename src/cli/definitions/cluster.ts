@@ -5,7 +5,7 @@ import { AT, CLUSTER_NAME, INSTANCE_CLASS, NEW_CLUSTER, NO_WAIT } from './shared
 
 const PROXY = {
   proxy: {
-    text: 'MySQL: add the proxy, with which readers are recognised and more SQL of Aurora works (docs/mysql.md)',
+    text: 'MySQL: add the proxy, with which readers are recognised and more SQL of Aurora works (docs/use/mysql.md)',
   },
 } as const
 
@@ -37,7 +37,7 @@ export const definition = {
         ttl: { value: 'DURATION', text: 'delete the branch after this time, such as `2h`', defaultText: 'never' },
       },
       examples: ['cluster branch demo copy', 'cluster branch demo before --at "10 minutes ago" --ttl 2h'],
-      page: 'clones.md#another-cluster-with-the-same-data',
+      page: 'use/earlier-data.md#clones',
     },
     branches: {
       summary: 'list branches, with the space that each one uses',
@@ -49,7 +49,7 @@ export const definition = {
       details: 'The branch keeps its settings.',
       arguments: [{ ...CLUSTER_NAME, name: 'BRANCH', text: 'the branch' }],
       examples: ['cluster reset copy'],
-      page: 'clones.md#back-to-the-sources-data',
+      page: 'use/earlier-data.md#back-to-the-sources-data',
     },
     list: { summary: 'list clusters', examples: ['cluster list'] },
     describe: {
@@ -101,7 +101,7 @@ export const definition = {
         ...NO_WAIT,
       },
       examples: ['cluster delete shop --final-snapshot shop-last'],
-      page: 'continuous-backup.md#deleted-clusters',
+      page: 'operate/backups.md#deleted-clusters',
     },
     password: {
       summary: "print the master user's password",

@@ -4,11 +4,14 @@ import type { Home } from '../../host/home/home.ts'
 /** Things of the running region, whose names shells complete. */
 export type Resource = 'cluster' | 'instance' | 'snapshot' | 'zone' | 'node'
 
-/** What shells offer for a value. `path` and `command` stand for files and folders, and for the names of commands. */
+/**
+ * The completions that shells offer for a value. `path` and `command` stand for files and folders, and for the names of
+ * commands.
+ */
 export type Completion = 'path' | 'command' | { readonly of: readonly Resource[] } | readonly string[]
 
 export interface ArgumentDefinition {
-  /** In capitals: `NAME`. */
+  /** The name in capitals: `NAME`. */
   readonly name: string
   /** A phrase in lower case without a full stop. */
   readonly text: string
@@ -35,14 +38,14 @@ export interface OptionDefinition {
 }
 
 export interface CommandDefinition {
-  /** What the command does: a phrase in lower case that fits a line in the list of commands. */
+  /** A summary in lower case that fits a line in the list of commands. */
   readonly summary: string
   /** Further sentences. */
   readonly details?: string
   readonly arguments?: readonly ArgumentDefinition[]
-  /** By name, without the dashes. */
+  /** Options by name, without the dashes. */
   readonly options?: Readonly<Record<string, OptionDefinition>>
-  /** Everything after the arguments goes to another program, except for the command's own options, which must have values. */
+  /** Describes the arguments for another program: all that follow, except for the command's own options, which must have values. */
   readonly passesOn?: string
   /** Command lines without `borealis`. */
   readonly examples: readonly [string, ...string[]]

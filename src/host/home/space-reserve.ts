@@ -32,7 +32,7 @@ export class SpaceReserve {
     this.#state = existsSync(path) ? 'exists' : 'none'
   }
 
-  /** To be called before anything is started, too. @returns whether it has deleted the file */
+  /** Deletes the file if the disk is full. Call it before anything is started, too. @returns whether it has deleted the file */
   releaseIfFull(): boolean {
     if (this.#state !== 'exists' || this.#freeBytes() >= RELEASE_BYTES) return false
     rmSync(this.#path, { force: true })
@@ -40,7 +40,7 @@ export class SpaceReserve {
     return true
   }
 
-  /** To be called every few seconds: deletes or creates the file. */
+  /** Deletes or creates the file. Call it every few seconds. */
   update(): void {
     if (this.releaseIfFull() || this.#state !== 'none' || this.#freeBytes() < CREATE_BYTES) return
     this.#state = 'creating'

@@ -28,11 +28,14 @@ export interface InstanceOrder
 }
 
 export type StopMode =
-  /** Orderly: may take minutes. */
+  /** A clean shutdown, which may take minutes. */
   | 'stop'
-  /** At once. Nothing is lost, as the next start recovers. */
+  /** An immediate end. Nothing is lost, as the next start recovers. */
   | 'kill'
-  /** For a writer whose volume another instance will open: orderly if the recovery would lose something, otherwise at once. */
+  /**
+   * The end of a writer whose volume another instance will open: clean if the recovery would lose something, otherwise
+   * immediate.
+   */
   | 'hand-over'
 
 /** The name of the error with which a start fails when another program listens at the instance's address. */
@@ -48,7 +51,7 @@ export interface HostLogFile {
 
 export interface ZoneNode {
   readonly node: string
-  /** It stays the same for the life of the node. */
+  /** The node's address, which never changes. */
   readonly address: string
 }
 
@@ -82,7 +85,7 @@ export interface HostOperations {
   prepareInstance: { takes: Empty; answers: null }
   /** Installs the programs of an engine, unless they are there. It can take minutes. */
   installEngine: { takes: { readonly engine: string; readonly version: string }; answers: null }
-  /** For the upgrade of a running writer to another major version. Fails with the reason that prevents it. */
+  /** Prepares the upgrade of a running writer to another major version. Fails with the reason that prevents it. */
   prepareUpgrade: { takes: UpgradeOrder; answers: null }
   /** Answers when the process runs. Fails with `AddressInUse`, or when the instance cannot be started; it is `gone` then. */
   startInstance: { takes: InstanceOrder; answers: null }
@@ -92,7 +95,7 @@ export interface HostOperations {
   removeInstance: { takes: { readonly name: string }; answers: null }
   /** Answers when the command was passed on. */
   commandInstance: { takes: { readonly name: string; readonly command: InstanceCommand }; answers: null }
-  /** Ends all instances in order, and reverts the changes to the host that they needed. */
+  /** Shuts all instances down cleanly, and reverts the changes to the host that they needed. */
   endInstances: { takes: Empty; answers: null }
   listLogFiles: { takes: { readonly name: string }; answers: readonly HostLogFile[] }
   /** Answers in base64; null when there is no such file. */
@@ -138,7 +141,7 @@ export type Takes<O extends HostOperation> = HostOperations[O]['takes']
 export type Answers<O extends HostOperation> = HostOperations[O]['answers']
 
 export type HostEvent =
-  /** Everything, for a listener that has just subscribed or connected again. */
+  /** The whole state, for a listener that has just subscribed or connected again. */
   | {
       readonly event: 'state'
       readonly instances: readonly SeenInstance[]
@@ -171,7 +174,7 @@ export interface InstanceHosts {
   seen(): ReadonlyMap<string, SeenInstance>
   /** Calls back when anything but the figures of an instance has changed. */
   onChange(listener: (name: string) => void): void
-  /** On all hosts. @see HostOperations.installEngine */
+  /** Installs an engine on all hosts. @see HostOperations.installEngine */
   install(engine: string, version: string): Promise<void>
   /** @see HostOperations.prepareUpgrade */
   prepareUpgrade(order: UpgradeOrder): Promise<void>

@@ -1,27 +1,27 @@
-/** What is known of an instance, and how it follows from reports. Pure. */
+/** The observed state of an instance, and how it follows from reports. Pure. */
 import type { InstanceReport } from '../../instance/messages/instance-report.ts'
 
-/** What is known of a running instance, or of the run that ended last. */
+/** The observed state of a running instance, or of the run that ended last. */
 export interface SeenInstance {
   readonly name: string
   /** null: the instance was adopted and has not reported its run yet. */
   readonly run: number | null
   /** `gone`: none of its processes is left. */
   readonly phase: 'running' | 'gone'
-  /** Its latest report. */
+  /** The instance's latest report. */
   readonly report: InstanceReport | null
   /** When it last reported, was started, or was found to be gone. */
   readonly heardMs: number
-  /** Since when its storage quorum has not answered. */
+  /** The time since which the storage quorum has not answered. */
   readonly waitingSinceMs: number | null
-  /** Since when it has been available in this run. */
+  /** The time since which the instance has been available in this run. */
   readonly availableSinceMs: number | null
   /** Why it is gone. */
   readonly reason: string | null
 }
 
 /**
- * What is known after an instance has reported, was started, or was found to be gone.
+ * Returns the observed state after an instance has reported, was started, or was found to be gone.
  * @param before what was known of it, perhaps of another run
  */
 export function updateSeen(

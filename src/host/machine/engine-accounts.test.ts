@@ -25,7 +25,7 @@ class TestHost implements Disposable {
     createHome(this.home)
   }
 
-  /** As a region that has just been started. */
+  /** Returns the id that a newly started region gives to a volume. */
   idOf(volume: string): number {
     const account = new EngineAccounts(this.home, this.ids).accountFor(volume)
     assert(account !== undefined && account.uid === account.gid)

@@ -45,7 +45,7 @@ const FORMAT = 1
 
 interface AccountsFile {
   readonly format: typeof FORMAT
-  /** By volume: `vol-0a1b2c3d`. */
+  /** The ids by volume, such as `vol-0a1b2c3d`. */
   readonly ids: Readonly<Record<string, number>>
 }
 

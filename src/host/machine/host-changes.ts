@@ -125,7 +125,7 @@ export class HostChanges {
     }
   }
 
-  /** Without homes that were deleted, or have not run since the last reboot. */
+  /** Removes homes that were deleted, or have not run since the last reboot. */
   #withoutGone(changes: readonly ListedChange[]): readonly ListedChange[] {
     const needs = ([root, boot]: [string, string]): boolean => boot === BOOT_ID && existsSync(root)
     return changes.map((each) => ({ ...each, homes: Object.fromEntries(Object.entries(each.homes).filter(needs)) }))
@@ -180,7 +180,7 @@ export class HostChanges {
     })
   }
 
-  /** This home needs no changes any more. @returns descriptions of those that stay because other homes need them */
+  /** Releases the changes that this home has needed. @returns descriptions of those that stay because other homes need them */
   async release(): Promise<readonly string[]> {
     if (!existsSync(this.#file)) return []
     return this.#locked(() => {

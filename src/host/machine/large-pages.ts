@@ -34,7 +34,10 @@ export class LargePages {
     this.#setting = setting
   }
 
-  /** To be called before each start of an engine, as others may have reset the setting. Values other than the default are kept. */
+  /**
+   * Enables large pages. Call it before each start of an engine, as other programs may have reset the setting. Values other
+   * than the default are kept.
+   */
   async enable(): Promise<void> {
     if (process.env.BOREALIS_LARGE_PAGES === 'none') return
     try {

@@ -20,7 +20,7 @@ export interface DaemonConnection {
 
 /** The process may be about to listen, or the connection broke. */
 const CONNECT_PAUSE_MS = 10
-/** For a process that is not a child of ours. Usually the end of its connection is noticed earlier. */
+/** The interval for checking a process that is not a child of ours. Usually the end of its connection is noticed earlier. */
 const WATCH_MS = 100
 
 export class Daemon {

@@ -10,7 +10,7 @@ const WNOHANG = 1
 /** Node waits for its own children as soon as they end, so a zombie that is seen twice is an orphan. */
 const CHECK_MS = 5000
 
-/** From now on, orphaned descendants of this process become its children, and are removed when they end. */
+/** Makes orphaned descendants children of this process, and removes them when they end. */
 export function reapOrphans(checkMs = CHECK_MS): void {
   libc.prctl(PR_SET_CHILD_SUBREAPER, 1n)
   let ended = new Set<number>()

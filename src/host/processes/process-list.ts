@@ -8,7 +8,7 @@ export type ProcessKind = 'instance' | 'server' | 'zone' | 'gateway'
 export interface ListedProcess extends ProcessIdentity {
   readonly kind: ProcessKind
   readonly name: string
-  /** Where it listens, for people who read the file. */
+  /** The ports on which the process listens, as information for administrators. */
   readonly ports: readonly number[]
 }
 

@@ -23,7 +23,7 @@ export interface ProcessOptions {
   readonly findRunning: () => Promise<ProcessIdentity | undefined>
   readonly onAdopted: () => void
   readonly command: () => readonly [program: string, ...args: string[]]
-  /** What the process gets on stdin, for secrets: arguments are visible to other users. */
+  /** Returns the text that the process gets on stdin, for secrets: arguments are visible to other users. */
   readonly input?: () => string
   readonly log: string
   readonly onLine: (line: string) => void
@@ -34,7 +34,7 @@ export interface ProcessOptions {
   readonly onState: () => void
 }
 
-/** For an adopted process, whose end is not reported, as it is no child. */
+/** The interval for checking an adopted process, whose end is not reported, as it is no child. */
 const WATCH_MS = 100
 
 export class SupervisedProcess {
@@ -109,7 +109,7 @@ export class SupervisedProcess {
     }, WATCH_MS).unref()
   }
 
-  /** To be called when the process has reported that it is ready. */
+  /** Notes that the process has reported that it is ready. */
   ready(): void {
     if (this.#state === 'starting') this.#enter('running')
   }
@@ -130,7 +130,7 @@ export class SupervisedProcess {
     this.#child?.kill(name)
   }
 
-  /** Stops it in order, and kills it after `msMax`. Resolves when it is gone. */
+  /** Shuts the process down cleanly, and kills it after `msMax`. Resolves when it is gone. */
   async stop(msMax: number): Promise<void> {
     clearTimeout(this.#timer)
     this.#enter('stopping')

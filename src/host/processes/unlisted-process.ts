@@ -38,7 +38,7 @@ export async function findListener(socketPath: string): Promise<ProcessIdentity 
   })
 }
 
-/** Ends the process in order, and kills it after `msMax`. @returns how many processes there were: 0 or 1 */
+/** Shuts the process down cleanly, and kills it after `msMax`. @returns how many processes there were: 0 or 1 */
 export async function endListener(socketPath: string, msMax: number): Promise<number> {
   const process = await findListener(socketPath)
   return process === undefined ? 0 : endAll([process], msMax)

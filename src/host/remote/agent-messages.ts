@@ -1,6 +1,6 @@
 /**
- * What a region and the agent of another host send each other: lines of JSON over TLS. The region sends numbered requests;
- * the agent sends an answer to each, and events. Empty lines show that the other end is alive.
+ * The messages that a region and the agent of another host send each other: lines of JSON over TLS. The region sends numbered
+ * requests; the agent sends an answer to each, and events. Empty lines show that the other end is alive.
  */
 import type { TLSSocket } from 'node:tls'
 import type { HostOperation, Takes } from '../interface/host-agent.ts'

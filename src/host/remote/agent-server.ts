@@ -18,7 +18,7 @@ import { toMessage } from './event-message.ts'
 export interface ServerLimits {
   /** A host has one region, which may be connecting again while its earlier connection still exists. */
   readonly connectionsMax: number
-  /** Connections that have not proved who they are. Beyond that, the oldest is closed. */
+  /** The limit of connections that are not authenticated yet. Beyond that, the oldest is closed. */
   readonly handshakesMax: number
   readonly handshakeMsMax: number
   readonly lineCharsMax: number
@@ -43,7 +43,7 @@ export class AgentServer {
   readonly #limits: ServerLimits
   readonly #server: Server
   readonly #clients = new Set<TLSSocket>()
-  /** By the other end's address, which the connection and its TLS socket have in common. */
+  /** Connections by the other end's address, which the connection and its TLS socket have in common. */
   readonly #handshakes = new Map<string, Socket>()
   readonly #timer: NodeJS.Timeout
 

@@ -25,7 +25,10 @@ export interface RemoteAgentOptions {
 
 const RECONNECT_MS = 200
 
-/** It is not known whether the request was carried out. The control plane plans again from what it sees then. */
+/**
+ * The host did not answer, so the request may or may not have been carried out. The control plane plans again from what it sees
+ * then.
+ */
 export class AgentUnreachable extends Error {
   override readonly name = 'AgentUnreachable'
 

@@ -184,7 +184,7 @@ export class FileServer {
         new OwnedLogFolder(join(runFolder(folder), name), account)
       this.#copies = new LogCopies({ fleet, volume, copier: openCopier(copies), onError: this.#onError })
     }
-    this.#kept.onTold((command) => this.#execute(command as FileServerCommand))
+    this.#kept.onProgramMessage((command) => this.#execute(command as FileServerCommand))
     return served
   }
 

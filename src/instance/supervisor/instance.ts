@@ -255,8 +255,8 @@ export class Instance {
       settings: fileServerSettings(this.#settings, scratch.bytesMax, newLocalKeys()),
       descriptors: [scratch.fd, this.#lock.fd, ...temporary.descriptors],
       spare: this.#spare,
-      onTurn: () => this.#sendReport(),
-      onTold: (message) => this.#receive(message as FileServerMessage),
+      onActivated: () => this.#sendReport(),
+      onProgramMessage: (message) => this.#receive(message as FileServerMessage),
       onDeath: (death) => this.#canReplaceDead(death),
     })
     this.#keeper = keeper
@@ -332,8 +332,8 @@ export class Instance {
   }
 
   /** @returns whether another file server can continue: all acknowledged changes are durable */
-  #canReplaceDead({ inOrder, served, status, signal }: Death): boolean {
-    if (inOrder || (!served && this.#hasServed)) return true
+  #canReplaceDead({ isClean, served, status, signal }: Death): boolean {
+    if (isClean || (!served && this.#hasServed)) return true
     if (status === STATUS_FENCED) void this.#endWith({ name: 'fenced' })
     else {
       const end = signal === null ? `ended with status ${status}` : `was killed by ${signal}`
@@ -436,11 +436,11 @@ export class Instance {
       if (!this.#hasServed || isConverting) await this.#keeper?.abort()
       // The host agent, which sent the command, removes what remains.
       if (handsOver && !(await this.#engine?.losesDataByRecovery())) return this.#crash('node')
-      const inOrder = await this.#stopEngine()
+      const isClean = await this.#stopEngine()
       // An interrupted start ends now, but may have started the engine.
       await Promise.race([this.#work, pause(SETTLE_MS, undefined, { ref: false })])
-      const stillInOrder = (await this.#stopEngine()) && inOrder
-      await this.#release(stillInOrder)
+      const isStillClean = (await this.#stopEngine()) && isClean
+      await this.#release(isStillClean)
       this.#become({ name: 'stopped' })
     } catch (error) {
       await this.#fail(error)
@@ -473,8 +473,8 @@ export class Instance {
     await killed
   }
 
-  async #release(inOrder: boolean): Promise<void> {
-    if (inOrder && this.#files.storage === 'ok') await this.#keeper?.stop()
+  async #release(isClean: boolean): Promise<void> {
+    if (isClean && this.#files.storage === 'ok') await this.#keeper?.stop()
     else await this.#keeper?.abort()
     this.#lock?.release()
   }
