@@ -1,7 +1,8 @@
 /** Reads everything that a restore would need, and verifies it. */
-import { Pace } from '../repository/pace.ts'
+
 import type { Repository } from '../repository/repository.ts'
 import { StoreError } from '../stores/store-error.ts'
+import { Pace } from './pace.ts'
 import { decodeChunk, decodeIndex, type SnapshotContents } from './snapshot-contents.ts'
 
 const BYTES_PER_SECOND = 64 << 20

@@ -1,6 +1,7 @@
 /** Copies a snapshot into the backups of another region, which have another key. Chunks that exist there already are not written. */
-import { Pace } from '../repository/pace.ts'
+
 import type { ContentIds, Repository } from '../repository/repository.ts'
+import { Pace } from './pace.ts'
 import { type Chunk, decodeIndex, encodeIndex, type GroupContents, type SnapshotContents } from './snapshot-contents.ts'
 import { checkComplete } from './snapshot-upload.ts'
 

@@ -7,9 +7,9 @@ import { VolumeError } from '../../protocol/errors.ts'
 import { blockNumber, type GroupIndex, volumeName } from '../../protocol/lsn.ts'
 import type { BlockDigest } from '../../protocol/message.ts'
 import type { VolumeView } from '../../volume/reading/volume-view.ts'
-import { Pace } from '../repository/pace.ts'
 import type { ContentIds, Repository } from '../repository/repository.ts'
 import { StoreError } from '../stores/store-error.ts'
+import { Pace } from './pace.ts'
 import {
   type Chunk,
   createChunk,
