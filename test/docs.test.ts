@@ -5,7 +5,7 @@ import { dirname, join, normalize } from 'node:path'
 import { describe, it } from 'node:test'
 import { loadSections } from '../src/cli/commands.ts'
 import { manualPage } from '../src/cli/usage/manual-page.ts'
-import { engineSettings } from '../src/engine/postgres/installation/settings.ts'
+import { engineSettings } from '../src/engine/postgres/defaults/settings.ts'
 import { DEFAULT_NODE_OPTIONS } from '../src/storage/context/node-options.ts'
 import { root } from './source-file.ts'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { valueProblem } from '../src/cluster/parameters/parameter-values.ts'
-import { parameterDefinitions } from '../src/engine/postgres/catalog/parameter-definitions.ts'
+import { parameterDefinitions } from '../src/engine/postgres/parameter-groups/parameter-definitions.ts'
 import { engineParameter as parameter } from './engine-parameter.ts'
 
 const definitions = parameterDefinitions(

@@ -1,7 +1,7 @@
 /** Parses the command line of the benchmark. */
 import { tmpdir } from 'node:os'
 import { parseArgs } from 'node:util'
-import { BUFFERS_SHARE } from '../../src/engine/postgres/installation/settings.ts'
+import { BUFFERS_SHARE } from '../../src/engine/postgres/defaults/settings.ts'
 import { ownFolder } from '../../test/benchmark-folder.ts'
 
 export interface FailoverSettings {

@@ -1,7 +1,7 @@
 /** PostgreSQL's settings on a local disk: those of Borealis, except for the ones that depend on its storage. */
 
 import type { Setting } from '../../src/engine/parameters/setting.ts'
-import { engineSettings } from '../../src/engine/postgres/installation/settings.ts'
+import { engineSettings } from '../../src/engine/postgres/defaults/settings.ts'
 import type { Major } from '../../src/engine/postgres/versions/versions.ts'
 
 /** Settings that are only safe or useful on Borealis's storage, with their values for a local disk. */

@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import pg from 'pg'
 import { DEFAULT_ENGINE } from '../../src/engine/engines.ts'
-import { BUFFERS_SHARE } from '../../src/engine/postgres/installation/settings.ts'
+import { BUFFERS_SHARE } from '../../src/engine/postgres/defaults/settings.ts'
 import { SUPERUSER } from '../../src/engine/postgres/sql/role-names.ts'
 import type { CopyCount } from '../../src/protocol/group.ts'
 import { installed } from '../../test/postgres-instance.ts'

@@ -85,7 +85,7 @@ export const POSTGRES: EngineKind = {
     async definitions(home, version) {
       const [{ engineParameters }, { parameterDefinitions }, { allowedPreloadLibraries }] = await Promise.all([
         import('./parameters/parameter-catalog.ts'),
-        import('./catalog/parameter-definitions.ts'),
+        import('./parameter-groups/parameter-definitions.ts'),
         import('./parameters/preload-libraries.ts'),
       ])
       const binaries = await ensureAnyInstalled(home, version)
@@ -93,7 +93,7 @@ export const POSTGRES: EngineKind = {
       return parameterDefinitions(binaries.version.major, await engineParameters(binaries), libraries)
     },
     async listed(version) {
-      const { listedParameters } = await import('./catalog/listed-parameters.ts')
+      const { listedParameters } = await import('./parameter-groups/listed-parameters.ts')
       return listedParameters(selectVersion(version).major)
     },
     async findInvalidValue(home, version, values) {

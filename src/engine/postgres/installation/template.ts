@@ -12,12 +12,12 @@ import { checkReachable } from '../../files/reachable-paths.ts'
 import { makeTemporaryFolder, moveIntoPlace } from '../../installation/installation-folder.ts'
 import { EngineError } from '../../interface/engine-error.ts'
 import { runProgram } from '../../process/program.ts'
+import { WAL_FILE_MIB } from '../defaults/settings.ts'
 import { LIBRARIES_FILE } from '../sql/collation-versions.ts'
 import { SUPERUSER } from '../sql/role-names.ts'
 import type { Major, PostgresVersion } from '../versions/versions.ts'
 import type { PostgresBinaries } from './binaries.ts'
 import { collationLibraries } from './debian-build.ts'
-import { WAL_FILE_MIB } from './settings.ts'
 
 /** Since this version, PostgreSQL has a built-in locale provider. */
 const FIRST_WITH_BUILTIN_LOCALE: Major = 17

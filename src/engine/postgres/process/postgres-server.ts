@@ -8,6 +8,7 @@ import { messageOf } from '../../../system/user-error.ts'
 import { checkReachable } from '../../files/reachable-paths.ts'
 import { EngineError } from '../../interface/engine-error.ts'
 import { mayBecome } from '../../interface/engine-transitions.ts'
+import type { SettingsOptions } from '../defaults/settings.ts'
 import { creatableExtensions } from '../extensions/trusted-extensions.ts'
 import {
   checkDataDirectory,
@@ -20,7 +21,6 @@ import {
 import type { PostgresBinaries } from '../installation/binaries.ts'
 import { collationLibraries } from '../installation/debian-build.ts'
 import { PackageRequests } from '../installation/package-requests.ts'
-import type { SettingsOptions } from '../installation/settings.ts'
 import { logRotation } from '../logs/log-files.ts'
 import { pruneLogs } from '../logs/log-folder.ts'
 import {

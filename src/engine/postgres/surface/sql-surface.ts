@@ -7,8 +7,8 @@ import type { Account } from '../../../system/account.ts'
 import type { EngineEvents } from '../../interface/database-engine.ts'
 import { checkRoomFor } from '../../interface/engine-messages.ts'
 import type { SqlAnswer, SqlRequest } from '../../interface/sql-request.ts'
-import { RequestMailbox } from '../sql/aurora-requests.ts'
 import type { SessionAddress } from '../sql/session.ts'
+import { RequestMailbox } from './aurora-requests.ts'
 import { AuroraSurface } from './aurora-surface.ts'
 
 /** A restored database gets its functions within this time. */

@@ -4,7 +4,7 @@
  */
 import type { ParameterDefinition, ParameterDefinitions } from '../../interface/parameter-definition.ts'
 import { inUnit } from '../../parameters/parameter-unit.ts'
-import { engineSettings } from '../installation/settings.ts'
+import { engineSettings } from '../defaults/settings.ts'
 import type { EngineParameter } from '../parameters/engine-parameter.ts'
 import { allowedLibraries, isListed, NOT_REVIEWED } from '../parameters/library-parameters.ts'
 import { parameterProblem } from '../parameters/parameters.ts'

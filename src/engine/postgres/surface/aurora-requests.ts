@@ -5,7 +5,7 @@ import { invalidField, parseJson } from '../../../system/json-fields.ts'
 import { makeOwnedFolder } from '../../../system/owned-files.ts'
 import { parseSqlRequest } from '../../interface/engine-messages.ts'
 import { type SqlAnswer, type SqlRequest, TRANSFER_FOLDER } from '../../interface/sql-request.ts'
-import { Mailbox, removeLater } from './mailbox.ts'
+import { Mailbox, removeLater } from '../sql/mailbox.ts'
 
 /** Functions empty their files when they have used the data. This removes them, and those of cancelled calls. */
 const TRANSFER_KEPT_MS = 600_000
