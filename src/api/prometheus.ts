@@ -1,7 +1,9 @@
 /** `/metrics` for Prometheus: clusters, instances, storage, and response times of the API. */
+
 import { Counter, Gauge, Histogram, Registry } from 'prom-client'
 import type { ControlPlane } from '../control/interface/control-plane.ts'
 import { SPACE_LEVELS } from '../protocol/calls.ts'
+import { forEachInSlices } from '../system/time-slices.ts'
 
 /** Seconds. A `Describe` request takes one or two milliseconds; a second is too long. */
 const BUCKETS = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1]
@@ -147,7 +149,11 @@ export class ApiMetrics {
     return this.#registry.contentType
   }
 
-  text(): Promise<string> {
-    return this.#registry.metrics()
+  async text(): Promise<string> {
+    const parts: string[] = []
+    await forEachInSlices(this.#registry.getMetricsAsArray(), async ({ name }) => {
+      parts.push(await this.#registry.getSingleMetricAsString(name))
+    })
+    return `${parts.join('\n\n')}\n`
   }
 }

@@ -76,7 +76,7 @@ export async function runRegion(options: UpOptions): Promise<void> {
   isUp.promise.catch(() => {})
   const handlers: Handlers = {
     secretsKey: async () => region.secrets.key(),
-    status: async () => buildStatus(region),
+    status: () => buildStatus(region),
     ready: (_, tell) => {
       waiting.add(tell)
       return Promise.race([isUp.promise, stopped.promise.then(() => ['the region was stopped'])]).finally(() =>
@@ -210,7 +210,7 @@ async function bringUp(
   problems.push(...(await commands.waitForInstances()))
   if (region.state !== 'running') return problems
   for (const problem of problems) process.stderr.write(`${problem}\n`)
-  print(connectionText(buildStatus(region)))
+  print(connectionText(await buildStatus(region)))
   print('Ctrl-C stops it; the data is kept.')
   setTimeout(() => void region.prepareApi(), PREPARE_API_AFTER_MS).unref()
   return problems

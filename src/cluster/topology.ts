@@ -8,6 +8,7 @@ import { TOPOLOGY_MS, topologyText } from '../engine/process/topology-file.ts'
 import { type EndpointNamespace, endpointName } from '../gateway/endpoint-name.ts'
 import type { InstanceHosts } from '../host/interface/host-agent.ts'
 import type { ClusterRecord, InstanceRecord } from '../records/clusters/cluster-records.ts'
+import { forEachInSlices } from '../system/time-slices.ts'
 import type { Observation } from './decisions/availability.ts'
 import type { WatchedClusters } from './decisions/watched-clusters.ts'
 import { instanceStatus } from './resource-descriptions.ts'
@@ -48,15 +49,20 @@ export const topologyOf = (
 /** Per instance: all are told about all, and during a failover with 15 readers something changes all the time. */
 const PAUSE_MS = 20
 
+/** What the instances of a cluster were told last, and when. */
+interface Told {
+  readonly text: string
+  readonly atMs: number
+  /** Set while a change waits to be sent. */
+  timer?: NodeJS.Timeout
+}
+
 export class TopologyUpdates {
   readonly #control: WatchedClusters
   readonly #hosts: Pick<InstanceHosts, 'tell'>
   readonly #names: EndpointNamespace
   #stopWatching = (): void => {}
-  #sentMs = 0
-  #timer: NodeJS.Timeout | undefined
-  /** What the instances of each cluster were told last, and when. */
-  readonly #told = new Map<string, { readonly text: string; readonly atMs: number }>()
+  readonly #told = new Map<string, Told>()
 
   constructor(control: WatchedClusters, hosts: Pick<InstanceHosts, 'tell'>, names: EndpointNamespace) {
     this.#control = control
@@ -66,48 +72,41 @@ export class TopologyUpdates {
 
   /** Sends the topology after each change from now on. */
   start(): void {
-    this.#stopWatching = this.#control.onChange(() => this.#sendSoon())
+    this.#stopWatching = this.#control.onChange((cluster) => this.#sendSoon(cluster))
   }
 
   /** Sends at once, unless the topology was sent a short time ago. */
-  #sendSoon(): void {
-    const waitMs = this.#sentMs + PAUSE_MS * this.#control.store.instances().length - performance.now()
-    if (waitMs <= 0) this.#send(true)
-    else this.#timer ??= setTimeout(() => this.#send(true), waitMs).unref()
+  #sendSoon(cluster: string): void {
+    const told = this.#told.get(cluster)
+    const pauseMs = PAUSE_MS * this.#control.store.instancesOf(cluster).length
+    const waitMs = told === undefined ? 0 : told.atMs + pauseMs - performance.now()
+    if (told === undefined || waitMs <= 0) this.#send(cluster, true)
+    else told.timer ??= setTimeout(() => this.#send(cluster, true), waitMs).unref()
   }
 
   /** Sends what has changed. Call it every second, as the lag of readers changes all the time. */
-  refresh(): void {
-    this.#send(false)
+  refresh(): Promise<void> {
+    return forEachInSlices(this.#control.store.clusters(), ({ name }) => this.#send(name, false))
   }
 
-  /** @param sendsAll also to clusters without changes: an instance may be new */
-  #send(sendsAll: boolean): void {
-    this.#cancel()
-    const nowMs = performance.now()
-    this.#sentMs = nowMs
-    const { store } = this.#control
-    const observation = this.#control.observer.observe()
-    const clusters = store.clusters()
-    for (const name of this.#told.keys()) if (store.cluster(name) === undefined) this.#told.delete(name)
-    for (const cluster of clusters) {
-      const instances = store.instancesOf(cluster.name)
-      const members = topologyOf(cluster, instances, observation, this.#names, Date.now())
-      const told = this.#told.get(cluster.name)
-      const text = topologyText(members)
-      if (!sendsAll && text === told?.text && nowMs - told.atMs < TOPOLOGY_MS) continue
-      this.#told.set(cluster.name, { text, atMs: nowMs })
-      for (const { name } of instances) this.#hosts.tell(name, { do: 'topology', members })
-    }
-  }
-
-  #cancel(): void {
-    clearTimeout(this.#timer)
-    this.#timer = undefined
+  /** @param isForced also without changes: an instance may be new */
+  #send(name: string, isForced: boolean): void {
+    const { store, observer } = this.#control
+    const cluster = store.cluster(name)
+    const told = this.#told.get(name)
+    if (cluster === undefined) return void this.#told.delete(name)
+    const instances = store.instancesOf(name)
+    const observation = observer.observe()
+    const members = topologyOf(cluster, instances, observation, this.#names, Date.now())
+    const text = topologyText(members)
+    if (!isForced && text === told?.text && observation.nowMs - told.atMs < TOPOLOGY_MS) return
+    clearTimeout(told?.timer)
+    this.#told.set(name, { text, atMs: observation.nowMs })
+    for (const instance of instances) this.#hosts.tell(instance.name, { do: 'topology', members })
   }
 
   stop(): void {
     this.#stopWatching()
-    this.#cancel()
+    for (const { timer } of this.#told.values()) clearTimeout(timer)
   }
 }

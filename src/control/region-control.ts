@@ -138,12 +138,12 @@ export class RegionControl extends RegionResources implements ControlPlane {
     await Promise.all(parts.map((each) => each.stop()))
   }
 
-  #newAddress(): string {
-    return this.#options.hosts.newAddress(this.store.addresses())
+  #newAddress(zone?: string): string {
+    return this.#options.hosts.newAddress(this.store.addresses(), zone)
   }
 
   /** @see ClusterLoops.onChange */
-  onChange(listener: () => void): () => void {
+  onChange(listener: (cluster: string) => void): () => void {
     return this.loops.onChange(listener)
   }
 
@@ -230,7 +230,7 @@ export class RegionControl extends RegionResources implements ControlPlane {
     if (this.store.cluster(name) !== undefined) refuse('ClusterExists', `DB Cluster ${name} already exists.`)
     if (branchOf !== null || restored !== undefined)
       requireVolume(this.#options.databases, 'clones and restored clusters')
-    const others = this.clusters().filter(({ account }) => account === spec.account)
+    const others = this.store.clusters().filter(({ account, isTemporary }) => account === spec.account && !isTemporary)
     if (others.length >= CLUSTERS_MAX) refuse('ClusterQuota', `There are ${CLUSTERS_MAX} DB clusters.`)
     const record = newCluster(spec, branchOf, {
       volume: this.#options.volumes.newId(),
@@ -374,7 +374,7 @@ export class RegionControl extends RegionResources implements ControlPlane {
       .instances()
       .some(
         (each) =>
-          each.name === name || (each.name !== renamed && [each.renamingTo, each.pending.newName].includes(name)),
+          each.name === name || (each.name !== renamed && (each.renamingTo === name || each.pending.newName === name)),
       )
     if (isTaken) refuse('InstanceExists', `DB instance ${name} already exists.`)
   }
@@ -389,11 +389,9 @@ export class RegionControl extends RegionResources implements ControlPlane {
     if (others.length > 0) requireVolume(this.#options.databases, 'readers')
     if (others.length >= CLUSTER_INSTANCES_MAX)
       refuse('InstanceQuota', `DB cluster ${cluster} has ${CLUSTER_INSTANCES_MAX} DB instances.`)
-    const instance = newInstance(spec, {
-      zone:
-        this.#options.zones.find((each) => this.region + each === zone) ?? leastUsedZone(this.#options.zones, others),
-      address: this.#newAddress(),
-    })
+    const { zones } = this.#options
+    const chosen = zones.find((each) => this.region + each === zone) ?? leastUsedZone(zones, others)
+    const instance = newInstance(spec, { zone: chosen, address: this.#newAddress(chosen) })
     return this.transaction(() => {
       this.store.putInstance(instance)
       // The first instance is the writer. Others may already wait for its data.

@@ -1,7 +1,7 @@
-/** AWS's quotas. */
+/** The quotas of an account: AWS's defaults, unless a comment says otherwise. */
 
-/** Per region. */
-export const CLUSTERS_MAX = 40
+/** AWS starts with 40, and raises it on request. A region process is measured with this many (`npm run bench -- scale`). */
+export const CLUSTERS_MAX = 1000
 /** Per region. */
 export const MANUAL_SNAPSHOTS_MAX = 100
 /** In progress, per region. */

@@ -149,7 +149,7 @@ export class RegionMaintenance {
     await runScheduledMaintenance(control, new Date())
     const seen = hosts.seen()
     storage.recordInstanceLimits(seen)
-    topology.refresh()
+    await topology.refresh()
     await this.#forAccounts(({ security }) => security.passwords.runSchedule())
     const clusters = control.store.clusters().map(({ name, writer }) => ({
       names: control.store.instancesOf(name).map((instance) => instance.name),

@@ -15,6 +15,7 @@ import { archiveRecord } from '../jobs/snapshots/archive-records.ts'
 import { volumeName } from '../protocol/lsn.ts'
 import type { ClusterRecord, InstanceRecord } from '../records/clusters/cluster-records.ts'
 import { durabilityProblem } from '../system/mounts.ts'
+import { forEachInSlices } from '../system/time-slices.ts'
 import { copiesWarning, FOLDER_WARNING } from './copies.ts'
 import type { Region } from './region.ts'
 import type { ClusterStatus, EndpointStatus, InstanceStatus, RegionStatus } from './region-status.ts'
@@ -123,8 +124,8 @@ function instanceOf(region: Region, cluster: ClusterRecord, instance: InstanceRe
   }
 }
 
-function endpointsOf(region: Region): EndpointStatus[] {
-  return region.endpoints.endpoints().map((endpoint) => {
+function endpointsOf(region: Region, of: ClusterRecord): EndpointStatus[] {
+  return region.endpoints.endpointsOf(of.name).map((endpoint) => {
     const { name, cluster, type, dnsName, port } = endpoint
     const host = region.names.connectableHost(endpoint)
     return { name, cluster, type, host: host ?? dnsName, port, dnsName, address: connectAddress(endpoint) ?? null }
@@ -159,18 +160,27 @@ function nodesOf(region: Region): RegionStatus['storageNodes'] {
   })
 }
 
-export function buildStatus(region: Region): RegionStatus {
+/** Each cluster is consistent with its instances and endpoints, but may be of a later moment than the ones before it. */
+export async function buildStatus(region: Region): Promise<RegionStatus> {
+  const { store } = region
+  const clusters: ClusterStatus[] = []
+  const instances: InstanceStatus[] = []
+  const endpoints: EndpointStatus[] = []
+  await forEachInSlices(store.clusters(), ({ resourceId }) => {
+    const cluster = store.clusterById(resourceId)
+    if (cluster === undefined) return
+    clusters.push(clusterOf(region, cluster))
+    instances.push(...store.instancesOf(cluster.name).map((each) => instanceOf(region, cluster, each)))
+    endpoints.push(...endpointsOf(region, cluster))
+  })
   const { space } = region.storage.report
-  const clusters = region.store.clusters()
   return {
     api: region.api,
     home: region.home.root,
     pid: process.pid,
     state: region.state,
-    clusters: clusters.map((each) => clusterOf(region, each)),
-    instances: clusters.flatMap((cluster) =>
-      region.store.instancesOf(cluster.name).map((each) => instanceOf(region, cluster, each)),
-    ),
+    clusters,
+    instances,
     copies: region.storageNodes.copies,
     copiesWarning: region.databases === undefined ? copiesWarning(region.storageNodes.copies) : FOLDER_WARNING,
     backupStore: region.backups.isConfigured ? region.backups.current : null,
@@ -180,7 +190,7 @@ export function buildStatus(region: Region): RegionStatus {
     secretsProblem: region.secrets.problem ?? null,
     storageNodes: nodesOf(region),
     storage: space && { level: space.level, freeBytes: space.freeBytes, advice: spaceAdvice(space) },
-    endpoints: endpointsOf(region),
+    endpoints,
     names: region.names.status(),
     hostChanges: hostChanges(region),
     durabilityProblem: durabilityProblem(dataFolders(region.home)) ?? null,

@@ -390,7 +390,7 @@ export class Region {
     this.#options.say(`cluster ${cluster}: an endpoint gets another address, as another program listens on ${address}`)
     // Certificates contain the addresses of load balancers.
     void this.control.reconfigureInstances(cluster)
-    this.endpoints.publish()
+    this.endpoints.update(cluster)
   }
 
   // -------------------------------------------------------------- stopping

@@ -3,6 +3,7 @@
  * queue, so a turn of the event loop has one slice, however many tasks are due at once.
  */
 import { nextTick } from 'node:process'
+import { setImmediate } from 'node:timers'
 
 /** A turn also has the callbacks of sockets and timers, and the garbage collector; together they should stay below 50 ms. */
 const SLICE_MS = 5

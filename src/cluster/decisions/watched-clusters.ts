@@ -5,6 +5,6 @@ import type { Observation } from './availability.ts'
 export interface WatchedClusters {
   readonly store: ControlStore
   readonly observer: { observe(): Observation }
-  /** @returns a function that ends the calls */
-  onChange(listener: () => void): () => void
+  /** @param listener gets the name of a cluster that may have changed or gone @returns a function that ends the calls */
+  onChange(listener: (cluster: string) => void): () => void
 }

@@ -1,8 +1,9 @@
-/** The endpoints of a region's clusters, and the addresses that each currently leads to. */
+/** The endpoints of a cluster, and the addresses that each currently leads to. */
 
 import type { Endpoint } from '../../gateway/endpoint.ts'
 import { customMembers, readerMembers } from '../../gateway/endpoint-members.ts'
 import { type EndpointNamespace, type EndpointType, endpointName } from '../../gateway/endpoint-name.ts'
+import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
 import { isAvailable, type Observation } from '../decisions/availability.ts'
 import { drainingReader } from '../decisions/reader-renewal.ts'
@@ -15,46 +16,45 @@ export interface RegionEndpoint extends Endpoint {
 
 const placesOf = (members: readonly { readonly address: string }[]): string[] => members.map(({ address }) => address)
 
-export function regionEndpoints(
+export function clusterEndpoints(
   store: ControlStore,
+  cluster: ClusterRecord,
   observation: Observation,
   space: EndpointNamespace,
 ): RegionEndpoint[] {
-  return store.clusters().flatMap((cluster) => {
-    if (cluster.isTemporary === true) return []
-    const instances = store.instancesOf(cluster.name).filter(({ stage }) => stage === 'live')
-    const proxy = engineProxy(store, cluster)
-    const draining = drainingReader({ ...observation, cluster, instances })
-    const members = instances.map((each) => ({
-      name: each.name,
-      role: each.name === cluster.writer ? ('writer' as const) : ('reader' as const),
-      available: isAvailable(each, observation),
-      draining: each.name === draining,
-      address: clientAddress(each.address, proxy, observation.seen.get(each.name)),
-    }))
-    const endpoint = (
-      type: EndpointType,
-      name: string,
-      addresses: readonly string[],
-      balancer: string | null,
-    ): RegionEndpoint => ({
-      name,
-      cluster: cluster.name,
-      type,
-      dnsName: endpointName(type, name, space),
-      port: cluster.settings.port,
-      addresses,
-      balancer,
-    })
-    const writer = members.find(({ role }) => role === 'writer')
-    return [
-      // Even when the writer is not available: clients that retry reach it as soon as possible.
-      endpoint('writer', cluster.name, writer === undefined ? [] : [writer.address], null),
-      endpoint('reader', cluster.name, placesOf(readerMembers(members)), cluster.readerAddress),
-      ...store
-        .endpointsOf(cluster.name)
-        .map((custom) => endpoint('custom', custom.name, placesOf(customMembers(custom, members)), custom.address)),
-      ...members.map(({ name, address }) => endpoint('instance', name, [address], null)),
-    ]
+  if (cluster.isTemporary === true) return []
+  const instances = store.instancesOf(cluster.name).filter(({ stage }) => stage === 'live')
+  const proxy = engineProxy(store, cluster)
+  const draining = drainingReader({ ...observation, cluster, instances })
+  const members = instances.map((each) => ({
+    name: each.name,
+    role: each.name === cluster.writer ? ('writer' as const) : ('reader' as const),
+    available: isAvailable(each, observation),
+    draining: each.name === draining,
+    address: clientAddress(each.address, proxy, observation.seen.get(each.name)),
+  }))
+  const endpoint = (
+    type: EndpointType,
+    name: string,
+    addresses: readonly string[],
+    balancer: string | null,
+  ): RegionEndpoint => ({
+    name,
+    cluster: cluster.name,
+    type,
+    dnsName: endpointName(type, name, space),
+    port: cluster.settings.port,
+    addresses,
+    balancer,
   })
+  const writer = members.find(({ role }) => role === 'writer')
+  return [
+    // Even when the writer is not available: clients that retry reach it as soon as possible.
+    endpoint('writer', cluster.name, writer === undefined ? [] : [writer.address], null),
+    endpoint('reader', cluster.name, placesOf(readerMembers(members)), cluster.readerAddress),
+    ...store
+      .endpointsOf(cluster.name)
+      .map((custom) => endpoint('custom', custom.name, placesOf(customMembers(custom, members)), custom.address)),
+    ...members.map(({ name, address }) => endpoint('instance', name, [address], null)),
+  ]
 }

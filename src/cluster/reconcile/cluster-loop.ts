@@ -15,6 +15,7 @@ import type { ClusterRecord, InstanceRecord, RestoreSource } from '../../records
 import { needsConversion } from '../../records/clusters/inherited.ts'
 import { recordResourceEvent } from '../../records/events/resource-events.ts'
 import { requireSecret } from '../../records/sealing/secret-texts.ts'
+import { nextSlice } from '../../system/time-slices.ts'
 import { messageOf } from '../../system/user-error.ts'
 import type { Volumes } from '../../volume/volumes.ts'
 import { isAvailable } from '../decisions/availability.ts'
@@ -169,7 +170,7 @@ export class ClusterLoop {
   wake(): void {
     if (this.#isScheduled || this.#isStopped) return
     this.#isScheduled = true
-    setImmediate(() => {
+    void nextSlice().then(() => {
       this.#isScheduled = false
       if (!this.#isStopped) this.#reconcileAndRetry()
     })
@@ -439,7 +440,7 @@ export class ClusterLoop {
     } catch (error) {
       if (error instanceof Error && error.name === ADDRESS_IN_USE) {
         const record = store.instance(instance.name)
-        const address = hosts.newAddress(store.addresses())
+        const address = hosts.newAddress(store.addresses(), instance.zone)
         if (record !== undefined) store.putInstance({ ...record, address })
       }
       throw error

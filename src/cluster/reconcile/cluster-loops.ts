@@ -1,10 +1,11 @@
 /** The loops of all clusters of a region. Each exists as long as its cluster. */
+import { nextSlice } from '../../system/time-slices.ts'
 import { ClusterLoop, type ClusterLoopDependencies, configureInstance, type FailingStep } from './cluster-loop.ts'
 import type { ClusterWait } from './cluster-waits.ts'
 
 export class ClusterLoops {
   readonly #dependencies: ClusterLoopDependencies
-  readonly #listeners = new Set<() => void>()
+  readonly #listeners = new Set<(cluster: string) => void>()
   readonly #loops = new Map<string, ClusterLoop>()
   #isRunning = false
   #configured: Promise<void> = Promise.resolve()
@@ -13,9 +14,10 @@ export class ClusterLoops {
     this.#dependencies = dependencies
     const { hosts, store } = dependencies
     hosts.onChange((name) => {
-      const cluster = store.instance(name)?.cluster
-      if (cluster !== undefined) this.#loops.get(cluster)?.wake()
-      this.#handleChange()
+      // Temporary servers have no cluster, but callers of `nextChange` wait for them.
+      const cluster = store.instance(name)?.cluster ?? ''
+      this.#loops.get(cluster)?.wake()
+      this.#handleChange(cluster)
     })
   }
 
@@ -26,7 +28,7 @@ export class ClusterLoops {
 
   #startLoop(name: string): void {
     if (!this.#isRunning || this.#loops.has(name)) return
-    const loop = new ClusterLoop(name, this.#dependencies, () => this.#handleChange())
+    const loop: ClusterLoop = new ClusterLoop(name, this.#dependencies, () => this.#handleChange(loop.name))
     this.#loops.set(name, loop)
     loop.start()
   }
@@ -45,7 +47,7 @@ export class ClusterLoops {
     this.#configured = this.#configured
       .then(async () => {
         // Endpoints stop leading to a proxy before it ends.
-        this.#handleChange()
+        this.#handleChange(cluster)
         for (const { name } of this.#dependencies.store.instancesOf(cluster))
           await configureInstance(this.#dependencies, name)
       })
@@ -65,7 +67,9 @@ export class ClusterLoops {
   wake(cluster: string): void {
     this.#startLoop(cluster)
     this.#loops.get(cluster)?.wake()
-    this.#handleChange()
+    this.#handleChange(cluster)
+    // Again when the caller's transaction has ended, as it may fail.
+    void nextSlice().then(() => this.#handleChange(cluster))
   }
 
   /** The loop keeps its running steps, as a second loop must not act on the same instances. */
@@ -75,24 +79,24 @@ export class ClusterLoops {
     this.#loops.delete(cluster)
     this.#loops.set(newName, loop)
     loop.name = newName
+    this.#handleChange(cluster)
   }
 
-  #handleChange(): void {
+  #handleChange(cluster: string): void {
     if (!this.#isRunning) return
-    const { store } = this.#dependencies
-    for (const [name, loop] of this.#loops)
-      if (store.cluster(name) === undefined) {
-        this.#loops.delete(name)
-        void loop.stop()
-      }
-    for (const listener of this.#listeners) listener()
+    if (this.#dependencies.store.cluster(cluster) === undefined) {
+      void this.#loops.get(cluster)?.stop()
+      this.#loops.delete(cluster)
+    }
+    for (const listener of this.#listeners) listener(cluster)
   }
 
   /**
-   * Calls back when records, or what is known of instances, may have changed while the loops run.
+   * Calls back with the name of a cluster whose records or instances may have changed while the loops run. A renamed cluster
+   * changes under both names.
    * @returns a function that ends this
    */
-  onChange(listener: () => void): () => void {
+  onChange(listener: (cluster: string) => void): () => void {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)
   }

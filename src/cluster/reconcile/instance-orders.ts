@@ -1,4 +1,5 @@
 /** The settings with which a host starts an instance: they follow from the records of the instance and its cluster. */
+
 import { hostname, networkInterfaces, totalmem } from 'node:os'
 import { engineNamed } from '../../engine/engines.ts'
 import { LOGIN_SERVER_HOST } from '../../engine/logins/login-server-address.ts'
@@ -15,6 +16,7 @@ import { requireSecret } from '../../records/sealing/secret-texts.ts'
 import type { Authority } from '../../services/certificates/authority.ts'
 import { regionPassword } from '../../services/iam/session-tokens.ts'
 import { replicationName } from '../../system/certificates.ts'
+import { nextSlice } from '../../system/time-slices.ts'
 import { primaryAddress } from '../decisions/cluster-plan.ts'
 import { engineProxy } from '../endpoints/engine-proxy.ts'
 import type { EngineParameters, InstanceCapacity } from '../parameters/engine-parameters.ts'
@@ -112,10 +114,13 @@ export class InstanceOrders {
     const { cluster, instance, upgradesFrom } = forUpgrade(...records)
     const { name, run, address, settings } = instance
     const isWriter = name === cluster.writer
+    const serverKey = await this.#serverKeys.keyFor(instance, authority.resolve(settings.caIdentifier))
+    // Signing takes a millisecond, and the keys of hundreds of instances may arrive together.
+    await nextSlice()
     const { certificate, key, untilMs } = authority.issue(
       certificateNames(store, cluster, instance, names),
       settings.caIdentifier,
-      await this.#serverKeys.keyFor(instance, authority.resolve(settings.caIdentifier)),
+      serverKey,
     )
     this.#certificateUntilMs.set(name, untilMs)
     const capacity = this.#capacityOf(cluster, settings.instanceClass)
