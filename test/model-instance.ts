@@ -111,7 +111,7 @@ export class ModelInstance {
       primary,
       storage: this.#reaches(storageIsUp) ? 'ok' : 'waiting',
       answeredMsAgo: state === 'available' ? nowMs - (this.hungSinceMs ?? nowMs) : 0,
-      walLsn: this.isStranded ? '0/0F00' : '0/1000',
+      position: this.isStranded ? '0/0F00' : '0/1000',
       streaming: role === 'writer' ? null : !this.isStranded,
       rebuild: this.needsRebuild ? 'its overlay is full' : null,
     }

@@ -36,7 +36,7 @@ export const topologyOf = (
       state: instanceStatus(cluster, instance, observation),
       run: instance.run,
       lagMs: report?.lagMs ?? null,
-      walLsn: report?.walLsn ?? null,
+      walLsn: report?.position ?? null,
       updatedAt: new Date(heardMs).toISOString(),
       cpu: null,
       endpoint: endpointName('instance', instance.name, names),

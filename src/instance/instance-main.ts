@@ -21,7 +21,7 @@ import { libc } from '../system/libc.ts'
 import { writeLogLine } from '../system/log-line.ts'
 import { messageOf, UsageError } from '../system/user-error.ts'
 import { parseCommand } from './messages/instance-command.ts'
-import type { InstanceReport } from './messages/instance-report.ts'
+import { reportMessage } from './messages/instance-report.ts'
 import { serverCommand } from './messages/server-command.ts'
 import { STATUS_FENCED } from './messages/server-report.ts'
 import { type InstanceSettingsFile, readSettings } from './messages/settings-file.ts'
@@ -70,19 +70,19 @@ function logError(what: string, error: unknown): void {
 }
 
 /** Exchanges commands and reports with the parent process, which has ended when the input ends. */
-function serveParent(onCommand: (raw: unknown) => void, stop: () => void): (report: InstanceReport) => void {
+function serveParent(onCommand: (raw: unknown) => void, stop: () => void): (message: object) => void {
   process.stdout.on('error', () => {})
   process.stdin.once('close', stop)
   process.stdin.once('error', stop)
   createInterface({ input: process.stdin }).on('line', (line) => onCommand(parseLine(line)))
-  return (report) => process.stdout.write(`${JSON.stringify(report)}\n`)
+  return (message) => process.stdout.write(`${JSON.stringify(message)}\n`)
 }
 
 async function run({ settings, server }: Assignment): Promise<number> {
   // Not loaded before, as the file server's programs take longer.
   const { Instance } = await import('./supervisor/instance.ts')
-  let sendReport: (report: InstanceReport) => void = () => {}
-  const instance = new Instance(settings, (report) => sendReport(report), logError, server)
+  let send: (message: object) => void = () => {}
+  const instance = new Instance(settings, (report) => send(reportMessage(report)), logError, server)
   const stop = (handsOver = false): void => {
     setTimeout(() => process.exit(1), STOP_MS_MAX).unref()
     void instance.stop(handsOver)
@@ -99,8 +99,10 @@ async function run({ settings, server }: Assignment): Promise<number> {
   process.on('SIGTERM', () => stop())
   process.on('SIGUSR2', () => void instance.replaceServer())
   const control =
-    settings.control === null ? undefined : await serveControl(settings.control, onCommand, () => instance.report)
-  sendReport = control === undefined ? serveParent(onCommand, stop) : (report) => control.broadcast(report)
+    settings.control === null
+      ? undefined
+      : await serveControl(settings.control, onCommand, () => reportMessage(instance.report))
+  send = control === undefined ? serveParent(onCommand, stop) : (message) => control.broadcast(message)
   instance.start()
   const { name } = await instance.ended
   await control?.close()

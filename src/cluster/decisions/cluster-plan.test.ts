@@ -157,7 +157,7 @@ describe('the writer is replaced', () => {
 describe('the new writer', () => {
   const gone = writerSays({}, { phase: 'gone' })
   it('is a reader that reaches the storage, if there is one', () => {
-    const cutOff = readerSays('demo-2', { storage: 'waiting', walLsn: '0/9000' })
+    const cutOff = readerSays('demo-2', { storage: 'waiting', position: '0/9000' })
     assert.equal(failoverTo({ seen: [gone, cutOff] })?.[0], 'demo-3')
     assert.equal(failoverTo({ seen: [gone, cutOff, readerSays('demo-3', { storage: 'waiting' })] })?.[0], 'demo-2')
   })
@@ -237,7 +237,7 @@ describe('an instance', () => {
     assert.deepEqual(plan({ seen: [readerSays('demo-2', { answeredMsAgo: READER_HUNG_MS_MAX })] }), [])
   })
   it('is restarted as a reader when it can never catch up with its writer', () => {
-    const seen = [writerSays({ walLsn: '0/5000' }), readerSays('demo-2', { walLsn: '0/4000', streaming: false })]
+    const seen = [writerSays({ position: '0/5000' }), readerSays('demo-2', { position: '0/4000', streaming: false })]
     const since = (ms: number) => {
       const stalled = { position: '0/4000', sinceMs: NOW_MS - ms, disconnectedAtMs: NOW_MS - 500 }
       const state = stateOf({ seen, stalled: new Map([['demo-2', stalled]]) })

@@ -83,7 +83,7 @@ export function readerToPromote(state: DesiredState & Observation): Candidate | 
       name: each.name,
       tier: each.settings.promotionTier,
       memoryBytes: instanceClass(each.settings.instanceClass)?.memoryBytes ?? 0,
-      position: seen.get(each.name)?.report?.walLsn ?? null,
+      position: seen.get(each.name)?.report?.position ?? null,
     })),
     engineNamed(cluster.engine).comparePositions,
   )

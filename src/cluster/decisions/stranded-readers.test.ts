@@ -11,9 +11,9 @@ import {
   versionProblem,
 } from './stranded-readers.ts'
 
-const writer = reportOf('demo-1', { role: 'writer', walLsn: '0/5000' })
-const at = (walLsn: string, streaming: boolean, more: Partial<InstanceReport> = {}): InstanceReport =>
-  reportOf('demo-2', { walLsn, streaming, ...more })
+const writer = reportOf('demo-1', { role: 'writer', position: '0/5000' })
+const at = (position: string, streaming: boolean, more: Partial<InstanceReport> = {}): InstanceReport =>
+  reportOf('demo-2', { position, streaming, ...more })
 
 /** The result after reports that arrive once a second. */
 const after = (...reports: readonly InstanceReport[]): StalledReader | undefined =>
@@ -22,9 +22,9 @@ const times = (count: number, report: InstanceReport): InstanceReport[] => Array
 
 describe('a reader is stranded', () => {
   it('when it has had no connection and a position other than its writer’s for a long time', () => {
-    for (const walLsn of ['0/4000', '0/6000']) {
-      const stalled = after(...times(30, at(walLsn, false)))
-      assert.deepEqual(stalled, { position: walLsn, sinceMs: 0, disconnectedAtMs: 29_000 })
+    for (const position of ['0/4000', '0/6000']) {
+      const stalled = after(...times(30, at(position, false)))
+      assert.deepEqual(stalled, { position, sinceMs: 0, disconnectedAtMs: 29_000 })
       assert.equal(isStranded(stalled as StalledReader, 0, STRANDED_MS_MAX), false)
       assert.equal(isStranded(stalled as StalledReader, 0, STRANDED_MS_MAX + 1), true)
     }
@@ -44,7 +44,7 @@ describe('a reader is stranded', () => {
     assert.equal(after(at('0/3000', false), at('0/4000', false))?.sinceMs, 1000)
     assert.equal(after(...times(30, at('0/5000', false))), undefined)
     assert.equal(after(...times(30, at('0/4000', false, { storage: 'waiting' }))), undefined)
-    for (const none of [undefined, { ...writer, walLsn: null }])
+    for (const none of [undefined, { ...writer, position: null }])
       assert.equal(stalledReader(undefined, at('0/4000', false), none, 0), undefined)
   })
 

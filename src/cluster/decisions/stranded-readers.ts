@@ -25,8 +25,8 @@ export function stalledReader(
   writer: InstanceReport | undefined,
   nowMs: number,
 ): StalledReader | undefined {
-  const position = reader.walLsn
-  if (writer?.walLsn == null || position === writer.walLsn || reader.storage === 'waiting') return undefined
+  const { position } = reader
+  if (writer?.position == null || position === writer.position || reader.storage === 'waiting') return undefined
   const isSame = before?.position === position && nowMs - before.disconnectedAtMs <= STREAM_MS_MAX
   if (reader.streaming !== false) return isSame ? before : undefined
   return { position, sinceMs: isSame ? before.sinceMs : nowMs, disconnectedAtMs: nowMs }

@@ -24,7 +24,7 @@ export interface EngineCredentials {
 export interface EngineLogin {
   readonly name: string
   readonly password: string
-  /** Also valid, if the engine can have two passwords (`EngineKind.acceptsPreviousPassword`). */
+  /** Also valid, if the engine can have two passwords (`EngineKind.logins.acceptsPreviousPassword`). */
   readonly previous?: string
 }
 
@@ -107,7 +107,7 @@ export interface ClusterMember {
   readonly run: number
   /** How far a reader is behind. */
   readonly lagMs: number | null
-  /** Its replication position, under the name that released versions know. */
+  /** `EngineReport.position`, under the name that released instances and their SQL functions read. */
   readonly walLsn: string | null
   /** ISO 8601 */
   readonly updatedAt: string
@@ -138,8 +138,6 @@ export interface EngineReport {
   readonly answeredAtMs: number | null
   /** A writer's last durable position, or what a reader has applied. Only the engine interprets it. */
   readonly position: string | null
-  /** Raised by each new writer, for engines that count them. */
-  readonly timeline: number | null
   /** Whether the proxy of the server (`EngineKind.proxy`) accepts clients. Default: there is none. */
   readonly proxy?: boolean
   /** Sessions of clients. */
@@ -202,7 +200,7 @@ export interface DatabaseEngine {
   /** Sets the members of the cluster, which SQL functions show. */
   setMembers(members: readonly ClusterMember[]): Promise<void>
   /** The oldest log file in the volume, while log files are being copied (`EngineEvents.copyLog`). */
-  setOldestLog(file: string | null): void
+  setOldestLog?(file: string | null): void
   answerSqlRequest(id: string, answer: SqlAnswer): void
   stallReplication(stall: ReplicationStall): Promise<void>
   /** Whether a recovery would lose data that a clean stop keeps, such as unlogged tables. */

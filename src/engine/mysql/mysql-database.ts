@@ -165,7 +165,6 @@ export class MysqlDatabase implements DatabaseEngine {
     return {
       answeredAtMs: this.#running?.server.answeredAtMs ?? this.#starting?.answeredAtMs ?? null,
       position,
-      timeline: null,
       ...(this.#proxy === undefined ? {} : { proxy: this.#proxy.isReady }),
       connections,
       streaming,
@@ -445,8 +444,6 @@ export class MysqlDatabase implements DatabaseEngine {
   setMembers(members: readonly ClusterMember[]): Promise<void> {
     return this.#topology.write(members)
   }
-
-  setOldestLog(): void {}
 
   answerSqlRequest(id: string, answer: SqlAnswer): void {
     this.#proxy?.answer(id, answer)

@@ -183,11 +183,10 @@ export class PostgresDatabase implements DatabaseEngine {
   }
 
   get report(): EngineReport {
-    const { walLsn, timeline, connections, streaming, lagMs } = this.#running?.figures ?? NO_FIGURES
+    const { walLsn, connections, streaming, lagMs } = this.#running?.figures ?? NO_FIGURES
     return {
       answeredAtMs: this.#running?.answeredAtMs ?? this.#starting?.answeredAtMs ?? null,
       position: walLsn,
-      timeline,
       connections,
       streaming,
       lagMs,

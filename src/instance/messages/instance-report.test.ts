@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { EngineReport } from '../../engine/interface/database-engine.ts'
 import { parseFilesLeft } from '../files/volume-files.ts'
-import { type InstanceStatus, NO_REPLACEMENTS, parseReport, reportOf } from './instance-report.ts'
+import { type InstanceStatus, NO_REPLACEMENTS, parseReport, reportMessage, reportOf } from './instance-report.ts'
 import type { InstanceState } from './instance-state.ts'
 import { INITIAL_REPORT } from './server-report.ts'
 
@@ -20,7 +20,6 @@ const BEGINNING: InstanceStatus = {
 const ENGINE: EngineReport = {
   answeredAtMs: 5,
   position: '0/15D68C50',
-  timeline: 2,
   connections: 5,
   streaming: true,
   lagMs: 1.5,
@@ -47,6 +46,12 @@ const ENGINE: EngineReport = {
 }
 
 describe('the report of an instance', () => {
+  it('is exchanged with the name that released versions have for the position', () => {
+    const sent = reportMessage(reportOf({ name: 'available', enginePid: 7 }, { ...BEGINNING, engine: ENGINE }))
+    assert.partialDeepStrictEqual(sent, { walLsn: '0/15D68C50' })
+    assert.equal(parseReport('{"state":"available","walLsn":"0/10","timeline":2}')?.position, '0/10')
+  })
+
   it('is read as it was written, in every state', () => {
     const states: InstanceState[] = [
       { name: 'opening' },
@@ -73,7 +78,7 @@ describe('the report of an instance', () => {
     for (const state of states) {
       for (const status of [BEGINNING, served]) {
         const report = reportOf(state, status)
-        assert.deepEqual(parseReport(JSON.stringify(report)), report)
+        assert.deepEqual(parseReport(JSON.stringify(reportMessage(report))), report)
       }
     }
   })

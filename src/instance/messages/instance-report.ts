@@ -47,8 +47,7 @@ export interface InstanceReport {
    */
   readonly answeredMsAgo: number | null
   /** `EngineReport.position` */
-  readonly walLsn: string | null
-  readonly timeline: number | null
+  readonly position: string | null
   /** Whether the engine's proxy accepts clients; null: it has none. */
   readonly proxy: boolean | null
   /** Sessions of clients. */
@@ -109,8 +108,7 @@ export function reportOf(state: InstanceState, status: InstanceStatus): Instance
     primary: engine === undefined ? settings.primary : engine.source,
     replication: 'certificate',
     answeredMsAgo,
-    walLsn: engine?.position ?? null,
-    timeline: engine?.timeline ?? null,
+    position: engine?.position ?? null,
     proxy: engine?.proxy ?? null,
     connections: engine?.connections ?? null,
     streaming: engine?.streaming ?? null,
@@ -125,6 +123,9 @@ export function reportOf(state: InstanceState, status: InstanceStatus): Instance
     login,
   }
 }
+
+/** A report as it is sent. Regions and instances of different versions work together, so the position keeps its released name. */
+export const reportMessage = ({ position, ...rest }: InstanceReport): object => ({ ...rest, walLsn: position })
 
 const isRecord = (value: unknown): value is Readonly<Record<string, unknown>> =>
   typeof value === 'object' && value !== null
@@ -174,8 +175,7 @@ export function readReport(raw: unknown): InstanceReport | undefined {
     primary: addressOrNull(raw.primary),
     replication: raw.replication === 'certificate' ? 'certificate' : null,
     answeredMsAgo: numberOrNull(raw.answeredMsAgo),
-    walLsn: textOrNull(raw.walLsn),
-    timeline: numberOrNull(raw.timeline),
+    position: textOrNull(raw.walLsn),
     proxy: flagOrNull(raw.proxy),
     connections: numberOrNull(raw.connections),
     activity: isRecord(raw.activity) ? readActivity(raw.activity) : null,

@@ -115,9 +115,9 @@ describe('a cluster with readers', { skip }, () => {
 
   it('starts with a writer, which reports regularly', async () => {
     await writer.start({ role: 'writer' })
-    const { walLsn, connections, timeline, rebuild } = await writer.until('answering', ({ walLsn }) => walLsn !== null)
-    assert.match(walLsn ?? '', /^0\/[0-9A-F]+$/)
-    assert.deepEqual([connections, timeline, rebuild], [0, 1, null])
+    const { position, connections, rebuild } = await writer.until('answering', ({ position }) => position !== null)
+    assert.match(position ?? '', /^0\/[0-9A-F]+$/)
+    assert.deepEqual([connections, rebuild], [0, null])
     await writer.query('CREATE TABLE t (id int PRIMARY KEY, at timestamptz DEFAULT clock_timestamp())')
     const { reports } = writer
     await until('two more reports have arrived', () => writer.reports > reports + 2)
@@ -352,7 +352,7 @@ describe('a cluster with readers', { skip }, () => {
     const stranger = new InstanceProcess({ fleet, volume: branch, version: '17' }, 'stranger', secrets)
     try {
       await stranger.start({ role: 'writer' })
-      await stranger.until('writing WAL', ({ walLsn }) => walLsn !== null)
+      await stranger.until('writing WAL', ({ position }) => position !== null)
       second.ask({ do: 'follow', primary: stranger.address })
       await second.until('cut off', (now) => now.streaming === false)
       // Even if the other WAL is longer, and after the reader has searched the volume and reconnected several times.

@@ -14,7 +14,6 @@ export interface EngineFigures {
   readonly walLsn: string | null
   /** The WAL file that a reader is replaying. */
   readonly walFile: string | null
-  readonly timeline: number | null
   readonly connections: number | null
   readonly streaming: boolean | null
   readonly lagMs: number | null
@@ -25,7 +24,6 @@ export interface EngineFigures {
 export const NO_FIGURES: EngineFigures = {
   walLsn: null,
   walFile: null,
-  timeline: null,
   connections: null,
   streaming: null,
   lagMs: null,
@@ -46,12 +44,10 @@ const CONNECTIONS = `(
 
 /** These queries read no files: an engine that waits for its files still answers, and the storage is watched separately. */
 const WRITER = `
-  SELECT pg_current_wal_flush_lsn()::text AS lsn,
-    ('x' || left(pg_walfile_name(pg_current_wal_flush_lsn()), 8))::bit(32)::int AS timeline,
-    ${CONNECTIONS} AS connections`
+  SELECT pg_current_wal_flush_lsn()::text AS lsn, ${CONNECTIONS} AS connections`
 
 const READER = `
-  SELECT pg_last_wal_replay_lsn()::text AS lsn, received.timeline,
+  SELECT pg_last_wal_replay_lsn()::text AS lsn,
     pg_size_bytes(current_setting('wal_segment_size'))::int AS "fileBytes",
     pg_get_wal_replay_pause_state() = 'paused' AS paused,
     coalesce(received.streaming, false) AS streaming,
@@ -61,7 +57,7 @@ const READER = `
     ${CONNECTIONS} AS connections
   FROM (VALUES (1)) AS one
     LEFT JOIN (
-      SELECT status = 'streaming' AS streaming, received_tli AS timeline, flushed_lsn AS lsn FROM pg_stat_wal_receiver
+      SELECT status = 'streaming' AS streaming, flushed_lsn AS lsn FROM pg_stat_wal_receiver
     ) AS received ON true`
 
 const numberOrNull = (value: unknown): number | null => (typeof value === 'number' ? value : null)
@@ -104,7 +100,6 @@ export class EngineWatch {
   /** Whether there are no clients, and nothing was written since the last query: then every other query is left out. */
   #isQuiet = false
   #replay: ReplayState | undefined
-  #timeline: number | null = null
   #walLsn: string | null = null
 
   /** @param onFigures called with each answer */
@@ -167,12 +162,10 @@ export class EngineWatch {
   #figuresOf(row: Row, nowMs: number): EngineFigures {
     const walLsn = textOrNull(row.lsn)
     const connections = numberOrNull(row.connections)
-    this.#timeline = numberOrNull(row.timeline) ?? this.#timeline
-    const timeline = this.#timeline
     if (!this.#isReader) {
       this.#isQuiet = connections === 0 && walLsn !== null && walLsn === this.#walLsn
       this.#walLsn = walLsn
-      return { ...NO_FIGURES, walLsn, timeline, connections }
+      return { ...NO_FIGURES, walLsn, connections }
     }
     const streaming = row.streaming === true
     const { lagMs, state } = lagOf(this.#replay, {
@@ -185,6 +178,6 @@ export class EngineWatch {
     })
     this.#replay = state
     const walFile = walLsn === null ? null : walFileAt(parseWalLsn(walLsn), Number(row.fileBytes))
-    return { walLsn, walFile, timeline, connections, streaming, lagMs, isPaused: row.paused === true }
+    return { walLsn, walFile, connections, streaming, lagMs, isPaused: row.paused === true }
   }
 }
