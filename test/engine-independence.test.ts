@@ -1,37 +1,61 @@
 /**
- * Only `src/engine/postgres` depends on PostgreSQL: its names, files, WAL, parameters and client programs. All other code
- * works with any engine that implements `src/engine/interface/engine.ts`. Comments and tests may use PostgreSQL as an example.
+ * Only the folder of an engine depends on it: its names, files, log, parameters and client programs. All other code works with
+ * any engine that implements `src/engine/interface/engine.ts`. Comments and tests may use an engine as an example.
  */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { isTest, parseSource, type SourceFile, sourceFiles } from './source-file.ts'
 
-const ENGINE_FOLDER = 'src/engine/postgres/'
 /** The list of engines. */
 const ENGINE_LIST = 'src/engine/engines.ts'
 
-const TERMS: readonly RegExp[] = [
-  /postgres|postmaster/i,
-  /\bpsql\b/,
-  /\bpg[._-]/i,
-  /\bPG[A-Z]{4,}\b/,
-  /\bwal(?:\b|_|[A-Z])|Wal(?:\b|[A-Z])|(?:\b|_)WAL(?:\b|_)/,
-  /\b5432\b/,
-]
+interface Engine {
+  readonly terms: readonly RegExp[]
+  /** Imports that only its own folder may have. */
+  readonly modules: RegExp
+  /** Other files that may contain its terms. */
+  readonly mentionedIn?: RegExp
+}
 
-/**
- * Fields that released versions exchange between processes. Their names come from PostgreSQL, but all engines use them.
- */
-const RELEASED_FIELDS = /\b(?:walLsn|oldestWal|walFrom|walFolder)\b/g
+const ENGINES: Readonly<Record<string, Engine>> = {
+  'src/engine/postgres/': {
+    terms: [
+      /postgres|postmaster/i,
+      /\bpsql\b/,
+      /\bpg[._-]/i,
+      /\bPG[A-Z]{4,}\b/,
+      /\bwal(?:\b|_|[A-Z])|Wal(?:\b|[A-Z])|(?:\b|_)WAL(?:\b|_)/,
+      /\b5432\b/,
+    ],
+    modules: /\/postgres\/|^pg$/,
+  },
+  'src/engine/mysql/': {
+    terms: [/mysql(?!\.md)|innodb|binlog|gtid/i, /\b3306\b/],
+    modules: /\/mysql\//,
+    // Help texts have examples, and PostgreSQL has the extension `mysql_fdw`.
+    mentionedIn: /^src\/cli\/definitions\/|^src\/engine\/postgres\/(?:installation\/|extensions\/|.*library-parameters)/,
+  },
+}
+
+/** Fields that released versions exchange between processes, by the files that may name them. All engines use them. */
+const RELEASED_FIELDS = [
+  { name: /\bwalLsn\b/g, files: /\/(?:instance-report|database-engine|topology)\.ts$/ },
+  { name: /\b(?:oldestWal|walFrom|walFolder)\b/g, files: /^src\/instance\// },
+]
 /** SQLite also has a write-ahead log. */
 const SQLITE = /journal_mode = WAL|wal_checkpoint/g
 
 function engineTerms({ path, code, imports }: SourceFile): string[] {
-  if (path.startsWith(ENGINE_FOLDER) || path === ENGINE_LIST || isTest(path)) return []
-  const text = code.replace(RELEASED_FIELDS, '').replace(SQLITE, '')
-  const found = TERMS.flatMap((term) => term.exec(text)?.[0] ?? [])
-  const imported = imports.filter((specifier) => /engine\/postgres\/|^pg$/.test(specifier))
-  return [...found, ...imported].map((what) => `${path}: ${what}`)
+  if (path === ENGINE_LIST || isTest(path)) return []
+  let text = code.replace(SQLITE, '')
+  for (const { name, files } of RELEASED_FIELDS) if (files.test(path)) text = text.replace(name, '')
+  return Object.entries(ENGINES)
+    .filter(([folder]) => !path.startsWith(folder))
+    .flatMap(([, { terms, modules, mentionedIn }]) => [
+      ...(mentionedIn?.test(path) ? [] : terms.flatMap((term) => term.exec(text)?.[0] ?? [])),
+      ...imports.filter((specifier) => modules.test(specifier)),
+    ])
+    .map((what) => `${path}: ${what}`)
 }
 
 describe('engines', () => {
@@ -50,13 +74,19 @@ describe('engines', () => {
       'const port = 5432',
       "import { x } from '../engine/postgres/x.ts'",
       "import pg from 'pg'",
+      'report.walLsn',
+      "if (engine !== 'mysql') refuse()",
+      'process.env.BOREALIS_MYSQL',
+      "const name = 'innodb_buffer_pool_size'",
+      'const binlogFile = 1',
+      'const port = 3306',
     ])
       assert.notDeepEqual(engineTerms(parseSource('src/api/a.ts', text)), [], text)
     for (const text of [
       '// PostgreSQL writes it to pg_wal',
       'const wall = 1',
       'const renewalPlan = 1',
-      'report.walLsn',
+      "'see docs/mysql.md'",
     ])
       assert.deepEqual(engineTerms(parseSource('src/api/a.ts', text)), [], text)
   })

@@ -3,8 +3,8 @@
  * to find the writer.
  */
 
+import { TOPOLOGY_MS, topologyText } from '../engine/files/topology-file.ts'
 import type { ClusterMember } from '../engine/interface/database-engine.ts'
-import { TOPOLOGY_MS, topologyText } from '../engine/process/topology-file.ts'
 import { type EndpointNamespace, endpointName } from '../gateway/endpoint-name.ts'
 import type { InstanceHosts } from '../host/interface/host-agent.ts'
 import type { ClusterRecord, InstanceRecord } from '../records/clusters/cluster-records.ts'

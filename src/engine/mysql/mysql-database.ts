@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { below, listNames, removeEntry } from '../../system/confined-files.ts'
 import { makeOwnedFolder } from '../../system/owned-files.ts'
 import { copyDatabase, UNFINISHED } from '../files/database-copy.ts'
+import { TopologyFile } from '../files/topology-file.ts'
 import type {
   ClusterMember,
   DatabaseEngine,
@@ -19,7 +20,6 @@ import { EngineError } from '../interface/engine-error.ts'
 import type { ReplicationStall } from '../interface/fault-request.ts'
 import type { RefusedParameter } from '../interface/parameter-definition.ts'
 import type { SqlAnswer } from '../interface/sql-request.ts'
-import { TopologyFile } from '../process/topology-file.ts'
 import { stallReader } from '../supervision/replication-stall.ts'
 import { ensureTokenUsers } from './accounts/token-users.ts'
 import { DATABASE_FILE, IDENTITY_FILE, LOWER_CASE_FILE, LOWER_CASE_NAMES } from './files/data-directory.ts'

@@ -5,6 +5,7 @@
 
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
+import { TopologyFile } from '../files/topology-file.ts'
 import type {
   ClusterMember,
   DatabaseEngine,
@@ -19,7 +20,6 @@ import type {
 import { EngineError } from '../interface/engine-error.ts'
 import type { ReplicationStall } from '../interface/fault-request.ts'
 import type { SqlAnswer } from '../interface/sql-request.ts'
-import { TopologyFile } from '../process/topology-file.ts'
 import { stallReader } from '../supervision/replication-stall.ts'
 import {
   checkDataDirectory,

@@ -3,9 +3,9 @@
 import { randomUUID } from 'node:crypto'
 import { join } from 'node:path'
 import { below, listNames, removeEntry, statEntry } from '../../../system/confined-files.ts'
+import { topologyFile } from '../../files/topology-file.ts'
 import type { RequestedFault } from '../../interface/fault-request.ts'
 import type { Service, SqlAnswer } from '../../interface/sql-request.ts'
-import { topologyFile } from '../../process/topology-file.ts'
 
 /** The region renews a file while it works on a request (`src/services/engine-calls/transfer-files.ts`). */
 const WORKING = '.working'

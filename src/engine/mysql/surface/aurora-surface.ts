@@ -3,7 +3,7 @@
  * them with the data.
  */
 import { createHash } from 'node:crypto'
-import { topologyFile } from '../../process/topology-file.ts'
+import { topologyFile } from '../../files/topology-file.ts'
 import { identifier, literal, type Query } from '../sql/session.ts'
 import { ADMINISTRATOR, REPLICATION_USER } from '../sql/user-names.ts'
 import { applyRetention } from './binary-log-retention.ts'
