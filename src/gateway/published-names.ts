@@ -69,7 +69,7 @@ export class PublishedNames {
   /** Runs one change of the hosts file at a time. */
   #writes: Promise<unknown> = Promise.resolve()
 
-  /** By name: the addresses that it resolved to in its last try, and the endpoint that it had then. */
+  /** The addresses that each name resolved to in its last try, and the endpoint that it had then. */
   readonly #resolved = new Map<string, { readonly endpoint: Endpoint; readonly addresses: readonly string[] }>()
   #lastAdvice: string | null = null
   #checks = 0

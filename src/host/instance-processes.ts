@@ -46,7 +46,7 @@ export interface InstanceProcessesOptions {
   readonly mounting: MountingCommand
   /** See `data-place.ts`. */
   readonly databases?: string | undefined
-  /** For file servers (`volume/real-registry.ts`). */
+  /** Returns the address of the registry for file servers (`volume/real-registry.ts`). */
   readonly registryAddress: () => string
   /** Memory for engines whose order does not say; undefined: depends on the machine. */
   readonly memoryMib: number | undefined
@@ -64,12 +64,12 @@ const PROGRAM = join(import.meta.dirname, '..', 'instance', 'instance-main.ts')
 const STOP_MS_MAX = 100_000
 /** Instances report at least once a second, but a busy machine may delay them. */
 const STOP_SILENT_MS_MAX = 10_000
-/** For a command to arrive before the signal that follows it. */
+/** The time for a command to arrive before the signal that follows it. */
 const HAND_OVER_MS = 500
 const CHECK_MS = 250
 /** Only the kernel can delay the end of a killed process. */
 const KILL_MS_MAX = 10_000
-/** By then another instance is the writer. */
+/** The time for which scratch files are held open. By then another instance is the writer. */
 const SCRATCH_HELD_MS = 10_000
 /** Instances report at least once a second. */
 const ADOPT_MS_MAX = 2000
@@ -362,7 +362,7 @@ export class InstanceProcesses {
     removeCgroup(instanceFolder(this.#options.home, name))
   }
 
-  /** An instance that does not receive the command stops in order, because of the signal that follows. */
+  /** An instance that does not receive the command shuts down cleanly, because of the signal that follows. */
   async #askToHandOver(daemon: Daemon): Promise<void> {
     daemon.send({ do: 'stop', handsOver: true } satisfies InstanceCommand)
     await Promise.race([daemon.gone, pause(HAND_OVER_MS, undefined, { ref: false })])
@@ -387,7 +387,7 @@ export class InstanceProcesses {
     }
   }
 
-  /** Removes what an instance has left that did not stop in order: its engine, its file server and the mount. */
+  /** Removes the remains of an instance that did not shut down cleanly: its engine, its file server and the mount. */
   async #clear(name: string): Promise<void> {
     const { home, list } = this.#options
     // Only the folder above the mount point is read: the mount may be dead.
@@ -421,7 +421,7 @@ export class InstanceProcesses {
     void this.#spare.end()
   }
 
-  /** Stops all instances in order, and the spare. */
+  /** Shuts all instances and the spare down cleanly. */
   async endAll(): Promise<void> {
     await Promise.all([this.#spare.end(), ...[...this.#seen.keys()].map((name) => this.end(name, 'stop'))])
     try {

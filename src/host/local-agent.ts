@@ -170,7 +170,7 @@ export class LocalAgent implements HostAgent {
     this.#instances.disconnect()
   }
 
-  /** To be called when everything was stopped. */
+  /** Removes the state of the host. Call it when everything has stopped. */
   close(): void {
     rmSync(this.#home.state, { force: true })
   }

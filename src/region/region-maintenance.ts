@@ -1,4 +1,4 @@
-/** What a running region does at regular intervals: repairs storage, follows the instances, and applies what is due. */
+/** The periodic work of a running region: repairs storage, follows the instances, and applies what is due. */
 import { setTimeout as pause } from 'node:timers/promises'
 import { volumesOf } from '../cluster/decisions/backtrack.ts'
 import { FaultRequests } from '../cluster/fault-requests.ts'
@@ -41,7 +41,7 @@ const KEYS_EVERY_MS = 60_000
 const CHECK_KEYS_EVERY_MS = 20_000
 /** Activity streams are nearly in real time. */
 const SEND_ACTIVITY_EVERY_MS = 1000
-/** Nothing can start while the key of the secrets is missing. */
+/** The interval is short, because nothing can start while the key of the secrets is missing. */
 const OPEN_SECRETS_EVERY_MS = 2000
 /** `aws logs tail --follow` asks every few seconds. */
 const EXPORT_LOGS_EVERY_MS = 1000
@@ -184,7 +184,7 @@ export class RegionMaintenance {
     }
   }
 
-  /** Everything that needs no key continues without the root key. */
+  /** Checks the root key. Everything that needs no key continues without it. */
   async #checkKeys(): Promise<void> {
     const { control, say } = this.#options
     try {

@@ -50,7 +50,7 @@ export interface ClusterStatus {
   readonly createdAt: string
   /** When a branch is deleted; null: never. */
   readonly expiresAt: string | null
-  /** What keeps it from its desired state, the longest wait first. */
+  /** The waits that keep the cluster from its desired state, the longest first. */
   readonly waiting: readonly ClusterWait[]
 }
 

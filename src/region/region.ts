@@ -1,6 +1,7 @@
 /**
- * The region: it connects hosts, storage, the control plane, endpoints and the API. It starts all of them, and stops them in
- * order: instances first, as they need storage to stop. Whatever a killed region has left running continues undisturbed.
+ * The region: it connects hosts, storage, the control plane, endpoints and the API. It starts all of them, and stops them one
+ * after the other: instances first, as they need storage to stop. Whatever a killed region has left running continues
+ * undisturbed.
  */
 import { once } from 'node:events'
 import { chmodSync } from 'node:fs'
@@ -60,7 +61,7 @@ export interface RegionOptions {
   readonly nodeSettings: readonly string[]
   /** Memory for each engine; undefined: its class decides. */
   readonly memoryMib: number | undefined
-  /** For instances, as they mount file systems. */
+  /** The command with which instances can mount file systems. */
   readonly mounting: MountingCommand
   /** The folder with the data of all databases; undefined: it is in volumes (`host/data-place.ts`). */
   readonly databases?: string | undefined
@@ -395,7 +396,7 @@ export class Region {
 
   // -------------------------------------------------------------- stopping
 
-  /** Stops everything in order. */
+  /** Shuts everything down cleanly. */
   async stop(): Promise<void> {
     if (this.#state === 'stopping' || this.#state === 'stopped') return
     this.#state = 'stopping'

@@ -1,4 +1,4 @@
-/** What the region keeps for AWS's security services. */
+/** The region's state of AWS's security services. */
 import { IdentityService } from './iam/identity-service.ts'
 import { type DataKeys, RegionDataKeys } from './keys/data-keys.ts'
 import { KeyService, type KeyServiceOptions } from './keys/key-service.ts'
@@ -17,7 +17,7 @@ export class SecurityServices {
   readonly identities: IdentityService
   /** The built-in KMS. */
   readonly keys: KeyService
-  /** For data that Borealis encrypts, with keys of the built-in or another KMS. */
+  /** Data keys for data that Borealis encrypts, with keys of the built-in or another KMS. */
   readonly dataKeys: DataKeys
   /** The data keys of clusters. */
   readonly storageKeys: StorageKeys

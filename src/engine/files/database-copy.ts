@@ -20,7 +20,10 @@ import {
 import { createOwned, makeOwnedFolder } from '../../system/owned-files.ts'
 import { EngineError } from '../interface/engine-error.ts'
 
-/** It exists from the first file of a copy until the last one is written: the folder does not contain a database before. */
+/**
+ * A file that exists from the first file of a copy until the last one is written: the folder does not contain a database
+ * before.
+ */
 export const UNFINISHED = 'borealis.unfinished'
 
 /** More requests at once gain nothing on a volume. */

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path'
 import { runProgram } from '../process/program.ts'
 
 const SYNC_DEADLINE_MS = 600_000
-/** For folders of installations that were killed. One that is still running ends long before. */
+/** The age at which the folder of a killed installation is removed. One that is still running ends long before. */
 const ABANDONED_AFTER_MS = 20 * 60_000
 export const TEMPORARY = '.new-'
 

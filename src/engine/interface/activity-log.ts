@@ -1,4 +1,4 @@
-/** What an engine logs about its sessions, as events of AWS's database activity streams. */
+/** An engine's log of its sessions, as events of AWS's database activity streams. */
 
 /**
  * The fields that AWS documents for `databaseActivityEventList`. Both engines have all of them, except `endTime` and `transactionId`,
@@ -74,7 +74,7 @@ export interface ActivityLog {
   parse(text: string, server: ActivityServer): ParsedActivity
 }
 
-/** As AWS writes times. @param time `2026-12-21T00:39:49.940`, in UTC, with any number of decimals */
+/** Formats a time as AWS does. @param time `2026-12-21T00:39:49.940`, in UTC, with any number of decimals */
 export const activityTime = (time: string): string => `${time.replace('T', ' ')}+00`
 
 export const decodeUtf8 = (latin1: string): string => Buffer.from(latin1, 'latin1').toString('utf8')

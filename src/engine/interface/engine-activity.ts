@@ -7,8 +7,8 @@ export interface EngineMetric {
   readonly name: string
   readonly unit: MetricUnit
   /**
-   * What is recorded of two readings: the last `value`, its `growth`, its growth per second (`rate`), or its growth divided by that
-   * of `count` (`average`).
+   * The figure that is recorded from two readings: the last `value`, its `growth`, its growth per second (`rate`), or its
+   * growth divided by that of `count` (`average`).
    */
   readonly kind: 'value' | 'growth' | 'rate' | 'average'
   readonly value: number
@@ -21,7 +21,7 @@ export interface EngineActivity {
   /** When they were read, in Unix milliseconds. */
   readonly atMs: number
   readonly startedMs: number
-  /** In all sessions, including the supervisor's. */
+  /** Commits in all sessions, including the supervisor's. */
   readonly commits: number
   readonly deadlocks: number
   readonly blocksHit: number

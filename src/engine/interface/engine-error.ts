@@ -1,9 +1,9 @@
 import { CodedError } from '../../system/coded-error.ts'
 
 export type EngineErrorCode =
-  /** There is no such engine. */
+  /** The engine is unknown. */
   | 'UnknownEngine'
-  /** There is no such engine version, or not for this machine. */
+  /** The engine version is unknown, or does not exist for this machine. */
   | 'UnknownVersion'
   /** A parameter, name or path that the engine does not accept, or that would break guarantees of the storage. */
   | 'BadParameter'

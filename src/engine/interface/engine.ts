@@ -17,7 +17,7 @@ import type { StateComparison, TableChange } from './table-changes.ts'
 import type { TableReader } from './table-reader.ts'
 
 export interface EngineVersion {
-  /** As users see it: `17.10`, `8.0.mysql_aurora.3.10.0`. */
+  /** The name as users see it: `17.10`, `8.0.mysql_aurora.3.10.0`. */
   readonly name: string
   /** `17`, `8.0` */
   readonly major: string
@@ -47,12 +47,12 @@ export interface ClientConnection {
   readonly authorityFile: string
 }
 
-/** What a connection URL contains. */
+/** The parts of a connection URL. */
 export interface UrlOptions extends Omit<ClientConnection, 'authorityFile'> {
   readonly password?: string
   /** @defaultValue the engine's default database */
   readonly database?: string
-  /** By which the server's certificate is verified; without it, clients connect in their usual way. */
+  /** The file by which the server's certificate is verified; without it, clients connect in their usual way. */
   readonly authorityFile?: string
   /** User and password are parameters behind the `?`, where JDBC expects them. */
   readonly hasLoginInQuery?: boolean
@@ -76,7 +76,7 @@ export interface ClientProgram {
     connection: ClientConnection,
     password: string,
   ): { readonly args: readonly string[]; readonly environment: Readonly<Record<string, string>> }
-  /** For all clients that take URLs. */
+  /** Returns a URL for all clients that take URLs. */
   url(options: UrlOptions): string
   /** The options by which clients verify the server's certificate. */
   tlsOptions(authorityFile: string): string
@@ -102,7 +102,7 @@ export interface LogExportRules {
  * at the address of the instance.
  */
 export interface EngineProxy {
-  /** It runs while the parameters of an instance contain these. */
+  /** The proxy runs while the parameters of an instance contain these. */
   readonly settings: Readonly<Record<string, string>>
   /** @param host the instance's address */
   address(host: string): string

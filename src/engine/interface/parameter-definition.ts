@@ -29,7 +29,7 @@ export interface ParameterDefinition {
   valueProblem(value: string): string | undefined
 }
 
-/** By name, sorted by name. */
+/** Definitions by name, sorted by name. */
 export type ParameterDefinitions = ReadonlyMap<string, ParameterDefinition>
 
 export interface InvalidValue {

@@ -1,13 +1,13 @@
-/** What SQL functions request from the region, and how an instance reports it to the control plane until it is answered. */
+/** The requests of SQL functions to the region, and how an instance reports them to the control plane until they are answered. */
 import type { FaultRequest } from './fault-request.ts'
 
 /**
- * In the run folder of an instance: a file with the data of each call. It has the id of the request as its name, and belongs to
- * the engine's user.
+ * A folder in the run folder of an instance, with a file for the data of each call. The file has the id of the request as its
+ * name, and belongs to the engine's user.
  */
 export const TRANSFER_FOLDER = 'transfers'
 
-/** Something outside of the database that SQL uses. `s3-load` and `s3-save` transfer several objects at once. */
+/** The services outside of the database that SQL uses. `s3-load` and `s3-save` transfer several objects at once. */
 export const SERVICES = ['s3-import', 's3-export', 's3-load', 's3-save', 'lambda'] as const
 export type Service = (typeof SERVICES)[number]
 

@@ -1,8 +1,8 @@
-/** Which tables changed between two states of a cluster's data. Each engine knows to which table a file belongs. */
+/** The tables that changed between two states of a cluster's data. Each engine knows to which table a file belongs. */
 import type { DataFiles } from './file-rules.ts'
 
 export interface FileChange {
-  /** Its size; null: it did not exist. */
+  /** The file's earlier size; null: it did not exist. */
   readonly bytesBefore: number | null
   readonly bytes: number | null
   /** The blocks that were written in the time, as counted in the file. */
@@ -25,7 +25,7 @@ export interface DataState {
 export interface StateComparison {
   readonly from: DataState
   readonly to: DataState
-  /** By path in the data directory: files that were written, created or removed in the time. */
+  /** The files that were written, created or removed in the time, by path in the data directory. */
   readonly files: ReadonlyMap<string, FileChange>
   readonly blockBytes: number
 }
@@ -36,6 +36,6 @@ export interface TableChange {
   readonly table: string | null
   /** `altered`: only its definition is another one. */
   readonly change: 'created' | 'dropped' | 'changed' | 'renamed' | 'altered'
-  /** What was written to it and its indexes, in whole pages; 0 when it was dropped. */
+  /** The bytes written to the table and its indexes, in whole pages; 0 when it was dropped. */
   readonly writtenBytes: number
 }

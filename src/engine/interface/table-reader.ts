@@ -1,6 +1,6 @@
 /** Reading all tables of a database server, for exports. */
 
-/** What a value is stored as: the types of DuckDB that AWS's mapping needs. */
+/** The type in which a value is stored, among the types of DuckDB that AWS's mapping needs. */
 export type ExportType =
   | 'BOOLEAN'
   | 'SMALLINT'
@@ -16,7 +16,7 @@ export type ExportType =
 
 export interface ExportColumn {
   readonly name: string
-  /** As `information_schema` names it. */
+  /** The type as `information_schema` names it. */
   readonly originalType: string
   /** 0 for types without it. */
   readonly charsMax: number
@@ -31,7 +31,7 @@ export interface ExportTable {
   readonly schema: string | null
   readonly name: string
   readonly columns: readonly ExportColumn[]
-  /** Its approximate size, to estimate the progress. */
+  /** The table's approximate size, to estimate the progress. */
   readonly bytes: number
   /** Queries that return all rows together. Only the engine understands them. */
   readonly queries: readonly [string, ...string[]]

@@ -1,6 +1,6 @@
 /**
  * Writes a private key for an engine, which reads it from a file. The file is among the engine's temporary files, as these are encrypted
- * on the local disk, and a link leads to it. So someone who copies the disk finds no key with which to receive the data of a cluster.
+ * on the local disk, and a link leads to it. So a copy of the disk contains no key with which to receive the data of a cluster.
  */
 
 import { basename, join } from 'node:path'

@@ -9,7 +9,10 @@ import { promisify } from 'node:util'
 import type { Account } from '../../system/account.ts'
 import { inItsFolder, removeEntry, statEntry } from '../../system/confined-files.ts'
 
-/** With more pending bytes the pipe is not read, so that the engine waits for the disk as it would without a pipe. */
+/**
+ * The number of pending bytes above which the pipe is not read, so that the engine waits for the disk as it would without a
+ * pipe.
+ */
 const WAITING_BYTES_MAX = 4 << 20
 const READ_BYTES = 1 << 16
 

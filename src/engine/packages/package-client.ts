@@ -9,11 +9,11 @@ import { EngineError } from '../interface/engine-error.ts'
 import { type ProgramEnd, runProgram } from '../process/program.ts'
 import type { PackageSource } from './package-source.ts'
 
-/** For an index of 10 MB and packages of 60 MB over a slow connection. */
+/** Enough for an index of 10 MB and packages of 60 MB over a slow connection. */
 const DOWNLOAD_DEADLINE_MS = 900_000
 const UNPACK_DEADLINE_MS = 120_000
 
-/** What programs do not need: 30 MB of 150. */
+/** Files that programs do not need: 30 MB of 150. */
 const UNUSED_FILES = ['./usr/share/doc', './usr/share/man', './usr/share/locale', './usr/share/lintian']
 /** Unpacking uses one core, for the time that downloading takes. */
 const UNPACKED_AT_ONCE = 2
@@ -86,7 +86,7 @@ export interface PackageClientOptions {
   readonly source: PackageSource
   /** Dependencies that are not needed, such as an interpreter for scripts that are not used. */
   readonly omitted: readonly string[]
-  /** What an earlier `install` returned, to add packages to the same folder. */
+  /** The result of an earlier `install`, to add packages to the same folder. */
   readonly installed?: string
 }
 

@@ -18,7 +18,7 @@ export function parseDistribution(text: string): Distribution {
 }
 
 export interface PackageSource {
-  /** For messages: `Debian sid`. */
+  /** The name for messages: `Debian sid`. */
   readonly name: string
   /** The content of a sources.list; undefined: the repositories that the host itself uses. */
   readonly list: string | undefined

@@ -7,7 +7,7 @@ import { join, relative } from 'node:path'
 import { EngineError } from '../interface/engine-error.ts'
 import { runProgram } from '../process/program.ts'
 
-/** By `process.arch`: the loader's name, and the folder of libraries. */
+/** The loader's name and the folder of libraries, by `process.arch`. */
 const PLATFORMS: Readonly<Record<string, { readonly loader: string; readonly libraries: string }>> = {
   x64: { loader: 'ld-linux-x86-64.so.2', libraries: 'x86_64-linux-gnu' },
   arm64: { loader: 'ld-linux-aarch64.so.1', libraries: 'aarch64-linux-gnu' },

@@ -37,7 +37,7 @@ async function findInstalled(home: string, name: string): Promise<PostgresVersio
   return availableVersions().findLast((each) => each.major === major && isInstalled(home, each))
 }
 
-/** For questions about a major version: any build that is installed, or else the one that new clusters get. */
+/** Finds a build for questions about a major version: any build that is installed, or else the one that new clusters get. */
 const ensureAnyInstalled = async (home: string, name: string) =>
   ensureInstalled(home, (await findInstalled(home, name))?.name ?? `${selectVersion(name).major}`)
 

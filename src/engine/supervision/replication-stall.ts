@@ -2,7 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import type { ReplicationStall } from '../interface/fault-request.ts'
 
-/** In each period, applying is stopped for a share of the time. */
+/** The period in which applying is stopped for a share of the time. */
 const PERIOD_MS = 1000
 
 /** @param resume is always called in the end. It must do nothing if the server does not run: a new one applies changes anyway */

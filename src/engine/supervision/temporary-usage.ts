@@ -25,16 +25,16 @@ export class FreeSpaceWatch {
     return false
   }
 
-  /** To be called after the files were looked at. */
+  /** Notes the free space, after the files were checked. */
   update(freeBytes: number, level: TemporaryUsage['level']): void {
     this.#freeBytes = level === 'fine' ? freeBytes : Number.POSITIVE_INFINITY
   }
 }
 
 export interface TemporaryFiles {
-  /** By the process or session that has written them. */
+  /** Sizes by the process or session that has written them. */
   readonly bytes: ReadonlyMap<number, number>
-  /** On their disk. */
+  /** The free space on the disk of these files. */
   readonly freeBytes: number
 }
 

@@ -23,7 +23,7 @@ export interface InstanceOrder
   readonly memoryMib: number | null
   /** `db.r6g.large`: limits the engine's processors and memory, where the host can do that. */
   readonly instanceClass: string
-  /** Its availability zone. It runs on the host of the zone that has its address. */
+  /** The instance's availability zone. It runs on the host of the zone that has its address. */
   readonly zone: string
 }
 

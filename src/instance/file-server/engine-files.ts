@@ -62,7 +62,7 @@ export class EngineFiles implements FileOperations {
     return !this.#ordered.has(file)
   }
 
-  /** For files that the kernel looked up in a previous file server, as it will not do so again. */
+  /** Repeats the lookups that the kernel made in a previous file server, as it will not make them again. */
   lookUpAll(): void {
     this.#lookUpIn(ROOT_INO)
   }

@@ -53,8 +53,8 @@ const IDLE_CHECK_MS = 500
  */
 const SCAN_BYTES_MAX = 8 << 20
 /**
- * At least with every idle check, or with every other one if nothing was written, to show that the process works. Timers are not
- * exact.
+ * A report is sent at least with every idle check, or with every other one if nothing was written, to show that the process
+ * works. Timers are not exact.
  */
 const REPORT_MS = IDLE_CHECK_MS - 50
 const QUIET_REPORT_MS = 2 * IDLE_CHECK_MS - 50

@@ -21,7 +21,7 @@ export type ReadBlocks = (first: BlockNumber, count: number, take: TakeBlock) =>
 export class ReadCache {
   readonly #blocks: BlockCache
   readonly #read: ReadBlocks
-  /** Blocks that are being read, and who waits for them. */
+  /** Blocks that are being read, and their waiters. */
   readonly #pending = new Map<BlockNumber, Waiter[]>()
 
   /** @param scanBytesMax the part of the cache that scans use */
@@ -45,7 +45,7 @@ export class ReadCache {
     })
   }
 
-  /** As `read`, for neighbouring blocks, in any order. */
+  /** Reads neighbouring blocks like `read`, in any order. */
   readRun(first: BlockNumber, count: number, take: TakeBlock): Eventual<void> {
     // Blocks that are missing are requested together, and found as pending below.
     this.prefetch(first, count)

@@ -29,11 +29,11 @@ import { readerDevice } from './reader-device.ts'
 import type { ServedFiles, ServedVolume } from './served-files.ts'
 import { UsedBytes } from './used-bytes.ts'
 
-/** Between attempts to open a volume that has no database yet, or whose nodes do not answer. */
+/** The pause between attempts to open a volume that has no database yet, or whose nodes do not answer. */
 const OPEN_RETRY_MS = 250
-/** Between attempts to read a block that no copy returns. */
+/** The pause between attempts to read a block that no copy returns. */
 const READ_RETRY_MS = 100
-/** In this time, an engine cannot write more than the disk's reserve. */
+/** The interval between checks, in which an engine cannot write more than the disk's reserve. */
 const DISK_CHECK_MS = 2000
 /** Compared with the cache of a writer: a reader only needs blocks until they are replayed. */
 const CACHE_SHARE = 0.25
@@ -185,7 +185,7 @@ class ReaderFiles implements ServedFiles {
     return this.#parts.view.state === 'open'
   }
 
-  /** Until the restart, it still needs the backup store. */
+  /** Whether all data has been restored. The reader still needs the backup store until it restarts. */
   get #isRestored(): boolean {
     return this.#parts.view.isComplete === true
   }

@@ -28,7 +28,7 @@ export interface TemporaryFilesOptions {
   readonly mounted: HandedDescriptor
   /** The descriptor of the file with the content. */
   readonly content: number
-  /** In base64. */
+  /** The key, in base64. */
   readonly key: string
   readonly left: TemporaryFilesLeft | undefined
   readonly onError: (what: string, error: unknown) => void

@@ -16,7 +16,7 @@ const engineIds = (ours: number, engine: number): IdMap => ({
 
 export const ourAccount = (): Account => ({ uid: process.getuid?.() ?? ROOT_ID, gid: process.getgid?.() ?? ROOT_ID })
 
-/** For the mount of an engine. @param engine undefined: it runs as the current user */
+/** Returns the owners for the mount of an engine. @param engine undefined: it runs as the current user */
 export function engineOwners(engine: Account | undefined, ours = ourAccount()): FileOwners {
   const { uid, gid } = engine ?? ours
   return { uid: engineIds(ours.uid, uid), gid: engineIds(ours.gid, gid) }
@@ -28,7 +28,7 @@ const readerIds = (ours: number): IdMap => ({
   toStored: (id) => (id === ours ? ROOT_ID : id),
 })
 
-/** For a mount that people use to read the files of a volume, without an engine. */
+/** Returns the owners for a mount without an engine, in which users read the files of a volume. */
 export function readerOwners(ours = ourAccount()): FileOwners {
   return { uid: readerIds(ours.uid), gid: readerIds(ours.gid) }
 }

@@ -10,7 +10,7 @@ import type { BlockView } from '../../volume/reading/volume-view.ts'
 import { VolumeDataFiles } from './data-files.ts'
 import type { ScratchFileLimit } from './volume-files.ts'
 
-/** For the times of files that are changed locally. */
+/** The clock for the times of files that are changed locally. */
 export const localClock = (): Timestamp => {
   const ms = Date.now()
   return { seconds: Math.floor(ms / 1000), nanoseconds: (ms % 1000) * 1_000_000 }

@@ -66,7 +66,10 @@ export interface ScratchFileLimit {
 
 /** The version of `FilesLeft`, as the next file server may be of another version. */
 export const FILES_LEFT_FORMAT = 1
-/** As format 1, but pages are in the kernel's page cache. File servers that would write past it refuse this format. */
+/**
+ * The format that is like format 1, but with pages in the kernel's page cache. File servers that would write past it refuse
+ * this format.
+ */
 export const CACHED_FILES_LEFT_FORMAT = 2
 /** Local files are encrypted, and the supervisor decides whether pages are in the kernel's page cache. */
 export const ENCRYPTED_FILES_LEFT_FORMAT = 3
@@ -78,7 +81,7 @@ export interface TemporaryFilesLeft {
   readonly openOrphans: readonly Ino[]
 }
 
-/** What a file server leaves to the next one, which continues while programs have files open. */
+/** The state that a file server hands over to the next one, which continues while programs have files open. */
 export interface FilesLeft {
   readonly format: typeof FILES_LEFT_FORMAT | typeof CACHED_FILES_LEFT_FORMAT | typeof ENCRYPTED_FILES_LEFT_FORMAT
   /** Open files without a name. */

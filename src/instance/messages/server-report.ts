@@ -48,7 +48,7 @@ export type FileServerMessage =
 
 /** Commands from the supervisor. */
 export type FileServerCommand =
-  /** For a reader: copy the engine's log files to the instance's folder, starting with this one; null: stop copying. */
+  /** Makes a reader copy the engine's log files to the instance's folder, starting with this one; null: stop copying. */
   | { readonly walFrom: string | null }
   /** The engine is starting: read ahead what its recovery will need. */
   | { readonly ahead: true }

@@ -34,14 +34,14 @@ export interface InstanceSettingsFile {
   /** `vol-0a1b2c3d` */
   readonly volume: string
   /**
-   * For a server that shows the data as it was at this LSN, and that nobody can change: a reader without a writer. Default: a
+   * The LSN at which a read-only server shows the data: a reader without a writer. Default: a
    * reader starts at the durable head, and follows the writer.
    */
   readonly readPoint?: number
   /** `EngineKind.name`; default: `DEFAULT_ENGINE`. */
   readonly engine?: string
   readonly version: string
-  /** For a writer that upgrades its data to another major version, and accepts no clients: the version of the data. */
+  /** The version of the data, for a writer that upgrades it to another major version and accepts no clients. */
   readonly upgradesFrom?: string
   readonly address: string
   readonly port: number

@@ -20,8 +20,8 @@ export const runFolder = (folder: string): string => join(folder, 'run')
 export const logFolder = (folder: string): string => join(folder, 'logs')
 
 /**
- * Files of the engine that nobody needs after the instance has ended: a mount of its own, which is encrypted. Without a volume, an
- * ordinary folder.
+ * Files of the engine that are not needed after the instance has ended: a mount of its own, which is encrypted. Without a
+ * volume, an ordinary folder.
  */
 export const temporaryFolder = (folder: string): string => join(folder, 'temporary')
 

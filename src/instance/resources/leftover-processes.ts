@@ -4,7 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { isAlive, killAll } from '../../system/processes.ts'
 
 const POLL_MS = 10
-/** They cannot wait for files any longer, as the file server has ended. */
+/** The time for processes to end. They cannot wait for files any longer, as the file server has ended. */
 const END_MS_MAX = 10_000
 
 /**

@@ -9,9 +9,9 @@ const MIB = 1 << 20
 const STEP_MS = 5000
 /** The cache grows by this in each step. */
 const GROWTH_BYTES = 8 * MIB
-/** It grows only while this much is free, so that its size does not oscillate. */
+/** The cache grows only while this much is free, so that its size does not oscillate. */
 const MARGIN_BYTES = 32 * MIB
-/** With a smaller cache, nearly every write would store a whole block instead of a delta. */
+/** A smaller cache would make nearly every write store a whole block instead of a delta. */
 export const CACHE_BYTES_MIN = 16 * MIB
 
 export class MemoryBudget {

@@ -11,7 +11,7 @@ import { openTemporaryFile, temporaryFolder } from './instance-folder.ts'
 
 /** Keys in base64. They are only in the memory of the supervisor and its file servers, and new at each start. */
 export interface LocalKeys {
-  /** For the scratch file. */
+  /** The key of the scratch file. */
   readonly scratch: string
   readonly temporary: string
 }
@@ -39,7 +39,10 @@ export class TemporaryMount {
     return new TemporaryMount(path, [mounted, openTemporaryFile(folder)])
   }
 
-  /** For a file server that has ended: no other process has the descriptors, so the content is deleted, and unmounting does not block. */
+  /**
+   * Closes the mount after the file server has ended. No other process has the descriptors, so the content is deleted, and
+   * unmounting does not block.
+   */
   close(): void {
     for (const fd of this.descriptors) closeSync(fd)
     unmountHere(this.#path, 'cut')

@@ -229,7 +229,7 @@ export class Instance {
     })
   }
 
-  /** Without a volume there is no file server: the engine uses an ordinary folder. */
+  /** Lets the engine use an ordinary folder, without a volume and a file server. */
   async #useFolder(dataFolder: string): Promise<void> {
     this.#lock = await lockInstance(this.#settings.folder)
     await endProcessesBelow(dataFolder)
@@ -423,7 +423,7 @@ export class Instance {
   // -------------------------------------------------------------- ending
 
   /**
-   * Stops in order: the engine writes its checkpoint, everything becomes durable, and the files are unmounted.
+   * Shuts down cleanly: the engine writes its checkpoint, everything becomes durable, and the files are unmounted.
    * @param handsOver another instance opens the volume next, and its recovery takes less time than a checkpoint here
    */
   async stop(handsOver = false): Promise<void> {

@@ -2,7 +2,7 @@
 import { statfs } from 'node:fs/promises'
 import { setTimeout as pause } from 'node:timers/promises'
 
-/** For its configuration and log files, and the first writes of a reader. */
+/** The space for an engine's configuration and log files, and the first writes of a reader. */
 const START_BYTES = 8 << 20
 const CHECK_MS = 500
 

@@ -63,13 +63,13 @@ interface CurrentKey extends ActivityKey {
 export class ActivityDelivery {
   readonly #options: ActivityDeliveryOptions
   readonly #now: () => number
-  /** By the resource id of the cluster. */
+  /** Keys by the resource id of the cluster. */
   readonly #keys = new Map<string, CurrentKey>()
   /** When each instance's last record was sent. */
   readonly #sentMs = new Map<string, number>()
   /** Clusters whose last delivery has failed. */
   readonly #failed = new Set<string>()
-  /** By instance, as a portion must not be sent twice at the same time. */
+  /** Running deliveries by instance, as a portion must not be sent twice at the same time. */
   readonly #running = new Map<string, Promise<void>>()
 
   constructor(options: ActivityDeliveryOptions) {
@@ -125,7 +125,7 @@ export class ActivityDelivery {
     this.#advance(stream, cluster, instances)
   }
 
-  /** It may have been changed while records were sent. */
+  /** Advances the state of a stream, which may have been changed while records were sent. */
   #advance({ cluster: id }: ActivityStream, cluster: ClusterRecord, instances: readonly InstanceRecord[]): void {
     const { store, isAvailable } = this.#options
     const stream = activityStream(store.database, id)

@@ -9,7 +9,7 @@ const RECORD_CHARS_MAX = 1_000_000
 /** Most records are well below the limit. */
 const EVENTS_MAX = 500
 const EVENTS_CHARS_MAX = 500_000
-/** In an event that is too long for a record, even alone. */
+/** The length to which texts are cut in an event that is too long for a record, even alone. */
 const TEXT_CHARS_MAX = 100_000
 
 const compress = promisify(gzip)

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { sizeText } from '../../system/size-text.ts'
 import type { ActivityTarget } from './activity-target.ts'
 
-/** What databases need on the same disk. */
+/** The free space that databases need on the same disk. */
 const FREE_BYTES_MIN = 2 ** 31
 const FILE = /^\d{4}-\d\d-\d\d-\d\d\.jsonl$/
 const NEWLINE = 0x0a
@@ -17,7 +17,7 @@ export class FolderTarget implements ActivityTarget {
   readonly #now: () => number
   readonly #files = new Map<string, string>()
 
-  /** @param keptMs how long files are kept; null: until someone deletes them */
+  /** @param keptMs how long files are kept; null: for ever */
   constructor(folder: string, keptMs: number | null, now: () => number = Date.now) {
     this.#folder = folder
     this.#keptMs = keptMs

@@ -20,7 +20,7 @@ export interface ExportRecord extends NewExport, Pick<ExportTask, 'snapshotMs' |
   readonly failure: string | null
 }
 
-/** As long as others exist. */
+/** The number of ended exports that are kept. */
 const ENDED_MAX = 100
 
 export function createExportTables(database: DatabaseSync): void {

@@ -1,6 +1,6 @@
 /** Exports of snapshots and clusters, as the API uses them. */
 
-/** What `StartExportTask` requests. */
+/** A request of `StartExportTask`. */
 export interface NewExport {
   /** `ExportTaskIdentifier`, and the name of the folder that is created. */
   readonly name: string
@@ -9,9 +9,9 @@ export interface NewExport {
   readonly only: readonly string[]
   /** A bucket, or a location as `BOREALIS_BACKUP_STORE` has it. */
   readonly bucket: string
-  /** Below the bucket or the folder; may be empty. */
+  /** The path below the bucket or the folder; may be empty. */
   readonly prefix: string
-  /** They are only shown. */
+  /** The role and the key are only shown. */
   readonly iamRoleArn: string
   readonly kmsKeyId: string
 }
@@ -19,14 +19,14 @@ export interface NewExport {
 export interface ExportTask extends NewExport {
   /** The RDS API's values. */
   readonly status: 'STARTING' | 'IN_PROGRESS' | 'COMPLETE' | 'CANCELING' | 'CANCELED' | 'FAILED'
-  /** From 0 to 100. */
+  /** The progress, from 0 to 100. */
   readonly percent: number
   /** The time of the data. */
   readonly snapshotMs: number
   /** null while it waits for other exports, and for its data. */
   readonly startedMs: number | null
   readonly endedMs: number | null
-  /** Of the files that it has written. */
+  /** The size of the files that the export has written. */
   readonly bytes: number
   readonly failure: string | null
   /** Why some tables are missing. */

@@ -20,7 +20,7 @@ import { recordStoreMove } from './store-move.ts'
 
 /** The location in records of snapshots in the home, which can be moved. */
 const IN_HOME = 'home'
-/** What databases need on the same disk: below this, storage deletes history. */
+/** The free space that databases need on the same disk: below this, storage deletes history. */
 export const FREE_BYTES_MIN = 2 ** 31
 const TOKEN_CHARS = 20
 /** Lifecycle rules act on objects that are at least a day old. */
@@ -178,7 +178,7 @@ export class BackupStores {
     return row && String(row.moved_to)
   }
 
-  /** Until then, a record with another location may belong to the current store. */
+  /** Whether the current store is identified. Until then, a record with another location may belong to it. */
   get isIdentified(): boolean {
     return this.#state !== 'unknown'
   }
@@ -215,7 +215,7 @@ export class BackupStores {
     return this.#state === 'open'
   }
 
-  /** To be called at the start, so that a copy of the home that starts later is refused. @throws StoreError */
+  /** Opens the current store. Call it at the start, so that a copy of the home that starts later is refused. @throws StoreError */
   async openCurrent(): Promise<void> {
     await this.identify()
     if (this.isConfigured) await this.writable(this.current)

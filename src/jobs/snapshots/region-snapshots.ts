@@ -109,7 +109,7 @@ export class RegionSnapshots extends SnapshotControl {
     void this.#checkRules(Date.now())
   }
 
-  /** Nothing waits for this, as the store may not answer. */
+  /** Checks the lifecycle rules in the background, as the store may not answer. */
   async #checkRules(nowMs: number): Promise<void> {
     const { stores, logError } = this.#options
     try {
@@ -122,7 +122,7 @@ export class RegionSnapshots extends SnapshotControl {
     }
   }
 
-  /** To be called when there may be another job of `otherJobs`. */
+  /** Wakes the worker. Call it when there may be another job of `otherJobs`. */
   wake(): void {
     this.#worker.wake()
   }
@@ -132,7 +132,7 @@ export class RegionSnapshots extends SnapshotControl {
     await Promise.race([this.#worker.stop(), pause(STOP_MS_MAX)])
   }
 
-  /** What fails at present, and is tried again; null when nothing does. */
+  /** The operations that fail at present, and are tried again; null when there are none. */
   get problem(): string | null {
     return this.#worker.problems.join('; ') || null
   }
@@ -186,7 +186,10 @@ export class RegionSnapshots extends SnapshotControl {
     }
   }
 
-  /** It is uploaded while the upgrade continues, and deleted as other automated snapshots are. @throws ControlPlaneError */
+  /**
+   * Creates the snapshot before an upgrade. It is uploaded while the upgrade continues, and deleted as other automated
+   * snapshots are. @throws ControlPlaneError
+   */
   async createBeforeUpgrade({ name: cluster, engineVersion }: ClusterRecord, to: string): Promise<void> {
     if (!this.#options.stores.isConfigured) return
     const name = preUpgradeName(cluster, engineVersion, to, Date.now())

@@ -15,7 +15,7 @@ const FULL_COPIES_MIN = 2
 const UNUSABLE: readonly ErrorCode[] = ['NotFound', 'Conflict', 'ReadPointTooOld', 'ReadPointAhead']
 
 export interface BranchTarget {
-  /** From `Volumes.newId`. */
+  /** An id from `Volumes.newId`. */
   readonly id: VolumeId
   /** The data key that encrypts it; undefined: it is not encrypted. */
   readonly keyId?: string | undefined

@@ -39,7 +39,7 @@ export interface SnapshotDependencies {
   findForeign(arn: string): Promise<ForeignSnapshot | undefined>
   /** Whether a cluster is being restored from it. */
   isInUse(id: string): boolean
-  /** From 0 to 1; undefined when it is not being uploaded. */
+  /** Returns the progress from 0 to 1; undefined when the snapshot is not being uploaded. */
   progressOf(id: string): number | undefined
   /** Called when the worker may have something to do. */
   onChange(): void
@@ -90,7 +90,7 @@ export class SnapshotControl implements Snapshots {
     }
   }
 
-  /** Those that users see. */
+  /** Returns the records that users see. */
   #records(): SnapshotRecord[] {
     return snapshotRecords(this.#dependencies.database).filter(({ state }) => state.is !== 'removed')
   }

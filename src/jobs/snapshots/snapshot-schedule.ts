@@ -30,7 +30,7 @@ function lastWindowMs(window: string, nowMs: number): number {
 export const automatedName = (cluster: string, nowMs: number): string =>
   `rds:${cluster}-${new Date(nowMs).toISOString().slice(0, 16).replace(/[T:]/g, '-')}`
 
-/** For the snapshot before an upgrade to another major version. */
+/** Returns the name of the snapshot before an upgrade to another major version. */
 export const preUpgradeName = (cluster: string, from: string, to: string, nowMs: number): string =>
   automatedName(`preupgrade-${cluster}-${from}-to-${to}`.replaceAll('.', '-'), nowMs)
 

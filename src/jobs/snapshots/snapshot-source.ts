@@ -1,4 +1,4 @@
-/** What a backup says about a cluster, so that it can be restored without the region that had it. */
+/** The description of a cluster in a backup, so that it can be restored without the region that had it. */
 import type { DatabaseSync } from 'node:sqlite'
 import type { VolumeId } from '../../protocol/lsn.ts'
 import { type Owned, ownedBy, ownerOf } from '../../records/accounts/owner.ts'

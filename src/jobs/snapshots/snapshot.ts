@@ -4,7 +4,7 @@ import type { ParameterGroup, ParameterValue } from '../../records/resources/par
 import type { Tag } from '../../records/resources/tags.ts'
 import type { ClusterSettings } from '../../records/settings/cluster-settings.ts'
 
-/** What a cluster was when its snapshot was created. Together with the data, a restore needs nothing else. */
+/** A cluster as it was when its snapshot was created. Together with the data, a restore needs nothing else. */
 export interface SnapshotCluster {
   readonly name: string
   readonly resourceId: string
@@ -36,7 +36,7 @@ export interface SnapshotDetails {
 export interface Snapshot extends SnapshotDetails, Owned {
   /** The RDS API's values. */
   readonly status: 'creating' | 'copying' | 'available' | 'failed' | 'deleting'
-  /** From 0 to 100. */
+  /** The progress, from 0 to 100. */
   readonly percent: number
   /** The name of the snapshot that it was copied from, or its ARN if that belongs to another account or region; null for others. */
   readonly copyOf: string | null
@@ -49,7 +49,7 @@ export interface Snapshots {
   /** Sorted by name. */
   all(): readonly Snapshot[]
   find(name: string): Snapshot | undefined
-  /** Those of other accounts that this one may copy and restore, with their owner's id. */
+  /** Returns the snapshots of other accounts that this one may copy and restore, with their owner's id. */
   shared(): readonly Snapshot[]
   /**
    * Requests a snapshot of a cluster's current data. Call `fixed` before telling the user that it is being created.

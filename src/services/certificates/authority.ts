@@ -42,7 +42,7 @@ export interface CertificateAuthority {
   readonly certificate: string
 }
 
-/** What the API shows of the authorities. */
+/** The authorities as the API shows them. */
 export interface CertificateAuthorities {
   /** Oldest first. */
   list(): readonly CertificateAuthority[]
@@ -108,7 +108,7 @@ function readAuthorities(home: Home): readonly NumberedAuthority[] {
 export class Authority implements CertificateAuthorities {
   readonly #home: Home
   readonly #database: DatabaseSync | undefined
-  /** In the order of the public file: the default authority comes first. */
+  /** The authorities in the order of the public file: the default authority comes first. */
   #all: readonly NumberedAuthority[]
 
   /** @param database whose key encrypts the private keys (`store/secret-texts.ts`); undefined: they are not encrypted */

@@ -61,7 +61,7 @@ function callUrl(url: string, payload: Buffer, signal: AbortSignal): Promise<Fun
   return promise
 }
 
-/** Without a shell, and without the region's environment, which contains credentials. */
+/** Runs a program without a shell, and without the region's environment, which contains credentials. */
 function callProgram(
   [program, ...args]: readonly [string, ...string[]],
   payload: Buffer,

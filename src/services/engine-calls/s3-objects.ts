@@ -8,7 +8,7 @@ import { decodeUserText } from '../../system/user-text.ts'
 import { type Bucket, MissingObject, type ObjectContent } from './bucket.ts'
 
 export interface ObjectAddress {
-  /** As users wrote it, or as they would. */
+  /** The URI as users wrote it, or as they would. */
   readonly uri: string
   readonly region: string | undefined
   readonly bucket: string
@@ -16,7 +16,7 @@ export interface ObjectAddress {
   readonly key: string
 }
 
-/** What these functions need of the region. Both check the rights of the cluster. */
+/** The parts of the region that these functions need. Both check the rights of the cluster. */
 export interface ObjectAccess {
   /** @throws UserError */
   authorize(action: 's3:GetObject' | 's3:PutObject' | 's3:ListBucket', address: ObjectAddress): void
@@ -159,7 +159,7 @@ export async function* readObjects(
 // ---------------------------------------------------------------- saving
 
 export interface SaveRequest {
-  /** Nothing is written yet: whether that is possible. */
+  /** Whether the request only checks that writing is possible. */
   readonly isCheck: boolean
   /** The beginning of the names of all objects. */
   readonly address: ObjectAddress

@@ -62,7 +62,7 @@ export interface ServiceUse {
   readonly resource: string
   /** @defaultValue the service's main action */
   readonly action?: string
-  /** Instead of a role. */
+  /** An access key that is used instead of a role. */
   readonly key?: GivenKey | undefined
   /** The ARN of the role, if the cluster has several for the service. */
   readonly role?: string | undefined

@@ -200,7 +200,7 @@ export class ServiceCalls {
     return { objects }
   }
 
-  /** Without data it only checks whether the objects can be written. */
+  /** Writes the objects of a request. Without data it only checks whether they can be written. */
   async #save(caller: Caller, given: unknown, file: TransferFile): Promise<object> {
     const request = parseSaveRequest(given)
     const access = this.#objectAccess(caller, 's3-save', given)

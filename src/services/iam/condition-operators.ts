@@ -38,7 +38,7 @@ const isInRange: Comparison = (wanted, value) => {
 
 const isEqual = (a: number, b: number): boolean => a === b
 
-/** By name. Those with `Not` in the name are the opposite of another one. */
+/** Comparisons by name. Those with `Not` in the name are the opposite of another one. */
 const COMPARISONS: Readonly<Record<string, Comparison>> = {
   StringEquals: equals,
   StringEqualsIgnoreCase: equalsIgnoringCase,

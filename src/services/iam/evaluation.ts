@@ -3,12 +3,12 @@ import { holds } from './condition-operators.ts'
 import type { Policy, Selection, Statement } from './policy-document.ts'
 import { matchesAction, matchesArn, patternOf, type RequestContext } from './policy-matching.ts'
 
-/** Who sends a request. */
+/** The sender of a request. */
 export interface Principal {
   readonly account: string
-  /** Of the root user, an IAM user, or the session of a role. */
+  /** The ARN of the root user, an IAM user, or the session of a role. */
   readonly arn: string
-  /** For the session of a role. */
+  /** The role of a session. */
   readonly role?: string
   /** The unique id of the user or the session, and that of a session's role. */
   readonly id?: string
@@ -48,7 +48,7 @@ export type AccessDecision =
 const selects = ({ values, isInverted }: Selection, matches: (value: string) => boolean): boolean =>
   values.some(matches) !== isInverted
 
-/** Everything but the principal. */
+/** Whether a statement applies to a request, apart from its principal. */
 function applies(
   statement: Statement,
   { hasVariables }: Policy,
@@ -72,7 +72,7 @@ const allows = (policy: Policy, request: AccessRequest): boolean =>
  * How closely a policy of a resource names a principal:
  *
  * - `itself`: the user or the session. This grant needs no other policy
- * - `role`: the role of a session, or everyone. Boundaries and session policies apply
+ * - `role`: the role of a session, or `*`. Boundaries and session policies apply
  * - `account`: the account, whose policies of identities decide
  */
 type Naming = 'itself' | 'role' | 'account' | null

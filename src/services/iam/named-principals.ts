@@ -16,7 +16,7 @@ export function accountIn(value: string): string | undefined {
   return bare ?? ofRoot
 }
 
-/** Everyone and accounts need no id: an account's number is one. */
+/** Whether a principal needs an id. `*` and accounts do not: an account's number is one. */
 export const needsId = (value: string): boolean => value !== '*' && accountIn(value) === undefined
 
 export const principalsOf = ({ statements }: Policy): readonly string[] => [

@@ -34,7 +34,7 @@ export interface Policy {
 /**
  * - `identity`: of users, groups and roles, boundaries and sessions
  * - `resource`: of keys and secrets
- * - `trust`: who can assume a role
+ * - `trust`: the principals that can assume a role
  */
 export type PolicyType = 'identity' | 'resource' | 'trust'
 

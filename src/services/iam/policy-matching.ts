@@ -1,13 +1,13 @@
 /** Patterns, ARNs and variables in policies. Pure. */
 
-/** What is known of a request, by lower-case names of condition keys. */
+/** The known values of a request, by lower-case names of condition keys. */
 export type RequestContext = ReadonlyMap<string, readonly string[]>
 
 /** Wildcards in patterns. A `*` in the value of a variable is only a character. */
 const ANY = '\u0001'
 const ONE = '\u0002'
 
-/** These characters cannot occur in policies, nor in the values of variables. */
+/** Whether a text has the marks for wildcards, which cannot occur in policies or in the values of variables. */
 export const hasWildcardMarks = (text: string): boolean => text.includes(ANY) || text.includes(ONE)
 
 /**
@@ -72,7 +72,7 @@ function partsOf(arn: string): readonly string[] {
   return [...parts.slice(0, ARN_PARTS - 1), parts.slice(ARN_PARTS - 1).join(':')]
 }
 
-/** Each of the six parts of an ARN is compared separately, so a wildcard in one does not extend to the next one. */
+/** Compares the six parts of an ARN separately, so a wildcard in one does not extend to the next one. */
 export function matchesArn(pattern: string | undefined, arn: string): boolean {
   if (pattern === undefined) return false
   if (pattern === ANY || !pattern.startsWith('arn:')) return matches(pattern, arn)

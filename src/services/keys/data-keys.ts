@@ -38,7 +38,7 @@ export interface RegionDataKeysOptions {
   readonly external?: string | undefined
   /** Has the credentials for it. */
   readonly env?: NodeJS.ProcessEnv
-  /** The built-in KMS of another account of the region. The API checks who may use its keys. */
+  /** The built-in KMS of another account of the region. The API checks the rights to its keys. */
   readonly keysOf?: ((account: string) => KeyService | undefined) | undefined
 }
 

@@ -13,7 +13,7 @@ import { messageOf } from '../../system/user-error.ts'
 import type { DataKey, EncryptedDataKey } from './data-key.ts'
 import type { EncryptionContext } from './key-service.ts'
 
-/** For each attempt. A caller waits, for instance the start of an instance. */
+/** The time limit of each attempt. A caller waits, for instance the start of an instance. */
 const CONNECT_MS_MAX = 5000
 const REQUEST_MS_MAX = 10_000
 

@@ -23,7 +23,7 @@ interface KeySource extends Pick<ClusterRecord, 'resourceId'> {
   readonly storageKey?: StorageKey | null
 }
 
-/** As in AWS, where key policies can refer to it. */
+/** Returns the same encryption context as AWS, where key policies can refer to it. */
 const contextOf = (resourceId: string): EncryptionContext => ({ 'aws:rds:dbc-id': resourceId })
 
 const stored = (plaintext: Uint8Array, { key, encrypted }: EncryptedDataKey): StorageKey => ({
@@ -45,7 +45,7 @@ export class StorageKeys {
   }
 
   /**
-   * For a new cluster, if the request does not say whether it is encrypted.
+   * Generates the key of a new cluster if the request does not say whether it is encrypted.
    * @param canEncrypt see `ControlPlane` @throws KeyError
    */
   async generateDefault(canEncrypt: boolean): Promise<NewStorageKey | null> {
@@ -63,8 +63,8 @@ export class StorageKeys {
   }
 
   /**
-   * For a clone, which reads the blocks of its source and therefore has the same data key. Encrypted separately, it remains when the
-   * source is deleted.
+   * Copies the key for a clone, which reads the blocks of its source and therefore has the same data key. Encrypted separately,
+   * it remains when the source is deleted.
    * @param kmsKey undefined: the key of the source
    * @returns null when the source is not encrypted
    * @throws KeyError

@@ -29,7 +29,7 @@ export interface NewLogEvent {
   readonly message: string
 }
 
-/** Without a name, a group or stream was deleted, and its events are being removed. */
+/** A group or stream without a name was deleted, and its events are being removed. */
 const SCHEMA = `
   CREATE TABLE IF NOT EXISTS log_group (
     id INTEGER PRIMARY KEY, name TEXT UNIQUE, created_ms INTEGER NOT NULL, retention_days INTEGER,
@@ -50,7 +50,7 @@ const SCHEMA = `
   ) STRICT, WITHOUT ROWID;
 `
 
-/** What CloudWatch Logs adds to the length of each message. */
+/** The bytes that CloudWatch Logs adds to the length of each message. */
 const EVENT_BYTES = 26
 
 const GROUP = 'SELECT id, name, created_ms, retention_days, stored_bytes FROM log_group WHERE name IS NOT NULL'
@@ -127,7 +127,7 @@ export class LogStore {
     return this.group(name) as LogGroupRecord
   }
 
-  /** Its events are removed later (`log-expiry.ts`). */
+  /** Deletes a group. Its events are removed later (`log-expiry.ts`). */
   deleteGroup({ id }: LogGroupRecord): void {
     this.transaction(() => {
       statement(this.database, 'UPDATE log_group SET name = NULL WHERE id = ?').run(id)
@@ -151,7 +151,7 @@ export class LogStore {
       }))
   }
 
-  /** Its events are removed later. */
+  /** Deletes a stream. Its events are removed later. */
   deleteStream({ id }: LogStreamRecord): void {
     statement(this.database, 'UPDATE log_stream SET name = NULL WHERE id = ?').run(id)
   }

@@ -37,7 +37,7 @@ export const STATISTIC_NAMES = Object.keys(STATISTICS) as readonly StatisticName
 export const MINUTE_MS = 60_000
 export const DAY_MS = KEPT_MINUTES * MINUTE_MS
 
-/** Something that is measured, such as an instance in one role. Its values are stored once, and count for several groups. */
+/** A measured object, such as an instance in one role. Its values are stored once, and count for several groups. */
 interface Source {
   readonly groups: readonly Group[]
   readonly metrics: Map<string, { readonly unit: MetricUnit; readonly minutes: MinuteSeries }>
@@ -76,7 +76,7 @@ export interface MetricHistoryOptions {
 export class MetricHistory {
   readonly #file: MinuteFile
   readonly #sources = new Map<string, Source>()
-  /** In the order of their numbers. */
+  /** The groups in the order of their numbers. */
   readonly #groups = new Map<string, Group>()
   #groupCount = 0
   #deletedBefore = Number.NEGATIVE_INFINITY

@@ -111,7 +111,7 @@ export class MinuteSeries {
     return this.#lastMinute
   }
 
-  /** After the clock was set back, values count for the latest minute. */
+  /** Adds a value. After the clock was set back, values count for the latest minute. */
   add(minute: number, value: number): void {
     const ring = this.#recent
     const before = halfHourOf(this.#lastMinute)

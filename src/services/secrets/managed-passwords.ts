@@ -52,7 +52,7 @@ const POLL_MS = 50
 const PREVIOUS_VALID_MS = 3_600_000
 /** Readers of a secret wait until this time after the request to the engine. */
 const READ_MS_MAX = 5000
-/** After a failure, for instance because KMS cannot be used. */
+/** The pause after a failure, for instance because KMS cannot be used. */
 const RETRY_MS = 60_000
 
 export interface ManagedSpec {
@@ -61,7 +61,7 @@ export interface ManagedSpec {
   readonly password: string
 }
 
-/** What `DescribeDBClusters` shows. */
+/** The status that `DescribeDBClusters` shows. */
 export interface ManagedStatus {
   readonly arn: string
   readonly status: 'creating' | 'active' | 'rotating' | 'impaired'
@@ -113,7 +113,7 @@ export class ManagedPasswords {
     return secretRecords(this.#secrets.database).find(({ managed }) => managed?.cluster === cluster)
   }
 
-  /** By the resource ids of clusters. */
+  /** Returns the statuses by the resource ids of clusters. */
   statuses(): ReadonlyMap<string, ManagedStatus> {
     const managed = secretRecords(this.#secrets.database).flatMap((each) => (each.managed ? [each] : []))
     return new Map(managed.map((each) => [each.managed?.cluster ?? '', this.#status(each)]))

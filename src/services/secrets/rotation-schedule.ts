@@ -6,7 +6,7 @@ const UNIT_MS: Readonly<Record<string, number>> = { hour: HOUR_MS, day: 24 * HOU
 /** AWS's limits. */
 const PERIOD_MS = { min: 4 * HOUR_MS, max: 1000 * 24 * HOUR_MS }
 
-/** As in AWS. */
+/** AWS's default. */
 export const DEFAULT_SCHEDULE = 'rate(7 days)'
 
 /** @param schedule `rate(7 days)`, `rate(12 hours)` @throws SecretError `InvalidParameterException` */

@@ -5,7 +5,10 @@ import { isOwnSession, MASTER_ROLE, TOKEN_USER } from '../sql/user-names.ts'
 import { accountText, type Membership, readAccounts } from './account-state.ts'
 import { END_SESSIONS, planRepairs, type Repair, SERVICE_USERS } from './service-accounts.ts'
 
-/** With this lock, other sessions cannot change accounts: nobody can become a member of one that is about to get its privileges. */
+/**
+ * The lock that keeps other sessions from changing accounts: no user can become a member of one that is about to get its
+ * privileges.
+ */
 const LOCK_ACCOUNTS = `LOCK TABLES ${[
   ...['user', 'db', 'tables_priv', 'columns_priv', 'procs_priv', 'proxies_priv'],
   ...['role_edges', 'default_roles', 'global_grants', 'password_history'],
@@ -46,7 +49,7 @@ export interface RepairResult {
 }
 
 export interface RepairOptions {
-  /** The name of the master user, who gets its role back. */
+  /** The name of the master user, which gets its role back. */
   readonly master: string
   /** `RepairResult.memberships` of an earlier call. */
   readonly earlier?: readonly Membership[]

@@ -19,7 +19,7 @@ export interface Membership {
 export interface Grants {
   /** Privileges `ON *.*`. */
   readonly global: ReadonlySet<string>
-  /** Those of them that the account can pass on. */
+  /** The privileges among them that the account can pass on. */
   readonly grantable: ReadonlySet<string>
   /** Whether it has privileges on single schemas, tables or routines. */
   readonly hasOthers: boolean
@@ -33,7 +33,7 @@ export interface FoundAccount extends AccountName, Grants {
 }
 
 export interface AccountState {
-  /** By `accountText`. */
+  /** Accounts by `accountText`. */
   readonly accounts: ReadonlyMap<string, FoundAccount>
   readonly memberships: readonly Membership[]
 }

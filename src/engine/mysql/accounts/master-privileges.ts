@@ -5,8 +5,8 @@ import { MASTER_ROLE } from '../sql/user-names.ts'
 import type { Grants } from './account-state.ts'
 
 /**
- * Without those that reach the machine (FILE, SHUTDOWN), change settings of the server, or turn the binary log off in a session:
- * such commits would not be durable, and readers would not get them.
+ * The master user's privileges, without those that reach the machine (FILE, SHUTDOWN), change settings of the server, or turn
+ * the binary log off in a session: such commits would not be durable, and readers would not get them.
  */
 const PRIVILEGES = [
   ...['SELECT', 'INSERT', 'UPDATE', 'DELETE', 'CREATE', 'DROP', 'RELOAD', 'PROCESS', 'REFERENCES', 'INDEX', 'ALTER'],
@@ -22,7 +22,7 @@ const DYNAMIC_PRIVILEGES = [
   ...['FLUSH_TABLES', 'FLUSH_USER_RESOURCES'],
 ]
 
-/** What the role must not change in MySQL's own schemas: accounts are changed by statements for accounts. */
+/** The privileges that the role must not have in MySQL's own schemas: accounts are changed by statements for accounts. */
 const WRITING = 'INSERT, UPDATE, DELETE, CREATE, DROP, ALTER, INDEX, TRIGGER, CREATE ROUTINE, ALTER ROUTINE'
 const SYSTEM_SCHEMAS = ['mysql', 'sys'].map(identifier)
 

@@ -21,11 +21,11 @@ import { masterRoleGrants } from './master-privileges.ts'
 const PROTECTION = 'SYSTEM_USER'
 
 interface ServiceAccount extends AccountName {
-  /** It has exactly these global privileges. */
+  /** The account's global privileges, exactly. */
   readonly privileges: readonly string[]
   /** The only role that it has. */
   readonly role?: string
-  /** Its login is set up elsewhere. Without this, it is locked and has no password. */
+  /** The part of the login that is set up elsewhere. Without this, the account is locked and has no password. */
   readonly keeps?: 'password' | 'login'
 }
 

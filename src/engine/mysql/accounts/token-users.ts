@@ -11,7 +11,7 @@ const ACCOUNT = `${TOKEN_USER}@localhost`
 
 const HASH = `SELECT HEX(authentication_string) AS hash FROM mysql.user WHERE user = ${literal(TOKEN_USER)} AND host = 'localhost'`
 
-/** What `IDENTIFIED` needs for such an account. @returns undefined while the cluster has none */
+/** Returns the clause that `IDENTIFIED` needs for such an account. @returns undefined while the cluster has none */
 export async function tokenAuthentication(query: Query): Promise<string | undefined> {
   const [{ hash = null } = {}] = await query(HASH)
   return hash ? `IDENTIFIED WITH ${AUTHENTICATION} AS 0x${hash}` : undefined
@@ -24,7 +24,7 @@ export async function tokenUsers(query: Query): Promise<ReadonlySet<string>> {
   return new Set(rows.map(({ user }) => user ?? ''))
 }
 
-/** For a writer. In data of another cluster, all accounts get the password of this one. */
+/** Sets up the accounts for tokens on a writer. In data of another cluster, all accounts get the password of this one. */
 export async function ensureTokenUsers(query: Query, password: string): Promise<void> {
   const stamp = createHash('sha256').update(password).digest('hex')
   const [found] = await query(`SELECT attribute->>'$.stamp' AS stamp FROM information_schema.user_attributes

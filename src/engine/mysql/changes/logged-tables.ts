@@ -1,7 +1,7 @@
 /** Finds the tables that a part of the binary log changes, and how much it contains for each. */
 import { zstdDecompressSync } from 'node:zlib'
 
-/** At the start of each file. */
+/** The magic number at the start of each file. */
 const MAGIC_BYTES = 4
 const HEADER_BYTES = 19
 const TYPE_AT = 4
@@ -13,10 +13,10 @@ const PAYLOAD = 40
 /** Types of WRITE_ROWS, UPDATE_ROWS and DELETE_ROWS, in two versions, and PARTIAL_UPDATE_ROWS. */
 const ROWS = [23, 24, 25, 30, 31, 32, 39]
 const TABLE_ID_BYTES = 6
-/** Behind the identifier and two bytes of flags is the length of the database's name. */
+/** The position of the length of the database's name, behind the identifier and two bytes of flags. */
 const DATABASE_AT = TABLE_ID_BYTES + 2
 
-/** In a QUERY event: the lengths of the database's name and of the status variables, and where these begin. */
+/** Positions in a QUERY event: the lengths of the database's name and of the status variables, and where these begin. */
 const QUERY_DATABASE_AT = 8
 const QUERY_STATUS_AT = 11
 const QUERY_HEAD_BYTES = 13

@@ -1,11 +1,11 @@
-/** Which table a file belongs to, by its name. Pure. */
+/** Finds the table that a file belongs to, by its name. Pure. */
 import { LETTERS } from './file-name-letters.ts'
 
 /** Databases of the server itself. */
 const SYSTEM = new Set(['mysql', 'sys', 'performance_schema', 'information_schema', '#innodb_redo', '#innodb_temp'])
-/** Of InnoDB, MyISAM, CSV and ARCHIVE. */
+/** The files of InnoDB, MyISAM, CSV and ARCHIVE. */
 const TABLE_FILE = /^(.+)\.(?:ibd|MYD|CSV|ARZ)$/
-/** Behind it are the names of partitions. */
+/** The mark before the names of partitions. */
 const PARTITION = /#p#/i
 
 const CODE_CHARS = 2

@@ -32,7 +32,7 @@ const UNSIGNED_TYPES: Readonly<Record<string, ExportType>> = {
   bigint: 'DECIMAL(20,0)',
 }
 
-/** Their values are bytes, not texts. */
+/** Types whose values are bytes, not texts. */
 const BINARY =
   /^(?:bit|binary|varbinary|(?:tiny|medium|long)?blob|vector|(?:multi)?(?:point|linestring|polygon)|geometry|geom(?:etry)?collection)$/
 

@@ -5,7 +5,7 @@ export type CommandLine = readonly [string, ...string[]]
 
 export interface MysqlInstallation {
   readonly version: MysqlVersion
-  /** In the home. */
+  /** The installation's folder in the home. */
   readonly folder: string
   /** Part of the names of its templates and its list of variables, which other builds cannot use. */
   readonly cacheKey: string

@@ -13,7 +13,7 @@ interface Platform {
   readonly relative: number
 }
 
-/** By `process.arch`. */
+/** Platforms by `process.arch`. */
 const PLATFORMS: Readonly<Record<string, Platform>> = {
   x64: { machine: 62, relative: 8 },
   arm64: { machine: 183, relative: 1027 },

@@ -24,7 +24,7 @@ function audited(log: string, audit: AuditSettings, pieceChars = log.length): st
   return (text + lines.flush(Number.POSITIVE_INFINITY)).split('\n').slice(0, -1)
 }
 
-/** As the server writes the table `mysql.general_log`. */
+/** Formats a row as the server writes the table `mysql.general_log`. */
 const row = (connection: number, command: string, argument: string, time = AT): string => {
   const text = argument.replaceAll(/["\\\n]/g, (char) => (char === '\n' ? '\\n' : `\\${char}`))
   return `"${time}","app[app] @  [10.0.0.1]",${connection},1229175981,"${command}","${text}"\n`

@@ -30,7 +30,7 @@ interface Session {
 
 /** The server itself. */
 const NO_CONNECTION = '0'
-/** Sessions of the supervisor. Nobody else can connect as this user. */
+/** Sessions of the supervisor. No other client can connect as this user. */
 const isOwn = ({ user, host }: Session): boolean => user === ADMINISTRATOR && host === 'localhost'
 
 const UNKNOWN: Session = { user: '', host: '', database: '' }
@@ -80,7 +80,7 @@ export class AuditLog {
     this.settings = settings
   }
 
-  /** For sessions that began before the general log was turned on. */
+  /** Adds a session that began before the general log was turned on. */
   addSession(connection: string, session: Session): void {
     if (!this.#sessions.has(connection)) this.#set(connection, session)
   }

@@ -16,12 +16,12 @@ const POLL_MS = 100
 const READ_BYTES = 1 << 16
 /** A longer file is replaced. */
 const SOURCE_BYTES_MAX = 16 << 20
-/** After sessions that read the table have delayed it. */
+/** The pause before the table is replaced again, after sessions that read it have delayed that. */
 const REPLACE_AGAIN_MS = 5000
 /** How often the link is checked. */
 const CHECK_MS = 1000
 
-/** As `server_audit_query_log_limit` of Aurora: the rest of a statement is left out. */
+/** Aurora's `server_audit_query_log_limit`: the rest of a statement is left out. */
 const ARGUMENT_CHARS_MAX = 1 << 16
 /** Each character of a statement can be escaped, and the other columns are short. */
 const LINE_CHARS_MAX = 2 * ARGUMENT_CHARS_MAX + 1000

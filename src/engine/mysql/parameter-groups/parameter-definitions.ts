@@ -13,7 +13,7 @@ const FORMULAS: Readonly<Record<string, string>> = {
   max_connections: 'LEAST(GREATEST({DBInstanceClassMemory/12582880},60),16000)',
 }
 
-/** They concern the data or replication, so all instances of a cluster need the same value. */
+/** Parameters that concern the data or replication, so all instances of a cluster need the same value. */
 const CLUSTER_ONLY =
   /^(?:binlog_|character_set_|collation_|default_storage_engine|time_zone|require_secure_transport|lower_case_table_names|innodb_file_per_table|max_binlog|log_bin_trust)/
 

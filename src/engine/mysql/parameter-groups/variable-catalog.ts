@@ -1,6 +1,6 @@
 /**
- * What a MySQL server says of its variables: types, ranges, defaults, and whether they can be changed while it runs. A server on a
- * copy of the template is asked once for each installed version; the answer is kept next to its programs.
+ * The variables of a MySQL server, as it describes them: types, ranges, defaults, and whether they can be changed while it
+ * runs. A server on a copy of the template is asked once for each installed version; the answer is kept next to its programs.
  */
 
 import { readFile, rm, writeFile } from 'node:fs/promises'

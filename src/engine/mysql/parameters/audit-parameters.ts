@@ -49,7 +49,7 @@ const isOn = (value = ''): boolean => /^(?:ON|1|YES|TRUE)$/i.test(value)
 export const auditSettings = (values: ReadonlyMap<string, string>): Parameters =>
   Object.fromEntries([...values].filter(([name]) => name.startsWith(PREFIX) || isProxyParameter(name)))
 
-/** Without Aurora's parameters. */
+/** Returns the parameters without Aurora's parameters. */
 export const ownParameters = (parameters: Parameters): Parameters =>
   Object.fromEntries(Object.entries(parameters).filter(([name]) => !name.startsWith(PREFIX) && !isProxyParameter(name)))
 

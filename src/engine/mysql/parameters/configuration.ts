@@ -55,7 +55,7 @@ const SOCKET_PATH_BYTES_MAX = 107
 export const serverId = ({ host, port }: { readonly host: string; readonly port: number }): number =>
   Math.max(createHash('sha256').update(`${host}:${port}`).digest().readUInt32BE(0), 1)
 
-/** What parameters cannot change. */
+/** Returns the settings that parameters cannot change. */
 function instanceSettings(instance: EngineInstance): Readonly<Record<string, string>> {
   const { address, paths, role, isDisposable = false, tearsPages = false } = instance
   const { run, logs, data } = paths

@@ -45,7 +45,7 @@ const REASONS: Readonly<Record<string, string>> = {
 const OF_INSTANCE =
   /(?:^|_)(?:dir|dirs|directories|datadir|basedir|tmpdir|file|filename|path|directory|home_dir|priv|socket|index|basename|hostname)$|^(?:admin|ssl|tls|mysqlx|report|relay_log|pid|plugin|init|auto_generate|caching_sha2|sha256|named_pipe|shared_memory|skip|large_page|log_error|innodb_temp|innodb_undo_dir)_?|^(?:port|bind_address|log_timestamps|chroot|license|character_sets_dir)$/
 
-/** Those that match the pattern although users may set them. */
+/** Variables that match the pattern although users may set them. */
 const FREE = [
   'init_connect',
   'innodb_file_per_table',

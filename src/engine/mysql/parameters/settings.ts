@@ -17,7 +17,7 @@ export interface SettingsOptions {
   readonly series?: Series
 }
 
-/** What a server without sessions uses besides its buffers: 150 MB were measured with 9.7. */
+/** The memory that a server without sessions uses besides its buffers: 150 MB were measured with 9.7. */
 export const BASE_BYTES = 192 * MIB
 /** The share of the remaining memory for buffers; sessions and their work use what is left. */
 export const BUFFERS_SHARE = 0.75
@@ -46,7 +46,7 @@ const forWriter: readonly Setting[] = [
   },
 ]
 
-/** What a reader writes is local, and is lost with its instance, like the data of tests. */
+/** The writes of a reader are local, and are lost with its instance, like the data of tests. */
 const forDisposable: readonly Setting[] = [
   { name: 'sync_binlog', value: '0', reason: 'the data need not survive a crash of the machine' },
   { name: 'innodb_flush_log_at_trx_commit', value: '2', reason: 'as above' },

@@ -4,7 +4,7 @@ import { lastLines } from '../../logs/log-tail.ts'
 /** `2026-12-20T07:40:13.201190Z 1 [ERROR] [MY-013577] [InnoDB] Text` */
 const ERROR_LINE = /^(\S+Z) \d+ \[ERROR\] \[MY-\d+\] \[\w+\] (.*)/
 const SIGNAL_LINE = /mysqld got (signal \d+|exception .*?)\b/
-/** They follow the error that says why. */
+/** Generic errors, which follow the one that says why. */
 const GENERIC =
   /^(?:Aborting|Failed to initialize DD Storage Engine|Data Dictionary initialization failed|Plugin initialization aborted)/
 
@@ -23,7 +23,7 @@ export function findReason(lines: readonly string[], sinceMs: number): string | 
   return SIGNAL_LINE.exec(lines.findLast((line) => SIGNAL_LINE.test(line)) ?? '')?.[0]
 }
 
-/** What the dynamic loader, `setpriv` and mysqld say before there are log lines. */
+/** A line that the dynamic loader, `setpriv` or mysqld prints before there are log lines. */
 const EARLY_LINE = /^(?:setpriv|.*mysqld|.*ld-linux[^:]*): (.*)/
 
 /** @param startupLog what the server wrote before it opened its error log */

@@ -34,11 +34,11 @@ type Use<T> = (query: Query) => Promise<T>
 const START_DEADLINE_MS = 600_000
 /** An attempt to connect to a socket that does not exist yet. */
 const READY_POLL_MS = 15
-/** For the statements of a first start, each of which waits for the write quorum. */
+/** The time limit for the statements of a first start, each of which waits for the write quorum. */
 const FIRST_SESSION_MS = 30_000
 const STATEMENT_DEADLINE_MS = 5000
 
-/** What the server writes before it opens its error log. Replaced at each start. */
+/** Returns the file with the server's output from before it opens its error log. Replaced at each start. */
 const startupLog = (logs: string): string => join(logs, 'startup.log')
 
 export class MysqlServer {

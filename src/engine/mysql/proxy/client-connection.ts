@@ -52,17 +52,17 @@ interface ReplacedStatement {
   readonly renamesColumns: boolean
 }
 
-/** As MySQL's `connect_timeout`. */
+/** The equivalent of MySQL's `connect_timeout`. */
 const LOGIN_MS_MAX = 10_000
 /** Statements about the cluster or accounts, and those that are translated, are short. */
 const AURORA_STATEMENT_BYTES_MAX = 4096
 /** The beginning of `AWSAuthenticationPlugin`, as users write it. */
 const TOKEN_BEGINNINGS = ['AWSA', 'awsa', 'AwsA']
-/** What a client may send while the proxy runs its statement. */
+/** The bytes that a client may send while the proxy runs its statement. */
 const WAITING_BYTES_MAX = 1 << 20
 const KEEP_ALIVE_MS = 10_000
 
-/** With clients of this machine, the server sees their own addresses. */
+/** Whether a client is on this machine, in which case the server sees its own address. */
 const isLoopback = (address: string | undefined): address is string => address?.startsWith('127.') === true
 
 /** Bytes before the text: the command and, if the client sends attributes, that there are none. */

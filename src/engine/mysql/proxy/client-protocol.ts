@@ -22,7 +22,7 @@ export interface Greeting {
   readonly session: number
   /** The release series of the server, such as 9.7. */
   readonly series: number
-  /** Without what the proxy cannot pass on. */
+  /** The greeting without what the proxy cannot pass on. */
   readonly packet: Buffer
 }
 
@@ -56,7 +56,7 @@ export function errorPacket(number: number, state: string, message: string): Buf
 
 const SYNTAX_ERROR = 1064
 
-/** For a statement that only Aurora has, and whose mistake the server could not name. */
+/** Returns the syntax error for a statement that only Aurora has. */
 export const syntaxError = (problem: string): Buffer =>
   errorPacket(SYNTAX_ERROR, '42000', `You have an error in your SQL syntax for Aurora: ${problem}`)
 

@@ -15,11 +15,11 @@ const hasNoAnswer = (command: number): boolean =>
   command === COMMAND.closeStatement || command === COMMAND.sendLongData || command === COMMAND.quit
 
 export interface ReadCommands {
-  /** For the server. */
+  /** The bytes for the server. */
   readonly passed: Buffer
   /** The packet, without its header, that is for the proxy. */
   readonly taken?: Buffer
-  /** What came after it. */
+  /** The bytes that came after it. */
   readonly rest?: Buffer
 }
 

@@ -8,7 +8,7 @@ const FAILED = 1105
 /** An answer without rows, in a session that commits each statement. */
 const DONE = Buffer.from([0, 0, 0, 2, 0, 0, 0])
 
-/** Only the master user may call the function, and others who may call all routines. */
+/** Injects a fault. Only the master user and users who may call all routines may do so. */
 export async function injectFault(
   session: SessionCommands,
   fault: RequestedFault,

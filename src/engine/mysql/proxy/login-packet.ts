@@ -46,7 +46,7 @@ const sha256 = (...parts: readonly Uint8Array[]): Buffer => {
   return hash.digest()
 }
 
-/** As the plugin `caching_sha2_password` expects it. */
+/** Scrambles a password as the plugin `caching_sha2_password` expects it. */
 function hidePassword(password: string, scramble: Uint8Array): Buffer {
   const once = sha256(Buffer.from(password))
   const mask = sha256(sha256(once), scramble)

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import type { Duplex } from 'node:stream'
 
 const HEADER_BYTES = 4
-/** For greetings and logins, which contain tokens and attributes of clients. */
+/** The limit for greetings and logins, which contain tokens and attributes of clients. */
 const PACKET_BYTES_MAX = 1 << 17
 
 async function readBytes(stream: Duplex, length: number): Promise<Buffer> {

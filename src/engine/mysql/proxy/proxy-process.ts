@@ -115,7 +115,7 @@ export class ProxyProcess {
     this.#events.onChange()
   }
 
-  /** For new connections. */
+  /** Changes the settings for new connections. */
   configure(settings: ProxySettings): void {
     this.#settings = settings
     this.#send({ is: 'settings', settings })

@@ -37,7 +37,7 @@ export const hasProxy = (parameters: Parameters): boolean => parameters[PROXY] !
 /** Parameters that only the proxy uses. */
 export const isProxyParameter = (name: string): boolean => name.startsWith(OWN_PREFIX) || name === S3_ROLE
 
-/** It can be left out when the cluster has one role for S3. */
+/** The parameter can be left out when the cluster has one role for S3. */
 export const S3_ROLE_PARAMETER: ParameterDefinition = {
   name: S3_ROLE,
   description: 'The ARN of the IAM role with which the cluster uses S3.',

@@ -33,7 +33,10 @@ const DISK_CHECK_MS = 500
 
 const s3Error = (error: unknown): Buffer => errorPacket(S3_ERROR, 'HY000', `S3 API returned error: ${messageOf(error)}`)
 
-/** Whoever may call the function has the role. The server asks for the privilege FILE as well, which the roles contain. */
+/**
+ * Refuses a user who may not call the function `check`, and so lacks the role. The server asks for the privilege FILE as well,
+ * which the roles contain.
+ */
 async function refusal(session: SessionCommands, role: string, check: string): Promise<Buffer | undefined> {
   const { error } = await session.run(`DO mysql.${check}()`)
   if (error === undefined) return undefined

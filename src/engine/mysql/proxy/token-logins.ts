@@ -1,4 +1,4 @@
-/** Which users log in with tokens of IAM, and the login of such a user to the server. */
+/** Finds which users log in with tokens of IAM, and logs such a user in to the server. */
 import { randomBytes } from 'node:crypto'
 import type { Duplex } from 'node:stream'
 import type { SecureContext } from 'node:tls'
@@ -14,7 +14,7 @@ export interface TokenLoginOptions {
   readonly server: LoginServer
   /** Verifies the certificate of that server. */
   readonly authority: SecureContext
-  /** Of all accounts that log in with tokens. */
+  /** The password of all accounts that log in with tokens. */
   readonly password: string
   readonly asAdministrator: <T>(use: (query: Query) => Promise<T>) => Promise<T>
 }

@@ -31,7 +31,7 @@ export function readReplicaStatus(row: Row | undefined): ReplicaStatus {
   }
 }
 
-/** What is remembered between two answers. */
+/** The state between two answers. */
 export interface LagState {
   readonly received: GtidSet
   readonly answeredAtMs: number

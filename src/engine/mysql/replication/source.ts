@@ -4,10 +4,10 @@ import { replicationTls } from '../parameters/configuration.ts'
 import { literal, type Query } from '../sql/session.ts'
 import { REPLICATION_USER } from '../sql/user-names.ts'
 
-/** Without an answer or a heartbeat for this long, the reader connects again: the writer may have been replaced. */
+/** The time without an answer or a heartbeat after which the reader connects again: the writer may have been replaced. */
 const SILENT_SECONDS_MAX = 4
 const HEARTBEAT_SECONDS = 1
-/** Between two attempts to connect: the least that MySQL allows. */
+/** The pause between two attempts to connect: the least that MySQL allows. */
 const CONNECT_SECONDS = 1
 
 function sourceOptions({ host, port }: EngineAddress, runFolder: string): string {

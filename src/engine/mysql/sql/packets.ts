@@ -23,7 +23,7 @@ export const END = 0xfe
 export const ERROR = 0xff
 
 export class MysqlError extends Error {
-  /** As in MySQL's reference: 1045, 1290. */
+  /** The error number, as in MySQL's reference: 1045, 1290. */
   readonly number: number
   constructor(number: number, message: string) {
     super(message)

@@ -43,7 +43,7 @@ export const TIMES = `SELECT SUBSTRING_INDEX(event_name, '/', -1) AS name, count
 const PICOSECONDS_PER_MS = 1e9
 
 export interface ServerCounters {
-  /** By name. */
+  /** Status variables by name. */
   readonly status: Totals
   readonly innodb: Row | undefined
   readonly times: readonly Row[]

@@ -6,7 +6,7 @@ import { repeat } from '../../supervision/repeat.ts'
 import { KeptSession, type Row } from '../sql/session.ts'
 import { INNODB, metricsOf, type ServerCounters, STATUS, TIMES } from './activity-metrics.ts'
 
-/** As often as metrics are recorded. */
+/** The interval at which metrics are recorded. */
 const QUERY_MS = 10_000
 const ANSWER_MS_MAX = 5000
 

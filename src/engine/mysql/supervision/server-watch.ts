@@ -28,7 +28,7 @@ const QUERY_MS = 500
 const ANSWER_MS_MAX = 2000
 const QUERIES_PER_CONNECTION = 2
 
-/** None of this reads files: a server that waits for them still answers, and the storage is watched separately. */
+/** The query reads no files: a server that waits for them still answers, and the storage is watched separately. */
 const STATUS = `SELECT @@GLOBAL.gtid_executed AS position,
   (SELECT COUNT(*) FROM information_schema.processlist p WHERE NOT ${isOwnSession('p')}) AS connections`
 

@@ -9,7 +9,7 @@ export const RETENTION_HOURS_MAX = 2160
 const VARIABLE = 'binlog_expire_logs_seconds'
 const SECONDS_PER_HOUR = 3600
 
-/** It does not depend on the memory. */
+/** The default retention, which does not depend on the memory. */
 const DEFAULT_SECONDS = Number(
   serverSettings({ memoryBytes: 0, isReader: false }).find(({ name }) => name === VARIABLE)?.value,
 )

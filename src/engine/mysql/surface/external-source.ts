@@ -60,7 +60,7 @@ const procedure = (name: string, parameters: string, body: string): Routine => (
 const SOURCE_PARAMETERS =
   'IN host_name VARCHAR(255), IN host_port INT, IN replication_user_name VARCHAR(96), IN replication_user_password VARCHAR(100)'
 
-/** Without GTIDs of the source, its transactions get those of this cluster: its readers need them. */
+/** Options for a source without GTIDs. Its transactions get those of this cluster, whose readers need them. */
 const BY_POSITION = 'SOURCE_AUTO_POSITION = 0, ASSIGN_GTIDS_TO_ANONYMOUS_TRANSACTIONS = LOCAL'
 const BY_GTID = 'SOURCE_AUTO_POSITION = 1, ASSIGN_GTIDS_TO_ANONYMOUS_TRANSACTIONS = OFF'
 
@@ -69,7 +69,8 @@ const CONNECT_SECONDS = 10
 const CONNECTIONS_MAX = 2 ** 32 - 1
 
 /**
- * Without the last two options the checked account would need a right that also lets sessions turn the binary log off.
+ * Returns the statement that sets the source. Without the last two options the checked account would need a right that also
+ * lets sessions turn the binary log off.
  * @param position an expression for further options
  */
 const setSource = (position: string): string => `
@@ -182,7 +183,7 @@ export async function resumeReplication(query: Query): Promise<void> {
   if (last?.action === ACTIONS.start) await query('START REPLICA')
 }
 
-/** For the data of another cluster, which continues to replicate. */
+/** Ends the external replication in the data of another cluster, which continues to replicate. */
 export async function forgetExternalSource(query: Query): Promise<void> {
   await query('RESET REPLICA ALL')
   const [table] = await query("SHOW TABLES FROM mysql LIKE 'rds_replication_status'")

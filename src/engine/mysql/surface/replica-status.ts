@@ -5,12 +5,15 @@
  */
 import type { Routine } from './service-procedures.ts'
 
-/** What AWS's clients recognise the writer by. */
+/** The session id by which AWS's clients recognise the writer. */
 const WRITER_SESSION = 'MASTER_SESSION_ID'
 /** `2026-01-31T12:00:00.000Z` */
 const TIME_FORMAT = '%Y-%m-%dT%H:%i:%s.%fZ'
 
-/** In MySQL 8.0, its branches have the collations of different sessions, so it cannot be compared without a cast. */
+/**
+ * The expression for a session id. In MySQL 8.0, its branches have the collations of different sessions, so it cannot be
+ * compared without a cast.
+ */
 const SESSION_ID = `IF(member.role = 'writer', '${WRITER_SESSION}', LEFT(SHA2(CONCAT(member.name, '/', member.run), 256), 36))`
 
 /** Aurora's columns in their order; those that are not measured are null. */

@@ -1,7 +1,7 @@
 /**
- * Who may use Aurora's statements for S3 (`../proxy`): members of the roles of Aurora MySQL 3. Each role may call a function that does
- * nothing, by which the proxy recognises it, and has the privilege FILE, with which the server uses the files of the proxy.
- * `secure_file_priv` limits it to the folder of these files.
+ * Access to Aurora's statements for S3 (`../proxy`), for members of the roles of Aurora MySQL 3. Each role may call a function
+ * that does nothing, by which the proxy recognises it, and has the privilege FILE, with which the server uses the files of the
+ * proxy. `secure_file_priv` limits it to the folder of these files.
  */
 
 import { identifier, literal, type Query } from '../sql/session.ts'
@@ -27,7 +27,7 @@ export const S3_TABLES: readonly string[] = [
     bytes_loaded BIGINT UNSIGNED NOT NULL, load_timestamp TIMESTAMP NOT NULL DEFAULT CURRENT_TIMESTAMP)`,
 ]
 
-/** Without a proxy, the roles need no access to files. */
+/** Grants or revokes the roles' access to files, which they only need with a proxy. */
 export async function setFileAccess(query: Query, isNeeded: boolean): Promise<void> {
   const found = await query(
     `SELECT user, file_priv FROM mysql.user WHERE host = '%' AND user IN (${ROLES.map(literal).join(', ')})`,

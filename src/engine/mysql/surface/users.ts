@@ -40,9 +40,9 @@ export interface FirstUsers {
 }
 
 /**
- * For the first session of a writer. Readers log in by their certificate, which names the volume: in the data of a branch, that of another
- * cluster. The master user is only created once, since its password may have changed; the subject is set last, so it shows whether
- * that is done.
+ * Creates the users in the first session of a writer. Readers log in by their certificate, which names the volume: in the data
+ * of a branch, that of another cluster. The master user is only created once, since its password may have changed; the subject
+ * is set last, so it shows whether that is done.
  */
 export async function ensureUsers(query: Query, { master, database, volume }: FirstUsers): Promise<void> {
   const [{ subject = '' } = {}] = await query(`SELECT CONVERT(x509_subject USING utf8mb4) AS subject FROM mysql.user

@@ -1,4 +1,4 @@
-/** What the service keeps in the data of a cluster, in the order in which the parts depend on each other. */
+/** The objects that the service keeps in the data of a cluster, in the order in which the parts depend on each other. */
 import type { EngineLogin } from '../../interface/database-engine.ts'
 import { type RepairOptions, repairAccounts } from '../accounts/account-repair.ts'
 import type { Membership } from '../accounts/account-state.ts'
@@ -9,7 +9,10 @@ import { ensureMaster, ensureUsers, type FirstUsers } from './users.ts'
 
 type OnError = RepairOptions['onError']
 
-/** For each start of a writer. The accounts of the service exist before the master user, who could otherwise take their names. */
+/**
+ * Prepares the data at each start of a writer. The accounts of the service exist before the master user, which could otherwise
+ * take their names.
+ */
 export async function prepareWriter(query: Query, users: FirstUsers, onError: OnError): Promise<void> {
   const { hasChanged } = await repairAccounts(query, { master: users.master.name, onError })
   await ensureUsers(query, users)
@@ -17,7 +20,7 @@ export async function prepareWriter(query: Query, users: FirstUsers, onError: On
   if (hasChanged) await grantRoutines(query)
 }
 
-/** For a running writer. @returns the members of the service's roles */
+/** Restores the service's accounts on a running writer. @returns the members of the service's roles */
 export async function restoreAccounts(
   query: Query,
   options: RepairOptions,

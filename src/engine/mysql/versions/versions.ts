@@ -17,7 +17,7 @@ export type Series = string
 
 export interface MysqlVersion {
   readonly series: Series
-  /** What users see. */
+  /** The name that users see. */
   readonly name: string
 }
 

@@ -11,7 +11,7 @@ const PART_PAGES = 131_072
  */
 const MAIN_FORK = /^((?:base\/\d+|global)\/\d+)(?:\.(\d+))?$/
 
-/** What is known of a relation's main fork. */
+/** The known facts about a relation's main fork. */
 interface Relation {
   bytesBefore: number
   bytes: number

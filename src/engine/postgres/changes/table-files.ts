@@ -4,7 +4,7 @@ import type { StateServer } from '../../interface/table-changes.ts'
 import { withSession } from '../sql/session.ts'
 
 export interface TableFiles {
-  /** It stays the same when the table is renamed or rewritten. */
+  /** An id that stays the same when the table is renamed or rewritten. */
   readonly id: string
   readonly database: string
   readonly name: string

@@ -53,7 +53,7 @@ END`
 }
 
 /**
- * Without `mysql_default_file` and the files for TLS, and without `init_command`, which can be `LOAD DATA LOCAL`. The client library
+ * Leaves out `mysql_default_file`, the files for TLS, and `init_command`, which can be `LOAD DATA LOCAL`. The client library
  * takes `localhost` for a socket of the machine, and a host with `=` or `;` for a list of options.
  */
 export const SHARE_MYSQL_WRAPPER = shareWrapper('mysql_fdw', {

@@ -29,7 +29,7 @@ import {
   takePglogicalSchema,
 } from './restricted-extensions.ts'
 
-/** What is added to the script of an extension. */
+/** The SQL that is added to the script of an extension. */
 interface Additions {
   readonly first?: string
   readonly last?: string
@@ -38,7 +38,7 @@ interface Additions {
 }
 
 const NOTHING: Additions = {}
-/** For extensions whose authors expect that a superuser creates them. */
+/** Additions for extensions whose authors expect that a superuser creates them. */
 const MEMBERS_ONLY: Additions = { first: REQUIRE_MEMBERSHIP }
 
 /**
@@ -99,7 +99,7 @@ const madeTrusted = (): Readonly<Record<string, Additions>> => ({
   vector: MEMBERS_ONLY,
 })
 
-/** In the control files of extensions whose scripts run as the user who creates them. */
+/** A line in the control files of extensions whose scripts run as the user who creates them. */
 const FOR_USERS = /^superuser\s*=\s*false/m
 
 /** Control files of languages with interpreters, and of extensions for them. */
@@ -119,7 +119,7 @@ async function replace(path: string, text: string): Promise<void> {
   await rename(temporary, path)
 }
 
-/** What an earlier version of Borealis has added to the end of an update script. */
+/** The text that an earlier version of Borealis has added to the end of an update script. */
 const EARLIER_END = /\n+DO \$borealis\$[\s\S]*$/
 const UPDATE_SCRIPT = /--.+--.+\.sql$/
 

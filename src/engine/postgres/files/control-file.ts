@@ -128,6 +128,6 @@ export function setWalIdentifier(walFile: Buffer, from: bigint, to: bigint): voi
   walFile.writeBigUInt64LE(to, WAL_IDENTIFIER_AT)
 }
 
-/** As `initdb` creates identifiers: seconds in the upper half, random bits in the lower one. */
+/** Creates an identifier as `initdb` does: seconds in the upper half, random bits in the lower one. */
 export const newSystemIdentifier = (nowMs: number, random32: number): bigint =>
   (BigInt(Math.floor(nowMs / 1000)) << 32n) | BigInt(random32 >>> 0)

@@ -21,7 +21,7 @@ import { makeOwnedFolder } from '../../../system/owned-files.ts'
 import type { EnginePaths } from '../../interface/database-engine.ts'
 import { WAL_FOLDER } from './data-directory-names.ts'
 
-/** For a data directory in a new view, in which no engine runs yet. */
+/** Prepares the WAL of a data directory in a new view, in which no engine runs yet. */
 export async function prepareReaderWal(
   paths: Pick<EnginePaths, 'temporary' | 'data'>,
   account: Account | undefined,

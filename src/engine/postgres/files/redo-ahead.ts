@@ -15,7 +15,7 @@ const WAL_READ_BYTES = 16 * WAL_PAGE_BYTES
 /** Enough to keep a storage node busy, and few enough for PostgreSQL's own reads to get through. */
 const READS_MAX = 32
 
-/** Up to `length` bytes; fewer only at the end of the file. */
+/** Reads up to `length` bytes; fewer only at the end of the file. */
 async function readBytes(file: DataFile, offset: number, length: number): Promise<Buffer> {
   const into = Buffer.alloc(length)
   return into.subarray(0, await file.read(offset, into))

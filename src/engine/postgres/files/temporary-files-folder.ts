@@ -22,7 +22,7 @@ export const temporaryFilesFolder = (temporary: string): string => join(temporar
 /** Folders of `EnginePaths.run` in which 0.1.0 kept temporary files and received WAL, without encryption. */
 const FORMER_FOLDERS = ['sorts', 'wal', WAL_FOLDER, `${WAL_FOLDER}.left`]
 
-/** For a data directory in which no engine runs. @returns how many bytes one process may write there */
+/** Prepares temporary files for a data directory in which no engine runs. @returns how many bytes one process may write there */
 export async function prepareTemporaryFiles(
   { instance, run, data, temporary }: Pick<EnginePaths, 'instance' | 'run' | 'data' | 'temporary'>,
   account: Account | undefined,

@@ -18,7 +18,7 @@ const WAL_FILE = /^([0-9A-F]{8})[0-9A-F]{16}(\.partial)?$/
 /** Timeline, and the LSN at which its successor begins. */
 const HISTORY_LINE = /^\s*(\d+)\s+([0-9A-F]+)\/([0-9A-F]+)/gim
 
-/** By timeline, where the next one leaves it. */
+/** Returns for each timeline the position at which the next one leaves it. */
 const parseHistory = (text: string): ReadonlyMap<number, bigint> =>
   new Map(
     [...text.matchAll(HISTORY_LINE)].map(([, timeline, high, low]) => [

@@ -23,7 +23,7 @@ export function walFileAt(lsn: bigint, fileBytes: number): string {
 
 const WAL_FILE = /^[0-9A-F]{8}([0-9A-F]{16})$/
 
-/** Which file of the log has this name; undefined for the name of anything else. */
+/** Returns the WAL file that has this name; undefined for the name of anything else. */
 export const walFileOf = (name: string): string | undefined => WAL_FILE.exec(name)?.[1]
 
 /** Sorts unknown positions, and what is not a position, first. */

@@ -16,7 +16,7 @@ const VERSION_DEADLINE_MS = 10_000
 const debianVersions = (majorMin: number): readonly PostgresVersion[] =>
   availableVersions().filter(({ major, packages }) => major >= majorMin && packages.from === 'debian')
 
-/** They refuse servers and files of later versions. Others only lack some functions. */
+/** Programs that refuse servers and files of later versions. Others only lack some functions. */
 const NEED_NEW_RELEASE = ['pg_dump', 'pg_dumpall', 'pg_restore']
 
 async function isHostProgramNewEnough(program: string, majorMin: number): Promise<boolean> {

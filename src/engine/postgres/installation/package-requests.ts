@@ -13,7 +13,7 @@ import type { PostgresBinaries } from './binaries.ts'
 import { addDebianPackages } from './debian-build.ts'
 import { LATER_PACKAGES } from './extension-packages.ts'
 
-/** In the data directory: a name in each line. */
+/** A file in the data directory, with a name in each line. */
 export const NEEDED_PACKAGES = 'borealis.packages'
 
 const readNames = async (path: ConfinedPath): Promise<readonly string[]> =>

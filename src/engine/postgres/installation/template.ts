@@ -19,7 +19,7 @@ import type { Major, PostgresVersion } from '../versions/versions.ts'
 import type { PostgresBinaries } from './binaries.ts'
 import { collationLibraries } from './debian-build.ts'
 
-/** Since this version, PostgreSQL has a built-in locale provider. */
+/** The first version with a built-in locale provider. */
 const FIRST_WITH_BUILTIN_LOCALE: Major = 17
 
 /**

@@ -13,7 +13,7 @@ interface Line {
   readonly query?: string
 }
 
-/** As PostgreSQL writes `csvlog`. */
+/** Formats a line as PostgreSQL writes `csvlog`. */
 function line(message: string, { user = 'ann', remote = '10.0.0.2:4711', ...rest }: Line = {}): string {
   const { severity = 'LOG', state = '00000', query = '' } = rest
   const start = ['2026-12-21 00:39:49.940 UTC', quote(user), quote('shop'), '7', quote(remote), '5ce.7', '1']

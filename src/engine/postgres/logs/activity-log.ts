@@ -23,7 +23,7 @@ const COLUMNS = 26
 const ERRORS = ['ERROR', 'FATAL', 'PANIC']
 const AUDITED = /^AUDIT: (?:SESSION|OBJECT),/
 const OWN_USER = 'rdsadmin'
-/** What `pgaudit` writes instead of parameters. */
+/** The texts that `pgaudit` writes instead of parameters. */
 const NO_PARAMETERS = ['<none>', '<not logged>', '']
 
 const libraries = (parameters: Readonly<Record<string, string>>): readonly string[] =>

@@ -159,7 +159,7 @@ function maskQuotations(text: string, secrets: string): string {
 const AUDIT = /^AUDIT: (?:SESSION|OBJECT),/
 const AUDIT_COLUMN = /(?:^|,)("(?:[^"]|"")*"?|[^,]*)/g
 const AUDIT_STATEMENT = 7
-/** What `pgaudit` writes instead of parameters. */
+/** The texts that `pgaudit` writes instead of parameters. */
 const NO_PARAMETERS = ['', '<none>', '<not logged>']
 
 function maskAudit(text: string): string | undefined {

@@ -1,5 +1,5 @@
 /**
- * Escapes the names of users and databases in the log. Whoever connects chooses them, without a password, and PostgreSQL copies
+ * Escapes the names of users and databases in the log. Any client chooses them, without a password, and PostgreSQL copies
  * them into the prefix of a line unchanged: a name with a line break can look exactly like further entries. So the engine's
  * `log_line_prefix` has a random mark before and after the names, which is removed here. Text is latin1.
  */
@@ -7,7 +7,7 @@ import { randomBytes } from 'node:crypto'
 
 export const LOG_LINE_PREFIX = '%m:%r:%u@%d:[%p]:%e:'
 
-/** One for all engines of this process, which they do not outlive. */
+/** The mark of all engines of this process, which they do not outlive. */
 export const NAME_MARK = `{${randomBytes(8).toString('hex')}}`
 
 export const MARKED_PREFIX = LOG_LINE_PREFIX.replace('%u@%d', `${NAME_MARK}%u@%d${NAME_MARK}`)
@@ -31,7 +31,7 @@ export const hasEscapedNames = (prefix: string): boolean => /\\[nrtx]/.test(pref
 const NAMES_CHARS_MAX = 127
 /** Such a request has at most 10,000 bytes, and a user's name may be that of the database as well. */
 const MARK_DISTANCE_MAX = 20_000
-/** Before the first mark are a time and the name of a host. */
+/** The limit of the text before the first mark: a time and the name of a host. */
 const HEAD_CHARS_MAX = 2048
 
 const escapeNames = (names: string): string =>

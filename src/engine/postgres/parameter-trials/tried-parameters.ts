@@ -47,7 +47,7 @@ const same = (a: Parameters, b: Parameters): boolean =>
 const isNamedIn = (reason: string, name: string): boolean =>
   reason.includes(name) || reason.includes(name.replace(/^max_/, '').replaceAll('_', ' '))
 
-/** Without a parameter's name in the error message, only repeated failures are attributed to parameters. */
+/** The number of failures after which parameters are blamed, if the error message names none. */
 const FAILURES_BEFORE_BLAME = 2
 
 interface SavedResults {

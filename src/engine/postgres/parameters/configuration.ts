@@ -60,7 +60,7 @@ export interface Configuration {
   readonly isClosed?: boolean
   /** Whether queries must not search in indexes, because their order of text is that of other libraries. */
   readonly avoidsIndexes?: boolean
-  /** Who can log in without a password over the socket, as the operating system user that runs this process. */
+  /** The role that can log in without a password over the socket, as the operating system user that runs this process. */
   readonly localUser?: string
   /** A folder with WAL files, for a standby that does not receive them from its primary. */
   readonly walFolder?: string

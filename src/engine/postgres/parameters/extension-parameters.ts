@@ -66,7 +66,7 @@ const PGAUDIT = [
   parameter('pgaudit.role', 'Specifies the master role of object audit logging.', {}),
 ]
 
-/** Without `cron.host`: jobs run in background workers, which do not connect. */
+/** Parameters without `cron.host`: jobs run in background workers, which do not connect. */
 const PG_CRON = [
   parameter('cron.database_name', 'Database in which pg_cron metadata is kept.', {
     context: 'postmaster',
@@ -88,7 +88,7 @@ const PG_CRON = [
   }),
 ]
 
-/** They only concern subscriptions, but configurations for providers often have them. */
+/** Parameters that only concern subscriptions. Still, configurations for providers often have them. */
 const PGLOGICAL = [
   parameter('pglogical.batch_inserts', 'Batch inserts if possible.', { ...ON, context: 'postmaster' }),
   parameter('pglogical.conflict_log_level', 'Sets the log level of resolved conflicts.', {

@@ -1,6 +1,6 @@
 /**
  * Logins with tokens of IAM instead of passwords: PostgreSQL asks the region, over LDAP with TLS, whether a token is valid. This concerns
- * the members of `rds_iam`. Their names are in `pg_hba.conf`, because `+rds_iam` there would also mean the master user, who only
+ * the members of `rds_iam`. Their names are in `pg_hba.conf`, because `+rds_iam` there would also mean the master user, which only
  * has the admin option of the role.
  */
 import { LOGIN_ANSWER_SECONDS_MAX, LOGIN_SERVER_HOST } from '../../logins/login-server-address.ts'

@@ -1,5 +1,5 @@
 /**
- * Which libraries can be used as plugins of logical replication slots. Since August 2026, the releases of PostgreSQL only allow
+ * The libraries that can be used as plugins of logical replication slots. Since August 2026, the releases of PostgreSQL only allow
  * those in `output_plugin_libraries`, whose default has none of other packages.
  */
 import { existsSync } from 'node:fs'

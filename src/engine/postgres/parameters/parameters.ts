@@ -57,7 +57,10 @@ const FORBIDDEN_VALUES: Readonly<Record<string, { readonly value: RegExp; readon
   ssl_max_protocol_version: { value: /^TLSv1(\.1)?$/i, reason: 'connections need TLS 1.2 or later' },
 }
 
-/** Like PostgreSQL, this ignores the case of names. @returns why the parameter cannot be set; undefined if it can */
+/**
+ * Checks a parameter. The case of its name is ignored, as by PostgreSQL. @returns why the parameter cannot be set; undefined if
+ * it can
+ */
 export function parameterProblem(name: string, value: string): string | undefined {
   const known = name.toLowerCase()
   if (!NAME.test(known)) return 'the name is invalid'

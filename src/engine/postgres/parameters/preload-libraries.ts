@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import type { PostgresBinaries } from '../installation/binaries.ts'
 import { availableVersions, type Major } from '../versions/versions.ts'
 
-/** In Debian's packages. */
+/** The libraries of extensions in Debian's packages. */
 const LIBRARIES_OF_EXTENSIONS: readonly string[] = ['pg_cron', 'pg_hint_plan', 'pg_partman_bgw', 'pgaudit', 'pglogical']
 
 export const PRELOAD_LIBRARIES: readonly string[] = [

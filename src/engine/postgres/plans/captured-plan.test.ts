@@ -5,7 +5,7 @@ import { type CapturedPlan, parsePlanEntry, plannedStatement, withValues } from 
 
 const PREFIX = '2026-12-21 00:36:55.869 UTC:127.0.0.1(51166):ann@shop:[10231]:00000:'
 
-/** What `auto_explain` of PostgreSQL 17 writes, with tabs as in the log. */
+/** Returns the entry that `auto_explain` of PostgreSQL 17 writes, with tabs as in the log. */
 const logged = (text: string, { context = '', mark = '500001' } = {}): string => {
   const json = JSON.stringify(
     {

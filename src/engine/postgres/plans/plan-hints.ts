@@ -40,7 +40,7 @@ const OPTIONAL_STEPS: Readonly<Record<string, string>> = {
   Gather: 'max_parallel_workers_per_gather',
 }
 
-/** What joins see of a part of the plan. */
+/** A part of the plan, as joins see it. */
 interface JoinTree {
   /** Names of the joined tables; undefined if one of them has no name that hints can use. */
   readonly names: readonly string[] | undefined
@@ -127,8 +127,8 @@ class HintList {
 const isGather = (node: PlanNode): boolean => node['Node Type'].startsWith('Gather')
 
 /**
- * With `hard`, a scan and its own `Gather` cost nothing. So if workers do more than to scan, collecting their results must not cost
- * anything either.
+ * Returns the hints for parallel scans. With `hard`, a scan and its own `Gather` cost nothing. So if workers do more than to
+ * scan, collecting their results must not cost anything either.
  */
 function parallelHints(plan: PlanNode): string[] {
   const gathers = [...nodesOf(plan)].filter(isGather)

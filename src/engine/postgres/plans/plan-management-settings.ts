@@ -2,7 +2,7 @@
 
 /** Aurora's parameter. */
 export const ENABLE_PLAN_MANAGEMENT = 'rds.enable_plan_management'
-/** They must be loaded when the server starts. */
+/** Libraries that must be loaded when the server starts. */
 export const LIBRARIES = ['pg_hint_plan', 'auto_explain']
 
 /** Earlier versions of `pg_hint_plan` do not identify statements by their query identifiers. */

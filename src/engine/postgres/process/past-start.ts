@@ -1,5 +1,5 @@
 /**
- * Starts a server that shows the data as it was: a standby without a primary, which refuses all changes, whoever asks for them.
+ * Starts a server that shows the data as it was: a standby without a primary, which refuses all changes from all users.
  *
  * A standby accepts no session while a transaction with more than 64 subtransactions was running at the end of its WAL, and
  * without a primary that never ends. Then the recovery is completed as a primary first, which ends all transactions.
@@ -14,7 +14,7 @@ import type { PostgresServer } from './postgres-server.ts'
 const CONSISTENT = 'consistent recovery state reached'
 const READY_MS_MAX = 2000
 const CHECK_MS = 250
-/** Nobody is connected. */
+/** The time limit for stopping a server without clients. */
 const STOP_MS_MAX = 30_000
 
 /** The data must not change, and subscriptions and the workers of libraries belong to the cluster. */

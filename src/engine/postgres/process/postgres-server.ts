@@ -100,7 +100,7 @@ export class PostgresServer {
   #packageRequests: PackageRequests | undefined
   #configuration: Configuration | undefined
   #walFileBytes: number | undefined
-  /** Those that users can create. */
+  /** The extensions that users can create. */
   #extensions: readonly string[] = []
   #outputPlugins: string | undefined
   #startParameters: Configuration['parameters'] | undefined
@@ -186,7 +186,10 @@ export class PostgresServer {
     if (this.#configuration !== undefined && this.#postmaster !== undefined) await this.reconfigure(this.#configuration)
   }
 
-  /** For data that stays as it is: queries find all rows, although text in indexes may be sorted by other libraries. */
+  /**
+   * Avoids the indexes of data that stays as it is, so that queries find all rows, although text in indexes may be sorted by
+   * other libraries.
+   */
   async avoidOldIndexes(): Promise<void> {
     const configuration = this.#configuration
     if (configuration === undefined || (await this.#findNewLibraries()) === undefined) return

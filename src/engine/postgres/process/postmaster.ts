@@ -19,7 +19,7 @@ import type { PlanEntry } from '../plans/captured-plan.ts'
 export interface PostmasterOptions {
   readonly program: string
   readonly configurationFile: string
-  /** Without symbolic links, as the kernel shows working directories. */
+  /** The path without symbolic links, as the kernel shows working directories. */
   readonly dataDirectory: string
   readonly logFolder: string
   /** The folder for the pipes of the log (`log-pipe.ts`). */

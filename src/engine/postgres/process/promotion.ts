@@ -19,14 +19,14 @@ const PROMOTE_FILE = 'promote'
 const REQUEST_MS = 200
 /** If the file is gone but the recovery has not ended within this time, the request was lost. Repeating it does no harm. */
 const REPEAT_MS = 3000
-/** After this time the postmaster is resumed, so that clients get an error message instead of waiting longer. */
+/** The time after which the postmaster is resumed, so that clients get an error message instead of waiting longer. */
 const WAIT_MS_MAX = 10_000
 
 /** Titles of PostgreSQL's processes. In Debian's builds, the command line of the loader comes first. */
 const STARTUP_PROCESS = /(?:^| )postgres: .*: startup\b/
 const CHECKPOINTER = /(?:^| )postgres: .*: checkpointer\b/
 
-/** Since this version, a recovery can prefetch pages. */
+/** The first version whose recovery can prefetch pages. */
 const FIRST_WITH_PREFETCH: Major = 15
 
 /**

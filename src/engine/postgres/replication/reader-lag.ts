@@ -19,7 +19,7 @@ export interface ReplayAnswer {
   readonly ageMs: number | null
 }
 
-/** What is remembered between two answers. */
+/** The state between two answers. */
 export interface ReplayState {
   readonly received: string | null
   readonly answeredAtMs: number

@@ -24,7 +24,7 @@ export interface ReplayProgress {
 }
 
 export interface WalSearch {
-  /** Since when it has not been streaming; undefined: it is. */
+  /** The time since which the reader has not been streaming; undefined: it is. */
   readonly cutOffAtMs: number | undefined
   /** The first WAL file that it needs from the volume; undefined: it does not search. */
   readonly from: string | undefined

@@ -11,7 +11,10 @@ import type { Query } from '../sql/session.ts'
  */
 const GRANTABLE_ROLES = ['pg_read_all_data', 'pg_write_all_data']
 
-/** From 15 on. Other parameters could load code, damage data, or exceed the limits of the instance. */
+/**
+ * The parameters that the master user may set, from PostgreSQL 15 on. Other parameters could load code, damage data, or exceed
+ * the limits of the instance.
+ */
 const PARAMETERS = [
   'session_replication_role',
   ...['log_statement', 'log_duration', 'log_error_verbosity', 'log_lock_waits', 'log_lock_failures', 'log_temp_files'],

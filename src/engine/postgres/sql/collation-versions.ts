@@ -11,12 +11,12 @@ import { messageOf } from '../../../system/user-error.ts'
 import { EngineError } from '../../interface/engine-error.ts'
 import { type Query, type SessionAddress, withSession } from './session.ts'
 
-/** In the data directory: the libraries with which all indexes agree. */
+/** A file in the data directory: the libraries with which all indexes agree. */
 export const LIBRARIES_FILE = 'borealis.libraries'
 
 /**
- * In this file while indexes are being rebuilt, and after an upgrade to another major version, which does not carry over the
- * versions of collations.
+ * The content of this file while indexes are being rebuilt, and after an upgrade to another major version, which does not carry
+ * over the versions of collations.
  */
 export const UNKNOWN_LIBRARIES = 'unknown'
 
@@ -112,7 +112,7 @@ export async function hasOldIndexes(socket: SessionAddress): Promise<boolean> {
 }
 
 /**
- * On a writer, before clients can connect: they could insert duplicates of rows that they do not find.
+ * Updates collations on a writer, before clients can connect: they could insert duplicates of rows that they do not find.
  * @throws EngineError `OperationFailed` if an index cannot be rebuilt, and that is an error
  */
 export async function updateCollations(

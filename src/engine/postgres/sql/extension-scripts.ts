@@ -23,7 +23,7 @@ END
 $borealis$;
 `
 
-/** For statements that need Aurora's roles. */
+/** Wraps statements that need Aurora's roles. */
 export const block = (body: string, declarations = ''): string =>
   safeBlock(
     `
@@ -70,7 +70,7 @@ export const giveTables = (extension: string, hasFunctions = false): string =>
   )
 
 /**
- * While `pg_repack` copies a table, a trigger writes its changes into a table of the user who runs it. The trigger has the rights
+ * A trigger writes the changes of a table that `pg_repack` copies into a table of the user who runs it. The trigger has the rights
  * of the role instead of a superuser's, so the role needs access to these tables.
  */
 export const SHARE_REPACK_TABLES =
@@ -106,7 +106,7 @@ export const SHARE_CRON_TABLES = block(
 
 /** The folder next to the configuration file through which a script requests packages (`package-requests.ts`). */
 export const PACKAGE_REQUESTS = 'packages'
-/** For a slow connection. */
+/** Enough for a slow connection. */
 const INSTALLATION_MINUTES_MAX = 20
 
 /** Has a package installed, which contains the libraries that the rest of the script loads. */

@@ -17,7 +17,7 @@ const COUNTERS = `
     (SELECT max(age(datfrozenxid)) FROM pg_database)::float8 AS "transactionIdsUsed"
   FROM pg_stat_database`
 
-/** As often as metrics are recorded. */
+/** The interval at which metrics are recorded. */
 const QUERY_MS = 10_000
 const ANSWER_MS_MAX = 5000
 

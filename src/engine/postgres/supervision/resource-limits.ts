@@ -24,7 +24,7 @@ export interface LimitedEngine {
   readonly name: string
   readonly socket: SessionAddress
   readonly temporaryFolder: string
-  /** On the disk that contains the temporary files, too. */
+  /** The folder of log files, on the disk that contains the temporary files, too. */
   readonly logFolder: string
   /** See `EngineInstance.reservedDiskBytes`. */
   readonly reservedDiskBytes: number

@@ -26,7 +26,7 @@ export interface RunningEngineOptions {
   readonly reservedDiskBytes: number
 }
 
-/** For readers. */
+/** The control of a reader's replication. */
 export interface ReplicationControl {
   /** @returns which settings are too small to replay the writer's WAL; null: none */
   missingSettings(): Promise<string | null>
@@ -34,7 +34,7 @@ export interface ReplicationControl {
   readWalCopies(reads: boolean): Promise<void>
 }
 
-/** From 0: readers do what costs much one after the other. */
+/** Returns the index of a reader, from 0. Readers do expensive work one after the other. */
 export const readerIndexOf = (name: string, members: readonly ClusterMember[]): number =>
   Math.max(
     members.filter(({ role }) => role === 'reader').findIndex((each) => each.name === name),

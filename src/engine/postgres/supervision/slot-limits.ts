@@ -12,7 +12,7 @@ export const SLOTS = `
 const WARN_SHARE = 0.5
 const MIB = 1 << 20
 
-/** What users were told of each slot, by its name. */
+/** The warnings that users have received, by the name of the slot. */
 export type SlotWarnings = ReadonlyMap<string, 'large' | 'lost'>
 
 export interface SlotEvent {

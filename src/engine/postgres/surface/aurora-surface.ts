@@ -71,7 +71,7 @@ function definitions(hasRoles: boolean): string {
   ].join('')
 }
 
-/** Everything for the template of a server that has no roles yet. `AuroraSurface` installs it again later. */
+/** Returns all definitions for the template of a server that has no roles yet. `AuroraSurface` installs it again later. */
 export const surfaceForTemplate = (): string => definitions(false)
 
 interface Installation {

@@ -6,7 +6,7 @@ import { below, removeEntry, statEntry } from '../../../system/confined-files.ts
 import { type SessionAddress, withSession } from '../sql/session.ts'
 import { databaseNames } from './upgrade-check.ts'
 
-/** In the data directory, until all statistics are complete. */
+/** A file that is in the data directory, until all statistics are complete. */
 export const STATISTICS_FILE = 'borealis.statistics'
 
 const ANALYZE_MS_MAX = 24 * 3_600_000
@@ -21,7 +21,7 @@ async function analyze(socket: SessionAddress, target: number | undefined): Prom
     })
 }
 
-/** To be called before clients connect. */
+/** Collects rough statistics. Call it before clients connect. */
 export const collectRoughStatistics = (socket: SessionAddress): Promise<void> => analyze(socket, ROUGH_TARGET)
 
 /** Does nothing unless the data was upgraded. If the server ends meanwhile, the next writer begins again. */

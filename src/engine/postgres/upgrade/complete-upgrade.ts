@@ -14,7 +14,7 @@ const OLD_EXTENSIONS = `
 SELECT name, installed_version AS installed, default_version AS latest FROM pg_available_extensions
   WHERE installed_version <> default_version ORDER BY name`
 
-/** Without tables, which could contain data. */
+/** Finds extensions that can be created again: those without tables, which could contain data. */
 const REPLACEABLE = `
 SELECT format('DROP EXTENSION %I', e.extname) AS drop,
     format('SET ROLE %I; CREATE EXTENSION %I SCHEMA %I; RESET ROLE', r.rolname, e.extname, n.nspname) AS create

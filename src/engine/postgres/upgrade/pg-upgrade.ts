@@ -9,7 +9,7 @@ import type { Major } from '../versions/versions.ts'
 import type { EarlierPrograms } from './earlier-programs.ts'
 import { runUpgradeProcess, type UpgradeProcessOptions } from './upgrade-process.ts'
 
-/** What the new database cluster has in common with the old one. */
+/** The properties that the new database cluster has in common with the old one. */
 export interface DatabaseFormat {
   readonly encoding: string
   readonly collate: string
@@ -26,12 +26,12 @@ export interface DataFolders {
 }
 
 const INITDB_MS_MAX = 600_000
-/** It depends on the number of tables: dumping and restoring 100,000 definitions takes minutes. */
+/** The duration depends on the number of tables: dumping and restoring 100,000 definitions takes minutes. */
 const UPGRADE_MS_MAX = 12 * 3_600_000
 
-/** From 18 on, `initdb` turns checksums on by default. */
+/** The first version whose `initdb` turns checksums on by default. */
 const CHECKSUMS_BY_DEFAULT: Major = 18
-/** Since this version, `pg_upgrade` can leave it to us to make files durable. */
+/** The first version whose `pg_upgrade` can leave it to us to make files durable. */
 const FIRST_WITHOUT_SYNC: Major = 15
 
 export const programOf = ({ postgres }: PostgresBinaries, name: string): string => join(dirname(postgres), name)

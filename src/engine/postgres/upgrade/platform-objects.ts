@@ -1,6 +1,6 @@
 /**
- * What `pg_upgrade` does not carry over, as dumps do not contain it: our functions in `pg_catalog`, on which views of users can
- * depend, event triggers, which call one of them, and the owners of extensions.
+ * The objects that `pg_upgrade` does not carry over, as dumps do not contain it: our functions in `pg_catalog`, on which views
+ * of users can depend, event triggers, which call one of them, and the owners of extensions.
  */
 
 import { relative } from 'node:path'
@@ -23,7 +23,7 @@ export interface EventTrigger {
   readonly name: string
   readonly event: string
   readonly tags: readonly string[] | null
-  /** With its schema, quoted. */
+  /** The function's name with its schema, quoted. */
   readonly function: string
   readonly isEnabled: boolean
 }

@@ -1,4 +1,4 @@
-/** What prevents an upgrade to another major version, as far as it can be found while the database is used. */
+/** Finds what prevents an upgrade to another major version, as far as it can be found while the database is used. */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { EngineError } from '../../interface/engine-error.ts'

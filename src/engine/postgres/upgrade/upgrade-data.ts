@@ -2,7 +2,7 @@
  * Upgrades the data of an earlier major version in place. The caller works on a branch of the volume: if anything fails, or is
  * interrupted, the branch is deleted and the cluster continues with its previous data.
  *
- * 1. The earlier release starts, without clients. It recovers if the last writer has not stopped in order.
+ * 1. The earlier release starts, without clients. It recovers if the last writer has not shut down cleanly.
  * 2. `pg_upgrade` creates all definitions in a new data directory, and links the files of tables and indexes into it.
  * 3. The new directory replaces the old one.
  * 4. After the first start with the new release, `completeUpgrade` does what needs a running server.
@@ -40,7 +40,7 @@ import { addFunctions, type EventTrigger, takeEventTriggers } from './platform-o
 import { checkUpgrade, databaseNames, type InstalledExtension, packagesFor } from './upgrade-check.ts'
 
 const MIB = 1 << 20
-/** In the root of the file system, next to the data directory. */
+/** A folder in the root of the file system, next to the data directory. */
 const WORK_FOLDER = 'upgrade'
 const QUERY_MS_MAX = 60_000
 const STOP_MS_MAX = 600_000
@@ -48,7 +48,7 @@ const STOP_MS_MAX = 600_000
 /** Libraries that refuse to be loaded after the start of the server. */
 const PRELOADED = ['pg_cron', 'pgaudit', 'pglogical']
 
-/** What the new server still has to get. */
+/** The objects that the new server still has to get. */
 export interface CarriedObjects {
   readonly eventTriggers: readonly EventTrigger[]
   readonly extensions: readonly InstalledExtension[]
@@ -106,7 +106,7 @@ async function examine(
   }
 }
 
-/** Nothing may run by itself: the work of subscriptions and jobs would be lost if the upgrade fails later. */
+/** Settings that turn background work off: the work of subscriptions and jobs would be lost if the upgrade fails later. */
 export const QUIET = {
   max_logical_replication_workers: '0',
   autovacuum: 'off',

@@ -27,14 +27,14 @@ export interface UpgradeProcessOptions {
 export interface UpgradeProcessEnd {
   /** null if a signal ended the program. */
   readonly status: number | null
-  /** What it has printed. */
+  /** The output of the process. */
   readonly output: string
 }
 
 const USERS_FILE = 'upgrade-users'
 const OUTPUT_FILE = 'upgrade-output'
 
-/** Enters the folder and opens the input as the engine's user, who may have more rights there than we have. */
+/** Enters the folder and opens the input as the engine's user, which may have more rights there than we have. */
 const inFolder = (folder: string, input: string, command: readonly string[]): readonly string[] => [
   ...['sh', '-c', 'cd "$0" && input=$1 && shift && exec "$@" <"$input"', folder, input],
   ...command,

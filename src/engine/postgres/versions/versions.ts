@@ -91,7 +91,7 @@ export interface PostgresVersion {
   readonly major: Major
   /** `17.10`: what users see. */
   readonly name: string
-  /** In the names of folders: `17.10.0-beta.17`, `17.12-debian`. */
+  /** The version in the names of folders: `17.10.0-beta.17`, `17.12-debian`. */
   readonly id: string
   readonly packages: NpmPackages | DebianPackages
 }

@@ -10,7 +10,7 @@ import { TokenReader } from './token-reader.ts'
 /** MySQL protects the other accounts of the service. */
 const UNPROTECTED = [MASTER_ROLE, LOAD_ROLE, SELECT_ROLE, PRIVILEGE_CHECKS_USER].map((name) => name.toLowerCase())
 
-/** In lower case, without the host. */
+/** Returns the user's name in lower case, without the host. */
 const userOf = ({ kind, source }: Token): string =>
   (kind === 'word' ? source.replace(/@.*/s, '') : source.slice(1, -1)).toLowerCase()
 

@@ -29,7 +29,7 @@ export interface ReplacedStatement {
 
 export type AuroraStatement = FaultStatement | ReplacedStatement | InvalidStatement
 
-/** With six storage nodes, each of which has one disk. */
+/** The status of a volume with six storage nodes, each of which has one disk. */
 const VOLUME_STATUS = "SELECT 'Disks' AS Variable_name, '6' AS Value UNION ALL SELECT 'Nodes', '6'"
 const HOST_STATUS = /^INFORMATION_SCHEMA\.REPLICA_HOST_STATUS$/
 /** `../../surface/replica-status.ts` */

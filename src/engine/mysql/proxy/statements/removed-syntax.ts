@@ -18,7 +18,7 @@ interface RemovedStatement {
 /** The first supported series without the statements and variables below, and without `LOW_PRIORITY WRITE`. */
 const REMOVED_IN = 8.4
 
-/** Those that control replication need privileges that users do not have; they call `mysql.rds_*` instead. */
+/** Removed statements, without those that control replication: users lack the privileges, and call `mysql.rds_*` instead. */
 const STATEMENTS: readonly RemovedStatement[] = [
   { words: ['SHOW', 'MASTER', 'STATUS'], now: 'SHOW BINARY LOG STATUS' },
   { words: ['SHOW', 'MASTER', 'LOGS'], now: 'SHOW BINARY LOGS' },
@@ -40,7 +40,7 @@ const VARIABLES: ReadonlyMap<string, string> = new Map([
 /** The functions of the component that replaces the built-in ones refuse numbers. */
 const HASHING_COMPONENT_SINCE = 9.6
 const HASH_FUNCTION = /^(?:MD5|SHA1?)$/
-/** In other statements, and after other words, such a name may be that of a table or an index. */
+/** Statements that contain expressions. In others, and after other words, such a name may be that of a table or an index. */
 const WITH_EXPRESSIONS = /^(?:SELECT|INSERT|REPLACE|UPDATE|DELETE|SET|DO|CALL)$/
 const BEFORE_EXPRESSION = /^(?:[(,=<>|]|SELECT|DISTINCT|WHERE|HAVING|ON|AND|OR|BY|LIKE|WHEN|THEN|ELSE|DO)$/
 

@@ -7,7 +7,7 @@ const compact = (text: string): string => text.replace(/\s+/g, ' ').trim()
 const load = (statement: string) => parseS3Statement(statement) as LoadStatement
 const save = (statement: string) => parseS3Statement(statement) as SaveStatement
 
-/** What may be between two words. */
+/** The text that may be between two words. */
 const gap = fc.constantFrom(' ', '\n', '\t ', '/* a "comment */', ' -- x\n', " # it's\n")
 
 describe('LOAD DATA FROM S3', () => {

@@ -16,7 +16,7 @@ export interface LoadStatement {
   readonly kind: 'load'
   readonly source: LoadSource
   readonly uri: string
-  /** What has to be between two files that are loaded as one. */
+  /** The text that has to be between two files that are loaded as one. */
   readonly lineEnd: string
   /** @param path of the file with the data of all objects */
   serverStatement(path: string): string
@@ -43,7 +43,7 @@ export interface Column {
   readonly isNumber: boolean
 }
 
-/** One that is Aurora's, but that contains a mistake which the server could not name. */
+/** An Aurora statement with a syntax error. */
 export interface InvalidStatement {
   readonly kind: 'invalid'
   readonly problem: string
@@ -172,7 +172,7 @@ function readSaveOptions(reader: TokenReader, source: (from: number, to: number)
   }
 }
 
-/** As in RFC 4180; null is an empty field. The server's own format escapes line breaks and nulls in another way. */
+/** Formats a field as in RFC 4180; null is an empty field. The server's own format escapes line breaks and nulls in another way. */
 const csvField = ({ isNumber }: Column, i: number): string =>
   isNumber ? `IFNULL(c${i}, '')` : `IFNULL(CONCAT('"', REPLACE(c${i}, '"', '""'), '"'), '')`
 
