@@ -1,6 +1,6 @@
 /**
- * Who may read `/metrics`, which has the clusters of all accounts: in a region with one account everyone who reaches the API, otherwise
- * the root user of the first account, with an access key as user name and password.
+ * Access to `/metrics`, which has the clusters of all accounts: in a region with one account every client that reaches the API,
+ * otherwise the root user of the first account, with an access key as user name and password.
  */
 import { hash, timingSafeEqual } from 'node:crypto'
 import type { RegionAccounts } from '../control/accounts/region-accounts.ts'

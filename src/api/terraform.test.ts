@@ -12,7 +12,7 @@ const NAME = 'shop'
 const TAGS = [{ Key: 'Terraform', Value: 'true' }]
 const WAIT = { maxWaitTime: 20, minDelay: 1, maxDelay: 1 }
 
-/** What the configuration sets for the cluster. Names that answers spell differently are mapped below. */
+/** The values that the configuration sets for the cluster. Names that answers spell differently are mapped below. */
 const CLUSTER = {
   BackupRetentionPeriod: 7,
   CopyTagsToSnapshot: false,

@@ -18,7 +18,7 @@ import { failedStatus, failsToStart } from './decisions/start-failures.ts'
 import { isUpgrading } from './decisions/upgrade.ts'
 import { refusalsText } from './parameters/parameter-refusals.ts'
 
-/** Like RDS, the control plane starts a cluster that has been stopped for this time. */
+/** The time after which the control plane starts a stopped cluster, as RDS does. */
 export const STOPPED_MS_MAX = 7 * 86_400_000
 
 const isRunning = ({ name }: InstanceRecord, { seen }: Observation): boolean => seen.get(name)?.phase === 'running'

@@ -14,8 +14,8 @@ import type { WatchedClusters } from './decisions/watched-clusters.ts'
 import { instanceStatus } from './resource-descriptions.ts'
 
 /**
- * During a failover the old writer is still shown as the writer: clients use this list to choose where to connect, and may try
- * only once.
+ * Returns the members of a cluster. During a failover the old writer is still shown as the writer: clients use this list to
+ * choose where to connect, and may try only once.
  * @param wallClockMs for times that users see
  */
 export const topologyOf = (
@@ -46,7 +46,7 @@ export const topologyOf = (
   })
 }
 
-/** Per instance: all are told about all, and during a failover with 15 readers something changes all the time. */
+/** The pause for each instance: all are told about all, and during a failover with 15 readers something changes all the time. */
 const PAUSE_MS = 20
 
 /** What the instances of a cluster were told last, and when. */

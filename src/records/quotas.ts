@@ -2,9 +2,9 @@
 
 /** AWS starts with 40, and raises it on request. A region process is measured with this many (`npm run bench -- scale`). */
 export const CLUSTERS_MAX = 1000
-/** Per region. */
+/** The limit per region. */
 export const MANUAL_SNAPSHOTS_MAX = 100
-/** In progress, per region. */
+/** The limit of exports in progress, per region. */
 export const EXPORTS_MAX = 5
 /** One writer and fifteen readers. */
 export const CLUSTER_INSTANCES_MAX = 16

@@ -8,7 +8,7 @@ import type { RequestContext } from './service.ts'
 
 export type { Access, ConditionKeys } from '../../services/iam/identity-service.ts'
 
-/** In messages; no valid ARN is longer. */
+/** The length that messages show; no valid ARN is longer. */
 const RESOURCE_CHARS_MAX = 2048
 
 /**
@@ -44,7 +44,7 @@ export const taggedKeys = (
   tags: readonly { readonly key: string; readonly value: string }[],
 ): ConditionKeys => Object.fromEntries(tags.map(({ key, value }) => [`${prefix}/${key}`, value]))
 
-/** For requests that create or change tags. */
+/** Returns the condition keys for requests that create or change tags. */
 export const requestedTagKeys = (
   tags: readonly { readonly key: string; readonly value: string }[] | undefined,
 ): ConditionKeys =>
@@ -75,7 +75,7 @@ export function refusalOf(
 
 export const accessDenied = (message: string): ApiError => new ApiError('AccessDenied', 403, message)
 
-/** For a resource of another account: the same refusal whether or not it exists. */
+/** Returns the refusal for a resource of another account, which is the same whether or not it exists. */
 export const foreignRefusal = ({ caller }: RequestContext, action: string, resource: string): ApiError =>
   accessDenied(
     `User: ${caller.identity.principal.arn} is not authorized to perform: ${action} on resource: ${resource.slice(0, RESOURCE_CHARS_MAX)} because the resource does not exist in this region, or no resource-based policy allows the ${action} action`,

@@ -1,6 +1,6 @@
 /**
  * Lets PostgreSQL, and the proxy of MySQL, verify IAM tokens: they send user and token to this LDAP server, as a simple bind. Of the
- * methods that PostgreSQL has, only LDAP passes on passwords of 2,000 bytes. The server listens on a loopback address. Whoever connects
+ * methods that PostgreSQL has, only LDAP passes on passwords of 2,000 bytes. The server listens on a loopback address. A client
  * can only ask whether a token is valid. While the region does not run, any program can take the port, so connections must begin with
  * StartTLS, and clients verify the certificate.
  */

@@ -34,7 +34,7 @@ const TYPES: Readonly<Record<string, ArnType>> = {
   SourceArn: 'cluster',
 }
 
-/** What operations list that can also be called without a name. */
+/** The resources listed by operations that can also be called without a name. */
 const LISTED: Readonly<Record<string, ArnType>> = {
   DescribeDBClusterAutomatedBackups: 'cluster-auto-backup',
   DescribeDBClusterEndpoints: 'cluster-endpoint',
@@ -131,7 +131,7 @@ export function authorizeRds(context: RequestContext, operation: string, input: 
     authorize(context, { action: 'iam:PassRole', resource: input.RoleArn })
 }
 
-/** Their `KmsKeyId` encrypts the storage of a cluster, or its activity stream. */
+/** Operations whose `KmsKeyId` encrypts the storage of a cluster, or its activity stream. */
 const ENCRYPTING = [
   'CopyDBClusterSnapshot',
   'CreateDBCluster',

@@ -1,4 +1,4 @@
-/** What to use instead of operations and parameters that this region refuses. */
+/** Alternatives to operations and parameters that this region refuses. */
 
 const CLONES = 'To try a change, clone the cluster: RestoreDBClusterToPointInTime with RestoreType copy-on-write.'
 const ENDPOINTS = 'Connect to the endpoints of the cluster, or create one with CreateDBClusterEndpoint.'

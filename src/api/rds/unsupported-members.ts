@@ -18,14 +18,14 @@ type ClusterMember = keyof (CreateDBClusterMessage & ModifyDBClusterMessage & Re
 type InstanceMember = keyof (CreateDBInstanceMessage & ModifyDBInstanceMessage)
 
 /**
- * For each parameter the values that ask for nothing special. An empty list stands for `false`, 0, and empty lists and structures.
+ * The values that ask for nothing special, for each parameter. An empty list stands for `false`, 0, and empty lists and structures.
  */
 type Accepted<Member extends string> = Readonly<Partial<Record<Member, readonly unknown[]>>>
 
 const none = <Member extends string>(...members: readonly Member[]): Record<Member, readonly unknown[]> =>
   Object.fromEntries(members.map((member) => [member, []])) as unknown as Record<Member, readonly unknown[]>
 
-/** Of clusters and instances. */
+/** Parameters of clusters and instances. */
 const DATABASE = {
   ...none('Domain', 'DomainIAMRoleName', 'Iops', 'MonitoringInterval', 'MonitoringRoleArn', 'TagSpecifications'),
   ...none('EnablePerformanceInsights', 'PerformanceInsightsKMSKeyId', 'PerformanceInsightsRetentionPeriod'),
@@ -65,7 +65,7 @@ const INSTANCE: Accepted<InstanceMember> = {
   BackupTarget: ['region'],
 }
 
-/** By operation. */
+/** Unsupported parameters by operation. */
 const UNSUPPORTED: Readonly<Record<string, Readonly<Record<string, readonly unknown[]>>>> = {
   CreateDBCluster: CLUSTER,
   CreateDBInstance: INSTANCE,

@@ -22,7 +22,7 @@ const emptyList =
     return { [list]: [] }
   }
 
-/** By operation name. */
+/** Handlers by operation name. */
 export const UNSUPPORTED_RESOURCES: Readonly<Record<string, Operation<AnyInput, object>>> = {
   DescribeBlueGreenDeployments: emptyList({
     list: 'BlueGreenDeployments',

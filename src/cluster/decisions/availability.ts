@@ -5,14 +5,14 @@
 import type { SeenInstance } from '../../host/interface/seen-instance.ts'
 import type { InstanceRecord } from '../../records/clusters/cluster-records.ts'
 
-/** What the control plane knows of running instances at one moment. All times are of the same monotonic clock. */
+/** The control plane's knowledge of running instances at one moment. All times are of the same monotonic clock. */
 export interface Observation {
   readonly nowMs: number
-  /** By name. */
+  /** Instances by name. */
   readonly seen: ReadonlyMap<string, SeenInstance>
-  /** Since when the control plane has run without a pause. Reports that it missed before do not count as silence. */
+  /** The time since when the control plane has run without a pause. Reports that it missed before do not count as silence. */
   readonly watchingSinceMs: number
-  /** Since when a write quorum of storage has answered the control plane; null: it does not answer, or was not asked. */
+  /** The time since when a write quorum of storage has answered the control plane; null: it does not answer, or was not asked. */
   readonly storageAnswersSinceMs: number | null
 }
 

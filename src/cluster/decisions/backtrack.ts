@@ -8,7 +8,7 @@
  * | `starting` | the instances start on the new volume | as after any restart |
  *
  * No instance starts on the new volume before the old one is retired: otherwise, a process that does not end could acknowledge
- * commits that nobody will see.
+ * commits that no client will see.
  */
 import type {
   Backtrack,
@@ -53,7 +53,7 @@ export type BacktrackDecision =
   /** The new volume exists: the cluster uses it from now on. */
   | { readonly kind: 'backtrack' }
   | { readonly kind: 'backtrack-failed'; readonly why: string }
-  /** Nothing can write to the old volume any more. */
+  /** The old volume can no longer be written. */
   | { readonly kind: 'volume-retired' }
   | { readonly kind: 'backtrack-completed' }
 

@@ -18,7 +18,7 @@ const NOW_MS = 1_000_000
 const NAMES = ['demo-1', 'demo-2', 'demo-3', 'demo-4']
 const PRIMARY = { host: '127.20.0.1', port: PORT }
 
-/** For a writer and three readers. */
+/** Plans for a writer and three readers. */
 function plan(
   writer: Partial<InstanceReport>,
   reader: Partial<InstanceReport>,

@@ -353,7 +353,7 @@ const EVENTS = {
 } as const satisfies Record<string, (model: ClusterModel, name: string) => void>
 
 type EventName = keyof typeof EVENTS
-/** These end the cluster, or stop all of it for a while. */
+/** Events that end the cluster, or stop all of it for a while. */
 const RARE: readonly EventName[] = ['deleteAll', 'stop', 'loseStorage', 'refuseKey']
 const names = Object.keys(EVENTS) as EventName[]
 const event = fc.record({

@@ -39,11 +39,11 @@ export type ClusterPlan = Plan<Decision>
 
 /** Another process has opened the volume of the desired writer, which takes it back after this pause. */
 export const FENCED_PAUSE_MS = 5000
-/** After a failover, the new writer recovers alone for this time at most. Then the old writer is started as a reader. */
+/** The longest time for which the new writer recovers alone after a failover. Then the old writer is started as a reader. */
 export const WRITER_FIRST_MS_MAX = 10_000
 const RESTART_PAUSE_MS_MIN = 100
 const RESTART_PAUSE_MS_MAX = 10_000
-/** For an instance that fails to start (`start-failures.ts`). */
+/** The longest pause for an instance that fails to start (`start-failures.ts`). */
 const FAILING_PAUSE_MS_MAX = 30_000
 
 /** @param failures restarts in a row @param failedRuns runs since one was available */
@@ -113,7 +113,7 @@ function planRestart(instance: InstanceRecord, seen: SeenInstance, { nowMs, fail
   return decide({ kind: 'restart', instance: name, reason: 'failed', why: seen.reason ?? 'it ended', ending: 'kill' })
 }
 
-/** For a cluster whose writer is missing, or is being deleted. */
+/** Plans for a cluster whose writer is missing, or is being deleted. */
 function planNewWriter(writer: InstanceRecord | undefined, state: ClusterState): ClusterPlan | undefined {
   const why = writer === undefined ? 'there is no writer' : 'the writer is being deleted'
   const [first] = state.instances.filter(({ stage }) => stage === 'live')

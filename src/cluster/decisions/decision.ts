@@ -32,7 +32,7 @@ export type Decision =
   | { readonly kind: 'no-writer' }
   /** The data key of the cluster cannot be used, or for another reason than before. */
   | { readonly kind: 'key-refused'; readonly problem: KeyProblem }
-  /** It can be used again. */
+  /** The key can be used again. */
   | { readonly kind: 'key-usable' }
 
 /** The next run of an instance. It is started when the process of the current run has ended. */

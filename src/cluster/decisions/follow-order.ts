@@ -22,7 +22,7 @@ function turnMsAgo(writer: SeenInstance | undefined, run: number, index: number,
 }
 
 /**
- * For a reader that follows another instance than the writer.
+ * Whether a reader that follows another instance should be told to follow the writer now.
  * @param writer undefined: it has not been started yet
  * @param run the writer's desired run
  * @param index of the reader among the readers of its cluster, from 0

@@ -21,7 +21,7 @@ const START = { do: 'start', instance: 'demo-2' }
 const writer = (report: Partial<InstanceReport> = {}, seen: Partial<SeenInstance> = {}): SeenInstance =>
   seenInstance(reportOf('demo-1', { role: 'writer', ...report }), { heardMs: NOW_MS, ...seen })
 
-/** After the decision to fail over to the second instance, whose process as a reader has ended. */
+/** Returns the steps after the decision to fail over to the second instance, whose process as a reader has ended. */
 function steps(oldWriter: SeenInstance, inOrder: boolean) {
   const before = { cluster: clusterRecord(), instances: [instanceRecord('demo-1'), instanceRecord('demo-2')] }
   const desired = stateAfter(before, { kind: 'failover', to: 'demo-2', why: 'it was requested', inOrder }, 0)

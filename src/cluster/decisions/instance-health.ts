@@ -8,14 +8,14 @@ import { hostDelayMs } from './busy-host.ts'
 import type { ClusterState } from './cluster-state.ts'
 import { isRenewalPostponed } from './reader-renewal.ts'
 
-/** For the first report: the instance's program has to be loaded. */
+/** The time limit for the first report: the instance's program has to be loaded. */
 export const START_SILENT_MS_MAX = 30_000
 /**
- * After this time without an answer, an engine hangs. On a host with ten times more work than processors, answers take seconds.
+ * The time without an answer after which an engine hangs. On a host with ten times more work than processors, answers take seconds.
  * Slightly less than eight heartbeats: engines are queried, and the result reported, with each.
  */
 export const HUNG_MS_MAX = 3900
-/** Without a reader that could take over, a slow writer is better than none: it is restarted only when it certainly hangs. */
+/** A slow writer without a reader that could take over is better than none: it is restarted only when it certainly hangs. */
 export const LONE_WRITER_HUNG_MS_MAX = 10_000
 /** A reader that hangs affects only its own clients. */
 export const READER_HUNG_MS_MAX = 20_000

@@ -31,7 +31,7 @@ export function keyProblemAfter(
   return before ?? (isLoaded ? undefined : refused)
 }
 
-/** Without the KMS key, nothing can decrypt the data any more. */
+/** Whether the KMS key is gone, so that the data can never be decrypted again. */
 export const isKeyLost = ({ code }: KeyProblem): boolean => code === 'NotFoundException'
 
 /** Whether the instances of a cluster should run. */

@@ -9,7 +9,7 @@ export interface Candidate {
   /** 0 to 15 */
   readonly tier: number
   readonly memoryBytes: number
-  /** Its replication position, which only the engine can interpret; null while unknown. */
+  /** The reader's replication position, which only the engine can interpret; null while unknown. */
   readonly position: string | null
 }
 

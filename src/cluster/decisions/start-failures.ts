@@ -1,7 +1,7 @@
 /** Instances whose starts fail repeatedly. They are retried with growing pauses, and keep one status until a start succeeds. */
 import type { InstanceRecord } from '../../records/clusters/cluster-records.ts'
 
-/** After more failed starts than this, the instance has failed for its users, and commands no longer wait for it. */
+/** The number of failed starts above which an instance has failed for its users, and commands no longer wait for it. */
 export const START_FAILURES_MAX = 3
 
 /** Also true during the next attempt, so that the status does not change back and forth. */

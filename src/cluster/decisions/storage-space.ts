@@ -17,7 +17,7 @@ export interface NodeSpace {
 export interface StorageSpace {
   /** Determines what clusters can still do. */
   readonly level: SpaceLevel
-  /** On the disk with the least free space. */
+  /** The free space on the fullest disk. */
   readonly freeBytes: number
   readonly nodes: readonly NodeSpace[]
 }
@@ -25,9 +25,9 @@ export interface StorageSpace {
 export interface StorageReport {
   /** null while no node has reported. */
   readonly space: StorageSpace | null
-  /** On the disk for the instances' own files: sorts, log files and overlays; null: unknown. */
+  /** The free space on the disk for the instances' own files: sorts, log files and overlays; null: unknown. */
   readonly localFreeBytes: number | null
-  /** By the resource id of clusters with a backtrack window. */
+  /** Change records by the resource id of clusters with a backtrack window. */
   readonly changeRecords?: ReadonlyMap<string, ChangeRecords>
 }
 
@@ -52,10 +52,10 @@ export function storageSpace(nodes: readonly NodeSpace[], nodeCount: number): St
   }
 }
 
-/** What users were told last. */
+/** The level that was last reported to users. */
 export interface ReportedSpace {
   readonly level: SpaceLevel
-  /** Since when there has been more free space than that. */
+  /** The time since when there has been more free space than that. */
   readonly betterSinceMs: number | null
 }
 
@@ -74,7 +74,7 @@ export function nextReportedSpace(reported: ReportedSpace, level: SpaceLevel, no
 
 const ADVICE = 'delete data, or free space on the disk: see docs/operate/storage.md#disk-space'
 
-/** For `status`; null: users need not do anything. */
+/** Returns the advice for `status`; null: users need not do anything. */
 export function spaceAdvice({ level, freeBytes }: StorageSpace): string | null {
   const free = `${sizeText(freeBytes)} are free`
   switch (level) {
@@ -92,8 +92,8 @@ export function spaceAdvice({ level, freeBytes }: StorageSpace): string | null {
 }
 
 export interface ChangeRecords {
-  /** In the cluster's backtrack window. */
+  /** The records in the cluster's backtrack window. */
   readonly stored: number
-  /** In the last five minutes. */
+  /** The records created in the last five minutes. */
   readonly created: number
 }

@@ -47,7 +47,7 @@ export type UpgradeDecision =
   | { readonly kind: 'upgrade-branched' }
   /** The data of the branch has the new version. */
   | { readonly kind: 'data-upgraded' }
-  /** Nothing can write to the earlier volume any more. */
+  /** The earlier volume can no longer be written. */
   | { readonly kind: 'earlier-volume-retired' }
   | { readonly kind: 'upgrade-failed'; readonly why: string }
   /** The branch of a failed upgrade is deleted. */

@@ -6,7 +6,7 @@ import type { CustomEndpoint } from '../../records/clusters/descriptions.ts'
 import { ControlPlaneError } from '../../records/control-plane-error.ts'
 import { newResourceId } from '../../records/names/resource-id.ts'
 
-/** Per cluster; AWS's quota. */
+/** AWS's quota for a cluster. */
 const CUSTOM_ENDPOINTS_MAX = 5
 
 export type NewCustomEndpoint = Pick<CustomEndpoint, 'name' | 'cluster' | 'type' | 'staticMembers' | 'excludedMembers'>

@@ -10,7 +10,7 @@ export interface FormulaVariables {
 
 const FUNCTIONS: Readonly<Record<string, (values: readonly number[]) => number>> = {
   GREATEST: (values) => Math.max(...values),
-  /** To base 2, as in Aurora's formula for `max_connections` of MySQL. */
+  /** The logarithm to base 2, as in Aurora's formula for `max_connections` of MySQL. */
   LOG: ([value = Number.NaN]) => Math.log2(value),
   LEAST: (values) => Math.min(...values),
   SUM: (values) => values.reduce((sum, value) => sum + value, 0),

@@ -43,7 +43,7 @@ export function valueProblem(definition: ParameterDefinition, value: string): st
   return definition.valueProblem(value)
 }
 
-/** By the parameter's name. */
+/** Values by the parameter's name. */
 export type Values = ReadonlyMap<string, string>
 
 export interface Capacity extends FormulaVariables {
@@ -66,7 +66,7 @@ export function mergeGroupValues(definitions: ParameterDefinitions, cluster: Val
   return new Map([...cluster, ...own])
 }
 
-/** What the engine is configured with, where that differs from the defaults of instances. @param values those that users set */
+/** Returns the engine's parameters that differ from the defaults of instances. @param values those that users set */
 export function effectiveParameters(
   definitions: ParameterDefinitions,
   values: Values,

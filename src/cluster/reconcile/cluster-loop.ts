@@ -41,7 +41,7 @@ export interface ClusterLoopDependencies extends DecisionContext {
   readonly snapshots: {
     /** Creates the volume of a restored cluster. @returns undefined when it ended early, because the data is no longer wanted */
     restoreVolume(cluster: ClusterRecord, isWanted: () => boolean): Promise<RestoredVolume | undefined>
-    /** For an upgrade to another major version. Does nothing without a backup store. */
+    /** Creates the snapshot before an upgrade to another major version. Does nothing without a backup store. */
     createBeforeUpgrade(cluster: ClusterRecord, to: string): Promise<void>
     /** @returns whether no snapshot needs the volume any more */
     releaseVolume(volume: VolumeId): Promise<boolean>
@@ -68,14 +68,14 @@ const RECONCILE_EVERY_MS = 200
 const STEADY_RECONCILE_MS = 500
 /** Instances report every second when they have nothing to do. */
 const LATE_MS = 1500
-/** After this time a run no longer counts as failed, whatever ends it. */
+/** The time after which a run no longer counts as failed, whatever ends it. */
 const STEADY_MS = 60_000
 /** The key of steps that concern the volume instead of an instance. */
 const VOLUME = '#volume'
 const FAILED_PAUSE_MS = 1000
 /** The key of an installation, which can take minutes: other steps do not wait for it. */
 const ENGINE = '#engine'
-/** Between checks whether the snapshots of a deleted cluster are complete. */
+/** The pause between checks whether the snapshots of a deleted cluster are complete. */
 const SNAPSHOT_PAUSE_MS = 500
 /** More decisions at one time than there can be instances mean that the plan contradicts itself. */
 const DECISIONS_MAX = 100
@@ -124,7 +124,7 @@ export class ClusterLoop {
   readonly #onChange: () => void
   /** Steps that are being carried out, by instance. */
   readonly #running = new Map<string, Promise<void>>()
-  /** By the same key. */
+  /** Steps that keep failing, by the same key. */
   readonly #failing = new Map<string, FailingStep>()
   /** How many runs of each instance have failed in a row. */
   readonly #failures = new Map<string, number>()
@@ -363,7 +363,7 @@ export class ClusterLoop {
     if (instance !== undefined) this.#decideNow(decisionAfterRemoval(instance))
   }
 
-  /** For a decision that follows from a step, during which the records may have changed. */
+  /** Records a decision that follows from a step, during which the records may have changed. */
   #decideNow(decision: Decision): void {
     const { store } = this.#dependencies
     const cluster = store.cluster(this.name)
@@ -383,7 +383,7 @@ export class ClusterLoop {
     this.#decideNow({ kind: 'backtrack' })
   }
 
-  /** Whatever goes wrong, the cluster continues with its present release. */
+  /** Installs the programs for an upgrade. After any failure, the cluster continues with its present release. */
   async #installUpgrade(cluster: ClusterRecord): Promise<void> {
     const { engine, engineVersion: from, upgrade, writer, settings, isRestoring, dataVersion } = cluster
     if (upgrade?.is !== 'installing') return

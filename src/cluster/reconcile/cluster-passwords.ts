@@ -35,7 +35,7 @@ interface Progress {
 
 export class ClusterPasswords implements PasswordOwners {
   readonly #options: ClusterPasswordsOptions
-  /** By the resource id of the cluster. */
+  /** Progress by the resource id of the cluster. */
   readonly #progress = new Map<string, Progress>()
 
   constructor(options: ClusterPasswordsOptions) {

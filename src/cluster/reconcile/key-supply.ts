@@ -13,7 +13,7 @@ import { keyProblemAfter } from '../decisions/key-problem.ts'
 import type { InstanceObserver } from './instance-observer.ts'
 import { type DecisionContext, recordDecision } from './record-decision.ts'
 
-/** For the last checkpoint of a cluster that has to stop. */
+/** The time for the last checkpoint of a cluster that has to stop. */
 const STOPPING_MS_MAX = 60_000
 
 type EncryptedCluster = ClusterRecord & KeyOwner
@@ -35,7 +35,7 @@ export interface KeySupplyDependencies extends DecisionContext {
 
 export class KeySupply {
   readonly #dependencies: KeySupplyDependencies
-  /** In base64, by id. */
+  /** Keys in base64, by id. */
   readonly #keys = new Map<string, string>()
   #givenIds = ''
   #given: Promise<void> = Promise.resolve()

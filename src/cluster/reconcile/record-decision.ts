@@ -17,7 +17,7 @@ export interface DecisionContext extends ArnScope {
   onDecision(cluster: ClusterRecord, decision: Decision): void
 }
 
-/** What refers to an instance by its name changes with the instance. */
+/** Updates the records that refer to an instance by its name. */
 function updateReferences(context: DecisionContext, cluster: ClusterRecord, decision: Decision): void {
   const owner = ownerOf(context, context.store.database, cluster)
   if (decision.kind === 'renamed') {

@@ -8,7 +8,7 @@ import type { CertificateAuthority } from '../../services/certificates/authority
 import { createKey } from '../../system/certificates.ts'
 
 export class ServerKeys {
-  /** By the names of instances. `owner` tells apart instances that had the same name, and their authorities. */
+  /** Keys by the names of instances. `owner` tells apart instances that had the same name, and their authorities. */
   readonly #kept = new Map<string, { readonly owner: string; readonly key: Promise<KeyObject> }>()
   /** One key is created at a time: the threads that do it also serve the region's files. */
   #creating: Promise<unknown> = Promise.resolve()

@@ -1,4 +1,4 @@
-/** What prevents the deletion of a cluster. */
+/** Checks what prevents the deletion of a cluster. */
 
 import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'

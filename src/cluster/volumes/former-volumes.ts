@@ -1,5 +1,5 @@
 /**
- * Deletes the volumes that clusters had before their backtracks, when nobody can go back to them any more.
+ * Deletes the volumes that clusters had before their backtracks, when no backtrack can return to them any more.
  *
  * The current volume usually started from one of them and still reads its blocks. So it first copies these blocks, as clones do
  * when their source is deleted. Volumes that started from another former volume are deleted before that one, so nothing is
@@ -71,7 +71,7 @@ export class FormerVolumes {
     this.#dependencies = dependencies
   }
 
-  /** To be called regularly. It takes long when data has to be copied. */
+  /** Deletes unused volumes. Call it regularly. It takes long when data has to be copied. */
   async removeUnused(): Promise<void> {
     const { store, say } = this.#dependencies
     for (const { name } of store.clusters()) {

@@ -34,7 +34,10 @@ export async function withHistoryPoint<T>(
   }
 }
 
-/** For the API. @param timeMs null: the head of the volume @throws ControlPlaneError `NotRestorable` */
+/**
+ * Runs work for the API with the restore point of a time. @param timeMs null: the head of the volume @throws ControlPlaneError
+ * `NotRestorable`
+ */
 export async function withRestorePoint<T>(
   volumes: Volumes,
   source: ClusterRecord,

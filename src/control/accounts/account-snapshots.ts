@@ -4,7 +4,7 @@ import type { Snapshot, Snapshots } from '../../jobs/snapshots/snapshot.ts'
 import { ControlPlaneError } from '../../records/control-plane-error.ts'
 import type { ControlPlane } from '../interface/control-plane.ts'
 
-/** In the list of accounts that may restore a snapshot. */
+/** The entry for all accounts in the list of those that may restore a snapshot. */
 export const EVERYONE = 'all'
 
 const notFound = (name: string): ControlPlaneError =>

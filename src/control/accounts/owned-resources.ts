@@ -1,4 +1,4 @@
-/** What an account still owns, so that it cannot be deleted. */
+/** The resources that an account still owns, so that it cannot be deleted. */
 
 import { Network } from '../../records/network/network.ts'
 import { DEFAULT_VPC, defaultGroupId } from '../../records/network/vpc-defaults.ts'

@@ -11,15 +11,15 @@ import type { InstancePending, InstanceSettings } from '../settings/instance-set
 
 /** Where the data of a new cluster starts: the volume of another cluster, or an ancestor of that volume, at an LSN. */
 export interface BranchPoint {
-  /** Its name at that time. */
+  /** The source's name at that time. */
   readonly cluster: string
-  /** Its `resourceId`; missing in branches of earlier versions. */
+  /** The source's `resourceId`; missing in branches of earlier versions. */
   readonly clusterId?: string
   /** The time that was asked for; undefined: an LSN, or the newest data. */
   readonly timeMs?: number
   readonly volume: VolumeId
   readonly lsn: number
-  /** Of the data, if it is of another major version than that of the cluster: it was upgraded since then. */
+  /** The version of the data, if it is of another major version than that of the cluster: it was upgraded since then. */
   readonly engineVersion?: string
 }
 
@@ -29,11 +29,11 @@ export interface RestoreSource {
   readonly snapshot: string
   /** The snapshot; for a continuous backup, the volume, such as `vol-0a1b2c3d`. */
   readonly id: string
-  /** For a continuous backup: the time to restore; null for the newest state. */
+  /** The time to restore from a continuous backup; null for the newest state. */
   readonly archive?: { readonly timeMs: number | null }
   /** Where its backup store is (`BackupStores`). */
   readonly store: string
-  /** For a snapshot of another region, as long as the data is being copied; otherwise null. */
+  /** The origin of a snapshot of another region, as long as the data is being copied; otherwise null. */
   readonly foreign: { readonly region: string; readonly key: string } | null
   /** The volume that the data is read from; undefined: all of it is copied from the backup. */
   readonly parent?: VolumeId
@@ -134,7 +134,7 @@ export type Upgrade =
   | { readonly is: 'retiring'; readonly volume: VolumeId }
   /** `from`: the release to which the cluster can return. */
   | { readonly is: 'restarting'; readonly from?: string }
-  /** `volume`: the branch, which nobody needs any more. */
+  /** `volume`: the branch, which is no longer needed. */
   | { readonly is: 'returning'; readonly volume: VolumeId }
 
 export interface ClusterRecord extends Owned {
@@ -156,7 +156,7 @@ export interface ClusterRecord extends Owned {
   /** Chosen before the volume is created, so that a volume left by a crash is found. */
   readonly volume: VolumeId
   readonly branchOf: BranchPoint | null
-  /** After a backtrack, the data may contain an earlier password of the master user, until the writer gets `masterPassword`. */
+  /** Set after a backtrack: the data may contain an earlier password of the master user, until the writer gets `masterPassword`. */
   readonly hasOldPassword?: true
   /** Oldest first. */
   readonly formerVolumes?: readonly FormerVolume[]
@@ -169,9 +169,9 @@ export interface ClusterRecord extends Owned {
   readonly restoredFrom?: RestoreSource
   /** The version of the snapshot, until its data is upgraded to `engineVersion` (`decisions/upgrade.ts`). */
   readonly dataVersion?: string
-  /** Its data is still being copied from the backup, while it is used. */
+  /** Whether the data is still being copied from the backup, while the cluster is used. */
   readonly isRestoring?: boolean
-  /** It belongs to an export: users do not see it, and nothing in it changes. */
+  /** The cluster belongs to an export: users do not see it, and nothing in it changes. */
   readonly isTemporary?: true
   /** `creating` until the volume can be used. */
   readonly stage: 'creating' | 'live' | 'deleting'
@@ -181,7 +181,7 @@ export interface ClusterRecord extends Owned {
   readonly dataSinceMs?: number
   /** The start of the retained history if that is later than the settings say: storage ran low, or the settings were different. */
   readonly pastSinceMs?: number
-  /** It was reported that less history exists than the backtrack window requires. */
+  /** Whether it was reported that less history exists than the backtrack window requires. */
   readonly hasShortBacktrackWindow?: boolean
   readonly wanted: 'running' | 'stopped'
   readonly stoppedMs: number | null
@@ -243,7 +243,7 @@ export interface EndpointRecord {
   readonly resourceId: string
   readonly cluster: string
   readonly type: 'READER' | 'ANY'
-  /** At most one of the two lists is not empty. */
+  /** The static members. At most one of the two lists is not empty. */
   readonly staticMembers: readonly string[]
   readonly excludedMembers: readonly string[]
   readonly createdMs: number

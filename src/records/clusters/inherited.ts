@@ -5,7 +5,7 @@ import type { ClusterSettings } from '../settings/cluster-settings.ts'
 import type { BranchPoint, ClusterRecord } from './cluster-records.ts'
 import type { ClusterSpec } from './descriptions.ts'
 
-/** What a cluster has with data from before an upgrade to another major version: that version, and its default parameters. */
+/** Adapts a cluster to data from before an upgrade to another major version: it gets that version, and its default parameters. */
 export function withVersion<
   C extends { readonly engine: string; readonly engineVersion: string; readonly settings: ClusterSettings },
 >(cluster: C, { engineVersion }: Pick<BranchPoint, 'engineVersion'>): C {
@@ -32,7 +32,7 @@ export function withDataVersion(record: ClusterRecord): ClusterRecord {
   }
 }
 
-/** What comes with the data of a cluster. */
+/** Returns the fields that come with the data of a cluster. */
 export const inheritedFrom = ({
   engine,
   engineVersion,

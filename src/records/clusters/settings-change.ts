@@ -1,4 +1,4 @@
-/** Which changes of settings take effect at once, and which wait for the maintenance window. Pure. */
+/** Decides which changes of settings take effect at once, and which wait for the maintenance window. Pure. */
 
 import type { ClusterChange, ClusterPending, ClusterSettings } from '../settings/cluster-settings.ts'
 import type { InstanceChange, InstancePending, InstanceSettings } from '../settings/instance-settings.ts'

@@ -289,7 +289,7 @@ export type EventKind = keyof typeof EVENTS
 export const eventText = (kind: EventKind, details: Readonly<Record<string, string>>): string =>
   EVENTS[kind].text.replace(/\{(\w+)\}/g, (_, name: string) => details[name] ?? '')
 
-/** By type of source, as `DescribeEventCategories` returns them. */
+/** Categories by type of source, as `DescribeEventCategories` returns them. */
 export const EVENT_CATEGORIES: Readonly<Record<RdsSource, readonly string[]>> = {
   'db-cluster': [
     ...['configuration change', 'creation', 'deletion', 'failover', 'failure', 'global failover'],

@@ -51,7 +51,7 @@ export interface Route {
 }
 
 export interface RouteTable extends InVpc, Repeatable {
-  /** Without the local routes, which follow from the ranges of the VPC. */
+  /** The routes, without the local routes, which follow from the ranges of the VPC. */
   readonly routes: readonly Route[]
 }
 
@@ -68,7 +68,7 @@ export interface AclEntry {
 }
 
 export interface NetworkAcl extends InVpc, Repeatable {
-  /** Without the last entries, which deny everything else. */
+  /** The entries, without the last entries, which deny everything else. */
   readonly entries: readonly AclEntry[]
 }
 
@@ -124,7 +124,7 @@ export interface SecurityGroup extends InVpc {
   readonly rules: readonly SecurityRule[]
 }
 
-/** By the resource types in EC2's ARNs. */
+/** Resources by the resource types in EC2's ARNs. */
 export interface NetworkResources {
   readonly vpc: Vpc
   readonly subnet: Subnet

@@ -1,4 +1,7 @@
-/** What each VPC has from its creation, and the default VPC of an account. Pure: ids follow from the id of the VPC. */
+/**
+ * The resources that each VPC has from its creation, and the default VPC of an account. Pure: ids follow from the id of the
+ * VPC.
+ */
 import type {
   AclEntry,
   NetworkAcl,

@@ -15,7 +15,7 @@ export interface ActivityStream {
   /** The ARN of the KMS key whose data keys encrypt the records. */
   readonly kmsKey: string
   readonly state: 'waiting' | 'starting' | 'started' | 'stopping'
-  /** Of the state. */
+  /** The time since which the stream has had this state. */
   readonly sinceMs: number
   /** Earlier activity is not in the stream. */
   readonly fromMs: number

@@ -1,7 +1,7 @@
 /** Parameter group families, such as `aurora-postgresql17`: one for each major version of an engine. */
 import { engineNamed } from '../../engine/engines.ts'
 
-/** What clusters, their records and requests have in common. */
+/** The fields that clusters, their records and requests have in common. */
 export interface ClusterEngine {
   /** `EngineKind.name` */
   readonly engine: string

@@ -13,7 +13,7 @@ const NIGHT_HOUR = 3
 const MAINTENANCE_WINDOW = `sun:0${NIGHT_HOUR + 1}:00-sun:0${NIGHT_HOUR + 1}:30`
 
 const GIB = 1 << 30
-/** On a host with less memory, several engines and six storage nodes need small instances. */
+/** A host with less memory needs small instances, to run several engines and six storage nodes. */
 const SMALL_HOST_BYTES = 16 * GIB
 
 export const defaultInstanceClass = (): string => (totalmem() < SMALL_HOST_BYTES ? 'db.t4g.micro' : 'db.t4g.small')

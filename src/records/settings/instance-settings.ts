@@ -1,9 +1,9 @@
 /** The settings of an instance: what `CreateDBInstance` and `ModifyDBInstance` can set. Defaults are in `defaults.ts`. */
 import type { VersionPolicy } from './version-policy.ts'
 
-/** Without `lifecycleSupport`, an instance has that of its cluster. */
+/** An instance without `lifecycleSupport` has that of its cluster. */
 export interface InstanceSettings extends VersionPolicy {
-  /** One of `instance-classes.ts`. */
+  /** A class of `instance-classes.ts`. */
   readonly instanceClass: string
   /** Name of a DB parameter group. A new one takes effect at the next reboot. */
   readonly parameterGroup: string

@@ -1,6 +1,6 @@
 /**
- * Which upgrades a cluster permits without a request. None is ever due: no release is marked for automatic upgrades, and no
- * version has an end of support.
+ * The choices for upgrades that a cluster permits without a request. None is ever due: no release is marked for automatic
+ * upgrades, and no version has an end of support.
  */
 
 export const LIFECYCLE_SUPPORT = [
@@ -10,6 +10,6 @@ export const LIFECYCLE_SUPPORT = [
 
 export interface VersionPolicy {
   readonly autoMinorVersionUpgrade?: boolean
-  /** With extended support, a major version stays after its end of support. */
+  /** Extended support keeps a major version after its end of support. */
   readonly lifecycleSupport?: (typeof LIFECYCLE_SUPPORT)[number]
 }

@@ -1,4 +1,4 @@
-/** What clients ask about the region, and lists of resources that no region has. */
+/** Descriptions of the region, and lists of resources that no region has. */
 
 import { DEFAULT_VPC } from '../../../records/network/vpc-defaults.ts'
 import { invalidValue, refuse } from '../../errors/api-error.ts'

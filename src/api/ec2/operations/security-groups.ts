@@ -172,7 +172,7 @@ function portOf(form: FormNode, name: string, protocol: string): number {
   return port
 }
 
-/** For ICMP, the two numbers are a type and a code. */
+/** The protocols whose two numbers are a type and a code. */
 const ICMP = ['icmp', 'icmpv6', '1', '58']
 
 function portsOf(form: FormNode, protocol: string): Pick<SecurityRule, 'fromPort' | 'toPort'> {
@@ -200,7 +200,7 @@ function descriptionOf(form: FormNode): string | null {
 /** Finds the source for the id of a group. */
 type GroupSources = (id: string) => RuleSource
 
-/** For rules that exist already; earlier versions deleted groups that rules refer to. */
+/** Accepts any group, for rules that exist already; earlier versions deleted groups that rules refer to. */
 const anyGroup: GroupSources = (id) => ({ kind: 'group', id })
 
 /** The sources of a permission, each with its description. */

@@ -25,7 +25,7 @@ interface KindRules {
   /** AWS's error codes. */
   readonly notFound: string
   readonly tooMany: string
-  /** For an account; above AWS's default quotas. */
+  /** The limit for an account; above AWS's default quotas. */
   readonly max: number
 }
 

@@ -11,7 +11,7 @@ import { nodesOf, type Output, textsOf, type Value } from './ec2-protocol.ts'
 
 type FilterValue = string | number | boolean | null | undefined
 
-/** What each filter compares, by its name. */
+/** The values that each filter compares, by its name. */
 export type Filters<T> = Readonly<Record<string, (item: T) => FilterValue | readonly FilterValue[]>>
 
 /** AWS's limits. */

@@ -27,7 +27,7 @@ export const textsOf = (form: FormNode, name: string): string[] =>
 
 export const nodesOf = (form: FormNode, name: string): FormNode[] => listOf(form, name).filter(isNode)
 
-/** As an object, for the log of calls. */
+/** Converts a form to an object, for the log of calls. */
 export const toObject = (form: FormNode): Record<string, unknown> =>
   Object.fromEntries([...form].map(([name, value]) => [name, isNode(value) ? toObject(value) : value]))
 

@@ -41,7 +41,7 @@ function requirePolicy({ identities }: IamCall, arn = ''): string {
   return arn
 }
 
-/** Before an identity is deleted. */
+/** Refuses to delete an identity that has policies. */
 export function requireNoPolicies({ inline, attached }: IdentityRecord): void {
   if (attached.length > 0) throw deleteConflict('Cannot delete entity, must detach all policies first.')
   if (Object.keys(inline).length > 0) throw deleteConflict('Cannot delete entity, must delete policies first.')

@@ -113,7 +113,7 @@ export const updateAssumeRolePolicy: IamOperation<UpdateAssumeRolePolicyRequest,
   return undefined
 }
 
-/** There are no virtual machines. Terraform asks before it deletes a role. */
+/** Lists nothing, as there are no virtual machines. Terraform asks before it deletes a role. */
 export const listInstanceProfilesForRole: IamOperation<
   ListInstanceProfilesForRoleRequest,
   ListInstanceProfilesForRoleResponse

@@ -18,7 +18,7 @@ import { refuse } from '../../errors/api-error.ts'
 import { isPrincipal } from '../requests/key-access.ts'
 import { authorizeAll, date, type KmsCall, type KmsOperation, keyNamed, ownKey, page } from '../requests/kms-call.ts'
 
-/** Those of symmetric keys. */
+/** The operations of symmetric keys. */
 const OPERATIONS: ReadonlySet<string> = new Set([
   'Decrypt',
   'DescribeKey',

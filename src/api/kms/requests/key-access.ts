@@ -1,4 +1,4 @@
-/** Who may use a key: its policy decides, together with the policies of the caller, or a grant. */
+/** Access to a key: its policy decides, together with the policies of the caller, or a grant. */
 import { storedPrincipal } from '../../../services/iam/named-principals.ts'
 import { aliases, type GrantRecord, grantsOf, type KeyRecord } from '../../../services/keys/key-records.ts'
 import type { EncryptionContext, KeyService } from '../../../services/keys/key-service.ts'

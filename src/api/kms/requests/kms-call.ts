@@ -20,7 +20,7 @@ export type KmsOperation<Input, Output> = (input: Input, call: KmsCall) => Outpu
 
 export const date = (ms: number): Date => new Date(ms)
 
-/** For requests that concern no key. */
+/** Authorizes a request that concerns no key. */
 export const authorizeAll = ({ context, operation }: KmsCall): void =>
   authorize(context, { action: `kms:${operation}`, resource: '*' })
 

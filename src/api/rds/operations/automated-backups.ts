@@ -18,7 +18,7 @@ import { arn, type Call, type Operation, resourceName } from '../requests/operat
 import { applyFilters, paginate } from '../requests/pagination.ts'
 import { showEncryption } from '../requests/storage-encryption.ts'
 
-/** What a cluster and the backup of a deleted one have in common. */
+/** The fields that a cluster and the backup of a deleted one have in common. */
 type BackedUp = Pick<
   SnapshotCluster,
   'name' | 'resourceId' | 'createdMs' | 'engine' | 'engineVersion' | 'masterUser' | 'settings' | 'kmsKey'

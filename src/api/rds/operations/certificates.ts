@@ -55,7 +55,7 @@ export const describeCertificates: Operation<DescribeCertificatesMessage, Certif
   return { DefaultCertificateForNewLaunches: defaultId(call.plane), Certificates: [...items], Marker: marker }
 }
 
-/** Without the customer's choice, the oldest authority is the default. */
+/** Chooses the default authority. Without a choice, it is the oldest. */
 export const modifyCertificates: Operation<ModifyCertificatesMessage, ModifyCertificatesResult> = async (
   input,
   call,

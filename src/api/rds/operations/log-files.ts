@@ -79,7 +79,7 @@ function parseOffset(marker: string): number {
 }
 
 /**
- * Without a marker, returns the end of the file; with the marker `0`, its beginning; with the marker of a previous response,
+ * Returns the end of the file without a marker; with the marker `0`, its beginning; with the marker of a previous response,
  * what follows that portion. So clients can follow a file that is still written.
  */
 export const downloadDBLogFilePortion: Operation<

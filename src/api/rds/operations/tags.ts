@@ -19,7 +19,7 @@ import { groupNamed } from './parameter-groups.ts'
 
 const TAGS_MAX = 50
 
-/** By the resource type in an ARN: throws when the resource does not exist. */
+/** Checks that throw when a resource does not exist, by the resource type in an ARN. */
 const CHECKS: Readonly<Record<string, (call: Call, name: string) => unknown>> = {
   cluster: clusterNamed,
   'cluster-snapshot': snapshotNamed,

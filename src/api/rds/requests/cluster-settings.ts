@@ -29,7 +29,7 @@ function storageType(given: string): ClusterSettings['storageType'] {
   return found
 }
 
-/** For instances: the cluster decides which logs are exported. */
+/** Refuses log exports for instances: the cluster decides which logs are exported. */
 export function refuseLogExports(exports: CloudwatchLogsExportConfiguration | undefined): void {
   if (exports?.EnableLogTypes?.length)
     throw invalidCombination(

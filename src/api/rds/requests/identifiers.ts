@@ -21,7 +21,7 @@ export function parseIdentifier(member: string, given: string, charsMax = IDENTI
 
 const GROUP_CHARS_MAX = 255
 
-/** For parameter groups. */
+/** Parses the name of a parameter group. */
 export function parseGroupName(member: string, given: string): string {
   const name = parseIdentifier(member, given, GROUP_CHARS_MAX)
   if (name === 'default') throw invalidValue(`The parameter ${member} must not be Default.`)

@@ -1,4 +1,4 @@
-/** Which logs of a cluster are exported to CloudWatch Logs. */
+/** The logs of a cluster that are exported to CloudWatch Logs. */
 import type { CloudwatchLogsExportConfiguration } from '@aws-sdk/client-rds'
 import { engineNamed } from '../../../engine/engines.ts'
 import type { Cluster } from '../../../records/clusters/descriptions.ts'

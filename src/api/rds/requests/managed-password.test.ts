@@ -31,7 +31,7 @@ describe('passwords of master users in Secrets Manager', () => {
     })
   })
   after(() => client.destroy())
-  /** Everything that is due is done at once. */
+  /** Advances the clock, and does at once everything that is due. */
   const advance = async (ms: number): Promise<void> => {
     mock.timers.tick(ms)
     await api.plane.security.passwords.runSchedule()

@@ -30,7 +30,7 @@ export async function usableKmsKey(call: Call, key: string | undefined): Promise
 
 type EncryptionInput = Pick<CreateDBClusterMessage, 'StorageEncrypted' | 'KmsKeyId'>
 
-/** For an empty cluster. @returns null when it is not encrypted */
+/** Creates the key for an empty cluster. @returns null when it is not encrypted */
 export async function newStorageKey(
   call: Call,
   { StorageEncrypted: isEncrypted, KmsKeyId: key }: EncryptionInput,
@@ -43,7 +43,7 @@ export async function newStorageKey(
   return plane.security.storageKeys.generateDefault(plane.canEncrypt)
 }
 
-/** For a cluster that starts with the blocks of another one. */
+/** Returns the key for a cluster that starts with the blocks of another one. */
 export async function clonedStorageKey(
   call: Call,
   source: Cluster,
@@ -57,8 +57,8 @@ export async function clonedStorageKey(
 }
 
 /**
- * For a cluster that is restored from a snapshot. With the data key of the source, it can read the blocks of that instead of copying
- * them. A request that names a key always gets a new data key.
+ * Returns the key for a cluster that is restored from a snapshot. With the data key of the source, it can read the blocks of
+ * that instead of copying them. A request that names a key always gets a new data key.
  */
 export async function snapshotStorageKey(
   call: Call,
@@ -71,7 +71,7 @@ export async function snapshotStorageKey(
     : restoredStorageKey(call, kmsKey, key)
 }
 
-/** For a cluster whose data is copied from a backup. @param backedUp the KMS key that the cluster had */
+/** Returns the key for a cluster whose data is copied from a backup. @param backedUp the KMS key that the cluster had */
 export async function restoredStorageKey(
   call: Call,
   backedUp: string | undefined,

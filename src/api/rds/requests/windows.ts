@@ -9,7 +9,7 @@ const LENGTH_MIN = 30
 const MAINTENANCE_MAX = DAY_MINUTES
 
 interface Span {
-  /** In minutes since the start of the day or week. */
+  /** Minutes since the start of the day or week. */
   readonly from: number
   readonly length: number
 }
@@ -74,7 +74,7 @@ export function checkWindows(backup: string, maintenance: string): void {
 const clock = (minutes: number): string =>
   `${`${Math.floor(minutes / 60) % 24}`.padStart(2, '0')}:${`${minutes % 60}`.padStart(2, '0')}`
 
-/** As on AWS, default windows are half an hour within eight hours of the night. The name decides, to distribute the load. */
+/** Default windows are half an hour within eight hours of the night, as on AWS. The name decides, to distribute the load. */
 const NIGHT_FROM = 22 * 60
 const NIGHT_SLOTS = 16
 

@@ -1,4 +1,4 @@
-/** What descriptions of clusters contain of their activity streams. */
+/** The fields about activity streams in descriptions of clusters. */
 import type { DBCluster } from '@aws-sdk/client-rds'
 import { streamName } from '../../../jobs/activity/activity-streams.ts'
 import type { ActivityStream } from '../../../records/resources/activity-records.ts'

@@ -23,7 +23,7 @@ export type SecretsOperation<Input, Output> = (input: Input, call: SecretsCall) 
 
 export const date = (ms: number | null | undefined): Date | undefined => (ms == null ? undefined : new Date(ms))
 
-/** For requests that concern no secret. */
+/** Authorizes a request that concerns no secret. */
 export const authorizeAll = ({ context, operation }: SecretsCall): void =>
   authorize(context, { action: `secretsmanager:${operation}`, resource: '*' })
 
