@@ -133,6 +133,19 @@ describe('fault limits', () => {
     assert.equal(hit(faultLimits, 'b'), false)
   })
 
+  it('spare the layers of all full copies while it is unknown which of them is complete', () => {
+    const lost = new BlockRanges()
+    const faultLimits = new FaultLimits(
+      () => [GROUP],
+      3,
+      (_, { node }) => (node === 'e' ? new BlockRanges() : lost),
+      () => false,
+    )
+    assert.equal(faultLimits.keepsBlocks, true)
+    lost.add(0, 4)
+    assert.equal(faultLimits.keepsBlocks, false, 'e may be intact only because it is empty')
+  })
+
   it('are checked afterwards', () => {
     const faultLimits = new FaultLimits(() => [GROUP])
     for (const name of 'ace') faultLimits.markDamaged(nodeId(name))

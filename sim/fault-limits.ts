@@ -135,8 +135,8 @@ export class FaultLimits {
         .filter(({ kind }) => kind === 'full')
         .map((copy) => ({ lost: this.#blocksLost(group, copy), counts: this.#canCatchUp(group, copy, tails) }))
       const certain = full.filter(({ counts }) => counts)
-      // If there is none, for example because all nodes are down, consider only their layers.
-      return keepAll(certain.length > 0 ? certain : full)
+      // If there is none, for example because nodes are down or lack the key, any of them may be the only one with a block.
+      return certain.length > 0 ? keepAll(certain) : full.every(({ lost }) => lost.isEmpty)
     })
   }
 
