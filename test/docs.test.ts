@@ -65,6 +65,21 @@ describe('links resolve', () => {
   })
 })
 
+describe('README.md', () => {
+  const page = read('README.md')
+  const [table = ''] = /^\| Aurora feature \|.*(?:\n\|.*)+/m.exec(page) ?? []
+
+  it('compares at most 20 features with Aurora', () => {
+    const rows = table.split('\n').slice(2)
+    assert.ok(rows.length > 0 && rows.length <= 20, `${rows.length} rows`)
+  })
+
+  it('has at most 600 words besides that table', () => {
+    const words = page.replace(table, '').match(/\S+/g) ?? []
+    assert.ok(words.length <= 600, `${words.length} words`)
+  })
+})
+
 it('files that pages and comments name exist', () => {
   const problems = [...pages, ...code].flatMap((file) =>
     [...read(file).matchAll(/`((?:src|test|sim|bench|scripts|bin)\/[\w./-]+)`/g)]
