@@ -3,7 +3,8 @@
  * unavailable. A run has one store of cells, and one client for each process.
  */
 import { VolumeError } from '../src/protocol/errors.ts'
-import type { Cell, Registry } from '../src/volume/registry/registry.ts'
+import type { Cell, CellChanges, Registry } from '../src/volume/registry/registry.ts'
+import { changesIn } from '../test/memory-registry.ts'
 import type { EventQueue } from './events.ts'
 import type { Random } from './random.ts'
 import type { Trace } from './trace.ts'
@@ -18,6 +19,9 @@ export interface RegistryOptions {
 
 /** A registry without faults. */
 export const CALM_REGISTRY: RegistryOptions = { delayUsMax: 500, lostReplyChance: 0, timeoutUs: 200_000 }
+
+/** A few records, so that changes and faults also happen between two pages. */
+const PAGE_CHARS = 2_000
 
 /** The cells. Every change is reported immediately, before the caller gets the reply. */
 export class RegistryStore {
@@ -45,6 +49,10 @@ export class RegistryStore {
 
   list(prefix: string): string[] {
     return [...this.#cells.keys()].filter((key) => key.startsWith(prefix)).sort()
+  }
+
+  changes(prefix: string, after: number): CellChanges {
+    return changesIn(this.#cells, prefix, after, PAGE_CHARS)
   }
 }
 
@@ -91,6 +99,10 @@ export class SimRegistry implements Registry {
     return this.#call(`list ${prefix}`, (store) => store.list(prefix))
   }
 
+  changes(prefix: string, after: number): Promise<CellChanges> {
+    return this.#call(`changes ${prefix} ${after}`, (store) => store.changes(prefix, after))
+  }
+
   #call<T>(what: string, action: (store: RegistryStore) => T): Promise<T> {
     const { name, store, events, random, trace, onSettled } = this.#client
     const { delayUsMax, lostReplyChance, timeoutUs } = this.#options
@@ -123,6 +135,7 @@ export class SimRegistry implements Registry {
 function shown(result: unknown): string {
   if (result === undefined) return 'nothing'
   if (typeof result === 'object' && result !== null && 'version' in result) return `version ${result.version}`
+  if (typeof result === 'object' && result !== null && 'count' in result) return `${result.count} cells`
   const text = String(result)
   return text.length <= 100 ? text : `${text.slice(0, 100)}...`
 }

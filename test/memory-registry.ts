@@ -1,5 +1,29 @@
 /** A registry in memory, for tests. */
-import type { Cell, Registry } from '../src/volume/registry/registry.ts'
+import {
+  type Cell,
+  type CellChanges,
+  type KeyedCell,
+  pageOfChanges,
+  type Registry,
+} from '../src/volume/registry/registry.ts'
+
+/** Implements `Registry.changes` for cells in a map. */
+export function changesIn(
+  cells: ReadonlyMap<string, Cell>,
+  prefix: string,
+  after: number,
+  pageChars?: number,
+): CellChanges {
+  const changed: KeyedCell[] = []
+  let count = 0
+  for (const [key, cell] of cells) {
+    if (!key.startsWith(prefix)) continue
+    count++
+    if (cell.version > after) changed.push({ key, ...cell })
+  }
+  changed.sort((a, b) => a.version - b.version)
+  return pageOfChanges(changed, count, pageChars)
+}
 
 export class MemoryRegistry implements Registry {
   readonly #cells = new Map<string, Cell>()
@@ -22,5 +46,9 @@ export class MemoryRegistry implements Registry {
 
   list(prefix: string): Promise<string[]> {
     return Promise.resolve([...this.#cells.keys()].filter((key) => key.startsWith(prefix)).sort())
+  }
+
+  changes(prefix: string, after: number): Promise<CellChanges> {
+    return Promise.resolve(changesIn(this.#cells, prefix, after))
   }
 }

@@ -19,6 +19,7 @@ const replication = of('writing/replication.ts', 'src/volume/writing/replication
 const open = of('writing/volume-opening.ts', 'test/features/suspect-copies.test.ts')
 const membership = of('fleet/membership.ts', 'test/features/membership.test.ts')
 const changes = of('fleet/membership.ts', 'test/features/membership-fencing.test.ts')
+const cellCache = of('registry/cell-cache.ts', 'src/volume/registry/cell-cache.test.ts')
 const renewal = of('writing/volume-opening.ts', 'test/features/membership-fencing.test.ts')
 const writer = of('writing/writer.ts', 'test/features/writing.test.ts')
 const pendingReads = of('writing/pending-reads.ts', 'test/features/writing.test.ts')
@@ -141,6 +142,19 @@ export const VOLUME_MUTANTS: readonly Mutant[] = [
     rule: 'The remaining members refuse all epochs below the last claimed one.',
     find: "if (record.epoch > 0) await client.signedCall(address, record, 'fence', { volume, epoch: record.epoch })",
     replace: '',
+  }),
+  cellCache({
+    name: 'deleted cells stay in the cache',
+    rule: 'Membership changes and repairs see the volumes that exist.',
+    find: 'if (!hasMore && count === this.#records.size) break',
+    replace: 'if (!hasMore) break',
+  }),
+  cellCache({
+    name: 'refresh shared after it has begun',
+    rule: 'A membership change sees every branch that was created before it asked.',
+    find: `this.#waiting = undefined
+      return this.#refresh()`,
+    replace: 'return this.#refresh().finally(() => (this.#waiting = undefined))',
   }),
   writer({
     name: 'sync resolved too early',

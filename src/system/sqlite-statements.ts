@@ -13,11 +13,15 @@ export function statement(database: DatabaseSync, sql: string): StatementSync {
 }
 
 /**
- * Commits all changes of `body`, or none. Takes the write lock at once: a transaction that starts with a read cannot wait for it
- * later.
+ * Commits all changes of `body`, or none.
+ * @param lock `DEFERRED` only for reading: a transaction that starts with a read cannot wait for the write lock later
  */
-export function inTransaction<T>(database: DatabaseSync, body: () => T): T {
-  database.exec('BEGIN IMMEDIATE')
+export function inTransaction<T>(
+  database: DatabaseSync,
+  body: () => T,
+  lock: 'IMMEDIATE' | 'DEFERRED' = 'IMMEDIATE',
+): T {
+  database.exec(`BEGIN ${lock}`)
   try {
     const result = body()
     database.exec('COMMIT')

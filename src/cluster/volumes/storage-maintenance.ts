@@ -14,6 +14,7 @@ import type { EventKind } from '../../records/events/event-catalog.ts'
 import { recordResourceEvent } from '../../records/events/resource-events.ts'
 import { isScarce } from '../../storage/context/space-level.ts'
 import { sizeText } from '../../system/size-text.ts'
+import { forEachInSlices } from '../../system/time-slices.ts'
 import { messageOf } from '../../system/user-error.ts'
 import type { Volumes } from '../../volume/volumes.ts'
 import { volumesOf } from '../decisions/backtrack.ts'
@@ -69,6 +70,7 @@ export class StorageMaintenance {
   #ownBytes: ReadonlyMap<VolumeId, number> = new Map()
   #shortenAtMs = 0
   #isShortening = false
+  #recording: Promise<void> = Promise.resolve()
 
   constructor(dependencies: StorageMaintenanceDependencies) {
     this.#dependencies = dependencies
@@ -124,8 +126,13 @@ export class StorageMaintenance {
     const size = blocks * bsize
     const percentage = `${Math.round((100 * space.freeBytes) / size)}%`
     const details = { percentage, size: sizeText(size), free: sizeText(space.freeBytes) }
-    for (const { writer } of control.store.clusters())
-      if (writer !== null) this.#record(EVENTS[space.level], 'db', writer, { ...details, instance: writer })
+    const writers = control.store.clusters().flatMap(({ writer }) => writer ?? [])
+    // The events of the previous change come first.
+    this.#recording = this.#recording.then(() =>
+      forEachInSlices(writers, (writer) =>
+        this.#record(EVENTS[space.level], 'db', writer, { ...details, instance: writer }),
+      ),
+    )
   }
 
   #record(kind: EventKind, of: 'cluster' | 'db', name: string, details: Readonly<Record<string, string>>): void {

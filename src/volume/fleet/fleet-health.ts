@@ -9,9 +9,10 @@ import { type CopyCount, type GroupConfig, isJoint, type Member, nextMembers } f
 import type { NodeId, VolumeId } from '../../protocol/lsn.ts'
 import { gather } from '../nodes/gather.ts'
 import type { VolumeDependencies } from '../reading/volume-dependencies.ts'
+import { nextTask } from '../registry/cell-cache.ts'
 import { readCopyCount } from './copy-count.ts'
-import { listNodes } from './fleet-nodes.ts'
-import type { GroupId, Membership } from './membership.ts'
+import type { GroupId } from './fleet-records.ts'
+import type { Membership } from './membership.ts'
 import { OrphanPins } from './orphan-pins.ts'
 import { chooseReplacement, type FleetNode, rearrangedMembers } from './placement.ts'
 
@@ -47,13 +48,13 @@ export class FleetHealth {
   constructor(dependencies: VolumeDependencies, membership: Membership, options: Partial<HealthOptions> = {}) {
     this.#dependencies = dependencies
     this.#membership = membership
-    this.#orphans = new OrphanPins(dependencies)
+    this.#orphans = new OrphanPins(dependencies, membership.records)
     this.#options = { ...DEFAULT_HEALTH_OPTIONS, ...options }
   }
 
   /** Requests the status of all nodes, completes pending membership changes, and replaces lost members. */
   async heal(): Promise<HealthReport> {
-    const registered = await listNodes(this.#dependencies.registry)
+    const registered = await this.#membership.records.nodes()
     const { answers } = await gather(
       registered,
       async ({ address }) => (await this.#dependencies.client.call(address, 'status', {})).value,
@@ -76,7 +77,10 @@ export class FleetHealth {
       !present.has(member.incarnation) &&
       (lostSince(member.incarnation) || current.get(member.node) !== member.incarnation)
     await this.#configureOutdatedMembers([...answers.values()])
+    // Each of the three steps looks at all volumes.
+    await nextTask(this.#dependencies)
     await this.#orphans.remove()
+    await nextTask(this.#dependencies)
     const { healed, failures } = await this.#repairGroups(isLost, registered, present)
     return {
       nodes: [...answers.values()],
@@ -88,19 +92,18 @@ export class FleetHealth {
 
   /** Configures members that missed the creation of a segment or a membership change while they were unreachable. */
   async #configureOutdatedMembers(nodes: readonly NodeStatus[]): Promise<void> {
-    const known = new Map<string, number>()
-    for (const { incarnation, volumes } of nodes) {
-      for (const { volume, segments } of volumes) {
-        for (const { group, membershipEpoch } of segments)
-          known.set(`${incarnation} ${volume} ${group}`, membershipEpoch)
-      }
-    }
-    const present = new Set(nodes.map(({ incarnation }) => incarnation))
+    const known = new Map(
+      nodes.map(({ incarnation, volumes }) => [
+        incarnation,
+        new Map(volumes.map((each) => [each.volume, each.segments])),
+      ]),
+    )
     for (const { volume, groupId, config } of await this.#membership.listGroups()) {
-      const missed = config.members.filter(
-        ({ incarnation }) =>
-          present.has(incarnation) && known.get(`${incarnation} ${volume} ${groupId.group}`) !== config.epoch,
-      )
+      const missed = config.members.filter(({ incarnation }) => {
+        const volumes = known.get(incarnation)
+        const segment = volumes?.get(volume)?.find(({ group }) => group === groupId.group)
+        return volumes !== undefined && segment?.membershipEpoch !== config.epoch
+      })
       if (missed.length > 0) await this.#membership.configureMembers(groupId, config, missed)
     }
   }
@@ -112,9 +115,9 @@ export class FleetHealth {
   ): Promise<Pick<HealthReport, 'healed' | 'failures'>> {
     const copies = await readCopyCount(this.#dependencies.registry)
     const available = registered.filter(({ incarnation }) => present.has(incarnation))
+    const draining = new Set(registered.filter(({ state }) => state === 'draining').map(({ node }) => node))
     const isMisplaced = ({ members }: GroupConfig): boolean =>
-      members.length !== copies ||
-      members.some(({ node }) => registered.some((each) => each.node === node && each.state === 'draining'))
+      members.length !== copies || members.some(({ node }) => draining.has(node))
     const queue = await this.#membership.findGroups(
       (config) => isJoint(config) || config.members.some(isLost) || isMisplaced(config),
     )
@@ -143,6 +146,8 @@ export class FleetHealth {
           if (!(error instanceof VolumeError)) throw error
           failures.push({ groupId: group, error })
         }
+        // A group that cannot be repaired fails without any request to a node.
+        await nextTask(this.#dependencies)
       }
     }
     await Promise.all(Array.from({ length: this.#options.parallel }, work))

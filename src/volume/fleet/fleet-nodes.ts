@@ -8,7 +8,7 @@ import type { FleetNode } from './placement.ts'
 
 const FORMAT = 1
 
-const parse = (json: string): FleetNode => parseRecord(json, 'node', FORMAT, parseNode)
+export const parseNodeRecord = (json: string): FleetNode => parseRecord(json, 'node', FORMAT, parseNode)
 
 function parseNode(document: unknown): FleetNode {
   const raw = fields(document, 'node', ['format', 'node', 'incarnation', 'zone', 'address', 'state'])
@@ -30,7 +30,7 @@ export async function listNodes(registry: Registry): Promise<FleetNode[]> {
   const nodes: FleetNode[] = []
   for (const key of await registry.list('node/')) {
     const cell = await registry.get(key)
-    if (cell !== undefined) nodes.push(parse(cell.value))
+    if (cell !== undefined) nodes.push(parseNodeRecord(cell.value))
   }
   return nodes
 }
@@ -44,6 +44,6 @@ export async function removeNode(registry: Registry, node: string): Promise<void
 export async function setNodeState(registry: Registry, node: string, state: FleetNode['state']): Promise<void> {
   await update(registry, nodeKey(node), (value) => {
     if (value === undefined) throw new VolumeError('NotFound', `no node ${node}`)
-    return JSON.stringify({ format: FORMAT, ...parse(value), state })
+    return JSON.stringify({ format: FORMAT, ...parseNodeRecord(value), state })
   })
 }

@@ -24,22 +24,16 @@ import {
   readQuorum,
   writeQuorum,
 } from '../../protocol/group.ts'
-import type { GroupIndex, NodeId, VolumeId } from '../../protocol/lsn.ts'
+import type { NodeId } from '../../protocol/lsn.ts'
 import { isSatisfied } from '../../protocol/quorum.ts'
 import { gather } from '../nodes/gather.ts'
 import type { VolumeDependencies } from '../reading/volume-dependencies.ts'
 import { ancestorOf, readAncestors } from '../records/ancestors.ts'
-import { changeGroup, listVolumes, readGroup, readVolume, type Versioned } from '../records/registry-cells.ts'
+import { changeGroup, readGroup, type Versioned } from '../records/registry-cells.ts'
 import type { VolumeRecord } from '../records/volume-record.ts'
-import { listNodes } from './fleet-nodes.ts'
+import { FleetRecords, type GroupId, type VolumeGroup } from './fleet-records.ts'
 import { chooseReplacement, type FleetNode } from './placement.ts'
 import { configureMember } from './volume-groups.ts'
-
-/** Identifies the membership of a protection group, which a volume shares with its branches. */
-export interface GroupId {
-  readonly placement: VolumeId
-  readonly group: GroupIndex
-}
 
 /** A member's report about its segment. */
 interface MemberStatus {
@@ -75,9 +69,11 @@ function keepsFullCopies(
 }
 
 export class Membership {
+  readonly records: FleetRecords
   readonly #dependencies: VolumeDependencies
 
   constructor(dependencies: VolumeDependencies) {
+    this.records = new FleetRecords(dependencies)
     this.#dependencies = dependencies
   }
 
@@ -85,20 +81,10 @@ export class Membership {
    * The volumes that have segments in a group: a volume and its branches. Volumes that are being deleted do not count.
    */
   async #volumesOf({ placement, group }: GroupId): Promise<Versioned<VolumeRecord>[]> {
-    const volumes: Versioned<VolumeRecord>[] = []
-    for (const id of await listVolumes(this.#dependencies.registry)) {
-      try {
-        const volume = await readVolume(this.#dependencies.registry, id)
-        const { record } = volume
-        // Some nodes have already dropped their segments of a volume that is being deleted.
-        if (record.placement === placement && record.groups.has(group) && record.stage !== 'deleting')
-          volumes.push(volume)
-      } catch (error) {
-        // Deleted since the list was made.
-        if (!(error instanceof VolumeError) || error.code !== 'NotFound') throw error
-      }
-    }
-    return volumes
+    // Some nodes have already dropped their segments of a volume that is being deleted.
+    return (await this.records.volumes()).filter(
+      ({ record }) => record.placement === placement && record.groups.has(group) && record.stage !== 'deleting',
+    )
   }
 
   /**
@@ -124,7 +110,7 @@ export class Membership {
     lost: ReadonlyMap<NodeId, FleetNode | undefined>,
     isUsable: (node: FleetNode) => boolean = () => true,
   ): Promise<GroupConfig> {
-    const nodes = (await listNodes(this.#dependencies.registry)).filter(isUsable)
+    const nodes = (await this.records.nodes()).filter(isUsable)
     const { record } = await changeGroup(this.#dependencies.registry, groupId.placement, groupId.group, (config) => {
       const replacements = new Map<NodeId, Member>()
       // Two members must not get the same replacement.
@@ -300,43 +286,15 @@ export class Membership {
   async findGroups(
     isWanted: (config: GroupConfig) => boolean,
   ): Promise<(GroupId & { readonly config: GroupConfig })[]> {
-    const seen = new Set<string>()
-    const found: (GroupId & { readonly config: GroupConfig })[] = []
-    for (const { groupId, config } of await this.listGroups()) {
-      const key = `${groupId.placement}/${groupId.group}`
-      if (!seen.has(key) && isWanted(config)) found.push({ ...groupId, config })
-      seen.add(key)
-    }
-    return found
+    const found = new Map<string, GroupId & { readonly config: GroupConfig }>()
+    for (const { groupId, config } of await this.listGroups())
+      if (isWanted(config)) found.set(`${groupId.placement}/${groupId.group}`, { ...groupId, config })
+    return [...found.values()]
   }
 
   /** All groups of all volumes, with their configuration. */
-  async listGroups(): Promise<
-    { readonly volume: VolumeId; readonly groupId: GroupId; readonly config: GroupConfig }[]
-  > {
-    const { registry } = this.#dependencies
-    const found: { volume: VolumeId; groupId: GroupId; config: GroupConfig }[] = []
-    for (const volume of await listVolumes(registry)) {
-      const record = await this.#readLiveVolume(volume)
-      for (const [group, stage] of record?.groups ?? []) {
-        // A group whose creation was interrupted may have no configuration.
-        if (record === undefined || stage !== 'active') continue
-        const groupId = { placement: record.placement, group }
-        found.push({ volume, groupId, config: (await readGroup(registry, groupId.placement, group)).record })
-      }
-    }
-    return found
-  }
-
-  async #readLiveVolume(volume: VolumeId): Promise<VolumeRecord | undefined> {
-    try {
-      const { record } = await readVolume(this.#dependencies.registry, volume)
-      return record.stage === 'deleting' ? undefined : record
-    } catch (error) {
-      // Deleted since the list was made.
-      if (error instanceof VolumeError && error.code === 'NotFound') return undefined
-      throw error
-    }
+  listGroups(): Promise<VolumeGroup[]> {
+    return this.records.groups()
   }
 
   /**

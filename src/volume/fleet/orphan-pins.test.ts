@@ -6,6 +6,7 @@ import type { VolumeDependencies } from '../reading/volume-dependencies.ts'
 import { changeVolume, createVolume, readVolume } from '../records/registry-cells.ts'
 import { newBranch, newVolume } from '../records/volume-record.ts'
 import { addPin } from '../records/volume-retention.ts'
+import { FleetRecords } from './fleet-records.ts'
 import { OrphanPins } from './orphan-pins.ts'
 
 const PARENT = volumeId(1)
@@ -26,7 +27,7 @@ describe('pins of missing branches', () => {
     }
     await changeVolume(registry, PARENT, (volume) => addPin(volume, { id: 'mine', kind: 'pin', lsn: lsn(5) }))
     await createVolume(registry, newBranch(BRANCH, (await readVolume(registry, PARENT)).record, lsn(5)))
-    const orphans = new OrphanPins(dependencies)
+    const orphans = new OrphanPins(dependencies, new FleetRecords(dependencies))
     const pins = async () => (await readVolume(registry, PARENT)).record.pins.map(({ id }) => id)
 
     assert.equal(await orphans.remove(), 0)

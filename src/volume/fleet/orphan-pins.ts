@@ -4,11 +4,12 @@
  * forever.
  */
 import { VolumeError } from '../../protocol/errors.ts'
-import { parseVolumeName, type VolumeId, volumeName } from '../../protocol/lsn.ts'
+import { parseVolumeName, volumeName } from '../../protocol/lsn.ts'
 import type { VolumeDependencies } from '../reading/volume-dependencies.ts'
-import { changeVolume, listVolumes, readVolume } from '../records/registry-cells.ts'
+import { changeVolume } from '../records/registry-cells.ts'
 import type { VolumeRecord } from '../records/volume-record.ts'
 import { removePin } from '../records/volume-retention.ts'
+import type { FleetRecords } from './fleet-records.ts'
 import { copyAllInherited } from './inherited-data.ts'
 
 /** Much longer than creating a branch takes. */
@@ -16,16 +17,18 @@ const ORPHAN_MS = 60_000
 
 export class OrphanPins {
   readonly #dependencies: VolumeDependencies
+  readonly #records: FleetRecords
   /** When each pin was first found without its branch, by volume and pin. */
   readonly #missingSinceMs = new Map<string, number>()
 
-  constructor(dependencies: VolumeDependencies) {
+  constructor(dependencies: VolumeDependencies, records: FleetRecords) {
+    this.#records = records
     this.#dependencies = dependencies
   }
 
   /** Removes pins that had no branch for a minute. Call it regularly. @returns the number of removed pins */
   async remove(): Promise<number> {
-    const records = await this.#records()
+    const records = new Map((await this.#records.volumes()).map(({ record }) => [record.id, record]))
     const now = this.#dependencies.clock.now()
     const missing = new Set<string>()
     let removed = 0
@@ -55,18 +58,5 @@ export class OrphanPins {
       if (!(error instanceof VolumeError) || error.code !== 'KeyUnavailable') throw error
       return true
     }
-  }
-
-  async #records(): Promise<Map<VolumeId, VolumeRecord>> {
-    const records = new Map<VolumeId, VolumeRecord>()
-    for (const id of await listVolumes(this.#dependencies.registry)) {
-      try {
-        records.set(id, (await readVolume(this.#dependencies.registry, id)).record)
-      } catch (error) {
-        // Deleted since the list was made.
-        if (!(error instanceof VolumeError) || error.code !== 'NotFound') throw error
-      }
-    }
-    return records
   }
 }

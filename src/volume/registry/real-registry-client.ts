@@ -7,7 +7,7 @@ import { dirname } from 'node:path'
 import { type ErrorCode, VolumeError } from '../../protocol/errors.ts'
 import { connectLocally, onLines } from '../../system/local-stream.ts'
 import { LINE_CHARS_MAX, type RegistryAnswer, type RegistryRequest } from './real-registry-server.ts'
-import type { Cell, Registry } from './registry.ts'
+import type { Cell, CellChanges, Registry } from './registry.ts'
 
 /** Short, as a server that hangs delays a failover by this. Usually an answer takes less than a millisecond. */
 const READ_MS_MAX = 100
@@ -103,6 +103,16 @@ export class RegistryClient implements Registry {
     return (await this.#request({ do: 'list', prefix })) as string[]
   }
 
+  async changes(prefix: string, after: number): Promise<CellChanges> {
+    try {
+      return (await this.#request({ do: 'changes', prefix, after })) as CellChanges
+    } catch (error) {
+      // Zones of an earlier version, which may still run, do not know this request.
+      if (!(error instanceof VolumeError) || error.code !== 'BadRequest') throw error
+      return (await this.#openFallback()).changes(prefix, after)
+    }
+  }
+
   async #request(request: RegistryRequest): Promise<unknown> {
     for (let tries = 0; tries < this.#paths.length; tries++) {
       const connection = this.#connect()
@@ -117,6 +127,7 @@ export class RegistryClient implements Registry {
     const fallback = await this.#openFallback()
     if (request.do === 'get') return fallback.get(request.key)
     if (request.do === 'list') return fallback.list(request.prefix)
+    if (request.do === 'changes') return fallback.changes(request.prefix, request.after)
     return fallback.cas(request.key, request.expected, request.value)
   }
 

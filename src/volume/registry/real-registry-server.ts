@@ -5,16 +5,19 @@
 import type { Socket } from 'node:net'
 import { VolumeError } from '../../protocol/errors.ts'
 import { sendLine, serveLines } from '../../system/json-line-server.ts'
-import type { Cell, Registry } from './registry.ts'
+import type { Cell, CellChanges, Registry } from './registry.ts'
 
 export type RegistryRequest =
   | { readonly do: 'get'; readonly key: string }
   | { readonly do: 'cas'; readonly key: string; readonly expected: number; readonly value: string | null }
   | { readonly do: 'list'; readonly prefix: string }
+  | { readonly do: 'changes'; readonly prefix: string; readonly after: number }
+
+type Result = Cell | null | boolean | readonly string[] | CellChanges
 
 /** The `answer` of `get` is null for a cell that does not exist. */
 export type RegistryAnswer =
-  | { readonly id: number; readonly answer: Cell | null | boolean | readonly string[] }
+  | { readonly id: number; readonly answer: Result }
   | { readonly id: number; readonly error: { readonly code: string; readonly message: string } }
 
 /** The record of a volume has a few KiB; one with all the pins that it may have, a few hundred. */
@@ -22,7 +25,7 @@ export const LINE_CHARS_MAX = 4 << 20
 /** A region has up to a few hundred instances, with a connection each. Beyond that, the oldest is closed: clients reconnect. */
 const CLIENTS_MAX = 512
 
-async function carryOut(registry: Registry, request: RegistryRequest): Promise<Cell | null | boolean | string[]> {
+async function carryOut(registry: Registry, request: RegistryRequest): Promise<Result> {
   switch (request.do) {
     case 'get':
       return (await registry.get(request.key)) ?? null
@@ -30,8 +33,10 @@ async function carryOut(registry: Registry, request: RegistryRequest): Promise<C
       return registry.cas(request.key, request.expected, request.value)
     case 'list':
       return registry.list(request.prefix)
+    case 'changes':
+      return registry.changes(request.prefix, request.after)
     default:
-      throw new VolumeError('BadRequest', 'a request to the registry must be get, cas or list')
+      throw new VolumeError('BadRequest', 'a request to the registry must be get, cas, list or changes')
   }
 }
 

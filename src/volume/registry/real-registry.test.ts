@@ -49,8 +49,16 @@ describe('the registry as a service', () => {
     const direct = SqliteRegistry.open(file())
     for (const key of ['x', 'y']) assert.deepEqual(await registry.get(key), await direct.get(key))
     assert.deepEqual(await registry.list(''), ['x', 'y'])
+    assert.deepEqual(await registry.changes('', 1), await direct.changes('', 1))
     assert.deepEqual(asked, ['a'])
     direct.close()
+  })
+
+  it('reads changes from the file while a server of an earlier version runs', async () => {
+    const changes = () => Promise.reject(new VolumeError('BadRequest', 'a request must be get, cas or list'))
+    servers.push(await serveRegistry(socket('a'), async () => Object.assign(new MemoryRegistry(), { changes })))
+    await (await openRegistry(file())).cas('x', 0, '1')
+    assert.equal((await (await open('a')).changes('', 0)).count, 1)
   })
 
   it('is found at the next server when one has ended, and again when it has returned', async () => {

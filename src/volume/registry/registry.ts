@@ -13,6 +13,18 @@ export interface Cell {
   readonly version: number
 }
 
+export interface KeyedCell extends Cell {
+  readonly key: string
+}
+
+export interface CellChanges {
+  /** The cells with the oldest changes, ordered by version. */
+  readonly cells: readonly KeyedCell[]
+  readonly hasMore: boolean
+  /** The number of all cells with the prefix at the same moment. Deletions show only in this number. */
+  readonly count: number
+}
+
 export interface Registry {
   /** The folder of the nodes' sockets; undefined for the user's default folder. */
   readonly sockets?: string | undefined
@@ -24,6 +36,23 @@ export interface Registry {
   cas(key: string, expected: number, value: string | null): Promise<boolean>
   /** The keys that begin with `prefix`, sorted. */
   list(prefix: string): Promise<string[]>
+  /** One page of the cells whose key begins with `prefix` and whose version is above `after`. `cell-cache.ts` uses it. */
+  changes(prefix: string, after: number): Promise<CellChanges>
+}
+
+/** Parsing this much takes a few milliseconds. */
+const PAGE_CHARS = 64 << 10
+
+/** Takes one page for `Registry.changes`. @param changed ordered by version */
+export function pageOfChanges(changed: Iterable<KeyedCell>, count: number, pageChars = PAGE_CHARS): CellChanges {
+  const cells: KeyedCell[] = []
+  let chars = 0
+  for (const cell of changed) {
+    if (chars >= pageChars) return { cells, hasMore: true, count }
+    cells.push(cell)
+    chars += cell.key.length + cell.value.length
+  }
+  return { cells, hasMore: false, count }
 }
 
 export const volumeKey = (id: VolumeId): string => `volume/${volumeName(id)}`

@@ -10,7 +10,7 @@ import { dirname, join, resolve } from 'node:path'
 import { DatabaseSync, type StatementSync } from 'node:sqlite'
 import { type ErrorCode, VolumeError } from '../../protocol/errors.ts'
 import { inTransaction } from '../../system/sqlite-statements.ts'
-import type { Cell, Registry } from './registry.ts'
+import { type Cell, type CellChanges, type KeyedCell, pageOfChanges, type Registry } from './registry.ts'
 
 const SCHEMA_VERSION = 1
 /** Changes are short, so a process that blocks others for longer than this hangs. */
@@ -22,6 +22,9 @@ const SCHEMA = `
   INSERT INTO counter VALUES (1, 0);
   PRAGMA user_version = ${SCHEMA_VERSION};
 `
+
+/** Needs no new schema version: SQLite also maintains it for earlier versions of this program. */
+const VERSION_INDEX = 'CREATE INDEX IF NOT EXISTS cell_by_version ON cell (version)'
 
 /** Error codes by SQLite's primary result code (sqlite.org/rescode.html). */
 const CODES: Readonly<Record<number, ErrorCode>> = {
@@ -40,6 +43,8 @@ export class SqliteRegistry implements Registry {
   readonly #database: DatabaseSync
   readonly #get: StatementSync
   readonly #list: StatementSync
+  readonly #changed: StatementSync
+  readonly #count: StatementSync
   readonly #nextVersion: StatementSync
   readonly #put: StatementSync
   readonly #remove: StatementSync
@@ -51,6 +56,10 @@ export class SqliteRegistry implements Registry {
     this.#list = database.prepare(
       'SELECT key FROM cell WHERE key >= ?1 AND substr(key, 1, length(?1)) = ?1 ORDER BY key',
     )
+    // The index has versions and keys, so these read no values of unchanged cells.
+    const withPrefix = 'FROM cell INDEXED BY cell_by_version WHERE substr(key, 1, length(?1)) = ?1'
+    this.#changed = database.prepare(`SELECT key, value, version ${withPrefix} AND version > ?2 ORDER BY version`)
+    this.#count = database.prepare(`SELECT count(*) AS count ${withPrefix}`)
     this.#nextVersion = database.prepare('UPDATE counter SET version = version + 1 RETURNING version')
     this.#put = database.prepare('INSERT OR REPLACE INTO cell (key, value, version) VALUES (?, ?, ?)')
     this.#remove = database.prepare('DELETE FROM cell WHERE key = ?')
@@ -97,6 +106,16 @@ export class SqliteRegistry implements Registry {
     return this.#call(() => this.#list.all(prefix).map(({ key }) => String(key)))
   }
 
+  async changes(prefix: string, after: number): Promise<CellChanges> {
+    const read = () => pageOfChanges(this.#changedCells(prefix, after), Number(this.#count.get(prefix)?.count))
+    return this.#call(() => inTransaction(this.#database, read, 'DEFERRED'))
+  }
+
+  *#changedCells(prefix: string, after: number): Generator<KeyedCell> {
+    for (const { key, value, version } of this.#changed.iterate(prefix, after))
+      yield { key: String(key), value: String(value), version: Number(version) }
+  }
+
   close(): void {
     if (this.#database.isOpen) this.#database.close()
   }
@@ -118,6 +137,7 @@ function checkSchema(database: DatabaseSync, path: string): void {
   else if (version !== SCHEMA_VERSION) {
     throw new VolumeError('UnsupportedFormat', `${path} has schema ${version}; this version reads ${SCHEMA_VERSION}`)
   }
+  database.exec(VERSION_INDEX)
 }
 
 /** Translates errors of SQLite. */

@@ -1,0 +1,67 @@
+/** The records of all nodes, volumes and protection groups, for processes that need them again and again. */
+import { VolumeError } from '../../protocol/errors.ts'
+import type { GroupConfig } from '../../protocol/group.ts'
+import type { GroupIndex, VolumeId } from '../../protocol/lsn.ts'
+import { parseGroupRecord } from '../records/group-record.ts'
+import type { Versioned } from '../records/registry-cells.ts'
+import { parseVolumeRecord, type VolumeRecord } from '../records/volume-record.ts'
+import { CellCache, type CellCacheDependencies } from '../registry/cell-cache.ts'
+import { groupKey } from '../registry/registry.ts'
+import { parseNodeRecord } from './fleet-nodes.ts'
+import type { FleetNode } from './placement.ts'
+
+/** Identifies the membership of a protection group, which a volume shares with its branches. */
+export interface GroupId {
+  readonly placement: VolumeId
+  readonly group: GroupIndex
+}
+
+export interface VolumeGroup {
+  readonly volume: VolumeId
+  readonly groupId: GroupId
+  readonly config: GroupConfig
+}
+
+/** Results are never older than the call. */
+export class FleetRecords {
+  readonly #nodes: CellCache<FleetNode>
+  readonly #volumes: CellCache<Versioned<VolumeRecord>>
+  readonly #groups: CellCache<GroupConfig>
+
+  constructor(dependencies: CellCacheDependencies) {
+    this.#nodes = new CellCache(dependencies, 'node/', parseNodeRecord)
+    this.#volumes = new CellCache(dependencies, 'volume/', (json, version) => ({
+      record: parseVolumeRecord(json),
+      version,
+    }))
+    this.#groups = new CellCache(dependencies, 'group/', parseGroupRecord)
+  }
+
+  async nodes(): Promise<FleetNode[]> {
+    return [...(await this.#nodes.read()).values()]
+  }
+
+  async volumes(): Promise<Versioned<VolumeRecord>[]> {
+    return [...(await this.#volumes.read()).values()]
+  }
+
+  /** The groups of all volumes that are not being deleted. @throws VolumeError `NotFound` when one was deleted meanwhile */
+  async groups(): Promise<VolumeGroup[]> {
+    // In this order, as the record of a group exists before a volume calls it active.
+    const volumes = await this.volumes()
+    const configs = await this.#groups.read()
+    const found: VolumeGroup[] = []
+    for (const { record } of volumes) {
+      if (record.stage === 'deleting') continue
+      const { id: volume, placement } = record
+      for (const [group, stage] of record.groups) {
+        // A group whose creation was interrupted may have no configuration.
+        if (stage !== 'active') continue
+        const config = configs.get(groupKey(placement, group))
+        if (config === undefined) throw new VolumeError('NotFound', `the registry has no ${groupKey(placement, group)}`)
+        found.push({ volume, groupId: { placement, group }, config })
+      }
+    }
+    return found
+  }
+}
