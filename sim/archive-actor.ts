@@ -82,9 +82,7 @@ class ArchivingProcess {
       ...this.#state,
       repository: this.#archive.repository,
       unsent: {
-        get next() {
-          return home.unsent.keys().next().value
-        },
+        isBehind: () => home.unsent.size > 0,
         add: (object) => this.#addUnsent(object),
       },
       onGap: () => simulation.count('log missing in the backup'),

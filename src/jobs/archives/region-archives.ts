@@ -3,22 +3,24 @@
  * copy of the blocks now and then.
  */
 import { checkArchive } from '../../backup/archive/archive-check.ts'
-import { findExpired, parseObjectName } from '../../backup/archive/archive-objects.ts'
 import { VolumeArchive } from '../../backup/archive/volume-archive.ts'
 import { StoreError } from '../../backup/stores/store-error.ts'
 import { volumesOf } from '../../cluster/decisions/backtrack.ts'
 import { VolumeError } from '../../protocol/errors.ts'
-import { type Lsn, parseVolumeName, type VolumeId, volumeName } from '../../protocol/lsn.ts'
+import { type Lsn, type VolumeId, volumeName } from '../../protocol/lsn.ts'
 import { ownedBy } from '../../records/accounts/owner.ts'
-import { type ClusterRecord, isRestoredFrom } from '../../records/clusters/cluster-records.ts'
+import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
 import type { EventKind } from '../../records/events/event-catalog.ts'
 import type { ArnScope } from '../../records/names/arn.ts'
+import { forEachInSlices, nextSlice } from '../../system/time-slices.ts'
 import type { Volumes } from '../../volume/volumes.ts'
 import {
   type ArchiveRecord,
+  type ArchiveSummary,
   archiveRecord,
   archiveRecords,
+  archiveSummaries,
   deleteArchiveRecord,
   newArchiveRecord,
   putArchiveRecord,
@@ -28,6 +30,9 @@ import { type BackupStores, FREE_BYTES_MIN } from '../snapshots/backup-stores.ts
 import { type Job, JobLane } from '../snapshots/job-lane.ts'
 import { describeSource, sourceOf } from '../snapshots/snapshot-source.ts'
 import { deleteUnusedData } from '../snapshots/unused-data.ts'
+import { expireArchives } from './archive-expiry.ts'
+import { LogDestination } from './log-destination.ts'
+import { LogUploads } from './log-uploads.ts'
 import { UnsentObjects } from './unsent-objects.ts'
 import { VolumeArchiving } from './volume-archiving.ts'
 import { type ArchiveState, storeWantedBase } from './wanted-base.ts'
@@ -47,8 +52,10 @@ export interface RegionArchivesOptions {
 const DAY_MS = 86_400_000
 /** A small part of a retention period, which is at least a day. */
 const EXPIRE_EVERY_MS = 3_600_000
-/** Another copy of the region that has claimed the store is noticed after this time. */
-const CHECK_OWNER_MS = 60_000
+/** The number of clusters that wait for a time slice together. Other work of the region waits behind them. */
+const FOLLOW_BATCH = 32
+
+type ArchiveKey = Pick<ArchiveRecord, 'volume' | 'store'>
 
 interface Following {
   readonly archiving: VolumeArchiving
@@ -57,19 +64,22 @@ interface Following {
 
 export class RegionArchives {
   readonly #options: RegionArchivesOptions
+  /** Opens the store. */
   readonly #lane: JobLane
+  readonly #destination: LogDestination
   readonly #followed = new Map<VolumeId, Following>()
   readonly #stopped = new AbortController()
   /** Stores in which archives have left content that may be unused. */
   readonly #unused = new Set<string>()
   #unsent: Promise<UnsentObjects> | undefined
-  #queue: UnsentObjects | undefined
-  #ownerCheckedMs = Number.NEGATIVE_INFINITY
+  #uploads: LogUploads | undefined
   #expiredAtMs = Number.NEGATIVE_INFINITY
 
   constructor(options: RegionArchivesOptions) {
     this.#options = options
-    this.#lane = new JobLane((isDue) => this.#nextUpload(isDue), options.logError)
+    const { store, stores, onChange } = options
+    this.#destination = new LogDestination({ database: store.database, stores, onDeletable: onChange })
+    this.#lane = new JobLane((isDue) => this.#openingJob(isDue), options.logError)
   }
 
   start(): void {
@@ -78,45 +88,71 @@ export class RegionArchives {
 
   async stop(): Promise<void> {
     this.#stopped.abort()
-    await Promise.all([this.#lane.stop(), ...[...this.#followed.values()].map(({ running }) => running)])
+    const steps = [...this.#followed.values()].map(({ running }) => running)
+    await Promise.all([this.#lane.stop(), this.#uploads?.stop(), ...steps])
   }
 
   /** The operations that fail at present, and are tried again. */
   get problems(): readonly string[] {
-    return this.#lane.problems
+    const problem = this.#uploads?.problem
+    return [...this.#lane.problems, ...(problem === undefined ? [] : [`${this.#uploadsName}: ${problem}`])]
   }
 
   records(): readonly ArchiveRecord[] {
     return archiveRecords(this.#options.store.database)
   }
 
+  #summaries(): ArchiveSummary[] {
+    return archiveSummaries(this.#options.store.database)
+  }
+
+  #record({ volume, store }: ArchiveKey): ArchiveRecord | undefined {
+    return archiveRecord(this.#options.store.database, volume, store)
+  }
+
+  #recordsOf(isWanted: (summary: ArchiveSummary) => boolean): ArchiveRecord[] {
+    return this.#summaries()
+      .filter(isWanted)
+      .flatMap((each) => this.#record(each) ?? [])
+  }
+
   // -------------------------------------------------------------- following the volumes
 
   /** Advances all archives. Call it every second. */
   async follow(nowMs: number): Promise<void> {
-    const { store, stores, databases, logError } = this.#options
+    const startedMs = performance.now()
+    const { store, stores, databases } = this.#options
     if (!stores.isConfigured || databases !== undefined || this.#stopped.signal.aborted) return
     if (this.#mayHaveMoved()) return
     const unsent = await this.#openUnsent()
-    for (const cluster of store.clusters()) {
-      const isUsable = cluster.stage === 'live' && cluster.hasData && cluster.isRestoring !== true
-      if (!isUsable || cluster.keyProblem !== undefined || cluster.isTemporary === true) continue
-      this.#activate(cluster)
-      const following = this.#following(cluster, unsent)
-      following.running ??= following.archiving
-        .step(nowMs)
-        .catch((error: unknown) => {
-          const canRetry = (error instanceof VolumeError || error instanceof StoreError) && error.retryable
-          if (!canRetry) logError(`continuous backup of ${cluster.name}`, error)
-        })
-        .finally(() => {
-          following.running = undefined
-        })
+    const due = store.clusters().filter(({ volume }) => this.#followed.get(volume)?.archiving.isIdle(nowMs) !== true)
+    const step = async ({ name }: ClusterRecord): Promise<void> => {
+      await nextSlice()
+      const cluster = this.#stopped.signal.aborted ? undefined : store.cluster(name)
+      // The time at which a chain begins must not be earlier than its data.
+      if (cluster !== undefined) this.#startStep(cluster, unsent, Math.ceil(nowMs + performance.now() - startedMs))
     }
+    for (let i = 0; i < due.length; i += FOLLOW_BATCH) await Promise.all(due.slice(i, i + FOLLOW_BATCH).map(step))
+  }
+
+  #startStep(cluster: ClusterRecord, unsent: UnsentObjects, nowMs: number): void {
+    const isUsable = cluster.stage === 'live' && cluster.hasData && cluster.isRestoring !== true
+    if (!isUsable || cluster.keyProblem !== undefined || cluster.isTemporary === true) return
+    this.#activate(cluster)
+    const following = this.#following(cluster, unsent)
+    following.running ??= following.archiving
+      .step(nowMs)
+      .catch((error: unknown) => {
+        const canRetry = (error instanceof VolumeError || error instanceof StoreError) && error.retryable
+        if (!canRetry) this.#options.logError(`continuous backup of ${cluster.name}`, error)
+      })
+      .finally(() => {
+        following.running = undefined
+      })
   }
 
   #hasOtherStore(): boolean {
-    return this.records().some(({ store, state }) => state.is === 'active' && store !== this.#options.stores.current)
+    return this.#summaries().some(({ store, is }) => is === 'active' && store !== this.#options.stores.current)
   }
 
   /** Whether the current store may turn out to be that of active archives, at another location. */
@@ -139,10 +175,13 @@ export class RegionArchives {
   async #loadUnsent(): Promise<UnsentObjects> {
     const { stores } = this.#options
     const unsent = await UnsentObjects.open(stores.unsentFolder, FREE_BYTES_MIN)
-    if (this.#hasOtherStore())
-      for (let key = unsent.next; key !== undefined; key = unsent.next) await unsent.remove(key)
-    this.#queue = unsent
-    this.#lane.wake()
+    if (this.#hasOtherStore()) await unsent.removeAll()
+    this.#uploads = new LogUploads({
+      unsent,
+      upload: (object) => this.#destination.store(object, unsent.store),
+      onProblem: (error) => this.#options.logError(this.#uploadsName, error),
+    })
+    this.#wakeUploads()
     return unsent
   }
 
@@ -179,12 +218,10 @@ export class RegionArchives {
       volumes,
       repository: stores.repositoryIn(unsent.store),
       unsent: {
-        get next() {
-          return unsent.next
-        },
+        isBehind: () => unsent.isBehind(volume),
         add: async (object) => {
           await unsent.add(object)
-          this.#lane.wake()
+          this.#wakeUploads()
         },
       },
       record,
@@ -211,65 +248,52 @@ export class RegionArchives {
 
   // -------------------------------------------------------------- storing the log
 
-  #nextUpload(isDue: (key: string) => boolean): Job | undefined {
+  #openingJob(isDue: (key: string) => boolean): Job | undefined {
     const { stores, onChange } = this.#options
-    const job = stores.isOpen
-      ? { key: `storing the log of clusters in ${stores.current}`, run: () => this.#upload() }
-      : { key: `opening the backup store ${stores.current}`, run: () => stores.openCurrent().finally(onChange) }
-    return (!stores.isOpen || this.#queue?.next !== undefined) && isDue(job.key) ? job : undefined
+    const key = `opening the backup store ${stores.current}`
+    const run = async (): Promise<void> => {
+      await stores.openCurrent().finally(onChange)
+      this.#wakeUploads()
+    }
+    return !stores.isOpen && isDue(key) ? { key, run } : undefined
   }
 
-  async #upload(): Promise<void> {
-    const { stores } = this.#options
-    const unsent = this.#queue
-    const key = unsent?.next
-    if (unsent === undefined || key === undefined) return
-    const { repository, owner } = await stores.writable(stores.current)
-    if (performance.now() - this.#ownerCheckedMs > CHECK_OWNER_MS) {
-      await owner.check()
-      this.#ownerCheckedMs = performance.now()
-    }
-    const [volume, object] = parseKey(key)
-    const record = volume && archiveRecord(this.#options.store.database, volume, stores.current)
-    // An archive that is being deleted needs no more log.
-    if (record && record.state.is !== 'deleting') {
-      await repository.store.create(key, await unsent.store.read(key))
-      const now = archiveRecord(this.#options.store.database, record.volume, record.store)
-      if (now !== undefined && object?.kind === 'log')
-        this.#put({ ...now, latestMs: Math.max(now.latestMs ?? 0, object.point.timeMs) })
-    }
-    await unsent.remove(key)
+  get #uploadsName(): string {
+    return `storing the log of clusters in ${this.#options.stores.current}`
+  }
+
+  #wakeUploads(): void {
+    if (this.#options.stores.isOpen && !this.#stopped.signal.aborted) this.#uploads?.wake()
   }
 
   // -------------------------------------------------------------- everything else
 
   /** Does the scheduled work. Call it every minute. */
   async runSchedule(nowMs: number): Promise<void> {
-    const { scope, store, stores } = this.#options
-    const { database } = store
     if (this.#mayHaveMoved()) return
-    const clusters = new Map(store.clusters().map((cluster) => [cluster.volume, cluster]))
-    for (const record of this.records()) {
-      if (record.state.is !== 'active') continue
-      const cluster = clusters.get(record.volume)
-      const hasStore = record.store === stores.current && stores.isConfigured
-      if (cluster === undefined && hasStore && (await this.#completeFormer(record, nowMs))) continue
-      if (cluster === undefined || !hasStore) {
-        this.#end(record, nowMs, false)
-        continue
-      }
-      if (cluster.stage !== 'live' || record.point === null) continue
-      const described = describeSource({ scope, database }, sourceOf(cluster))
-      if (record.earliestMs === null || JSON.stringify(described) === JSON.stringify(record.cluster)) continue
-      const object = { kind: 'cluster', point: { ...record.point, timeMs: nowMs } } as const
-      const unsent = await this.#openUnsent()
-      const archive = new VolumeArchive(stores.repositoryIn(unsent.store), volumeName(record.volume))
-      await unsent.add(await archive.sealJson(object, { cluster: described }))
-      const now = archiveRecord(database, record.volume, record.store)
-      if (now !== undefined) this.#put({ ...now, cluster: described })
-      this.#lane.wake()
-    }
+    await forEachInSlices(this.#summaries(), async (summary) => {
+      const record = summary.is === 'active' && !this.#stopped.signal.aborted ? this.#record(summary) : undefined
+      if (record?.state.is === 'active') await this.#compareWithCluster(record, nowMs)
+    })
     if (nowMs - this.#expiredAtMs > EXPIRE_EVERY_MS) this.#options.onChange()
+  }
+
+  /** Ends an archive whose volume or store is no longer used, and stores changes of the cluster's description. */
+  async #compareWithCluster(record: ArchiveRecord, nowMs: number): Promise<void> {
+    const { scope, store, stores } = this.#options
+    const cluster = this.#clusterOf(record)
+    const hasStore = record.store === stores.current && stores.isConfigured
+    if (cluster === undefined && hasStore && (await this.#completeFormer(record, nowMs))) return
+    if (cluster === undefined || !hasStore) return this.#end(record, nowMs, false)
+    if (cluster.stage !== 'live' || record.point === null) return
+    const described = describeSource({ scope, database: store.database }, sourceOf(cluster))
+    if (record.earliestMs === null || JSON.stringify(described) === JSON.stringify(record.cluster)) return
+    const object = { kind: 'cluster', point: { ...record.point, timeMs: nowMs } } as const
+    const unsent = await this.#openUnsent()
+    const archive = new VolumeArchive(stores.repositoryIn(unsent.store), volumeName(record.volume))
+    await unsent.add(await archive.sealJson(object, { cluster: described }))
+    this.#change(record, { cluster: described })
+    this.#wakeUploads()
   }
 
   /**
@@ -298,37 +322,38 @@ export class RegionArchives {
     this.#put({ ...record, wantedBase: null, state: { is: 'ended', atMs, isDeleted } })
   }
 
-  #clusterOf({ volume }: ArchiveRecord): ClusterRecord | undefined {
-    return this.#options.store.clusters().find((each) => each.volume === volume)
+  #clusterOf({ volume, cluster }: ArchiveRecord): ClusterRecord | undefined {
+    const { store } = this.#options
+    const likely = store.clusterById(cluster.resourceId)
+    return likely?.volume === volume ? likely : store.clusters().find((each) => each.volume === volume)
   }
 
   /** Jobs that must not run beside an upload of a snapshot. */
   slowJobs(): readonly Job[] {
     if (this.#mayHaveMoved()) return []
-    const records = this.records()
+    const summaries = this.#summaries()
     // Volumes that cannot be decrypted at present can be read later.
-    const readable = records.filter((record) => this.#clusterOf(record)?.keyProblem === undefined)
+    const locked = new Set(this.#options.store.clusters().flatMap((each) => (each.keyProblem ? [each.volume] : [])))
+    const readable = summaries.filter(({ volume }) => !locked.has(volume))
     const nowMs = Date.now()
+    const jobOf = (what: string, run: (record: ArchiveRecord) => Promise<void>) => (summary: ArchiveSummary) => ({
+      key: `${what} of ${summary.name}`,
+      run: async () => {
+        const record = this.#record(summary)
+        if (record !== undefined) await run(record)
+      },
+    })
     return [
       ...readable
-        .filter(({ wantedBase, state }) => wantedBase !== null && state.is === 'active')
-        .map((record) => ({
-          key: `continuous backup of ${record.cluster.name}`,
-          run: () => this.#storeBase(record),
-        })),
-      ...records
-        .filter(({ state }) => state.is === 'deleting')
-        .map((record) => ({
-          key: `deleting the continuous backup of ${record.cluster.name}`,
-          run: () => this.#delete(record),
-        })),
+        .filter(({ wantedBaseId, is }) => wantedBaseId !== null && is === 'active')
+        .map(jobOf('continuous backup', (record) => this.#storeBase(record))),
+      ...summaries
+        .filter(({ is, volume }) => is === 'deleting' && !this.#destination.isStoring(volume))
+        .map(jobOf('deleting the continuous backup', (record) => this.#delete(record))),
       ...readable
-        .filter((record) => this.#isCheckDue(record, nowMs))
-        .map((record) => ({
-          key: `checking the continuous backup of ${record.cluster.name}`,
-          run: () => this.#check(record),
-        })),
-      ...(nowMs - this.#expiredAtMs > EXPIRE_EVERY_MS && records.length > 0
+        .filter((summary) => this.#isCheckDue(summary, nowMs))
+        .map(jobOf('checking the continuous backup', (record) => this.#check(record))),
+      ...(nowMs - this.#expiredAtMs > EXPIRE_EVERY_MS && summaries.length > 0
         ? [{ key: 'deleting expired continuous backups', run: () => this.#expire(nowMs) }]
         : []),
       ...[...this.#unused].map((location) => ({
@@ -360,8 +385,8 @@ export class RegionArchives {
   }
 
   /** Once a day, as soon as there is something to restore. */
-  #isCheckDue({ state, base, checkedMs = 0 }: ArchiveRecord, nowMs: number): boolean {
-    return state.is === 'active' && base !== null && nowMs - checkedMs > DAY_MS
+  #isCheckDue({ is, baseId, checkedMs }: ArchiveSummary, nowMs: number): boolean {
+    return is === 'active' && baseId !== null && nowMs - (checkedMs ?? 0) > DAY_MS
   }
 
   async #check(record: ArchiveRecord): Promise<void> {
@@ -382,37 +407,16 @@ export class RegionArchives {
     }
   }
 
-  #change({ volume, store }: Pick<ArchiveRecord, 'volume' | 'store'>, change: Partial<ArchiveRecord>): void {
-    const now = archiveRecord(this.#options.store.database, volume, store)
+  #change(key: ArchiveKey, change: Partial<ArchiveRecord>): void {
+    const now = this.#record(key)
     if (now !== undefined) this.#put({ ...now, ...change })
   }
 
   async #expire(nowMs: number): Promise<void> {
-    const { stores, store } = this.#options
-    // A restore may need what is about to expire.
-    const isInUse = (volume: string): boolean => store.clusters().some((each) => isRestoredFrom(each, volume))
-    const records = this.records().toSorted((a, b) => (a.latestMs ?? 0) - (b.latestMs ?? 0))
-    for (const record of records) {
-      const name = volumeName(record.volume)
-      // The period may have been changed since an earlier archive of the cluster ended.
-      const newest = records.findLast(({ cluster }) => cluster.resourceId === record.cluster.resourceId) ?? record
-      const days = newest.cluster.settings.backupRetentionDays
-      const sinceMs = nowMs - days * DAY_MS
-      if (record.state.is === 'deleting' || isInUse(name)) continue
-      if (record.state.is === 'ended' && record.state.atMs < sinceMs) {
-        this.#put({ ...record, state: { is: 'deleting' } })
-        continue
-      }
-      if ((record.earliestMs ?? nowMs) >= sinceMs) continue
-      const { repository, owner } = await stores.writable(record.store)
-      const archive = new VolumeArchive(repository, name)
-      const expired = findExpired(await archive.list(), sinceMs)
-      if (expired.length === 0) continue
-      await owner.check()
-      await archive.delete(expired)
-      if (expired.some(({ kind }) => kind === 'base')) this.#unused.add(record.store)
-      this.#change(record, { earliestMs: sinceMs })
-    }
+    const { store, stores } = this.#options
+    const onBaseDeleted = (location: string): void => void this.#unused.add(location)
+    const change = this.#change.bind(this)
+    await expireArchives({ store, stores, signal: this.#stopped.signal, change, onBaseDeleted }, nowMs)
     this.#expiredAtMs = nowMs
   }
 
@@ -436,11 +440,10 @@ export class RegionArchives {
 
   /** Deletes all archives of a cluster. @param resourceId that of the cluster */
   delete(resourceId: string): void {
-    for (const record of this.records())
-      if (record.cluster.resourceId === resourceId) {
-        this.#followed.delete(record.volume)
-        this.#put({ ...record, wantedBase: null, state: { is: 'deleting' } })
-      }
+    for (const record of this.#recordsOf((each) => each.resourceId === resourceId)) {
+      this.#followed.delete(record.volume)
+      this.#put({ ...record, wantedBase: null, state: { is: 'deleting' } })
+    }
   }
 
   /** Only opening a volume shows its end, unless it is retired. */
@@ -455,7 +458,7 @@ export class RegionArchives {
   /** Completes the archive of a volume that nothing writes to any more, and that is about to be deleted. */
   async releaseVolume(volume: VolumeId): Promise<void> {
     const { stores, store } = this.#options
-    const own = (): ArchiveRecord[] => this.records().filter((each) => each.volume === volume)
+    const own = (): ArchiveRecord[] => this.#recordsOf((each) => each.volume === volume)
     if (own().some(({ state, store }) => state.is === 'active' && store !== stores.current)) await stores.identify()
     // Archives from before an upgrade, a backtrack or another store are retained, too.
     for (const { state, ...ended } of own())
@@ -476,10 +479,4 @@ export class RegionArchives {
     if (now.wantedBase !== null) await this.#storeBase(now)
     this.#end(archiveRecord(store.database, volume, stores.current) ?? now, Date.now(), true)
   }
-}
-
-/** @returns the volume and the object that a key names */
-function parseKey(key: string) {
-  const [, , volume = '', name = ''] = key.split('/')
-  return [parseVolumeName(volume), parseObjectName(name)] as const
 }

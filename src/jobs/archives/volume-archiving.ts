@@ -15,7 +15,7 @@ import { type ArchiveState, needsBase, requestBase } from './wanted-base.ts'
 export interface VolumeArchivingDependencies extends ArchiveState {
   /** Encrypts objects. Its store is not used. */
   readonly repository: Repository
-  readonly unsent: Pick<UnsentObjects, 'next' | 'add'>
+  readonly unsent: Pick<UnsentObjects, 'isBehind' | 'add'>
   /** Times after `sinceMs` cannot be restored until there is a new base. */
   onGap(sinceMs: number, reason: string): void
   /** The simulator has others. */
@@ -64,14 +64,21 @@ export class VolumeArchiving {
     this.#system = dependencies.system ?? REAL_SYSTEM
   }
 
+  /** Whether `step` has nothing to do. */
+  isIdle(nowMs: number): boolean {
+    return nowMs < this.#idleUntilMs
+  }
+
   /**
    * Advances the archive. Call it every second, and again only when it has resolved. @throws VolumeError, StoreError when it
    * can be tried again
    */
   async step(nowMs: number): Promise<void> {
+    if (this.isIdle(nowMs)) return
     const record = this.#dependencies.record()
-    if (record?.state.is !== 'active' || nowMs < this.#idleUntilMs) return
-    const isPaused = record.point === null && record.earliestMs !== null && this.#dependencies.unsent.next !== undefined
+    if (record?.state.is !== 'active') return
+    const isPaused =
+      record.point === null && record.earliestMs !== null && this.#dependencies.unsent.isBehind(record.volume)
     // After log was lost, a base would wait behind everything that the store does not have yet.
     if (isPaused) return
     // The archive begins again, because a part of it was lost.

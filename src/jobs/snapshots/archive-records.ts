@@ -74,6 +74,26 @@ export const archiveRecords = (database: DatabaseSync): ArchiveRecord[] =>
     .all()
     .map((row) => parse(database, row))
 
+/** The fields by which periodic work selects archives. Reading them takes a fraction of the time for whole records. */
+export interface ArchiveSummary extends Pick<ArchiveRecord, 'volume' | 'store' | 'latestMs'> {
+  readonly is: ArchiveState['is']
+  /** The name and the resource id of the cluster. */
+  readonly name: string
+  readonly resourceId: string
+  readonly baseId: string | null
+  readonly wantedBaseId: string | null
+  readonly checkedMs: number | null
+}
+
+export const archiveSummaries = (database: DatabaseSync): ArchiveSummary[] =>
+  statement(
+    database,
+    `SELECT volume, store, record ->> '$.state.is' AS "is", record ->> '$.cluster.name' AS name,
+       record ->> '$.cluster.resourceId' AS resourceId, record ->> '$.base.id' AS baseId,
+       record ->> '$.wantedBase.id' AS wantedBaseId, record ->> '$.checkedMs' AS checkedMs, record ->> '$.latestMs' AS latestMs
+     FROM archive`,
+  ).all() as unknown as ArchiveSummary[]
+
 export function archiveRecord(database: DatabaseSync, volume: VolumeId, store: string): ArchiveRecord | undefined {
   const row = statement(database, 'SELECT record FROM archive WHERE volume = ? AND store = ?').get(volume, store)
   return row && parse(database, row)

@@ -10,6 +10,8 @@ export interface Job {
 const RETRY_MS_MIN = 1000
 const RETRY_MS_MAX = 60_000
 
+export const retryPauseMs = (failures: number): number => Math.min(RETRY_MS_MIN * 2 ** (failures - 1), RETRY_MS_MAX)
+
 export class JobLane {
   readonly #next: (isDue: (key: string) => boolean) => Job | undefined
   readonly #onFailure: (key: string, error: unknown) => void
@@ -91,8 +93,7 @@ export class JobLane {
     const message = messageOf(error)
     const before = this.#failures.get(key)
     const count = (before?.count ?? 0) + 1
-    const pauseMs = Math.min(RETRY_MS_MIN * 2 ** (count - 1), RETRY_MS_MAX)
-    this.#failures.set(key, { count, retryAtMs: performance.now() + pauseMs, message })
+    this.#failures.set(key, { count, retryAtMs: performance.now() + retryPauseMs(count), message })
     if (before?.message !== message) this.#onFailure(key, error)
   }
 

@@ -57,14 +57,17 @@ export interface SnapshotRecord extends SnapshotDetails, Owned {
   readonly state: SnapshotState
 }
 
+const STATE = `record ->> '$.state.is'`
+
 export function createSnapshotTable(database: DatabaseSync): void {
   database.exec('CREATE TABLE IF NOT EXISTS snapshot (id TEXT PRIMARY KEY, record TEXT NOT NULL) STRICT, WITHOUT ROWID')
+  database.exec(`CREATE INDEX IF NOT EXISTS snapshot_by_state ON snapshot (${STATE})`)
 }
 
-/** Oldest first. */
-export const snapshotRecords = (database: DatabaseSync): SnapshotRecord[] =>
-  statement(database, 'SELECT id, record FROM snapshot')
-    .all()
+/** Oldest first. @param is selects one state, without reading the other records */
+export const snapshotRecords = (database: DatabaseSync, is?: SnapshotState['is']): SnapshotRecord[] =>
+  statement(database, `SELECT id, record FROM snapshot${is === undefined ? '' : ` WHERE ${STATE} = ?`}`)
+    .all(...(is === undefined ? [] : [is]))
     .map(({ id, record }) => readBackup(database, parseJson(String(record), `snapshot ${id}`) as SnapshotRecord))
     .sort((a, b) => a.createdMs - b.createdMs)
 

@@ -99,7 +99,7 @@ export class SnapshotWorker {
   // -------------------------------------------------------------- jobs
 
   #records(is: SnapshotState['is']): SnapshotRecord[] {
-    return snapshotRecords(this.#dependencies.database).filter(({ state }) => state.is === is)
+    return snapshotRecords(this.#dependencies.database, is)
   }
 
   #put(record: SnapshotRecord, state: SnapshotState): void {
