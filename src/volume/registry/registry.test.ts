@@ -131,6 +131,7 @@ describe('update', () => {
       get: () => Promise.resolve({ value: 'x', version: 1 }),
       cas: () => Promise.resolve(++tries < 0),
       list: () => Promise.resolve([]),
+      changes: () => assert.fail(),
     }
     await assert.rejects(
       update(never, 'a', () => 'y'),
