@@ -33,7 +33,8 @@ const ENGINES: Readonly<Record<string, Engine>> = {
     terms: [/mysql(?!\.md)|innodb|binlog|gtid/i, /\b3306\b/],
     modules: /\/mysql\//,
     // Help texts have examples, and PostgreSQL has the extension `mysql_fdw`.
-    mentionedIn: /^src\/cli\/definitions\/|^src\/engine\/postgres\/(?:installation\/|extensions\/|.*library-parameters)/,
+    mentionedIn:
+      /^src\/cli\/definitions\/|^src\/engine\/postgres\/(?:installation\/|extensions\/|.*library-parameters)/,
   },
 }
 
@@ -86,7 +87,7 @@ describe('engines', () => {
       '// PostgreSQL writes it to pg_wal',
       'const wall = 1',
       'const renewalPlan = 1',
-      "'see docs/mysql.md'",
+      "'see docs/use/mysql.md'",
     ])
       assert.deepEqual(engineTerms(parseSource('src/api/a.ts', text)), [], text)
   })

@@ -71,7 +71,7 @@ function respondWithError(error: ApiError, requestId: string, request: ReceivedR
 }
 
 export interface RequestHandlerOptions extends Pick<ServiceDependencies, 'accounts' | 'parameters'> {
-  /** With the resources of all accounts. */
+  /** The control plane with the resources of all accounts. */
   readonly plane: ControlPlane
   readonly now?: () => number
   /** Receives internal errors. */

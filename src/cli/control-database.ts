@@ -6,7 +6,10 @@ import { areSecretsLocked, useSecretsKey } from '../records/sealing/secret-texts
 import { ask } from '../region/control-socket.ts'
 import { messageOf, UserError } from '../system/user-error.ts'
 
-/** For a home without a running region. The settings of the root key must be the same as for `borealis up`. */
+/**
+ * Decrypts the key of the secrets in a home without a running region. The settings of the root key must be the same as for
+ * `borealis up`.
+ */
 async function decryptKey(home: Home, store: ControlStore): Promise<Buffer> {
   const [{ configuredExternalKey, RegionDataKeys }, { KeyService }, { configuredRootKey }, secrets, account] =
     await Promise.all([

@@ -3,7 +3,7 @@
  * storage. A request is part of the instance's reports until it is answered, so it arrives repeatedly and is handled once.
  */
 import type { FaultRequest, RequestedFault } from '../engine/interface/fault-request.ts'
-import type { InstanceCommand } from '../instance/messages/instance-command.ts'
+import { answerRequest, type InstanceCommand } from '../instance/messages/instance-command.ts'
 import type { NodeFault } from '../storage/zone/node-faults.ts'
 import { messageOf, UserError } from '../system/user-error.ts'
 import type { Observation } from './decisions/availability.ts'
@@ -55,7 +55,7 @@ export class FaultRequests {
     } catch (error) {
       problem = messageOf(error)
     }
-    this.#dependencies.tell(instance, { do: 'taken', id, problem })
+    this.#dependencies.tell(instance, answerRequest(id, { problem }))
   }
 
   async #inject(members: FaultMembers, fault: RequestedFault): Promise<void> {

@@ -49,7 +49,7 @@ export const topologyOf = (
 /** The pause for each instance: all are told about all, and during a failover with 15 readers something changes all the time. */
 const PAUSE_MS = 20
 
-/** What the instances of a cluster were told last, and when. */
+/** The last update that the instances of a cluster received, and its time. */
 interface Told {
   readonly text: string
   readonly atMs: number

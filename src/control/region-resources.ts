@@ -36,7 +36,7 @@ export interface RegionResourcesOptions {
   readonly orders: Pick<InstanceOrders, 'certificateUntilMs'>
   /** The names of its endpoints, which contain the region. */
   readonly names: EndpointNamespace
-  /** Without the region: `a`. */
+  /** The names of zones without the region: `a`. */
   readonly zones: readonly string[]
   readonly authorities: CertificateAuthorities
   readonly logGroups: LogStore

@@ -1,6 +1,6 @@
 /** The files in the root of an export that describe it: `export_info_*.json` and `export_tables_info_*.json`, with AWS's fields. */
 import { type ExportColumn, type ExportTable, type ExportType, tableTarget } from '../engine/interface/table-reader.ts'
-import type { ExportDetails, ExportedTable, SkippedTable } from './export-order.ts'
+import type { ExportDetails, ExportedTable, SkippedTable } from './export-messages.ts'
 
 const GIB = 1 << 30
 

@@ -1,6 +1,6 @@
 /**
- * The process of an export: it gets an `ExportOrder` as the first line of its input, and writes an `ExportReport` in each line of its
- * output. It ends with its parent, whose end closes the input.
+ * The process of an export: it gets an `ExportRequest` as the first line of its input, and writes an `ExportReport` in each
+ * line of its output. It ends with its parent, whose end closes the input.
  */
 import { mkdirSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
@@ -13,7 +13,7 @@ import { engineNamed } from '../engine/engines.ts'
 import { EngineError } from '../engine/interface/engine-error.ts'
 import { messageOf, UserError } from '../system/user-error.ts'
 import { openDuckDb } from './duckdb.ts'
-import type { ExportOrder, ExportReport } from './export-order.ts'
+import type { ExportReport, ExportRequest } from './export-messages.ts'
 import { exportTables } from './export-tables.ts'
 import type { ExportTarget } from './export-target.ts'
 import { FolderTarget } from './folder-target.ts'
@@ -23,7 +23,7 @@ const FREE_BYTES_MIN = 2 ** 31
 const PROGRESS_EVERY_MS = 500
 
 /** @returns the target, and the folder for the file that is being written */
-async function openTarget({ location, id, home, workFolder }: ExportOrder): Promise<readonly [ExportTarget, string]> {
+async function openTarget({ location, id, home, workFolder }: ExportRequest): Promise<readonly [ExportTarget, string]> {
   rmSync(workFolder, { recursive: true, force: true })
   mkdirSync(workFolder, { recursive: true, mode: 0o700 })
   if (isS3(location)) {
@@ -48,19 +48,19 @@ const CLEAN_UP_MS_MAX = 10_000
 
 const report = (message: ExportReport): void => void process.stdout.write(`${JSON.stringify(message)}\n`)
 
-async function run(given: ExportOrder): Promise<void> {
+async function run(given: ExportRequest): Promise<void> {
   const [target, workFolder] = await openTarget(given)
-  const order = { ...given, workFolder }
+  const request = { ...given, workFolder }
   cleanUp = async () => {
     rmSync(given.workFolder, { recursive: true, force: true })
     await target.cleanUp()
   }
   let reportedMs = 0
   try {
-    const reader = await engineNamed(order.engine).tableReader(order.runFolder, order.port)
-    const duckDb = await openDuckDb(order.home, join(workFolder, 'duckdb'))
+    const reader = await engineNamed(request.engine).tableReader(request.runFolder, request.port)
+    const duckDb = await openDuckDb(request.home, join(workFolder, 'duckdb'))
     const result = await exportTables({
-      order,
+      request,
       reader,
       target,
       duckDb,
@@ -85,7 +85,7 @@ async function abort(): Promise<void> {
 
 const lines = createInterface({ input: process.stdin })
 lines.once('line', (line) => {
-  run(JSON.parse(line) as ExportOrder)
+  run(JSON.parse(line) as ExportRequest)
     .catch((error: unknown) => report({ error: messageOf(error), canRetry: canRetry(error) }))
     .finally(() => process.exit())
 })

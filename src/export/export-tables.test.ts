@@ -9,7 +9,7 @@ import { S3_CREDENTIALS, S3_SERVICES, S3Server, type S3Service } from '../../tes
 import { parseS3Location } from '../backup/s3/s3-location.ts'
 import type { CsvRows, ExportTable, TableReader } from '../engine/interface/table-reader.ts'
 import type { DuckDbConnection } from './duckdb.ts'
-import type { ExportedTable, ExportOrder, ExportResult } from './export-order.ts'
+import type { ExportedTable, ExportRequest, ExportResult } from './export-messages.ts'
 import { exportTables } from './export-tables.ts'
 import type { ExportTarget } from './export-target.ts'
 import { FolderTarget } from './folder-target.ts'
@@ -51,7 +51,7 @@ class Export implements Disposable {
 
   async run(target: ExportTarget, source = reader, only: readonly string[] = []): Promise<ExportResult> {
     const shown = { sourceArn: 'arn', bucket: 'b', prefix: 'p', iamRoleArn: '', kmsKeyId: '' }
-    const order: ExportOrder = {
+    const request: ExportRequest = {
       ...{ id: 'first', home: '', location: '', engine: '', runFolder: '', port: 0 },
       workFolder: join(this.folder, 'work'),
       exported: [...this.exported],
@@ -60,7 +60,7 @@ class Export implements Disposable {
     const onTable = (each: ExportedTable): void => void this.exported.push(each)
     try {
       const parts = { fileCsvBytes: 2, onProgress: () => {}, onTable }
-      return await exportTables({ order, reader: source, target, duckDb, ...parts })
+      return await exportTables({ request, reader: source, target, duckDb, ...parts })
     } finally {
       rmSync(join(this.folder, 'work'), { recursive: true })
       mkdirSync(join(this.folder, 'work'))

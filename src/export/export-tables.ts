@@ -6,7 +6,7 @@ import { type CsvRows, type ExportTable, type TableReader, tableTarget } from '.
 import { UserError } from '../system/user-error.ts'
 import type { DuckDbConnection } from './duckdb.ts'
 import { exportInfo, tablesInfo } from './export-info.ts'
-import type { ExportedTable, ExportOrder, ExportResult } from './export-order.ts'
+import type { ExportedTable, ExportRequest, ExportResult } from './export-messages.ts'
 import type { ExportTarget } from './export-target.ts'
 import { chooseTables, partPath, successPath, tableFolders } from './layout.ts'
 import { createPipe, ParquetFile } from './parquet-file.ts'
@@ -15,7 +15,7 @@ import { createPipe, ParquetFile } from './parquet-file.ts'
 const FILE_CSV_BYTES = 128 << 20
 
 export interface ExportTablesOptions {
-  readonly order: ExportOrder
+  readonly request: ExportRequest
   readonly reader: TableReader
   readonly target: ExportTarget
   readonly duckDb: DuckDbConnection
@@ -32,17 +32,17 @@ class TablesExport {
 
   constructor(options: ExportTablesOptions) {
     this.#options = options
-    this.#pipe = join(options.order.workFolder, 'rows.csv')
-    this.#file = join(options.order.workFolder, 'part.parquet')
+    this.#pipe = join(options.request.workFolder, 'rows.csv')
+    this.#file = join(options.request.workFolder, 'part.parquet')
   }
 
   async run(): Promise<ExportResult> {
-    const { order, reader, target, onTable, onProgress } = this.#options
+    const { request, reader, target, onTable, onProgress } = this.#options
     const { tables, skipped } = await reader.list()
     const folders = tableFolders(tables)
-    const { chosen, unknown } = chooseTables(tables, order.details.exportOnly)
+    const { chosen, unknown } = chooseTables(tables, request.details.exportOnly)
     if (unknown.length > 0) throw new UserError(`there is no database, schema or table ${unknown.join(', ')}`)
-    const exported = new Map(order.exported.map((each) => [each.target, each]))
+    const exported = new Map(request.exported.map((each) => [each.target, each]))
     await createPipe(this.#pipe)
     const bytesOf = ({ bytes }: ExportTable): number => Math.max(bytes, 1)
     const bytesAll = chosen.reduce((sum, table) => sum + bytesOf(table), 0)
@@ -60,11 +60,11 @@ class TablesExport {
       onProgress(bytesDone / bytesAll)
     }
     const bytes = [...exported.values()].reduce((sum, each) => sum + each.bytes, 0)
-    const ownSkipped = order.details.exportOnly.length === 0 ? skipped : []
-    const [tablesName, tablesContent] = tablesInfo(order.id, chosen, exported, ownSkipped)
+    const ownSkipped = request.details.exportOnly.length === 0 ? skipped : []
+    const [tablesName, tablesContent] = tablesInfo(request.id, chosen, exported, ownSkipped)
     await target.describe(tablesName, JSON.stringify(tablesContent, null, 2))
     // The last file: it shows that the export is complete.
-    const [infoName, infoContent] = exportInfo(order.id, order.details, Date.now(), bytes)
+    const [infoName, infoContent] = exportInfo(request.id, request.details, Date.now(), bytes)
     await target.describe(infoName, JSON.stringify(infoContent, null, 2))
     return { bytes, tables: chosen.length, skipped: ownSkipped }
   }

@@ -63,7 +63,7 @@ async function serve(path: string): Promise<void> {
       logError('control', error)
     }
   }
-  // Ctrl-C in a terminal also reaches the region, which stops this process in order.
+  // Ctrl-C in a terminal also reaches the region, which shuts this process down cleanly.
   process.on('SIGINT', () => {})
   process.on('SIGTERM', () => void stop())
   control = await serveControl(path, onMessage, report)

@@ -5,7 +5,7 @@ import { closeSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import type { Readable, Writable } from 'node:stream'
-import type { ExportedTable, ExportOrder, ExportReport, ExportResult } from '../export/export-order.ts'
+import type { ExportedTable, ExportReport, ExportRequest, ExportResult } from '../export/export-messages.ts'
 import { runFolder } from '../instance/resources/instance-folder.ts'
 import { openLog } from '../system/process-log.ts'
 import { type Home, instanceFolder, logFile } from './home/home.ts'
@@ -22,7 +22,7 @@ export class ExportError extends Error {
   }
 }
 
-export interface ExportRun extends Pick<ExportOrder, 'id' | 'location' | 'engine' | 'port' | 'exported' | 'details'> {
+export interface ExportRun extends Pick<ExportRequest, 'id' | 'location' | 'engine' | 'port' | 'exported' | 'details'> {
   /** The instance whose tables are exported. */
   readonly instance: string
   readonly signal: AbortSignal
@@ -33,7 +33,7 @@ export interface ExportRun extends Pick<ExportOrder, 'id' | 'location' | 'engine
 /** @throws ExportError; also when it was aborted */
 export async function runExportProcess(home: Home, run: ExportRun): Promise<ExportResult> {
   const { instance, signal, onTable, onProgress, ...rest } = run
-  const order: ExportOrder = {
+  const request: ExportRequest = {
     ...rest,
     home: home.root,
     workFolder: join(home.region, 'export'),
@@ -48,7 +48,7 @@ export async function runExportProcess(home: Home, run: ExportRun): Promise<Expo
   closeSync(log)
   // Its exit status says more.
   child.stdin.on('error', () => {})
-  child.stdin.write(`${JSON.stringify(order)}\n`)
+  child.stdin.write(`${JSON.stringify(request)}\n`)
   // It removes what is not complete when its input ends.
   const abort = (): void => void child.stdin.end()
   signal.addEventListener('abort', abort)

@@ -28,7 +28,7 @@ describe('the gateway process', () => {
     const options = {
       home,
       list: new ProcessList(home.state),
-      left: [],
+      remaining: [],
       say: (line: string) => void said.push(line),
       onAddressInUse: (address: string) => void inUse.push(address),
     }

@@ -24,7 +24,7 @@ export interface GatewayProcessOptions {
   readonly home: Home
   readonly list: ProcessList
   /** Processes that the last region has left running. */
-  readonly left: readonly ListedProcess[]
+  readonly remaining: readonly ListedProcess[]
   readonly say: (line: string) => void
   /** Another program listens where an endpoint should, and continues to do so. */
   readonly onAddressInUse: (address: string) => void
@@ -58,16 +58,16 @@ export class GatewayProcess {
     this.#endpoints = endpoints
     if (this.#state === 'new') {
       this.#state = 'started'
-      this.#starting = this.#start(this.#options.left)
+      this.#starting = this.#start(this.#options.remaining)
     } else this.#daemon?.send({ do: 'endpoints', endpoints })
     return this.#starting
   }
 
-  async #start(left: readonly ListedProcess[]): Promise<void> {
+  async #start(remaining: readonly ListedProcess[]): Promise<void> {
     const { home, list } = this.#options
     const socket = gatewaySocket(home)
     // A process that is not listed was started by a region that was killed before it had listed it.
-    const running = left.find((each) => each.kind === 'gateway' && isAlive(each)) ?? (await findListener(socket))
+    const running = remaining.find((each) => each.kind === 'gateway' && isAlive(each)) ?? (await findListener(socket))
     const connection = {
       socket,
       onMessage: (message: unknown) => this.#onReport(message as GatewayReport),

@@ -142,17 +142,18 @@ export class InstanceProcesses {
    * Adopts the instances that the last region has left running. Resolves when each has reported, or is silent.
    * @returns how many there are
    */
-  async adopt(left: readonly ListedProcess[]): Promise<number> {
+  async adopt(remaining: readonly ListedProcess[]): Promise<number> {
     await this.#openFolders()
     this.#removeStoredSecrets()
-    const listed = left.filter((each) => each.kind === 'instance' && isAlive(each))
+    const listed = remaining.filter((each) => each.kind === 'instance' && isAlive(each))
     const adopted = [...listed, ...(await this.#findUnlisted(new Set(listed.map(({ name }) => name))))]
     for (const process of adopted) {
       this.#see(process.name, { run: null, phase: 'running', report: null, reason: null })
       this.#daemons.set(process.name, Daemon.adopt(process, this.#connectionTo(process.name)))
       this.#options.list.add('instance', process.name, process.pid, process.ports)
     }
-    for (const { kind, name, pid, ports } of left) if (kind === 'server') this.#options.list.add(kind, name, pid, ports)
+    for (const { kind, name, pid, ports } of remaining)
+      if (kind === 'server') this.#options.list.add(kind, name, pid, ports)
     for (const end = performance.now() + ADOPT_MS_MAX; performance.now() < end; await pause(10)) {
       if (adopted.every(({ name }) => this.#seen.get(name)?.report !== null)) break
     }

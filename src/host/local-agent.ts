@@ -33,7 +33,7 @@ export class LocalAgent implements HostAgent {
   readonly #listeners = new Set<(event: HostEvent) => void>()
   readonly #list: ProcessList
   /** Processes that the last region has left running. */
-  readonly #left: ReturnType<typeof ProcessList.read>
+  readonly #remaining: ReturnType<typeof ProcessList.read>
   readonly #instances: InstanceProcesses
   readonly #zones = new Map<string, ZoneProcess>()
   /** Data keys of encrypted volumes, for storage zones. */
@@ -45,9 +45,9 @@ export class LocalAgent implements HostAgent {
   constructor({ home, mounting, databases, memoryMib }: LocalAgentOptions) {
     this.#home = home
     const say = (text: string): void => this.#emit({ event: 'notice', text })
-    this.#left = ProcessList.read(home.state)
+    this.#remaining = ProcessList.read(home.state)
     this.#list = new ProcessList(home.state, (error) => say(`the process list cannot be written: ${messageOf(error)}`))
-    const shared = { home, list: this.#list, left: this.#left, say }
+    const shared = { home, list: this.#list, remaining: this.#remaining, say }
     this.#instances = new InstanceProcesses({
       ...shared,
       mounting,
@@ -134,7 +134,7 @@ export class LocalAgent implements HostAgent {
 
   /** Adopts the instances that the last region has left running. To be called before any request. @returns how many */
   adopt(): Promise<number> {
-    return this.#instances.adopt(this.#left)
+    return this.#instances.adopt(this.#remaining)
   }
 
   request<O extends HostOperation>(operation: O, argument: Takes<O>): Promise<Answers<O>> {
@@ -154,10 +154,10 @@ export class LocalAgent implements HostAgent {
 
   /** Zones, and processes of zones that the last region has left running and that were not adopted yet. */
   #zoneStatus(): readonly ZoneStatus[] {
-    const left = this.#left.filter((each) => each.kind === 'zone' && !this.#zones.has(each.name) && isAlive(each))
+    const zones = this.#remaining.filter((each) => each.kind === 'zone' && !this.#zones.has(each.name) && isAlive(each))
     return [
       ...[...this.#zones.values()].map((zone) => zone.status()),
-      ...left.map(({ name, pid }) => ({ zone: name, state: 'starting', pid, nodes: [] }) as const),
+      ...zones.map(({ name, pid }) => ({ zone: name, state: 'starting', pid, nodes: [] }) as const),
     ]
   }
 

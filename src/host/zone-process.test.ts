@@ -35,29 +35,29 @@ describe('a zone process', () => {
     const folder = join(home.zones, 'a')
     const nodes = NODES.flatMap((name) => ['--node', `${name}=${join(folder, name)}:0`])
     mkdirSync(folder, { recursive: true })
-    const left = endWithUs(
+    const remaining = endWithUs(
       spawn(process.execPath, [PROGRAM, '--zone', 'a', '--control', zoneSocket(home, 'a'), ...nodes], {
         stdio: ['ignore', 'pipe', 'inherit'],
       }),
     )
-    await once(left.stdout as Readable, 'data')
+    await once(remaining.stdout as Readable, 'data')
     const order = { zone: 'a', nodes: NODES.map((node) => ({ node, address: '127.0.0.1:1' })), settings: [] }
     zone = new ZoneProcess(order, {
       home,
       list: new ProcessList(home.state),
-      left: [],
+      remaining: [],
       onChange: (status) => void reported.push(status),
       say: (line) => void said.push(line),
       volumeKeys: () => ({}),
     })
     zone.start()
     await until('the process is adopted', isRunning)
-    assert.equal(zone.status().pid, left.pid)
+    assert.equal(zone.status().pid, remaining.pid)
     assert.deepEqual(zone.status().nodes, (await askZone(zoneSocket(home, 'a'))).nodes)
     assert.deepEqual(reported.at(-1), zone.status())
     assert.deepEqual(
       ProcessList.read(home.state).map(({ kind, pid }) => [kind, pid]),
-      [['zone', left.pid]],
+      [['zone', remaining.pid]],
     )
   })
 

@@ -21,7 +21,7 @@ export interface ZoneProcessOptions {
   readonly home: Home
   readonly list: ProcessList
   /** Processes that the last region has left running. */
-  readonly left: readonly ListedProcess[]
+  readonly remaining: readonly ListedProcess[]
   readonly onChange: (status: ZoneStatus) => void
   readonly say: (line: string) => void
   /** Data keys of encrypted volumes. */
@@ -53,14 +53,14 @@ export class ZoneProcess {
 
   constructor(order: ZoneOrder, options: ZoneProcessOptions) {
     const { zone, nodes } = order
-    const { home, list, left, onChange, say } = options
+    const { home, list, remaining, onChange, say } = options
     this.#zone = zone
     this.#options = options
     this.#socket = zoneSocket(home, zone)
     this.#nodes = nodes.map((each) => ({ ...each, incarnation: null }))
     this.#process = new SupervisedProcess({
       findRunning: async () =>
-        left.find((each) => each.kind === 'zone' && each.name === zone && isAlive(each)) ??
+        remaining.find((each) => each.kind === 'zone' && each.name === zone && isAlive(each)) ??
         // The region that started it was killed before it had listed it.
         (await findListener(this.#socket)),
       onAdopted: () => void this.#askUntilReady(),

@@ -7,7 +7,7 @@
  *
  * It sends reports as lines of JSON (`instance-report.ts`) and accepts commands (`instance-command.ts`). If the settings name
  * a control socket, it uses that, and continues when its parent ends. Otherwise it uses standard output and input, and stops
- * when the input ends. SIGUSR2 replaces the file server; SIGTERM stops the instance in order.
+ * when the input ends. SIGUSR2 replaces the file server; SIGTERM shuts the instance down cleanly.
  *
  * Exit status: 0 it was stopped; 1 it failed, and a line on stderr says why; 2 wrong usage; 3 another instance has opened
  * the volume.

@@ -69,7 +69,7 @@ export class IamLogins {
     return (await this.#server).port
   }
 
-  /** For engines that have continued to run. Call this when the region starts. */
+  /** Resumes the login server for engines that have continued to run. Call this when the region starts. */
   resume(): void {
     this.#resume().catch((error: unknown) => this.#options.say(`logins with IAM are not possible: ${messageOf(error)}`))
   }

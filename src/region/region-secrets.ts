@@ -46,12 +46,12 @@ export class RegionSecrets {
     this.#dataKeys = new RegionDataKeys(keys, { external: this.externalKey })
   }
 
-  /** Why secrets cannot be decrypted, or are not encrypted yet; undefined when everything is in order. */
+  /** Why secrets cannot be decrypted, or are not encrypted yet; undefined when there is no problem. */
   get problem(): string | undefined {
     return this.#problem
   }
 
-  /** For commands of the region's user, in base64. @throws UserError while it cannot be used */
+  /** Returns the key of the secrets for commands of the region's user, in base64. @throws UserError while it cannot be used */
   key(): string {
     const key = secretsKeyOf(this.#options.store.database)
     if (key === undefined) throw new UserError(this.#problem ?? 'the secrets of the region are not encrypted')

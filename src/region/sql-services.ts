@@ -1,8 +1,10 @@
 /** Connects the instances of this machine to the services that their SQL functions use (`services/engine-calls`). */
+
 import { join } from 'node:path'
 import { TRANSFER_FOLDER } from '../engine/interface/sql-request.ts'
 import { type Home, instanceFolder } from '../host/home/home.ts'
 import type { Hosts } from '../host/hosts.ts'
+import { answerRequest } from '../instance/messages/instance-command.ts'
 import { runFolder } from '../instance/resources/instance-folder.ts'
 import type { ControlStore } from '../records/clusters/control-store.ts'
 import { configuredBuckets } from '../services/engine-calls/bucket-list.ts'
@@ -24,7 +26,7 @@ export function serveSqlRequests({ home, store, hosts, identities, region }: Sql
   const calls = new ServiceCalls({
     identities,
     region,
-    answer: (instance, id, answer) => hosts.tell(instance, { do: 'taken', id, ...answer }),
+    answer: (instance, id, answer) => hosts.tell(instance, answerRequest(id, answer)),
   })
   /** Instances whose latest report had requests. */
   const waiting = new Set<string>()

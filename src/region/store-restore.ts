@@ -21,7 +21,7 @@ export interface StoreRestore {
   readonly region: string
   /** The snapshot; for a continuous backup, the volume, such as `vol-0a1b2c3d`. */
   readonly id: string
-  /** For a continuous backup: the time to restore; null for the newest state. */
+  /** The time to restore from a continuous backup; null for the newest state. */
   readonly archive?: { readonly timeMs: number | null }
   /** The recovery key of that region. */
   readonly key: string

@@ -50,7 +50,7 @@ export class RegionProcess {
   /** @param program the path of `region-main` */
   constructor(program: string, onProgress: (line: string) => void) {
     this.#onProgress = onProgress
-    // In a session of its own: Ctrl-C in the terminal ends us, and then it stops everything in order.
+    // In a session of its own: Ctrl-C in the terminal ends us, and then it shuts everything down cleanly.
     this.#child = spawn(pinnedNode(dirname(program)), [program], {
       stdio: 'pipe',
       detached: true,

@@ -21,7 +21,7 @@ type Page<P extends Paging, T> = { readonly items: T[] } & { readonly [_ in P['n
   readonly [_ in Extract<P['truncated'], string>]: boolean
 }
 
-/** For lists that a store reads page by page. @throws ApiError */
+/** Returns the page size for lists that a store reads page by page. @throws ApiError */
 export function pageSize<const P extends Paging>({ size, errors }: P, request: SizeRequest<P>): number {
   const { member, min = 1, max } = size
   const given = (request as Readonly<Record<string, number | undefined>>)[member]

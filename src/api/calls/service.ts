@@ -19,7 +19,7 @@ export interface HttpResponse {
 export interface ServiceDependencies {
   /** The region as the caller's account sees it. */
   readonly plane: ControlPlane
-  /** For access to other accounts, which their policies must allow. */
+  /** The other accounts, whose policies must allow access. */
   readonly accounts: RegionAccounts
   /** The parameters of a family; the first request for a family may have to ask the engine. */
   readonly parameters: FamilyParameters
@@ -33,7 +33,7 @@ export interface RequestOrigin {
   readonly userAgent: string | undefined
 }
 
-/** What a request asks for. */
+/** The operation and the input of a request. */
 export interface ApiCall {
   readonly shape: OperationShape
   readonly input: Readonly<Record<string, unknown>>

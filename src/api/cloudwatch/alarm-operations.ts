@@ -27,7 +27,7 @@ type Operation<Input, Output = undefined> = (input: Input, context: RequestConte
 const NAMES_MAX = 100
 const REASON_CHARS_MAX = 1023
 const REASON_DATA_CHARS_MAX = 4000
-/** For an account. All are evaluated every minute. */
+/** The limit for an account. All are evaluated every minute. */
 const ALARMS_MAX = 5000
 
 const PAGING = {

@@ -21,7 +21,7 @@ const CLOUDWATCH: QueryApi = {
 type AnyOperation = (input: never, context: RequestContext) => object | undefined
 
 const OPERATIONS = new Map(exportedOperations<AnyOperation>([operations], CLOUDWATCH.shapes))
-/** They check rights themselves, by the ARNs of alarms. */
+/** Operations that check rights themselves, by the ARNs of alarms. */
 const ALARM_OPERATIONS = new Map(exportedOperations<AnyOperation>([alarmOperations], CLOUDWATCH.shapes))
 
 export const cloudWatchService: Service = {

@@ -30,7 +30,7 @@ export interface MetricsCall {
   readonly nowMs: number
 }
 
-/** As on AWS. */
+/** AWS's limit. */
 const LISTED_METRICS_MAX = 500
 
 /** A page ends between two groups of series, and its token is the number of the next group. */

@@ -32,7 +32,7 @@ const ERROR_NAMES: Readonly<Record<string, string>> = {
   SignatureDoesNotMatch: 'InvalidSignatureException',
 }
 
-/** For errors of requests that name no operation. */
+/** Headers for errors of requests that name no operation. */
 const UNKNOWN: ReceivedRequest['headers'] = { 'content-type': 'application/x-amz-json-1.1' }
 
 /** @param target the prefix of `X-Amz-Target`, such as `TrentService` */

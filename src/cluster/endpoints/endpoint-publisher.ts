@@ -37,12 +37,12 @@ export class EndpointPublisher {
   readonly #options: EndpointPublisherOptions
   /** undefined while nothing is published. */
   #stopWatching: (() => void) | undefined
-  /** By cluster. A list is only replaced when it has changed. */
+  /** The endpoints by cluster. A list is only replaced when it has changed. */
   readonly #endpoints = new Map<string, readonly RegionEndpoint[]>()
   /** Set while changes wait to be published. */
   #timer: NodeJS.Timeout | undefined
   #notBeforeMs = 0
-  /** Nothing is published before all clusters are known: an adopted gateway would close the endpoints of the others. */
+  /** Whether all clusters are known. Publishing earlier would make an adopted gateway close the endpoints of the others. */
   #isComplete = false
   #publishing: Promise<void> = Promise.resolve()
 

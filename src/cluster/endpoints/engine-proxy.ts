@@ -1,4 +1,7 @@
-/** Which clusters use the proxy of their engine (`EngineKind.proxy`): those that choose it, or have a feature that needs it. */
+/**
+ * Decides which clusters use the proxy of their engine (`EngineKind.proxy`): those that choose it, or have a feature that needs
+ * it.
+ */
 
 import { engineNamed } from '../../engine/engines.ts'
 import type { EngineProxy } from '../../engine/interface/engine.ts'

@@ -16,7 +16,7 @@ export interface EventSources extends Pick<Descriptions, 'cluster' | 'instance'>
 
 export class LimitEvents {
   readonly #control: EventSources
-  /** By instance, the time of the latest notice that has its event. */
+  /** The time of the latest notice that has its event, by instance. */
   readonly #recordedMs = new Map<string, number>()
 
   constructor(control: EventSources) {

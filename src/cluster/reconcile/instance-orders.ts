@@ -87,7 +87,7 @@ export interface InstanceOrdersOptions {
   readonly iamLoginPort: () => Promise<number>
 }
 
-/** What of an order can change while the instance runs: its certificates and parameters. */
+/** Returns the command with the settings that can change while the instance runs: its certificates and parameters. */
 export const configureCommand = (order: InstanceOrder): InstanceCommand => {
   const { certificate, key, authorityCertificate, readerCredentials, tokenPassword, parameters } = order
   const optional = { ...(readerCredentials && { readerCredentials }), ...(tokenPassword && { tokenPassword }) }
@@ -103,7 +103,7 @@ export class InstanceOrders {
     this.#options = options
   }
 
-  /** Until when the certificate of an instance's latest run is valid; null when this region has not started it. */
+  /** Returns the expiry of the certificate of an instance's latest run; null when this region has not started it. */
   certificateUntilMs(instance: string): number | null {
     return this.#certificateUntilMs.get(instance) ?? null
   }

@@ -22,7 +22,7 @@ class Region implements Disposable {
   readonly rootKey = new MemoryRootKey()
   readonly kms: KeyService
   readonly storageKeys: StorageKeys
-  /** What the storage nodes have. */
+  /** The keys that the storage nodes have. */
   given: Readonly<Record<string, string>> = {}
   seen: readonly SeenInstance[] = []
   readonly #scope = { region: 'local-1', account: '123456789012' }

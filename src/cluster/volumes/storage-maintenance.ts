@@ -65,7 +65,7 @@ export class StorageMaintenance {
   #space: StorageSpace | null = null
   #reported: ReportedSpace = INITIAL_REPORTED_SPACE
   #localFreeBytes: number | null = null
-  /** By resource id. */
+  /** Change records by resource id. */
   readonly #changeRecords = new Map<string, ChangeRecords>()
   #ownBytes: ReadonlyMap<VolumeId, number> = new Map()
   #shortenAtMs = 0
@@ -82,7 +82,7 @@ export class StorageMaintenance {
     return { space: this.#space, localFreeBytes: this.#localFreeBytes, changeRecords: this.#changeRecords }
   }
 
-  /** To be called with the answers of all storage nodes that can be reached, and the number of all nodes. */
+  /** Handles the answers of all storage nodes that can be reached, and the number of all nodes. */
   handleNodeStatus(nodes: readonly NodeStatus[], nodeCount: number): void {
     // Also without any answer, as nodes may be unable to start on a full disk.
     this.#reserve.update()
@@ -106,7 +106,7 @@ export class StorageMaintenance {
   }
 
   /**
-   * What the volumes of a cluster store themselves, counting one copy: a branch owns only what was written to it.
+   * Returns the bytes that the volumes of a cluster store themselves, counting one copy: a branch owns only what was written to it.
    * @returns null before the nodes have reported, and when they run an earlier version
    */
   ownBytes(cluster: ClusterRecord): number | null {

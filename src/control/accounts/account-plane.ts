@@ -44,7 +44,7 @@ const NO_EXPORTS: Exports = {
 }
 
 export interface AccountPlaneOptions {
-  /** With the resources of all accounts. */
+  /** The control plane with the resources of all accounts. */
   readonly region: ControlPlane
   /** undefined: the region's first account. */
   readonly member: string | undefined
@@ -90,7 +90,7 @@ export class AccountPlane implements ControlPlane {
     return this.isMember ? NO_EXPORTS : this.#region.exports
   }
 
-  /** By the resource ids of clusters, which callers have looked up here. */
+  /** Streams by the resource ids of clusters, which callers have looked up here. */
   get activityStreams(): ActivityStreams {
     return this.#region.activityStreams
   }

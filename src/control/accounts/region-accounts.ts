@@ -28,10 +28,10 @@ import { storePrincipalIds } from './principal-migration.ts'
 
 /** Far more than an organization of AWS has at first. Each unknown access key is looked up in all accounts. */
 export const MEMBERS_MAX = 100
-/** As in AWS Organizations. */
+/** The rule of AWS Organizations. */
 const NAME = /^[\x20-\x7e]{1,50}$/
 
-/** What each account has apart from its tables. */
+/** The services that each account has apart from its tables. */
 export interface AccountServices {
   readonly plane: ControlPlane
   readonly security: SecurityServices
@@ -40,7 +40,7 @@ export interface AccountServices {
 }
 
 export interface RegionAccountsOptions {
-  /** With the resources of all accounts. */
+  /** The control plane with the resources of all accounts. */
   readonly region: ControlPlane
   /** @param keysOf the built-in KMS of another account */
   readonly newSecurity: (owner: Owner, keysOf: (account: string) => KeyService | undefined) => SecurityServices
@@ -96,7 +96,7 @@ export class RegionAccounts {
     return this.has(account) ? this.of(account) : undefined
   }
 
-  /** Of all accounts, the first one first. */
+  /** Yields the services of all accounts, the first one first. */
   *all(): Generator<AccountServices> {
     yield this.of(undefined)
     for (const { id } of this.members()) yield this.of(id)
@@ -137,7 +137,10 @@ export class RegionAccounts {
     })
   }
 
-  /** Its access keys are invalid at once. @param given id or name @throws UserError, also while it owns resources */
+  /**
+   * Deletes an account. Its access keys are invalid at once. @param given id or name @throws UserError, also while it owns
+   * resources
+   */
   async delete(given: string): Promise<MemberAccount> {
     const { region } = this.#options
     const account = findMember(this.members(), given)

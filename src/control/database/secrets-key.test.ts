@@ -50,7 +50,7 @@ describe('secrets in the control plane’s database', () => {
     return unlockSecrets(opened, new RegionDataKeys(new KeyService({ scope, store: opened, rootKey })))
   }
 
-  /** As an earlier version has left it. @returns all secrets */
+  /** Fills the database as an earlier version has left it. @returns all secrets */
   function fill(): string[] {
     const { database } = store
     createArchiveTable(database)
@@ -89,7 +89,7 @@ describe('secrets in the control plane’s database', () => {
     accessKeys(accountTables(database, MEMBER)),
   ]
 
-  /** What someone finds who copies the files. */
+  /** Returns the secrets that a copy of the files reveals. */
   const found = (secrets: readonly string[]): string[] =>
     ['', '-wal', '-shm'].flatMap((end) => {
       const content = existsSync(path + end) ? readFileSync(path + end) : Buffer.alloc(0)

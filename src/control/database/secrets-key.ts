@@ -23,7 +23,7 @@ import type { DataKey, EncryptedDataKey } from '../../services/keys/data-key.ts'
 import type { DataKeys } from '../../services/keys/data-keys.ts'
 import { emptyLog } from '../../system/sqlite-statements.ts'
 
-/** For key policies and logs of another KMS. */
+/** The encryption context for key policies and logs of another KMS. */
 const CONTEXT = { 'borealis:purpose': 'secrets of the region' }
 
 interface StoredKey extends EncryptedDataKey {
@@ -100,7 +100,7 @@ export async function decryptSecretsKey(database: DatabaseSync, dataKeys: DataKe
   return dataKeys.decrypt(stored, CONTEXT)
 }
 
-/** For the region. Secrets can be read when this resolves. @throws KeyError; it can be repeated */
+/** Unlocks the secrets for the region. Secrets can be read when this resolves. @throws KeyError; it can be repeated */
 export async function unlockSecrets(store: ControlStore, dataKeys: DataKeys): Promise<void> {
   const { database } = store
   createSecretsKeyTable(database)

@@ -45,7 +45,7 @@ export interface ControlPlane extends Descriptions {
   /** Part of every endpoint's host name; also the "hosted zone" that `DescribeDBClusters` returns. */
   readonly hash: string
   readonly zones: readonly string[]
-  /** They sign the certificates of instances. */
+  /** The authorities that sign the certificates of instances. */
   readonly authorities: CertificateAuthorities
   /** The control plane's database. Parameter groups, subnet groups, tags, events and access keys have their own tables. */
   readonly database: DatabaseSync

@@ -9,7 +9,7 @@ export const topologyFile = (runFolder: string): string => join(runFolder, 'topo
 /** `updatedAt` changes constantly. If nothing else does, members are only sent and written at this interval. */
 export const TOPOLOGY_MS = 5000
 
-/** What has to be different for members to count as changed. */
+/** Returns a text that differs exactly when the members count as changed. */
 export const topologyText = (members: readonly ClusterMember[]): string =>
   JSON.stringify(members.map(({ updatedAt: _, ...rest }) => rest))
 

@@ -29,7 +29,7 @@ export interface EngineLogin {
 }
 
 export interface EnginePaths {
-  /** In the mount. Blocking calls must not touch it: the process that serves it may be waiting for this one. */
+  /** The data directory, in the mount. Blocking calls must not touch it: the process that serves it may be waiting for this one. */
   readonly data: string
   /** Local, owned by the engine's user: configuration, keys and sockets. It contains no data, as it is not encrypted. */
   readonly run: string
@@ -44,7 +44,7 @@ export interface EnginePaths {
   readonly instance: string
 }
 
-/** What may change while an instance runs. */
+/** The settings that may change while an instance runs. */
 export interface EngineChanges {
   /** The server certificate. */
   readonly credentials: EngineCredentials
@@ -52,7 +52,7 @@ export interface EngineChanges {
   readonly authorityCertificate: string
   /** The client certificate for replication. */
   readonly replicationCredentials: EngineCredentials | undefined
-  /** With which the server's proxy logs in users whose tokens of IAM it has verified; undefined: there are none. */
+  /** The password with which the server's proxy logs in users whose tokens of IAM it has verified; undefined: there are none. */
   readonly tokenPassword?: string | undefined
   readonly parameters: Readonly<Record<string, string>>
 }
@@ -61,14 +61,14 @@ export interface EngineInstance extends EngineChanges {
   readonly name: string
   readonly role: 'writer' | 'reader'
   /**
-   * Whether a reader shows the data as it was and never follows a writer. Nobody can change the data, and `master` can log in
+   * Whether a reader shows the data as it was and never follows a writer. The data is read-only, and `master` can log in
    * with today's password. Default: no.
    */
   readonly isPast?: boolean
   /** `EngineVersion.name` */
   readonly version: string
   /**
-   * For a writer whose data is of another major version, which `open` upgrades: that version. Then `start` resolves when the
+   * The version of a writer's data, if it is another major version, which `open` upgrades. Then `start` resolves when the
    * upgrade is complete, and clients cannot connect. Default: the data is of `version`.
    */
   readonly upgradesFrom?: string
@@ -114,7 +114,7 @@ export interface ClusterMember {
   /** Percent of its host's processors. */
   readonly cpu: number | null
   readonly endpoint: string
-  /** By which the members reach each other. */
+  /** The address by which the members reach each other. */
   readonly address: EngineAddress
   readonly zone: string
 }
@@ -152,7 +152,7 @@ export interface EngineReport {
   /** null until the parameters have been tested. */
   readonly refusedParameters: readonly RefusedParameter[] | null
   readonly source: EngineAddress | null
-  /** What SQL requested, and only the control plane can do. */
+  /** The requests of SQL that only the control plane can carry out. */
   readonly sqlRequests: readonly SqlRequest[]
 }
 

@@ -52,7 +52,7 @@ import { resumeReplication } from './surface/external-source.ts'
 import { setFileAccess } from './surface/s3-access.ts'
 import { prepareWriter, restoreAccounts, setMasterLogin } from './surface/writer-setup.ts'
 
-/** For statements that wait for the write quorum several times. */
+/** The time limit for statements that wait for the write quorum several times. */
 const CHANGE_DEADLINE_MS = 30_000
 
 async function createDatabase(
@@ -88,10 +88,10 @@ export class MysqlDatabase implements DatabaseEngine {
   readonly #server: MysqlServer
   readonly #topology: TopologyFile
   #changes: EngineChanges
-  /** Those that the server has. */
+  /** The settings of the running server. */
   #current: EngineChanges
   #source: EngineAddress | null
-  /** What the server was told last. */
+  /** The source that was configured last. */
   #replicated: EngineAddress | null
   readonly #followRequests = new FollowRequests()
   #starting: StartWatch | undefined
@@ -219,7 +219,7 @@ export class MysqlDatabase implements DatabaseEngine {
     )
   }
 
-  /** Without parameters when the server does not start with them, so that a wrong one does not stop the database. */
+  /** Starts the server; without parameters if it does not start with them, so that a wrong one does not stop the database. */
   async #startServer(): Promise<void> {
     const variables = await auroraVariables(this.#installation, this.#instance.name)
     const lowerCaseNames = (await listNames(below(this.#instance.paths.data))).includes(LOWER_CASE_FILE) ? '1' : '0'
@@ -286,7 +286,7 @@ export class MysqlDatabase implements DatabaseEngine {
     await replicateFrom(query, source, this.#instance.paths.run)
   }
 
-  /** Nobody else can turn `super_read_only` off. */
+  /** Gives the master user today's password. No other user can turn `super_read_only` off. */
   async #setPastPassword(query: Query): Promise<void> {
     await query('SET GLOBAL super_read_only = OFF')
     await setMasterLogin(query, this.#instance.master, this.#onError)
@@ -313,7 +313,7 @@ export class MysqlDatabase implements DatabaseEngine {
     }
   }
 
-  /** For a writer. */
+  /** Prepares the accounts that the proxy needs, on a writer. */
   async #prepareProxyUsers(query: Query): Promise<void> {
     const { parameters, tokenPassword } = this.#changes
     await setFileAccess(query, hasProxy(parameters))
@@ -364,7 +364,7 @@ export class MysqlDatabase implements DatabaseEngine {
     })
   }
 
-  /** Nothing is lost if the server is starting: this is repeated when it runs. */
+  /** Applies changed settings. If the server is starting, this is repeated when it runs. */
   async #applyChanges(): Promise<void> {
     const { memoryBytes, paths } = this.#instance
     const [before, after] = [this.#current, this.#changes]

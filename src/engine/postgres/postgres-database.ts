@@ -97,7 +97,7 @@ export class PostgresDatabase implements DatabaseEngine {
   #source: EngineAddress | null
   /** Settings of which a reader must have at least as much as its writer had. */
   #primarySettings: ReadonlyMap<string, number> = new Map()
-  /** What the data of a writer required at its latest start. */
+  /** The requirements of a writer's data at its latest start. */
   #dataNeeds: readonly DataNeed[] = []
   /** undefined until the parameters have been tested. */
   #accepted: AcceptedParameters | undefined
@@ -454,8 +454,8 @@ export class PostgresDatabase implements DatabaseEngine {
   }
 
   /**
-   * After its shutdown checkpoint, a primary waits until each standby has received all WAL, up to half a minute if one of them
-   * hangs. This is not necessary, since readers find the WAL in the volume, so the engine is killed then.
+   * Kills the engine after its shutdown checkpoint. A primary would wait until each standby has received all WAL, up to half a
+   * minute if one of them hangs. This is not necessary, since readers find the WAL in the volume.
    */
   async #endAfterShutdown(): Promise<void> {
     const isStopping = (): boolean => this.#server.state.name === 'stopping'

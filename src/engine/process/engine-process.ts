@@ -49,7 +49,7 @@ export async function spawnEngine(options: EngineProcessOptions): Promise<ChildP
   const engine = ['setpriv', ...privileges, ...command]
   const [program = '', ...args] = cgroup === undefined ? engine : inCgroup(cgroup, engine)
   const child = spawn(program, args, {
-    // In a session of its own, the engine does not receive Ctrl-C from the terminal. This process stops it in order.
+    // In a session of its own, the engine does not receive Ctrl-C from the terminal. This process shuts it down cleanly.
     detached: true,
     stdio: ['ignore', output, output],
     // Our environment is not passed on, as it may contain credentials and variables that engines read.

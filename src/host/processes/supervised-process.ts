@@ -76,7 +76,7 @@ export class SupervisedProcess {
     const log = openLog(this.#options.log)
     let child: ChildProcess
     try {
-      // It has a session of its own, so that Ctrl-C in the terminal reaches only the region, which stops everything in order.
+      // It has a session of its own, so that Ctrl-C in the terminal reaches only the region, which shuts everything down cleanly.
       child = spawn(program, args, { stdio: ['pipe', 'pipe', log], detached: true })
       await once(child, 'spawn')
       this.#child = child

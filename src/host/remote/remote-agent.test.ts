@@ -230,7 +230,7 @@ describe('connections to an agent are limited', () => {
     clients[1]?.destroy()
   })
 
-  it('in number and time while the client has not proved who it is', async () => {
+  it('in number and time while the client is not authenticated', async () => {
     await using connected = await connectHosts({ handshakesMax: 3, handshakeMsMax: 500 })
     const silent = Array.from({ length: 5 }, () => connectTcp(connected.server.port, HOST).on('error', () => {}))
     for (const socket of silent) socket.resume()

@@ -46,6 +46,9 @@ export type InstanceCommand =
   /** Answers a request of SQL. */
   | ({ readonly do: 'taken'; readonly id: string } & SqlAnswer)
 
+/** Returns the command that answers a request of SQL. Instances of released versions know it as `taken`. */
+export const answerRequest = (id: string, answer: SqlAnswer): InstanceCommand => ({ do: 'taken', id, ...answer })
+
 const COMMANDS = ['stop', 'replace', 'follow', 'configure', 'login', 'topology', 'crash', 'stall', 'taken'] as const
 
 /** Checks only the name; the engine checks the rest. @throws SystemError `InvalidField` */

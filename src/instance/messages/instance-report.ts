@@ -1,4 +1,4 @@
-/** What an instance reports to the host agent: a line of JSON after each change, and at least once a second. */
+/** The reports of an instance to the host agent: a line of JSON after each change, and at least once a second. */
 
 import type { EngineReport } from '../../engine/interface/database-engine.ts'
 import { type EngineActivity, readActivity } from '../../engine/interface/engine-activity.ts'
@@ -75,7 +75,7 @@ export interface InstanceReport {
 
 export const NO_REPLACEMENTS: Replacements = { count: 0, pauseMs: null, problem: null }
 
-/** What a report is made from, besides the instance's state. */
+/** The sources of a report, besides the instance's state. */
 export interface InstanceStatus {
   readonly settings: Pick<InstanceSettingsFile, 'name' | 'run' | 'role' | 'primary'>
   readonly server: FileServerReport

@@ -66,7 +66,7 @@ export class ActivityStreams {
     return started
   }
 
-  /** What was logged until now is still sent. Call this in a transaction. */
+  /** Stops a stream. Activity that was logged until now is still sent. Call this in a transaction. */
   stop(cluster: StreamedCluster, stream: ActivityStream): ActivityStream {
     const stopping = { ...stream, state: 'stopping', sinceMs: this.#now() } as const
     putActivityStream(this.#options.database, stopping)

@@ -36,7 +36,7 @@ interface Failure {
 export class LogUploads {
   readonly #dependencies: LogUploadsDependencies
   readonly #running = new Map<VolumeId | undefined, Promise<void>>()
-  /** In the order in which the volumes began to fail. */
+  /** Failures in the order in which the volumes began to fail. */
   readonly #failures = new Map<VolumeId | undefined, Failure>()
   #retries = 0
   #largeBytes = 0

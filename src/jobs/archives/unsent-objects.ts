@@ -30,7 +30,7 @@ export interface UnsentObject {
 }
 
 interface Queue {
-  /** By key, oldest first; never empty. */
+  /** Objects by key, oldest first; never empty. */
   readonly objects: Map<string, UnsentObject>
   bytes: number
 }
@@ -43,7 +43,7 @@ function describe(key: string, bytes: number): UnsentObject {
 export class UnsentObjects {
   readonly store: ObjectStore
   readonly #bytesMax: number
-  /** In the order of their turns. */
+  /** Queues in the order of their turns. */
   readonly #queues = new Map<VolumeId | undefined, Queue>()
   #bytes = 0
 

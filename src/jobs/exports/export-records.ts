@@ -1,6 +1,6 @@
 /** The records of exports. They have tables in the control plane's database. */
 import type { DatabaseSync } from 'node:sqlite'
-import type { ExportedTable } from '../../export/export-order.ts'
+import type { ExportedTable } from '../../export/export-messages.ts'
 import { parseJson } from '../../system/json-fields.ts'
 import { statement } from '../../system/sqlite-statements.ts'
 import type { ExportTask, NewExport } from './export-task.ts'

@@ -9,7 +9,7 @@ import { randomInt } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import { isS3, openStore } from '../../backup/repository/store-location.ts'
 import { START_FAILURES_MAX } from '../../cluster/decisions/start-failures.ts'
-import type { ExportResult } from '../../export/export-order.ts'
+import type { ExportResult } from '../../export/export-messages.ts'
 import { ExportError, type ExportRun } from '../../host/export-process.ts'
 import type {
   BranchPoint,
@@ -43,7 +43,7 @@ import {
 } from './export-records.ts'
 import type { Exports, ExportTask, NewExport } from './export-task.ts'
 
-/** What the control plane does with temporary clusters. */
+/** The operations of the control plane on temporary clusters. */
 export interface ExportClusters {
   createInstance(spec: InstanceSpec): unknown
   deleteInstance(name: string): unknown
@@ -78,7 +78,7 @@ const RETRY_MS_MIN = 1000
 const RETRY_MS_MAX = 60_000
 /** Together four minutes of pauses without another complete table. */
 const TRIES_MAX = 8
-/** For changes that are not reported. */
+/** The interval for checking changes that are not reported. */
 const CHECK_MS = 1000
 /** The backup store of a snapshot may be unreachable for a while. */
 const STEP_FAILING_MS_MAX = 300_000
@@ -270,8 +270,8 @@ export class RegionExports implements Exports {
 
   #next(): ExportRecord | undefined {
     const active = exportRecords(this.#options.store.database).filter(isActive)
-    const order = ({ state }: ExportRecord): number => ['canceling', 'exporting', 'starting'].indexOf(state)
-    return active.sort((a, b) => order(a) - order(b) || a.createdMs - b.createdMs)[0]
+    const request = ({ state }: ExportRecord): number => ['canceling', 'exporting', 'starting'].indexOf(state)
+    return active.sort((a, b) => request(a) - request(b) || a.createdMs - b.createdMs)[0]
   }
 
   async #runAll(): Promise<void> {
@@ -291,7 +291,7 @@ export class RegionExports implements Exports {
     }
   }
 
-  /** Those of exports that have ended. */
+  /** Removes the temporary clusters of exports that have ended. */
   #removeUnusedClusters(): void {
     const { store, clusters } = this.#options
     const used = exportRecords(store.database).filter(isActive)

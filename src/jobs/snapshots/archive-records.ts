@@ -23,7 +23,7 @@ export interface ArchiveRecord extends Owned {
   readonly volume: VolumeId
   /** Where its backup store is (`BackupStores`). */
   readonly store: string
-  /** What the cluster was when that was last stored. */
+  /** The cluster's description as it was last stored. */
   readonly cluster: SnapshotCluster
   readonly state: ArchiveState
   /** The end of the log that was collected; null before there is any, and after log was lost. */
@@ -36,14 +36,17 @@ export interface ArchiveRecord extends Owned {
   readonly baseBytes: number
   /** The log since the last base was requested. */
   readonly logBytes: number
-  /** Everything from the first time to the last one can be restored, except for what events say. Null before that. */
+  /**
+   * The first time that can be restored. All times up to `latestMs` can be, except for gaps that events report. Null until
+   * there is one.
+   */
   readonly earliestMs: number | null
   readonly latestMs: number | null
   /** The last time whose data was compared with the volume. */
   readonly verifiedMs: number | null
   /** When that was tried last. */
   readonly checkedMs?: number
-  /** What was wrong then; null when nothing was, and after a complete copy has repaired it. */
+  /** The problem that the last check found; null when there was none, and after a complete copy has repaired it. */
   readonly problem?: string | null
 }
 

@@ -36,7 +36,7 @@ export class JobLane {
     this.#onFailure = onFailure
   }
 
-  /** What fails at present, and why. */
+  /** The jobs that fail at present, with the reasons. */
   get problems(): string[] {
     return [...this.#failures].map(([key, { message }]) => `${key}: ${message}`)
   }
@@ -46,7 +46,7 @@ export class JobLane {
     this.wake()
   }
 
-  /** To be called when there may be another job. */
+  /** Looks for work. Call it when there may be another job. */
   wake(): void {
     this.#isWoken = true
     if (this.#isStopped || this.#running !== undefined) return

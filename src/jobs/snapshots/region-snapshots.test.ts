@@ -64,7 +64,7 @@ class TestHome implements AsyncDisposable {
     return snapshots
   }
 
-  /** As if the region had been started again. */
+  /** Simulates a restart of the region. */
   async restart(): Promise<void> {
     await this.snapshots.stop()
     this.snapshots = this.#start()

@@ -14,16 +14,16 @@ import type { SnapshotDetails } from './snapshot.ts'
  * Each state may also become `failed` or `deleting`.
  */
 export type SnapshotState =
-  /** Its LSN is not chosen yet. For a final snapshot, that happens when all instances of the cluster have ended. */
+  /** The LSN is not chosen yet. For a final snapshot, that happens when all instances of the cluster have ended. */
   | { readonly is: 'requested'; readonly isFinal: boolean }
-  /** Its LSN is pinned until the data is in the backup store. */
+  /** The LSN is pinned until the data is in the backup store. */
   | { readonly is: 'uploading'; readonly lsn: number }
   | { readonly is: 'copying' }
   | { readonly is: 'available' }
   | { readonly is: 'failed'; readonly reason: string }
-  /** Its manifest may still be in the backup store. */
+  /** The manifest may still be in the backup store. */
   | { readonly is: 'deleting'; readonly hasFailed?: true }
-  /** It does not exist any more, but objects that only it used do. */
+  /** The snapshot does not exist any more, but objects that only it used do. */
   | { readonly is: 'removed' }
 
 /** Where another region has its snapshots. */
@@ -47,7 +47,7 @@ export interface SnapshotRecord extends SnapshotDetails, Owned {
     readonly id: string
     /** An ARN for a snapshot of another account or region. */
     readonly name: string
-    /** For a snapshot of another region, until it was copied. */
+    /** The place of a snapshot of another region, until it was copied. */
     readonly foreign?: ForeignPlace
   } | null
   /** Accounts, or `all`; undefined: none. */

@@ -72,7 +72,7 @@ export class SnapshotWorker {
     this.#slow.start()
   }
 
-  /** To be called when a record has changed. */
+  /** Looks for work. Call it when a record has changed. */
   wake(): void {
     const { database } = this.#dependencies
     const state = this.#upload && snapshotRecord(database, this.#upload.id)?.state.is
@@ -86,12 +86,12 @@ export class SnapshotWorker {
     await Promise.all([this.#quick.stop(), this.#slow.stop()])
   }
 
-  /** From 0 to 1; undefined when it is not being uploaded. */
+  /** Returns the progress from 0 to 1; undefined when the snapshot is not being uploaded. */
   progressOf(id: string): number | undefined {
     return this.#upload?.id === id ? this.#upload.progress : undefined
   }
 
-  /** What fails at present, and is tried again. */
+  /** The jobs that fail at present, and are tried again. */
   get problems(): string[] {
     return [...this.#quick.problems, ...this.#slow.problems]
   }
@@ -107,7 +107,7 @@ export class SnapshotWorker {
     this.#dependencies.onChange()
   }
 
-  /** For a record that may have changed, or been deleted, since the job began. */
+  /** Records the result of a job, unless the snapshot has changed its state or was deleted since the job began. */
   #finish({ id, state: { is } }: SnapshotRecord, state: SnapshotState): void {
     const record = snapshotRecord(this.#dependencies.database, id)
     if (record?.state.is !== is) return
@@ -219,7 +219,7 @@ export class SnapshotWorker {
     this.#finish(record, { is: 'available' })
   }
 
-  /** Those of the same volume in the same store, oldest first. */
+  /** Returns the snapshots of the same volume in the same store, oldest first. */
   #earlierSnapshots({ volume, store }: SnapshotRecord): SnapshotRecord[] {
     return this.#records('available').filter((each) => each.volume === volume && each.store === store)
   }

@@ -87,7 +87,7 @@ export function secretOf(database: DatabaseSync, accessKey: string): string | un
   return row === undefined ? undefined : openSecret(database, String(row.secret), 'access key')
 }
 
-/** As clients spell them in variables that apply to one service only. */
+/** The services, as clients spell them in variables that apply to one service only. */
 const SERVICES = ['_RDS', '_STS', '_IAM', '_KMS', '_SECRETS_MANAGER', '_CLOUDWATCH', '_CLOUDWATCH_LOGS', '_EC2']
 
 export interface ApiEndpoint {

@@ -1,4 +1,4 @@
-/** Which account a resource belongs to. */
+/** The account that a resource belongs to. */
 import type { DatabaseSync } from 'node:sqlite'
 import { accountTables } from '../database/account-tables.ts'
 import type { ArnScope } from '../names/arn.ts'
@@ -21,5 +21,5 @@ export const ownerOf = ({ region, account }: ArnScope, database: DatabaseSync, {
   database: accountTables(database, member),
 })
 
-/** For a new record. */
+/** Returns the owner's field for a new record. */
 export const ownedBy = (member: string | undefined): Owned => (member === undefined ? {} : { account: member })

@@ -110,7 +110,7 @@ export class ControlStore {
     }
   }
 
-  /** To be called when secrets are no longer locked (`secret-texts.ts`). */
+  /** Reads the records again. Call it when secrets are no longer locked (`secret-texts.ts`). */
   reload(): void {
     const before = this.#rows
     this.#undo?.push(() => {

@@ -23,7 +23,7 @@ export type ClusterStatus =
   | 'deleting'
   | InaccessibleStatus
 
-/** Its KMS key cannot be used: for the present, or never again. */
+/** The statuses of a cluster whose KMS key cannot be used: for the present, or never again. */
 export type InaccessibleStatus =
   | 'inaccessible-encryption-credentials-recoverable'
   | 'inaccessible-encryption-credentials'
@@ -103,9 +103,9 @@ export interface Instance {
   readonly engineVersion: string
   readonly settings: InstanceSettings
   readonly pending: InstancePending
-  /** For the instance's DB parameter group. */
+  /** The status of the instance's DB parameter group. */
   readonly parameterStatus: ParameterStatus
-  /** For the DB cluster parameter group. */
+  /** The status of the DB cluster parameter group. */
   readonly clusterParameterStatus: ParameterStatus
   /** Parameters that the engine refused, or why it does not start. */
   readonly problems: readonly { readonly type: 'parameters' | 'start'; readonly message: string }[]
@@ -161,7 +161,7 @@ export interface InstanceSpec {
 }
 
 export interface LogFile {
-  /** In the form of RDS: `error/postgresql.log.2026-11-20-1400`. */
+  /** The name in the form of RDS: `error/postgresql.log.2026-11-20-1400`. */
   readonly name: string
   readonly bytes: number
   readonly writtenMs: number

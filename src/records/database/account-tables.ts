@@ -20,7 +20,7 @@ const SHARED: ReadonlySet<string> = new Set(['kms_root'])
 const POSITION = /\b(FROM|JOIN|INTO|UPDATE|TABLE|EXISTS|REFERENCES|ON)(\s+)(\w+)/gi
 /** A statement that creates a table or an index also changes this one. */
 const SCHEMA = 'sqlite_master'
-/** What SQLite asks about that is not a table or an index. */
+/** The actions that SQLite asks about that do not concern a table or an index. */
 const WITHOUT_TABLE: ReadonlySet<number> = new Set([
   ...[constants.SQLITE_SELECT, constants.SQLITE_FUNCTION, constants.SQLITE_RECURSIVE],
   ...[constants.SQLITE_PRAGMA, constants.SQLITE_TRANSACTION, constants.SQLITE_SAVEPOINT],

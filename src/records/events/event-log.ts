@@ -3,7 +3,7 @@ import type { DatabaseSync } from 'node:sqlite'
 import { statement } from '../../system/sqlite-statements.ts'
 import { EVENTS, type EventKind, type EventSource, eventText } from './event-catalog.ts'
 
-/** As with RDS. */
+/** RDS's retention of events. */
 const KEEP_MS = 14 * 86_400_000
 
 export interface EventRecord {

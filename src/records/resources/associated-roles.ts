@@ -7,7 +7,7 @@ import { statement } from '../../system/sqlite-statements.ts'
 
 export interface AssociatedRole {
   readonly arn: string
-  /** What the role is for, `s3Import`; empty: everything that no other role is for. */
+  /** The purpose of the role, such as `s3Import`; empty: everything that no other role is for. */
   readonly feature: string
 }
 

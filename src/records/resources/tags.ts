@@ -42,13 +42,13 @@ export function removeTags(database: DatabaseSync, arn: string, keys: Iterable<s
   for (const key of keys) remove.run(arn, key)
 }
 
-/** For a new resource, which does not inherit the tags of an earlier one with the same name. */
+/** Sets the tags of a new resource, which does not inherit the tags of an earlier one with the same name. */
 export function replaceTags(database: DatabaseSync, arn: string, tags: Iterable<Tag>): void {
   database.prepare('DELETE FROM tag WHERE arn = ?').run(arn)
   putTags(database, arn, tags)
 }
 
-/** For a renamed resource. */
+/** Moves the tags of a renamed resource. */
 export function moveTags(database: DatabaseSync, from: string, to: string): void {
   database.prepare('DELETE FROM tag WHERE arn = ?').run(to)
   database.prepare('UPDATE tag SET arn = ? WHERE arn = ?').run(to, from)

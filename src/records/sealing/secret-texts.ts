@@ -10,7 +10,7 @@ import { regionConnection } from '../database/account-tables.ts'
 import { KeyError } from './key-error.ts'
 import { seal, unseal } from './sealing.ts'
 
-/** What a secret is for. It is authenticated, so that none can take the place of another one. */
+/** The purpose of a secret. It is authenticated, so that none can take the place of another one. */
 export type SecretUse = 'access key' | 'authority' | 'master password' | 'recovery key' | 'session key'
 
 /** `user_version` of a database whose secrets are encrypted. */
@@ -123,7 +123,7 @@ function changeCluster<T extends ClusterSecrets>(record: T, change: Change): T {
 }
 
 export interface BackupSecrets {
-  /** What the cluster was. */
+  /** The cluster as it was. */
   readonly cluster: WithPassword
   readonly copyOf?: WithForeignKey | null
 }
@@ -143,13 +143,13 @@ const reading =
   (text, use) =>
     readSecret(database, text, use)
 
-/** For the table `cluster`. @throws KeyError as `sealSecret` */
+/** Seals a record for the table `cluster`. @throws KeyError as `sealSecret` */
 export const sealCluster = <T extends ClusterSecrets>(database: DatabaseSync, record: T): T =>
   changeCluster(record, sealing(database))
 /** @see readSecret */
 export const readCluster = <T extends ClusterSecrets>(database: DatabaseSync, record: T): T =>
   changeCluster(record, reading(database))
-/** For records of snapshots and continuous backups. @throws KeyError as `sealSecret` */
+/** Seals the record of a snapshot or a continuous backup. @throws KeyError as `sealSecret` */
 export const sealBackup = <T extends BackupSecrets>(database: DatabaseSync, record: T): T =>
   changeBackup(record, sealing(database))
 /** @see readSecret */

@@ -42,7 +42,7 @@ export interface AlarmHistoryItem {
   readonly data: string
 }
 
-/** As on AWS. The history outlives its alarm. */
+/** AWS's retention of the history. The history outlives its alarm. */
 const HISTORY_MS = 30 * DAY_MS
 /** Alarms that change every minute must not fill the disk. */
 const HISTORY_ITEMS_MAX = 50_000

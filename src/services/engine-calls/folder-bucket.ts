@@ -106,7 +106,7 @@ export class FolderBucket implements Bucket {
     try {
       for (let at = 0; at < content.bytes; ) {
         const part = await content.read(at, PART_BYTES)
-        if (part.length === 0) throw new UserError('the data to export has become shorter')
+        if (part.length === 0) throw new UserError('the file was truncated during the export')
         await file.writeFile(part)
         at += part.length
       }

@@ -228,7 +228,7 @@ export class ServiceCalls {
       return decoded
     })
     if (all.type === 'Event') {
-      // Nobody waits for the result.
+      // No session waits for the result.
       void callFunction(target, payload, TIMEOUT_MS_MAX).catch(() => {})
       return { statusCode: 202 }
     }

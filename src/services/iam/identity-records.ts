@@ -22,9 +22,9 @@ export interface IdentityRecord {
   readonly attached: readonly string[]
   /** ARN of the managed policy that limits what the others allow. */
   readonly boundary?: string
-  /** For a user. */
+  /** The groups of a user. */
   readonly groups?: readonly string[]
-  /** For a role. */
+  /** The fields that only a role has. */
   readonly role?: {
     readonly trust: string
     readonly principalIds?: PrincipalIds
@@ -140,7 +140,7 @@ export const keysOfUser = (database: DatabaseSync, user: string): UserKey[] =>
     .all(user)
     .map((row) => userKeyOf(database, row))
 
-/** Of all users. */
+/** Returns the access keys of all users. */
 export const userKeys = (database: DatabaseSync): UserKey[] =>
   database
     .prepare('SELECT * FROM iam_access_key')

@@ -1,4 +1,4 @@
-/** Finds out who sends a request, and what that identity may do. */
+/** Identifies the sender of a request, and decides what that identity may do. */
 
 import type { DatabaseSync } from 'node:sqlite'
 import { secretOf } from '../../records/accounts/account.ts'
@@ -12,7 +12,7 @@ import { type PrincipalIds, withIds } from './named-principals.ts'
 import { type Policy, type PolicyType, parsePolicy } from './policy-document.ts'
 import { readSession, type Session } from './session-tokens.ts'
 
-/** Who has signed a request. */
+/** The identity that has signed a request. */
 export interface CallerIdentity {
   readonly of: 'root' | 'user' | 'role'
   readonly principal: Principal
@@ -38,7 +38,7 @@ export interface Access {
   readonly action: string
   readonly resource: string
   readonly keys?: ConditionKeys
-  /** Of the resource, as JSON. */
+  /** The policy of the resource, as JSON. */
   readonly policy?:
     | { readonly document: string; readonly type: PolicyType; readonly ids: PrincipalIds | undefined }
     | undefined

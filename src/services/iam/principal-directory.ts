@@ -17,7 +17,7 @@ import { PolicyError, type PolicyType, parsePolicy } from './policy-document.ts'
 const IDENTITY_ARN = /^arn:aws:iam::(\d{12}):(user|role)\/(?:.*\/)?([^/]+)$/
 const SESSION_ARN = /^arn:aws:sts::(\d{12}):assumed-role\/([^/]+)\/([\w+=,.@-]{2,64})$/
 const UNIQUE_ID = /^((?:AIDA|AROA)[A-Z0-9]+)(?::([\w+=,.@-]{2,64}))?$/
-/** In messages; no valid ARN of a principal is longer. */
+/** The length that messages show; no valid ARN of a principal is longer. */
 const SHOWN_CHARS_MAX = 640
 
 export class UnknownPrincipal extends PolicyError {

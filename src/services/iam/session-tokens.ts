@@ -13,11 +13,11 @@ export interface Session {
   readonly accessKeyId: string
   readonly secretAccessKey: string
   readonly of: 'root' | 'user' | 'role'
-  /** Of the user or role. */
+  /** The name of the user or role. */
   readonly name: string
   /** A later user or role with the same name has another one. */
   readonly id: string
-  /** For a role: chosen by the caller. */
+  /** The name of a role's session, chosen by the caller. */
   readonly sessionName?: string
   readonly issuedMs: number
   readonly expiresMs: number

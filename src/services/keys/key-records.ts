@@ -19,7 +19,7 @@ export interface KeyRecord {
   readonly manager: 'CUSTOMER' | 'AWS'
   readonly state:
     | { readonly is: 'Enabled' | 'Disabled' }
-    /** At `deletionMs` the material is destroyed. */
+    /** The material is destroyed at `deletionMs`. */
     | { readonly is: 'PendingDeletion'; readonly deletionMs: number }
   /** The newest material, which encrypts. */
   readonly generation: number
@@ -30,7 +30,7 @@ export interface KeyRecord {
 }
 
 export interface MaterialRecord {
-  /** From 1. */
+  /** Counts from 1. */
   readonly generation: number
   /** Sealed with the root key. */
   readonly sealed: Uint8Array

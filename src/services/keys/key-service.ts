@@ -213,7 +213,7 @@ export class KeyService {
     }
   }
 
-  /** What a sealed material belongs to. */
+  /** Returns the context that binds a sealed material to its key and generation. */
   #materialContext(key: KeyRecord, generation: number): Buffer {
     return Buffer.from(`${this.keyArn(key)}:${generation}`)
   }

@@ -20,7 +20,7 @@ const INSTANCE_LOG = 'instance'
 /** Refused logins with IAM. */
 const IAM_LOG = 'iam-db-auth-error'
 
-/** What can be exported of a cluster: `EnableCloudwatchLogsExports`. */
+/** Returns the logs that a cluster can export: `EnableCloudwatchLogsExports`. */
 export const exportableLogs = (engine: EngineKind): readonly string[] =>
   [...engine.logs.exports.types, IAM_LOG, INSTANCE_LOG].sort()
 

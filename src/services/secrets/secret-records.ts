@@ -6,7 +6,7 @@ import { statement } from '../../system/sqlite-statements.ts'
 import type { PrincipalIds } from '../iam/named-principals.ts'
 
 export interface SecretRecord {
-  /** With the six random characters at the end, by which a secret differs from an earlier one of the same name. */
+  /** The ARN, with the six random characters at the end, by which a secret differs from an earlier one of the same name. */
   readonly arn: string
   readonly name: string
   readonly description: string
@@ -14,14 +14,14 @@ export interface SecretRecord {
   readonly changedMs: number
   /** The day of the last read. */
   readonly accessedMs?: number
-  /** As the user named it; null: the default key. */
+  /** The key as the user named it; null: the default key. */
   readonly kmsKey: string | null
   /** When it is deleted; null: it can be used. */
   readonly deletionMs: number | null
   /** JSON */
   readonly policy?: string
   readonly principalIds?: PrincipalIds
-  /** For the password of a master user. */
+  /** Set for the password of a master user. */
   readonly managed?: ManagedSecret
 }
 

@@ -68,6 +68,6 @@ export const page = pager({
   errors: { size: 'ValidationError', token: 'ValidationError' },
 })
 
-/** As IAM returns policies. */
+/** Encodes a policy as IAM returns it. */
 export const encodeDocument = (document: string): string =>
   encodeURIComponent(document).replace(/[!'()*]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`)

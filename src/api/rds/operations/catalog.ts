@@ -167,7 +167,7 @@ export const describeOrderableDBInstanceOptions: Operation<
   return { Marker: marker, OrderableDBInstanceOptions: [...items] }
 }
 
-/** Those of AWS's account quotas that this region enforces. */
+/** Lists AWS's account quotas that this region enforces. */
 export const describeAccountAttributes: Operation<DescribeAccountAttributesMessage, AccountAttributesMessage> = (
   _,
   { plane },

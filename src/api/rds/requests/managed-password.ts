@@ -56,7 +56,7 @@ async function isKeyOf({ plane }: Call, cluster: Cluster, secret: SecretRecord, 
   return !isElsewhere && keys.keyArn(await keys.find(reference)) === arn
 }
 
-/** What a modification changes. @throws ApiError `InvalidParameterCombination`, `KMSKeyNotAccessibleFault` */
+/** Returns the change that a modification requests. @throws ApiError `InvalidParameterCombination`, `KMSKeyNotAccessibleFault` */
 export async function passwordManagement(
   call: Call,
   cluster: Cluster,

@@ -11,7 +11,7 @@ export const paginate = pager({
   errors: { size: 'InvalidParameterValue', token: 'InvalidParameterValue' },
 })
 
-/** For each filter name, the item's value or values that the filter is compared with. */
+/** The item's value or values that a filter is compared with, by the filter's name. */
 export type FilterFields<T> = Readonly<Record<string, (item: T) => string | readonly string[]>>
 
 /** @returns the items that match at least one value of every filter */

@@ -17,7 +17,7 @@ interface RelatedResources {
   readonly instances: readonly Instance[]
   readonly endpoints: readonly CustomEndpoint[]
   readonly tagsOf: (arn: string) => readonly Tag[]
-  /** By the resource ids of clusters. */
+  /** Secrets by the resource ids of clusters. */
   readonly secrets: ReadonlyMap<string, ManagedStatus>
 }
 

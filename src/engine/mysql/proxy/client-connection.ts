@@ -130,7 +130,7 @@ export class ClientConnection {
         return this.#requestTls()
       }
       const { tokens } = this.#context
-      // Without TLS, nobody is asked for a token, and the server refuses the login.
+      // Without TLS, no client is asked for a token, and the server refuses the login.
       if (await tokens?.concerns(login.payload)) {
         const loggedIn = await tokens?.logIn(client, login, scramble, connectServer)
         if (loggedIn !== undefined) this.#relay(client, loggedIn, capabilitiesOf(login.payload), sessionId)

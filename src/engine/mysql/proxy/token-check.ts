@@ -71,7 +71,7 @@ export function isValidToken(
     const deadline = setTimeout(() => end(false), LOGIN_ANSWER_SECONDS_MAX * 1000)
     socket.on('error', () => end(false))
     socket.on('close', () => end(false))
-    // What the first answer says does not matter, as anybody may have sent it.
+    // What the first answer says does not matter, as any program may have sent it.
     socket.once('data', () => {
       const secure = connectTls({ socket, host: LOGIN_SERVER_HOST, secureContext: authority, rejectUnauthorized: true })
       secure.on('error', () => end(false))

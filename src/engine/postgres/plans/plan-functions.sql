@@ -1,8 +1,9 @@
 /** The functions of the extension `apg_plan_mgmt`, which belong to the superuser. */
 
 /**
- * What identifies a plan: its nodes with their tables, aliases and indexes, but neither costs nor conditions. The partitions of a
- * table count as one, because the number of them in a plan depends on the values in the statement.
+ * Returns the outline that identifies a plan: its nodes with their tables, aliases and indexes, but neither costs nor
+ * conditions. The partitions of a table count as one, because the number of them in a plan depends on the values in the
+ * statement.
  */
 CREATE FUNCTION apg_plan_mgmt.borealis_outline(plan jsonb, is_partition boolean DEFAULT false) RETURNS jsonb
   LANGUAGE sql IMMUTABLE SET search_path = pg_catalog, pg_temp AS $borealis$

@@ -180,7 +180,7 @@ export class PostgresServer {
         await this.kill()
         throw error
       }
-      say(`checking the order of text in indexes: ${messageOf(error)}`)
+      say(`checking the collation versions of indexes: ${messageOf(error)}`)
     }
     this.#newLibraries = undefined
     if (this.#configuration !== undefined && this.#postmaster !== undefined) await this.reconfigure(this.#configuration)

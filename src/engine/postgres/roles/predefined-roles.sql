@@ -1,6 +1,6 @@
 /**
- * Keeps Aurora's predefined roles. PostgreSQL lets whoever may grant a role also drop and rename it, and no event trigger fires
- * for that. Both protections use `template0`, which only the superuser can change and to which nobody can connect:
+ * Keeps Aurora's predefined roles. PostgreSQL lets any user that may grant a role also drop and rename it, and no event trigger fires
+ * for that. Both protections use `template0`, which only the superuser can change and which accepts no connections:
  *
  * - Each role has a privilege on it, so `DROP ROLE` fails.
  * - Its settings hold the id of each role, so a role that was renamed is found, and gets its name back.

@@ -42,7 +42,7 @@ const QUERIES_PER_READER_PROBE = 4
 const CONNECTIONS = `(
   SELECT count(*)::int FROM pg_stat_activity WHERE backend_type = 'client backend' AND usename <> '${SUPERUSER}')`
 
-/** These queries read no files: an engine that waits for its files still answers, and the storage is watched separately. */
+/** The queries read no files: an engine that waits for its files still answers, and the storage is watched separately. */
 const WRITER = `
   SELECT pg_current_wal_flush_lsn()::text AS lsn, ${CONNECTIONS} AS connections`
 
@@ -78,7 +78,7 @@ export class StartWatch {
     })
   }
 
-  /** At first, when the watch began. */
+  /** The time of the last answer; at first, the time when the watch began. */
   get answeredAtMs(): number {
     return this.#answeredAtMs
   }

@@ -1,6 +1,6 @@
 /**
  * Event triggers for members of `rds_superuser`. PostgreSQL lets only superusers create them, because their functions run with the
- * privileges of whoever executes a statement. That can be a superuser even in a session of another user: the scripts of trusted
+ * privileges of the user that executes a statement. That can be a superuser even in a session of another user: the scripts of trusted
  * extensions are run as one.
  *
  * So each event trigger has a function of ours that calls `borealis_run_event_trigger`. This does nothing if the current user is a
@@ -12,7 +12,7 @@
  */
 
 /**
- * Everybody can call it, as it runs for every statement that fires a trigger. It only does what `DO` can do.
+ * All users can call it, as it runs for every statement that fires a trigger. It only does what `DO` can do.
  *
  * The regular expression finds the final `END` of the function's text, with a label and what may follow it. A nested block
  * needs a semicolon behind it, which is optional at the end of a function.
@@ -45,7 +45,7 @@ END$borealis$;
 COMMENT ON FUNCTION pg_catalog.borealis_run_event_trigger IS 'Runs a user''s event trigger function, unless the current user is a superuser';
 
 /**
- * Logins are not among the events: a trigger that fails would lock out everybody who could drop it. The name of our function
+ * Logins are not among the events: a trigger that fails would lock out all users who could drop it. The name of our function
  * is the prefix, followed by a hash of the trigger's name.
  */
 CREATE OR REPLACE FUNCTION pg_catalog.borealis_create_event_trigger(name text, event text, function regproc, tags text[] DEFAULT NULL) RETURNS void LANGUAGE plpgsql VOLATILE SECURITY DEFINER {{definerSettings}} AS $borealis$

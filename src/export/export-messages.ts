@@ -26,7 +26,7 @@ export interface SkippedTable {
   readonly reason: string
 }
 
-export interface ExportOrder {
+export interface ExportRequest {
   /** `ExportTaskIdentifier`: the name of the folder that is created. */
   readonly id: string
   /** The home, in which programs are installed. */
