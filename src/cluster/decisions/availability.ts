@@ -10,9 +10,9 @@ export interface Observation {
   readonly nowMs: number
   /** Instances by name. */
   readonly seen: ReadonlyMap<string, SeenInstance>
-  /** The time since when the control plane has run without a pause. Reports that it missed before do not count as silence. */
+  /** The time since which the control plane has run without a pause. Reports that it missed before do not count as silence. */
   readonly watchingSinceMs: number
-  /** The time since when a write quorum of storage has answered the control plane; null: it does not answer, or was not asked. */
+  /** The time since which a write quorum of storage has answered the control plane; null: it does not answer, or was not asked. */
   readonly storageAnswersSinceMs: number | null
 }
 

@@ -55,7 +55,7 @@ export function storageSpace(nodes: readonly NodeSpace[], nodeCount: number): St
 /** The level that was last reported to users. */
 export interface ReportedSpace {
   readonly level: SpaceLevel
-  /** The time since when there has been more free space than that. */
+  /** The time since which there has been more free space than that. */
   readonly betterSinceMs: number | null
 }
 
