@@ -45,20 +45,10 @@ export const partsOf = (path: string): string[] => path.split('/').filter((part)
 export class DiskTree {
   readonly root = new Folder()
   #pending: Change[] = []
-  readonly #parts = new Map<string, readonly string[]>()
-
-  #partsOf(path: string): readonly string[] {
-    let parts = this.#parts.get(path)
-    if (parts === undefined) {
-      parts = partsOf(path)
-      this.#parts.set(path, parts)
-    }
-    return parts
-  }
 
   find(path: string): DiskNode | undefined {
     let node: DiskNode | undefined = this.root
-    for (const part of this.#partsOf(path)) {
+    for (const part of partsOf(path)) {
       if (!(node instanceof Folder)) return undefined
       node = node.entries.get(part)
     }

@@ -5,7 +5,7 @@ import type { CopyCount } from '../src/protocol/group.ts'
 import { SimFailure } from './checks.ts'
 import type { RunResult } from './scenario.ts'
 
-/** For endless loops within one event. A seed takes about 0.3 s, the longest ones a minute on a busy machine. */
+/** For endless loops within one event. A seed takes about 0.2 s, the longest ones a minute on a busy machine. */
 const SEED_MS_MAX = 300_000
 /** Most objects of a run are short-lived, so a larger young generation saves collections. */
 const RESOURCE_LIMITS = { maxYoungGenerationSizeMb: 192 }
