@@ -17,8 +17,8 @@ import { type DecisionContext, recordDecision } from '../src/cluster/reconcile/r
 import { earlierVersion } from '../src/cluster/volumes/history-point.ts'
 import { RegionControl } from '../src/control/region-control.ts'
 import type { InstanceHosts, StopMode } from '../src/host/interface/host-agent.ts'
-import type { SeenInstance } from '../src/host/interface/seen-instance.ts'
-import { updateSeen } from '../src/host/interface/seen-instance.ts'
+import type { ObservedInstance } from '../src/host/interface/observed-instance.ts'
+import { updateObserved } from '../src/host/interface/observed-instance.ts'
 import type { InstanceReport } from '../src/instance/messages/instance-report.ts'
 import { ActivityStreams } from '../src/jobs/activity/activity-streams.ts'
 import type { BackupStores } from '../src/jobs/snapshots/backup-stores.ts'
@@ -66,7 +66,7 @@ export class ClusterModel {
   readonly #random: Random
   readonly #writerOfTerm = new Map<number, string>()
   readonly #roleOfRun = new Map<string, string>()
-  readonly #seen = new Map<string, SeenInstance>()
+  readonly #seen = new Map<string, ObservedInstance>()
   readonly #running = new Map<string, RunningStep>()
   readonly #failures = new Map<string, number>()
   #stalled: ClusterState['stalled'] = new Map()
@@ -314,7 +314,7 @@ export class ClusterModel {
     })
     for (const process of this.processes.values()) {
       const report = process.isSilent ? null : this.#reportOf(process)
-      this.#see(process.name, { run: report?.run ?? null, phase: 'running', report, reason: null })
+      this.#observeInstance(process.name, { run: report?.run ?? null, phase: 'running', report, reason: null })
     }
   }
 
@@ -347,8 +347,8 @@ export class ClusterModel {
     return reportOf(process.name, process.report(this.#nowMs, this.#storageIsUp))
   }
 
-  #see(name: string, now: Pick<SeenInstance, 'run' | 'phase' | 'report' | 'reason'>): void {
-    this.#seen.set(name, updateSeen(this.#seen.get(name), { name, ...now }, this.#nowMs))
+  #observeInstance(name: string, now: Pick<ObservedInstance, 'run' | 'phase' | 'report' | 'reason'>): void {
+    this.#seen.set(name, updateObserved(this.#seen.get(name), { name, ...now }, this.#nowMs))
   }
 
   /** Delivers reports and the ends of processes with a delay. */
@@ -358,12 +358,17 @@ export class ClusterModel {
       const process = this.processes.get(name)
       if (process === undefined) {
         if (this.#random.chance(0.5))
-          this.#see(name, { run: before.run, phase: 'gone', report: before.report, reason: 'it ended' })
+          this.#observeInstance(name, { run: before.run, phase: 'gone', report: before.report, reason: 'it ended' })
         continue
       }
-      const isDue = this.#nowMs - before.heardMs >= REPORT_EVERY_MS || this.#random.chance(0.3)
+      const isDue = this.#nowMs - before.reportedAtMs >= REPORT_EVERY_MS || this.#random.chance(0.3)
       if (!process.isSilent && isDue)
-        this.#see(name, { run: process.run, phase: 'running', report: this.#reportOf(process), reason: null })
+        this.#observeInstance(name, {
+          run: process.run,
+          phase: 'running',
+          report: this.#reportOf(process),
+          reason: null,
+        })
     }
   }
 
@@ -565,7 +570,7 @@ export class ClusterModel {
     this.processes.delete(name)
     const before = this.#seen.get(name)
     if (before !== undefined)
-      this.#see(name, { run: before.run, phase: 'gone', report: before.report, reason: 'stopped' })
+      this.#observeInstance(name, { run: before.run, phase: 'gone', report: before.report, reason: 'stopped' })
   }
 
   /** The role is chosen when the step begins. */
@@ -587,7 +592,7 @@ export class ClusterModel {
       assert(!this.processes.has(name), `${name} is started twice`)
       const isInterrupted = converts && this.#converted.has(volume)
       if (this.#failingStarts.delete(name) || this.#broken.has(version) || isInterrupted) {
-        this.#see(name, { run, phase: 'gone', report: null, reason: 'the start failed' })
+        this.#observeInstance(name, { run, phase: 'gone', report: null, reason: 'the start failed' })
         return
       }
       const [major = ''] = version.split('.')
@@ -603,7 +608,7 @@ export class ClusterModel {
         name,
         new ModelInstance({ name, run, role, primary, volume, version, converts, openMs, readyMs }),
       )
-      this.#see(name, { run, phase: 'running', report: null, reason: null })
+      this.#observeInstance(name, { run, phase: 'running', report: null, reason: null })
     }
   }
 
@@ -618,7 +623,7 @@ export class ClusterModel {
       const isFenced = process.epoch !== null && process.epoch < this.#epochOf(volume)
       if (process.noticeFencing(isFenced, this.#nowMs) === 'ended') {
         if (this.#control !== undefined && this.#seen.has(process.name))
-          this.#see(process.name, {
+          this.#observeInstance(process.name, {
             run: process.run,
             phase: 'gone',
             report: this.#reportOf(process),

@@ -6,7 +6,7 @@ import type { Decision } from '../src/cluster/decisions/decision.ts'
 import { isAction, type Step } from '../src/cluster/decisions/plan-steps.ts'
 import { DEFAULT_ENGINE } from '../src/engine/engines.ts'
 import type { EndpointNamespace } from '../src/gateway/endpoint-name.ts'
-import type { SeenInstance } from '../src/host/interface/seen-instance.ts'
+import type { ObservedInstance } from '../src/host/interface/observed-instance.ts'
 import { type InstanceReport, readReport } from '../src/instance/messages/instance-report.ts'
 import type { VolumeId } from '../src/protocol/lsn.ts'
 import type { ClusterRecord, InstanceRecord } from '../src/records/clusters/cluster-records.ts'
@@ -68,13 +68,13 @@ export function reportOf(name: string, change: Partial<InstanceReport> = {}): In
   return { ...report, ...change }
 }
 
-export function seenInstance(report: InstanceReport, change: Partial<SeenInstance> = {}): SeenInstance {
+export function seenInstance(report: InstanceReport, change: Partial<ObservedInstance> = {}): ObservedInstance {
   const { name, run } = report
-  const times = { heardMs: 0, waitingSinceMs: null, availableSinceMs: 0 }
+  const times = { reportedAtMs: 0, waitingSinceMs: null, availableSinceMs: 0 }
   return { name, run, phase: 'running', report, reason: null, ...times, ...change }
 }
 
-export const observationOf = (seen: readonly SeenInstance[], nowMs = 0): Observation => ({
+export const observationOf = (seen: readonly ObservedInstance[], nowMs = 0): Observation => ({
   nowMs,
   seen: new Map(seen.map((each) => [each.name, each])),
   watchingSinceMs: 0,
@@ -83,7 +83,7 @@ export const observationOf = (seen: readonly SeenInstance[], nowMs = 0): Observa
 
 export const clusterStateOf = (
   desired: DesiredState,
-  seen: readonly SeenInstance[],
+  seen: readonly ObservedInstance[],
   nowMs: number,
   change: Partial<ClusterState> = {},
 ): ClusterState => ({

@@ -15,7 +15,7 @@ import type {
   InstanceOrder,
   Takes,
 } from '../src/host/interface/host-agent.ts'
-import { type SeenInstance, updateSeen } from '../src/host/interface/seen-instance.ts'
+import { type ObservedInstance, updateObserved } from '../src/host/interface/observed-instance.ts'
 import { localClock } from '../src/instance/files/history-files.ts'
 import type { InstanceCommand } from '../src/instance/messages/instance-command.ts'
 import type { InstanceReport } from '../src/instance/messages/instance-report.ts'
@@ -77,7 +77,7 @@ export class FakeHost implements HostAgent {
   /** The log files of engines by `INSTANCE/FILE`. */
   readonly logs = new Map<string, Buffer>()
   readonly #options: FakeHostOptions
-  readonly #seen = new Map<string, SeenInstance>()
+  readonly #seen = new Map<string, ObservedInstance>()
   readonly #listeners = new Set<(event: HostEvent) => void>()
   readonly #timer = setInterval(() => this.#reportAll(), REPORT_EVERY_MS).unref()
   #isLost = false
@@ -213,7 +213,7 @@ export class FakeHost implements HostAgent {
     if (instance === undefined) return
     this.instances.delete(name)
     instance.writer?.close()
-    this.#see({ name, run: instance.order.run, phase: 'gone', report: instance.report, reason })
+    this.#observe({ name, run: instance.order.run, phase: 'gone', report: instance.report, reason })
   }
 
   // -------------------------------------------------------------- events
@@ -231,11 +231,11 @@ export class FakeHost implements HostAgent {
   }
 
   #report({ order: { name, run }, report }: FakeInstance): void {
-    this.#see({ name, run, phase: 'running', report, reason: null })
+    this.#observe({ name, run, phase: 'running', report, reason: null })
   }
 
-  #see(now: Parameters<typeof updateSeen>[1]): void {
-    const instance = updateSeen(this.#seen.get(now.name), now, performance.now())
+  #observe(now: Parameters<typeof updateObserved>[1]): void {
+    const instance = updateObserved(this.#seen.get(now.name), now, performance.now())
     this.#seen.set(now.name, instance)
     this.#emit({ event: 'instance', instance })
   }

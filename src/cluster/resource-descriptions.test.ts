@@ -8,7 +8,7 @@ import {
   reportOf,
   seenInstance,
 } from '../../test/cluster-records.ts'
-import type { SeenInstance } from '../host/interface/seen-instance.ts'
+import type { ObservedInstance } from '../host/interface/observed-instance.ts'
 import type { ClusterRecord, InstanceRecord } from '../records/clusters/cluster-records.ts'
 import {
   clusterStatus,
@@ -22,7 +22,7 @@ const cluster = clusterRecord()
 const writer = instanceRecord('demo-1')
 const reader = instanceRecord('demo-2')
 const both = [writer, reader]
-const seenOf = (...seen: readonly SeenInstance[]) => observationOf(seen)
+const seenOf = (...seen: readonly ObservedInstance[]) => observationOf(seen)
 const available = seenOf(seenInstance(reportOf('demo-1', { role: 'writer' })), seenInstance(reportOf('demo-2')))
 const nothing = seenOf()
 

@@ -29,7 +29,7 @@ export const topologyOf = (
   return instances.map((instance) => {
     const seen = observation.seen.get(instance.name)
     const report = seen?.report ?? null
-    const heardMs = seen === undefined ? instance.createdMs : wallClockMs - (observation.nowMs - seen.heardMs)
+    const reportedAtMs = seen === undefined ? instance.createdMs : wallClockMs - (observation.nowMs - seen.reportedAtMs)
     return {
       name: instance.name,
       role: instance.name === writer ? 'writer' : 'reader',
@@ -37,7 +37,7 @@ export const topologyOf = (
       run: instance.run,
       lagMs: report?.lagMs ?? null,
       walLsn: report?.position ?? null,
-      updatedAt: new Date(heardMs).toISOString(),
+      updatedAt: new Date(reportedAtMs).toISOString(),
       cpu: null,
       endpoint: endpointName('instance', instance.name, names),
       address: { host: instance.address, port: cluster.settings.port },

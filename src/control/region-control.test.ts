@@ -9,7 +9,7 @@ import {
   reportOf,
   seenInstance,
 } from '../../test/cluster-records.ts'
-import type { SeenInstance } from '../host/interface/seen-instance.ts'
+import type { ObservedInstance } from '../host/interface/observed-instance.ts'
 import { ControlStore } from '../records/clusters/control-store.ts'
 import { RegionControl, type RegionControlOptions } from './region-control.ts'
 import { runScheduledMaintenance } from './scheduled-maintenance.ts'
@@ -17,7 +17,7 @@ import { runScheduledMaintenance } from './scheduled-maintenance.ts'
 /** Two clusters, each with an available writer and reader. Their loops do not run. */
 function twoClusters(): RegionControl {
   const store = ControlStore.open(':memory:')
-  const seen = new Map<string, SeenInstance>()
+  const seen = new Map<string, ObservedInstance>()
   for (const [i, name] of ['demo', 'other'].entries()) {
     const writer = instanceRecord(`${name}-1`, { cluster: name, address: `127.20.${i}.1` })
     const reader = instanceRecord(`${name}-2`, { cluster: name, address: `127.20.${i}.2` })

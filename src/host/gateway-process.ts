@@ -43,7 +43,7 @@ export class GatewayProcess {
   #daemon: Daemon | undefined
   #endpoints: readonly BalancedEndpointSettings[] = []
   readonly #problems = new Map<string, Problem>()
-  #heardMs = 0
+  #reportedAtMs = 0
   #hasReported = false
   #checkedMs = 0
   #timer: NodeJS.Timeout | undefined
@@ -77,7 +77,7 @@ export class GatewayProcess {
       running === undefined
         ? await Daemon.start([process.execPath, PROGRAM, '--control', socket], logFile(home, NAME), connection)
         : Daemon.adopt(running, connection)
-    this.#heardMs = performance.now()
+    this.#reportedAtMs = performance.now()
     this.#hasReported = false
     this.#timer ??= setInterval(() => this.#killIfHung(), this.#limits.checkMs).unref()
     list.add('gateway', NAME, this.#daemon.identity.pid, [])
@@ -86,7 +86,7 @@ export class GatewayProcess {
 
   #onReport({ endpoints }: GatewayReport): void {
     const nowMs = performance.now()
-    this.#heardMs = nowMs
+    this.#reportedAtMs = nowMs
     this.#hasReported = true
     const solved = new Set(this.#problems.keys())
     for (const { name, listen, problem } of endpoints ?? []) {
@@ -109,12 +109,12 @@ export class GatewayProcess {
     const { checkMs, silentMsMax, startSilentMsMax } = this.#limits
     const nowMs = performance.now()
     // This process was suspended itself: it has not read the reports of that time yet.
-    if (nowMs - this.#checkedMs > 2 * checkMs) this.#heardMs = nowMs
+    if (nowMs - this.#checkedMs > 2 * checkMs) this.#reportedAtMs = nowMs
     this.#checkedMs = nowMs
-    const silentMs = nowMs - this.#heardMs
+    const silentMs = nowMs - this.#reportedAtMs
     if (this.#daemon === undefined || silentMs <= (this.#hasReported ? silentMsMax : startSilentMsMax)) return
     this.#options.say(`gateway: no report for ${Math.round(silentMs)} ms; it is being restarted`)
-    this.#heardMs = nowMs
+    this.#reportedAtMs = nowMs
     this.#daemon.signal('SIGKILL')
   }
 

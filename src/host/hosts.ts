@@ -11,8 +11,8 @@ import type {
   UpgradeOrder,
   ZoneStatus,
 } from './interface/host-agent.ts'
-import type { SeenInstance } from './interface/seen-instance.ts'
-import { hasChanged } from './interface/seen-instance.ts'
+import type { ObservedInstance } from './interface/observed-instance.ts'
+import { hasChanged } from './interface/observed-instance.ts'
 
 export interface HostsOptions {
   /** The host of each zone's storage nodes. One host can serve several zones. */
@@ -29,7 +29,7 @@ export interface HostsOptions {
 
 export class Hosts implements InstanceHosts {
   readonly #options: HostsOptions
-  readonly #seen = new Map<string, SeenInstance>()
+  readonly #seen = new Map<string, ObservedInstance>()
   /** The host on which an instance was started or last seen. */
   readonly #hostOf = new Map<string, HostAgent>()
   /** `set` is only built for zones with several hosts. */
@@ -90,7 +90,7 @@ export class Hosts implements InstanceHosts {
     }
   }
 
-  #set(host: HostAgent, name: string, now: SeenInstance | undefined): void {
+  #set(host: HostAgent, name: string, now: ObservedInstance | undefined): void {
     const before = this.#seen.get(name)
     if (now === undefined) {
       this.#seen.delete(name)
@@ -140,7 +140,7 @@ export class Hosts implements InstanceHosts {
 
   // -------------------------------------------------------------- instances
 
-  seen(): ReadonlyMap<string, SeenInstance> {
+  seen(): ReadonlyMap<string, ObservedInstance> {
     return this.#seen
   }
 

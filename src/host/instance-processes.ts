@@ -27,7 +27,7 @@ import { type Home, instanceFolder, instanceSocket, logFile, mountFolder } from 
 import type { MountingCommand } from './home/mount-check.ts'
 import { readerDiskMib } from './home/reader-disk.ts'
 import { ADDRESS_IN_USE, type InstanceOrder, type StopMode, type UpgradeOrder } from './interface/host-agent.ts'
-import { type SeenInstance, updateSeen } from './interface/seen-instance.ts'
+import { type ObservedInstance, updateObserved } from './interface/observed-instance.ts'
 import { becomesFree } from './machine/addresses.ts'
 import { EngineAccounts } from './machine/engine-accounts.ts'
 import { EngineCgroups, removeCgroup } from './machine/engine-cgroups.ts'
@@ -51,7 +51,7 @@ export interface InstanceProcessesOptions {
   /** Memory for engines whose order does not say; undefined: depends on the machine. */
   readonly memoryMib: number | undefined
   /** @param seen undefined: the instance was removed */
-  readonly onChange: (name: string, seen: SeenInstance | undefined) => void
+  readonly onChange: (name: string, seen: ObservedInstance | undefined) => void
   readonly say: (line: string) => void
 }
 
@@ -86,7 +86,7 @@ function defaultMemoryMib(): number {
 
 export class InstanceProcesses {
   readonly #options: InstanceProcessesOptions
-  readonly #seen = new Map<string, SeenInstance>()
+  readonly #seen = new Map<string, ObservedInstance>()
   readonly #daemons = new Map<string, Daemon>()
   /** Commands for instances that are being started: they are sent when the process runs, as its settings are written before. */
   readonly #unsent = new Map<string, InstanceCommand[]>()
@@ -126,12 +126,12 @@ export class InstanceProcesses {
     this.#spare.startNow()
   }
 
-  seen(): ReadonlyMap<string, SeenInstance> {
+  seen(): ReadonlyMap<string, ObservedInstance> {
     return this.#seen
   }
 
-  #see(name: string, now: Pick<SeenInstance, 'run' | 'phase' | 'report' | 'reason'>): void {
-    const seen = updateSeen(this.#seen.get(name), { name, ...now }, performance.now())
+  #observe(name: string, now: Pick<ObservedInstance, 'run' | 'phase' | 'report' | 'reason'>): void {
+    const seen = updateObserved(this.#seen.get(name), { name, ...now }, performance.now())
     this.#seen.set(name, seen)
     this.#options.onChange(name, seen)
   }
@@ -148,7 +148,7 @@ export class InstanceProcesses {
     const listed = remaining.filter((each) => each.kind === 'instance' && isAlive(each))
     const adopted = [...listed, ...(await this.#findUnlisted(new Set(listed.map(({ name }) => name))))]
     for (const process of adopted) {
-      this.#see(process.name, { run: null, phase: 'running', report: null, reason: null })
+      this.#observe(process.name, { run: null, phase: 'running', report: null, reason: null })
       this.#daemons.set(process.name, Daemon.adopt(process, this.#connectionTo(process.name)))
       this.#options.list.add('instance', process.name, process.pid, process.ports)
     }
@@ -214,13 +214,13 @@ export class InstanceProcesses {
       await this.installEngine(order.engine, order.version)
       const settings = await this.#writeSettings(order)
       await this.#largePages.enable()
-      this.#see(name, { run, phase: 'running', report: null, reason: null })
+      this.#observe(name, { run, phase: 'running', report: null, reason: null })
       const daemon = await this.#startProcess(name, ...settings)
       this.#daemons.set(name, daemon)
       list.add('instance', name, daemon.identity.pid, [order.port])
       for (const command of this.#unsent.get(name) ?? []) daemon.send(command)
     } catch (error) {
-      this.#see(name, { run, phase: 'gone', report: null, reason: messageOf(error) })
+      this.#observe(name, { run, phase: 'gone', report: null, reason: messageOf(error) })
       throw error
     } finally {
       this.#unsent.delete(name)
@@ -310,7 +310,7 @@ export class InstanceProcesses {
     if (report.serverPid !== null && report.serverPid !== before.report?.serverPid)
       this.#options.list.add('server', name, report.serverPid, [])
     this.#notify(name, before.report, report)
-    this.#see(name, { run: report.run, phase: 'running', report, reason: null })
+    this.#observe(name, { run: report.run, phase: 'running', report, reason: null })
   }
 
   #notify(name: string, before: InstanceReport | null, now: InstanceReport): void {
@@ -328,7 +328,7 @@ export class InstanceProcesses {
     this.#options.list.remove('instance', name)
     if (before === undefined) return
     const reported = before.report?.state === 'fenced' ? 'another instance opened its volume' : before.report?.reason
-    this.#see(name, { run: before.run, phase: 'gone', report: before.report, reason: reported ?? reason })
+    this.#observe(name, { run: before.run, phase: 'gone', report: before.report, reason: reported ?? reason })
   }
 
   // -------------------------------------------------------------- commands
@@ -383,7 +383,7 @@ export class InstanceProcesses {
     let silentChecks = 0
     for (const lateMs = performance.now() + STOP_MS_MAX; performance.now() < lateMs && silentChecks < 2; ) {
       if (await Promise.race([gone, pause(CHECK_MS, false, { ref: false })])) return
-      const isSilent = performance.now() - (this.#seen.get(name)?.heardMs ?? 0) > STOP_SILENT_MS_MAX
+      const isSilent = performance.now() - (this.#seen.get(name)?.reportedAtMs ?? 0) > STOP_SILENT_MS_MAX
       silentChecks = isSilent ? silentChecks + 1 : 0
     }
   }

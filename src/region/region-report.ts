@@ -8,7 +8,7 @@ import { sourceOf } from '../control/branches.ts'
 import { engineNamed } from '../engine/engines.ts'
 import { connectAddress } from '../gateway/endpoint.ts'
 import { type Home, instanceFolder } from '../host/home/home.ts'
-import type { SeenInstance } from '../host/interface/seen-instance.ts'
+import type { ObservedInstance } from '../host/interface/observed-instance.ts'
 import { describeCgroups } from '../host/machine/engine-cgroups.ts'
 import { openHostChanges } from '../host/machine/host-change-kinds.ts'
 import { archiveRecord } from '../jobs/snapshots/archive-records.ts'
@@ -93,7 +93,7 @@ function instanceState(region: Region, instance: InstanceRecord): string {
   return seen?.phase === 'gone' ? 'restarting' : 'starting'
 }
 
-function reasonOf(seen: SeenInstance | undefined): string | null {
+function reasonOf(seen: ObservedInstance | undefined): string | null {
   if (seen?.report?.state === 'fenced') return 'another instance opened its volume; it is taken back in a few seconds'
   return seen?.reason ?? seen?.report?.reason ?? null
 }

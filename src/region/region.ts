@@ -388,7 +388,7 @@ export class Region {
   #moveBalancer(address: string): void {
     const cluster = moveBalancer(this.store, address, this.hosts.newAddress(this.store.addresses()))
     if (cluster === undefined) return
-    this.#options.say(`cluster ${cluster}: an endpoint gets another address, as another program listens on ${address}`)
+    this.#options.say(`cluster ${cluster}: ${address} is in use; moving the endpoint to another address`)
     // Certificates contain the addresses of load balancers.
     void this.control.reconfigureInstances(cluster)
     this.endpoints.update(cluster)

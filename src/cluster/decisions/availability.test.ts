@@ -9,7 +9,7 @@ import {
   reportOf,
   seenInstance,
 } from '../../../test/cluster-records.ts'
-import type { SeenInstance } from '../../host/interface/seen-instance.ts'
+import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import { describeInstance, instanceStatus } from '../resource-descriptions.ts'
 import { topologyOf } from '../topology.ts'
 import { isAvailable, SILENT_MS_MAX } from './availability.ts'
@@ -17,12 +17,12 @@ import { readerToPromote } from './cluster-plan.ts'
 
 const NOW_MS = 1_000_000
 const reader = instanceRecord('demo-2')
-const seen = (change: Partial<SeenInstance> = {}): SeenInstance =>
-  seenInstance(reportOf('demo-2', { lagMs: 5 }), { heardMs: NOW_MS, ...change })
-const silent = seen({ heardMs: NOW_MS - SILENT_MS_MAX - 1 })
+const seen = (change: Partial<ObservedInstance> = {}): ObservedInstance =>
+  seenInstance(reportOf('demo-2', { lagMs: 5 }), { reportedAtMs: NOW_MS, ...change })
+const silent = seen({ reportedAtMs: NOW_MS - SILENT_MS_MAX - 1 })
 
 describe('an instance is available', () => {
-  const available = (...each: readonly SeenInstance[]) => isAvailable(reader, observationOf(each, NOW_MS))
+  const available = (...each: readonly ObservedInstance[]) => isAvailable(reader, observationOf(each, NOW_MS))
 
   it('when its desired run reports that it is', () => {
     assert.equal(available(seen()), true)
@@ -35,7 +35,7 @@ describe('an instance is available', () => {
     assert.equal(isAvailable({ ...reader, stage: 'deleting' }, observationOf([seen()], NOW_MS)), false)
   })
   it('only while it reports', () => {
-    assert.equal(available(seen({ heardMs: NOW_MS - SILENT_MS_MAX })), true)
+    assert.equal(available(seen({ reportedAtMs: NOW_MS - SILENT_MS_MAX })), true)
     assert.equal(available(silent), false)
   })
   it('when only the control plane was frozen', () =>

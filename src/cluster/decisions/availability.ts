@@ -2,14 +2,14 @@
  * The only definition of "available". The plan, the API, endpoints, the topology that SQL shows, and commands that wait for
  * an instance all use it, so that none of them counts on an instance that another one has given up. Pure.
  */
-import type { SeenInstance } from '../../host/interface/seen-instance.ts'
+import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import type { InstanceRecord } from '../../records/clusters/cluster-records.ts'
 
 /** The control plane's knowledge of running instances at one moment. All times are of the same monotonic clock. */
 export interface Observation {
   readonly nowMs: number
   /** Instances by name. */
-  readonly seen: ReadonlyMap<string, SeenInstance>
+  readonly seen: ReadonlyMap<string, ObservedInstance>
   /** The time since which the control plane has run without a pause. Reports that it missed before do not count as silence. */
   readonly watchingSinceMs: number
   /** The time since which a write quorum of storage has answered the control plane; null: it does not answer, or was not asked. */
@@ -21,9 +21,9 @@ export const SILENT_MS_MAX = 3000
 
 /** How long an instance has not reported, although the control plane would have received it. */
 export const silentMs = (
-  { heardMs }: SeenInstance,
+  { reportedAtMs }: ObservedInstance,
   { nowMs, watchingSinceMs }: Pick<Observation, 'nowMs' | 'watchingSinceMs'>,
-): number => nowMs - Math.max(heardMs, watchingSinceMs)
+): number => nowMs - Math.max(reportedAtMs, watchingSinceMs)
 
 /** Whether the instance's desired run accepts connections, and has said so recently. */
 export function isAvailable(

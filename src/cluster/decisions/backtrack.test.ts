@@ -29,8 +29,8 @@ const withBacktrack = (state: BacktrackState, change: Partial<ClusterRecord> = {
 const PRIMARY = { host: '127.20.0.1', port: PORT }
 /** Both instances run, with the runs that they had before a backtrack. */
 const SEEN = [
-  seenInstance(reportOf('demo-1', { role: 'writer' }), { heardMs: NOW_MS }),
-  seenInstance(reportOf('demo-2', { primary: PRIMARY }), { heardMs: NOW_MS }),
+  seenInstance(reportOf('demo-1', { role: 'writer' }), { reportedAtMs: NOW_MS }),
+  seenInstance(reportOf('demo-2', { primary: PRIMARY }), { reportedAtMs: NOW_MS }),
 ]
 const plan = (state: DesiredState, seen = SEEN) => plannedSteps(clusterStateOf(state, seen, NOW_MS))
 const GONE = SEEN.map((each) => ({ ...each, phase: 'gone' as const }))

@@ -9,7 +9,7 @@ import {
   reportOf,
   seenInstance,
 } from '../../../test/cluster-records.ts'
-import type { SeenInstance } from '../../host/interface/seen-instance.ts'
+import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import type { InstanceReport } from '../../instance/messages/instance-report.ts'
 import { FOLLOW_EVERY_MS } from './follow-order.ts'
 import { BUSY_HOST_MS_MAX, HUNG_MS_MAX, LONE_WRITER_HUNG_MS_MAX } from './instance-health.ts'
@@ -22,11 +22,11 @@ const PRIMARY = { host: '127.20.0.1', port: PORT }
 function plan(
   writer: Partial<InstanceReport>,
   reader: Partial<InstanceReport>,
-  writerSeen: Partial<SeenInstance> = {},
+  writerSeen: Partial<ObservedInstance> = {},
 ): ReturnType<typeof plannedSteps> {
   const seen = NAMES.map((name, i) => {
     const report = i === 0 ? { role: 'writer' as const, ...writer } : { primary: PRIMARY, ...reader }
-    return seenInstance(reportOf(name, report), { heardMs: NOW_MS, ...(i === 0 ? writerSeen : {}) })
+    return seenInstance(reportOf(name, report), { reportedAtMs: NOW_MS, ...(i === 0 ? writerSeen : {}) })
   })
   const desired = { cluster: clusterRecord(), instances: NAMES.map((name) => instanceRecord(name)) }
   return plannedSteps(clusterStateOf(desired, seen, NOW_MS))

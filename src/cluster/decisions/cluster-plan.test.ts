@@ -12,7 +12,7 @@ import {
   seenInstance,
 } from '../../../test/cluster-records.ts'
 import fc from '../../../test/properties.ts'
-import type { SeenInstance } from '../../host/interface/seen-instance.ts'
+import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import type { InstanceReport } from '../../instance/messages/instance-report.ts'
 import type { InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import { SILENT_MS_MAX } from './availability.ts'
@@ -31,16 +31,16 @@ import { STRANDED_MS_MAX } from './stranded-readers.ts'
 const NOW_MS = 1_000_000
 const PRIMARY = { host: '127.20.0.1', port: PORT }
 const three = ['demo-1', 'demo-2', 'demo-3'].map((name) => instanceRecord(name))
-const writerSays = (change: Partial<InstanceReport> = {}, seen: Partial<SeenInstance> = {}): SeenInstance =>
-  seenInstance(reportOf('demo-1', { role: 'writer', ...change }), { heardMs: NOW_MS, ...seen })
-const readerSays = (name: string, change: Partial<InstanceReport> = {}, seen: Partial<SeenInstance> = {}) =>
-  seenInstance(reportOf(name, { primary: PRIMARY, ...change }), { heardMs: NOW_MS, ...seen })
+const writerSays = (change: Partial<InstanceReport> = {}, seen: Partial<ObservedInstance> = {}): ObservedInstance =>
+  seenInstance(reportOf('demo-1', { role: 'writer', ...change }), { reportedAtMs: NOW_MS, ...seen })
+const readerSays = (name: string, change: Partial<InstanceReport> = {}, seen: Partial<ObservedInstance> = {}) =>
+  seenInstance(reportOf(name, { primary: PRIMARY, ...change }), { reportedAtMs: NOW_MS, ...seen })
 
 type Sketch = Partial<Omit<ClusterState, 'cluster' | 'instances' | 'seen'>> & {
   readonly cluster?: Parameters<typeof clusterRecord>[0]
   readonly instances?: readonly InstanceRecord[]
   /** Replaces what is known of these instances; the others work normally. */
-  readonly seen?: readonly SeenInstance[]
+  readonly seen?: readonly ObservedInstance[]
 }
 
 const stateOf = ({ cluster, instances = three, seen = [], ...change }: Sketch): ClusterState =>
@@ -55,7 +55,7 @@ const without = (state: ClusterState, ...names: readonly string[]): ClusterState
   ...state,
   seen: new Map([...state.seen].filter(([name]) => !names.includes(name))),
 })
-const ago = (ms: number): Partial<SeenInstance> => ({ heardMs: NOW_MS - ms })
+const ago = (ms: number): Partial<ObservedInstance> => ({ reportedAtMs: NOW_MS - ms })
 
 /** @returns the new writer and the reason; undefined without a failover */
 function failoverTo(sketch: Sketch): readonly [to: string, why: string] | undefined {
@@ -165,7 +165,7 @@ describe('the new writer', () => {
 
 describe('a writer without a reader to promote', () => {
   const [only] = three as [InstanceRecord]
-  const alone = (seen: SeenInstance, failures = 1) =>
+  const alone = (seen: ObservedInstance, failures = 1) =>
     plannedSteps(
       without(
         stateOf({ instances: [only], seen: [seen], failures: new Map([['demo-1', failures]]) }),

@@ -16,7 +16,7 @@
  * acknowledge anything (docs/spec/volume.md).
  */
 import { engineNamed } from '../../engine/engines.ts'
-import type { SeenInstance } from '../../host/interface/seen-instance.ts'
+import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import type { Address } from '../../instance/messages/settings-file.ts'
 import { instanceClass } from '../../instance/resources/instance-classes.ts'
 import type { InstanceRecord } from '../../records/clusters/cluster-records.ts'
@@ -55,7 +55,7 @@ export const restartPauseMs = (failures: number, failedRuns = 0): number =>
 
 const KEY_WAIT = waitFor('its KMS key to become usable')
 
-const isDesiredRun = ({ run }: InstanceRecord, seen: SeenInstance | undefined): seen is SeenInstance =>
+const isDesiredRun = ({ run }: InstanceRecord, seen: ObservedInstance | undefined): seen is ObservedInstance =>
   seen?.run === run
 
 const writerOf = ({ cluster, instances }: DesiredState): InstanceRecord | undefined =>
@@ -90,7 +90,7 @@ export function readerToPromote(state: DesiredState & Observation): Candidate | 
 }
 
 /** Whether a writer can stop cleanly: the failover would have to wait for one that does not answer. */
-export const canHandOver = (seen: SeenInstance | undefined, observation: Observation): boolean =>
+export const canHandOver = (seen: ObservedInstance | undefined, observation: Observation): boolean =>
   seen?.phase === 'running' &&
   silentMs(seen, observation) <= SILENT_MS_MAX &&
   seen.report?.state === 'available' &&
@@ -105,11 +105,11 @@ function planFailover(state: ClusterState, why: string, inOrder = false): Cluste
 const waitForRestart = (name: string): ClusterPlan => waitFor(`the next attempt to start ${name}, which has ended`)
 
 /** Plans the next run of an instance whose desired run has ended. */
-function planRestart(instance: InstanceRecord, seen: SeenInstance, { nowMs, failures }: ClusterState): ClusterPlan {
+function planRestart(instance: InstanceRecord, seen: ObservedInstance, { nowMs, failures }: ClusterState): ClusterPlan {
   const { name, run, availableRun } = instance
   const pauseMs =
     seen.report?.state === 'fenced' ? FENCED_PAUSE_MS : restartPauseMs(failures.get(name) ?? 1, run - availableRun)
-  if (nowMs - seen.heardMs < pauseMs) return waitForRestart(name)
+  if (nowMs - seen.reportedAtMs < pauseMs) return waitForRestart(name)
   return decide({ kind: 'restart', instance: name, reason: 'failed', why: seen.reason ?? 'it ended', ending: 'kill' })
 }
 
@@ -171,7 +171,7 @@ function strandedReason(name: string, { stalled, watchingSinceMs, nowMs }: Clust
   return `it cannot replay the log from ${found.position} on, and its writer is at another position`
 }
 
-function planFollowing(reader: SeenInstance, state: ClusterState): ClusterPlan {
+function planFollowing(reader: ObservedInstance, state: ClusterState): ClusterPlan {
   const { instances, seen, nowMs } = state
   if (reader.report?.state !== 'available') return planWaiting(reader, state)
   const primary = primaryAddress(state)
@@ -185,7 +185,7 @@ function planFollowing(reader: SeenInstance, state: ClusterState): ClusterPlan {
   return shouldReconnect(reader, ...turn) ? follow : planWaiting(reader, state)
 }
 
-function planRunningReader(instance: InstanceRecord, seen: SeenInstance, state: ClusterState): ClusterPlan {
+function planRunningReader(instance: InstanceRecord, seen: ObservedInstance, state: ClusterState): ClusterPlan {
   const { name } = instance
   const writerReport = state.seen.get(state.cluster.writer ?? '')?.report
   const why =
@@ -198,10 +198,10 @@ function planRunningReader(instance: InstanceRecord, seen: SeenInstance, state: 
 // -------------------------------------------------------------- all instances
 
 /** A start would take processor time from the new writer, which its clients are waiting for. */
-const isAfterWriter = ({ cluster, nowMs }: ClusterState, seen: SeenInstance | undefined): boolean =>
+const isAfterWriter = ({ cluster, nowMs }: ClusterState, seen: ObservedInstance | undefined): boolean =>
   (cluster.failover !== null || currentBacktrack(cluster)?.state.is === 'starting') &&
   seen?.phase === 'gone' &&
-  nowMs - seen.heardMs < WRITER_FIRST_MS_MAX
+  nowMs - seen.reportedAtMs < WRITER_FIRST_MS_MAX
 
 /** The old writer still writes its last checkpoint. Opening the volume now would fence it. */
 function isHandingOver(state: ClusterState): boolean {
@@ -212,7 +212,7 @@ function isHandingOver(state: ClusterState): boolean {
   return seen?.phase === 'running' && seen.run !== from?.run && silentMs(seen, state) <= SILENT_MS_MAX
 }
 
-function planRunning(instance: InstanceRecord, seen: SeenInstance, state: ClusterState): ClusterPlan {
+function planRunning(instance: InstanceRecord, seen: ObservedInstance, state: ClusterState): ClusterPlan {
   const { name, run, ending, wasAvailable, availableRun, refusedParameters = [] } = instance
   // It was adopted, and will report its run soon.
   if (seen.run === null && silentMs(seen, state) <= SILENT_MS_MAX) return waitFor(`${name} to report its state`)

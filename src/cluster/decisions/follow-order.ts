@@ -3,7 +3,7 @@
  * both hosts a process and a TLS handshake; 15 at once would slow down the recovery, and then the first clients of the new
  * writer. Pure.
  */
-import type { SeenInstance } from '../../host/interface/seen-instance.ts'
+import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 
 /** 15 readers follow within 1.5 s. */
 export const FOLLOW_EVERY_MS = 100
@@ -16,7 +16,12 @@ export const FOLLOW_EVERY_MS = 100
 const RECONNECT_MS = 600
 
 /** How long ago it was the reader's turn; negative: its turn will come; undefined: the writer is not available yet. */
-function turnMsAgo(writer: SeenInstance | undefined, run: number, index: number, nowMs: number): number | undefined {
+function turnMsAgo(
+  writer: ObservedInstance | undefined,
+  run: number,
+  index: number,
+  nowMs: number,
+): number | undefined {
   if (writer?.run !== run || writer.availableSinceMs === null) return undefined
   return nowMs - writer.availableSinceMs - index * FOLLOW_EVERY_MS
 }
@@ -30,7 +35,7 @@ function turnMsAgo(writer: SeenInstance | undefined, run: number, index: number,
 export const isTurnToFollow = (...turn: Parameters<typeof turnMsAgo>): boolean => (turnMsAgo(...turn) ?? -1) >= 0
 
 /** Whether a reader that has lost the connection to its writer should reconnect now instead of waiting for its next attempt. */
-export function shouldReconnect(reader: SeenInstance, ...turn: Parameters<typeof turnMsAgo>): boolean {
+export function shouldReconnect(reader: ObservedInstance, ...turn: Parameters<typeof turnMsAgo>): boolean {
   const [, , , nowMs] = turn
   const agoMs = turnMsAgo(...turn)
   if (agoMs === undefined || agoMs < 0 || reader.report?.streaming !== false) return false

@@ -9,7 +9,7 @@ import {
   reportOf,
   seenInstance,
 } from '../../../test/cluster-records.ts'
-import type { SeenInstance } from '../../host/interface/seen-instance.ts'
+import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import type { InstanceReport } from '../../instance/messages/instance-report.ts'
 import { SILENT_MS_MAX } from './availability.ts'
 import { canHandOver } from './cluster-plan.ts'
@@ -18,14 +18,14 @@ import { stateAfter } from './decision.ts'
 const NOW_MS = 1_000_000
 const START = { do: 'start', instance: 'demo-2' }
 
-const writer = (report: Partial<InstanceReport> = {}, seen: Partial<SeenInstance> = {}): SeenInstance =>
-  seenInstance(reportOf('demo-1', { role: 'writer', ...report }), { heardMs: NOW_MS, ...seen })
+const writer = (report: Partial<InstanceReport> = {}, seen: Partial<ObservedInstance> = {}): ObservedInstance =>
+  seenInstance(reportOf('demo-1', { role: 'writer', ...report }), { reportedAtMs: NOW_MS, ...seen })
 
 /** Returns the steps after the decision to fail over to the second instance, whose process as a reader has ended. */
-function steps(oldWriter: SeenInstance, inOrder: boolean) {
+function steps(oldWriter: ObservedInstance, inOrder: boolean) {
   const before = { cluster: clusterRecord(), instances: [instanceRecord('demo-1'), instanceRecord('demo-2')] }
   const desired = stateAfter(before, { kind: 'failover', to: 'demo-2', why: 'it was requested', inOrder }, 0)
-  const reader = seenInstance(reportOf('demo-2'), { phase: 'gone', heardMs: NOW_MS })
+  const reader = seenInstance(reportOf('demo-2'), { phase: 'gone', reportedAtMs: NOW_MS })
   return plannedSteps(clusterStateOf(desired, [oldWriter, reader], NOW_MS))
 }
 
@@ -37,7 +37,7 @@ describe('a writer that hands over', () => {
   })
 
   it('does not delay the new writer once it no longer reports', () => {
-    const silentFor = (ms: number) => steps(writer({}, { heardMs: NOW_MS - ms }), true)
+    const silentFor = (ms: number) => steps(writer({}, { reportedAtMs: NOW_MS - ms }), true)
     assert.equal(silentFor(SILENT_MS_MAX).length, 1)
     assert.deepEqual(silentFor(SILENT_MS_MAX + 1)[1], START)
   })
@@ -46,12 +46,12 @@ describe('a writer that hands over', () => {
     assert.deepEqual(steps(writer(), false), [{ do: 'end', instance: 'demo-1', how: 'kill' }, START]))
 
   it('must answer, and reach its storage', () => {
-    const can = (seen: SeenInstance | undefined) => canHandOver(seen, observationOf([], NOW_MS))
+    const can = (seen: ObservedInstance | undefined) => canHandOver(seen, observationOf([], NOW_MS))
     assert.equal(can(writer()), true)
     for (const report of [{ storage: 'waiting' }, { state: 'starting' }, { answeredMsAgo: SILENT_MS_MAX + 1 }] as const)
       assert.equal(can(writer(report)), false)
     assert.equal(can(writer({}, { phase: 'gone' })), false)
-    assert.equal(can(writer({}, { heardMs: NOW_MS - SILENT_MS_MAX - 1 })), false)
+    assert.equal(can(writer({}, { reportedAtMs: NOW_MS - SILENT_MS_MAX - 1 })), false)
     assert.equal(can(undefined), false)
   })
 })

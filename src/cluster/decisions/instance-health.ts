@@ -2,7 +2,7 @@
  * When a running instance has failed: it is silent, hangs, or is the only one that cannot reach its storage. The limits depend
  * on what a restart would cost its clients. Pure.
  */
-import type { SeenInstance } from '../../host/interface/seen-instance.ts'
+import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import { SILENT_MS_MAX, silentMs } from './availability.ts'
 import { hostDelayMs } from './busy-host.ts'
 import type { ClusterState } from './cluster-state.ts'
@@ -35,7 +35,7 @@ const SILENT_MS = { writer: SILENT_MS_MAX, 'lone writer': LONE_WRITER_HUNG_MS_MA
 const HUNG_MS = { writer: HUNG_MS_MAX, 'lone writer': LONE_WRITER_HUNG_MS_MAX, reader: READER_HUNG_MS_MAX } as const
 
 /** @returns why a running instance has to be replaced or restarted; undefined when it does not */
-export function failureOf(seen: SeenInstance, part: Part, state: ClusterState): string | undefined {
+export function failureOf(seen: ObservedInstance, part: Part, state: ClusterState): string | undefined {
   const { report } = seen
   const { nowMs, watchingSinceMs } = state
   const withoutReportMs = silentMs(seen, state)
@@ -62,7 +62,7 @@ export function failureOf(seen: SeenInstance, part: Part, state: ClusterState): 
   const couldAnswerSinceMs = Math.max(seen.availableSinceMs ?? nowMs, watchingSinceMs)
   const withoutAnswerMs = Math.min(report.answeredMsAgo ?? 0, nowMs - couldAnswerSinceMs)
   // The first sessions read the catalogs from the volume, which takes seconds while 15 readers connect.
-  const answeredMs = seen.heardMs - (report.answeredMsAgo ?? 0)
+  const answeredMs = seen.reportedAtMs - (report.answeredMsAgo ?? 0)
   const isFirstAnswer = answeredMs < (seen.availableSinceMs ?? 0) + FIRST_ANSWER_MS
   const hungMs = Math.max(HUNG_MS[part], isFirstAnswer ? LONE_WRITER_HUNG_MS_MAX : 0)
   if (withoutAnswerMs > hungMs + toleranceMs) return `its engine has not answered for ${Math.round(withoutAnswerMs)} ms`

@@ -9,19 +9,19 @@ import {
   reportOf,
   seenInstance,
 } from '../../../test/cluster-records.ts'
-import type { SeenInstance } from '../../host/interface/seen-instance.ts'
+import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import type { InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import { decisionAfterRemoval, stateAfter } from './decision.ts'
 
 const NOW_MS = 1_000_000
 const renamed: InstanceRecord = { ...instanceRecord('demo-1'), run: 2, renamingTo: 'primary' }
 const other = instanceRecord('demo-2')
-const writerSeen = seenInstance(reportOf('demo-1', { role: 'writer' }), { heardMs: NOW_MS })
+const writerSeen = seenInstance(reportOf('demo-1', { role: 'writer' }), { reportedAtMs: NOW_MS })
 const primary = { host: renamed.address, port: PORT }
-const readerSeen = seenInstance(reportOf('demo-2', { primary }), { heardMs: NOW_MS })
+const readerSeen = seenInstance(reportOf('demo-2', { primary }), { reportedAtMs: NOW_MS })
 
 const desired = { cluster: clusterRecord(), instances: [renamed, other] }
-const plan = (...seen: readonly SeenInstance[]) => plannedSteps(clusterStateOf(desired, seen, NOW_MS))
+const plan = (...seen: readonly ObservedInstance[]) => plannedSteps(clusterStateOf(desired, seen, NOW_MS))
 
 describe('an instance that gets a new name', () => {
   it('is stopped first, without a failover', () =>

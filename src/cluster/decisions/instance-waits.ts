@@ -1,6 +1,6 @@
 /** Says what a cluster waits for while the desired run of an instance has neither failed nor works as usual. Pure. */
 import { engineNamed } from '../../engine/engines.ts'
-import type { SeenInstance } from '../../host/interface/seen-instance.ts'
+import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import type { InstanceStateName } from '../../instance/messages/instance-state.ts'
 import { SILENT_MS_MAX, silentMs } from './availability.ts'
 import type { ClusterState } from './cluster-state.ts'
@@ -28,7 +28,7 @@ function nextEvent(state: Exclude<InstanceStateName, 'available'>, log: string):
   }
 }
 
-export function planWaiting(seen: SeenInstance, state: ClusterState): Plan<never> {
+export function planWaiting(seen: ObservedInstance, state: ClusterState): Plan<never> {
   const { name, report } = seen
   const { cluster, stalled } = state
   const log = engineNamed(cluster.engine).files.logName

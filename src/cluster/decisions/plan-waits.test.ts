@@ -8,7 +8,7 @@ import {
   reportOf,
   seenInstance,
 } from '../../../test/cluster-records.ts'
-import type { SeenInstance } from '../../host/interface/seen-instance.ts'
+import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import type { InstanceReport } from '../../instance/messages/instance-report.ts'
 import type { VolumeId } from '../../protocol/lsn.ts'
 import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
@@ -16,14 +16,14 @@ import { planCluster } from './cluster-plan.ts'
 
 const NOW_MS = 1_000_000
 const instances = [instanceRecord('demo-1'), instanceRecord('demo-2')]
-const says = (name: string, report: Partial<InstanceReport>, seen: Partial<SeenInstance>): SeenInstance =>
-  seenInstance(reportOf(name, report), { heardMs: NOW_MS, ...seen })
-const writer = (report: Partial<InstanceReport> = {}, seen: Partial<SeenInstance> = {}) =>
+const says = (name: string, report: Partial<InstanceReport>, seen: Partial<ObservedInstance>): ObservedInstance =>
+  seenInstance(reportOf(name, report), { reportedAtMs: NOW_MS, ...seen })
+const writer = (report: Partial<InstanceReport> = {}, seen: Partial<ObservedInstance> = {}) =>
   says('demo-1', { role: 'writer', ...report }, seen)
-const reader = (report: Partial<InstanceReport> = {}, seen: Partial<SeenInstance> = {}) =>
+const reader = (report: Partial<InstanceReport> = {}, seen: Partial<ObservedInstance> = {}) =>
   says('demo-2', { primary: { host: '127.20.0.1', port: PORT }, ...report }, seen)
 
-const plan = (seen: readonly SeenInstance[], cluster: Partial<ClusterRecord> = {}) =>
+const plan = (seen: readonly ObservedInstance[], cluster: Partial<ClusterRecord> = {}) =>
   planCluster(clusterStateOf({ cluster: clusterRecord(cluster), instances }, seen, NOW_MS))
 const waits = (...args: Parameters<typeof plan>): string[] => [
   ...new Set(plan(...args).flatMap((step) => (step.do === 'wait' ? step.for : []))),
@@ -32,7 +32,7 @@ const waits = (...args: Parameters<typeof plan>): string[] => [
 const UPGRADE = { to: '18.4', groups: { cluster: 'a', instance: 'a' }, volume: 2 as VolumeId }
 
 describe('the plan says that it waits for', () => {
-  const cases: [string, SeenInstance[], Partial<ClusterRecord>?][] = [
+  const cases: [string, ObservedInstance[], Partial<ClusterRecord>?][] = [
     ['demo-2 to replay WAL', [writer(), reader({ state: 'starting' })]],
     ['demo-1 to replay the redo log', [writer({ state: 'starting' }), reader()], { engine: 'aurora-mysql' }],
     ['demo-2 to open the volume', [writer(), reader({ state: 'opening' })]],

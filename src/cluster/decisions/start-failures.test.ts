@@ -11,7 +11,7 @@ import {
   seenInstance,
 } from '../../../test/cluster-records.ts'
 import type { RefusedParameter } from '../../engine/interface/parameter-definition.ts'
-import type { SeenInstance } from '../../host/interface/seen-instance.ts'
+import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import type { InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import { eventText } from '../../records/events/event-catalog.ts'
 import { eventsOfDecision } from '../events/decision-events.ts'
@@ -23,7 +23,7 @@ import { stateAfter } from './decision.ts'
 const cluster = clusterRecord()
 const BAD: RefusedParameter = { name: 'shared_buffers', value: '999', reason: 'it takes too much' }
 
-const stateOf = (instance: InstanceRecord, seen: SeenInstance, nowMs = 0): ClusterState =>
+const stateOf = (instance: InstanceRecord, seen: ObservedInstance, nowMs = 0): ClusterState =>
   clusterStateOf({ cluster, instances: [instance] }, [seen], nowMs, { failures: new Map([[instance.name, 1]]) })
 
 /** @returns for each failing run, the status while it starts and after it has ended */

@@ -10,7 +10,7 @@ import {
   seenInstance,
   VERSION,
 } from '../../../test/cluster-records.ts'
-import type { SeenInstance } from '../../host/interface/seen-instance.ts'
+import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import type { InstanceReport } from '../../instance/messages/instance-report.ts'
 import { sourceOf } from '../../jobs/snapshots/snapshot-source.ts'
 import type { VolumeId } from '../../protocol/lsn.ts'
@@ -29,10 +29,10 @@ const installing = (change: Partial<ClusterRecord> = {}): DesiredState => ({
 })
 const PRIMARY = { host: '127.20.0.1', port: PORT }
 const writerOfRun = (run: number, state: 'starting' | 'available' = 'available') =>
-  seenInstance(reportOf('demo-1', { role: 'writer', run, state }), { heardMs: NOW_MS })
-const READER = seenInstance(reportOf('demo-2', { primary: PRIMARY }), { heardMs: NOW_MS })
-const gone = (seen: SeenInstance): SeenInstance => ({ ...seen, phase: 'gone' })
-const plan = (state: DesiredState, ...seen: readonly SeenInstance[]) =>
+  seenInstance(reportOf('demo-1', { role: 'writer', run, state }), { reportedAtMs: NOW_MS })
+const READER = seenInstance(reportOf('demo-2', { primary: PRIMARY }), { reportedAtMs: NOW_MS })
+const gone = (seen: ObservedInstance): ObservedInstance => ({ ...seen, phase: 'gone' })
+const plan = (state: DesiredState, ...seen: readonly ObservedInstance[]) =>
   plannedSteps(clusterStateOf(state, seen, NOW_MS))
 const statusOf = ({ cluster, instances }: DesiredState) =>
   clusterStatus(cluster, instances, clusterStateOf({ cluster, instances }, [], NOW_MS))
@@ -110,8 +110,8 @@ describe('an upgrade to another major version', () => {
   )
   const converting = stateAfter(stopping, { kind: 'upgrade-branched' }, 0)
   const converter = (change: Partial<InstanceReport> = {}) =>
-    seenInstance(reportOf('demo-1', { role: 'writer', run: 2, state: 'upgraded', ...change }), { heardMs: NOW_MS })
-  const decisionOf = (state: DesiredState, ...seen: readonly SeenInstance[]) => {
+    seenInstance(reportOf('demo-1', { role: 'writer', run: 2, state: 'upgraded', ...change }), { reportedAtMs: NOW_MS })
+  const decisionOf = (state: DesiredState, ...seen: readonly ObservedInstance[]) => {
     const [step] = plan(state, ...seen)
     return step?.do === 'decide' ? step.decision : undefined
   }

@@ -25,8 +25,8 @@ function steps(failover: Failover | null, newWriter: 'starting' | 'available', e
   }
   const primary = { host: '127.20.0.1', port: PORT }
   const seen = [
-    seenInstance(reportOf('demo-1', { role: 'writer', state: newWriter }), { heardMs: NOW_MS }),
-    seenInstance(reportOf('demo-2', { primary }), { phase: 'gone', heardMs: NOW_MS - endedMsAgo }),
+    seenInstance(reportOf('demo-1', { role: 'writer', state: newWriter }), { reportedAtMs: NOW_MS }),
+    seenInstance(reportOf('demo-2', { primary }), { phase: 'gone', reportedAtMs: NOW_MS - endedMsAgo }),
   ]
   return plannedSteps(clusterStateOf(desired, seen, NOW_MS))
 }

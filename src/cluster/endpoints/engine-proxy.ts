@@ -5,7 +5,7 @@
 
 import { engineNamed } from '../../engine/engines.ts'
 import type { EngineProxy } from '../../engine/interface/engine.ts'
-import type { SeenInstance } from '../../host/interface/seen-instance.ts'
+import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import { accountId, recordedRegion } from '../../records/accounts/account.ts'
 import { ownerOf } from '../../records/accounts/owner.ts'
 import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
@@ -40,7 +40,11 @@ export function engineProxy(store: ControlStore, cluster: ClusterRecord): Engine
  * Where clients connect. While a server is starting, its proxy is, too. A running server whose proxy is not ready, or has failed, is
  * used directly.
  */
-export function clientAddress(address: string, proxy: EngineProxy | undefined, seen: SeenInstance | undefined): string {
+export function clientAddress(
+  address: string,
+  proxy: EngineProxy | undefined,
+  seen: ObservedInstance | undefined,
+): string {
   if (proxy === undefined) return address
   const report = seen?.phase === 'running' ? seen.report : null
   return report?.state === 'available' && report.proxy !== true ? address : proxy.address(address)

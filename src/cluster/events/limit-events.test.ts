@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { DatabaseSync } from 'node:sqlite'
 import { it } from 'node:test'
-import type { SeenInstance } from '../../host/interface/seen-instance.ts'
+import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import { LimitNotices } from '../../instance/messages/limit-notices.ts'
 import type { Cluster, Instance } from '../../records/clusters/descriptions.ts'
 import { accountTables } from '../../records/database/account-tables.ts'
@@ -20,7 +20,7 @@ it('each limit that an instance reports is recorded as one event, even after a r
     cluster: (name: string) => ({ name, ...(name === 'demo' ? {} : { account: member }) }) as Cluster,
   }
   const notices = new LimitNotices()
-  const seen = () => new Map([['demo-1', { report: { notices: notices.all } } as unknown as SeenInstance]])
+  const seen = () => new Map([['demo-1', { report: { notices: notices.all } } as unknown as ObservedInstance]])
   const events = new LimitEvents(control)
   const details = { instance: 'demo-1', size: '900 MiB', limit: '1000 MiB' }
   notices.add('temporaryFilesLarge', details)
@@ -35,7 +35,7 @@ it('each limit that an instance reports is recorded as one event, even after a r
   assert.match(messages[1] ?? '', /demo-1 exceeded the 1000 MiB .* process 77, which had written 900 MiB/)
   assert.match(messages[2] ?? '', /slot s was invalidated/)
   // An instance of another account.
-  events.recordNew(new Map([['shop-1', seen().get('demo-1') as SeenInstance]]))
+  events.recordNew(new Map([['shop-1', seen().get('demo-1') as ObservedInstance]]))
   const arns = [database, tables].map((each) => eventsBetween(each, 0, Date.now() + 1000).map(({ arn }) => arn))
   assert.deepEqual(
     arns.map((each) => [...new Set(each)]),

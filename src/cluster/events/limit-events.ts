@@ -1,7 +1,7 @@
 /** Records an event for each limit that an instance reports (`instance/limit-notices.ts`), once even after a restart of the region. */
 
 import type { DatabaseSync } from 'node:sqlite'
-import type { SeenInstance } from '../../host/interface/seen-instance.ts'
+import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import type { LimitNotice } from '../../instance/messages/limit-notices.ts'
 import { ownerOf } from '../../records/accounts/owner.ts'
 import type { Descriptions } from '../../records/clusters/descriptions.ts'
@@ -23,7 +23,7 @@ export class LimitEvents {
     this.#control = control
   }
 
-  recordNew(seen: ReadonlyMap<string, SeenInstance>): void {
+  recordNew(seen: ReadonlyMap<string, ObservedInstance>): void {
     for (const [name, { report }] of seen)
       for (const notice of report?.notices ?? [])
         if (notice.atMs > (this.#recordedMs.get(name) ?? 0)) this.#record(name, notice)

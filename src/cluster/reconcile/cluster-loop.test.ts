@@ -5,7 +5,7 @@ import { clusterRecord, instanceRecord, reportOf, seenInstance } from '../../../
 import { until } from '../../../test/waiting.ts'
 import { createResourceTables } from '../../control/database/resource-tables.ts'
 import { ADDRESS_IN_USE, type InstanceHosts, type InstanceOrder } from '../../host/interface/host-agent.ts'
-import type { SeenInstance } from '../../host/interface/seen-instance.ts'
+import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import type { InstanceCommand } from '../../instance/messages/instance-command.ts'
 import { ControlStore } from '../../records/clusters/control-store.ts'
 import type { Volumes } from '../../volume/volumes.ts'
@@ -30,7 +30,7 @@ class Region implements AsyncDisposable {
   readonly decisions: Decision[] = []
   readonly started: string[] = []
   readonly told: [string, InstanceCommand][] = []
-  readonly seen = new Map<string, SeenInstance>()
+  readonly seen = new Map<string, ObservedInstance>()
   readonly loops: ClusterLoops
 
   constructor({ start, remove, install, createVolume, listVolumes, makeOrder, onDecision, onChange }: Changes) {
@@ -228,7 +228,7 @@ describe('the loop of a cluster', () => {
 
   it('sends the current password to the first writer after a backtrack, whose data may contain an older one', async () => {
     await using region = new Region({})
-    region.seen.set('demo-1', seenInstance(reportOf('demo-1', { role: 'writer' }), { heardMs: performance.now() }))
+    region.seen.set('demo-1', seenInstance(reportOf('demo-1', { role: 'writer' }), { reportedAtMs: performance.now() }))
     region.store.putCluster(clusterRecord({ hasOldPassword: true }))
     region.store.putInstance(instanceRecord('demo-1', { availableRun: 0 }))
     region.loops.start()
@@ -276,7 +276,10 @@ describe('the loop of a cluster', () => {
       },
     })
     const report = () =>
-      region.seen.set('demo-1', seenInstance(reportOf('demo-1', { role: 'writer' }), { heardMs: performance.now() }))
+      region.seen.set(
+        'demo-1',
+        seenInstance(reportOf('demo-1', { role: 'writer' }), { reportedAtMs: performance.now() }),
+      )
     region.store.putCluster(clusterRecord())
     region.store.putInstance(instanceRecord('demo-1'))
     report()

@@ -113,8 +113,8 @@ const keyOf = (action: Action): string =>
 
 const isQuiet = (state: ClusterState): boolean =>
   state.instances.every((each) => {
-    const heardMs = state.seen.get(each.name)?.heardMs ?? Number.NEGATIVE_INFINITY
-    return isAvailable(each, state) && state.nowMs - heardMs < LATE_MS
+    const reportedAtMs = state.seen.get(each.name)?.reportedAtMs ?? Number.NEGATIVE_INFINITY
+    return isAvailable(each, state) && state.nowMs - reportedAtMs < LATE_MS
   })
 
 export class ClusterLoop {

@@ -23,7 +23,7 @@ function open(cluster: Partial<ClusterRecord> = {}) {
   const told: [string, InstanceCommand][] = []
   const observe = () => {
     const nowMs = performance.now()
-    const seen = [...reports].map(([name, report]) => seenInstance(reportOf(name, report), { heardMs: nowMs }))
+    const seen = [...reports].map(([name, report]) => seenInstance(reportOf(name, report), { reportedAtMs: nowMs }))
     return observationOf(seen, nowMs)
   }
   const hosts = {

@@ -79,7 +79,7 @@ export class ClusterPasswords implements PasswordOwners {
     this.#progress.set(cluster, { ...known, changedMs })
     const isEverywhere = available.every(({ name }) => {
       const seen = observation.seen.get(name)
-      return name === writer || (seen !== undefined && seen.heardMs - (seen.report?.lagMs ?? 0) > changedMs)
+      return name === writer || (seen !== undefined && seen.reportedAtMs - (seen.report?.lagMs ?? 0) > changedMs)
     })
     if (!isEverywhere && nowMs - changedMs < READERS_MS_MAX) return 'sent'
     this.#progress.delete(cluster)

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import { clusterRecord, instanceRecord, observationOf, reportOf, seenInstance } from '../../../test/cluster-records.ts'
 import { MemoryRootKey } from '../../../test/memory-root-key.ts'
 import { createResourceTables } from '../../control/database/resource-tables.ts'
-import type { SeenInstance } from '../../host/interface/seen-instance.ts'
+import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import { volumeKeyId } from '../../protocol/volume-key.ts'
 import { ControlStore } from '../../records/clusters/control-store.ts'
 import type { NewStorageKey } from '../../records/clusters/descriptions.ts'
@@ -24,7 +24,7 @@ class Region implements Disposable {
   readonly storageKeys: StorageKeys
   /** The keys that the storage nodes have. */
   given: Readonly<Record<string, string>> = {}
-  seen: readonly SeenInstance[] = []
+  seen: readonly ObservedInstance[] = []
   readonly #scope = { region: 'local-1', account: '123456789012' }
   supply: KeySupply
 

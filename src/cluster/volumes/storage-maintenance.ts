@@ -5,7 +5,7 @@
 import { statfsSync } from 'node:fs'
 import type { Home } from '../../host/home/home.ts'
 import { freeBytesAt, SpaceReserve } from '../../host/home/space-reserve.ts'
-import type { SeenInstance } from '../../host/interface/seen-instance.ts'
+import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import type { NodeStatus } from '../../protocol/calls.ts'
 import type { VolumeId } from '../../protocol/lsn.ts'
 import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
@@ -115,7 +115,7 @@ export class StorageMaintenance {
   }
 
   /** Records events for the limits that instances report. */
-  recordInstanceLimits(seen: ReadonlyMap<string, SeenInstance>): void {
+  recordInstanceLimits(seen: ReadonlyMap<string, ObservedInstance>): void {
     this.#limits.recordNew(seen)
   }
 

@@ -11,7 +11,7 @@ import type { InstanceCommand } from '../../instance/messages/instance-command.t
 import type { InstanceSettingsFile } from '../../instance/messages/settings-file.ts'
 import type { NodeFault } from '../../storage/zone/node-faults.ts'
 import type { ProcessState } from '../processes/supervised-process.ts'
-import type { SeenInstance } from './seen-instance.ts'
+import type { ObservedInstance } from './observed-instance.ts'
 
 /** All settings of one run of an instance, except those that depend on its host. */
 export interface InstanceOrder
@@ -144,12 +144,12 @@ export type HostEvent =
   /** The whole state, for a listener that has just subscribed or connected again. */
   | {
       readonly event: 'state'
-      readonly instances: readonly SeenInstance[]
+      readonly instances: readonly ObservedInstance[]
       readonly zones: readonly ZoneStatus[]
       /** The addresses that instances and load balancers can have on this host. */
       readonly addresses: readonly string[]
     }
-  | { readonly event: 'instance'; readonly instance: SeenInstance }
+  | { readonly event: 'instance'; readonly instance: ObservedInstance }
   | { readonly event: 'instance-removed'; readonly name: string }
   | { readonly event: 'zone'; readonly zone: ZoneStatus }
   /** Another program listens where an endpoint should, and continues to do so. */
@@ -171,7 +171,7 @@ export interface HostAgent {
 export interface InstanceHosts {
   /** An address for an instance of a zone, or for a load balancer. @param taken addresses that others have, which may be down */
   newAddress(taken: ReadonlySet<string>, zone?: string): string
-  seen(): ReadonlyMap<string, SeenInstance>
+  seen(): ReadonlyMap<string, ObservedInstance>
   /** Calls back when anything but the figures of an instance has changed. */
   onChange(listener: (name: string) => void): void
   /** Installs an engine on all hosts. @see HostOperations.installEngine */

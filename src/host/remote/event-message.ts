@@ -2,9 +2,9 @@
  * Events of a host agent as messages between machines, whose clocks are never compared: they contain ages instead of times.
  */
 import type { HostEvent } from '../interface/host-agent.ts'
-import type { SeenInstance } from '../interface/seen-instance.ts'
+import type { ObservedInstance } from '../interface/observed-instance.ts'
 
-interface AgedInstance extends Omit<SeenInstance, 'heardMs' | 'waitingSinceMs' | 'availableSinceMs'> {
+interface AgedInstance extends Omit<ObservedInstance, 'reportedAtMs' | 'waitingSinceMs' | 'availableSinceMs'> {
   readonly heardAgoMs: number
   readonly waitingForMs: number | null
   readonly availableForMs: number | null
@@ -22,11 +22,11 @@ export type EventMessage = WithAges<HostEvent>
 const fromNow = (ms: number | null, nowMs: number): number | null => (ms === null ? null : nowMs - ms)
 
 const withAges = (
-  { heardMs, waitingSinceMs, availableSinceMs, ...rest }: SeenInstance,
+  { reportedAtMs, waitingSinceMs, availableSinceMs, ...rest }: ObservedInstance,
   nowMs: number,
 ): AgedInstance => ({
   ...rest,
-  heardAgoMs: nowMs - heardMs,
+  heardAgoMs: nowMs - reportedAtMs,
   waitingForMs: fromNow(waitingSinceMs, nowMs),
   availableForMs: fromNow(availableSinceMs, nowMs),
 })
@@ -34,9 +34,9 @@ const withAges = (
 const withTimes = (
   { heardAgoMs, waitingForMs, availableForMs, ...rest }: AgedInstance,
   nowMs: number,
-): SeenInstance => ({
+): ObservedInstance => ({
   ...rest,
-  heardMs: nowMs - heardAgoMs,
+  reportedAtMs: nowMs - heardAgoMs,
   waitingSinceMs: fromNow(waitingForMs, nowMs),
   availableSinceMs: fromNow(availableForMs, nowMs),
 })

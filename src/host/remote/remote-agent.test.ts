@@ -16,7 +16,7 @@ import {
   type InstanceOrder,
   type Takes,
 } from '../interface/host-agent.ts'
-import type { SeenInstance } from '../interface/seen-instance.ts'
+import type { ObservedInstance } from '../interface/observed-instance.ts'
 import type { PeerCredentials } from './agent-messages.ts'
 import { AgentServer, type ServerLimits } from './agent-server.ts'
 import { AgentUnreachable, RemoteAgent } from './remote-agent.ts'
@@ -35,13 +35,13 @@ const LOG = Uint8Array.of(0, 255, 10)
 /** Remembers its requests. */
 class ScriptedAgent implements HostAgent {
   readonly requests: unknown[][] = []
-  readonly #seen = new Map<string, SeenInstance>()
+  readonly #seen = new Map<string, ObservedInstance>()
   readonly #listeners = new Set<(event: HostEvent) => void>()
 
   report(name: string, run: number): void {
-    const heardMs = performance.now()
-    const times = { heardMs, waitingSinceMs: null, availableSinceMs: heardMs - 50 }
-    const instance: SeenInstance = { name, run, phase: 'running', report: null, reason: null, ...times }
+    const reportedAtMs = performance.now()
+    const times = { reportedAtMs, waitingSinceMs: null, availableSinceMs: reportedAtMs - 50 }
+    const instance: ObservedInstance = { name, run, phase: 'running', report: null, reason: null, ...times }
     this.#seen.set(name, instance)
     this.emit({ event: 'instance', instance })
   }
@@ -128,8 +128,8 @@ describe('the agent of another host', () => {
     await hosts.start(ORDER)
     const seen = hosts.seen().get('demo-1')
     assert.equal(seen?.run, 7)
-    assert(Math.abs(performance.now() - seen.heardMs) < 5000)
-    assert(Math.abs(seen.heardMs - (seen.availableSinceMs ?? 0) - 50) < 1)
+    assert(Math.abs(performance.now() - seen.reportedAtMs) < 5000)
+    assert(Math.abs(seen.reportedAtMs - (seen.availableSinceMs ?? 0) - 50) < 1)
     assert.deepEqual(changes, ['demo-1'])
     hosts.tell('demo-1', { do: 'replace' })
     await hosts.end('demo-1', 'kill')
@@ -156,9 +156,9 @@ describe('the agent of another host', () => {
     await server.close()
     await assert.rejects(pending, AgentUnreachable)
     await assert.rejects(hosts.end('demo-1', 'stop'), AgentUnreachable)
-    const heardMs = hosts.seen().get('demo-1')?.heardMs
+    const reportedAtMs = hosts.seen().get('demo-1')?.reportedAtMs
     await pause(50)
-    assert.equal(hosts.seen().get('demo-1')?.heardMs, heardMs)
+    assert.equal(hosts.seen().get('demo-1')?.reportedAtMs, reportedAtMs)
 
     const restarted = new ScriptedAgent()
     restarted.report('demo-1', 2)

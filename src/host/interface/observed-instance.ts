@@ -2,7 +2,7 @@
 import type { InstanceReport } from '../../instance/messages/instance-report.ts'
 
 /** The observed state of a running instance, or of the run that ended last. */
-export interface SeenInstance {
+export interface ObservedInstance {
   readonly name: string
   /** null: the instance was adopted and has not reported its run yet. */
   readonly run: number | null
@@ -11,7 +11,7 @@ export interface SeenInstance {
   /** The instance's latest report. */
   readonly report: InstanceReport | null
   /** When it last reported, was started, or was found to be gone. */
-  readonly heardMs: number
+  readonly reportedAtMs: number
   /** The time since which the storage quorum has not answered. */
   readonly waitingSinceMs: number | null
   /** The time since which the instance has been available in this run. */
@@ -24,17 +24,17 @@ export interface SeenInstance {
  * Returns the observed state after an instance has reported, was started, or was found to be gone.
  * @param before what was known of it, perhaps of another run
  */
-export function updateSeen(
-  before: SeenInstance | undefined,
-  now: Pick<SeenInstance, 'name' | 'run' | 'phase' | 'report' | 'reason'>,
+export function updateObserved(
+  before: ObservedInstance | undefined,
+  now: Pick<ObservedInstance, 'name' | 'run' | 'phase' | 'report' | 'reason'>,
   nowMs: number,
-): SeenInstance {
+): ObservedInstance {
   const isSameRun = before?.run === now.run
   const since = (was: number | null | undefined, holds: boolean): number | null =>
     holds ? ((isSameRun ? was : null) ?? nowMs) : null
   return {
     ...now,
-    heardMs: nowMs,
+    reportedAtMs: nowMs,
     waitingSinceMs: since(before?.waitingSinceMs, now.report?.storage === 'waiting'),
     availableSinceMs: since(before?.availableSinceMs, now.phase === 'running' && now.report?.state === 'available'),
   }
@@ -60,7 +60,7 @@ function reportHasChanged(before: InstanceReport | null, now: InstanceReport | n
 }
 
 /** Whether the control plane has to look at the instance. Figures change all the time and do not count. */
-export const hasChanged = (before: SeenInstance | undefined, now: SeenInstance | undefined): boolean =>
+export const hasChanged = (before: ObservedInstance | undefined, now: ObservedInstance | undefined): boolean =>
   before?.run !== now?.run ||
   before?.phase !== now?.phase ||
   reportHasChanged(before?.report ?? null, now?.report ?? null)
