@@ -37,7 +37,13 @@ import { RegionSnapshots } from '../jobs/snapshots/region-snapshots.ts'
 import { volumeName } from '../protocol/lsn.ts'
 import { accountId, recordRegion } from '../records/accounts/account.ts'
 import { ownerOf } from '../records/accounts/owner.ts'
-import type { Backtrack, BranchPoint, InstanceRecord, RestoredData } from '../records/clusters/cluster-records.ts'
+import {
+  type Backtrack,
+  type BranchPoint,
+  type InstanceRecord,
+  isRestoredFrom,
+  type RestoredData,
+} from '../records/clusters/cluster-records.ts'
 import type {
   Cluster,
   ClusterSpec,
@@ -199,7 +205,9 @@ export class RegionControl extends RegionResources implements ControlPlane {
   }
 
   deleteRetained(resourceId: string): void {
-    this.findRetained(resourceId)
+    const ids = this.findRetained(resourceId).parts.map(({ archive }) => volumeName(archive.volume))
+    if (this.store.clusters().some((cluster) => ids.some((id) => isRestoredFrom(cluster, id))))
+      refuse('BackupState', `DBClusterAutomatedBackup ${resourceId} is the source of a restore that has not finished.`)
     this.archives.delete(resourceId)
   }
 

@@ -20,6 +20,7 @@ export type ControlPlaneErrorCode =
   | 'SnapshotState'
   | 'SnapshotQuota'
   | 'BackupNotFound'
+  | 'BackupState'
   | 'ExportNotFound'
   | 'ExportExists'
   | 'ExportState'

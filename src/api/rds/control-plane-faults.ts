@@ -25,6 +25,7 @@ const FAULTS: Readonly<Record<Exclude<ControlPlaneErrorCode, 'DeletionProtected'
   SnapshotState: 'InvalidDBClusterSnapshotStateFault',
   SnapshotQuota: 'SnapshotQuotaExceededFault',
   BackupNotFound: 'DBClusterAutomatedBackupNotFoundFault',
+  BackupState: 'InvalidDBClusterAutomatedBackupStateFault',
   ExportNotFound: 'ExportTaskNotFoundFault',
   ExportExists: 'ExportTaskAlreadyExistsFault',
   ExportState: 'InvalidExportTaskStateFault',

@@ -144,6 +144,11 @@ describe('a restored or cloned cluster', () => {
     const { DBCluster } = await api.client.send(new RestoreDBClusterToPointInTimeCommand(restore))
     assert.deepEqual([DBCluster?.Status, DBCluster?.MasterUsername, DBCluster?.Port], ['creating', 'boss', 6000])
     await api.fake.settled()
+    // Without an instance, its data stays in the backup.
+    await assert.rejects(api.client.send(active), {
+      name: 'InvalidDBClusterAutomatedBackupStateFault',
+      message: /is the source of a restore that has not finished/,
+    })
     // The cluster was upgraded.
     const [last = assert.fail()] = archiveRecords(api.plane.database)
     const old = { volume: (last.volume + 100) as VolumeId, earliestMs: 1000, latestMs: 5000 }
