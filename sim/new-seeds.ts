@@ -5,7 +5,10 @@ import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 const ROOT = join(import.meta.dirname, '..')
-const SIMULATED = '{sim,src/protocol,src/storage,src/volume,src/backup,src/jobs/archives}/**/*.ts'
+const SIMULATED = [
+  '{sim,src/protocol,src/storage,src/volume,src/backup}/**/*.ts',
+  'src/jobs/archives/{volume-archiving,wanted-base}.ts',
+]
 const NOT_SIMULATED = ['**/*.test.ts', '**/test/**', 'sim/mutants/**', 'src/backup/s3/**']
 
 /** Seeds have 32 bits. */
