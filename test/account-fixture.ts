@@ -7,8 +7,7 @@ import * as kms from '@aws-sdk/client-kms'
 import * as rds from '@aws-sdk/client-rds'
 import * as secrets from '@aws-sdk/client-secrets-manager'
 import * as sts from '@aws-sdk/client-sts'
-import { accessKeys } from '../src/records/accounts/account.ts'
-import { accountTables } from '../src/records/database/account-tables.ts'
+import { accessKeys, accountDatabase } from '../src/records/accounts/account.ts'
 import type { TestApi } from './api-server.ts'
 import { Ec2Client } from './ec2-client.ts'
 import type { Signing } from './signed-request.ts'
@@ -18,7 +17,7 @@ export type ServiceName = keyof typeof SERVICES
 
 /** Credentials of the root user. @param member undefined: the region's first account */
 export function signingOf({ endpoint, region, plane }: TestApi, member?: string): Signing {
-  const [key] = accessKeys(accountTables(plane.database, member))
+  const [key] = accessKeys(accountDatabase(plane.database, member))
   return { endpoint, region, credentials: { accessKeyId: key?.id ?? '', secretAccessKey: key?.secret ?? '' } }
 }
 
@@ -125,6 +124,8 @@ export async function createResources(api: TestApi, word: string, member?: strin
   const account = member ?? plane.account
   using own = new AccountClients(signingOf(api, member))
   const Tags = [{ Key: 'of', Value: word }]
+  // An account gets this key at its first use. Afterwards, requests for the resources of others add no row to any table.
+  for (const { security } of plane.accounts.all()) await security.keys.find('alias/aws/rds')
   await own.call('rds', 'CreateDBParameterGroup', {
     DBParameterGroupName: `${word}-group`,
     DBParameterGroupFamily: FAMILY,

@@ -4,7 +4,7 @@ import { after, before } from 'node:test'
 import { RDSClient } from '@aws-sdk/client-rds'
 import { ApiServer } from '../src/api/server.ts'
 import type { RegionControl } from '../src/control/region-control.ts'
-import { accessKeys } from '../src/records/accounts/account.ts'
+import { accessKeys, accountDatabase } from '../src/records/accounts/account.ts'
 import type { MetricHistory } from '../src/services/metrics/metric-history.ts'
 import { FakeRegion, type FakeRegionOptions } from './fake-region.ts'
 import type { Signing } from './signed-request.ts'
@@ -38,7 +38,7 @@ export async function startApi(options: FakeRegionOptions = {}): Promise<TestApi
     log: (line) => log.push(line),
     logCall: (line) => calls.push(JSON.parse(line)),
   })
-  const key = accessKeys(plane.database)[0] ?? { id: '', secret: '' }
+  const key = accessKeys(accountDatabase(plane.database, undefined))[0] ?? { id: '', secret: '' }
   const credentials = { accessKeyId: key.id, secretAccessKey: key.secret }
   const endpoint = `http://${server.address}`
   const client = new RDSClient({

@@ -11,7 +11,7 @@ import type pg from 'pg'
 import type { RegionControl } from '../src/control/region-control.ts'
 import { TRANSFER_FOLDER } from '../src/engine/interface/sql-request.ts'
 import { RequestMailbox } from '../src/engine/postgres/surface/aurora-requests.ts'
-import { accessKeys } from '../src/records/accounts/account.ts'
+import { accessKeys, accountDatabase } from '../src/records/accounts/account.ts'
 import { addAssociatedRole, removeAssociatedRole } from '../src/records/resources/associated-roles.ts'
 import { ServiceCalls } from '../src/services/engine-calls/service-calls.ts'
 import { putIdentity } from '../src/services/iam/identity-records.ts'
@@ -62,13 +62,13 @@ export function testAwsExtensions(instance: () => PostgresInstance): void {
       process.env.AWS_ACCESS_KEY_ID = S3_CREDENTIALS.accessKeyId
       process.env.AWS_SECRET_ACCESS_KEY = S3_CREDENTIALS.secretAccessKey
 
-      putIdentity(plane.database, {
+      putIdentity(accountDatabase(plane.database, undefined), {
         ...{ kind: 'role', name: 'shop', id: 'AROATEST', path: '/', createdMs: 0, attached: [] },
         inline: { all: JSON.stringify(POLICY) },
         role: { trust: '{}', description: '', maxSessionSeconds: 3600 },
       })
       for (const feature of ['s3Import', 's3Export', 'Lambda'])
-        addAssociatedRole(plane.database, CLUSTER, role(feature))
+        addAssociatedRole(accountDatabase(plane.database, undefined), CLUSTER, role(feature))
       const { run } = instance().place.folders
       const calls = new ServiceCalls({
         identities: plane.security.identities,
@@ -212,13 +212,13 @@ export function testAwsExtensions(instance: () => PostgresInstance): void {
         statement('private/a'),
         /role\/shop is not authorized to perform s3:GetObject on arn:aws:s3:::files\/private\/a/,
       )
-      const [key = { id: '', secret: '' }] = accessKeys(plane.database)
+      const [key = { id: '', secret: '' }] = accessKeys(accountDatabase(plane.database, undefined))
       const credentials = (secret: string) => `, aws_commons.create_aws_credentials('${key.id}', '${secret}', '')`
       await client.query(statement('private/a', credentials(key.secret)))
       await fails(statement('private/a', credentials('wrong')), /its secret is wrong/)
-      removeAssociatedRole(plane.database, CLUSTER, role('s3Import'))
+      removeAssociatedRole(accountDatabase(plane.database, undefined), CLUSTER, role('s3Import'))
       await fails(statement('b'), /no IAM role for the feature s3Import/)
-      addAssociatedRole(plane.database, CLUSTER, role('s3Import'))
+      addAssociatedRole(accountDatabase(plane.database, undefined), CLUSTER, role('s3Import'))
     })
 
     it('call functions by URL and by command', async () => {

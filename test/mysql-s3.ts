@@ -1,4 +1,5 @@
 /** Tests of Aurora's statements for S3 on a MySQL server without a region: `ServiceCalls` answers in this process. */
+
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
@@ -7,6 +8,7 @@ import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import type { RegionControl } from '../src/control/region-control.ts'
 import { MYSQL_PROXY } from '../src/engine/mysql/proxy/proxy-settings.ts'
+import { accountDatabase } from '../src/records/accounts/account.ts'
 import { addAssociatedRole } from '../src/records/resources/associated-roles.ts'
 import { ServiceCalls } from '../src/services/engine-calls/service-calls.ts'
 import { putIdentity } from '../src/services/iam/identity-records.ts'
@@ -50,12 +52,15 @@ export function testMysqlS3(instance: () => MysqlInstance): void {
       process.env.BOREALIS_BUCKETS = `${folder}, ${s3.location}`
       process.env.AWS_ACCESS_KEY_ID = S3_CREDENTIALS.accessKeyId
       process.env.AWS_SECRET_ACCESS_KEY = S3_CREDENTIALS.secretAccessKey
-      putIdentity(plane.database, {
+      putIdentity(accountDatabase(plane.database, undefined), {
         ...{ kind: 'role', name: 'shop', id: 'AROATEST', path: '/', createdMs: 0, attached: [] },
         inline: { all: JSON.stringify(POLICY) },
         role: { trust: '{}', description: '', maxSessionSeconds: 3600 },
       })
-      addAssociatedRole(plane.database, CLUSTER, { arn: `arn:aws:iam::${plane.account}:role/shop`, feature: '' })
+      addAssociatedRole(accountDatabase(plane.database, undefined), CLUSTER, {
+        arn: `arn:aws:iam::${plane.account}:role/shop`,
+        feature: '',
+      })
       const mysql = instance()
       const calls = new ServiceCalls({
         identities: plane.security.identities,

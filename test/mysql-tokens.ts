@@ -6,7 +6,7 @@ import { refusalOfLogin } from '../src/api/rds-db/login-token.ts'
 import type { RegionControl } from '../src/control/region-control.ts'
 import { LOGIN_SERVER_HOST } from '../src/engine/logins/login-server-address.ts'
 import { loginServerSettings, MYSQL_PROXY } from '../src/engine/mysql/proxy/proxy-settings.ts'
-import { accessKeys } from '../src/records/accounts/account.ts'
+import { accessKeys, accountDatabase } from '../src/records/accounts/account.ts'
 import { issueServer } from '../src/system/certificates.ts'
 import { FakeRegion } from './fake-region.ts'
 import { falseServers, withFalseServer } from './false-login-servers.ts'
@@ -44,7 +44,7 @@ export function testMysqlTokens(instance: () => MysqlInstance): void {
     })
 
     const token = (user: string) => {
-      const [{ id = '', secret = '' } = {}] = accessKeys(plane.database)
+      const [{ id = '', secret = '' } = {}] = accessKeys(accountDatabase(plane.database, undefined))
       return loginToken({ accessKeyId: id, secretAccessKey: secret }, HOST, user, plane.region)
     }
     const run = (statements: string, login = instance().master): Promise<string> =>

@@ -4,6 +4,7 @@ import type * as kms from '@aws-sdk/client-kms'
 import type * as rds from '@aws-sdk/client-rds'
 import { AccountClients, type ServiceName, signingOf } from '../../test/account-fixture.ts'
 import { suiteApi } from '../../test/api-server.ts'
+import { accountTables } from '../records/database/account-database.ts'
 
 const ENGINE = 'aurora-postgresql'
 
@@ -228,8 +229,8 @@ describe('several accounts', () => {
     await assert.rejects(client.call('sts', 'GetCallerIdentity'), { name: 'InvalidClientTokenId' })
     await assert.rejects(accounts.delete(id), /there is no account/)
     await assert.rejects(accounts.delete(api.plane.account), /cannot be deleted/)
-    const tables = api.plane.database.prepare('SELECT name FROM sqlite_schema WHERE name LIKE ?').all(`%${id}`)
-    assert.deepEqual(tables, [])
+    for (const table of accountTables(api.plane.database))
+      assert.deepEqual(api.plane.database.prepare(`SELECT * FROM ${table} WHERE account = ?`).all(id), [], table)
   })
 
   for (const name of ['', ' x', 'x'.repeat(51), 'ä', '123456789012', 'test TEAM'])

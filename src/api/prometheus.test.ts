@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { ControlPlane } from '../control/interface/control-plane.ts'
+import type { RegionPlane } from '../control/interface/control-plane.ts'
 import type { Instance } from '../records/clusters/descriptions.ts'
 import { ApiMetrics } from './prometheus.ts'
 
@@ -11,7 +11,7 @@ describe('/metrics', () => {
       clusters: () => [],
       instances: () => [],
       storage: { space: { level: 'no-growth', freeBytes: 700, nodes }, localFreeBytes: 800 },
-    } as unknown as ControlPlane).text()
+    } as unknown as RegionPlane).text()
     assert.deepEqual(
       text.split('\n').filter((line) => /^borealis_(storage|local)/.test(line)),
       [
@@ -32,7 +32,7 @@ describe('/metrics', () => {
       clusters: () => [],
       instances: () => instances,
       storage: { space: null, localFreeBytes: null },
-    } as unknown as ControlPlane).text()
+    } as unknown as RegionPlane).text()
     assert.deepEqual(
       text.split('\n').filter((line) => line.startsWith('borealis_replica_lag_seconds')),
       ['borealis_replica_lag_seconds{cluster="demo",instance="demo-2"} 1.25'],

@@ -1,7 +1,7 @@
 /** `/metrics` for Prometheus: clusters, instances, storage, and response times of the API. */
 
 import { Counter, Gauge, Histogram, Registry } from 'prom-client'
-import type { ControlPlane } from '../control/interface/control-plane.ts'
+import type { RegionPlane } from '../control/interface/control-plane.ts'
 import { SPACE_LEVELS } from '../protocol/calls.ts'
 import { forEachInSlices } from '../system/time-slices.ts'
 
@@ -19,7 +19,7 @@ export class ApiMetrics {
   readonly #registry = new Registry()
   readonly #requests: Histogram<'service' | 'status'>
 
-  constructor(plane: ControlPlane) {
+  constructor(plane: RegionPlane) {
     const registers = [this.#registry]
     this.#requests = new Histogram({
       name: 'borealis_api_request_seconds',
@@ -79,7 +79,7 @@ export class ApiMetrics {
   }
 
   /** Disk space. Alerts should use `borealis_storage_level`, which follows the storage nodes' own limits. */
-  #measureStorage(plane: ControlPlane): void {
+  #measureStorage(plane: RegionPlane): void {
     const registers = [this.#registry]
     new Gauge({
       name: 'borealis_storage_node_free_bytes',
@@ -114,7 +114,7 @@ export class ApiMetrics {
   }
 
   /** Counters of the engines since they started. */
-  #countEngines(plane: ControlPlane): void {
+  #countEngines(plane: RegionPlane): void {
     new Gauge({
       name: 'borealis_connections',
       help: 'Client sessions of an instance.',

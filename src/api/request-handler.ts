@@ -1,7 +1,7 @@
 /** Handles requests for all services of the API; the scope of a request's signature names its service. */
 import { randomUUID } from 'node:crypto'
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http'
-import type { ControlPlane } from '../control/interface/control-plane.ts'
+import type { RegionPlane } from '../control/interface/control-plane.ts'
 import { KeyError } from '../records/sealing/key-error.ts'
 import { isDiskFull } from '../system/log-line.ts'
 import { describeCall } from './calls/call-log.ts'
@@ -72,7 +72,7 @@ function respondWithError(error: ApiError, requestId: string, request: ReceivedR
 
 export interface RequestHandlerOptions extends Pick<ServiceDependencies, 'accounts' | 'parameters'> {
   /** The control plane with the resources of all accounts. */
-  readonly plane: ControlPlane
+  readonly plane: RegionPlane
   readonly now?: () => number
   /** Receives internal errors. */
   readonly log: (line: string) => void

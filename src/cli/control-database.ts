@@ -1,7 +1,7 @@
 /** Opens the control plane's database for a command, with its secrets. */
 
 import type { Home } from '../host/home/home.ts'
-import { ControlStore } from '../records/clusters/control-store.ts'
+import { ControlStore, formatOf, SCHEMA_VERSION } from '../records/clusters/control-store.ts'
 import { areSecretsLocked, useSecretsKey } from '../records/sealing/secret-texts.ts'
 import { ask } from '../region/control-socket.ts'
 import { messageOf, UserError } from '../system/user-error.ts'
@@ -32,6 +32,9 @@ async function decryptKey(home: Home, store: ControlStore): Promise<Buffer> {
 export async function openControlDatabase(home: Home): Promise<ControlStore> {
   const store = ControlStore.open(home.control)
   try {
+    // Only a starting region converts the file, as one of an earlier version may be using it.
+    if (formatOf(store.database) < SCHEMA_VERSION)
+      (await import('../control/database/account-column.ts')).viewWithAccountColumn(store.database)
     if (areSecretsLocked(store.database)) {
       const key = await ask(home, 'secretsKey', {}).then(
         (text) => Buffer.from(text, 'base64'),

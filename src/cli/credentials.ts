@@ -1,10 +1,16 @@
 /** `borealis credentials`: prints the access key of the local account, also while the region is not running. */
 import { existsSync } from 'node:fs'
 import type { Home } from '../host/home/home.ts'
-import { type AccessKey, accessKeys, accountId, credentialsText, recordedRegion } from '../records/accounts/account.ts'
+import {
+  type AccessKey,
+  accessKeys,
+  accountDatabase,
+  accountId,
+  credentialsText,
+  recordedRegion,
+} from '../records/accounts/account.ts'
 import { findMember, memberAccounts } from '../records/accounts/member-accounts.ts'
 import type { ControlStore } from '../records/clusters/control-store.ts'
-import { accountTables } from '../records/database/account-tables.ts'
 import { RISKY_REGION, RISKY_REGION_WARNING } from '../records/names/region-name.ts'
 import { apiAddress } from '../region/api-address.ts'
 import { ask } from '../region/control-socket.ts'
@@ -29,7 +35,7 @@ export async function readAccessKey(home: Home, account = configuredAccount()): 
     throw new UserError(`there is no region in ${home.root} yet: create one with borealis up`)
   const store = await openControlDatabase(home)
   try {
-    const [key] = accessKeys(accountTables(store.database, memberNamed(store, account)))
+    const [key] = accessKeys(accountDatabase(store.database, memberNamed(store, account)))
     if (key === undefined)
       throw new UserError(`the account in ${home.control} has no access key: use another BOREALIS_HOME`)
     return { ...key, region: recordedRegion(store.database) }

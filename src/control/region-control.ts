@@ -79,7 +79,7 @@ import type { SecurityServices } from '../services/security-services.ts'
 import { type ControlAccountsOptions, controlAccounts } from './accounts/control-accounts.ts'
 import type { RegionAccounts } from './accounts/region-accounts.ts'
 import { createResourceTables } from './database/resource-tables.ts'
-import type { ControlPlane } from './interface/control-plane.ts'
+import type { RegionPlane } from './interface/control-plane.ts'
 import { RegionResources, type RegionResourcesOptions, refuse } from './region-resources.ts'
 
 export interface RegionControlOptions
@@ -95,7 +95,7 @@ export interface RegionControlOptions
 /** An instance that does not start may need another class, another parameter group or a reboot. */
 const CHANGEABLE = ['available', 'failed', 'incompatible-parameters'] as const
 
-export class RegionControl extends RegionResources implements ControlPlane {
+export class RegionControl extends RegionResources implements RegionPlane {
   readonly account: string
   readonly isMember = false
   readonly database: DatabaseSync

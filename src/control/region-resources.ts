@@ -18,11 +18,11 @@ import type { EndpointNamespace } from '../gateway/endpoint-name.ts'
 import type { InstanceHosts } from '../host/interface/host-agent.ts'
 import type { ActivityStreams } from '../jobs/activity/activity-streams.ts'
 import { type RetainedBackup, retainedBackups } from '../jobs/archives/retained-backups.ts'
+import { accountDatabase } from '../records/accounts/account.ts'
 import type { ClusterRecord, InstanceRecord } from '../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../records/clusters/control-store.ts'
 import type { Cluster, CustomEndpoint, Instance, InstanceStatus, LogFile } from '../records/clusters/descriptions.ts'
 import { ControlPlaneError, type ControlPlaneErrorCode } from '../records/control-plane-error.ts'
-import { accountTables } from '../records/database/account-tables.ts'
 import { type GroupKind, parameterValues } from '../records/resources/parameter-groups.ts'
 import { AWS_AUTHORITIES, type CertificateAuthorities } from '../services/certificates/authority.ts'
 import type { LogStore } from '../services/logs/log-store.ts'
@@ -156,7 +156,7 @@ export abstract class RegionResources {
     { settings, refusedParameters = [] }: InstanceRecord,
   ): readonly GroupKind[] {
     const kinds = refusedParameters.map(({ name }): GroupKind => {
-      const values = parameterValues(accountTables(this.store.database, account), 'instance', settings.parameterGroup)
+      const values = parameterValues(accountDatabase(this.store.database, account), 'instance', settings.parameterGroup)
       return values.has(groupParameterName(engine, name)) ? 'instance' : 'cluster'
     })
     return [...new Set(kinds)]

@@ -2,7 +2,9 @@
  * Opens the secrets in the control plane's database with their key from KMS. Without it the region starts anyway: instances that
  * run continue, and everything else waits until the key can be used.
  */
+
 import { setTimeout as pause } from 'node:timers/promises'
+import { addAccountColumn, removeExpiredCopy } from '../control/database/account-column.ts'
 import { createResourceTables } from '../control/database/resource-tables.ts'
 import { rewriteDatabase, unlockSecrets } from '../control/database/secrets-key.ts'
 import type { Home } from '../host/home/home.ts'
@@ -16,7 +18,7 @@ import { configuredRootKey, type RootKey } from '../services/keys/root-key.ts'
 import { messageOf, UserError } from '../system/user-error.ts'
 
 export interface RegionSecretsOptions {
-  readonly home: Pick<Home, 'rootKey'>
+  readonly home: Pick<Home, 'control' | 'rootKey'>
   readonly store: ControlStore
   /** The region's name. */
   readonly region: string
@@ -38,6 +40,7 @@ export class RegionSecrets {
     this.#options = options
     this.rootKey = configuredRootKey(home.rootKey)
     this.externalKey = configuredExternalKey()
+    addAccountColumn(store, home.control)
     createResourceTables(store.database)
     // The names of keys contain it, and commands have to decrypt them as well.
     recordRegion(store.database, region)
@@ -77,9 +80,10 @@ export class RegionSecrets {
   }
 
   #open(): Promise<void> {
-    const { store, say } = this.#options
+    const { home, store, say } = this.#options
     this.#opening ??= unlockSecrets(store, this.#dataKeys)
       .then(() => {
+        removeExpiredCopy(home.control, Date.now())
         if (this.#problem !== undefined) say('secrets: the passwords and keys of this region can be used again')
         this.#problem = undefined
         for (const listener of this.#listeners) listener()
@@ -104,7 +108,9 @@ export class RegionSecrets {
 
   /** Call this regularly. */
   async check(): Promise<void> {
-    if (this.#isOpen) rewriteDatabase(this.#options.store.database)
-    else await this.#open()
+    const { home, store } = this.#options
+    if (!this.#isOpen) return this.#open()
+    rewriteDatabase(store.database)
+    removeExpiredCopy(home.control, Date.now())
   }
 }

@@ -53,15 +53,16 @@ export async function startStoreRestore(region: Region, restore: StoreRestore): 
     .request('allocateEnginePort', { port: settings.port, taken: [...store.addresses()] })
   // The KMS of this region may not have the key that the cluster had.
   const storageKey = cluster.kmsKey === undefined ? null : await control.security.storageKeys.generate(null)
+  const { plane } = control.accounts.of(undefined)
   control.transaction(() => {
-    const restored = restoreSettings(control, cluster, port)
+    const restored = restoreSettings(plane, cluster, port)
     const user = { masterUser, masterPassword, databaseName, zones: null, storageKey }
     control.createClusterFrom({ name, engine, engineVersion, ...user, settings: restored }, null, {
       ...{ snapshot: backup, id, store: restore.store, foreign: { region: restore.region, key } },
       ...(archive === undefined ? {} : { archive }),
       hasData,
     })
-    replaceTags(control.database, arnOf(control, 'cluster', name), tags)
+    replaceTags(plane.database, arnOf(plane, 'cluster', name), tags)
     const instance = defaultInstanceSettings({ engine, engineVersion })
     control.createInstance({ name: `${name}-1`, cluster: name, zone: null, settings: instance })
   })

@@ -1,9 +1,10 @@
 /** Parameters of a test's cluster: those of the test, which are checked, and the defaults of the library. */
-import type { DatabaseSync } from 'node:sqlite'
+
 import { EngineParameters } from '../cluster/parameters/engine-parameters.ts'
 import { type Capacity, effectiveParameters, valueProblem } from '../cluster/parameters/parameter-values.ts'
 import { toParameterValue } from '../cluster/parameters/typed-value.ts'
 import { engineNamed } from '../engine/engines.ts'
+import type { AccountDatabase } from '../records/database/account-database.ts'
 import { type ClusterEngine, parameterFamily } from '../records/resources/parameter-family.ts'
 import { createParameterGroup, setParameters } from '../records/resources/parameter-groups.ts'
 import { UserError } from '../system/user-error.ts'
@@ -34,7 +35,7 @@ async function parseParameters(home: string, family: string, parameters: Paramet
 
 /** Creates a parameter group. @returns its name @throws UserError */
 export async function createTestGroup(
-  database: DatabaseSync,
+  database: AccountDatabase,
   home: string,
   cluster: ClusterEngine,
   parameters: Parameters,

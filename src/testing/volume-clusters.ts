@@ -97,7 +97,12 @@ export class VolumeClusters implements TestClusters {
   ): Promise<ClusterSpec> {
     const { control, hosts, store } = this.#region
     const engine = { engine: name, engineVersion: version.name }
-    const group = await createTestGroup(control.database, this.#home.root, engine, parameters)
+    const group = await createTestGroup(
+      control.accounts.of(undefined).plane.database,
+      this.#home.root,
+      engine,
+      parameters,
+    )
     const port = await hosts
       .ofZone(ZONES[0])
       .request('allocateEnginePort', { port: defaultPort, taken: [...store.addresses()] })

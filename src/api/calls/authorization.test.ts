@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { FakeRegion } from '../../../test/fake-region.ts'
 import type { RegionControl } from '../../control/region-control.ts'
+import { accountDatabase } from '../../records/accounts/account.ts'
 import { putIdentity } from '../../services/iam/identity-records.ts'
 import { ApiError } from '../errors/api-error.ts'
 import { IAM } from '../iam/iam-operations.ts'
@@ -38,7 +39,7 @@ describe('a user without policies', () => {
     const plane = region.control
     values = await valuesFor(plane)
     const user = { kind: 'user', name: 'a', path: '/', id: 'AIDA', createdMs: 0, inline: {}, attached: [] } as const
-    putIdentity(plane.database, user)
+    putIdentity(accountDatabase(plane.database, undefined), user)
     const identity = plane.security.identities.simulated(`arn:aws:iam::${plane.account}:user/a`)
     assert.ok(identity)
     context = {

@@ -1,5 +1,5 @@
 /** AWS's rules for tags, which all services have in common. Each refuses wrong tags with its own errors. */
-import type { DatabaseSync } from 'node:sqlite'
+import type { AccountDatabase } from '../../records/database/account-database.ts'
 import { putTags, type Tag, tagsOf } from '../../records/resources/tags.ts'
 
 export const TAGS_MAX = 50
@@ -32,7 +32,7 @@ export function tagProblem(
 
 /** Call this in a transaction. @param refuse throws, if the resource would have too many tags */
 export function addTags(
-  database: DatabaseSync,
+  database: AccountDatabase,
   arn: string,
   tags: readonly Tag[],
   refuse: (problem: TagProblem) => never,

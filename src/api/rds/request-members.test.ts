@@ -153,7 +153,11 @@ describe('every parameter of a request is used or refused by', () => {
   let count = 0
   const perform = async (name: string, input: Request): Promise<unknown> => {
     refuseUnsupportedMembers(name, input)
-    return OPERATIONS.get(name)?.(input, { plane: region.control, nowMs: Date.now(), parameters: region.parameters })
+    return OPERATIONS.get(name)?.(input, {
+      plane: region.control.accounts.of(undefined).plane,
+      nowMs: Date.now(),
+      parameters: region.parameters,
+    })
   }
   const create = async (name: string, own: Request): Promise<void> => {
     await perform(name, { ...REQUESTS[name], ...own })

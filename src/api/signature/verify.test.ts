@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import { DescribeDBClustersCommand, RDSClient } from '@aws-sdk/client-rds'
 import { startApi, suiteApi } from '../../../test/api-server.ts'
 import { answered, send, signedHeaders, signer } from '../../../test/signed-request.ts'
-import { createAccessKey } from '../../records/accounts/account.ts'
+import { accountDatabase, createAccessKey } from '../../records/accounts/account.ts'
 
 const FORM = 'Action=DescribeDBClusters&Version=2014-10-31'
 const MINUTE_MS = 60_000
@@ -12,7 +12,10 @@ describe('signatures of requests', () => {
   const api = suiteApi()
 
   it('are valid with any of the account’s keys', async () => {
-    const { id: accessKeyId, secret: secretAccessKey } = createAccessKey(api.plane.database, Date.now())
+    const { id: accessKeyId, secret: secretAccessKey } = createAccessKey(
+      accountDatabase(api.plane.database, undefined),
+      Date.now(),
+    )
     assert.equal((await send(api, FORM)).status, 200)
     assert.equal((await send(api, FORM, { accessKeyId, secretAccessKey })).status, 200)
   })

@@ -6,7 +6,7 @@
 import { engineNamed } from '../../engine/engines.ts'
 import type { EngineProxy } from '../../engine/interface/engine.ts'
 import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
-import { accountId, recordedRegion } from '../../records/accounts/account.ts'
+import { accountDatabase, accountId, recordedRegion } from '../../records/accounts/account.ts'
 import { ownerOf } from '../../records/accounts/owner.ts'
 import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
@@ -32,7 +32,8 @@ export function inheritProxyChoice(store: ControlStore, source: ClusterRecord, b
 export function engineProxy(store: ControlStore, cluster: ClusterRecord): EngineProxy | undefined {
   const { proxy } = engineNamed(cluster.engine)
   if (proxy === undefined) return undefined
-  const isNeeded = cluster.settings.iamAuthentication || associatedRoles(store.database, cluster.resourceId).length > 0
+  const roles = associatedRoles(accountDatabase(store.database, cluster.account), cluster.resourceId)
+  const isNeeded = cluster.settings.iamAuthentication || roles.length > 0
   return isNeeded || choosesProxy(store, cluster) ? proxy : undefined
 }
 

@@ -3,8 +3,8 @@ import { DatabaseSync } from 'node:sqlite'
 import { it } from 'node:test'
 import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import { LimitNotices } from '../../instance/messages/limit-notices.ts'
+import { accountDatabase } from '../../records/accounts/account.ts'
 import type { Cluster, Instance } from '../../records/clusters/descriptions.ts'
-import { accountTables } from '../../records/database/account-tables.ts'
 import { createEventTable, eventsBetween } from '../../records/events/event-log.ts'
 import { LimitEvents } from './limit-events.ts'
 
@@ -12,8 +12,7 @@ it('each limit that an instance reports is recorded as one event, even after a r
   const database = new DatabaseSync(':memory:')
   createEventTable(database)
   const member = '111122223333'
-  const tables = accountTables(database, member)
-  createEventTable(tables)
+  const [first, tables] = [accountDatabase(database, '123456789012'), accountDatabase(database, member)]
   const control = {
     ...{ region: 'local-1', account: '123456789012', database },
     instance: (name: string) => ({ cluster: name.replace(/-1$/, '') }) as Instance,
@@ -30,13 +29,13 @@ it('each limit that an instance reports is recorded as one event, even after a r
   new LimitEvents(control).recordNew(seen())
   notices.add('slotInvalidated', { slot: 's', reason: 'it kept too much write-ahead log' })
   events.recordNew(seen())
-  const messages = eventsBetween(database, 0, Date.now() + 1000).map(({ message }) => message)
+  const messages = eventsBetween(first, 0, Date.now() + 1000).map(({ message }) => message)
   assert.equal(messages.length, 3)
   assert.match(messages[1] ?? '', /demo-1 exceeded the 1000 MiB .* process 77, which had written 900 MiB/)
   assert.match(messages[2] ?? '', /slot s was invalidated/)
   // An instance of another account.
   events.recordNew(new Map([['shop-1', seen().get('demo-1') as ObservedInstance]]))
-  const arns = [database, tables].map((each) => eventsBetween(each, 0, Date.now() + 1000).map(({ arn }) => arn))
+  const arns = [first, tables].map((each) => eventsBetween(each, 0, Date.now() + 1000).map(({ arn }) => arn))
   assert.deepEqual(
     arns.map((each) => [...new Set(each)]),
     [['arn:aws:rds:local-1:123456789012:db:demo-1'], [`arn:aws:rds:local-1:${member}:db:shop-1`]],

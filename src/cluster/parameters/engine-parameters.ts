@@ -1,10 +1,11 @@
 /** The parameters of a family, and the values that the engine of an instance is configured with. */
-import type { DatabaseSync } from 'node:sqlite'
+
 import { engineNamed, findFamily } from '../../engine/engines.ts'
 import type { EngineKind, EngineVersion } from '../../engine/interface/engine.ts'
 import { EngineError } from '../../engine/interface/engine-error.ts'
 import type { InvalidValue, ParameterDefinitions } from '../../engine/interface/parameter-definition.ts'
 import type { ClusterRecord, InstanceRecord } from '../../records/clusters/cluster-records.ts'
+import type { AccountDatabase } from '../../records/database/account-database.ts'
 import { parameterFamily } from '../../records/resources/parameter-family.ts'
 import { type GroupKind, parameterValues } from '../../records/resources/parameter-groups.ts'
 import { isFormula } from './parameter-formula.ts'
@@ -67,7 +68,7 @@ export class EngineParameters {
 
   /** Only values that differ from the defaults of instances. */
   async valuesFor(
-    database: DatabaseSync,
+    database: AccountDatabase,
     cluster: ClusterRecord,
     instance: InstanceRecord,
     { vcpus, memoryBytes, largestMemoryBytes }: InstanceCapacity,

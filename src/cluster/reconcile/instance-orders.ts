@@ -8,9 +8,9 @@ import type { InstanceOrder } from '../../host/interface/host-agent.ts'
 import type { InstanceCommand } from '../../instance/messages/instance-command.ts'
 import { instanceClass } from '../../instance/resources/instance-classes.ts'
 import { volumeName } from '../../protocol/lsn.ts'
+import { accountDatabase } from '../../records/accounts/account.ts'
 import type { ClusterRecord, InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
-import { accountTables } from '../../records/database/account-tables.ts'
 import { logsActivity } from '../../records/resources/activity-records.ts'
 import { requireSecret } from '../../records/sealing/secret-texts.ts'
 import type { Authority } from '../../services/certificates/authority.ts'
@@ -125,7 +125,7 @@ export class InstanceOrders {
     this.#certificateUntilMs.set(name, untilMs)
     const capacity = this.#capacityOf(cluster, settings.instanceClass)
     const values = await parameters.valuesFor(
-      accountTables(store.database, cluster.account),
+      accountDatabase(store.database, cluster.account),
       cluster,
       instance,
       capacity,
@@ -153,7 +153,12 @@ export class InstanceOrders {
         ? {}
         : { readerCredentials: authority.issueReader(volumeName(cluster.volume), settings.caIdentifier) }),
       ...(cluster.settings.iamAuthentication && engineNamed(cluster.engine).proxy !== undefined
-        ? { tokenPassword: regionPassword(store.database, `logins of ${cluster.resourceId}`) }
+        ? {
+            tokenPassword: regionPassword(
+              accountDatabase(store.database, undefined),
+              `logins of ${cluster.resourceId}`,
+            ),
+          }
         : {}),
       primary: isWriter ? null : primaryAddress({ cluster, instances: store.instancesOf(cluster.name) }),
       parameters: {

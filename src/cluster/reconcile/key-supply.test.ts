@@ -58,7 +58,7 @@ class Region implements Disposable {
   }
 
   setState(key: KeyRecord, is: 'Enabled' | 'Disabled'): void {
-    putKey(this.store.database, { ...key, state: { is } })
+    putKey(this.kms.database, { ...key, state: { is } })
   }
 
   status(name: string): string {
@@ -114,7 +114,7 @@ describe('data keys of clusters', () => {
     assert.equal(region.status('demo'), 'starting')
     assert.deepEqual(region.ids, [made.key.id])
     assert.equal(region.store.instance('demo-1')?.run, 2)
-    const told = eventsBetween(region.store.database, 0, Date.now() + 1).map(({ id }) => id)
+    const told = eventsBetween(region.kms.database, 0, Date.now() + 1).map(({ id }) => id)
     assert.deepEqual(told, ['BOREALIS-EVENT-0012', 'BOREALIS-EVENT-0014'])
   })
 
@@ -140,7 +140,7 @@ describe('data keys of clusters', () => {
     const copied = await region.storageKeys.copy({ resourceId: made.resourceId, storageKey: made.key }, 'alias/aws/rds')
     assert(copied !== null)
     region.addCluster('copy', copied)
-    putKey(region.store.database, { ...kmsKey, state: { is: 'PendingDeletion', deletionMs: 1 } })
+    putKey(region.kms.database, { ...kmsKey, state: { is: 'PendingDeletion', deletionMs: 1 } })
     await region.kms.runSchedule()
     await region.restart().check()
     assert.deepEqual(

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { clusterRecord, instanceRecord } from '../../../test/cluster-records.ts'
 import { createResourceTables } from '../../control/database/resource-tables.ts'
+import { accountDatabase } from '../../records/accounts/account.ts'
 import { ControlStore } from '../../records/clusters/control-store.ts'
 import { eventsBetween } from '../../records/events/event-log.ts'
 import { arnOf } from '../../records/names/arn.ts'
@@ -20,15 +21,16 @@ function setUp() {
   const instances = ['demo-1', 'demo-2'].map((name) => store.putInstance(instanceRecord(name)))
   const lists = { type: 'ANY', staticMembers: ['demo-2'], excludedMembers: [] } as const
   store.putEndpoint({ name: 'reports', resourceId: '', cluster: 'demo', createdMs: 0, address: '127.20.9.8', ...lists })
-  putTags(store.database, arnOf(scope, 'db', 'demo-2'), [TAG])
+  putTags(accountDatabase(store.database, scope.account), arnOf(scope, 'db', 'demo-2'), [TAG])
   const committed: Decision[] = []
   return {
     store,
     committed,
     record: (decision: Decision, before: DesiredState = { cluster, instances }) =>
       recordDecision({ ...scope, store, onDecision: (_, each) => committed.push(each) }, before, decision),
-    tags: (instance: string) => tagsOf(store.database, arnOf(scope, 'db', instance)),
-    events: () => eventsBetween(store.database, 0, Date.now()).map(({ message }) => message),
+    tags: (instance: string) => tagsOf(accountDatabase(store.database, scope.account), arnOf(scope, 'db', instance)),
+    events: () =>
+      eventsBetween(accountDatabase(store.database, scope.account), 0, Date.now()).map(({ message }) => message),
   }
 }
 

@@ -1,13 +1,14 @@
 /**
  * A region as one of its accounts sees it. Everything that another account owns does not exist here. Tables are restricted by
- * `account-tables.ts`; clusters, snapshots and backups are in tables of the region, and are filtered here.
+ * `AccountDatabase`; clusters, snapshots and backups are in tables of the region, and are filtered here.
  */
-import type { DatabaseSync } from 'node:sqlite'
+
 import type { StorageReport } from '../../cluster/decisions/storage-space.ts'
 import type { ActivityStreams } from '../../jobs/activity/activity-streams.ts'
 import type { RetainedBackup } from '../../jobs/archives/retained-backups.ts'
 import type { Exports } from '../../jobs/exports/export-task.ts'
 import type { Snapshots } from '../../jobs/snapshots/snapshot.ts'
+import { accountDatabase } from '../../records/accounts/account.ts'
 import { type Owned, ownedBy } from '../../records/accounts/owner.ts'
 import type { Backtrack, BranchPoint } from '../../records/clusters/cluster-records.ts'
 import type {
@@ -20,14 +21,14 @@ import type {
   RestoreSpec,
 } from '../../records/clusters/descriptions.ts'
 import { ControlPlaneError, type ControlPlaneErrorCode } from '../../records/control-plane-error.ts'
-import { accountTables } from '../../records/database/account-tables.ts'
+import type { AccountDatabase } from '../../records/database/account-database.ts'
 import type { GroupKind } from '../../records/resources/parameter-groups.ts'
 import type { ClusterChange } from '../../records/settings/cluster-settings.ts'
 import type { InstanceChange } from '../../records/settings/instance-settings.ts'
 import type { CertificateAuthorities } from '../../services/certificates/authority.ts'
 import type { LogStore } from '../../services/logs/log-store.ts'
 import type { SecurityServices } from '../../services/security-services.ts'
-import type { ControlPlane } from '../interface/control-plane.ts'
+import type { ControlPlane, RegionPlane } from '../interface/control-plane.ts'
 import { AccountSnapshots } from './account-snapshots.ts'
 
 function refuse(code: ControlPlaneErrorCode, message: string): never {
@@ -45,7 +46,7 @@ const NO_EXPORTS: Exports = {
 
 export interface AccountPlaneOptions {
   /** The control plane with the resources of all accounts. */
-  readonly region: ControlPlane
+  readonly region: RegionPlane
   /** undefined: the region's first account. */
   readonly member: string | undefined
   readonly security: SecurityServices
@@ -61,11 +62,11 @@ export class AccountPlane implements ControlPlane {
   readonly hash: string
   readonly zones: readonly string[]
   readonly authorities: CertificateAuthorities
-  readonly database: DatabaseSync
+  readonly database: AccountDatabase
   readonly snapshots: Snapshots
   readonly security: SecurityServices
   readonly logGroups: LogStore
-  readonly #region: ControlPlane
+  readonly #region: RegionPlane
   readonly #member: string | undefined
 
   constructor({ region, member, security, logGroups, isOfRegion }: AccountPlaneOptions) {
@@ -77,7 +78,7 @@ export class AccountPlane implements ControlPlane {
     this.hash = region.hash
     this.zones = region.zones
     this.authorities = region.authorities
-    this.database = accountTables(region.database, member)
+    this.database = accountDatabase(region.database, member)
     this.snapshots = new AccountSnapshots(region, member, {
       ownCluster: (name) => this.#own(name),
       isOfRegion,

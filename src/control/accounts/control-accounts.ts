@@ -3,7 +3,7 @@
 import { ClusterPasswords, type ClusterPasswordsOptions } from '../../cluster/reconcile/cluster-passwords.ts'
 import type { LogStore } from '../../services/logs/log-store.ts'
 import { type SecurityOptions, SecurityServices } from '../../services/security-services.ts'
-import type { ControlPlane } from '../interface/control-plane.ts'
+import type { RegionPlane } from '../interface/control-plane.ts'
 import { RegionAccounts } from './region-accounts.ts'
 
 export interface ControlAccountsOptions
@@ -13,15 +13,11 @@ export interface ControlAccountsOptions
   readonly newLogGroups: (member: string) => LogStore
 }
 
-export const controlAccounts = (region: ControlPlane, options: ControlAccountsOptions): RegionAccounts =>
+export const controlAccounts = (region: RegionPlane, options: ControlAccountsOptions): RegionAccounts =>
   new RegionAccounts({
     region,
     newSecurity: (scope, keysOf) => {
-      const { rootKey, externalKey } = options
-      const store = {
-        database: scope.database,
-        transaction: <T>(body: () => T): T => region.transaction(body),
-      }
+      const { store, rootKey, externalKey } = options
       const passwords = new ClusterPasswords({ ...options, scope: region })
       return new SecurityServices({ scope, store, rootKey, externalKey, keysOf }, passwords)
     },

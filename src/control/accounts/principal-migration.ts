@@ -1,5 +1,7 @@
 /** Gives the policies and grants of earlier versions the unique ids of the users and roles that they name. */
+
 import type { DatabaseSync } from 'node:sqlite'
+import type { AccountDatabase } from '../../records/database/account-database.ts'
 import { recordEvent } from '../../records/events/event-log.ts'
 import { identities, putIdentity } from '../../services/iam/identity-records.ts'
 import { needsId, type PrincipalIds, principalsOf } from '../../services/iam/named-principals.ts'
@@ -30,7 +32,7 @@ function namedIn(document: string, type: PolicyType): readonly string[] {
   }
 }
 
-function* holdersOf(tables: DatabaseSync, region: string, account: string): Generator<Holder> {
+function* holdersOf(tables: AccountDatabase, region: string, account: string): Generator<Holder> {
   const ofKey = (id: string) => ({ name: id, arn: `arn:aws:kms:${region}:${account}:key/${id}` })
   for (const key of keyRecords(tables))
     yield {
@@ -67,7 +69,7 @@ function* holdersOf(tables: DatabaseSync, region: string, account: string): Gene
  * one that was missing stays without rights when a user of its name is created.
  */
 export function storePrincipalIds(database: DatabaseSync, region: string, nowMs: number): void {
-  const directory = new PrincipalDirectory(database)
+  const directory = new PrincipalDirectory({ connection: database })
   for (const [account, tables] of directory.accounts)
     for (const { what, name, arn, principals, ids = {}, save } of holdersOf(tables, region, account)) {
       const added = [...new Set(principals)]

@@ -3,7 +3,13 @@
  * user of its own. No account sees what another one has (`account-plane.ts`).
  */
 
-import { accountId, createAccessKey, newAccountId, recordedRegion } from '../../records/accounts/account.ts'
+import {
+  accountDatabase,
+  accountId,
+  createAccessKey,
+  newAccountId,
+  recordedRegion,
+} from '../../records/accounts/account.ts'
 import {
   addMemberAccount,
   createMemberTable,
@@ -12,16 +18,15 @@ import {
   memberAccounts,
   removeMemberAccount,
 } from '../../records/accounts/member-accounts.ts'
-import { type Owner, ownerOf } from '../../records/accounts/owner.ts'
-import { accountTables, dropAccountTables } from '../../records/database/account-tables.ts'
+import { deleteAccountRows } from '../../records/database/account-database.ts'
+import type { ArnScope } from '../../records/names/arn.ts'
 import type { Credential, CredentialProblem } from '../../services/iam/identity-service.ts'
 import type { KeyService } from '../../services/keys/key-service.ts'
 import type { LogStore } from '../../services/logs/log-store.ts'
 import { MetricHistory } from '../../services/metrics/metric-history.ts'
 import type { SecurityServices } from '../../services/security-services.ts'
 import { UserError } from '../../system/user-error.ts'
-import { createAccountTables } from '../database/resource-tables.ts'
-import type { ControlPlane } from '../interface/control-plane.ts'
+import type { ControlPlane, RegionPlane } from '../interface/control-plane.ts'
 import { AccountPlane } from './account-plane.ts'
 import { ownedResources } from './owned-resources.ts'
 import { storePrincipalIds } from './principal-migration.ts'
@@ -31,7 +36,7 @@ export const MEMBERS_MAX = 100
 /** The rule of AWS Organizations. */
 const NAME = /^[\x20-\x7e]{1,50}$/
 
-/** The services that each account has apart from its tables. */
+/** The services that each account has apart from its rows. */
 export interface AccountServices {
   readonly plane: ControlPlane
   readonly security: SecurityServices
@@ -41,9 +46,9 @@ export interface AccountServices {
 
 export interface RegionAccountsOptions {
   /** The control plane with the resources of all accounts. */
-  readonly region: ControlPlane
+  readonly region: RegionPlane
   /** @param keysOf the built-in KMS of another account */
-  readonly newSecurity: (owner: Owner, keysOf: (account: string) => KeyService | undefined) => SecurityServices
+  readonly newSecurity: (scope: ArnScope, keysOf: (account: string) => KeyService | undefined) => SecurityServices
   readonly newLogGroups: (member: string) => LogStore
 }
 
@@ -60,8 +65,6 @@ export class RegionAccounts {
     // `region.account` is not known before the region was constructed.
     this.#first = accountId(database)
     createMemberTable(database)
-    // A new version may need more tables.
-    for (const { id } of this.members()) createAccountTables(accountTables(database, id))
     options.region.transaction(() => storePrincipalIds(database, recordedRegion(database), Date.now()))
   }
 
@@ -80,9 +83,8 @@ export class RegionAccounts {
     const existing = this.#services.get(member)
     if (existing !== undefined) return existing
     const { region, newSecurity, newLogGroups } = this.#options
-    const scope = { region: region.region, account: this.#first }
-    const owner = ownerOf(scope, region.database, { account: member })
-    const security = newSecurity(owner, (account) => this.find(account)?.security.keys)
+    const scope = { region: region.region, account: member ?? this.#first }
+    const security = newSecurity(scope, (account) => this.find(account)?.security.keys)
     const logGroups = member === undefined ? region.logGroups : newLogGroups(member)
     const plane = new AccountPlane({ region, member, security, logGroups, isOfRegion: (account) => this.has(account) })
     const services = { plane, security, logGroups, metrics: new MetricHistory() }
@@ -130,9 +132,7 @@ export class RegionAccounts {
       while (this.has(id)) id = newAccountId()
       const account = { id, name, createdMs: nowMs }
       addMemberAccount(region.database, account)
-      const tables = accountTables(region.database, id)
-      createAccountTables(tables)
-      createAccessKey(tables, nowMs)
+      createAccessKey(accountDatabase(region.database, id), nowMs)
       return account
     })
   }
@@ -157,7 +157,7 @@ export class RegionAccounts {
       if (owned.length > 0)
         throw new UserError(`account ${account.name} still has ${owned.join(', ')}: delete them first`)
       removeMemberAccount(region.database, id)
-      dropAccountTables(region.database, id)
+      deleteAccountRows(services.plane.database)
     })
     this.#services.delete(id)
     keys.forgetDestroyed()

@@ -9,16 +9,15 @@ import { MemoryRootKey } from '../../../test/memory-root-key.ts'
 import { archiveRecords, createArchiveTable, putArchiveRecord } from '../../jobs/snapshots/archive-records.ts'
 import { recoveryKey } from '../../jobs/snapshots/backup-stores.ts'
 import { putSnapshotRecord, type SnapshotRecord, snapshotRecords } from '../../jobs/snapshots/snapshot-records.ts'
-import { accessKeys, accountId, createAccessKey } from '../../records/accounts/account.ts'
+import { accessKeys, accountDatabase, accountId, createAccessKey } from '../../records/accounts/account.ts'
 import { addMemberAccount, createMemberTable } from '../../records/accounts/member-accounts.ts'
 import { ControlStore } from '../../records/clusters/control-store.ts'
-import { accountTables } from '../../records/database/account-tables.ts'
 import { hasSealedSecrets, requireSecret } from '../../records/sealing/secret-texts.ts'
 import { putUserKey, userKey } from '../../services/iam/identity-records.ts'
 import { createSession, readSession } from '../../services/iam/session-tokens.ts'
 import { RegionDataKeys } from '../../services/keys/data-keys.ts'
 import { KeyService } from '../../services/keys/key-service.ts'
-import { createAccountTables, createResourceTables } from './resource-tables.ts'
+import { createResourceTables } from './resource-tables.ts'
 import { rewriteDatabase, unlockSecrets } from './secrets-key.ts'
 
 const PASSWORDS = ['Cluster-Secret', 'Snapshot-Secret', 'Archive-Secret', 'Foreign-Recovery-Key', 'User-Key-Secret']
@@ -64,16 +63,21 @@ describe('secrets in the control plane’s database', () => {
     putSnapshotRecord(database, snapshot as unknown as SnapshotRecord)
     putArchiveRecord(database, { volume: 1, store: 'home', cluster: of('demo', ARCHIVE) } as never)
     addMemberAccount(database, { id: MEMBER, name: 'test', createdMs: 0 })
-    createAccountTables(accountTables(database, MEMBER))
-    createAccessKey(accountTables(database, MEMBER), 0)
-    putUserKey(database, { id: 'AKIAUSER', user: 'ann', secret: USER_KEY, isActive: true, createdMs: 0 })
+    createAccessKey(accountDatabase(database, MEMBER), 0)
+    putUserKey(accountDatabase(database, undefined), {
+      id: 'AKIAUSER',
+      user: 'ann',
+      secret: USER_KEY,
+      isActive: true,
+      createdMs: 0,
+    })
     const sessionKey = database.prepare('SELECT hex(key) AS key FROM iam_session_key').get()?.key
     return [
       ...PASSWORDS,
       'Deleted-Secret',
       recoveryKey(database),
-      accessKeys(database)[0]?.secret ?? '',
-      accessKeys(accountTables(database, MEMBER))[0]?.secret ?? '',
+      accessKeys(accountDatabase(database, undefined))[0]?.secret ?? '',
+      accessKeys(accountDatabase(database, MEMBER))[0]?.secret ?? '',
       `${sessionKey}`,
     ]
   }
@@ -83,10 +87,10 @@ describe('secrets in the control plane’s database', () => {
     store.cluster('demo')?.restoredFrom?.foreign?.key,
     snapshotRecords(database).map(({ cluster, copyOf }) => [cluster.masterPassword, copyOf?.foreign?.key]),
     archiveRecords(database).map(({ cluster }) => cluster.masterPassword),
-    userKey(database, 'AKIAUSER')?.secret,
+    userKey(accountDatabase(database, undefined), 'AKIAUSER')?.secret,
     recoveryKey(database),
-    accessKeys(database),
-    accessKeys(accountTables(database, MEMBER)),
+    accessKeys(accountDatabase(database, undefined)),
+    accessKeys(accountDatabase(database, MEMBER)),
   ]
 
   /** Returns the secrets that a copy of the files reveals. */
@@ -99,14 +103,20 @@ describe('secrets in the control plane’s database', () => {
     })
 
   it('are encrypted in a database of an earlier version, and nothing of them remains in its files', async () => {
-    const { token } = createSession(store.database, { of: 'root', name: '', id: '', issuedMs: 0, expiresMs: 1 })
+    const { token } = createSession(accountDatabase(store.database, undefined), {
+      of: 'root',
+      name: '',
+      id: '',
+      issuedMs: 0,
+      expiresMs: 1,
+    })
     const secrets = fill()
     assert.deepEqual([...new Set(found(secrets))].sort(), [...secrets].sort(), 'the search finds them')
     const before = secretsOf()
     await unlock()
     assert.deepEqual(found(secrets), [])
     assert.deepEqual(secretsOf(), before)
-    assert.ok(readSession(store.database, token))
+    assert.ok(readSession(accountDatabase(store.database, undefined), token))
     store.putCluster(of('demo', 'Later-Secret'))
     assert.deepEqual(found([...secrets, 'Later-Secret']), [])
   })
@@ -120,7 +130,7 @@ describe('secrets in the control plane’s database', () => {
     const restore = rootKey.remove()
     try {
       await assert.rejects(unlock(), { code: 'KeyUnavailableException' })
-      assert.throws(() => accessKeys(store.database), { code: 'KeyUnavailableException' })
+      assert.throws(() => accessKeys(accountDatabase(store.database, undefined)), { code: 'KeyUnavailableException' })
       assert.throws(() => recoveryKey(store.database), { code: 'KeyUnavailableException' })
       assert.throws(() => store.putCluster(of('other', 'New-Secret')), { code: 'KeyUnavailableException' })
       const demo = store.cluster('demo') ?? assert.fail('no cluster')

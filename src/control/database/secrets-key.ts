@@ -11,13 +11,12 @@ import type { DatabaseSync } from 'node:sqlite'
 import { archiveRecords, createArchiveTable, putArchiveRecord } from '../../jobs/snapshots/archive-records.ts'
 import { sealRecoveryKey } from '../../jobs/snapshots/backup-stores.ts'
 import { createSnapshotTable, putSnapshotRecord, snapshotRecords } from '../../jobs/snapshots/snapshot-records.ts'
-import { sealAccessKeys } from '../../records/accounts/account.ts'
+import { accountDatabase, sealAccessKeys } from '../../records/accounts/account.ts'
 import { memberAccounts } from '../../records/accounts/member-accounts.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
-import { accountTables } from '../../records/database/account-tables.ts'
 import { KeyError } from '../../records/sealing/key-error.ts'
-import { hasSealedSecrets, SEALED_VERSION, useSecretsKey } from '../../records/sealing/secret-texts.ts'
-import { createIdentityTables, putUserKey, userKeys } from '../../services/iam/identity-records.ts'
+import { hasSealedSecrets, useSecretsKey } from '../../records/sealing/secret-texts.ts'
+import { putUserKey, userKeys } from '../../services/iam/identity-records.ts'
 import { sealSessionKey } from '../../services/iam/session-tokens.ts'
 import type { DataKey, EncryptedDataKey } from '../../services/keys/data-key.ts'
 import type { DataKeys } from '../../services/keys/data-keys.ts'
@@ -57,20 +56,18 @@ function convert(store: ControlStore, { key, encrypted, plaintext }: DataKey): v
   try {
     store.transaction(() => {
       createArchiveTable(database)
-      createIdentityTables(database)
       createSnapshotTable(database)
       database.prepare('INSERT INTO secrets_key VALUES (1, ?, ?, 0)').run(key, encrypted)
       for (const each of store.clusters()) store.putCluster(each)
       for (const each of snapshotRecords(database)) putSnapshotRecord(database, each)
       for (const each of archiveRecords(database)) putArchiveRecord(database, each)
       for (const member of [undefined, ...memberAccounts(database).map(({ id }) => id)]) {
-        const tables = accountTables(database, member)
+        const tables = accountDatabase(database, member)
         for (const each of userKeys(tables)) putUserKey(tables, each)
         sealAccessKeys(tables)
         sealSessionKey(tables)
       }
       sealRecoveryKey(database)
-      database.exec(`PRAGMA user_version = ${SEALED_VERSION}`)
     })
   } catch (error) {
     useSecretsKey(database, undefined)

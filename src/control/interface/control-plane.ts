@@ -12,6 +12,7 @@
  * Names are lower case and checked by the caller. Times are Unix milliseconds. A command that is refused throws
  * `ControlPlaneError` and changes nothing.
  */
+
 import type { DatabaseSync } from 'node:sqlite'
 import type { StorageReport } from '../../cluster/decisions/storage-space.ts'
 import type { ActivityStreams } from '../../jobs/activity/activity-streams.ts'
@@ -29,6 +30,7 @@ import type {
   LogFile,
   RestoreSpec,
 } from '../../records/clusters/descriptions.ts'
+import type { AccountDatabase } from '../../records/database/account-database.ts'
 import type { ClusterChange } from '../../records/settings/cluster-settings.ts'
 import type { InstanceChange } from '../../records/settings/instance-settings.ts'
 import type { CertificateAuthorities } from '../../services/certificates/authority.ts'
@@ -47,8 +49,8 @@ export interface ControlPlane extends Descriptions {
   readonly zones: readonly string[]
   /** The authorities that sign the certificates of instances. */
   readonly authorities: CertificateAuthorities
-  /** The control plane's database. Parameter groups, subnet groups, tags, events and access keys have their own tables. */
-  readonly database: DatabaseSync
+  /** The account's parameter groups, subnet groups, tags, events, and the resources of its other services. */
+  readonly database: AccountDatabase
   readonly storage: StorageReport
   readonly snapshots: Snapshots
   /** Whether the backups of a deleted cluster can be kept: a backup store is configured. */
@@ -166,4 +168,9 @@ export interface ControlPlane extends Descriptions {
   logFiles(instance: string): Promise<readonly LogFile[]>
   /** @throws ControlPlaneError `InstanceNotFound`, `LogFileNotFound`, `Unreachable` */
   readLogFile(instance: string, name: string, offset: number, length: number): Promise<Uint8Array>
+}
+
+/** The control plane with the resources of all accounts. */
+export interface RegionPlane extends Omit<ControlPlane, 'database'> {
+  readonly database: DatabaseSync
 }

@@ -1,8 +1,9 @@
 /** Starts and stops activity streams. `activity-delivery.ts` sends their records. */
+
 import type { DatabaseSync } from 'node:sqlite'
 import { engineNamed } from '../../engine/engines.ts'
+import { accountDatabase } from '../../records/accounts/account.ts'
 import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
-import { accountTables } from '../../records/database/account-tables.ts'
 import {
   type ActivityStream,
   activityStream,
@@ -43,7 +44,7 @@ export class ActivityStreams {
 
   /** Whether the instances have to restart before they can log their activity. */
   #needsRestart({ account, engine, settings }: StreamedCluster): boolean {
-    const values = parameterValues(accountTables(this.#options.database, account), 'cluster', settings.parameterGroup)
+    const values = parameterValues(accountDatabase(this.#options.database, account), 'cluster', settings.parameterGroup)
     const given = Object.fromEntries([...values].map(([name, { value }]) => [name, value]))
     return engineNamed(engine).logs.activity.needsRestart(given)
   }

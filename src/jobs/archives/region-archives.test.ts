@@ -1,4 +1,5 @@
 /** Continuous backups, with real storage nodes in memory and a backup store in a folder. */
+
 import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -11,6 +12,7 @@ import { until } from '../../../test/waiting.ts'
 import { RestoringVolume } from '../../backup/snapshots/restoring-volume.ts'
 import { createResourceTables } from '../../control/database/resource-tables.ts'
 import { volumeName } from '../../protocol/lsn.ts'
+import { accountDatabase } from '../../records/accounts/account.ts'
 import { ControlStore } from '../../records/clusters/control-store.ts'
 import { eventsBetween } from '../../records/events/event-log.ts'
 import type { VolumeWriter } from '../../volume/writing/writer.ts'
@@ -76,7 +78,9 @@ class TestHome implements AsyncDisposable {
   }
 
   get events(): string[] {
-    return eventsBetween(this.store.database, 0, Date.now()).map(({ message }) => message)
+    return eventsBetween(accountDatabase(this.store.database, '123456789012'), 0, Date.now()).map(
+      ({ message }) => message,
+    )
   }
 
   /** Paths of objects in the store. */
@@ -162,7 +166,7 @@ describe('the continuous backup of a cluster', () => {
     const after = await home.archived(3)
     assert.deepEqual([await home.valueAt(before), await home.valueAt(after), await home.valueAt(null)], [1, 3, 3])
     assert.equal(home.record.base?.id, base?.id)
-    assert.deepEqual(eventsBetween(home.store.database, 0, Date.now()).length, 0)
+    assert.deepEqual(eventsBetween(accountDatabase(home.store.database, '123456789012'), 0, Date.now()).length, 0)
   })
 
   it('begins again with a complete copy when log was lost, and says so', async () => {
@@ -178,7 +182,9 @@ describe('the continuous backup of a cluster', () => {
     const after = await home.archived(2)
     assert.notEqual(home.record.base?.id, base?.id)
     assert.deepEqual([await home.valueAt(before), await home.valueAt(after)], [1, 2])
-    const events = eventsBetween(home.store.database, 0, Date.now()).map(({ message }) => message)
+    const events = eventsBetween(accountDatabase(home.store.database, '123456789012'), 0, Date.now()).map(
+      ({ message }) => message,
+    )
     assert.equal(events.length, 1)
     assert.match(events.join(), /Changes since .* are missing in the continuous backup/)
   })

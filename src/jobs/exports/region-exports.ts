@@ -11,6 +11,7 @@ import { isS3, openStore } from '../../backup/repository/store-location.ts'
 import { START_FAILURES_MAX } from '../../cluster/decisions/start-failures.ts'
 import type { ExportResult } from '../../export/export-messages.ts'
 import { ExportError, type ExportRun } from '../../host/export-process.ts'
+import { accountDatabase } from '../../records/accounts/account.ts'
 import type {
   BranchPoint,
   ClusterRecord,
@@ -118,7 +119,7 @@ function specOf(
 ): ClusterSpec {
   const { engine, engineVersion, masterUser, masterPassword, databaseName, settings } = source
   const { parameterGroup: group, port } = settings
-  const hasGroup = parameterGroup(store.database, 'cluster', group, []) !== undefined
+  const hasGroup = parameterGroup(accountDatabase(store.database, undefined), 'cluster', group, []) !== undefined
   const own = {
     ...defaultClusterSettings({ engine, engineVersion }, port),
     parameterGroup: hasGroup ? group : defaultGroupName(parameterFamily({ engine, engineVersion })),
@@ -327,7 +328,7 @@ export class RegionExports implements Exports {
     const ended = putExportRecord(database, { ...now, ...end, endedMs: Date.now() })
     const { type, name: source, arn } = ended.source
     const event = EVENTS[type][ended.state as keyof (typeof EVENTS)['cluster']]
-    recordEvent(database, Date.now(), event, { name: source, arn })
+    recordEvent(accountDatabase(database, undefined), Date.now(), event, { name: source, arn })
   }
 
   /** @throws ExportError, when it was aborted, or cannot succeed */

@@ -1,4 +1,5 @@
 /** Snapshots from request to deletion, with real storage nodes in memory and a backup store in a folder. */
+
 import assert from 'node:assert/strict'
 import { appendFileSync, cpSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -14,6 +15,7 @@ import { createResourceTables } from '../../control/database/resource-tables.ts'
 import type { CopyCount } from '../../protocol/group.ts'
 import { parseVolumeName } from '../../protocol/lsn.ts'
 import { MessageType } from '../../protocol/message.ts'
+import { accountDatabase } from '../../records/accounts/account.ts'
 import { ControlStore } from '../../records/clusters/control-store.ts'
 import { eventsBetween } from '../../records/events/event-log.ts'
 import type { VolumeWriter } from '../../volume/writing/writer.ts'
@@ -90,7 +92,9 @@ class TestHome implements AsyncDisposable {
   }
 
   get events(): string[] {
-    return eventsBetween(this.store.database, 0, Date.now()).map(({ message }) => message)
+    return eventsBetween(accountDatabase(this.store.database, this.account), 0, Date.now()).map(
+      ({ message }) => message,
+    )
   }
 
   async removed(name: string): Promise<void> {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { DatabaseSync } from 'node:sqlite'
 import { describe, it } from 'node:test'
+import { accountDatabase } from '../../records/accounts/account.ts'
 import { createNetworkTables, Network } from '../../records/network/network.ts'
 import { DEFAULT_VPC } from '../../records/network/vpc-defaults.ts'
 import { createSubnetGroupTable } from '../../records/resources/subnet-groups.ts'
@@ -12,7 +13,8 @@ describe('a cluster that is restored from a backup store', () => {
     using database = new DatabaseSync(':memory:')
     createNetworkTables(database)
     createSubnetGroupTable(database)
-    const owner = { database, account: '111122223333', zones: ['local-1a', 'local-1b'] }
+    const account = '111122223333'
+    const owner = { database: accountDatabase(database, account), account, zones: ['local-1a', 'local-1b'] }
     new Network(owner).put({ id: 'sg-1', vpc: DEFAULT_VPC, name: 'office', description: '', rules: [] })
     const settings = { subnetGroup: 'lost', vpc: 'vpc-1', securityGroups: ['sg-1', 'sg-2'] }
     const cluster = { settings, parameterGroup: null } as unknown as SnapshotCluster

@@ -1,7 +1,9 @@
 /** The region's first AWS account, and the access keys of root users. They have tables in the control plane's database. */
+
 import { randomBytes, randomInt } from 'node:crypto'
 import type { DatabaseSync } from 'node:sqlite'
 import { statement } from '../../system/sqlite-statements.ts'
+import { AccountDatabase } from '../database/account-database.ts'
 import { DEFAULT_REGION } from '../names/region-name.ts'
 import { openSecret, sealSecret } from '../sealing/secret-texts.ts'
 
@@ -22,7 +24,7 @@ export const newAccountId = (): string => `${randomInt(1e11, 1e12)}`
 export const createAccessKeyTable = (database: DatabaseSync): void =>
   database.exec(`
     CREATE TABLE IF NOT EXISTS access_key (
-      id TEXT PRIMARY KEY, secret TEXT NOT NULL, created_ms INTEGER NOT NULL
+      account TEXT NOT NULL, id TEXT NOT NULL, secret TEXT NOT NULL, created_ms INTEGER NOT NULL, PRIMARY KEY (account, id)
     ) STRICT, WITHOUT ROWID;
   `)
 
@@ -34,7 +36,8 @@ export function createAccount(database: DatabaseSync, nowMs: number): void {
   `)
   createAccessKeyTable(database)
   database.prepare('INSERT INTO account VALUES (1, ?) ON CONFLICT DO NOTHING').run(newAccountId())
-  if (database.prepare('SELECT 1 FROM access_key').get() === undefined) createAccessKey(database, nowMs)
+  const first = accountDatabase(database, undefined)
+  if (first.get('SELECT 1 FROM access_key WHERE account = :account') === undefined) createAccessKey(first, nowMs)
 }
 
 /** A copy of the name in the registry, for commands that do not load the registry. */
@@ -49,7 +52,11 @@ export function recordedRegion(database: DatabaseSync): string {
 
 /** Twelve digits. */
 export const accountId = (database: DatabaseSync): string =>
-  String(database.prepare('SELECT id FROM account').get()?.id)
+  String(statement(database, 'SELECT id FROM account').get()?.id)
+
+/** @param member the id of a member account; undefined: the region's first account */
+export const accountDatabase = (database: DatabaseSync, member: string | undefined): AccountDatabase =>
+  new AccountDatabase(database, member ?? accountId(database))
 
 /** @param prefix AWS's, for the kind of resource @returns an identifier that has never been used */
 export const newIamId = (prefix: string): string =>
@@ -61,30 +68,33 @@ export const newAccessKey = (prefix: 'AKIA' | 'ASIA'): AccessKey => ({
   secret: randomBytes(SECRET_BYTES).toString('base64'),
 })
 
-export function createAccessKey(database: DatabaseSync, nowMs: number): AccessKey {
+export function createAccessKey(database: AccountDatabase, nowMs: number): AccessKey {
   const key = newAccessKey('AKIA')
-  const secret = sealSecret(database, key.secret, 'access key')
-  database.prepare('INSERT INTO access_key VALUES (?, ?, ?)').run(key.id, secret, nowMs)
+  const secret = sealSecret(database.connection, key.secret, 'access key')
+  database.run('INSERT INTO access_key VALUES (:account, ?, ?, ?)', key.id, secret, nowMs)
   return key
 }
 
 /** Oldest first. @throws KeyError `KeyUnavailableException` while secrets are locked */
-export const accessKeys = (database: DatabaseSync): AccessKey[] =>
+export const accessKeys = (database: AccountDatabase): AccessKey[] =>
   database
-    .prepare('SELECT id, secret FROM access_key ORDER BY created_ms, id')
-    .all()
-    .map(({ id, secret }) => ({ id: String(id), secret: openSecret(database, String(secret), 'access key') }))
+    .all('SELECT id, secret FROM access_key WHERE account = :account ORDER BY created_ms, id')
+    .map(({ id, secret }) => ({
+      id: String(id),
+      secret: openSecret(database.connection, String(secret), 'access key'),
+    }))
 
 /** Encrypts the secrets that earlier versions have stored. */
-export function sealAccessKeys(database: DatabaseSync): void {
-  const update = database.prepare('UPDATE access_key SET secret = ? WHERE id = ?')
-  for (const { id, secret } of accessKeys(database)) update.run(sealSecret(database, secret, 'access key'), id)
+export function sealAccessKeys(database: AccountDatabase): void {
+  const sql = 'UPDATE access_key SET secret = ? WHERE account = :account AND id = ?'
+  for (const { id, secret } of accessKeys(database))
+    database.run(sql, sealSecret(database.connection, secret, 'access key'), id)
 }
 
 /** @throws KeyError as above */
-export function secretOf(database: DatabaseSync, accessKey: string): string | undefined {
-  const row = statement(database, 'SELECT secret FROM access_key WHERE id = ?').get(accessKey)
-  return row === undefined ? undefined : openSecret(database, String(row.secret), 'access key')
+export function secretOf(database: AccountDatabase, accessKey: string): string | undefined {
+  const row = database.get('SELECT secret FROM access_key WHERE account = :account AND id = ?', accessKey)
+  return row === undefined ? undefined : openSecret(database.connection, String(row.secret), 'access key')
 }
 
 /** The services, as clients spell them in variables that apply to one service only. */

@@ -1,6 +1,6 @@
 /** The account that a resource belongs to. */
 import type { DatabaseSync } from 'node:sqlite'
-import { accountTables } from '../database/account-tables.ts'
+import { AccountDatabase } from '../database/account-database.ts'
 import type { ArnScope } from '../names/arn.ts'
 
 /** A record of the region that belongs to one account. */
@@ -9,16 +9,16 @@ export interface Owned {
   readonly account?: string | undefined
 }
 
-/** An account, with the connection to its tables. */
+/** An account, with its rows in the control plane's database. */
 export interface Owner extends ArnScope {
-  readonly database: DatabaseSync
+  readonly database: AccountDatabase
 }
 
 /** @param scope the region's name and first account @param database the region's */
 export const ownerOf = ({ region, account }: ArnScope, database: DatabaseSync, { account: member }: Owned): Owner => ({
   region,
   account: member ?? account,
-  database: accountTables(database, member),
+  database: new AccountDatabase(database, member ?? account),
 })
 
 /** Returns the owner's field for a new record. */

@@ -8,13 +8,15 @@ import { DEFAULT_ENGINE } from '../../engine/engines.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { parseJson } from '../../system/json-fields.ts'
 import { statement } from '../../system/sqlite-statements.ts'
-import { readCluster, SEALED_VERSION, sealCluster } from '../sealing/secret-texts.ts'
+import { readCluster, sealCluster } from '../sealing/secret-texts.ts'
 import type { ClusterRecord, EndpointRecord, InstanceRecord } from './cluster-records.ts'
 import { RecordTable } from './record-table.ts'
 
-const SCHEMA_VERSION = 1
-/** Newer files are refused. */
-const SCHEMA_VERSION_MAX = SEALED_VERSION
+/** Newer files are refused. A region converts older ones when it starts (`control/database/account-column.ts`). */
+export const SCHEMA_VERSION = 3
+
+export const formatOf = (database: DatabaseSync): number =>
+  Number(database.prepare('PRAGMA user_version').get()?.user_version)
 
 const SCHEMA = `
   CREATE TABLE cluster (name TEXT PRIMARY KEY, record TEXT NOT NULL) STRICT, WITHOUT ROWID;
@@ -61,8 +63,8 @@ export class ControlStore {
     const database = new DatabaseSync(path, { timeout: BUSY_MS_MAX })
     database.exec('PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA foreign_keys = ON')
     if (path !== ':memory:') chmodSync(path, 0o600)
-    const version = Number(database.prepare('PRAGMA user_version').get()?.user_version)
-    if (version > SCHEMA_VERSION_MAX) {
+    const version = formatOf(database)
+    if (version > SCHEMA_VERSION) {
       database.close()
       throw new VolumeError(
         'UnsupportedFormat',

@@ -3,6 +3,7 @@ import { DatabaseSync } from 'node:sqlite'
 import { describe, it } from 'node:test'
 import {
   accessKeys,
+  accountDatabase,
   accountId,
   createAccessKey,
   createAccount,
@@ -32,20 +33,21 @@ import {
 } from '../resources/subnet-groups.ts'
 import { allTags, createTagTable, moveTags, putTags, removeTags, replaceTags, tagsOf } from '../resources/tags.ts'
 
-const open = (migrate: (database: DatabaseSync) => void): DatabaseSync => {
+const open = (migrate: (database: DatabaseSync) => void) => {
   const database = new DatabaseSync(':memory:')
   migrate(database)
   // Each start calls it again.
   migrate(database)
-  return database
+  return accountDatabase(database, '111122223333')
 }
 
 const DAY_MS = 86_400_000
 
 describe('the account', () => {
-  const database = open((each) => createAccount(each, 1))
+  const { connection } = open((each) => createAccount(each, 1))
+  const database = accountDatabase(connection, undefined)
   it('is created once, with one access key', () => {
-    assert.match(accountId(database), /^[1-9]\d{11}$/)
+    assert.match(accountId(connection), /^[1-9]\d{11}$/)
     assert.equal(accessKeys(database).length, 1)
   })
   it('has access keys, the oldest first', () => {

@@ -1,12 +1,14 @@
 /** Events of the last 14 days. They have a table in the control plane's database. */
+
 import type { DatabaseSync } from 'node:sqlite'
-import { statement } from '../../system/sqlite-statements.ts'
+import type { AccountDatabase } from '../database/account-database.ts'
 import { EVENTS, type EventKind, type EventSource, eventText } from './event-catalog.ts'
 
 /** RDS's retention of events. */
 const KEEP_MS = 14 * 86_400_000
 
 export interface EventRecord {
+  /** Increases with each event of the account. */
   readonly number: number
   readonly atMs: number
   /** `RDS-EVENT-0071` */
@@ -21,52 +23,63 @@ export interface EventRecord {
 export function createEventTable(database: DatabaseSync): void {
   database.exec(`
     CREATE TABLE IF NOT EXISTS event (
-      number INTEGER PRIMARY KEY AUTOINCREMENT, at_ms INTEGER NOT NULL, kind TEXT NOT NULL,
-      source TEXT NOT NULL, arn TEXT NOT NULL, message TEXT NOT NULL
-    ) STRICT;
-    CREATE INDEX IF NOT EXISTS event_by_time ON event (at_ms);
+      account TEXT NOT NULL, number INTEGER NOT NULL, at_ms INTEGER NOT NULL, kind TEXT NOT NULL,
+      source TEXT NOT NULL, arn TEXT NOT NULL, message TEXT NOT NULL, PRIMARY KEY (account, number)
+    ) STRICT, WITHOUT ROWID;
+    CREATE INDEX IF NOT EXISTS event_by_account_and_time ON event (account, at_ms);
   `)
 }
 
 /** @param details values for the placeholders in the text, such as `{ instance: 'demo-2' }` */
 export function recordEvent(
-  database: DatabaseSync,
+  database: AccountDatabase,
   nowMs: number,
   kind: EventKind,
   { name, arn }: { readonly name: string; readonly arn: string },
   details: Readonly<Record<string, string>> = {},
 ): void {
-  database.prepare('DELETE FROM event WHERE at_ms < ?').run(nowMs - KEEP_MS)
-  database
-    .prepare('INSERT INTO event (at_ms, kind, source, arn, message) VALUES (?, ?, ?, ?, ?)')
-    .run(nowMs, kind, name, arn, eventText(kind, details))
+  const last = database.get('SELECT max(number) AS number FROM event WHERE account = :account')?.number ?? 0
+  const values = [Number(last) + 1, nowMs, kind, name, arn, eventText(kind, details)]
+  database.run('INSERT INTO event VALUES (:account, ?, ?, ?, ?, ?, ?)', ...values)
+  // The newest event always remains, so no number is used twice.
+  database.run('DELETE FROM event WHERE account = :account AND at_ms < ?', nowMs - KEEP_MS)
 }
 
 /** Whether an event with exactly these values exists. */
-export const hasEvent = (database: DatabaseSync, atMs: number, kind: EventKind, source: string): boolean =>
-  statement(database, 'SELECT 1 FROM event WHERE at_ms = ? AND kind = ? AND source = ?').get(atMs, kind, source) !==
-  undefined
+export const hasEvent = (database: AccountDatabase, atMs: number, kind: EventKind, source: string): boolean =>
+  database.get(
+    'SELECT 1 FROM event WHERE account = :account AND at_ms = ? AND kind = ? AND source = ?',
+    atMs,
+    kind,
+    source,
+  ) !== undefined
 
 const COLUMNS = 'number, at_ms, kind, source, arn, message'
 
 /** Both times are included. Oldest first. */
-export const eventsBetween = (database: DatabaseSync, fromMs: number, toMs: number): EventRecord[] =>
+export const eventsBetween = (database: AccountDatabase, fromMs: number, toMs: number): EventRecord[] =>
   toEvents(
-    statement(database, `SELECT ${COLUMNS} FROM event WHERE at_ms BETWEEN ? AND ? ORDER BY number`).all(fromMs, toMs),
+    database.all(
+      `SELECT ${COLUMNS} FROM event WHERE account = :account AND at_ms BETWEEN ? AND ? ORDER BY number`,
+      fromMs,
+      toMs,
+    ),
   )
 
 /** The events of an instance after the one with a number. Oldest first. @param sinceMs when the instance was created */
 export const eventsOfInstance = (
-  database: DatabaseSync,
+  database: AccountDatabase,
   name: string,
   after: number,
   sinceMs: number,
 ): readonly EventRecord[] =>
   toEvents(
-    statement(
-      database,
-      `SELECT ${COLUMNS} FROM event WHERE number > ? AND source = ? AND at_ms >= ? ORDER BY number`,
-    ).all(after, name, sinceMs),
+    database.all(
+      `SELECT ${COLUMNS} FROM event WHERE account = :account AND number > ? AND source = ? AND at_ms >= ? ORDER BY number`,
+      after,
+      name,
+      sinceMs,
+    ),
   ).filter(({ sourceType }) => sourceType === 'db-instance')
 
 function toEvents(rows: readonly Readonly<Record<string, unknown>>[]): EventRecord[] {

@@ -2,22 +2,26 @@
  * The virtual networks of one account, in the control plane's database. The resources of the default VPC get a row when they are
  * first changed, so every account has them, and reading never writes.
  */
+
 import type { DatabaseSync } from 'node:sqlite'
-import { statement } from '../../system/sqlite-statements.ts'
+import type { AccountDatabase } from '../database/account-database.ts'
 import { ID_PREFIXES, kindOfId, type NetworkKind, type NetworkResources } from './network-resources.ts'
 import { DEFAULT_VPC, defaultNetwork } from './vpc-defaults.ts'
 
 export interface NetworkOwner {
-  /** The account's connection. */
-  readonly database: DatabaseSync
+  readonly database: AccountDatabase
   readonly account: string
   readonly zones: readonly string[]
 }
 
 export function createNetworkTables(database: DatabaseSync): void {
   database.exec(`
-    CREATE TABLE IF NOT EXISTS security_group (id TEXT PRIMARY KEY, record TEXT NOT NULL) STRICT, WITHOUT ROWID;
-    CREATE TABLE IF NOT EXISTS network_resource (id TEXT PRIMARY KEY, record TEXT NOT NULL) STRICT, WITHOUT ROWID;
+    CREATE TABLE IF NOT EXISTS security_group (
+      account TEXT NOT NULL, id TEXT NOT NULL, record TEXT NOT NULL, PRIMARY KEY (account, id)
+    ) STRICT, WITHOUT ROWID;
+    CREATE TABLE IF NOT EXISTS network_resource (
+      account TEXT NOT NULL, id TEXT NOT NULL, record TEXT NOT NULL, PRIMARY KEY (account, id)
+    ) STRICT, WITHOUT ROWID;
   `)
 }
 
@@ -31,7 +35,7 @@ const parse = <K extends NetworkKind>(kind: K, { record }: Record<string, unknow
 })
 
 export class Network {
-  readonly #database: DatabaseSync
+  readonly #database: AccountDatabase
   readonly #builtIn: readonly { readonly id: string }[]
 
   constructor({ database, account, zones }: NetworkOwner) {
@@ -46,8 +50,8 @@ export class Network {
 
   /** Sorted by id. */
   all<K extends NetworkKind>(kind: K): NetworkResources[K][] {
-    const stored = statement(this.#database, `SELECT record FROM ${tableOf(kind)} WHERE id GLOB ?`)
-      .all(`${ID_PREFIXES[kind]}-*`)
+    const stored = this.#database
+      .all(`SELECT record FROM ${tableOf(kind)} WHERE account = :account AND id GLOB ?`, `${ID_PREFIXES[kind]}-*`)
       .map((row) => parse(kind, row))
     const unchanged = this.#builtInOf(kind).filter(({ id }) => !stored.some((each) => each.id === id))
     return [...stored, ...unchanged].sort((a, b) => (a.id < b.id ? -1 : 1))
@@ -55,19 +59,19 @@ export class Network {
 
   find<K extends NetworkKind>(kind: K, id: string): NetworkResources[K] | undefined {
     if (kindOfId(id) !== kind) return undefined
-    const row = statement(this.#database, `SELECT record FROM ${tableOf(kind)} WHERE id = ?`).get(id)
+    const row = this.#database.get(`SELECT record FROM ${tableOf(kind)} WHERE account = :account AND id = ?`, id)
     return row === undefined ? this.#builtInOf(kind).find((each) => each.id === id) : parse(kind, row)
   }
 
   /** Creates or replaces it. */
   put(resource: NetworkResources[NetworkKind]): void {
     const { id } = resource
-    const insert = statement(this.#database, `INSERT OR REPLACE INTO ${tableOf(kindOfId(id))} VALUES (?, ?)`)
-    insert.run(id, JSON.stringify(resource))
+    const sql = `INSERT OR REPLACE INTO ${tableOf(kindOfId(id))} VALUES (:account, ?, ?)` as const
+    this.#database.run(sql, id, JSON.stringify(resource))
   }
 
   delete(id: string): void {
-    statement(this.#database, `DELETE FROM ${tableOf(kindOfId(id))} WHERE id = ?`).run(id)
+    this.#database.run(`DELETE FROM ${tableOf(kindOfId(id))} WHERE account = :account AND id = ?`, id)
   }
 
   #builtInOf<K extends NetworkKind>(kind: K): NetworkResources[K][] {

@@ -2,8 +2,9 @@
  * Parameter groups of clusters and instances: named sets of values that differ from the defaults of a family. Each family has a
  * default group, which always exists and contains no values. They have tables in the control plane's database.
  */
+
 import type { DatabaseSync } from 'node:sqlite'
-import { statement } from '../../system/sqlite-statements.ts'
+import type { AccountDatabase } from '../database/account-database.ts'
 
 export type GroupKind = 'cluster' | 'instance'
 
@@ -24,11 +25,12 @@ export interface ParameterValue {
 export function createParameterGroupTables(database: DatabaseSync): void {
   database.exec(`
     CREATE TABLE IF NOT EXISTS parameter_group (
-      kind TEXT NOT NULL, name TEXT NOT NULL, family TEXT NOT NULL, description TEXT NOT NULL, PRIMARY KEY (kind, name)
+      account TEXT NOT NULL, kind TEXT NOT NULL, name TEXT NOT NULL, family TEXT NOT NULL, description TEXT NOT NULL,
+      PRIMARY KEY (account, kind, name)
     ) STRICT, WITHOUT ROWID;
     CREATE TABLE IF NOT EXISTS parameter_value (
-      kind TEXT NOT NULL, group_name TEXT NOT NULL, name TEXT NOT NULL, value TEXT NOT NULL, apply_method TEXT NOT NULL,
-      PRIMARY KEY (kind, group_name, name)
+      account TEXT NOT NULL, kind TEXT NOT NULL, group_name TEXT NOT NULL, name TEXT NOT NULL, value TEXT NOT NULL,
+      apply_method TEXT NOT NULL, PRIMARY KEY (account, kind, group_name, name)
     ) STRICT, WITHOUT ROWID;
   `)
 }
@@ -56,51 +58,56 @@ const groupOf = ({ kind, name, family, description }: Row): ParameterGroup => ({
 
 /** Sorted by name, with the default groups of `families`. */
 export function parameterGroups(
-  database: DatabaseSync,
+  database: AccountDatabase,
   kind: GroupKind,
   families: readonly string[],
 ): ParameterGroup[] {
-  const stored = statement(database, 'SELECT * FROM parameter_group WHERE kind = ?').all(kind).map(groupOf)
+  const stored = database.all('SELECT * FROM parameter_group WHERE account = :account AND kind = ?', kind).map(groupOf)
   return [...families.map((family) => defaultGroup(kind, family)), ...stored].sort((a, b) => (a.name < b.name ? -1 : 1))
 }
 
 export function parameterGroup(
-  database: DatabaseSync,
+  database: AccountDatabase,
   kind: GroupKind,
   name: string,
   families: readonly string[],
 ): ParameterGroup | undefined {
   const family = families.find((each) => defaultGroupName(each) === name)
   if (family !== undefined) return defaultGroup(kind, family)
-  const row = statement(database, 'SELECT * FROM parameter_group WHERE kind = ? AND name = ?').get(kind, name)
+  const row = database.get(
+    'SELECT * FROM parameter_group WHERE account = :account AND kind = ? AND name = ?',
+    kind,
+    name,
+  )
   return row === undefined ? undefined : groupOf(row)
 }
 
 export function createParameterGroup(
-  database: DatabaseSync,
+  database: AccountDatabase,
   { kind, name, family, description }: ParameterGroup,
 ): void {
-  database.prepare('INSERT INTO parameter_group VALUES (?, ?, ?, ?)').run(kind, name, family, description)
+  database.run('INSERT INTO parameter_group VALUES (:account, ?, ?, ?, ?)', kind, name, family, description)
 }
 
 /** The caller checks that no cluster or instance uses it. */
-export function deleteParameterGroup(database: DatabaseSync, kind: GroupKind, name: string): void {
-  database.prepare('DELETE FROM parameter_value WHERE kind = ? AND group_name = ?').run(kind, name)
-  database.prepare('DELETE FROM parameter_group WHERE kind = ? AND name = ?').run(kind, name)
+export function deleteParameterGroup(database: AccountDatabase, kind: GroupKind, name: string): void {
+  database.run('DELETE FROM parameter_value WHERE account = :account AND kind = ? AND group_name = ?', kind, name)
+  database.run('DELETE FROM parameter_group WHERE account = :account AND kind = ? AND name = ?', kind, name)
 }
 
 /** The values that users have set in a group, by parameter name. */
 export const parameterValues = (
-  database: DatabaseSync,
+  database: AccountDatabase,
   kind: GroupKind,
   group: string,
 ): ReadonlyMap<string, ParameterValue> =>
   new Map(
-    statement(
-      database,
-      'SELECT name, value, apply_method FROM parameter_value WHERE kind = ? AND group_name = ? ORDER BY name',
-    )
-      .all(kind, group)
+    database
+      .all(
+        'SELECT name, value, apply_method FROM parameter_value WHERE account = :account AND kind = ? AND group_name = ? ORDER BY name',
+        kind,
+        group,
+      )
       .map(({ name, value, apply_method }) => [
         String(name),
         { name: String(name), value: String(value), applyMethod: apply_method as ParameterValue['applyMethod'] },
@@ -108,16 +115,21 @@ export const parameterValues = (
   )
 
 export function setParameters(
-  database: DatabaseSync,
+  database: AccountDatabase,
   kind: GroupKind,
   group: string,
   values: Iterable<ParameterValue>,
 ): void {
-  const put = database.prepare('INSERT OR REPLACE INTO parameter_value VALUES (?, ?, ?, ?, ?)')
-  for (const { name, value, applyMethod } of values) put.run(kind, group, name, value, applyMethod)
+  const sql = 'INSERT OR REPLACE INTO parameter_value VALUES (:account, ?, ?, ?, ?, ?)'
+  for (const { name, value, applyMethod } of values) database.run(sql, kind, group, name, value, applyMethod)
 }
 
-export function resetParameters(database: DatabaseSync, kind: GroupKind, group: string, names: Iterable<string>): void {
-  const remove = database.prepare('DELETE FROM parameter_value WHERE kind = ? AND group_name = ? AND name = ?')
-  for (const name of names) remove.run(kind, group, name)
+export function resetParameters(
+  database: AccountDatabase,
+  kind: GroupKind,
+  group: string,
+  names: Iterable<string>,
+): void {
+  const sql = 'DELETE FROM parameter_value WHERE account = :account AND kind = ? AND group_name = ? AND name = ?'
+  for (const name of names) database.run(sql, kind, group, name)
 }

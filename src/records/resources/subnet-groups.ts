@@ -1,6 +1,7 @@
 /** Subnet groups, which place clusters in a VPC. They have a table in the control plane's database. */
+
 import type { DatabaseSync } from 'node:sqlite'
-import { statement } from '../../system/sqlite-statements.ts'
+import type { AccountDatabase } from '../database/account-database.ts'
 import type { Network } from '../network/network.ts'
 import { DEFAULT_VPC, defaultSubnetId } from '../network/vpc-defaults.ts'
 
@@ -15,7 +16,8 @@ export const DEFAULT_SUBNET_GROUP = 'default'
 export function createSubnetGroupTable(database: DatabaseSync): void {
   database.exec(`
     CREATE TABLE IF NOT EXISTS subnet_group (
-      name TEXT PRIMARY KEY, description TEXT NOT NULL, subnets TEXT NOT NULL
+      account TEXT NOT NULL, name TEXT NOT NULL, description TEXT NOT NULL, subnets TEXT NOT NULL,
+      PRIMARY KEY (account, name)
     ) STRICT, WITHOUT ROWID;
   `)
 }
@@ -47,21 +49,27 @@ const groupOf = ({ name, description, subnets }: Record<string, unknown>): Subne
 })
 
 /** Sorted by name, with the default group, which has a subnet in each zone. */
-export const subnetGroups = (database: DatabaseSync, zones: readonly string[]): SubnetGroup[] =>
-  [defaultGroup(zones), ...statement(database, 'SELECT * FROM subnet_group').all().map(groupOf)].sort((a, b) =>
-    a.name < b.name ? -1 : 1,
+export const subnetGroups = (database: AccountDatabase, zones: readonly string[]): SubnetGroup[] =>
+  [defaultGroup(zones), ...database.all('SELECT * FROM subnet_group WHERE account = :account').map(groupOf)].sort(
+    (a, b) => (a.name < b.name ? -1 : 1),
   )
 
-export const subnetGroup = (database: DatabaseSync, name: string, zones: readonly string[]): SubnetGroup | undefined =>
-  subnetGroups(database, zones).find((group) => group.name === name)
+export const subnetGroup = (
+  database: AccountDatabase,
+  name: string,
+  zones: readonly string[],
+): SubnetGroup | undefined => subnetGroups(database, zones).find((group) => group.name === name)
 
 /** Creates or replaces it. */
-export function putSubnetGroup(database: DatabaseSync, { name, description, subnets }: SubnetGroup): void {
-  database
-    .prepare('INSERT OR REPLACE INTO subnet_group VALUES (?, ?, ?)')
-    .run(name, description, JSON.stringify(subnets))
+export function putSubnetGroup(database: AccountDatabase, { name, description, subnets }: SubnetGroup): void {
+  database.run(
+    'INSERT OR REPLACE INTO subnet_group VALUES (:account, ?, ?, ?)',
+    name,
+    description,
+    JSON.stringify(subnets),
+  )
 }
 
-export function deleteSubnetGroup(database: DatabaseSync, name: string): void {
-  database.prepare('DELETE FROM subnet_group WHERE name = ?').run(name)
+export function deleteSubnetGroup(database: AccountDatabase, name: string): void {
+  database.run('DELETE FROM subnet_group WHERE account = :account AND name = ?', name)
 }

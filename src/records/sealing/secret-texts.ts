@@ -6,15 +6,12 @@
  */
 import type { DatabaseSync } from 'node:sqlite'
 import { statement } from '../../system/sqlite-statements.ts'
-import { regionConnection } from '../database/account-tables.ts'
 import { KeyError } from './key-error.ts'
 import { seal, unseal } from './sealing.ts'
 
 /** The purpose of a secret. It is authenticated, so that none can take the place of another one. */
 export type SecretUse = 'access key' | 'authority' | 'master password' | 'recovery key' | 'session key'
 
-/** `user_version` of a database whose secrets are encrypted. */
-export const SEALED_VERSION = 2
 /** Passwords of master users cannot contain a slash, and no other secret a colon. */
 const PREFIX = 'sealed:/'
 /** Records are read often, and decryption takes some microseconds. More than a region has. */
@@ -28,7 +25,6 @@ interface OpenedSecrets {
 
 /** All accounts have the same key. */
 const opened = new WeakMap<DatabaseSync, OpenedSecrets>()
-const openedOf = (database: DatabaseSync): OpenedSecrets | undefined => opened.get(regionConnection(database))
 
 /** @param key of `KEY_BYTES`; undefined: the secrets are locked again */
 export function useSecretsKey(database: DatabaseSync, key: Uint8Array | undefined): void {
@@ -37,14 +33,16 @@ export function useSecretsKey(database: DatabaseSync, key: Uint8Array | undefine
 }
 
 /** The key of this connection. */
-export const secretsKeyOf = (database: DatabaseSync): Uint8Array | undefined => openedOf(database)?.key
+export const secretsKeyOf = (database: DatabaseSync): Uint8Array | undefined => opened.get(database)?.key
 
+/** The key is stored in the transaction that encrypts the secrets. */
 export const hasSealedSecrets = (database: DatabaseSync): boolean =>
-  Number(statement(database, 'PRAGMA user_version').get()?.user_version) >= SEALED_VERSION
+  statement(database, `SELECT 1 FROM sqlite_schema WHERE name = 'secrets_key'`).get() !== undefined &&
+  statement(database, 'SELECT 1 FROM secrets_key').get() !== undefined
 
 /** Whether secrets cannot be read, because the key that encrypts them is missing. */
 export const areSecretsLocked = (database: DatabaseSync): boolean =>
-  openedOf(database) === undefined && hasSealedSecrets(database)
+  opened.get(database) === undefined && hasSealedSecrets(database)
 
 const locked = (): KeyError =>
   new KeyError(
@@ -60,7 +58,7 @@ const contextOf = (use: SecretUse): Buffer => Buffer.from(`borealis secret: ${us
  */
 export function sealSecret(database: DatabaseSync, text: string, use: SecretUse): string {
   if (text.startsWith(PREFIX)) return text
-  const secrets = openedOf(database)
+  const secrets = opened.get(database)
   if (secrets !== undefined) return PREFIX + seal(secrets.key, Buffer.from(text), contextOf(use)).toString('base64')
   if (hasSealedSecrets(database)) throw locked()
   return text
@@ -68,7 +66,7 @@ export function sealSecret(database: DatabaseSync, text: string, use: SecretUse)
 
 /** @returns the secret; while secrets are locked, its encrypted form, which `requireSecret` refuses */
 export function readSecret(database: DatabaseSync, stored: string, use: SecretUse): string {
-  const secrets = openedOf(database)
+  const secrets = opened.get(database)
   if (secrets === undefined || !stored.startsWith(PREFIX)) return stored
   const known = secrets.known.get(stored)
   if (known !== undefined) return known

@@ -1,13 +1,13 @@
 /** Evaluates the alarms of all accounts once a minute, when the metrics of the minute before are complete. */
 
-import type { DatabaseSync } from 'node:sqlite'
+import type { AccountDatabase } from '../../records/database/account-database.ts'
 import { messageOf } from '../../system/user-error.ts'
 import { METRICS_NAMESPACE, type MetricHistory, MINUTE_MS, STATISTICS } from '../metrics/metric-history.ts'
 import { type DataPoint, evaluateAlarm, evaluationRange } from './alarm-evaluation.ts'
 import { type Alarm, alarms, changeAlarmState } from './alarm-records.ts'
 
 interface AlarmAccount {
-  readonly plane: { readonly account: string; readonly database: DatabaseSync; transaction(body: () => void): void }
+  readonly plane: { readonly account: string; readonly database: AccountDatabase; transaction(body: () => void): void }
   readonly metrics: MetricHistory
 }
 

@@ -1,6 +1,7 @@
 /** The alarms of an account and their history. They have tables in the control plane's database. */
+
 import type { DatabaseSync } from 'node:sqlite'
-import { statement } from '../../system/sqlite-statements.ts'
+import type { AccountDatabase } from '../../records/database/account-database.ts'
 import { DAY_MS, type StatisticName } from '../metrics/metric-history.ts'
 import type { AlarmCondition, AlarmState } from './alarm-evaluation.ts'
 
@@ -49,41 +50,44 @@ const HISTORY_ITEMS_MAX = 50_000
 
 export function createAlarmTables(database: DatabaseSync): void {
   database.exec(`
-    CREATE TABLE IF NOT EXISTS alarm (name TEXT PRIMARY KEY, record TEXT NOT NULL) STRICT, WITHOUT ROWID;
+    CREATE TABLE IF NOT EXISTS alarm (
+      account TEXT NOT NULL, name TEXT NOT NULL, record TEXT NOT NULL, PRIMARY KEY (account, name)
+    ) STRICT, WITHOUT ROWID;
     CREATE TABLE IF NOT EXISTS alarm_history (
-      id INTEGER PRIMARY KEY, name TEXT NOT NULL, at_ms INTEGER NOT NULL, type TEXT NOT NULL, summary TEXT NOT NULL, data TEXT NOT NULL
-    ) STRICT;
+      account TEXT NOT NULL, id INTEGER NOT NULL, name TEXT NOT NULL, at_ms INTEGER NOT NULL, type TEXT NOT NULL,
+      summary TEXT NOT NULL, data TEXT NOT NULL, PRIMARY KEY (account, id)
+    ) STRICT, WITHOUT ROWID;
   `)
 }
 
 const alarmOf = ({ record }: Record<string, unknown>): Alarm => JSON.parse(String(record)) as Alarm
 
-export const alarms = (database: DatabaseSync): Alarm[] =>
-  statement(database, 'SELECT record FROM alarm').all().map(alarmOf)
+export const alarms = (database: AccountDatabase): Alarm[] =>
+  database.all('SELECT record FROM alarm WHERE account = :account').map(alarmOf)
 
-export const alarmCount = (database: DatabaseSync): number =>
-  Number(statement(database, 'SELECT count(*) AS count FROM alarm').get()?.count)
+export const alarmCount = (database: AccountDatabase): number =>
+  Number(database.get('SELECT count(*) AS count FROM alarm WHERE account = :account')?.count)
 
-export function findAlarm(database: DatabaseSync, name: string): Alarm | undefined {
-  const row = statement(database, 'SELECT record FROM alarm WHERE name = ?').get(name)
+export function findAlarm(database: AccountDatabase, name: string): Alarm | undefined {
+  const row = database.get('SELECT record FROM alarm WHERE account = :account AND name = ?', name)
   return row === undefined ? undefined : alarmOf(row)
 }
 
-function putAlarm(database: DatabaseSync, alarm: Alarm): void {
-  statement(database, 'INSERT OR REPLACE INTO alarm VALUES (?, ?)').run(alarm.definition.name, JSON.stringify(alarm))
+function putAlarm(database: AccountDatabase, alarm: Alarm): void {
+  database.run('INSERT OR REPLACE INTO alarm VALUES (:account, ?, ?)', alarm.definition.name, JSON.stringify(alarm))
 }
 
-function addHistory(database: DatabaseSync, item: Omit<AlarmHistoryItem, 'id' | 'data'>, data: object): void {
-  const { lastInsertRowid: id } = statement(database, 'INSERT INTO alarm_history VALUES (NULL, ?, ?, ?, ?, ?)').run(
-    ...[item.alarm, item.atMs, item.type, item.summary, JSON.stringify({ version: '1.0', ...data })],
-  )
-  statement(database, 'DELETE FROM alarm_history WHERE id <= ?').run(Number(id) - HISTORY_ITEMS_MAX)
+function addHistory(database: AccountDatabase, item: Omit<AlarmHistoryItem, 'id' | 'data'>, data: object): void {
+  const id = Number(database.get('SELECT max(id) AS id FROM alarm_history WHERE account = :account')?.id ?? 0) + 1
+  const values = [id, item.alarm, item.atMs, item.type, item.summary, JSON.stringify({ version: '1.0', ...data })]
+  database.run('INSERT INTO alarm_history VALUES (:account, ?, ?, ?, ?, ?, ?)', ...values)
+  database.run('DELETE FROM alarm_history WHERE account = :account AND id <= ?', id - HISTORY_ITEMS_MAX)
 }
 
 // Call the functions that change alarms in a transaction.
 
 /** Creates an alarm, or replaces its definition and keeps its state. */
-export function defineAlarm(database: DatabaseSync, definition: AlarmDefinition, nowMs: number): void {
+export function defineAlarm(database: AccountDatabase, definition: AlarmDefinition, nowMs: number): void {
   const { name } = definition
   const before = findAlarm(database, name)
   const status = before?.status ?? {
@@ -100,9 +104,9 @@ export function defineAlarm(database: DatabaseSync, definition: AlarmDefinition,
   addHistory(database, { alarm: name, atMs: nowMs, type: 'ConfigurationUpdate', summary }, data)
 }
 
-export function deleteAlarm(database: DatabaseSync, { definition }: Alarm, nowMs: number): void {
+export function deleteAlarm(database: AccountDatabase, { definition }: Alarm, nowMs: number): void {
   const { name } = definition
-  statement(database, 'DELETE FROM alarm WHERE name = ?').run(name)
+  database.run('DELETE FROM alarm WHERE account = :account AND name = ?', name)
   const item = { alarm: name, atMs: nowMs, type: 'ConfigurationUpdate', summary: `Alarm "${name}" deleted` } as const
   addHistory(database, item, { type: 'Delete', deletedAlarm: definition })
 }
@@ -114,7 +118,7 @@ const historyState = ({ state, reason, reasonData }: AlarmStatus): object => ({
 })
 
 /** Does nothing if the alarm has that state already. */
-export function changeAlarmState(database: DatabaseSync, alarm: Alarm, status: AlarmStatus): void {
+export function changeAlarmState(database: AccountDatabase, alarm: Alarm, status: AlarmStatus): void {
   if (status.state === alarm.status.state) return
   putAlarm(database, { ...alarm, status })
   const summary = `Alarm updated from ${alarm.status.state} to ${status.state}`
@@ -133,13 +137,13 @@ export interface HistoryQuery {
   readonly limit: number
 }
 
-export function alarmHistory(database: DatabaseSync, query: HistoryQuery, nowMs: number): AlarmHistoryItem[] {
+export function alarmHistory(database: AccountDatabase, query: HistoryQuery, nowMs: number): AlarmHistoryItem[] {
   const { alarm = null, type = null, fromMs, toMs, isOldestFirst, after = null, limit } = query
   const sql = `
     SELECT id, name AS alarm, at_ms AS atMs, type, summary, data FROM alarm_history
-    WHERE (?1 IS NULL OR name = ?1) AND (?2 IS NULL OR type = ?2) AND at_ms BETWEEN ?3 AND ?4
-      AND (?5 IS NULL OR id ${isOldestFirst ? '>' : '<'} ?5)
-    ORDER BY id ${isOldestFirst ? 'ASC' : 'DESC'} LIMIT ?6`
-  const rows = statement(database, sql).all(alarm, type, Math.max(fromMs, nowMs - HISTORY_MS), toMs, after, limit)
+    WHERE account = :account AND name = coalesce(?, name) AND type = coalesce(?, type) AND at_ms BETWEEN ? AND ?
+      AND coalesce(id ${isOldestFirst ? '>' : '<'} ?, TRUE)
+    ORDER BY id ${isOldestFirst ? 'ASC' : 'DESC'} LIMIT ?` as const
+  const rows = database.all(sql, alarm, type, Math.max(fromMs, nowMs - HISTORY_MS), toMs, after, limit)
   return rows as unknown as AlarmHistoryItem[]
 }

@@ -1,9 +1,9 @@
 /** Users, groups, roles, managed policies and access keys of users. They have tables in the control plane's database. */
 
 import type { DatabaseSync } from 'node:sqlite'
+import type { AccountDatabase } from '../../records/database/account-database.ts'
 import { readSecret, sealSecret } from '../../records/sealing/secret-texts.ts'
 import { parseJson } from '../../system/json-fields.ts'
-import { statement } from '../../system/sqlite-statements.ts'
 import type { PrincipalIds } from './named-principals.ts'
 
 export type IdentityKind = 'user' | 'group' | 'role'
@@ -64,14 +64,17 @@ export interface UserKey {
 export function createIdentityTables(database: DatabaseSync): void {
   database.exec(`
     CREATE TABLE IF NOT EXISTS iam_identity (
-      kind TEXT NOT NULL, name TEXT NOT NULL COLLATE NOCASE, record TEXT NOT NULL, PRIMARY KEY (kind, name)
+      account TEXT NOT NULL, kind TEXT NOT NULL, name TEXT NOT NULL COLLATE NOCASE, record TEXT NOT NULL,
+      PRIMARY KEY (account, kind, name)
     ) STRICT, WITHOUT ROWID;
-    CREATE TABLE IF NOT EXISTS iam_policy (arn TEXT PRIMARY KEY, record TEXT NOT NULL) STRICT, WITHOUT ROWID;
+    CREATE TABLE IF NOT EXISTS iam_policy (
+      account TEXT NOT NULL, arn TEXT NOT NULL, record TEXT NOT NULL, PRIMARY KEY (account, arn)
+    ) STRICT, WITHOUT ROWID;
     CREATE TABLE IF NOT EXISTS iam_access_key (
-      id TEXT PRIMARY KEY, user TEXT NOT NULL COLLATE NOCASE, secret TEXT NOT NULL, is_active INTEGER NOT NULL,
-      created_ms INTEGER NOT NULL
+      account TEXT NOT NULL, id TEXT NOT NULL, user TEXT NOT NULL COLLATE NOCASE, secret TEXT NOT NULL,
+      is_active INTEGER NOT NULL, created_ms INTEGER NOT NULL, PRIMARY KEY (account, id)
     ) STRICT, WITHOUT ROWID;
-    CREATE TABLE IF NOT EXISTS iam_session_key (only INTEGER PRIMARY KEY CHECK (only = 1), key BLOB NOT NULL) STRICT;
+    CREATE TABLE IF NOT EXISTS iam_session_key (account TEXT PRIMARY KEY, key BLOB NOT NULL) STRICT, WITHOUT ROWID;
   `)
 }
 
@@ -79,87 +82,94 @@ const identityOf = ({ name, record }: Record<string, unknown>): IdentityRecord =
   parseJson(String(record), `identity ${name}`) as IdentityRecord
 
 /** Sorted by name. */
-export const identities = (database: DatabaseSync, kind: IdentityKind): IdentityRecord[] =>
-  statement(database, 'SELECT name, record FROM iam_identity WHERE kind = ? ORDER BY name').all(kind).map(identityOf)
+export const identities = (database: AccountDatabase, kind: IdentityKind): IdentityRecord[] =>
+  database
+    .all('SELECT name, record FROM iam_identity WHERE account = :account AND kind = ? ORDER BY name', kind)
+    .map(identityOf)
 
 /** @param name in any case */
-export function identity(database: DatabaseSync, kind: IdentityKind, name: string): IdentityRecord | undefined {
-  const row = statement(database, 'SELECT name, record FROM iam_identity WHERE kind = ? AND name = ?').get(kind, name)
+export function identity(database: AccountDatabase, kind: IdentityKind, name: string): IdentityRecord | undefined {
+  const row = database.get(
+    'SELECT name, record FROM iam_identity WHERE account = :account AND kind = ? AND name = ?',
+    kind,
+    name,
+  )
   return row && identityOf(row)
 }
 
-export function identityWithId(database: DatabaseSync, id: string): IdentityRecord | undefined {
-  const row = statement(database, "SELECT name, record FROM iam_identity WHERE record ->> '$.id' = ?").get(id)
+export function identityWithId(database: AccountDatabase, id: string): IdentityRecord | undefined {
+  const row = database.get(
+    "SELECT name, record FROM iam_identity WHERE account = :account AND record ->> '$.id' = ?",
+    id,
+  )
   return row && identityOf(row)
 }
 
-export function putIdentity(database: DatabaseSync, record: IdentityRecord): IdentityRecord {
-  const sql = 'INSERT INTO iam_identity VALUES (?1, ?2, ?3) ON CONFLICT (kind, name) DO UPDATE SET record = ?3'
-  statement(database, sql).run(record.kind, record.name, JSON.stringify(record))
+export function putIdentity(database: AccountDatabase, record: IdentityRecord): IdentityRecord {
+  const sql = 'INSERT INTO iam_identity VALUES (:account, ?, ?, ?) ON CONFLICT DO UPDATE SET record = excluded.record'
+  database.run(sql, record.kind, record.name, JSON.stringify(record))
   return record
 }
 
-export const deleteIdentity = (database: DatabaseSync, { kind, name }: IdentityRecord): unknown =>
-  database.prepare('DELETE FROM iam_identity WHERE kind = ? AND name = ?').run(kind, name)
+export const deleteIdentity = (database: AccountDatabase, { kind, name }: IdentityRecord): void =>
+  database.run('DELETE FROM iam_identity WHERE account = :account AND kind = ? AND name = ?', kind, name)
 
 const policyOf = ({ arn, record }: Record<string, unknown>): ManagedPolicy =>
   parseJson(String(record), `policy ${arn}`) as ManagedPolicy
 
 /** Sorted by ARN. */
-export const managedPolicies = (database: DatabaseSync): ManagedPolicy[] =>
-  statement(database, 'SELECT arn, record FROM iam_policy ORDER BY arn').all().map(policyOf)
+export const managedPolicies = (database: AccountDatabase): ManagedPolicy[] =>
+  database.all('SELECT arn, record FROM iam_policy WHERE account = :account ORDER BY arn').map(policyOf)
 
-export function managedPolicy(database: DatabaseSync, arn: string): ManagedPolicy | undefined {
-  const row = statement(database, 'SELECT arn, record FROM iam_policy WHERE arn = ?').get(arn)
+export function managedPolicy(database: AccountDatabase, arn: string): ManagedPolicy | undefined {
+  const row = database.get('SELECT arn, record FROM iam_policy WHERE account = :account AND arn = ?', arn)
   return row && policyOf(row)
 }
 
-export function putManagedPolicy(database: DatabaseSync, policy: ManagedPolicy): ManagedPolicy {
-  const sql = 'INSERT INTO iam_policy VALUES (?1, ?2) ON CONFLICT (arn) DO UPDATE SET record = ?2'
-  statement(database, sql).run(policy.arn, JSON.stringify(policy))
+export function putManagedPolicy(database: AccountDatabase, policy: ManagedPolicy): ManagedPolicy {
+  const sql = 'INSERT INTO iam_policy VALUES (:account, ?, ?) ON CONFLICT DO UPDATE SET record = excluded.record'
+  database.run(sql, policy.arn, JSON.stringify(policy))
   return policy
 }
 
-export const deleteManagedPolicy = (database: DatabaseSync, arn: string): unknown =>
-  database.prepare('DELETE FROM iam_policy WHERE arn = ?').run(arn)
+export const deleteManagedPolicy = (database: AccountDatabase, arn: string): void =>
+  database.run('DELETE FROM iam_policy WHERE account = :account AND arn = ?', arn)
 
 const userKeyOf = (
-  database: DatabaseSync,
+  database: AccountDatabase,
   { id, user, secret, is_active, created_ms }: Record<string, unknown>,
 ): UserKey => ({
   id: String(id),
   user: String(user),
-  secret: readSecret(database, String(secret), 'access key'),
+  secret: readSecret(database.connection, String(secret), 'access key'),
   isActive: is_active === 1,
   createdMs: Number(created_ms),
 })
 
 /** Oldest first. */
-export const keysOfUser = (database: DatabaseSync, user: string): UserKey[] =>
-  statement(database, 'SELECT * FROM iam_access_key WHERE user = ? ORDER BY created_ms, id')
-    .all(user)
+export const keysOfUser = (database: AccountDatabase, user: string): UserKey[] =>
+  database
+    .all('SELECT * FROM iam_access_key WHERE account = :account AND user = ? ORDER BY created_ms, id', user)
     .map((row) => userKeyOf(database, row))
 
 /** Returns the access keys of all users. */
-export const userKeys = (database: DatabaseSync): UserKey[] =>
-  database
-    .prepare('SELECT * FROM iam_access_key')
-    .all()
-    .map((row) => userKeyOf(database, row))
+export const userKeys = (database: AccountDatabase): UserKey[] =>
+  database.all('SELECT * FROM iam_access_key WHERE account = :account').map((row) => userKeyOf(database, row))
 
-export function userKey(database: DatabaseSync, id: string): UserKey | undefined {
-  const row = statement(database, 'SELECT * FROM iam_access_key WHERE id = ?').get(id)
+export function userKey(database: AccountDatabase, id: string): UserKey | undefined {
+  const row = database.get('SELECT * FROM iam_access_key WHERE account = :account AND id = ?', id)
   return row && userKeyOf(database, row)
 }
 
-export const putUserKey = (database: DatabaseSync, { id, user, secret, isActive, createdMs }: UserKey): unknown =>
-  statement(database, 'INSERT OR REPLACE INTO iam_access_key VALUES (?, ?, ?, ?, ?)').run(
+export const putUserKey = (database: AccountDatabase, { id, user, secret, isActive, createdMs }: UserKey): void =>
+  database.run(
+    'INSERT OR REPLACE INTO iam_access_key VALUES (:account, ?, ?, ?, ?, ?)',
     id,
     user,
-    sealSecret(database, secret, 'access key'),
+    sealSecret(database.connection, secret, 'access key'),
     Number(isActive),
     createdMs,
   )
 
-export const deleteUserKey = (database: DatabaseSync, id: string): unknown =>
-  database.prepare('DELETE FROM iam_access_key WHERE id = ?').run(id)
+export const deleteUserKey = (database: AccountDatabase, id: string): void =>
+  database.run('DELETE FROM iam_access_key WHERE account = :account AND id = ?', id)

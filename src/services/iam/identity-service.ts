@@ -2,6 +2,7 @@
 
 import type { DatabaseSync } from 'node:sqlite'
 import { secretOf } from '../../records/accounts/account.ts'
+import { AccountDatabase } from '../../records/database/account-database.ts'
 import type { ArnScope } from '../../records/names/arn.ts'
 import { tagsOf } from '../../records/resources/tags.ts'
 import { requireSecret } from '../../records/sealing/secret-texts.ts'
@@ -67,14 +68,12 @@ const EVERYTHING: Policy = {
 }
 
 export class IdentityService {
+  readonly database: AccountDatabase
   readonly #options: { readonly scope: ArnScope; readonly store: { readonly database: DatabaseSync } }
 
   constructor(options: { readonly scope: ArnScope; readonly store: { readonly database: DatabaseSync } }) {
     this.#options = options
-  }
-
-  get database(): DatabaseSync {
-    return this.#options.store.database
+    this.database = new AccountDatabase(options.store.database, options.scope.account)
   }
 
   get account(): string {

@@ -1,8 +1,7 @@
 /** Translates between ARNs and unique ids of the users and roles of all accounts in the region. */
-import type { DatabaseSync } from 'node:sqlite'
 import { accountId } from '../../records/accounts/account.ts'
 import { memberAccounts } from '../../records/accounts/member-accounts.ts'
-import { accountTables, regionConnection } from '../../records/database/account-tables.ts'
+import { AccountDatabase } from '../../records/database/account-database.ts'
 import { type IdentityRecord, identity, identityWithId } from './identity-records.ts'
 import {
   accountIn,
@@ -32,14 +31,12 @@ const arnOf = (account: string, { kind, path, name }: IdentityRecord): string =>
 
 /** Use it for one request: it knows the accounts that existed when it was created. */
 export class PrincipalDirectory {
-  /** The tables of each account, by its id. */
-  readonly accounts: ReadonlyMap<string, DatabaseSync>
+  /** The rows of each account, by its id. */
+  readonly accounts: ReadonlyMap<string, AccountDatabase>
 
-  /** @param database the connection of any account */
-  constructor(database: DatabaseSync) {
-    const region = regionConnection(database)
-    const members = memberAccounts(region).map(({ id }) => [id, accountTables(region, id)] as const)
-    this.accounts = new Map([[accountId(region), region], ...members])
+  constructor({ connection }: Pick<AccountDatabase, 'connection'>) {
+    const ids = [accountId(connection), ...memberAccounts(connection).map(({ id }) => id)]
+    this.accounts = new Map(ids.map((id) => [id, new AccountDatabase(connection, id)]))
   }
 
   #find(account: string, kind: 'user' | 'role', name: string): IdentityRecord | undefined {

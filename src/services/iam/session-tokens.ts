@@ -2,10 +2,11 @@
  * Temporary credentials. Everything about a session is in its token, which only this region can read and create, so sessions need
  * no records.
  */
+
 import { createHmac, randomBytes } from 'node:crypto'
-import type { DatabaseSync } from 'node:sqlite'
 import { deflateRawSync, inflateRawSync } from 'node:zlib'
 import { newAccessKey } from '../../records/accounts/account.ts'
+import type { AccountDatabase } from '../../records/database/account-database.ts'
 import { KEY_BYTES, seal, unseal } from '../../records/sealing/sealing.ts'
 import { openSecret, sealSecret } from '../../records/sealing/secret-texts.ts'
 
@@ -31,43 +32,43 @@ const CONTEXT = Buffer.from('borealis session')
 const TOKEN_CHARS_MAX = 65_536
 
 /** Versions that did not encrypt it have stored the key itself. */
-const parseStored = (database: DatabaseSync, stored: Uint8Array): Buffer =>
+const parseStored = (database: AccountDatabase, stored: Uint8Array): Buffer =>
   stored.length === KEY_BYTES
     ? Buffer.from(stored)
-    : Buffer.from(openSecret(database, Buffer.from(stored).toString(), 'session key'), 'base64')
+    : Buffer.from(openSecret(database.connection, Buffer.from(stored).toString(), 'session key'), 'base64')
 
-const formatStored = (database: DatabaseSync, key: Buffer): Buffer => {
+const formatStored = (database: AccountDatabase, key: Buffer): Buffer => {
   const text = key.toString('base64')
-  const sealed = sealSecret(database, text, 'session key')
+  const sealed = sealSecret(database.connection, text, 'session key')
   return sealed === text ? key : Buffer.from(sealed)
 }
 
-const storedKey = (database: DatabaseSync): Uint8Array | undefined =>
-  database.prepare('SELECT key FROM iam_session_key').get()?.key as Uint8Array | undefined
+const storedKey = (database: AccountDatabase): Uint8Array | undefined =>
+  database.get('SELECT key FROM iam_session_key WHERE account = :account')?.key as Uint8Array | undefined
 
-/** Created once for each region. @throws KeyError `KeyUnavailableException` while secrets are locked */
-function sessionKey(database: DatabaseSync): Uint8Array {
+/** Created once for each account. @throws KeyError `KeyUnavailableException` while secrets are locked */
+function sessionKey(database: AccountDatabase): Uint8Array {
   const stored = storedKey(database)
   if (stored !== undefined) return parseStored(database, stored)
   const key = randomBytes(KEY_BYTES)
-  database.prepare('INSERT INTO iam_session_key VALUES (1, ?)').run(formatStored(database, key))
+  database.run('INSERT INTO iam_session_key VALUES (:account, ?)', formatStored(database, key))
   return key
 }
 
 /** Encrypts the key that an earlier version has stored. */
-export function sealSessionKey(database: DatabaseSync): void {
+export function sealSessionKey(database: AccountDatabase): void {
   const stored = storedKey(database)
   if (stored === undefined) return
   const sealed = formatStored(database, parseStored(database, stored))
-  database.prepare('UPDATE iam_session_key SET key = ?').run(sealed)
+  database.run('UPDATE iam_session_key SET key = ? WHERE account = :account', sealed)
 }
 
 /** A password that is always the same in a region. @throws KeyError as above */
-export const regionPassword = (database: DatabaseSync, purpose: string): string =>
+export const regionPassword = (database: AccountDatabase, purpose: string): string =>
   createHmac('sha256', sessionKey(database)).update(`borealis password: ${purpose}`).digest('hex')
 
 export function createSession(
-  database: DatabaseSync,
+  database: AccountDatabase,
   spec: Omit<Session, 'accessKeyId' | 'secretAccessKey'>,
 ): { readonly session: Session; readonly token: string } {
   const { id: accessKeyId, secret: secretAccessKey } = newAccessKey('ASIA')
@@ -77,7 +78,7 @@ export function createSession(
 }
 
 /** @returns undefined for a token that this region has not created */
-export function readSession(database: DatabaseSync, token: string): Session | undefined {
+export function readSession(database: AccountDatabase, token: string): Session | undefined {
   if (token.length > TOKEN_CHARS_MAX) return undefined
   const text = unseal(sessionKey(database), Buffer.from(token, 'base64'), CONTEXT)
   return text && (JSON.parse(inflateRawSync(text).toString()) as Session)

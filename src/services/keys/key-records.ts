@@ -1,6 +1,7 @@
 /** Keys of the built-in KMS, their material, aliases and grants. They have tables in the control plane's database. */
 
 import type { DatabaseSync } from 'node:sqlite'
+import type { AccountDatabase } from '../../records/database/account-database.ts'
 import { parseJson } from '../../system/json-fields.ts'
 import { statement } from '../../system/sqlite-statements.ts'
 import type { PrincipalIds } from '../iam/named-principals.ts'
@@ -65,22 +66,26 @@ export interface GrantRecord {
 export function createKeyTables(database: DatabaseSync): void {
   database.exec(`
     CREATE TABLE IF NOT EXISTS kms_root (only INTEGER PRIMARY KEY CHECK (only = 1), fingerprint TEXT NOT NULL) STRICT;
-    CREATE TABLE IF NOT EXISTS kms_key (id TEXT PRIMARY KEY, record TEXT NOT NULL) STRICT, WITHOUT ROWID;
+    CREATE TABLE IF NOT EXISTS kms_key (
+      account TEXT NOT NULL, id TEXT NOT NULL, record TEXT NOT NULL, PRIMARY KEY (account, id)
+    ) STRICT, WITHOUT ROWID;
     CREATE TABLE IF NOT EXISTS kms_material (
-      key TEXT NOT NULL REFERENCES kms_key ON DELETE CASCADE, generation INTEGER NOT NULL, sealed BLOB NOT NULL,
-      created_ms INTEGER NOT NULL, reason TEXT NOT NULL, PRIMARY KEY (key, generation)
+      account TEXT NOT NULL, key TEXT NOT NULL, generation INTEGER NOT NULL, sealed BLOB NOT NULL,
+      created_ms INTEGER NOT NULL, reason TEXT NOT NULL,
+      PRIMARY KEY (account, key, generation), FOREIGN KEY (account, key) REFERENCES kms_key ON DELETE CASCADE
     ) STRICT, WITHOUT ROWID;
     CREATE TABLE IF NOT EXISTS kms_alias (
-      name TEXT PRIMARY KEY, key TEXT NOT NULL REFERENCES kms_key ON DELETE CASCADE,
-      created_ms INTEGER NOT NULL, updated_ms INTEGER NOT NULL
+      account TEXT NOT NULL, name TEXT NOT NULL, key TEXT NOT NULL, created_ms INTEGER NOT NULL, updated_ms INTEGER NOT NULL,
+      PRIMARY KEY (account, name), FOREIGN KEY (account, key) REFERENCES kms_key ON DELETE CASCADE
     ) STRICT, WITHOUT ROWID;
     CREATE TABLE IF NOT EXISTS kms_grant (
-      id TEXT PRIMARY KEY, key TEXT NOT NULL REFERENCES kms_key ON DELETE CASCADE, record TEXT NOT NULL
+      account TEXT NOT NULL, id TEXT NOT NULL, key TEXT NOT NULL, record TEXT NOT NULL,
+      PRIMARY KEY (account, id), FOREIGN KEY (account, key) REFERENCES kms_key ON DELETE CASCADE
     ) STRICT, WITHOUT ROWID;
   `)
 }
 
-/** Identifies the root key that the keys depend on. @returns undefined before there is a key */
+/** Identifies the root key that the keys of all accounts depend on. @returns undefined before there is a key */
 export function rootFingerprint(database: DatabaseSync): string | undefined {
   const row = statement(database, 'SELECT fingerprint FROM kms_root').get()
   return row && String(row.fingerprint)
@@ -93,23 +98,23 @@ const keyOf = ({ id, record }: Record<string, unknown>): KeyRecord =>
   parseJson(String(record), `key ${id}`) as KeyRecord
 
 /** Sorted by id. */
-export const keyRecords = (database: DatabaseSync): KeyRecord[] =>
-  statement(database, 'SELECT id, record FROM kms_key ORDER BY id').all().map(keyOf)
+export const keyRecords = (database: AccountDatabase): KeyRecord[] =>
+  database.all('SELECT id, record FROM kms_key WHERE account = :account ORDER BY id').map(keyOf)
 
-export function keyRecord(database: DatabaseSync, id: string): KeyRecord | undefined {
-  const row = statement(database, 'SELECT id, record FROM kms_key WHERE id = ?').get(id)
+export function keyRecord(database: AccountDatabase, id: string): KeyRecord | undefined {
+  const row = database.get('SELECT id, record FROM kms_key WHERE account = :account AND id = ?', id)
   return row && keyOf(row)
 }
 
-export function putKey(database: DatabaseSync, key: KeyRecord): KeyRecord {
-  const put = 'INSERT INTO kms_key VALUES (?1, ?2) ON CONFLICT (id) DO UPDATE SET record = ?2'
-  statement(database, put).run(key.id, JSON.stringify(key))
+export function putKey(database: AccountDatabase, key: KeyRecord): KeyRecord {
+  const sql = 'INSERT INTO kms_key VALUES (:account, ?, ?) ON CONFLICT DO UPDATE SET record = excluded.record'
+  database.run(sql, key.id, JSON.stringify(key))
   return key
 }
 
 /** Also its material, aliases and grants. */
-export const deleteKey = (database: DatabaseSync, id: string): unknown =>
-  database.prepare('DELETE FROM kms_key WHERE id = ?').run(id)
+export const deleteKey = (database: AccountDatabase, id: string): void =>
+  database.run('DELETE FROM kms_key WHERE account = :account AND id = ?', id)
 
 const materialOf = ({ generation, sealed, created_ms, reason }: Record<string, unknown>): MaterialRecord => ({
   generation: Number(generation),
@@ -119,18 +124,29 @@ const materialOf = ({ generation, sealed, created_ms, reason }: Record<string, u
 })
 
 /** Oldest first. */
-export const materialsOf = (database: DatabaseSync, key: string): MaterialRecord[] =>
-  statement(database, 'SELECT * FROM kms_material WHERE key = ? ORDER BY generation').all(key).map(materialOf)
+export const materialsOf = (database: AccountDatabase, key: string): MaterialRecord[] =>
+  database
+    .all('SELECT * FROM kms_material WHERE account = :account AND key = ? ORDER BY generation', key)
+    .map(materialOf)
 
-export function material(database: DatabaseSync, key: string, generation: number): MaterialRecord | undefined {
-  const row = statement(database, 'SELECT * FROM kms_material WHERE key = ? AND generation = ?').get(key, generation)
+export function material(database: AccountDatabase, key: string, generation: number): MaterialRecord | undefined {
+  const row = database.get(
+    'SELECT * FROM kms_material WHERE account = :account AND key = ? AND generation = ?',
+    key,
+    generation,
+  )
   return row && materialOf(row)
 }
 
-export const putMaterial = (database: DatabaseSync, key: string, each: MaterialRecord): unknown =>
-  database
-    .prepare('INSERT INTO kms_material VALUES (?, ?, ?, ?, ?)')
-    .run(key, each.generation, each.sealed, each.createdMs, each.reason)
+export const putMaterial = (database: AccountDatabase, key: string, each: MaterialRecord): void =>
+  database.run(
+    'INSERT INTO kms_material VALUES (:account, ?, ?, ?, ?, ?)',
+    key,
+    each.generation,
+    each.sealed,
+    each.createdMs,
+    each.reason,
+  )
 
 const aliasOf = ({ name, key, created_ms, updated_ms }: Record<string, unknown>): AliasRecord => ({
   name: String(name),
@@ -140,32 +156,37 @@ const aliasOf = ({ name, key, created_ms, updated_ms }: Record<string, unknown>)
 })
 
 /** Sorted by name. */
-export const aliases = (database: DatabaseSync): AliasRecord[] =>
-  statement(database, 'SELECT * FROM kms_alias ORDER BY name').all().map(aliasOf)
+export const aliases = (database: AccountDatabase): AliasRecord[] =>
+  database.all('SELECT * FROM kms_alias WHERE account = :account ORDER BY name').map(aliasOf)
 
-export function alias(database: DatabaseSync, name: string): AliasRecord | undefined {
-  const row = statement(database, 'SELECT * FROM kms_alias WHERE name = ?').get(name)
+export function alias(database: AccountDatabase, name: string): AliasRecord | undefined {
+  const row = database.get('SELECT * FROM kms_alias WHERE account = :account AND name = ?', name)
   return row && aliasOf(row)
 }
 
-export const putAlias = (database: DatabaseSync, { name, key, createdMs, updatedMs }: AliasRecord): unknown =>
-  statement(database, 'INSERT OR REPLACE INTO kms_alias VALUES (?, ?, ?, ?)').run(name, key, createdMs, updatedMs)
+export const putAlias = (database: AccountDatabase, { name, key, createdMs, updatedMs }: AliasRecord): void =>
+  database.run('INSERT OR REPLACE INTO kms_alias VALUES (:account, ?, ?, ?, ?)', name, key, createdMs, updatedMs)
 
-export const deleteAlias = (database: DatabaseSync, name: string): unknown =>
-  database.prepare('DELETE FROM kms_alias WHERE name = ?').run(name)
+export const deleteAlias = (database: AccountDatabase, name: string): void =>
+  database.run('DELETE FROM kms_alias WHERE account = :account AND name = ?', name)
 
 const grantOf = ({ id, record }: Record<string, unknown>): GrantRecord =>
   parseJson(String(record), `grant ${id}`) as GrantRecord
 
 /** Sorted by id. */
-export const grantsOf = (database: DatabaseSync, key: string): GrantRecord[] =>
-  statement(database, 'SELECT id, record FROM kms_grant WHERE key = ? ORDER BY id').all(key).map(grantOf)
+export const grantsOf = (database: AccountDatabase, key: string): GrantRecord[] =>
+  database.all('SELECT id, record FROM kms_grant WHERE account = :account AND key = ? ORDER BY id', key).map(grantOf)
 
-export const grants = (database: DatabaseSync): GrantRecord[] =>
-  statement(database, 'SELECT id, record FROM kms_grant ORDER BY id').all().map(grantOf)
+export const grants = (database: AccountDatabase): GrantRecord[] =>
+  database.all('SELECT id, record FROM kms_grant WHERE account = :account ORDER BY id').map(grantOf)
 
-export const putGrant = (database: DatabaseSync, grant: GrantRecord): unknown =>
-  database.prepare('INSERT OR REPLACE INTO kms_grant VALUES (?, ?, ?)').run(grant.id, grant.key, JSON.stringify(grant))
+export const putGrant = (database: AccountDatabase, grant: GrantRecord): void =>
+  database.run(
+    'INSERT OR REPLACE INTO kms_grant VALUES (:account, ?, ?, ?)',
+    grant.id,
+    grant.key,
+    JSON.stringify(grant),
+  )
 
-export const deleteGrant = (database: DatabaseSync, id: string): unknown =>
-  database.prepare('DELETE FROM kms_grant WHERE id = ?').run(id)
+export const deleteGrant = (database: AccountDatabase, id: string): void =>
+  database.run('DELETE FROM kms_grant WHERE account = :account AND id = ?', id)

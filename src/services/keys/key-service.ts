@@ -1,6 +1,8 @@
 /** The built-in KMS: keys that encrypt short messages, above all the data keys of other parts. The API adds AWS's protocol. */
+
 import { hkdfSync, randomBytes, randomUUID } from 'node:crypto'
 import type { DatabaseSync } from 'node:sqlite'
+import { AccountDatabase } from '../../records/database/account-database.ts'
 import type { ArnScope } from '../../records/names/arn.ts'
 import { replaceTags } from '../../records/resources/tags.ts'
 import { KeyError } from '../../records/sealing/key-error.ts'
@@ -68,6 +70,7 @@ const contextBytes = (context: EncryptionContext): Buffer =>
 const formatUuid = (hex: string): string => hex.replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
 
 export class KeyService {
+  readonly database: AccountDatabase
   readonly #options: KeyServiceOptions
   readonly #now: () => number
   /** The database's log may still contain destroyed material. */
@@ -75,11 +78,8 @@ export class KeyService {
 
   constructor(options: KeyServiceOptions) {
     this.#options = options
+    this.database = new AccountDatabase(options.store.database, options.scope.account)
     this.#now = options.now ?? Date.now
-  }
-
-  get database(): DatabaseSync {
-    return this.#options.store.database
   }
 
   transaction<T>(body: () => T): T {
@@ -149,12 +149,12 @@ export class KeyService {
   /** @throws KeyError `KeyUnavailableException` when it cannot be read, or is not the one that the keys depend on */
   async #root(): Promise<Buffer> {
     const { rootKey } = this.#options
-    if (rootFingerprint(this.database) === undefined) rootKey.create()
+    if (rootFingerprint(this.database.connection) === undefined) rootKey.create()
     const root = await rootKey.read()
     const fingerprint = Buffer.from(hkdfSync('sha256', root, '', 'borealis root key fingerprint', 16)).toString('hex')
     this.transaction(() => {
-      const known = rootFingerprint(this.database)
-      if (known === undefined) putRootFingerprint(this.database, fingerprint)
+      const known = rootFingerprint(this.database.connection)
+      if (known === undefined) putRootFingerprint(this.database.connection, fingerprint)
       else if (known !== fingerprint)
         throw new KeyError(
           'KeyUnavailableException',
@@ -166,7 +166,7 @@ export class KeyService {
 
   /** @throws KeyError `KeyUnavailableException` if there are keys that cannot be used because of the root key */
   async check(): Promise<void> {
-    if (rootFingerprint(this.database) !== undefined) (await this.#root()).fill(0)
+    if (rootFingerprint(this.database.connection) !== undefined) (await this.#root()).fill(0)
   }
 
   // -------------------------------------------------------------- changing keys
@@ -258,7 +258,7 @@ export class KeyService {
     const keys = keyRecords(this.database)
     const expired = keys.filter(isDue)
     if (expired.length > 0) this.#destroy(expired)
-    if (this.#mustEmptyLog) this.#mustEmptyLog = !emptyLog(this.database)
+    if (this.#mustEmptyLog) this.#mustEmptyLog = !emptyLog(this.database.connection)
     for (const { id, state, rotation } of keys)
       if (state.is === 'Enabled' && rotation !== null && rotation.nextMs <= nowMs) await this.rotate(id, 'AUTOMATIC')
   }
@@ -270,7 +270,7 @@ export class KeyService {
 
   #destroy(keys: readonly KeyRecord[]): void {
     // Deleted rows are overwritten in the file.
-    this.database.exec('PRAGMA secure_delete = ON')
+    this.database.connection.exec('PRAGMA secure_delete = ON')
     this.transaction(() => {
       for (const key of keys) {
         deleteKey(this.database, key.id)

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, it } from 'node:test'
 import { clusterRecord, instanceRecord } from '../../../test/cluster-records.ts'
 import { listLogFiles, readLogFile } from '../../host/engine-logs.ts'
+import { accountDatabase, createAccount } from '../../records/accounts/account.ts'
 import { ControlStore } from '../../records/clusters/control-store.ts'
 import { createEventTable, recordEvent } from '../../records/events/event-log.ts'
 import { deleteExpiredEvents } from './log-expiry.ts'
@@ -48,6 +49,7 @@ describe('log exports', () => {
     mkdirSync(join(folder, 'logs'))
     errors = []
     store = ControlStore.open(':memory:')
+    createAccount(store.database, 0)
     createEventTable(store.database)
     enable('error', 'instance')
     store.putInstance(instanceRecord('demo-1'))
@@ -125,7 +127,10 @@ describe('log exports', () => {
     write('mysql-general.log', `${at(1)} general\n`)
     write('mysql-error.log', `${at(2)} error\n`)
     utimesSync(file('mysql-general.log'), 1, 1)
-    recordEvent(store.database, Date.now(), 'instanceShutDown', { name: 'demo-1', arn: 'arn' })
+    recordEvent(accountDatabase(store.database, undefined), Date.now(), 'instanceShutDown', {
+      name: 'demo-1',
+      arn: 'arn',
+    })
     logs.database.exec(`CREATE TRIGGER refusal BEFORE INSERT ON log_event WHEN NEW.message LIKE '% general'
       BEGIN SELECT RAISE(ABORT, 'refused'); END`)
     await exports.finish('demo-1')
@@ -140,7 +145,7 @@ describe('log exports', () => {
 
   it('contain the events of the instance', async () => {
     const event = (atMs: number) =>
-      recordEvent(store.database, atMs, 'instanceShutDown', { name: 'demo-1', arn: 'arn' })
+      recordEvent(accountDatabase(store.database, undefined), atMs, 'instanceShutDown', { name: 'demo-1', arn: 'arn' })
     event(Date.now())
     await run()
     event(Date.now())

@@ -7,9 +7,9 @@ import { setImmediate as turn } from 'node:timers/promises'
 import { engineNamed } from '../../engine/engines.ts'
 import type { EngineKind } from '../../engine/interface/engine.ts'
 import type { HostLogFile, InstanceHosts } from '../../host/interface/host-agent.ts'
+import { accountDatabase } from '../../records/accounts/account.ts'
 import type { ClusterRecord, InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
-import { accountTables } from '../../records/database/account-tables.ts'
 import { eventsOfInstance } from '../../records/events/event-log.ts'
 import { forEachInSlices } from '../../system/time-slices.ts'
 import { splitEntries } from './log-entries.ts'
@@ -176,7 +176,7 @@ export class LogExports {
 
   #exportEvents(logs: LogStore, cluster: ClusterRecord, instance: InstanceRecord): void {
     if (!cluster.settings.logExports.includes(INSTANCE_LOG)) return
-    const tables = accountTables(this.#options.store.database, cluster.account)
+    const tables = accountDatabase(this.#options.store.database, cluster.account)
     const { name, createdMs } = instance
     const key = eventsKey(instance)
     const events = eventsOfInstance(tables, name, logs.position(key)?.position ?? 0, createdMs)

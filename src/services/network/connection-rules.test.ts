@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { DatabaseSync } from 'node:sqlite'
 import { describe, it } from 'node:test'
+import { accountDatabase } from '../../records/accounts/account.ts'
 import { createNetworkTables, Network } from '../../records/network/network.ts'
 import { newNetworkId, type RuleSource, type SecurityRule } from '../../records/network/network-resources.ts'
 import { DEFAULT_VPC, defaultGroupId, newVpc } from '../../records/network/vpc-defaults.ts'
@@ -42,8 +43,8 @@ describe('clients of --listen', () => {
   const account = '111122223333'
 
   function setUp() {
-    const owner = { database: new DatabaseSync(':memory:'), account, zones: [] }
-    createNetworkTables(owner.database)
+    const owner = { database: accountDatabase(new DatabaseSync(':memory:'), account), account, zones: [] }
+    createNetworkTables(owner.database.connection)
     const admitted = (securityGroups: readonly string[], more: { vpc?: string; publiclyAccessible?: boolean } = {}) =>
       [PRIVATE, PUBLIC, PUBLIC_V6].filter((client) =>
         mayConnect(owner, { securityGroups, port: 5432, publiclyAccessible: false, ...more }, client),

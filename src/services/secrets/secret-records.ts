@@ -1,8 +1,8 @@
 /** Secrets and their versions. They have tables in the control plane's database. */
 
 import type { DatabaseSync } from 'node:sqlite'
+import type { AccountDatabase } from '../../records/database/account-database.ts'
 import { parseJson } from '../../system/json-fields.ts'
-import { statement } from '../../system/sqlite-statements.ts'
 import type { PrincipalIds } from '../iam/named-principals.ts'
 
 export interface SecretRecord {
@@ -57,12 +57,13 @@ export interface VersionRecord {
 export function createSecretTables(database: DatabaseSync): void {
   database.exec(`
     CREATE TABLE IF NOT EXISTS secret (
-      arn TEXT PRIMARY KEY, name TEXT NOT NULL UNIQUE, record TEXT NOT NULL
+      account TEXT NOT NULL, arn TEXT NOT NULL, name TEXT NOT NULL, record TEXT NOT NULL,
+      PRIMARY KEY (account, arn), UNIQUE (account, name)
     ) STRICT, WITHOUT ROWID;
     CREATE TABLE IF NOT EXISTS secret_version (
-      secret TEXT NOT NULL REFERENCES secret ON DELETE CASCADE, id TEXT NOT NULL, created_ms INTEGER NOT NULL,
+      account TEXT NOT NULL, secret TEXT NOT NULL, id TEXT NOT NULL, created_ms INTEGER NOT NULL,
       stages TEXT NOT NULL, type TEXT NOT NULL, key TEXT NOT NULL, data_key BLOB NOT NULL, sealed BLOB NOT NULL,
-      PRIMARY KEY (secret, id)
+      PRIMARY KEY (account, secret, id), FOREIGN KEY (account, secret) REFERENCES secret ON DELETE CASCADE
     ) STRICT, WITHOUT ROWID;
   `)
 }
@@ -71,25 +72,27 @@ const secretOf = ({ arn, record }: Record<string, unknown>): SecretRecord =>
   parseJson(String(record), `secret ${arn}`) as SecretRecord
 
 /** Sorted by name. */
-export const secretRecords = (database: DatabaseSync): SecretRecord[] =>
-  statement(database, 'SELECT arn, record FROM secret ORDER BY name').all().map(secretOf)
+export const secretRecords = (database: AccountDatabase): SecretRecord[] =>
+  database.all('SELECT arn, record FROM secret WHERE account = :account ORDER BY name').map(secretOf)
 
 /** @param id the name, or the ARN with or without its random end */
-export function secretRecord(database: DatabaseSync, id: string): SecretRecord | undefined {
-  const sql = `SELECT arn, record FROM secret WHERE arn = ?1 OR name = ?1 OR substr(arn, 1, length(arn) - 7) = ?1`
-  const row = statement(database, sql).get(id)
+export function secretRecord(database: AccountDatabase, id: string): SecretRecord | undefined {
+  const sql =
+    'SELECT arn, record FROM secret WHERE account = :account AND ? IN (arn, name, substr(arn, 1, length(arn) - 7))'
+  const row = database.get(sql, id)
   return row && secretOf(row)
 }
 
-export function putSecret(database: DatabaseSync, secret: SecretRecord): SecretRecord {
-  const sql = 'INSERT INTO secret VALUES (?1, ?2, ?3) ON CONFLICT (arn) DO UPDATE SET record = ?3'
-  statement(database, sql).run(secret.arn, secret.name, JSON.stringify(secret))
+export function putSecret(database: AccountDatabase, secret: SecretRecord): SecretRecord {
+  const sql =
+    'INSERT INTO secret VALUES (:account, ?, ?, ?) ON CONFLICT (account, arn) DO UPDATE SET record = excluded.record'
+  database.run(sql, secret.arn, secret.name, JSON.stringify(secret))
   return secret
 }
 
 /** Also its versions. */
-export const deleteSecretRecord = (database: DatabaseSync, arn: string): unknown =>
-  statement(database, 'DELETE FROM secret WHERE arn = ?').run(arn)
+export const deleteSecretRecord = (database: AccountDatabase, arn: string): void =>
+  database.run('DELETE FROM secret WHERE account = :account AND arn = ?', arn)
 
 const versionOf = (row: Record<string, unknown>): VersionRecord => ({
   secret: String(row.secret),
@@ -103,13 +106,14 @@ const versionOf = (row: Record<string, unknown>): VersionRecord => ({
 })
 
 /** Oldest first. */
-export const versionsOf = (database: DatabaseSync, secret: string): VersionRecord[] =>
-  statement(database, 'SELECT * FROM secret_version WHERE secret = ? ORDER BY created_ms, id')
-    .all(secret)
+export const versionsOf = (database: AccountDatabase, secret: string): VersionRecord[] =>
+  database
+    .all('SELECT * FROM secret_version WHERE account = :account AND secret = ? ORDER BY created_ms, id', secret)
     .map(versionOf)
 
-export const putVersion = (database: DatabaseSync, each: VersionRecord): unknown =>
-  statement(database, 'INSERT INTO secret_version VALUES (?, ?, ?, ?, ?, ?, ?, ?)').run(
+export const putVersion = (database: AccountDatabase, each: VersionRecord): void =>
+  database.run(
+    'INSERT INTO secret_version VALUES (:account, ?, ?, ?, ?, ?, ?, ?, ?)',
     each.secret,
     each.id,
     each.createdMs,
@@ -120,12 +124,13 @@ export const putVersion = (database: DatabaseSync, each: VersionRecord): unknown
     each.sealed,
   )
 
-export const putStages = (database: DatabaseSync, { secret, id }: VersionRecord, stages: readonly Stage[]): unknown =>
-  statement(database, 'UPDATE secret_version SET stages = ?3 WHERE secret = ?1 AND id = ?2').run(
+export const putStages = (database: AccountDatabase, { secret, id }: VersionRecord, stages: readonly Stage[]): void =>
+  database.run(
+    'UPDATE secret_version SET stages = ? WHERE account = :account AND secret = ? AND id = ?',
+    JSON.stringify(stages),
     secret,
     id,
-    JSON.stringify(stages),
   )
 
-export const deleteVersion = (database: DatabaseSync, { secret, id }: VersionRecord): unknown =>
-  statement(database, 'DELETE FROM secret_version WHERE secret = ? AND id = ?').run(secret, id)
+export const deleteVersion = (database: AccountDatabase, { secret, id }: VersionRecord): void =>
+  database.run('DELETE FROM secret_version WHERE account = :account AND secret = ? AND id = ?', secret, id)

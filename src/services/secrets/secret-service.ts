@@ -2,8 +2,9 @@
  * Secrets with versions, as in AWS Secrets Manager. Each version has a data key of its own, which KMS encrypts. The API adds AWS's
  * protocol.
  */
+
 import { randomBytes, randomUUID } from 'node:crypto'
-import type { DatabaseSync } from 'node:sqlite'
+import { AccountDatabase } from '../../records/database/account-database.ts'
 import { replaceTags } from '../../records/resources/tags.ts'
 import { KeyError } from '../../records/sealing/key-error.ts'
 import { seal, unseal } from '../../records/sealing/sealing.ts'
@@ -50,18 +51,16 @@ const sealContext = (version: Pick<VersionRecord, 'secret' | 'id' | 'type'>): Bu
   Buffer.from(JSON.stringify([version.secret, version.id, version.type]))
 
 export class SecretService {
+  readonly database: AccountDatabase
   readonly #options: Pick<KeyServiceOptions, 'scope' | 'store'>
   readonly #dataKeys: DataKeys
   readonly #now: () => number
 
   constructor(options: Omit<KeyServiceOptions, 'rootKey'>, dataKeys: DataKeys) {
     this.#options = options
+    this.database = new AccountDatabase(options.store.database, options.scope.account)
     this.#dataKeys = dataKeys
     this.#now = options.now ?? Date.now
-  }
-
-  get database(): DatabaseSync {
-    return this.#options.store.database
   }
 
   transaction<T>(body: () => T): T {

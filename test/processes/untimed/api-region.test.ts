@@ -165,7 +165,9 @@ describe('a cluster that is managed through the API', () => {
     // Like an earlier version, which accepted any library.
     const control = new DatabaseSync(homeAt(home.root).control)
     control
-      .prepare(`INSERT INTO parameter_value VALUES ('cluster', 'shop', 'session_preload_libraries', ?, 'immediate')`)
+      .prepare(
+        `INSERT INTO parameter_value SELECT id, 'cluster', 'shop', 'session_preload_libraries', ?, 'immediate' FROM account`,
+      )
       .run('/tmp/evil.so')
     control.close()
     await client.send(new RebootDBInstanceCommand(id))

@@ -1,6 +1,7 @@
 /** The type of IAM's operations, and functions that many of them use. */
-import type { DatabaseSync } from 'node:sqlite'
+
 import type { Tag as IamTag } from '@aws-sdk/client-iam'
+import type { AccountDatabase } from '../../../records/database/account-database.ts'
 import { type Tag, tagsOf } from '../../../records/resources/tags.ts'
 import type { IdentityKind, IdentityRecord } from '../../../services/iam/identity-records.ts'
 import type { CallerIdentity, IdentityService } from '../../../services/iam/identity-service.ts'
@@ -10,7 +11,7 @@ import { ApiError } from '../../errors/api-error.ts'
 
 export interface IamCall {
   readonly identities: IdentityService
-  readonly database: DatabaseSync
+  readonly database: AccountDatabase
   readonly nowMs: number
   readonly caller: CallerIdentity
 }

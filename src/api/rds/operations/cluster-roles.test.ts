@@ -7,6 +7,7 @@ import {
   RemoveRoleFromDBClusterCommand,
 } from '@aws-sdk/client-rds'
 import { suiteApi } from '../../../../test/api-server.ts'
+import { accountDatabase } from '../../../records/accounts/account.ts'
 import { putIdentity } from '../../../services/iam/identity-records.ts'
 
 describe('roles of clusters', () => {
@@ -22,7 +23,7 @@ describe('roles of clusters', () => {
 
   before(async () => {
     for (const name of ['import', 'other'])
-      putIdentity(api.plane.database, {
+      putIdentity(accountDatabase(api.plane.database, undefined), {
         ...{ kind: 'role', name, id: `AROA${name}`, path: '/', createdMs: 0, inline: {}, attached: [] },
         role: { trust: '{}', description: '', maxSessionSeconds: 3600 },
       })

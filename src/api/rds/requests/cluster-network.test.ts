@@ -134,9 +134,9 @@ describe('the network of a cluster', () => {
 
   it('keeps the unknown groups and subnets that earlier versions accepted', async () => {
     const { database } = api.plane
-    database.exec(`INSERT INTO subnet_group VALUES ('old', 'd', '["subnet-1","subnet-2"]')`)
+    database.exec(`INSERT INTO subnet_group SELECT id, 'old', 'd', '["subnet-1","subnet-2"]' FROM account`)
     database.exec(
-      `INSERT INTO security_group VALUES ('sg-1', '{"id":"sg-1","name":"old","description":"d","rules":[]}')`,
+      `INSERT INTO security_group SELECT id, 'sg-1', '{"id":"sg-1","name":"old","description":"d","rules":[]}' FROM account`,
     )
     await create('old', { DBSubnetGroupName: 'old' })
     api.plane.modifyCluster('old', { securityGroups: [UNKNOWN] }, true)

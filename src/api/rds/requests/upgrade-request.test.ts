@@ -12,7 +12,11 @@ const TO_18 = { EngineVersion: '18', AllowMajorVersionUpgrade: true }
 
 describe('an upgrade to another major version', () => {
   let region: FakeRegion
-  const call = () => ({ plane: region.control, nowMs: Date.now(), parameters: region.parameters })
+  const call = () => ({
+    plane: region.control.accounts.of(undefined).plane,
+    nowMs: Date.now(),
+    parameters: region.parameters,
+  })
   const perform = async (name: string, input: Readonly<Record<string, unknown>>): Promise<void> => {
     await OPERATIONS.get(name)?.(input, call())
     await region.settled()
