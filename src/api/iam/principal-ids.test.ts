@@ -103,7 +103,12 @@ describe('principals of policies and grants', () => {
       )
   }
   const startRegion = () =>
-    new RegionAccounts({ region: api.plane, newSecurity: assert.fail as never, newLogGroups: assert.fail })
+    new RegionAccounts({
+      region: api.plane,
+      newSecurity: assert.fail as never,
+      newLogGroups: assert.fail,
+      newPlane: assert.fail as never,
+    })
 
   for (const [kind, permit] of Object.entries(KINDS)) {
     it(`follow a renamed user, and allow a new user of the same name nothing: ${kind}`, async () => {

@@ -3,6 +3,7 @@
 import type { Snapshot, Snapshots } from '../../jobs/snapshots/snapshot.ts'
 import { ControlPlaneError } from '../../records/control-plane-error.ts'
 import type { ControlPlane } from '../interface/control-plane.ts'
+import { refuseForeignName } from '../resources/resource-commands.ts'
 
 /** The entry for all accounts in the list of those that may restore a snapshot. */
 export const EVERYONE = 'all'
@@ -54,18 +55,19 @@ export class AccountSnapshots implements Snapshots {
     return name
   }
 
-  /** Names are unique in the region, as backup stores and commands use them. */
-  #new(name: string): string {
-    if (this.find(name) === undefined && this.#region.snapshots.find(name) !== undefined)
-      throw new ControlPlaneError(
-        'SnapshotExists',
-        `The identifier ${name} is used by another account of this region: choose another one.`,
-      )
-    return name
+  /** @returns the name of an own or a shared snapshot */
+  requireReadable(name: string): string {
+    return this.shared().some((each) => each.name === name) ? name : this.#own(name)
+  }
+
+  /** @returns the name for a new snapshot */
+  requireNotForeign(name: string): string {
+    const isForeign = this.find(name) === undefined && this.#region.snapshots.find(name) !== undefined
+    return isForeign ? refuseForeignName('SnapshotExists', name) : name
   }
 
   request(name: string, cluster: string): Snapshot {
-    return this.#region.snapshots.request(this.#new(name), this.#checks.ownCluster(cluster))
+    return this.#region.snapshots.request(this.requireNotForeign(name), this.#checks.ownCluster(cluster))
   }
 
   async fixed(name: string): Promise<Snapshot> {
@@ -73,8 +75,7 @@ export class AccountSnapshots implements Snapshots {
   }
 
   copy(source: string, name: string, kmsKey?: string): Snapshot {
-    if (this.find(source) === undefined && !this.shared().some((each) => each.name === source)) throw notFound(source)
-    return this.#region.snapshots.copy(source, this.#new(name), kmsKey, this.#member)
+    return this.#region.snapshots.copy(this.requireReadable(source), this.requireNotForeign(name), kmsKey, this.#member)
   }
 
   /**
@@ -83,7 +84,7 @@ export class AccountSnapshots implements Snapshots {
    */
   async copyFromRegion(arn: string, name: string, kmsKey?: string): Promise<Snapshot> {
     if (this.#member !== undefined || this.#checks.isOfRegion(arn.split(':')[4] ?? '')) throw notFound(arn)
-    return this.#region.snapshots.copyFromRegion(arn, this.#new(name), kmsKey)
+    return this.#region.snapshots.copyFromRegion(arn, this.requireNotForeign(name), kmsKey)
   }
 
   share(name: string, accounts: readonly string[]): Snapshot {

@@ -4,6 +4,8 @@ import { ClusterPasswords, type ClusterPasswordsOptions } from '../../cluster/re
 import type { LogStore } from '../../services/logs/log-store.ts'
 import { type SecurityOptions, SecurityServices } from '../../services/security-services.ts'
 import type { RegionPlane } from '../interface/control-plane.ts'
+import type { ResourceCommandsOptions } from '../resources/resource-commands.ts'
+import { AccountPlane, type AccountRegion } from './account-plane.ts'
 import { RegionAccounts } from './region-accounts.ts'
 
 export interface ControlAccountsOptions
@@ -13,7 +15,10 @@ export interface ControlAccountsOptions
   readonly newLogGroups: (member: string) => LogStore
 }
 
-export const controlAccounts = (region: RegionPlane, options: ControlAccountsOptions): RegionAccounts =>
+export const controlAccounts = (
+  region: RegionPlane & AccountRegion,
+  options: ControlAccountsOptions & ResourceCommandsOptions,
+): RegionAccounts =>
   new RegionAccounts({
     region,
     newSecurity: (scope, keysOf) => {
@@ -22,4 +27,5 @@ export const controlAccounts = (region: RegionPlane, options: ControlAccountsOpt
       return new SecurityServices({ scope, store, rootKey, externalKey, keysOf }, passwords)
     },
     newLogGroups: options.newLogGroups,
+    newPlane: (own) => new AccountPlane({ ...options, ...own, region }),
   })

@@ -27,7 +27,7 @@ import { MetricHistory } from '../../services/metrics/metric-history.ts'
 import type { SecurityServices } from '../../services/security-services.ts'
 import { UserError } from '../../system/user-error.ts'
 import type { ControlPlane, RegionPlane } from '../interface/control-plane.ts'
-import { AccountPlane } from './account-plane.ts'
+import type { AccountPlaneOptions } from './account-plane.ts'
 import { ownedResources } from './owned-resources.ts'
 import { storePrincipalIds } from './principal-migration.ts'
 
@@ -50,6 +50,9 @@ export interface RegionAccountsOptions {
   /** @param keysOf the built-in KMS of another account */
   readonly newSecurity: (scope: ArnScope, keysOf: (account: string) => KeyService | undefined) => SecurityServices
   readonly newLogGroups: (member: string) => LogStore
+  readonly newPlane: (
+    own: Pick<AccountPlaneOptions, 'member' | 'security' | 'logGroups' | 'isOfRegion'>,
+  ) => ControlPlane
 }
 
 export class RegionAccounts {
@@ -82,11 +85,11 @@ export class RegionAccounts {
   of(member: string | undefined): AccountServices {
     const existing = this.#services.get(member)
     if (existing !== undefined) return existing
-    const { region, newSecurity, newLogGroups } = this.#options
+    const { region, newSecurity, newLogGroups, newPlane } = this.#options
     const scope = { region: region.region, account: member ?? this.#first }
     const security = newSecurity(scope, (account) => this.find(account)?.security.keys)
     const logGroups = member === undefined ? region.logGroups : newLogGroups(member)
-    const plane = new AccountPlane({ region, member, security, logGroups, isOfRegion: (account) => this.has(account) })
+    const plane = newPlane({ member, security, logGroups, isOfRegion: (account) => this.has(account) })
     const services = { plane, security, logGroups, metrics: new MetricHistory() }
     this.#services.set(member, services)
     return services

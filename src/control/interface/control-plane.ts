@@ -146,9 +146,8 @@ export interface ControlPlane extends Descriptions {
   /**
    * Call this after changing the values of a parameter group. Its instances apply dynamic parameters at once; with
    * `needsReboot` they show `pending-reboot`.
-   * @param member the owner, if that is a member account
    */
-  parameterGroupChanged(kind: 'cluster' | 'instance', group: string, needsReboot: boolean, member?: string): void
+  parameterGroupChanged(kind: 'cluster' | 'instance', group: string, needsReboot: boolean): void
 
   /** Creates the authority, if it has one of AWS's names and does not exist yet. Resolves when instances were sent it. */
   provideAuthority(id: string): Promise<void>
@@ -171,6 +170,6 @@ export interface ControlPlane extends Descriptions {
 }
 
 /** The control plane with the resources of all accounts. */
-export interface RegionPlane extends Omit<ControlPlane, 'database'> {
+export interface RegionPlane extends Omit<ControlPlane, 'database' | 'isMember' | 'parameterGroupChanged'> {
   readonly database: DatabaseSync
 }

@@ -1,8 +1,8 @@
 /** The engines' log files, with the names that RDS gives them: `error/postgresql.log.2026-11-20-1400`. */
 import { posix } from 'node:path'
-import type { EngineKind } from '../engine/interface/engine.ts'
-import type { InstanceHosts } from '../host/interface/host-agent.ts'
-import type { LogFile } from '../records/clusters/descriptions.ts'
+import type { EngineKind } from '../../engine/interface/engine.ts'
+import type { InstanceHosts } from '../../host/interface/host-agent.ts'
+import type { LogFile } from '../../records/clusters/descriptions.ts'
 
 const publicName = (engine: EngineKind, name: string): string => `${engine.logs.category(name)}/${name}`
 

@@ -1,35 +1,37 @@
-/** The part of the control plane that reads: clusters, instances and endpoints as they are recorded and observed. */
+/**
+ * The part of the control plane that reads: clusters, instances and endpoints as they are recorded and observed. A resource that
+ * `sees` rejects does not exist here, so commands that look up their resource with `find...` or `require...` need no other check.
+ */
 
-import { isAvailable } from '../cluster/decisions/availability.ts'
-import type { StorageReport } from '../cluster/decisions/storage-space.ts'
-import { groupParameterName } from '../cluster/parameters/parameter-refusals.ts'
-import type { InstanceObserver } from '../cluster/reconcile/instance-observer.ts'
-import type { InstanceOrders } from '../cluster/reconcile/instance-orders.ts'
+import { isAvailable } from '../../cluster/decisions/availability.ts'
+import type { StorageReport } from '../../cluster/decisions/storage-space.ts'
+import { groupParameterName } from '../../cluster/parameters/parameter-refusals.ts'
+import type { InstanceObserver } from '../../cluster/reconcile/instance-observer.ts'
+import type { InstanceOrders } from '../../cluster/reconcile/instance-orders.ts'
 import {
   clusterStatus,
   describeCluster,
   describeEndpoint,
   describeInstance,
   instanceStatus,
-} from '../cluster/resource-descriptions.ts'
-import { engineNamed } from '../engine/engines.ts'
-import type { EngineKind } from '../engine/interface/engine.ts'
-import type { EndpointNamespace } from '../gateway/endpoint-name.ts'
-import type { InstanceHosts } from '../host/interface/host-agent.ts'
-import type { ActivityStreams } from '../jobs/activity/activity-streams.ts'
-import { type RetainedBackup, retainedBackups } from '../jobs/archives/retained-backups.ts'
-import { accountDatabase } from '../records/accounts/account.ts'
-import type { ClusterRecord, InstanceRecord } from '../records/clusters/cluster-records.ts'
-import type { ControlStore } from '../records/clusters/control-store.ts'
-import type { Cluster, CustomEndpoint, Instance, InstanceStatus, LogFile } from '../records/clusters/descriptions.ts'
-import { ControlPlaneError, type ControlPlaneErrorCode } from '../records/control-plane-error.ts'
-import { type GroupKind, parameterValues } from '../records/resources/parameter-groups.ts'
-import { AWS_AUTHORITIES, type CertificateAuthorities } from '../services/certificates/authority.ts'
-import type { LogStore } from '../services/logs/log-store.ts'
-import { createKey } from '../system/certificates.ts'
+} from '../../cluster/resource-descriptions.ts'
+import { engineNamed } from '../../engine/engines.ts'
+import type { EngineKind } from '../../engine/interface/engine.ts'
+import type { EndpointNamespace } from '../../gateway/endpoint-name.ts'
+import type { InstanceHosts } from '../../host/interface/host-agent.ts'
+import type { ActivityStreams } from '../../jobs/activity/activity-streams.ts'
+import { type RetainedBackup, retainedBackups } from '../../jobs/archives/retained-backups.ts'
+import { accountDatabase } from '../../records/accounts/account.ts'
+import type { Owned } from '../../records/accounts/owner.ts'
+import type { ClusterRecord, EndpointRecord, InstanceRecord } from '../../records/clusters/cluster-records.ts'
+import type { ControlStore } from '../../records/clusters/control-store.ts'
+import type { Cluster, CustomEndpoint, Instance, InstanceStatus, LogFile } from '../../records/clusters/descriptions.ts'
+import { ControlPlaneError, type ControlPlaneErrorCode } from '../../records/control-plane-error.ts'
+import { type GroupKind, parameterValues } from '../../records/resources/parameter-groups.ts'
+import type { CertificateAuthorities } from '../../services/certificates/authority.ts'
 import { logFilesOf, readLogFileOf } from './engine-log-files.ts'
 
-export interface RegionResourcesOptions {
+export interface VisibleResourcesOptions {
   readonly store: ControlStore
   readonly hosts: InstanceHosts
   readonly observer: Pick<InstanceObserver, 'observe'>
@@ -39,7 +41,6 @@ export interface RegionResourcesOptions {
   /** The names of zones without the region: `a`. */
   readonly zones: readonly string[]
   readonly authorities: CertificateAuthorities
-  readonly logGroups: LogStore
   readonly activityStreams: ActivityStreams
   storage(): StorageReport
 }
@@ -49,18 +50,17 @@ export function refuse(code: ControlPlaneErrorCode, message: string): never {
   throw new ControlPlaneError(code, message)
 }
 
-export abstract class RegionResources {
+export abstract class VisibleResources {
   readonly region: string
   readonly hash: string
   readonly zones: readonly string[]
   readonly authorities: CertificateAuthorities
-  readonly logGroups: LogStore
   readonly activityStreams: ActivityStreams
   readonly store: ControlStore
   readonly observer: Pick<InstanceObserver, 'observe'>
-  readonly #options: RegionResourcesOptions
+  readonly #options: VisibleResourcesOptions
 
-  constructor(options: RegionResourcesOptions) {
+  constructor(options: VisibleResourcesOptions) {
     this.#options = options
     this.store = options.store
     this.observer = options.observer
@@ -68,7 +68,6 @@ export abstract class RegionResources {
     this.hash = options.names.hash
     this.zones = options.zones.map((zone) => this.region + zone)
     this.authorities = options.authorities
-    this.logGroups = options.logGroups
     this.activityStreams = options.activityStreams
   }
 
@@ -76,17 +75,39 @@ export abstract class RegionResources {
     return isAvailable(instance, this.observer.observe())
   }
 
-  /** @see ClusterRecord.isTemporary */
-  protected isTemporary(cluster: string): boolean {
-    return this.store.cluster(cluster)?.isTemporary === true
-  }
-
   get storage(): StorageReport {
     return this.#options.storage()
   }
 
+  // -------------------------------------------------------------- finding
+
+  /** @param resource a cluster, which also stands for its instances and endpoints, or a retained backup */
+  protected abstract sees(resource: Owned & Pick<ClusterRecord, 'isTemporary'>): boolean
+
+  #visibleCluster(name: string): ClusterRecord | undefined {
+    const record = this.store.cluster(name)
+    return record !== undefined && this.sees(record) ? record : undefined
+  }
+
+  /** Returns an instance or an endpoint if its cluster is visible. */
+  #ifVisible<R extends { readonly cluster: string }>(record: R | undefined): R | undefined {
+    return record && this.#visibleCluster(record.cluster) && record
+  }
+
+  /** Commands of the region find temporary clusters, but no description shows them. */
+  #isShown(cluster: string): boolean {
+    const record = this.#visibleCluster(cluster)
+    return record !== undefined && record.isTemporary !== true
+  }
+
+  protected findEndpoint(name: string): EndpointRecord {
+    return (
+      this.#ifVisible(this.store.endpoint(name)) ?? refuse('EndpointNotFound', `DBClusterEndpoint ${name} not found.`)
+    )
+  }
+
   protected findCluster(name: string): ClusterRecord {
-    return this.store.cluster(name) ?? refuse('ClusterNotFound', `DBCluster ${name} not found.`)
+    return this.#visibleCluster(name) ?? refuse('ClusterNotFound', `DBCluster ${name} not found.`)
   }
 
   /** @throws ControlPlaneError `ClusterNotFound`; `ClusterState` unless the cluster has one of the statuses */
@@ -99,7 +120,7 @@ export abstract class RegionResources {
   }
 
   protected findInstance(name: string): InstanceRecord {
-    return this.store.instance(name) ?? refuse('InstanceNotFound', `DBInstance ${name} not found.`)
+    return this.#ifVisible(this.store.instance(name)) ?? refuse('InstanceNotFound', `DBInstance ${name} not found.`)
   }
 
   /** @throws ControlPlaneError `InstanceNotFound`; `InstanceState` unless the instance has one of the statuses */
@@ -124,17 +145,17 @@ export abstract class RegionResources {
   clusters(): readonly Cluster[] {
     return this.store
       .clusters()
-      .filter(({ isTemporary }) => isTemporary !== true)
+      .filter(({ name }) => this.#isShown(name))
       .map((each) => this.describeCluster(each))
   }
 
   cluster(name: string): Cluster | undefined {
     const record = this.store.cluster(name)
-    return record === undefined || record.isTemporary === true ? undefined : this.describeCluster(record)
+    return record !== undefined && this.#isShown(name) ? this.describeCluster(record) : undefined
   }
 
   retainedBackups(): readonly RetainedBackup[] {
-    return retainedBackups(this.store.database)
+    return retainedBackups(this.store.database).filter((each) => this.sees(each))
   }
 
   protected findRetained(resourceId: string): RetainedBackup {
@@ -165,69 +186,30 @@ export abstract class RegionResources {
   instances(): readonly Instance[] {
     return this.store
       .instances()
-      .filter((each) => !this.isTemporary(each.cluster))
+      .filter((each) => this.#isShown(each.cluster))
       .map((each) => this.describeInstance(each))
   }
 
   instancesOf(cluster: string): readonly Instance[] {
+    if (this.#visibleCluster(cluster) === undefined) return []
     return this.store.instancesOf(cluster).map((each) => this.describeInstance(each))
   }
 
   instance(name: string): Instance | undefined {
     const record = this.store.instance(name)
-    return record === undefined || this.isTemporary(record.cluster) ? undefined : this.describeInstance(record)
+    return record !== undefined && this.#isShown(record.cluster) ? this.describeInstance(record) : undefined
   }
 
   customEndpoints(): readonly CustomEndpoint[] {
-    return this.store.endpoints().map((each) => describeEndpoint(each, this.#options.names))
+    return this.store
+      .endpoints()
+      .filter((each) => this.#isShown(each.cluster))
+      .map((each) => describeEndpoint(each, this.#options.names))
   }
 
   customEndpoint(name: string): CustomEndpoint | undefined {
-    const record = this.store.endpoint(name)
+    const record = this.#ifVisible(this.store.endpoint(name))
     return record && describeEndpoint(record, this.#options.names)
-  }
-
-  // -------------------------------------------------------------- certificates
-
-  abstract reconfigureInstances(cluster: string): Promise<void>
-
-  /** Lets all instances trust what the authorities sign now. */
-  async sendAuthorities(): Promise<void> {
-    await Promise.all(this.store.clusters().map(({ name }) => this.reconfigureInstances(name)))
-  }
-
-  /** Records which authority clusters and instances use now, so that they keep it when their setting would mean another one. */
-  #pinAuthorities(isAffected: (setting: string) => boolean): void {
-    const { store, authorities } = this
-    const withOwn = <R extends { readonly settings: { readonly caIdentifier: string } }>(records: readonly R[]): R[] =>
-      records
-        .filter(({ settings }) => isAffected(settings.caIdentifier))
-        .map((record) => {
-          const { id: caIdentifier } = authorities.resolve(record.settings.caIdentifier)
-          return { ...record, settings: { ...record.settings, caIdentifier } }
-        })
-    store.transaction(() => {
-      for (const each of withOwn(store.clusters())) store.putCluster(each)
-      for (const each of withOwn(store.instances())) store.putInstance(each)
-    })
-  }
-
-  setDefaultAuthority(id: string): void {
-    this.#pinAuthorities(() => true)
-    this.authorities.setDefault(id)
-  }
-
-  async provideAuthority(id: string): Promise<void> {
-    const keyType = AWS_AUTHORITIES.get(id)
-    const exists = (): boolean => this.authorities.resolve(id).id === id
-    if (keyType === undefined || exists()) return
-    const key = await createKey(keyType)
-    // Another request may have been faster.
-    if (exists()) return
-    // Settings may have this name from a deleted authority, or from another region.
-    this.#pinAuthorities((setting) => setting === id)
-    this.authorities.add(key, 1)
-    await this.sendAuthorities()
   }
 
   // -------------------------------------------------------------- logs
