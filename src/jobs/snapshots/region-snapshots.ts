@@ -1,4 +1,5 @@
 /** The snapshots of a region: commands, their worker, and the volumes of restored clusters. */
+
 import { setTimeout as pause } from 'node:timers/promises'
 import { restoreArchive } from '../../backup/archive/archive-restore.ts'
 import { VolumeArchive } from '../../backup/archive/volume-archive.ts'
@@ -13,6 +14,7 @@ import { type ClusterRecord, isRestoredFrom } from '../../records/clusters/clust
 import type { ControlStore } from '../../records/clusters/control-store.ts'
 import { ControlPlaneError } from '../../records/control-plane-error.ts'
 import type { ArnScope } from '../../records/names/arn.ts'
+import { forEachInSlices } from '../../system/time-slices.ts'
 import { messageOf } from '../../system/user-error.ts'
 import type { Volumes } from '../../volume/volumes.ts'
 import type { BackupStores } from './backup-stores.ts'
@@ -164,7 +166,9 @@ export class RegionSnapshots extends SnapshotControl {
     if (!stores.isConfigured || databases !== undefined) return
     void this.#checkRules(nowMs)
     const clusters = store.clusters().map((cluster) => ({
-      ...cluster,
+      name: cluster.name,
+      resourceId: cluster.resourceId,
+      settings: cluster.settings,
       isReady:
         cluster.stage === 'live' &&
         cluster.hasData &&
@@ -174,8 +178,11 @@ export class RegionSnapshots extends SnapshotControl {
         cluster.isTemporary !== true,
     }))
     const { create, expired } = planSnapshots(clusters, snapshotRecords(store.database), nowMs)
-    for (const record of expired) this.expire(record)
-    for (const cluster of create) {
+    await forEachInSlices(expired, ({ id }) => {
+      const record = snapshotRecord(store.database, id)
+      if (record !== undefined && !/^(?:deleting|removed)$/.test(record.state.is)) this.expire(record)
+    })
+    await forEachInSlices(create, async (cluster) => {
       const name = automatedName(cluster, nowMs)
       try {
         this.requestAutomated(name, cluster)
@@ -183,7 +190,7 @@ export class RegionSnapshots extends SnapshotControl {
       } catch (error) {
         logError(`automated snapshot ${name}`, error)
       }
-    }
+    })
   }
 
   /**

@@ -2,7 +2,7 @@
 import type { DatabaseSync } from 'node:sqlite'
 import type { VolumeId } from '../../protocol/lsn.ts'
 import type { Owned } from '../../records/accounts/owner.ts'
-import { readBackup, sealBackup } from '../../records/sealing/secret-texts.ts'
+import { readBackup, sealBackup, secretsKeyOf } from '../../records/sealing/secret-texts.ts'
 import { parseJson } from '../../system/json-fields.ts'
 import { statement } from '../../system/sqlite-statements.ts'
 import type { SnapshotDetails } from './snapshot.ts'
@@ -57,19 +57,60 @@ export interface SnapshotRecord extends SnapshotDetails, Owned {
   readonly state: SnapshotState
 }
 
-const STATE = `record ->> '$.state.is'`
-
 export function createSnapshotTable(database: DatabaseSync): void {
   database.exec('CREATE TABLE IF NOT EXISTS snapshot (id TEXT PRIMARY KEY, record TEXT NOT NULL) STRICT, WITHOUT ROWID')
-  database.exec(`CREATE INDEX IF NOT EXISTS snapshot_by_state ON snapshot (${STATE})`)
 }
 
-/** Oldest first. @param is selects one state, without reading the other records */
+/** The records that a connection has read: 1,000 clusters have thousands, and most operations look at all of them. */
+interface ReadRecords {
+  /** Changes when another connection writes; undefined: nothing was read yet. */
+  readonly dataVersion?: unknown
+  readonly secretsKey?: Uint8Array | undefined
+  readonly byId: Map<string, SnapshotRecord>
+  /** Ids that were written since. Within a transaction they stay, as it may fail. */
+  readonly changed: Set<string>
+  sorted: readonly SnapshotRecord[]
+}
+
+const readRecords = new WeakMap<DatabaseSync, ReadRecords>()
+
+function noteChange(database: DatabaseSync, id: string): void {
+  const read = readRecords.get(database) ?? { byId: new Map(), changed: new Set(), sorted: [] }
+  read.changed.add(id)
+  readRecords.set(database, read)
+}
+
+function currentRecords(database: DatabaseSync): readonly SnapshotRecord[] {
+  const dataVersion = statement(database, 'PRAGMA data_version').get()?.data_version
+  const secretsKey = secretsKeyOf(database)
+  let read = readRecords.get(database)
+  if (read === undefined || read.dataVersion !== dataVersion || read.secretsKey !== secretsKey) {
+    const ids = statement(database, 'SELECT id FROM snapshot')
+      .all()
+      .map(({ id }) => String(id))
+    read = {
+      dataVersion,
+      secretsKey,
+      byId: new Map(),
+      changed: new Set([...ids, ...(read?.changed ?? [])]),
+      sorted: [],
+    }
+    readRecords.set(database, read)
+  }
+  if (read.changed.size === 0) return read.sorted
+  for (const id of read.changed) {
+    const record = snapshotRecord(database, id)
+    if (record === undefined) read.byId.delete(id)
+    else read.byId.set(id, record)
+  }
+  if (!database.isTransaction) read.changed.clear()
+  read.sorted = [...read.byId.values()].sort((a, b) => a.createdMs - b.createdMs || (a.id < b.id ? -1 : 1))
+  return read.sorted
+}
+
+/** Oldest first. @param is selects one state */
 export const snapshotRecords = (database: DatabaseSync, is?: SnapshotState['is']): SnapshotRecord[] =>
-  statement(database, `SELECT id, record FROM snapshot${is === undefined ? '' : ` WHERE ${STATE} = ?`}`)
-    .all(...(is === undefined ? [] : [is]))
-    .map(({ id, record }) => readBackup(database, parseJson(String(record), `snapshot ${id}`) as SnapshotRecord))
-    .sort((a, b) => a.createdMs - b.createdMs)
+  currentRecords(database).filter(({ state }) => is === undefined || state.is === is)
 
 export function snapshotRecord(database: DatabaseSync, id: string): SnapshotRecord | undefined {
   const row = statement(database, 'SELECT record FROM snapshot WHERE id = ?').get(id)
@@ -79,12 +120,14 @@ export function snapshotRecord(database: DatabaseSync, id: string): SnapshotReco
 /** Creates or replaces it. */
 export function putSnapshotRecord(database: DatabaseSync, record: SnapshotRecord): SnapshotRecord {
   const sealed = JSON.stringify(sealBackup(database, record))
-  database.prepare('INSERT OR REPLACE INTO snapshot VALUES (?, ?)').run(record.id, sealed)
+  statement(database, 'INSERT OR REPLACE INTO snapshot VALUES (?, ?)').run(record.id, sealed)
+  noteChange(database, record.id)
   return record
 }
 
 export function deleteSnapshotRecord(database: DatabaseSync, id: string): void {
-  database.prepare('DELETE FROM snapshot WHERE id = ?').run(id)
+  statement(database, 'DELETE FROM snapshot WHERE id = ?').run(id)
+  noteChange(database, id)
 }
 
 /** Whether the volume is needed to complete a snapshot. */
