@@ -1,4 +1,5 @@
 /** `borealis up`: runs the region in this process. */
+
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -12,6 +13,7 @@ import { RISKY_REGION, RISKY_REGION_WARNING } from '../records/names/region-name
 import { apiAddress } from '../region/api-address.ts'
 import { addAuthority, removeAuthority, useAuthority } from '../region/authority-rotation.ts'
 import { type Handlers, serveCommands } from '../region/control-socket.ts'
+import { limitHeapGrowth } from '../region/heap-growth.ts'
 import { Region } from '../region/region.ts'
 import { type NewCluster, RegionCommands } from '../region/region-commands.ts'
 import { nameSettings } from '../region/region-names.ts'
@@ -48,6 +50,7 @@ export async function runRegion(options: UpOptions): Promise<void> {
     for (const each of waiting) each(line)
   }
   const { mounting, databases, notice } = await findDataPlace(home)
+  limitHeapGrowth()
   const region = await Region.open({
     home,
     copies,

@@ -76,9 +76,9 @@ export class EndpointPublisher {
     if (endpoints.length === 0) this.#endpoints.delete(cluster)
     else this.#endpoints.set(cluster, endpoints)
     if (!this.#isComplete) return
-    const waitMs = this.#notBeforeMs - performance.now()
-    if (waitMs < 1) this.#publish()
-    else this.#timer ??= setTimeout(() => this.#publish(), waitMs).unref()
+    // With a few clusters it takes no time, and clients of a failover wait for it.
+    if (PAUSE_MS_PER_CLUSTER * this.#endpoints.size < 1) this.#publish()
+    else this.#timer ??= setTimeout(() => this.#publish(), Math.max(0, this.#notBeforeMs - performance.now())).unref()
   }
 
   #publish(): void {
