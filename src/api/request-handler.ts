@@ -73,7 +73,6 @@ function respondWithError(error: ApiError, requestId: string, request: ReceivedR
 export interface RequestHandlerOptions extends Pick<ServiceDependencies, 'accounts' | 'parameters'> {
   /** The control plane with the resources of all accounts. */
   readonly plane: RegionPlane
-  readonly now?: () => number
   /** Receives internal errors. */
   readonly log: (line: string) => void
   /** Receives each call (`call-log.ts`). */
@@ -128,12 +127,12 @@ export class RequestHandler {
 
   async #handle(request: ReceivedRequest, requestId: string, origin: RequestOrigin): Promise<HttpResponse> {
     if (!URL.canParse(request.url, 'http://host')) throw malformed('The URL of the request is invalid.')
-    const { accounts, parameters, now = Date.now } = this.#options
+    const { accounts, parameters } = this.#options
     const caller = await verifyRequest(request, {
-      nowMs: now(),
+      nowMs: Date.now(),
       region: this.#options.plane.region,
       services: [...SERVICES.keys()],
-      credential: (accessKey, token) => accounts.credential(accessKey, token, now()),
+      credential: (accessKey, token) => accounts.credential(accessKey, token, Date.now()),
     })
     const account = accounts.find(caller.identity.principal.account)
     // It was deleted while the signature was verified.
@@ -144,7 +143,7 @@ export class RequestHandler {
     const onCall = (each: ApiCall): void => {
       call = each
     }
-    const context = { plane, accounts, parameters, metrics, nowMs: now(), requestId, caller, origin, onCall }
+    const context = { plane, accounts, parameters, metrics, nowMs: Date.now(), requestId, caller, origin, onCall }
     const record = (error?: unknown): void => {
       if (call !== undefined) this.#options.logCall(describeCall(context, call, error))
     }
@@ -173,8 +172,8 @@ export class RequestHandler {
   }
 
   async #metricsResponse({ authorization }: IncomingHttpHeaders): Promise<HttpResponse> {
-    const { accounts, now = Date.now } = this.#options
-    if (!mayReadMetrics(accounts, authorization, now()))
+    const { accounts } = this.#options
+    if (!mayReadMetrics(accounts, authorization, Date.now()))
       return {
         status: 401,
         contentType: 'text/plain',

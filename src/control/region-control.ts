@@ -14,15 +14,14 @@ import type { InstanceRecord } from '../records/clusters/cluster-records.ts'
 import { recordResourceEvent } from '../records/events/resource-events.ts'
 import type { LogStore } from '../services/logs/log-store.ts'
 import type { SecurityServices } from '../services/security-services.ts'
-import { type ControlAccountsOptions, controlAccounts } from './accounts/control-accounts.ts'
-import type { RegionAccounts } from './accounts/region-accounts.ts'
+import { RegionAccounts, type RegionAccountsOptions } from './accounts/region-accounts.ts'
 import { createResourceTables } from './database/resource-tables.ts'
 import type { RegionPlane } from './interface/control-plane.ts'
 import { ResourceCommands, type ResourceCommandsOptions, type SharedParts } from './resources/resource-commands.ts'
 
 export interface RegionControlOptions
   extends ResourceCommandsOptions,
-    Pick<ControlAccountsOptions, 'rootKey' | 'externalKey' | 'newLogGroups'>,
+    Pick<RegionAccountsOptions, 'rootKey' | 'externalKey' | 'newLogGroups'>,
     Pick<KeySupplyDependencies, 'giveKeys'>,
     Omit<ClusterLoopDependencies, 'region' | 'account' | 'orders' | 'snapshots' | 'keys'> {
   readonly orders: InstanceOrders
@@ -51,7 +50,7 @@ export class RegionControl extends ResourceCommands implements RegionPlane {
     createResourceTables(this.database)
     recordRegion(this.database, this.region)
     this.account = accountId(this.database)
-    this.accounts = controlAccounts(this, options)
+    this.accounts = new RegionAccounts({ ...options, region: this })
     this.security = this.accounts.of(undefined).security
     const { store, volumes, databases, backups, runExport, logError } = options
     const backup = { scope: this, store, volumes, databases, stores: backups, logError }

@@ -12,7 +12,6 @@ export type ControlPlaneErrorCode =
   | 'InstanceQuota'
   | 'EndpointNotFound'
   | 'EndpointExists'
-  | 'EndpointState'
   | 'EndpointQuota'
   | 'DeletionProtected'
   | 'SnapshotNotFound'
@@ -33,8 +32,6 @@ export type ControlPlaneErrorCode =
   | 'KeyNotAccessible'
   /** No data exists for that time, or it is no longer kept. */
   | 'NotRestorable'
-  /** The instance's host or engine does not answer. */
-  | 'Unreachable'
   /** The account must not do this. */
   | 'AccessDenied'
 

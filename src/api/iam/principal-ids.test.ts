@@ -8,7 +8,7 @@ import type { Event } from '@aws-sdk/client-rds'
 import type { Credentials } from '@aws-sdk/client-sts'
 import { AccountClients, signingOf } from '../../../test/account-fixture.ts'
 import { suiteApi } from '../../../test/api-server.ts'
-import { RegionAccounts } from '../../control/accounts/region-accounts.ts'
+import { RegionAccounts, type RegionAccountsOptions } from '../../control/accounts/region-accounts.ts'
 
 const DENIED = /is not authorized/
 
@@ -102,13 +102,7 @@ describe('principals of policies and grants', () => {
         `UPDATE ${table} SET record = json_remove(record, '$.principalIds', '$.role.principalIds')`,
       )
   }
-  const startRegion = () =>
-    new RegionAccounts({
-      region: api.plane,
-      newSecurity: assert.fail as never,
-      newLogGroups: assert.fail,
-      newPlane: assert.fail as never,
-    })
+  const startRegion = () => new RegionAccounts({ region: api.plane } as unknown as RegionAccountsOptions)
 
   for (const [kind, permit] of Object.entries(KINDS)) {
     it(`follow a renamed user, and allow a new user of the same name nothing: ${kind}`, async () => {

@@ -16,7 +16,6 @@ const FAULTS: Readonly<Record<Exclude<ControlPlaneErrorCode, 'DeletionProtected'
   InstanceQuota: 'InstanceQuotaExceededFault',
   EndpointNotFound: 'DBClusterEndpointNotFoundFault',
   EndpointExists: 'DBClusterEndpointAlreadyExistsFault',
-  EndpointState: 'InvalidDBClusterEndpointStateFault',
   EndpointQuota: 'DBClusterEndpointQuotaExceededFault',
   KeyNotAccessible: 'KMSKeyNotAccessibleFault',
   NotRestorable: 'InvalidRestoreFault',
@@ -32,7 +31,6 @@ const FAULTS: Readonly<Record<Exclude<ControlPlaneErrorCode, 'DeletionProtected'
   ExportSource: 'InvalidExportSourceStateFault',
   ExportTarget: 'InvalidS3BucketFault',
   LogFileNotFound: 'DBLogFileNotFoundFault',
-  Unreachable: 'DBInstanceNotReadyFault',
 }
 
 /** @returns undefined for other errors */

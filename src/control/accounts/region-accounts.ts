@@ -3,6 +3,7 @@
  * user of its own. No account sees what another one has (`account-plane.ts`).
  */
 
+import { ClusterPasswords } from '../../cluster/reconcile/cluster-passwords.ts'
 import {
   accountDatabase,
   accountId,
@@ -19,15 +20,14 @@ import {
   removeMemberAccount,
 } from '../../records/accounts/member-accounts.ts'
 import { deleteAccountRows } from '../../records/database/account-database.ts'
-import type { ArnScope } from '../../records/names/arn.ts'
 import type { Credential, CredentialProblem } from '../../services/iam/identity-service.ts'
-import type { KeyService } from '../../services/keys/key-service.ts'
 import type { LogStore } from '../../services/logs/log-store.ts'
 import { MetricHistory } from '../../services/metrics/metric-history.ts'
-import type { SecurityServices } from '../../services/security-services.ts'
+import { type SecurityOptions, SecurityServices } from '../../services/security-services.ts'
 import { UserError } from '../../system/user-error.ts'
 import type { ControlPlane, RegionPlane } from '../interface/control-plane.ts'
-import type { AccountPlaneOptions } from './account-plane.ts'
+import type { ResourceCommandsOptions } from '../resources/resource-commands.ts'
+import { AccountPlane, type AccountRegion } from './account-plane.ts'
 import { ownedResources } from './owned-resources.ts'
 import { storePrincipalIds } from './principal-migration.ts'
 
@@ -44,15 +44,13 @@ export interface AccountServices {
   readonly metrics: MetricHistory
 }
 
-export interface RegionAccountsOptions {
+export interface RegionAccountsOptions
+  extends ResourceCommandsOptions,
+    Pick<SecurityOptions, 'rootKey' | 'externalKey'> {
   /** The control plane with the resources of all accounts. */
-  readonly region: RegionPlane
-  /** @param keysOf the built-in KMS of another account */
-  readonly newSecurity: (scope: ArnScope, keysOf: (account: string) => KeyService | undefined) => SecurityServices
+  readonly region: RegionPlane & AccountRegion
+  /** Creates the log groups of a member account. */
   readonly newLogGroups: (member: string) => LogStore
-  readonly newPlane: (
-    own: Pick<AccountPlaneOptions, 'member' | 'security' | 'logGroups' | 'isOfRegion'>,
-  ) => ControlPlane
 }
 
 export class RegionAccounts {
@@ -85,11 +83,14 @@ export class RegionAccounts {
   of(member: string | undefined): AccountServices {
     const existing = this.#services.get(member)
     if (existing !== undefined) return existing
-    const { region, newSecurity, newLogGroups, newPlane } = this.#options
+    const { region, store, rootKey, externalKey, newLogGroups } = this.#options
     const scope = { region: region.region, account: member ?? this.#first }
-    const security = newSecurity(scope, (account) => this.find(account)?.security.keys)
+    const keysOf = (account: string) => this.find(account)?.security.keys
+    const passwords = new ClusterPasswords({ ...this.#options, scope: region })
+    const security = new SecurityServices({ scope, store, rootKey, externalKey, keysOf }, passwords)
     const logGroups = member === undefined ? region.logGroups : newLogGroups(member)
-    const plane = newPlane({ member, security, logGroups, isOfRegion: (account) => this.has(account) })
+    const isOfRegion = (account: string) => this.has(account)
+    const plane = new AccountPlane({ ...this.#options, member, security, logGroups, isOfRegion })
     const services = { plane, security, logGroups, metrics: new MetricHistory() }
     this.#services.set(member, services)
     return services

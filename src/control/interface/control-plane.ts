@@ -101,7 +101,7 @@ export interface ControlPlane extends Descriptions {
   restoreRetained(spec: RestoreSpec, resourceId: string, timeMs: number | null): Cluster
   /** The continuous backups of deleted clusters. */
   retainedBackups(): readonly RetainedBackup[]
-  /** @throws ControlPlaneError `BackupNotFound` */
+  /** @throws ControlPlaneError `BackupNotFound`; `BackupState` while a restored cluster needs it */
   deleteRetained(resourceId: string): void
   /** Checks now whether the KMS keys of clusters can be used, which otherwise happens regularly. */
   checkKeys(): Promise<void>
@@ -135,12 +135,12 @@ export interface ControlPlane extends Descriptions {
   createCustomEndpoint(
     spec: Pick<CustomEndpoint, 'name' | 'cluster' | 'type' | 'staticMembers' | 'excludedMembers'>,
   ): CustomEndpoint
-  /** @throws ControlPlaneError `EndpointNotFound`, `EndpointState`, `InstanceNotFound` */
+  /** @throws ControlPlaneError `EndpointNotFound`, `InstanceNotFound` */
   modifyCustomEndpoint(
     name: string,
     change: Partial<Pick<CustomEndpoint, 'type' | 'staticMembers' | 'excludedMembers'>>,
   ): CustomEndpoint
-  /** @throws ControlPlaneError `EndpointNotFound`, `EndpointState` */
+  /** @throws ControlPlaneError `EndpointNotFound` */
   deleteCustomEndpoint(name: string): CustomEndpoint
 
   /**
@@ -163,9 +163,9 @@ export interface ControlPlane extends Descriptions {
    */
   atRestorePoint<T>(cluster: string, timeMs: number | null, body: (point: BranchPoint) => T): Promise<T>
 
-  /** Oldest first. @throws ControlPlaneError `InstanceNotFound`, `Unreachable` */
+  /** Oldest first. @throws ControlPlaneError `InstanceNotFound` */
   logFiles(instance: string): Promise<readonly LogFile[]>
-  /** @throws ControlPlaneError `InstanceNotFound`, `LogFileNotFound`, `Unreachable` */
+  /** @throws ControlPlaneError `InstanceNotFound`, `LogFileNotFound` */
   readLogFile(instance: string, name: string, offset: number, length: number): Promise<Uint8Array>
 }
 
