@@ -118,11 +118,15 @@ export class RegionHome implements AsyncDisposable {
     return this.#succeeds('down')
   }
 
-  /** Replaces the region with one of the same name and another engine version. */
-  async replaceCluster(name: string, engineVersion: string): Promise<void> {
+  async deleteCluster(name: string): Promise<void> {
     await this.#succeeds('cluster', 'delete', name)
-    await this.#succeeds('cluster', 'create', name, '--engine-version', engineVersion)
     this.#passwords.delete(name)
+  }
+
+  /** Replaces a cluster with one of the same name and another engine version. */
+  async replaceCluster(name: string, engineVersion: string): Promise<void> {
+    await this.deleteCluster(name)
+    await this.#succeeds('cluster', 'create', name, '--engine-version', engineVersion)
   }
 
   /** Returns the same as `status --json`, without starting a program each time. */

@@ -1,4 +1,4 @@
-/** Runs several test files in one process, which saves starting Node and loading the same modules for each. */
+/** Runs several test files in one process, which saves starting Node and loading the same modules, or a region, for each. */
 import { readFileSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
 
@@ -15,11 +15,18 @@ const NEEDS_OWN_PROCESS = [
 
 export const canShareProcess = (code: string): boolean => !NEEDS_OWN_PROCESS.some((sign) => sign.test(code))
 
-/** Divides test files among processes. Neighbouring files share one, as they load the same modules. */
-export function divideFiles(paths: readonly string[]): string[][] {
-  const sharing = paths.filter((path) => canShareProcess(readFileSync(path, 'utf8'))).sort()
-  const shared = Map.groupBy(sharing, (_, index) => Math.floor(index / FILES_MAX))
-  return [...shared.values(), ...paths.filter((path) => !sharing.includes(path)).map((path) => [path])]
+const sharesRegion = (code: string): boolean => code.includes("/shared-region.ts'")
+
+/**
+ * Divides test files among processes. All that use the shared region get one.
+ * @param sharesProcesses whether neighbouring files without input and output share one too, as they load the same modules
+ */
+export function divideFiles(paths: readonly string[], sharesProcesses = false): string[][] {
+  const matching = (test: (code: string) => boolean) => paths.filter((path) => test(readFileSync(path, 'utf8'))).sort()
+  const pure = matching((code) => sharesProcesses && canShareProcess(code) && !sharesRegion(code))
+  const groups = [matching(sharesRegion), ...Map.groupBy(pure, (_, index) => Math.floor(index / FILES_MAX)).values()]
+  const alone = paths.filter((path) => !groups.some((group) => group.includes(path)))
+  return [...groups.filter((group) => group.length > 0), ...alone.map((path) => [path])]
 }
 
 export const SHARED_PROCESS = import.meta.filename

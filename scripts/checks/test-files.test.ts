@@ -62,6 +62,16 @@ describe('the result of test files', () => {
     ])
   })
 
+  it('is one for all files that share a region', () => {
+    // In parts, because this file does not use the region.
+    const sharing = `// './shared-${'region'}.ts'\n${testOf('')}`
+    const { results } = runFiles({ 'a.test.ts': testOf(''), 'b.test.ts': sharing, 'c.test.ts': sharing })
+    assert.deepEqual(results, [
+      [['b.test.ts', 'c.test.ts'], true],
+      [['a.test.ts'], true],
+    ])
+  })
+
   it('is a failure when a file of a shared process cannot be loaded', () => {
     const files = { 'a.test.ts': testOf(''), 'b.test.ts': "import './missing.ts'", 'c.test.ts': testOf('') }
     assert.ok(runFiles(files, { sharesProcesses: true }).tally.failed > 0)

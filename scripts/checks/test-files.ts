@@ -131,7 +131,7 @@ export async function runTestFiles(
     console.log(`stopping all test files after ${stageLimitMs / 1000} s`)
     stop()
   }, stageLimitMs)
-  const queue = sharesProcesses ? divideFiles(paths) : paths.map((path) => [path])
+  const queue = divideFiles(paths, sharesProcesses)
   const results: ProcessResult[] = []
   const work = async (): Promise<void> => {
     for (let next = queue.shift(); next !== undefined && !stopped.signal.aborted; next = queue.shift()) {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
-import { after, before, describe, it } from 'node:test'
+import { after, describe, it } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
 import { CloudWatchLogsClient, FilterLogEventsCommand } from '@aws-sdk/client-cloudwatch-logs'
 import { CreateKeyCommand, DisableKeyCommand, EnableKeyCommand, KMSClient } from '@aws-sdk/client-kms'
@@ -41,8 +41,9 @@ import {
 import pg from 'pg'
 import { homeAt } from '../../../src/host/home/home.ts'
 import { connectAsSuperuser } from '../../postgres-instance.ts'
-import { RegionHome } from '../../region-home.ts'
+import type { RegionHome } from '../../region-home.ts'
 import { filesWith, openPlaces, privateKeys } from '../../secret-leaks.ts'
+import { withSharedRegion } from '../../shared-region.ts'
 import { until } from '../../waiting.ts'
 
 const cluster = { DBClusterIdentifier: 'shop' }
@@ -60,9 +61,8 @@ describe('a cluster that is managed through the API', () => {
   let ownKey = ''
   let otherKey = ''
   let password = PASSWORD
-  before(async () => {
-    home = await RegionHome.make(['--no-demo', '--copies', '1'])
-    await home.up()
+  withSharedRegion(async (shared) => {
+    home = shared
     const { output } = await home.borealis('credentials', '--format', 'env')
     const value = (name: string): string => new RegExp(`^export ${name}=(.*)$`, 'm').exec(output)?.[1] ?? ''
     const settings = {
@@ -78,11 +78,10 @@ describe('a cluster that is managed through the API', () => {
     ownKey = await newKey()
     otherKey = await newKey()
   })
-  after(async () => {
+  after(() => {
     client?.destroy()
     keys?.destroy()
     logs?.destroy()
-    await home?.[Symbol.asyncDispose]()
   })
 
   const wait = () => ({ client, maxWaitTime: 120, minDelay: 0.2, maxDelay: 0.5 })

@@ -1,12 +1,13 @@
 /** Snapshots are restored into later versions of PostgreSQL, with instances that use authorities with AWS's names. */
 import assert from 'node:assert/strict'
-import { after, before, describe, it } from 'node:test'
+import { describe, it } from 'node:test'
 import type { TLSSocket } from 'node:tls'
 import { EngineError } from '../../../src/engine/interface/engine-error.ts'
 import { TESTS_ALL } from '../../cases.ts'
 import { whyNoMount } from '../../fuse-mounts.ts'
 import { installed } from '../../postgres-instance.ts'
-import { RegionHome } from '../../region-home.ts'
+import type { RegionHome } from '../../region-home.ts'
+import { withSharedRegion } from '../../shared-region.ts'
 import { until } from '../../waiting.ts'
 
 const [EARLIER, MINOR, MAJOR] = ['17.10', '17.12', '18.6']
@@ -45,15 +46,13 @@ describe('a snapshot', { skip: whyNoMount() ?? (await whyNotInstalled()) ?? fals
       `SELECT split_part(version(), ' ', 2) AS release, sum(id)::int, (SELECT count(*)::int FROM pg_stat_replication) AS readers FROM kept`,
     )
 
-  before(async () => {
+  withSharedRegion(async (shared) => {
     // With one copy, the data comes from the backup store.
-    home = await RegionHome.make(['--no-demo', '--memory-mib', '128', '--copies', '1'])
-    await home.up()
+    home = shared
     await succeeds('cluster', 'create', 'source', '--engine-version', EARLIER, '--readers', '0')
     await ask('source', 'CREATE TABLE kept AS SELECT generate_series(1, 1000) AS id')
     await succeeds('snapshot', 'create', 'source', 'saved')
   })
-  after(async () => home?.[Symbol.asyncDispose]())
 
   it('is restored into another major version, with instances that are created at once', async () => {
     await home.api(async (rds) => {

@@ -1,0 +1,59 @@
+/**
+ * One region for suites that need no special settings, and that neither end it nor change what other suites rely on. `npm test`
+ * runs all files that import this one in one process, one after the other (`scripts/checks/shared-process.ts`).
+ */
+import { after, before } from 'node:test'
+import { RegionHome } from './region-home.ts'
+
+let running: Promise<RegionHome> | undefined
+let suitesLeft = 0
+
+async function start(): Promise<RegionHome> {
+  const home = await RegionHome.make(['--no-demo', '--copies', '1'])
+  try {
+    await home.up()
+    return home
+  } catch (error) {
+    await home[Symbol.asyncDispose]()
+    throw error
+  }
+}
+
+async function deleteResources(home: RegionHome): Promise<void> {
+  const { clusters } = await home.status()
+  await Promise.all(clusters.map(({ name }) => home.deleteCluster(name)))
+  await home.api(async (rds) => {
+    const { DBClusterSnapshots = [] } = await rds.describeDBClusterSnapshots({ SnapshotType: 'manual' })
+    for (const { DBClusterSnapshotIdentifier } of DBClusterSnapshots)
+      await rds.deleteDBClusterSnapshot({ DBClusterSnapshotIdentifier })
+  })
+}
+
+async function release(): Promise<void> {
+  const home = await running?.catch(() => undefined)
+  let isKept = false
+  try {
+    if (--suitesLeft === 0 || home === undefined) return
+    await deleteResources(home)
+    isKept = true
+  } finally {
+    // A suite that has broken the region does not make the next one fail.
+    if (!isKept) {
+      running = undefined
+      await home?.[Symbol.asyncDispose]()
+    }
+  }
+}
+
+/**
+ * Gives a suite a running region with one copy of storage, and without clusters and snapshots. Call it in the body of `describe`.
+ * @param setUp runs before its tests
+ */
+export function withSharedRegion(setUp: (home: RegionHome) => unknown): void {
+  suitesLeft++
+  before(async () => {
+    running ??= start()
+    await setUp(await running)
+  })
+  after(release)
+}
