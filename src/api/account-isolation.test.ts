@@ -55,7 +55,7 @@ function neutral(text: string, named: Named): string {
   return values.reduce((all, value) => all.replaceAll(value, '?'), text).replace(/fresh-\d+/g, 'fresh')
 }
 
-/** Returns all resources of the owner. Its own events and resources must not change. */
+/** Everything that the owner has. Its own events and resources must not change. */
 function stateOf({ plane }: TestApi, member: string | undefined): string {
   const { logGroups, plane: own } = plane.accounts.of(member)
   const tables = plane.database
