@@ -8,8 +8,8 @@ describe('/metrics', () => {
   it('has the free disk space', async () => {
     const nodes = [{ node: 'a1', level: 'no-growth', freeBytes: 700 }] as const
     const text = await new ApiMetrics({
-      clusters: () => [],
-      instances: () => [],
+      clustersFrom: () => [],
+      instancesFrom: () => [],
       storage: { space: { level: 'no-growth', freeBytes: 700, nodes }, localFreeBytes: 800 },
     } as unknown as RegionPlane).text()
     assert.deepEqual(
@@ -29,8 +29,8 @@ describe('/metrics', () => {
       { ...instance, name: 'demo-2', lagMs: 1250 },
     ] as unknown as Instance[]
     const text = await new ApiMetrics({
-      clusters: () => [],
-      instances: () => instances,
+      clustersFrom: () => [],
+      instancesFrom: () => instances,
       storage: { space: null, localFreeBytes: null },
     } as unknown as RegionPlane).text()
     assert.deepEqual(

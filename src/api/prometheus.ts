@@ -17,6 +17,7 @@ const ENGINE_COUNTERS = [
 
 export class ApiMetrics {
   readonly #registry = new Registry()
+  #collecting: Promise<unknown> = Promise.resolve()
   readonly #requests: Histogram<'service' | 'status'>
 
   constructor(plane: RegionPlane) {
@@ -33,10 +34,11 @@ export class ApiMetrics {
       help: '1 for each cluster, with its status.',
       labelNames: ['cluster', 'engine_version', 'status'],
       registers,
-      collect() {
+      async collect() {
         this.reset()
-        for (const { name, engineVersion, status } of plane.clusters())
+        await forEachInSlices(plane.clustersFrom(''), ({ name, engineVersion, status }) => {
           this.set({ cluster: name, engine_version: engineVersion, status }, 1)
+        })
       },
     })
     new Gauge({
@@ -44,10 +46,11 @@ export class ApiMetrics {
       help: '1 for each instance, with its role and status.',
       labelNames: ['cluster', 'instance', 'class', 'zone', 'role', 'status'],
       registers,
-      collect() {
+      async collect() {
         this.reset()
-        for (const { name, cluster, zone, role, status, settings } of plane.instances())
+        await forEachInSlices(plane.instancesFrom(''), ({ name, cluster, zone, role, status, settings }) => {
           this.set({ cluster, instance: name, class: settings.instanceClass, zone, role, status }, 1)
+        })
       },
     })
     new Gauge({
@@ -55,11 +58,11 @@ export class ApiMetrics {
       help: 'Bytes of the volume of a cluster that are in use.',
       labelNames: ['cluster'],
       registers,
-      collect() {
+      async collect() {
         this.reset()
-        for (const { name, volume } of plane.clusters()) {
+        await forEachInSlices(plane.clustersFrom(''), ({ name, volume }) => {
           if (volume.bytesUsed !== null) this.set({ cluster: name }, volume.bytesUsed)
-        }
+        })
       },
     })
     new Gauge({
@@ -67,11 +70,11 @@ export class ApiMetrics {
       help: 'How far a reader is behind its writer.',
       labelNames: ['cluster', 'instance'],
       registers,
-      collect() {
+      async collect() {
         this.reset()
-        for (const { name, cluster, lagMs } of plane.instances()) {
+        await forEachInSlices(plane.instancesFrom(''), ({ name, cluster, lagMs }) => {
           if (lagMs !== null) this.set({ cluster, instance: name }, lagMs / 1000)
-        }
+        })
       },
     })
     this.#measureStorage(plane)
@@ -120,10 +123,11 @@ export class ApiMetrics {
       help: 'Client sessions of an instance.',
       labelNames: ['cluster', 'instance'],
       registers: [this.#registry],
-      collect() {
+      async collect() {
         this.reset()
-        for (const { name, cluster, connections } of plane.instances())
+        await forEachInSlices(plane.instancesFrom(''), ({ name, cluster, connections }) => {
           if (connections !== null) this.set({ cluster, instance: name }, connections)
+        })
       },
     })
     for (const [name, figure, help] of ENGINE_COUNTERS)
@@ -132,10 +136,11 @@ export class ApiMetrics {
         help,
         labelNames: ['cluster', 'instance'],
         registers: [this.#registry],
-        collect() {
+        async collect() {
           this.reset()
-          for (const { name: instance, cluster, activity } of plane.instances())
+          await forEachInSlices(plane.instancesFrom(''), ({ name: instance, cluster, activity }) => {
             if (activity !== null) this.inc({ cluster, instance }, activity[figure])
+          })
         },
       })
   }
@@ -149,7 +154,14 @@ export class ApiMetrics {
     return this.#registry.contentType
   }
 
-  async text(): Promise<string> {
+  /** One request at a time, as the metrics are reset and filled again for each. */
+  text(): Promise<string> {
+    const text = this.#collecting.then(() => this.#collect())
+    this.#collecting = text.catch(() => {})
+    return text
+  }
+
+  async #collect(): Promise<string> {
     const parts: string[] = []
     await forEachInSlices(this.#registry.getMetricsAsArray(), async ({ name }) => {
       parts.push(await this.#registry.getSingleMetricAsString(name))

@@ -7,7 +7,7 @@ import { DAY_MS, type Measured, type MetricHistory } from '../services/metrics/m
 import { forEachInSlices } from '../system/time-slices.ts'
 import type { ChangeRecords, StorageReport } from './decisions/storage-space.ts'
 
-type MetricSource = Pick<Descriptions, 'clusters' | 'instancesOf'> & { readonly storage: StorageReport }
+type MetricSource = Pick<Descriptions, 'clustersFrom' | 'instancesOf'> & { readonly storage: StorageReport }
 
 /** Rates between two readings of an engine's counters; none when the engine was restarted meanwhile. */
 function ratesBetween(before: EngineActivity | undefined, now: EngineActivity, vcpus: number): readonly Measured[] {
@@ -92,7 +92,7 @@ export class MetricSampler {
 
   async sample(nowMs: number): Promise<void> {
     const activities = new Map<string, EngineActivity>()
-    await forEachInSlices(this.#plane.clusters(), (cluster) => {
+    await forEachInSlices(this.#plane.clustersFrom(''), (cluster) => {
       const history = this.#historyOf(cluster.account)
       const instances = this.#plane.instancesOf(cluster.name)
       history.deleteBefore(nowMs - DAY_MS)

@@ -127,15 +127,14 @@ export class Hosts implements InstanceHosts {
 
   #leastUsedFirst(hosts: readonly HostAgent[], taken: ReadonlySet<string>): readonly HostAgent[] {
     if (hosts.length === 1) return hosts
-    const used = Map.groupBy(taken, (address) => hosts.find((host) => this.#hasAddress(host, address)))
-    return hosts.toSorted((a, b) => (used.get(a)?.length ?? 0) - (used.get(b)?.length ?? 0))
+    const used = new Map(hosts.map((host) => [host, this.#addressesOf(host).intersection(taken).size]))
+    return hosts.toSorted((a, b) => (used.get(a) ?? 0) - (used.get(b) ?? 0))
   }
 
-  #hasAddress(host: HostAgent, address: string): boolean {
-    const addresses = this.#addresses.get(host)
-    if (addresses === undefined) return false
+  #addressesOf(host: HostAgent): ReadonlySet<string> {
+    const addresses = this.#addresses.get(host) ?? { list: [] }
     addresses.set ??= new Set(addresses.list)
-    return addresses.set.has(address)
+    return addresses.set
   }
 
   // -------------------------------------------------------------- instances
@@ -160,7 +159,7 @@ export class Hosts implements InstanceHosts {
     const { zone, address } = order
     // An instance from before the zone had hosts for instances stays where its address is.
     const host =
-      this.#options.instanceHosts?.get(zone)?.find((each) => this.#hasAddress(each, address)) ?? this.ofZone(zone)
+      this.#options.instanceHosts?.get(zone)?.find((each) => this.#addressesOf(each).has(address)) ?? this.ofZone(zone)
     // Commands for the instance may come before the host has reported it.
     this.#hostOf.set(order.name, host)
     await host.request('startInstance', order)

@@ -38,12 +38,13 @@ export function nextSlice(): Promise<void> {
  * that is already resolved does not let the event loop turn, so loops over asynchronous work need this as well.
  */
 export async function forEachInSlices<T>(items: Iterable<T>, work: (item: T) => Promise<void> | void): Promise<void> {
-  let endMs = performance.now() + SLICE_MS
+  let endMs: number | undefined
   for (const item of items) {
-    if (performance.now() > endMs) {
+    if (endMs !== undefined && performance.now() > endMs) {
       await nextSlice()
-      endMs = performance.now() + SLICE_MS
+      endMs = undefined
     }
+    endMs ??= performance.now() + SLICE_MS
     const working = work(item)
     if (working !== undefined) await working
   }

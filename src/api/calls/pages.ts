@@ -36,10 +36,24 @@ export function refuseToken(paging: Paging, token: string): never {
 
 const encodeKey = (key: string): string => Buffer.from(key).toString('base64url')
 
-/** @returns the sorted items whose key is greater than the token's */
-function afterKey<T>(paging: Paging, items: readonly T[], token: string, keyOf: (item: T) => string): T[] {
+/** A long list, of which a page reads only its part: the items in the order of their keys, from a key on or earlier. */
+export type SortedList<T> = (fromKey: string) => IteratorObject<T>
+
+/** @returns the sorted items whose key is greater than the token's; of a `SortedList` at most `count` */
+function afterKey<T>(
+  paging: Paging,
+  items: readonly T[] | SortedList<T>,
+  token: string,
+  keyOf: (item: T) => string,
+  count: number,
+): T[] {
   const after = Buffer.from(token, 'base64url').toString()
   if (encodeKey(after) !== token) refuseToken(paging, token)
+  if (typeof items === 'function')
+    return items(after)
+      .filter((item) => keyOf(item) > after)
+      .take(count)
+      .toArray()
   return items
     .map((item) => ({ key: keyOf(item), item }))
     .filter(({ key }) => token === '' || key > after)
@@ -47,8 +61,9 @@ function afterKey<T>(paging: Paging, items: readonly T[], token: string, keyOf: 
     .map(({ item }) => item)
 }
 
-function afterCount<T>(paging: Paging, items: readonly T[], token: string): T[] {
-  return /^\d{0,9}$/.test(token) ? items.slice(Number(token)) : refuseToken(paging, token)
+function afterCount<T>(paging: Paging, items: readonly T[] | SortedList<T>, token: string): T[] {
+  if (!/^\d{0,9}$/.test(token)) refuseToken(paging, token)
+  return (typeof items === 'function' ? items('').toArray() : items).slice(Number(token))
 }
 
 /**
@@ -59,10 +74,10 @@ function afterCount<T>(paging: Paging, items: readonly T[], token: string): T[] 
  */
 export const pager =
   <const P extends Paging>(paging: P) =>
-  <T>(all: readonly T[], request: PageRequest<P>, keyOf?: (item: T) => string): Page<P, T> => {
+  <T>(all: readonly T[] | SortedList<T>, request: PageRequest<P>, keyOf?: (item: T) => string): Page<P, T> => {
     const size = pageSize(paging, request)
     const token = (request as Readonly<Record<string, string | undefined>>)[paging.token] ?? ''
-    const rest = keyOf === undefined ? afterCount(paging, all, token) : afterKey(paging, all, token, keyOf)
+    const rest = keyOf === undefined ? afterCount(paging, all, token) : afterKey(paging, all, token, keyOf, size + 1)
     const items = rest.slice(0, size)
     const hasMore = rest.length > size
     const next = (): string => (keyOf === undefined ? `${Number(token) + size}` : encodeKey(keyOf(items.at(-1) as T)))

@@ -44,7 +44,7 @@ describe('an alarm', () => {
     return async (value?: number) => {
       if (value !== undefined) metrics.record(nowMs, SERIES, value)
       nowMs += MINUTE_MS
-      evaluateAlarms({ plane: api.plane.accounts.of(undefined).plane, metrics }, { nowMs, startedMs })
+      await evaluateAlarms({ plane: api.plane.accounts.of(undefined).plane, metrics }, { nowMs, startedMs })
       return (await find(name))?.StateValue
     }
   }

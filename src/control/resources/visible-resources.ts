@@ -26,6 +26,7 @@ import type { Owned } from '../../records/accounts/owner.ts'
 import type { ClusterRecord, EndpointRecord, InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
 import type { Cluster, CustomEndpoint, Instance, InstanceStatus, LogFile } from '../../records/clusters/descriptions.ts'
+import { recordsFrom } from '../../records/clusters/record-table.ts'
 import { ControlPlaneError, type ControlPlaneErrorCode } from '../../records/control-plane-error.ts'
 import { type GroupKind, parameterValues } from '../../records/resources/parameter-groups.ts'
 import type { CertificateAuthorities } from '../../services/certificates/authority.ts'
@@ -143,8 +144,11 @@ export abstract class VisibleResources {
   }
 
   clusters(): readonly Cluster[] {
-    return this.store
-      .clusters()
+    return this.clustersFrom('').toArray()
+  }
+
+  clustersFrom(name: string): IteratorObject<Cluster> {
+    return recordsFrom(this.store.clusters(), name)
       .filter(({ name }) => this.#isShown(name))
       .map((each) => this.describeCluster(each))
   }
@@ -184,8 +188,11 @@ export abstract class VisibleResources {
   }
 
   instances(): readonly Instance[] {
-    return this.store
-      .instances()
+    return this.instancesFrom('').toArray()
+  }
+
+  instancesFrom(name: string): IteratorObject<Instance> {
+    return recordsFrom(this.store.instances(), name)
       .filter((each) => this.#isShown(each.cluster))
       .map((each) => this.describeInstance(each))
   }
@@ -205,6 +212,11 @@ export abstract class VisibleResources {
       .endpoints()
       .filter((each) => this.#isShown(each.cluster))
       .map((each) => describeEndpoint(each, this.#options.names))
+  }
+
+  customEndpointsOf(cluster: string): readonly CustomEndpoint[] {
+    if (!this.#isShown(cluster)) return []
+    return this.store.endpointsOf(cluster).map((each) => describeEndpoint(each, this.#options.names))
   }
 
   customEndpoint(name: string): CustomEndpoint | undefined {

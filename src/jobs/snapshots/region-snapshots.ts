@@ -68,6 +68,7 @@ export class RegionSnapshots extends SnapshotControl {
   readonly #options: RegionSnapshotsOptions
   readonly #worker: SnapshotWorker
   readonly #stopped = Promise.withResolvers<undefined>()
+  #isStopped = false
   #rulesProblem: string | undefined
 
   constructor(options: RegionSnapshotsOptions) {
@@ -130,6 +131,7 @@ export class RegionSnapshots extends SnapshotControl {
   }
 
   async stop(): Promise<void> {
+    this.#isStopped = true
     this.#stopped.resolve(undefined)
     await Promise.race([this.#worker.stop(), pause(STOP_MS_MAX)])
   }
@@ -183,6 +185,7 @@ export class RegionSnapshots extends SnapshotControl {
       if (record !== undefined && !/^(?:deleting|removed)$/.test(record.state.is)) this.expire(record)
     })
     await forEachInSlices(create, async (cluster) => {
+      if (this.#isStopped) return
       const name = automatedName(cluster, nowMs)
       try {
         this.requestAutomated(name, cluster)

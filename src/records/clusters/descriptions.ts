@@ -171,9 +171,13 @@ export interface LogFile {
 export interface Descriptions {
   /** Sorted by name, without those whose deletion is complete. */
   clusters(): readonly Cluster[]
+  /** The part of `clusters` from a name on. Each is described when it is reached. */
+  clustersFrom(name: string): IteratorObject<Cluster>
   cluster(name: string): Cluster | undefined
   /** Sorted by name. */
   instances(): readonly Instance[]
+  instancesFrom(name: string): IteratorObject<Instance>
   instancesOf(cluster: string): readonly Instance[]
   instance(name: string): Instance | undefined
+  customEndpointsOf(cluster: string): readonly CustomEndpoint[]
 }

@@ -31,7 +31,7 @@ import {
   subnetGroups,
   zonesOfSubnets,
 } from '../resources/subnet-groups.ts'
-import { allTags, createTagTable, moveTags, putTags, removeTags, replaceTags, tagsOf } from '../resources/tags.ts'
+import { createTagTable, moveTags, putTags, removeTags, replaceTags, tagsOf } from '../resources/tags.ts'
 
 const open = (migrate: (database: DatabaseSync) => void) => {
   const database = new DatabaseSync(':memory:')
@@ -149,7 +149,7 @@ describe('tags', () => {
     ])
     moveTags(database, 'a', 'b')
     removeTags(database, 'b', ['j', 'nothing'])
-    assert.deepEqual([...allTags(database)], [['b', [{ key: 'k', value: '3' }]]])
+    assert.deepEqual([tagsOf(database, 'a'), tagsOf(database, 'b')], [[], [{ key: 'k', value: '3' }]])
     replaceTags(database, 'b', [{ key: 'n', value: '' }])
     assert.deepEqual(tagsOf(database, 'b'), [{ key: 'n', value: '' }])
   })

@@ -27,6 +27,7 @@ export function createEventTable(database: DatabaseSync): void {
       source TEXT NOT NULL, arn TEXT NOT NULL, message TEXT NOT NULL, PRIMARY KEY (account, number)
     ) STRICT, WITHOUT ROWID;
     CREATE INDEX IF NOT EXISTS event_by_account_and_time ON event (account, at_ms);
+    CREATE INDEX IF NOT EXISTS event_by_source ON event (account, source, number);
   `)
 }
 
@@ -56,15 +57,38 @@ export const hasEvent = (database: AccountDatabase, atMs: number, kind: EventKin
 
 const COLUMNS = 'number, at_ms, kind, source, arn, message'
 
+const BATCH_SIZE = 200
+
+export interface EventSelection {
+  /** Both times are included. */
+  readonly fromMs: number
+  readonly toMs?: number
+  /** The number of the last event that is left out. */
+  readonly after?: number
+  readonly source?: string | undefined
+}
+
+/** Oldest first. Reads only as many as the caller takes. */
+export function* selectEvents(
+  database: AccountDatabase,
+  { fromMs, toMs = Number.MAX_SAFE_INTEGER, after = 0, source }: EventSelection,
+): Generator<EventRecord> {
+  const [index, ofSource, sources] =
+    source === undefined ? ['', '', []] : ['INDEXED BY event_by_source', 'AND source = ?', [source]]
+  // The plus keeps SQLite from using the index of times, after which it would have to sort all events for each batch.
+  const sql = `SELECT ${COLUMNS} FROM event ${index} WHERE account = :account ${ofSource} AND number > ?
+    AND +at_ms BETWEEN ? AND ? ORDER BY number LIMIT ${BATCH_SIZE}` as const
+  for (let last = after; ; ) {
+    const rows = database.all(sql, ...sources, last, fromMs, toMs)
+    yield* toEvents(rows)
+    if (rows.length < BATCH_SIZE) return
+    last = Number(rows.at(-1)?.number)
+  }
+}
+
 /** Both times are included. Oldest first. */
 export const eventsBetween = (database: AccountDatabase, fromMs: number, toMs: number): EventRecord[] =>
-  toEvents(
-    database.all(
-      `SELECT ${COLUMNS} FROM event WHERE account = :account AND at_ms BETWEEN ? AND ? ORDER BY number`,
-      fromMs,
-      toMs,
-    ),
-  )
+  selectEvents(database, { fromMs, toMs }).toArray()
 
 /** The events of an instance after the one with a number. Oldest first. @param sinceMs when the instance was created */
 export const eventsOfInstance = (
@@ -73,14 +97,9 @@ export const eventsOfInstance = (
   after: number,
   sinceMs: number,
 ): readonly EventRecord[] =>
-  toEvents(
-    database.all(
-      `SELECT ${COLUMNS} FROM event WHERE account = :account AND number > ? AND source = ? AND at_ms >= ? ORDER BY number`,
-      after,
-      name,
-      sinceMs,
-    ),
-  ).filter(({ sourceType }) => sourceType === 'db-instance')
+  selectEvents(database, { fromMs: sinceMs, after, source: name })
+    .filter(({ sourceType }) => sourceType === 'db-instance')
+    .toArray()
 
 function toEvents(rows: readonly Readonly<Record<string, unknown>>[]): EventRecord[] {
   return rows.flatMap(({ number, at_ms, kind, source, arn, message }) => {

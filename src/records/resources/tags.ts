@@ -22,19 +22,6 @@ export const tagsOf = (database: AccountDatabase, arn: string): Tag[] =>
     .all('SELECT key, value FROM tag WHERE account = :account AND arn = ? ORDER BY key', arn)
     .map(({ key, value }) => ({ key: String(key), value: String(value) }))
 
-/** The tags of all resources, by ARN, with one query. */
-export function allTags(database: AccountDatabase): ReadonlyMap<string, readonly Tag[]> {
-  const all = new Map<string, Tag[]>()
-  for (const { arn, key, value } of database.all(
-    'SELECT arn, key, value FROM tag WHERE account = :account ORDER BY arn, key',
-  )) {
-    const tags = all.get(String(arn)) ?? []
-    tags.push({ key: String(key), value: String(value) })
-    all.set(String(arn), tags)
-  }
-  return all
-}
-
 export function putTags(database: AccountDatabase, arn: string, tags: Iterable<Tag>): void {
   const sql = 'INSERT OR REPLACE INTO tag VALUES (:account, ?, ?, ?)'
   for (const { key, value } of tags) database.run(sql, arn, key, value)

@@ -1,10 +1,11 @@
 /** Evaluates the alarms of all accounts once a minute, when the metrics of the minute before are complete. */
 
 import type { AccountDatabase } from '../../records/database/account-database.ts'
+import { forEachInSlices } from '../../system/time-slices.ts'
 import { messageOf } from '../../system/user-error.ts'
 import { METRICS_NAMESPACE, type MetricHistory, MINUTE_MS, STATISTICS } from '../metrics/metric-history.ts'
 import { type DataPoint, evaluateAlarm, evaluationRange } from './alarm-evaluation.ts'
-import { type Alarm, alarms, changeAlarmState } from './alarm-records.ts'
+import { type Alarm, alarmNames, changeAlarmState, findAlarm } from './alarm-records.ts'
 
 interface AlarmAccount {
   readonly plane: { readonly account: string; readonly database: AccountDatabase; transaction(body: () => void): void }
@@ -42,8 +43,10 @@ function dataPoints(
 /** `StateReasonData` has at most 4000 characters. */
 const VALUES_MAX = 100
 
-export function evaluateAlarms({ plane, metrics }: AlarmAccount, times: EvaluationTimes): void {
-  const changes = alarms(plane.database).flatMap((alarm) => {
+function evaluateBatch({ plane, metrics }: AlarmAccount, names: readonly string[], times: EvaluationTimes): void {
+  const changes = names.flatMap((name) => {
+    const alarm = findAlarm(plane.database, name)
+    if (alarm === undefined) return []
     const verdict = evaluateAlarm(alarm.definition, dataPoints(alarm, metrics, times))
     return verdict === undefined || verdict.state === alarm.status.state ? [] : [{ alarm, ...verdict }]
   })
@@ -65,6 +68,18 @@ export function evaluateAlarms({ plane, metrics }: AlarmAccount, times: Evaluati
   })
 }
 
+/** The changes of a batch share a transaction, as each commit waits for the disk. */
+const BATCH_SIZE = 20
+
+export async function evaluateAlarms(
+  account: AlarmAccount,
+  times: EvaluationTimes,
+  isStopped = () => false,
+): Promise<void> {
+  const batches = Map.groupBy(alarmNames(account.plane.database), (_, i) => Math.floor(i / BATCH_SIZE))
+  await forEachInSlices(batches.values(), (names) => (isStopped() ? undefined : evaluateBatch(account, names, times)))
+}
+
 /** Timers may fire a little early, when the minute has not ended yet. */
 const DELAY_MS = 500
 
@@ -78,12 +93,14 @@ export function startAlarmMonitor(
   function evaluate(): void {
     timer = schedule()
     for (const account of accounts.all())
-      try {
-        evaluateAlarms(account, { nowMs: Date.now(), startedMs })
-      } catch (error) {
-        log(`the alarms of account ${account.plane.account} were not updated: ${messageOf(error)}`)
-      }
+      evaluateAlarms(account, { nowMs: Date.now(), startedMs }, () => isStopped).catch((error: unknown) =>
+        log(`the alarms of account ${account.plane.account} were not updated: ${messageOf(error)}`),
+      )
   }
   let timer = schedule()
-  return () => clearTimeout(timer)
+  let isStopped = false
+  return () => {
+    isStopped = true
+    clearTimeout(timer)
+  }
 }

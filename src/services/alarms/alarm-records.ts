@@ -65,6 +65,9 @@ const alarmOf = ({ record }: Record<string, unknown>): Alarm => JSON.parse(Strin
 export const alarms = (database: AccountDatabase): Alarm[] =>
   database.all('SELECT record FROM alarm WHERE account = :account').map(alarmOf)
 
+export const alarmNames = (database: AccountDatabase): string[] =>
+  database.all('SELECT name FROM alarm WHERE account = :account').map(({ name }) => String(name))
+
 export const alarmCount = (database: AccountDatabase): number =>
   Number(database.get('SELECT count(*) AS count FROM alarm WHERE account = :account')?.count)
 

@@ -142,7 +142,7 @@ describe('metrics', () => {
       ({ name, cluster: 'demo', role: 'reader', lagMs, connections: null, activity: null }) as Instance
     const plane = {
       storage: { space: null, localFreeBytes: null, changeRecords },
-      clusters: () => [cluster('demo', 8192), cluster('new', null)],
+      clustersFrom: () => [cluster('demo', 8192), cluster('new', null)].values(),
       instancesOf: (name: string) =>
         name === 'demo' ? [instance('demo-1', null), instance('demo-2', 7), instance('demo-3', 3)] : [],
     }
@@ -171,7 +171,7 @@ describe('metrics', () => {
     const settings = { instanceClass: 'db.r6g.16xlarge' }
     const plane = {
       storage: { space: null, localFreeBytes: 5000 },
-      clusters: () => [cluster('demo', null)],
+      clustersFrom: () => [cluster('demo', null)].values(),
       instancesOf: () =>
         [
           { name: 'demo-1', cluster: 'demo', role: 'writer', settings, lagMs: null, connections: 3, activity },
@@ -229,7 +229,7 @@ describe('metrics', () => {
     const activities: Instance[] = []
     const plane = {
       storage: { space: null, localFreeBytes: null },
-      clusters: () => [cluster('demo', null)],
+      clustersFrom: () => [cluster('demo', null)].values(),
       instancesOf: () => activities.slice(-1),
     }
     const sampler = new MetricSampler(plane, () => history)

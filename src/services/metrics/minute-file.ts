@@ -33,6 +33,7 @@ export class MinuteFile {
   readonly #buffer = new DataView(new ArrayBuffer(SLOT_BYTES))
   #slots = 0
   #fd: number | undefined
+  #isClosed = false
   /** A full disk fails the writes of all series, but not of those whose pages exist. So it is reported once. */
   #hasReported = false
 
@@ -50,6 +51,8 @@ export class MinuteFile {
   }
 
   write(slot: number, firstMinute: number, entries: DataView): void {
+    // A sample may still be in progress.
+    if (this.#isClosed) return
     try {
       this.#fd ??= this.#create()
       const position = slot * SLOT_BYTES + (firstMinute % KEPT_MINUTES) * ENTRY_BYTES
@@ -77,6 +80,7 @@ export class MinuteFile {
   close(): void {
     if (this.#fd !== undefined) closeSync(this.#fd)
     this.#fd = undefined
+    this.#isClosed = true
   }
 }
 

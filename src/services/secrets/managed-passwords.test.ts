@@ -45,7 +45,7 @@ async function open() {
   const secret = passwords.of(ID) ?? assert.fail('there is no secret')
   const current = async (): Promise<unknown> =>
     JSON.parse((await secrets.read(secrets.version(secret, { stage: 'AWSCURRENT' }))).toString()).password
-  const statusOf = () => passwords.statuses().get(ID)?.status
+  const statusOf = () => passwords.statusOf(ID)?.status
   return { owners, start, passwords, secret, current, statusOf }
 }
 

@@ -10,12 +10,21 @@
  *
  * While the second step runs, readers of the secret wait, so that they never receive a password that the engine refuses.
  */
+
 import { setTimeout as pause } from 'node:timers/promises'
 import { generatePassword } from '../../engine/logins/generated-password.ts'
+import { forEachInSlices } from '../../system/time-slices.ts'
 import { messageOf } from '../../system/user-error.ts'
 import { DEFAULT_SCHEDULE, periodMs } from './rotation-schedule.ts'
 import { SecretError } from './secret-error.ts'
-import { putSecret, type SecretRecord, secretRecord, secretRecords, type VersionRecord } from './secret-records.ts'
+import {
+  clustersWithSecret,
+  putSecret,
+  type SecretRecord,
+  secretOfCluster,
+  secretRecord,
+  type VersionRecord,
+} from './secret-records.ts'
 import { CURRENT, type NewVersion, PENDING, type SecretService } from './secret-service.ts'
 
 export interface PasswordChange {
@@ -110,13 +119,13 @@ export class ManagedPasswords {
   }
 
   of(cluster: string): SecretRecord | undefined {
-    return secretRecords(this.#secrets.database).find(({ managed }) => managed?.cluster === cluster)
+    return secretOfCluster(this.#secrets.database, cluster)
   }
 
-  /** Returns the statuses by the resource ids of clusters. */
-  statuses(): ReadonlyMap<string, ManagedStatus> {
-    const managed = secretRecords(this.#secrets.database).flatMap((each) => (each.managed ? [each] : []))
-    return new Map(managed.map((each) => [each.managed?.cluster ?? '', this.#status(each)]))
+  /** @param cluster its resource id */
+  statusOf(cluster: string): ManagedStatus | undefined {
+    const secret = this.of(cluster)
+    return secret && this.#status(secret)
   }
 
   #status(secret: SecretRecord): ManagedStatus {
@@ -225,16 +234,18 @@ export class ManagedPasswords {
   /** Call this every second. */
   async runSchedule(): Promise<void> {
     const nowMs = this.#now()
-    for (const secret of secretRecords(this.#secrets.database)) {
+    await forEachInSlices(clustersWithSecret(this.#secrets.database), async (cluster) => {
+      const secret = this.of(cluster)
+      if (secret?.managed === undefined) return
       const { arn, managed } = secret
-      if (managed === undefined || this.#running.has(arn) || (this.#retryMs.get(arn) ?? 0) > nowMs) continue
+      if (this.#running.has(arn) || (this.#retryMs.get(arn) ?? 0) > nowMs) return
       if (this.#owners.login(managed.cluster) === undefined) this.#secrets.delete(secret)
       // Also one that an earlier region has begun.
       else if (this.#versionAt(secret, PENDING) !== undefined) this.#start(arn)
       else if (managed.nextRotationMs <= nowMs)
         await this.rotate(secret).catch((error: unknown) => this.#fail(arn, messageOf(error)))
       else if (managed.retireMs !== undefined && managed.retireMs <= nowMs) this.#retirePrevious(secret)
-    }
+    })
   }
 
   #retirePrevious({ arn, managed }: SecretRecord): void {

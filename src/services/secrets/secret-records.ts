@@ -60,6 +60,7 @@ export function createSecretTables(database: DatabaseSync): void {
       account TEXT NOT NULL, arn TEXT NOT NULL, name TEXT NOT NULL, record TEXT NOT NULL,
       PRIMARY KEY (account, arn), UNIQUE (account, name)
     ) STRICT, WITHOUT ROWID;
+    CREATE INDEX IF NOT EXISTS secret_by_cluster ON secret (account, record ->> '$.managed.cluster');
     CREATE TABLE IF NOT EXISTS secret_version (
       account TEXT NOT NULL, secret TEXT NOT NULL, id TEXT NOT NULL, created_ms INTEGER NOT NULL,
       stages TEXT NOT NULL, type TEXT NOT NULL, key TEXT NOT NULL, data_key BLOB NOT NULL, sealed BLOB NOT NULL,
@@ -82,6 +83,21 @@ export function secretRecord(database: AccountDatabase, id: string): SecretRecor
   const row = database.get(sql, id)
   return row && secretOf(row)
 }
+
+/** The secret with a cluster's master password. @param cluster its resource id */
+export function secretOfCluster(database: AccountDatabase, cluster: string): SecretRecord | undefined {
+  const row = database.get(
+    `SELECT arn, record FROM secret WHERE account = :account AND record ->> '$.managed.cluster' = ?`,
+    cluster,
+  )
+  return row && secretOf(row)
+}
+
+/** The resource ids of clusters whose master password is in a secret. */
+export const clustersWithSecret = (database: AccountDatabase): string[] =>
+  database
+    .all(`SELECT record ->> '$.managed.cluster' AS cluster FROM secret WHERE account = :account AND cluster NOT NULL`)
+    .map(({ cluster }) => String(cluster))
 
 export function putSecret(database: AccountDatabase, secret: SecretRecord): SecretRecord {
   const sql =

@@ -113,7 +113,7 @@ describe('the API', () => {
     const { AccountQuotas } = await api.client.send(new DescribeAccountAttributesCommand({}))
     assert.deepEqual(
       AccountQuotas?.find(({ AccountQuotaName }) => AccountQuotaName === 'DBClusters'),
-      { AccountQuotaName: 'DBClusters', Used: 0, Max: 40 },
+      { AccountQuotaName: 'DBClusters', Used: 0, Max: 1000 },
     )
     const { EventCategoriesMapList } = await api.client.send(
       new DescribeEventCategoriesCommand({ SourceType: 'db-cluster' }),

@@ -1,4 +1,5 @@
 /** Operations that describe what users can choose from: versions, instance classes, quotas. */
+
 import type {
   AccountAttributesMessage,
   DBEngineVersion,
@@ -19,6 +20,7 @@ import type {
 } from '@aws-sdk/client-rds'
 import { INSTANCE_CLASSES } from '../../../instance/resources/instance-classes.ts'
 import { parseArn } from '../../../records/names/arn.ts'
+import { CLUSTER_INSTANCES_MAX, CLUSTERS_MAX } from '../../../records/quotas.ts'
 import { parameterGroups } from '../../../records/resources/parameter-groups.ts'
 import { subnetGroups } from '../../../records/resources/subnet-groups.ts'
 import { exportableLogs } from '../../../services/logs/log-exports.ts'
@@ -176,9 +178,8 @@ export const describeAccountAttributes: Operation<DescribeAccountAttributesMessa
   const { database, zones } = plane
   return {
     AccountQuotas: [
-      // 40 clusters with 16 instances each.
-      quota('DBInstances', plane.instances().length, 640),
-      quota('DBClusters', plane.clusters().length, 40),
+      quota('DBInstances', plane.instances().length, CLUSTERS_MAX * CLUSTER_INSTANCES_MAX),
+      quota('DBClusters', plane.clusters().length, CLUSTERS_MAX),
       quota('DBParameterGroups', parameterGroups(database, 'instance', []).length, 50),
       quota('DBClusterParameterGroups', parameterGroups(database, 'cluster', []).length, 50),
       quota('DBSubnetGroups', subnetGroups(database, zones).length, 50),

@@ -13,7 +13,7 @@ import { invalidCombination, invalidValue } from '../../errors/api-error.ts'
 import { fault } from '../requests/fault.ts'
 import { parseIdentifier } from '../requests/identifiers.ts'
 import { arn, type Call, type Operation, parseTags, resourceName } from '../requests/operation.ts'
-import { applyFilters, paginate } from '../requests/pagination.ts'
+import { paginate, parseFilters } from '../requests/pagination.ts'
 import { clusterNamed } from './clusters.ts'
 import { instanceNotFound } from './instances.ts'
 
@@ -87,32 +87,35 @@ export const createDBClusterEndpoint: Operation<CreateDBClusterEndpointMessage, 
   })
 }
 
-/** The sort key of lists. */
+/** The sort key of lists. A space comes before all characters of names, so the order is that of the clusters. */
 const keyOf = (endpoint: DBClusterEndpoint): string =>
-  [endpoint.DBClusterIdentifier, endpoint.EndpointType, endpoint.DBClusterEndpointIdentifier ?? ''].join('/')
+  [endpoint.DBClusterIdentifier, endpoint.EndpointType, endpoint.DBClusterEndpointIdentifier ?? ''].join(' ')
+
+const describeEndpointsOf = (call: Call, cluster: Cluster): DBClusterEndpoint[] =>
+  [
+    ...describeBuiltInEndpoints(cluster),
+    ...call.plane.customEndpointsOf(cluster.name).map((endpoint) => describeCustomEndpoint(call, endpoint)),
+  ].sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1))
 
 export const describeDBClusterEndpoints: Operation<DescribeDBClusterEndpointsMessage, DBClusterEndpointMessage> = (
   input,
   call,
 ) => {
   const { DBClusterIdentifier: cluster, DBClusterEndpointIdentifier: name } = input
-  const clusters = cluster === undefined ? call.plane.clusters() : [clusterNamed(call, cluster)]
-  const names = new Set(clusters.map((each) => each.name))
-  const custom = call.plane.customEndpoints().filter((endpoint) => names.has(endpoint.cluster))
-  const all = [
-    ...clusters.flatMap(describeBuiltInEndpoints),
-    ...custom.map((endpoint) => describeCustomEndpoint(call, endpoint)),
-  ]
+  const only = cluster === undefined ? undefined : [clusterNamed(call, cluster)]
   const wanted = name === undefined ? undefined : resourceName(call, 'cluster-endpoint', name)
-  const selected = wanted === undefined ? all : all.filter((each) => each.DBClusterEndpointIdentifier === wanted)
-  const left = applyFilters(selected, input, {
+  const matches = parseFilters<DBClusterEndpoint>(input, {
     'db-cluster-endpoint-type': ({ EndpointType = '' }) => EndpointType,
     'db-cluster-endpoint-custom-type': ({ CustomEndpointType = '' }) => CustomEndpointType,
     'db-cluster-endpoint-id': ({ DBClusterEndpointIdentifier = '' }) => DBClusterEndpointIdentifier,
     'db-cluster-endpoint-status': ({ Status = '' }) => Status,
     'db-cluster-id': ({ DBClusterIdentifier = '' }) => DBClusterIdentifier,
   })
-  const { items, marker } = paginate(left, input, keyOf)
+  const endpoints = (fromKey: string) =>
+    (only?.values() ?? call.plane.clustersFrom(fromKey.replace(/ .*/s, '')))
+      .flatMap((each) => describeEndpointsOf(call, each))
+      .filter((each) => (wanted === undefined || each.DBClusterEndpointIdentifier === wanted) && matches(each))
+  const { items, marker } = paginate(endpoints, input, keyOf)
   return { Marker: marker, DBClusterEndpoints: [...items] }
 }
 

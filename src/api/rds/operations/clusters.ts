@@ -39,12 +39,12 @@ import {
   rotatePassword,
 } from '../requests/managed-password.ts'
 import { arn, type Call, type Operation, parseTags, resourceName } from '../requests/operation.ts'
-import { applyFilters, paginate } from '../requests/pagination.ts'
+import { paginate, parseFilters } from '../requests/pagination.ts'
 import { newSnapshotTags } from '../requests/snapshot-tags.ts'
 import { newStorageKey } from '../requests/storage-encryption.ts'
 import { upgradeFrom } from '../requests/upgrade-request.ts'
 import { checkWindows, defaultBackupWindow, defaultMaintenanceWindow } from '../requests/windows.ts'
-import { showCluster, showClusters } from '../views/cluster-view.ts'
+import { showCluster } from '../views/cluster-view.ts'
 import { requireAuthority } from './certificates.ts'
 
 const clusterNotFound = (name: string) => fault('DBClusterNotFoundFault', `DBCluster ${name} not found.`)
@@ -119,8 +119,8 @@ export const createDBCluster: Operation<CreateDBClusterMessage, CreateDBClusterR
 
 export const describeDBClusters: Operation<DescribeDBClustersMessage, DBClusterMessage> = (input, call) => {
   const named = input.DBClusterIdentifier
-  const clusters = named === undefined ? call.plane.clusters() : [clusterNamed(call, named)]
-  const left = applyFilters(clusters, input, {
+  const only = named === undefined ? undefined : [clusterNamed(call, named)]
+  const isWanted = parseFilters<Cluster>(input, {
     'db-cluster-id': ({ name }) => [name, arn(call, 'cluster', name)],
     'db-cluster-resource-id': ({ resourceId }) => resourceId,
     engine: ({ engine }) => engine,
@@ -128,8 +128,9 @@ export const describeDBClusters: Operation<DescribeDBClustersMessage, DBClusterM
     'clone-group-id': () => [],
     domain: () => [],
   })
-  const { items, marker } = paginate(left, input, ({ name }) => name)
-  return { Marker: marker, DBClusters: showClusters(call, items) }
+  const clusters = (from: string) => (only?.values() ?? call.plane.clustersFrom(from)).filter(isWanted)
+  const { items, marker } = paginate(clusters, input, ({ name }) => name)
+  return { Marker: marker, DBClusters: items.map((cluster) => showCluster(call, cluster)) }
 }
 
 export const modifyDBCluster: Operation<ModifyDBClusterMessage, ModifyDBClusterResult> = async (input, call) => {

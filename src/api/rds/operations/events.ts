@@ -7,10 +7,10 @@ import {
   SourceType,
 } from '@aws-sdk/client-rds'
 import { EVENT_CATEGORIES, POLICY_SOURCE } from '../../../records/events/event-catalog.ts'
-import { eventsBetween } from '../../../records/events/event-log.ts'
+import { selectEvents } from '../../../records/events/event-log.ts'
 import { invalidCombination, invalidValue } from '../../errors/api-error.ts'
 import type { Operation } from '../requests/operation.ts'
-import { applyFilters, paginate } from '../requests/pagination.ts'
+import { applyFilters, paginate, parseFilters } from '../requests/pagination.ts'
 
 const MINUTE_MS = 60_000
 const DEFAULT_MINUTES = 60
@@ -46,16 +46,16 @@ export const describeEvents: Operation<DescribeEventsMessage, EventsMessage> = (
   if (source !== undefined && type === undefined)
     throw invalidCombination('SourceType is required when SourceIdentifier is specified.')
   const { fromMs, toMs } = parseTimeSpan(input, nowMs)
-  const events = eventsBetween(plane.database, fromMs, toMs).filter(
-    (event) =>
-      (type === undefined || event.sourceType === type) &&
-      (source === undefined || event.source === source.toLowerCase()) &&
-      (categories.length === 0 || categories.some((category) => event.categories.includes(category))),
-  )
+  // No filter is supported.
+  parseFilters(input, {})
+  const events = (after: string) =>
+    selectEvents(plane.database, { fromMs, toMs, after: Number(after), source: source?.toLowerCase() }).filter(
+      (event) =>
+        (type === undefined || event.sourceType === type) &&
+        (categories.length === 0 || categories.some((category) => event.categories.includes(category))),
+    )
   // Padded, so that the keys sort like numbers.
-  const { items, marker } = paginate(applyFilters(events, input, {}), input, ({ number }) =>
-    `${number}`.padStart(16, '0'),
-  )
+  const { items, marker } = paginate(events, input, ({ number }) => `${number}`.padStart(16, '0'))
   return {
     Marker: marker,
     Events: items.map((event) => ({

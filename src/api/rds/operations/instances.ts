@@ -25,7 +25,7 @@ import { fault } from '../requests/fault.ts'
 import { checkOptionGroup, parameterGroupFor } from '../requests/group-choice.ts'
 import { numberWithin, parseIdentifier } from '../requests/identifiers.ts'
 import { arn, type Call, type Operation, parseTags, resourceName } from '../requests/operation.ts'
-import { applyFilters, paginate } from '../requests/pagination.ts'
+import { paginate, parseFilters } from '../requests/pagination.ts'
 import { versionPolicyFrom } from '../requests/version-policy.ts'
 import { checkWindows, defaultMaintenanceWindow, parseMaintenanceWindow } from '../requests/windows.ts'
 import { showInstance, showInstances } from '../views/instance-view.ts'
@@ -155,15 +155,16 @@ export const createDBInstance: Operation<CreateDBInstanceMessage, CreateDBInstan
 
 export const describeDBInstances: Operation<DescribeDBInstancesMessage, DBInstanceMessage> = (input, call) => {
   const named = input.DBInstanceIdentifier
-  const instances = named === undefined ? call.plane.instances() : [instanceNamed(call, named)]
-  const left = applyFilters(instances, input, {
+  const only = named === undefined ? undefined : [instanceNamed(call, named)]
+  const isWanted = parseFilters<Instance>(input, {
     'db-cluster-id': ({ cluster }) => [cluster, arn(call, 'cluster', cluster)],
     'db-instance-id': ({ name }) => [name, arn(call, 'db', name)],
     'dbi-resource-id': ({ resourceId }) => resourceId,
     engine: ({ engine }) => engine,
     domain: () => [],
   })
-  const { items, marker } = paginate(left, input, ({ name }) => name)
+  const instances = (from: string) => (only?.values() ?? call.plane.instancesFrom(from)).filter(isWanted)
+  const { items, marker } = paginate(instances, input, ({ name }) => name)
   return { Marker: marker, DBInstances: showInstances(call, items) }
 }
 

@@ -50,7 +50,7 @@ export interface PasswordManagement {
 /** Tools repeat the key with other changes. @param reference an id, an alias, or the ARN of either @throws KeyError */
 async function isKeyOf({ plane }: Call, cluster: Cluster, secret: SecretRecord, reference: string): Promise<boolean> {
   const { keys, passwords } = plane.security
-  const arn = passwords.statuses().get(cluster.resourceId)?.key
+  const arn = passwords.statusOf(cluster.resourceId)?.key
   if (reference === arn || reference === secret.kmsKey) return true
   const isElsewhere = reference.startsWith('arn:') && !reference.startsWith(keys.arn(''))
   return !isElsewhere && keys.keyArn(await keys.find(reference)) === arn

@@ -14,13 +14,17 @@ export const paginate = pager({
 /** The item's value or values that a filter is compared with, by the filter's name. */
 export type FilterFields<T> = Readonly<Record<string, (item: T) => string | readonly string[]>>
 
-/** @returns the items that match at least one value of every filter */
-export function applyFilters<T>(items: readonly T[], { Filters }: ListRequest, fields: FilterFields<T>): readonly T[] {
-  return (Filters ?? []).reduce<readonly T[]>((left, { Name = '', Values }) => {
+/** @returns a test whether an item matches at least one value of every filter */
+export function parseFilters<T>({ Filters = [] }: ListRequest, fields: FilterFields<T>): (item: T) => boolean {
+  const tests = Filters.map(({ Name = '', Values }) => {
     const field = Object.hasOwn(fields, Name) ? fields[Name] : undefined
     if (field === undefined) throw invalidValue(`Unrecognized filter name: ${Name}`)
     if (Values === undefined || Values.length === 0) throw missingParameter(`Filters.Filter.Values`)
     const wanted = new Set(Values.map((value) => value.toLowerCase()))
-    return left.filter((item) => [field(item)].flat().some((value) => wanted.has(value.toLowerCase())))
-  }, items)
+    return (item: T) => [field(item)].flat().some((value) => wanted.has(value.toLowerCase()))
+  })
+  return (item) => tests.every((test) => test(item))
 }
+
+export const applyFilters = <T>(items: readonly T[], request: ListRequest, fields: FilterFields<T>): readonly T[] =>
+  items.filter(parseFilters(request, fields))

@@ -1,9 +1,8 @@
 /** Clusters in the format of `DescribeDBClusters`. */
 import type { DBCluster } from '@aws-sdk/client-rds'
-import type { Cluster, CustomEndpoint, Instance } from '../../../records/clusters/descriptions.ts'
+import type { Cluster } from '../../../records/clusters/descriptions.ts'
 import { associatedRoles } from '../../../records/resources/associated-roles.ts'
-import { allTags, type Tag, tagsOf } from '../../../records/resources/tags.ts'
-import type { ManagedStatus } from '../../../services/secrets/managed-passwords.ts'
+import { tagsOf } from '../../../records/resources/tags.ts'
 import { showSecurityGroups } from '../requests/cluster-network.ts'
 import { arn, awsTags, type Call } from '../requests/operation.ts'
 import { showEncryption } from '../requests/storage-encryption.ts'
@@ -12,39 +11,12 @@ import { showActivityStream } from './activity-stream-view.ts'
 
 const date = (ms: number | null): Date | undefined => (ms === null ? undefined : new Date(ms))
 
-/** Resources whose data is part of clusters' descriptions, loaded once for all of them. */
-interface RelatedResources {
-  readonly instances: readonly Instance[]
-  readonly endpoints: readonly CustomEndpoint[]
-  readonly tagsOf: (arn: string) => readonly Tag[]
-  /** Secrets by the resource ids of clusters. */
-  readonly secrets: ReadonlyMap<string, ManagedStatus>
-}
-
-function relatedResources(call: Call, clusters: number): RelatedResources {
-  const { plane } = call
-  const all = clusters > 1 ? allTags(plane.database) : undefined
-  return {
-    instances: plane.instances(),
-    endpoints: plane.customEndpoints(),
-    secrets: plane.security.passwords.statuses(),
-    tagsOf: (of) => (all === undefined ? tagsOf(plane.database, of) : (all.get(of) ?? [])),
-  }
-}
-
-export function showClusters(call: Call, clusters: readonly Cluster[]): DBCluster[] {
-  const related = relatedResources(call, clusters.length)
-  return clusters.map((cluster) => show(call, cluster, related))
-}
-
-export const showCluster = (call: Call, cluster: Cluster): DBCluster => show(call, cluster, relatedResources(call, 1))
-
-function show(call: Call, cluster: Cluster, related: RelatedResources): DBCluster {
+export function showCluster(call: Call, cluster: Cluster): DBCluster {
   const { settings, pending, volume, name } = cluster
-  const members = related.instances.filter((instance) => instance.cluster === name)
-  const endpoints = related.endpoints.filter((endpoint) => endpoint.cluster === name)
+  const members = call.plane.instancesOf(name)
+  const endpoints = call.plane.customEndpointsOf(name)
   const own = arn(call, 'cluster', name)
-  const secret = related.secrets.get(cluster.resourceId)
+  const secret = call.plane.security.passwords.statusOf(cluster.resourceId)
   return {
     AllocatedStorage: 1,
     AvailabilityZones: [...cluster.zones],
@@ -101,7 +73,7 @@ function show(call: Call, cluster: Cluster, related: RelatedResources): DBCluste
     CopyTagsToSnapshot: settings.copyTagsToSnapshot,
     CrossAccountClone: false,
     DomainMemberships: [],
-    TagList: awsTags(related.tagsOf(own)),
+    TagList: awsTags(tagsOf(call.plane.database, own)),
     ...showVersionPolicy(settings),
     // AWS omits the standard type.
     StorageType: settings.storageType === 'aurora' ? undefined : settings.storageType,

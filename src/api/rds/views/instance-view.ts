@@ -1,8 +1,8 @@
 /** Instances in the format of `DescribeDBInstances`. */
 import type { DBInstance, DBSubnetGroup } from '@aws-sdk/client-rds'
 import { engineNamed } from '../../../engine/engines.ts'
-import type { Cluster, Instance } from '../../../records/clusters/descriptions.ts'
-import { allTags, type Tag, tagsOf } from '../../../records/resources/tags.ts'
+import type { Instance } from '../../../records/clusters/descriptions.ts'
+import { tagsOf } from '../../../records/resources/tags.ts'
 import { showSecurityGroups } from '../requests/cluster-network.ts'
 import { arn, awsTags, type Call } from '../requests/operation.ts'
 import { defaultOptionGroup } from '../requests/option-group-names.ts'
@@ -11,40 +11,15 @@ import { showVersionPolicy } from '../requests/version-policy.ts'
 import { showSubnetGroups } from './subnet-group-view.ts'
 
 export function showInstances(call: Call, instances: readonly Instance[]): DBInstance[] {
-  const { plane } = call
-  const clusters = new Map(plane.clusters().map((cluster) => [cluster.name, cluster]))
-  const tags = allTags(plane.database)
   const groups = showSubnetGroups(call)
-  return instances.map((instance) => {
-    const own = arn(call, 'db', instance.name)
-    const cluster = clusters.get(instance.cluster)
-    return show(call, instance, {
-      own,
-      cluster,
-      tags: tags.get(own) ?? [],
-      group: groups.get(cluster?.settings.subnetGroup ?? ''),
-    })
-  })
+  return instances.map((instance) => show(call, instance, groups))
 }
 
-/** Resources whose data is part of an instance's description. */
-interface RelatedResources {
-  /** The instance's ARN. */
-  readonly own: string
-  readonly cluster: Cluster | undefined
-  readonly tags: readonly Tag[]
-  readonly group: DBSubnetGroup | undefined
-}
+export const showInstance = (call: Call, instance: Instance): DBInstance => show(call, instance, showSubnetGroups(call))
 
-export function showInstance(call: Call, instance: Instance): DBInstance {
-  const { plane } = call
+function show(call: Call, instance: Instance, subnetGroups: ReadonlyMap<string, DBSubnetGroup>): DBInstance {
   const own = arn(call, 'db', instance.name)
-  const cluster = plane.cluster(instance.cluster)
-  const group = showSubnetGroups(call).get(cluster?.settings.subnetGroup ?? '')
-  return show(call, instance, { own, cluster, tags: tagsOf(plane.database, own), group })
-}
-
-function show(call: Call, instance: Instance, { own, cluster, tags, group }: RelatedResources): DBInstance {
+  const cluster = call.plane.cluster(instance.cluster)
   const { settings, pending, endpoint, certificateValidUntilMs } = instance
   const { id: authority } = call.plane.authorities.resolve(settings.caIdentifier)
   return {
@@ -68,7 +43,7 @@ function show(call: Call, instance: Instance, { own, cluster, tags, group }: Rel
       { DBParameterGroupName: settings.parameterGroup, ParameterApplyStatus: instance.parameterStatus },
     ],
     AvailabilityZone: instance.zone,
-    DBSubnetGroup: group,
+    DBSubnetGroup: subnetGroups.get(cluster?.settings.subnetGroup ?? ''),
     PreferredMaintenanceWindow: settings.maintenanceWindow,
     PendingModifiedValues: {
       DBInstanceIdentifier: pending.newName,
@@ -109,7 +84,7 @@ function show(call: Call, instance: Instance, { own, cluster, tags, group }: Rel
     PerformanceInsightsEnabled: false,
     DeletionProtection: false,
     AssociatedRoles: [],
-    TagList: awsTags(tags),
+    TagList: awsTags(tagsOf(call.plane.database, own)),
     CustomerOwnedIpEnabled: false,
     ActivityStreamStatus: 'stopped',
     BackupTarget: 'region',
