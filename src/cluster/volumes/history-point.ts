@@ -122,9 +122,9 @@ export async function openHistoryView(
       )
     if (error.code === 'ReadPointTooOld') {
       const { cutoff } = await volumes.get(volume)
-      const kept = cutoff === 0 ? 'a later one' : `one from LSN ${cutoff} on`
+      const kept = cutoff === 0 ? 'a later point' : `a point from LSN ${cutoff} on`
       const hint = 'lsn' in point ? unixTimeHint(point.lsn) : ''
-      throw new UserError(`${pointText(point)} is before what is kept of ${name}: choose ${kept}${hint}`, {
+      throw new UserError(`${name} has no history as early as ${pointText(point)}: choose ${kept}${hint}`, {
         cause: error,
       })
     }

@@ -56,7 +56,7 @@ function flush(path: string): void {
   }
 }
 
-/** Unlike a copy of the file, it has the changes in SQLite's log, and no deleted content. */
+/** Copies the database. Unlike a copy of the file, the result has the changes in SQLite's log, and no deleted content. */
 function copyDatabase(database: DatabaseSync, path: string): void {
   const partial = `${path}.partial`
   const remove = (): void => {

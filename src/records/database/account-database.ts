@@ -11,7 +11,7 @@ type AccountSql = `${string} WHERE account = :account${string}` | `INSERT ${stri
 type Row = Record<string, SQLOutputValue>
 
 export class AccountDatabase {
-  /** For the tables of the region, and for its secrets key. */
+  /** The connection, for the tables of the region and for its secrets key. */
   readonly connection: DatabaseSync
   /** Twelve digits, also for the region's first account. */
   readonly account: string

@@ -193,7 +193,7 @@ describe('an earlier state of a cluster', { skip }, () => {
       ],
       [
         1,
-        /^borealis: 2001-01-01T00:00:00.000Z is before what is kept of demo/,
+        /^borealis: demo has no history as early as 2001-01-01T00:00:00.000Z/,
         () => branch('demo', 'x', '--at', '2001-01-01 00:00:00'),
       ],
       [
@@ -226,7 +226,7 @@ describe('an earlier state of a cluster', { skip }, () => {
       [2, /^borealis: --ttl soon: the value must be a duration/, () => branch('demo', 'x', '--ttl', 'soon')],
       [1, /^borealis: cluster demo is not a branch/, () => home.borealis('cluster', 'modify', 'demo', '--ttl', '1h')],
       [1, /^borealis: there is no cluster nobody/, () => home.borealis('psql', 'nobody', '--at', thousandAt)],
-      [1, /is before what is kept of demo/, () => home.borealis('psql', '--at=2001-01-01 00:00:00', 'demo')],
+      [1, /demo has no history as early as/, () => home.borealis('psql', '--at=2001-01-01 00:00:00', 'demo')],
       [2, /^borealis: psql: the time after --at is missing/, () => home.borealis('psql', 'demo', '--at')],
       [
         1,
