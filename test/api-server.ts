@@ -1,7 +1,9 @@
 /** Starts the API on a free port for a region on fake hosts, and creates an AWS SDK client for it. */
+
 import assert from 'node:assert/strict'
 import { after, before } from 'node:test'
 import { RDSClient } from '@aws-sdk/client-rds'
+import { AWS_SERVICES } from '../src/api/aws-services.ts'
 import { ApiServer } from '../src/api/server.ts'
 import type { RegionControl } from '../src/control/region-control.ts'
 import { accessKeys, accountDatabase } from '../src/records/accounts/account.ts'
@@ -33,6 +35,7 @@ export async function startApi(options: FakeRegionOptions = {}): Promise<TestApi
     plane,
     parameters,
     accounts: plane.accounts,
+    services: options.services ?? AWS_SERVICES,
     host: '127.0.0.1',
     port: 0,
     log: (line) => log.push(line),

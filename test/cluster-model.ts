@@ -6,6 +6,7 @@
 
 import assert from 'node:assert/strict'
 import type { Random } from '../sim/random.ts'
+import { AWS_SERVICES } from '../src/api/aws-services.ts'
 import type { Observation } from '../src/cluster/decisions/availability.ts'
 import { currentBacktrack } from '../src/cluster/decisions/backtrack.ts'
 import { planCluster, primaryAddress, stalledReaders } from '../src/cluster/decisions/cluster-plan.ts'
@@ -20,7 +21,6 @@ import type { InstanceHosts, StopMode } from '../src/host/interface/host-agent.t
 import type { ObservedInstance } from '../src/host/interface/observed-instance.ts'
 import { updateObserved } from '../src/host/interface/observed-instance.ts'
 import type { InstanceReport } from '../src/instance/messages/instance-report.ts'
-import { ActivityStreams } from '../src/jobs/activity/activity-streams.ts'
 import type { BackupStores } from '../src/jobs/snapshots/backup-stores.ts'
 import type { VolumeId } from '../src/protocol/lsn.ts'
 import type { ClusterRecord, InstanceRecord } from '../src/records/clusters/cluster-records.ts'
@@ -299,7 +299,7 @@ export class ClusterModel {
       zones: ['a', 'b', 'c'],
       authorities: { list: () => [], resolve: (id: string) => ({ id }) } as unknown as CertificateAuthorities,
       logGroups: new LogStore(':memory:'),
-      activityStreams: new ActivityStreams({ database: this.store.database, onChange: () => {} }),
+      services: AWS_SERVICES,
       newLogGroups: () => new LogStore(':memory:'),
       rootKey: new MemoryRootKey(),
       // The loops of the control plane do not run, as the model has its own.

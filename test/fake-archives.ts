@@ -1,8 +1,8 @@
 /** The continuous backups of many clusters, with fake volumes and a backup store in memory. Each has its complete copy. */
+
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { createResourceTables } from '../src/control/database/resource-tables.ts'
 import { RegionArchives } from '../src/jobs/archives/region-archives.ts'
 import { newArchiveRecord, putArchiveRecord } from '../src/jobs/snapshots/archive-records.ts'
 import { BackupStores } from '../src/jobs/snapshots/backup-stores.ts'
@@ -12,6 +12,7 @@ import { RecordKind } from '../src/protocol/record.ts'
 import { ControlStore } from '../src/records/clusters/control-store.ts'
 import type { Volumes } from '../src/volume/volumes.ts'
 import { clusterRecord } from './cluster-records.ts'
+import { createControlTables } from './control-tables.ts'
 import { MemoryStore } from './memory-store.ts'
 
 const SCOPE = { region: 'local-1', account: '123456789012' }
@@ -31,7 +32,7 @@ export class FakeArchives implements AsyncDisposable {
   /** Creates the clusters `db1` to `db<count>`, on the volumes 1 to `count`. */
   constructor(count: number) {
     const { database } = this.control
-    createResourceTables(database)
+    createControlTables(database)
     const home = { root: this.#root, backups: join(this.#root, 'backups') }
     const stores = new BackupStores({ home, database, region: 'one', configured: LOCATION })
     stores.open = async () => this.objects

@@ -6,9 +6,12 @@
  *   await region.settled()
  *   region.hostOf('demo-1').lose()
  */
+
 import { globSync, mkdirSync, mkdtempSync, realpathSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { AWS_SERVICES } from '../src/api/aws-services.ts'
+import type { AwsService } from '../src/api/calls/service.ts'
 import type { ObjectStore } from '../src/backup/stores/object-store.ts'
 import type { StorageReport } from '../src/cluster/decisions/storage-space.ts'
 import { EngineParameters } from '../src/cluster/parameters/engine-parameters.ts'
@@ -19,7 +22,6 @@ import type { InvalidValue, ParameterDefinitions } from '../src/engine/interface
 import { parameterDefinitions } from '../src/engine/postgres/parameter-groups/parameter-definitions.ts'
 import { type Home, homeAt } from '../src/host/home/home.ts'
 import { Hosts } from '../src/host/hosts.ts'
-import { ActivityStreams } from '../src/jobs/activity/activity-streams.ts'
 import { BackupStores } from '../src/jobs/snapshots/backup-stores.ts'
 import { ControlStore } from '../src/records/clusters/control-store.ts'
 import { ControlPlaneError } from '../src/records/control-plane-error.ts'
@@ -77,6 +79,8 @@ export interface FakeRegionOptions {
   readonly writesData?: boolean
   /** @defaultValue true */
   readonly hasBackupStore?: boolean
+  /** @defaultValue the services of a real region */
+  readonly services?: readonly AwsService[]
   /** Replaces dependencies of the control plane. */
   readonly control?: Partial<RegionControlOptions>
 }
@@ -114,7 +118,6 @@ export class FakeRegion implements AsyncDisposable {
       byZone: this.agents,
       zoneOf: (instance) => store.instance(instance)?.zone,
       onZone: () => {},
-      onAddressInUse: () => {},
       say: () => {},
     })
     this.authority = new Authority(home, database)
@@ -135,14 +138,7 @@ export class FakeRegion implements AsyncDisposable {
       onDecision: () => {},
       logGroups: new LogStore(':memory:'),
       newLogGroups: () => new LogStore(':memory:'),
-      activityStreams: new ActivityStreams({
-        database,
-        onChange: (cluster, restarts) => {
-          for (const { name } of restarts ? store.instancesOf(cluster) : [])
-            this.control.restartInstance(name, 'rebooted')
-          void this.control.reconfigureInstances(cluster)
-        },
-      }),
+      services: options.services ?? AWS_SERVICES,
       ...options.control,
     })
     this.#refuseBuckets()

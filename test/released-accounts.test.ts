@@ -3,6 +3,7 @@
  * same names in every table, and `accounts.json` has the credentials that they were given. The API gives no roles to the clusters of
  * members, so that version's `addAssociatedRole` added these rows.
  */
+
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import {
@@ -21,6 +22,7 @@ import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { after, describe, it } from 'node:test'
 import { zstdDecompressSync } from 'node:zlib'
+import { AWS_SERVICES } from '../src/api/aws-services.ts'
 import { readAccessKey } from '../src/cli/credentials.ts'
 import { addAccountColumn, removeExpiredCopy } from '../src/control/database/account-column.ts'
 import { type Home, homeAt } from '../src/host/home/home.ts'
@@ -77,7 +79,7 @@ function contentOf(path: string, first: string): string[] {
 function convert({ control }: Home): void {
   const store = ControlStore.open(control)
   try {
-    addAccountColumn(store, control)
+    addAccountColumn(store, control, AWS_SERVICES)
   } finally {
     store.close()
   }
@@ -162,7 +164,7 @@ describe('the conversion to the column `account`', () => {
         return original(sql)
       })
     }
-    addAccountColumn(store, home.control)
+    addAccountColumn(store, home.control, AWS_SERVICES)
     keep('after the commit')
     const log = `${keep('while committing').control}-wal`
     truncateSync(log, statSync(log).size - 1)
@@ -181,7 +183,10 @@ describe('the conversion to the column `account`', () => {
     const before = contentOf(home.control, accounts[0]!.id)
     const store = ControlStore.open(home.control)
     store.database.exec('PRAGMA max_page_count = 1')
-    assert.throws(() => addAccountColumn(store, home.control), /cannot be converted .* is unchanged: .*disk is full/)
+    assert.throws(
+      () => addAccountColumn(store, home.control, AWS_SERVICES),
+      /cannot be converted .* is unchanged: .*disk is full/,
+    )
     assert.equal(formatOf(store.database), 2)
     store.close()
     assert.deepEqual(contentOf(home.control, accounts[0]!.id), before)

@@ -5,29 +5,24 @@ import type { RegionPlane } from '../control/interface/control-plane.ts'
 import { KeyError } from '../records/sealing/key-error.ts'
 import { isDiskFull } from '../system/log-line.ts'
 import { describeCall } from './calls/call-log.ts'
-import type { ApiCall, HttpResponse, RequestOrigin, Service, ServiceDependencies } from './calls/service.ts'
-import { cloudWatchService } from './cloudwatch/cloudwatch-service.ts'
-import { cloudWatchLogsService } from './cloudwatch-logs/cloudwatch-logs-service.ts'
-import { ec2Service } from './ec2/ec2-service.ts'
+import type {
+  ApiCall,
+  AwsService,
+  HttpResponse,
+  RequestOrigin,
+  Responder,
+  ServiceDependencies,
+} from './calls/service.ts'
 import { ApiError, malformed } from './errors/api-error.ts'
-import { iamService } from './iam/iam-service.ts'
-import { kmsService } from './kms/kms-service.ts'
 import { mayReadMetrics } from './metrics-access.ts'
 import { ApiMetrics } from './prometheus.ts'
 import { respondForMissingService } from './protocols/missing-service.ts'
-import { rdsService } from './rds/rds-service.ts'
 import { fault } from './rds/requests/fault.ts'
-import { secretsManagerService } from './secrets-manager/secrets-manager-service.ts'
 import { readSignature } from './signature/credentials.ts'
 import { invalidToken, type ReceivedRequest, verifyRequest } from './signature/verify.ts'
-import { stsService } from './sts/sts-service.ts'
 
-const SERVICES: ReadonlyMap<string, Service> = new Map(
-  [
-    ...[rdsService, stsService, iamService, kmsService, secretsManagerService],
-    ...[cloudWatchService, cloudWatchLogsService, ec2Service],
-  ].map((service) => [service.name, service]),
-)
+/** Most requests are for this service. It also answers those whose signature names none. */
+const DEFAULT_SERVICE = 'rds'
 
 const DISK_FULL =
   'The disk of this region is full, and the request changed nothing. Free some disk space, and try again.'
@@ -58,21 +53,14 @@ function requestedService({ headers, url }: ReceivedRequest): string {
   try {
     return readSignature(headers, new URL(url, 'http://host').searchParams).scope.service
   } catch {
-    return rdsService.name
+    return DEFAULT_SERVICE
   }
-}
-
-function respondWithError(error: ApiError, requestId: string, request: ReceivedRequest): HttpResponse {
-  const name = requestedService(request)
-  const service = SERVICES.get(name)
-  return service === undefined
-    ? respondForMissingService(name, error, requestId, request)
-    : service.respondWithError(error, requestId, request)
 }
 
 export interface RequestHandlerOptions extends Pick<ServiceDependencies, 'accounts' | 'parameters'> {
   /** The control plane with the resources of all accounts. */
   readonly plane: RegionPlane
+  readonly services: readonly AwsService[]
   /** Receives internal errors. */
   readonly log: (line: string) => void
   /** Receives each call (`call-log.ts`). */
@@ -82,10 +70,27 @@ export interface RequestHandlerOptions extends Pick<ServiceDependencies, 'accoun
 export class RequestHandler {
   readonly #options: RequestHandlerOptions
   readonly #metrics: ApiMetrics
+  readonly #services: ReadonlyMap<string, AwsService>
+  readonly #responders = new Map<string, Promise<Responder>>()
 
   constructor(options: RequestHandlerOptions) {
     this.#options = options
+    this.#services = new Map(options.services.map((service) => [service.name, service]))
     this.#metrics = new ApiMetrics(options.plane)
+  }
+
+  /** Loads the operations of the default service. */
+  async prepare(): Promise<void> {
+    await this.#responder(DEFAULT_SERVICE)
+  }
+
+  /** Loads the operations of a service at their first use. @returns undefined if the region has no such service */
+  #responder(name: string): Promise<Responder> | undefined {
+    const service = this.#services.get(name)
+    if (service === undefined) return undefined
+    const loading = this.#responders.get(name) ?? service.operations().then(({ responder }) => responder)
+    this.#responders.set(name, loading)
+    return loading
   }
 
   /** Reports every error to the client. */
@@ -103,7 +108,7 @@ export class RequestHandler {
         const request = { ...head, body }
         const requested = requestedService(request)
         // Anyone could send any name, and each would need memory.
-        service = SERVICES.has(requested) ? requested : 'other'
+        service = this.#services.has(requested) ? requested : 'other'
         const origin = {
           address: incoming.socket.remoteAddress?.replace(/^::ffff:/, ''),
           userAgent: headers['user-agent'],
@@ -113,7 +118,7 @@ export class RequestHandler {
     } catch (error) {
       // The client disconnected before it had sent the whole body.
       if (incoming.destroyed && !incoming.complete) return
-      response = this.#errorResponse(error, requestId, { ...head, body: EMPTY_BODY })
+      response = await this.#errorResponse(this.#asApiError(error, requestId), requestId, { ...head, body: EMPTY_BODY })
     }
     outgoing.writeHead(response.status, {
       ...response.headers,
@@ -131,14 +136,16 @@ export class RequestHandler {
     const caller = await verifyRequest(request, {
       nowMs: Date.now(),
       region: this.#options.plane.region,
-      services: [...SERVICES.keys()],
+      services: [...this.#services.keys()],
       credential: (accessKey, token) => accounts.credential(accessKey, token, Date.now()),
     })
+    const responder = await this.#responder(caller.service)
+    if (responder === undefined)
+      throw new TypeError(`a signature for the unknown service ${caller.service} was accepted`)
     const account = accounts.find(caller.identity.principal.account)
-    // It was deleted while the signature was verified.
+    // It was deleted while the signature was verified, or the service was loaded.
     if (account === undefined) throw invalidToken()
     const { plane, metrics } = account
-    const service = SERVICES.get(caller.service) ?? rdsService
     let call: ApiCall | undefined
     const onCall = (each: ApiCall): void => {
       call = each
@@ -148,7 +155,7 @@ export class RequestHandler {
       if (call !== undefined) this.#options.logCall(describeCall(context, call, error))
     }
     try {
-      const response = await service.respond(request, context)
+      const response = await responder.respond(request, context)
       record()
       return response
     } catch (error) {
@@ -157,18 +164,23 @@ export class RequestHandler {
     }
   }
 
-  #errorResponse(error: unknown, requestId: string, request: ReceivedRequest): HttpResponse {
-    if (error instanceof ApiError) return respondWithError(error, requestId, request)
-    if (isDiskFull(error)) {
-      const diskFull = fault('InsufficientStorageClusterCapacityFault', DISK_FULL)
-      return respondWithError(diskFull, requestId, request)
-    }
+  #asApiError(error: unknown, requestId: string): ApiError {
+    if (error instanceof ApiError) return error
+    if (isDiskFull(error)) return fault('InsufficientStorageClusterCapacityFault', DISK_FULL)
     // The secret of the access key, or another one, cannot be decrypted.
     if (error instanceof KeyError && error.code === 'KeyUnavailableException')
-      return respondWithError(new ApiError('ServiceUnavailable', 503, error.message), requestId, request)
+      return new ApiError('ServiceUnavailable', 503, error.message)
     this.#options.log(`API request ${requestId} failed: ${(error as Error).stack ?? error}`)
-    const internal = new ApiError('InternalFailure', 500, 'An internal error has occurred.', { cause: error })
-    return respondWithError(internal, requestId, request)
+    return new ApiError('InternalFailure', 500, 'An internal error has occurred.', { cause: error })
+  }
+
+  async #errorResponse(error: ApiError, requestId: string, request: ReceivedRequest): Promise<HttpResponse> {
+    const name = requestedService(request)
+    // The error may be that the service cannot be loaded.
+    const responder = await this.#responder(name)?.catch(() => undefined)
+    return responder === undefined
+      ? respondForMissingService(name, error, requestId, request)
+      : responder.respondWithError(error, requestId, request)
   }
 
   async #metricsResponse({ authorization }: IncomingHttpHeaders): Promise<HttpResponse> {

@@ -59,7 +59,8 @@ export class ApiServer {
 
   /** Loads the request handler, so that the first request is as fast as later ones. */
   async prepare(): Promise<void> {
-    await this.#loadHandler()
+    const handler = await this.#loadHandler()
+    await handler.prepare()
   }
 
   /** Resolves when the server listens. */

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { clusterRecord, instanceRecord, NAMES, observationOf } from '../../test/cluster-records.ts'
+import { AWS_SERVICES } from '../../test/control-tables.ts'
 import { volumeId } from '../protocol/lsn.ts'
 import type { ClusterRecord } from '../records/clusters/cluster-records.ts'
 import { ControlStore } from '../records/clusters/control-store.ts'
@@ -23,7 +24,7 @@ function controlOf(clusters: readonly ClusterRecord[]): RegionControl {
   const hosts = { seen: () => new Map(), onChange: () => {}, tell: () => {} }
   const options = { store, hosts, observer: { observe: () => observationOf([]) }, names: NAMES, zones: ['a'] }
   const orders = { certificateUntilMs: () => null }
-  return new RegionControl({ ...options, orders } as unknown as RegionControlOptions)
+  return new RegionControl({ ...options, orders, services: AWS_SERVICES } as unknown as RegionControlOptions)
 }
 
 const deleted = ({ store }: RegionControl): string[] =>

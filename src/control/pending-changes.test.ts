@@ -1,4 +1,5 @@
 /** Sequences of changes, at once and for later, against a model in which the last request for each setting counts. */
+
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import {
@@ -11,6 +12,7 @@ import {
   seenInstance,
   VERSION,
 } from '../../test/cluster-records.ts'
+import { AWS_SERVICES } from '../../test/control-tables.ts'
 import fc from '../../test/properties.ts'
 import { type Decision, decisionAfterRemoval } from '../cluster/decisions/decision.ts'
 import { recordDecision } from '../cluster/reconcile/record-decision.ts'
@@ -30,6 +32,7 @@ function demoRegion() {
   store.putInstance(instanceRecord('demo-1'))
   const seen = () => store.instances().map(({ name, run }) => seenInstance(reportOf(name, { run, role: 'writer' })))
   const options = {
+    services: AWS_SERVICES,
     store,
     hosts: { seen: () => new Map(), onChange: () => {}, tell: () => {} },
     observer: { observe: () => observationOf(seen()) },

@@ -9,6 +9,7 @@ import {
   reportOf,
   seenInstance,
 } from '../../test/cluster-records.ts'
+import { AWS_SERVICES } from '../../test/control-tables.ts'
 import type { ObservedInstance } from '../host/interface/observed-instance.ts'
 import { ControlStore } from '../records/clusters/control-store.ts'
 import { RegionControl, type RegionControlOptions } from './region-control.ts'
@@ -29,6 +30,7 @@ function twoClusters(): RegionControl {
   }
   const hosts = { seen: () => seen, onChange: () => {}, tell: () => {} }
   return new RegionControl({
+    services: AWS_SERVICES,
     store,
     hosts,
     observer: { observe: () => observationOf([...seen.values()]) },

@@ -5,6 +5,7 @@ import type { ClusterLoopDependencies, FailingStep } from '../cluster/reconcile/
 import { ClusterLoops } from '../cluster/reconcile/cluster-loops.ts'
 import type { InstanceOrders } from '../cluster/reconcile/instance-orders.ts'
 import { KeySupply, type KeySupplyDependencies } from '../cluster/reconcile/key-supply.ts'
+import { ActivityStreams } from '../jobs/activity/activity-streams.ts'
 import { RegionArchives } from '../jobs/archives/region-archives.ts'
 import { volumeBackups } from '../jobs/archives/volume-backups.ts'
 import { RegionExports, type RegionExportsOptions } from '../jobs/exports/region-exports.ts'
@@ -20,10 +21,10 @@ import type { RegionPlane } from './interface/control-plane.ts'
 import { ResourceCommands, type ResourceCommandsOptions, type SharedParts } from './resources/resource-commands.ts'
 
 export interface RegionControlOptions
-  extends ResourceCommandsOptions,
-    Pick<RegionAccountsOptions, 'rootKey' | 'externalKey' | 'newLogGroups'>,
+  extends Omit<ResourceCommandsOptions, 'activityStreams'>,
+    Pick<RegionAccountsOptions, 'services' | 'rootKey' | 'externalKey' | 'newLogGroups'>,
     Pick<KeySupplyDependencies, 'giveKeys'>,
-    Omit<ClusterLoopDependencies, 'region' | 'account' | 'orders' | 'snapshots' | 'keys'> {
+    Omit<ClusterLoopDependencies, 'region' | 'account' | 'orders' | 'snapshots' | 'keys' | 'beforeRemoval'> {
   readonly orders: InstanceOrders
   readonly logGroups: LogStore
   readonly runExport: RegionExportsOptions['runExport']
@@ -43,11 +44,12 @@ export class RegionControl extends ResourceCommands implements RegionPlane {
   protected readonly shared: SharedParts = this
   readonly loopDependencies: ClusterLoopDependencies
 
-  constructor(options: RegionControlOptions) {
+  constructor(given: RegionControlOptions) {
+    const options = { ...given, activityStreams: new ActivityStreams({ database: given.store.database }) }
     super(options)
     this.logGroups = options.logGroups
     this.database = options.store.database
-    createResourceTables(this.database)
+    createResourceTables(this.database, options.services)
     recordRegion(this.database, this.region)
     this.account = accountId(this.database)
     this.accounts = new RegionAccounts({ ...options, region: this })
@@ -63,6 +65,10 @@ export class RegionControl extends ResourceCommands implements RegionPlane {
     this.#keys = new KeySupply({ ...context, storageKeys })
     this.loopDependencies = { ...context, snapshots, keys: this.#keys }
     this.loops = new ClusterLoops(this.loopDependencies)
+    this.activityStreams.onChange((cluster, restarts) => {
+      for (const { name } of restarts ? store.instancesOf(cluster) : []) this.restartInstance(name, 'rebooted')
+      void this.reconfigureInstances(cluster)
+    })
   }
 
   protected sees(): boolean {

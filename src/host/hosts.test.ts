@@ -22,7 +22,7 @@ const hostsOf = (storage: HostAgent, instanceHosts?: readonly HostAgent[]): Host
   new Hosts({
     byZone: new Map([['a', storage]]),
     instanceHosts: instanceHosts && new Map([['a', instanceHosts]]),
-    ...{ zoneOf: () => 'a', onZone: () => {}, onAddressInUse: () => {}, say: () => {} },
+    ...{ zoneOf: () => 'a', onZone: () => {}, say: () => {} },
   })
 
 const start = (hosts: Hosts, address: string) => hosts.start({ name: address, zone: 'a', address } as InstanceOrder)

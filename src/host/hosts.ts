@@ -22,8 +22,6 @@ export interface HostsOptions {
   /** The zone of an instance that no host has reported. */
   readonly zoneOf: (instance: string) => string | undefined
   readonly onZone: (zone: ZoneStatus) => void
-  /** @see HostEvent `address-in-use` */
-  readonly onAddressInUse: (address: string) => void
   readonly say: (line: string) => void
 }
 
@@ -35,6 +33,7 @@ export class Hosts implements InstanceHosts {
   /** `set` is only built for zones with several hosts. */
   readonly #addresses = new Map<HostAgent, { readonly list: readonly string[]; set?: ReadonlySet<string> }>()
   readonly #listeners: ((name: string) => void)[] = []
+  readonly #addressListeners: ((address: string) => void)[] = []
 
   constructor(options: HostsOptions) {
     this.#options = options
@@ -83,7 +82,7 @@ export class Hosts implements InstanceHosts {
         this.#options.onZone(event.zone)
         break
       case 'address-in-use':
-        this.#options.onAddressInUse(event.address)
+        for (const listener of this.#addressListeners) listener(event.address)
         break
       case 'notice':
         this.#options.say(event.text)
@@ -123,6 +122,11 @@ export class Hosts implements InstanceHosts {
       }
     }
     throw new UserError('no address is left for an instance: delete some instances')
+  }
+
+  /** @see HostEvent `address-in-use` */
+  onAddressInUse(listener: (address: string) => void): void {
+    this.#addressListeners.push(listener)
   }
 
   #leastUsedFirst(hosts: readonly HostAgent[], taken: ReadonlySet<string>): readonly HostAgent[] {

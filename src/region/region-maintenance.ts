@@ -1,4 +1,5 @@
 /** The periodic work of a running region: repairs storage, follows the instances, and applies what is due. */
+
 import { setTimeout as pause } from 'node:timers/promises'
 import { volumesOf } from '../cluster/decisions/backtrack.ts'
 import { FaultRequests } from '../cluster/fault-requests.ts'
@@ -8,13 +9,12 @@ import { FormerVolumes } from '../cluster/volumes/former-volumes.ts'
 import type { StorageMaintenance } from '../cluster/volumes/storage-maintenance.ts'
 import { storageAnswers } from '../cluster/volumes/storage-probe.ts'
 import { removeOrphanedVolumes } from '../cluster/volumes/volume-removal.ts'
-import type { AccountServices } from '../control/accounts/region-accounts.ts'
+import { ServiceSchedule } from '../control/accounts/service-schedule.ts'
 import type { RegionControl } from '../control/region-control.ts'
 import { runScheduledMaintenance } from '../control/scheduled-maintenance.ts'
 import type { InstanceHosts } from '../host/interface/host-agent.ts'
 import type { ActivityDelivery } from '../jobs/activity/activity-delivery.ts'
 import type { VolumeId } from '../protocol/lsn.ts'
-import { deleteExpiredEvents } from '../services/logs/log-expiry.ts'
 import type { LogExports } from '../services/logs/log-exports.ts'
 import { messageOf } from '../system/user-error.ts'
 import { FleetHealth } from '../volume/fleet/fleet-health.ts'
@@ -35,8 +35,6 @@ const FORMER_VOLUMES_EVERY_MS = 10_000
 const SNAPSHOTS_EVERY_MS = 60_000
 /** Nodes keep the log for some seconds at full speed. */
 const ARCHIVE_EVERY_MS = 1000
-/** Rotations and deletions of keys are due on a day. */
-const KEYS_EVERY_MS = 60_000
 /** Clusters stop about this time after their KMS key was disabled, and start again after it was enabled. */
 const CHECK_KEYS_EVERY_MS = 20_000
 /** Activity streams are nearly in real time. */
@@ -45,8 +43,6 @@ const SEND_ACTIVITY_EVERY_MS = 1000
 const OPEN_SECRETS_EVERY_MS = 2000
 /** `aws logs tail --follow` asks every few seconds. */
 const EXPORT_LOGS_EVERY_MS = 1000
-/** Logs grow to their limit slowly. */
-const EXPIRE_LOGS_EVERY_MS = 60_000
 /** How often SQL gets the lag of readers. */
 const WATCH_EVERY_MS = 1000
 
@@ -69,6 +65,7 @@ export class RegionMaintenance {
   readonly #options: RegionMaintenanceOptions
   readonly #faults: FaultRequests
   readonly #stopped = new AbortController()
+  readonly #services: ServiceSchedule
   readonly #former: FormerVolumes
   #removingFormer: Promise<void> | undefined
   #running: Promise<unknown> = Promise.resolve()
@@ -76,6 +73,7 @@ export class RegionMaintenance {
   constructor(options: RegionMaintenanceOptions) {
     this.#options = options
     const { control, fleet, hosts, zones, storage, say } = options
+    this.#services = new ServiceSchedule(control.accounts, say)
     this.#faults = new FaultRequests({
       tell: (instance, command) => hosts.tell(instance, command),
       nodes: () => zones.status().map(({ id }) => id),
@@ -94,6 +92,7 @@ export class RegionMaintenance {
     const { dependencies, membership } = this.#options.fleet
     const isStopping = (): boolean => this.#stopped.signal.aborted
     const health = new FleetHealth(dependencies, membership, { lostAfterMs: LOST_AFTER_MS })
+    this.#services.start()
     this.#running = Promise.all([
       this.#every(HEAL_EVERY_MS, () => this.#heal(health)),
       this.#every(WATCH_EVERY_MS, () => this.#watch()),
@@ -101,22 +100,14 @@ export class RegionMaintenance {
       this.#every(ARCHIVE_EVERY_MS, () => this.#options.control.archives.follow(Date.now())),
       this.#every(SNAPSHOTS_EVERY_MS, () => this.#runBackupSchedules()),
       this.#every(FORMER_VOLUMES_EVERY_MS, () => this.#removeFormerVolumes()),
-      this.#every(KEYS_EVERY_MS, () => this.#forAccounts(({ security }) => security.runSchedule())),
       this.#every(CHECK_KEYS_EVERY_MS, () => this.#options.control.checkKeys()),
       this.#every(SEND_ACTIVITY_EVERY_MS, () => this.#options.activity.run(isStopping)),
       this.#every(OPEN_SECRETS_EVERY_MS, () => this.#options.secrets.check()),
       this.#every(EXPORT_LOGS_EVERY_MS, () => this.#options.logExports.run(isStopping)),
-      this.#every(EXPIRE_LOGS_EVERY_MS, () =>
-        this.#forAccounts(({ logGroups }) => deleteExpiredEvents(logGroups, Date.now(), isStopping)),
-      ),
     ])
     // `stop` does not wait for this: it ends when the fleet is closed, and the next region continues it.
     void this.#removeOrphanedVolumes()
     void this.#checkKeys()
-  }
-
-  async #forAccounts(work: (account: AccountServices) => Promise<void>): Promise<void> {
-    for (const account of this.#options.control.accounts.all()) await work(account)
   }
 
   async #every(ms: number, work: () => Promise<void>): Promise<void> {
@@ -150,7 +141,6 @@ export class RegionMaintenance {
     const seen = hosts.seen()
     storage.recordInstanceLimits(seen)
     await topology.refresh()
-    await this.#forAccounts(({ security }) => security.passwords.runSchedule())
     const clusters = control.store.clusters().map(({ name, writer }) => ({
       names: control.store.instancesOf(name).map((instance) => instance.name),
       writer,
@@ -197,6 +187,7 @@ export class RegionMaintenance {
   /** No work begins any more. @returns a function that waits for the work that is being done */
   stop(): () => Promise<unknown> {
     this.#stopped.abort()
-    return () => this.#running
+    const servicesEnded = this.#services.stop()
+    return () => Promise.all([this.#running, servicesEnded])
   }
 }

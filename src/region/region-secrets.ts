@@ -4,6 +4,7 @@
  */
 
 import { setTimeout as pause } from 'node:timers/promises'
+import { AWS_SERVICES } from '../api/aws-services.ts'
 import { addAccountColumn, removeExpiredCopy } from '../control/database/account-column.ts'
 import { createResourceTables } from '../control/database/resource-tables.ts'
 import { rewriteDatabase, unlockSecrets } from '../control/database/secrets-key.ts'
@@ -40,8 +41,8 @@ export class RegionSecrets {
     this.#options = options
     this.rootKey = configuredRootKey(home.rootKey)
     this.externalKey = configuredExternalKey()
-    addAccountColumn(store, home.control)
-    createResourceTables(store.database)
+    addAccountColumn(store, home.control, AWS_SERVICES)
+    createResourceTables(store.database, AWS_SERVICES)
     // The names of keys contain it, and commands have to decrypt them as well.
     recordRegion(store.database, region)
     const scope = { region, account: accountId(store.database) }

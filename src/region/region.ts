@@ -3,8 +3,10 @@
  * after the other: instances first, as they need storage to stop. Whatever a killed region has left running continues
  * undisturbed.
  */
+
 import { once } from 'node:events'
 import { chmodSync } from 'node:fs'
+import { AWS_SERVICES } from '../api/aws-services.ts'
 import { ApiServer } from '../api/server.ts'
 import { shouldRun } from '../cluster/decisions/key-problem.ts'
 import { moveBalancer } from '../cluster/endpoints/custom-endpoints.ts'
@@ -26,12 +28,11 @@ import type { MountingCommand } from '../host/home/mount-check.ts'
 import { Hosts, type HostsOptions } from '../host/hosts.ts'
 import { LocalAgent } from '../host/local-agent.ts'
 import { ActivityDelivery } from '../jobs/activity/activity-delivery.ts'
-import { ActivityStreams } from '../jobs/activity/activity-streams.ts'
 import { configuredTarget } from '../jobs/activity/configured-target.ts'
 import { BackupStores, configuredStore } from '../jobs/snapshots/backup-stores.ts'
 import type { CopyCount } from '../protocol/group.ts'
+import { accountId } from '../records/accounts/account.ts'
 import { ControlStore } from '../records/clusters/control-store.ts'
-import { startAlarmMonitor } from '../services/alarms/alarm-monitor.ts'
 import { Authority } from '../services/certificates/authority.ts'
 import { LogExports } from '../services/logs/log-exports.ts'
 import { LogStore } from '../services/logs/log-store.ts'
@@ -44,6 +45,7 @@ import { ApiCallLog } from './api-call-log.ts'
 import { chooseCopies } from './copies.ts'
 import { claimHome } from './home-lock.ts'
 import { IamLogins } from './iam-logins.ts'
+import { LoginListener } from './login-listener.ts'
 import { PastServers } from './past-servers.ts'
 import { RegionMaintenance } from './region-maintenance.ts'
 import { type NameSettings, openNames } from './region-names.ts'
@@ -104,13 +106,12 @@ export class Region {
   readonly #topology: TopologyUpdates
   readonly #maintenance: RegionMaintenance
   readonly #parameters: EngineParameters
-  readonly #logGroups: LogStore
   readonly #calls: ApiCallLog
+  readonly #loginListener: LoginListener
   readonly #logins: IamLogins
   readonly #stopped = new AbortController()
   #api: ApiServer | undefined
   #stopSampling = (): void => {}
-  #stopAlarms = (): void => {}
   #state: RegionState = 'starting'
 
   private constructor(
@@ -130,132 +131,94 @@ export class Region {
     this.store = store
     this.names = names
     this.secrets = secrets
-    this.fleet = openFleet(registry)
-    this.#calls = new ApiCallLog(home, say)
-    this.#parameters = new EngineParameters(home.root)
-    this.authority = new Authority(home, store.database)
-    secrets.onOpen(() => this.authority.sealKeys())
-    this.#logins = new IamLogins({
-      store,
-      authority: this.authority,
-      names: names.namespace,
-      control: () => this.control,
-      say,
-    })
+    const { database } = store
     const { namespace: space } = names
-    const orders = new InstanceOrders({
-      store,
-      authority: this.authority,
-      parameters: this.#parameters,
-      names: space,
-      memoryMib,
-      iamLoginPort: () => this.#logins.port(),
-    })
+    const logError = (what: string, error: unknown): void => say(`${what}: ${messageOf(error)}`)
 
-    this.zones = new StorageZones({
-      hostOf: (zone) => this.hosts.ofZone(zone),
-      registry,
-      settings: nodeSettings,
-      say,
-    })
-    this.storageNodes = new RegionStorage({ registry, fleet: this.fleet, zones: this.zones, copies, say })
-    this.#agent = new LocalAgent({ home, mounting, databases, memoryMib })
-    this.#agent.keepsSpare = keepsSpare(copies)
-    this.hosts = new Hosts({
-      // This machine is the host of all zones.
-      byZone: new Map(ZONES.map((zone) => [zone, this.#agent])),
+    // Each part gets only parts from above it. Where an earlier part needs a later one, the later one subscribes to it.
+    // Hosts and storage. This machine is the host of all zones.
+    const agent = new LocalAgent({ home, mounting, databases, memoryMib })
+    agent.keepsSpare = keepsSpare(copies)
+    const zones = new StorageZones({ hostOf: () => agent, registry, settings: nodeSettings, say })
+    const hosts = new Hosts({
+      byZone: new Map(ZONES.map((zone) => [zone, agent])),
       instanceHosts: options.instanceHosts,
       // Temporary servers have no record.
       zoneOf: (instance) => store.instance(instance)?.zone ?? ZONES[0],
-      onZone: (status) => {
-        this.zones.onStatus(status).catch((error: unknown) => say(`zone ${status.zone}: ${messageOf(error)}`))
-      },
-      onAddressInUse: (address) => this.#moveBalancer(address),
+      onZone: (status) => void zones.onStatus(status).catch((error: unknown) => logError(`zone ${status.zone}`, error)),
       say,
     })
-    const observer = new InstanceObserver(this.hosts)
-    const logError = (what: string, error: unknown): void => say(`${what}: ${messageOf(error)}`)
-    this.#logGroups = new LogStore(home.logGroups)
-    const logExports = new LogExports({
-      store,
-      hosts: this.hosts,
-      logsOf: (member) => this.control.accounts.of(member).logGroups,
-      logError,
-    })
-    const activityStreams = new ActivityStreams({
-      database: store.database,
-      onChange: (cluster, restarts) => {
-        for (const { name } of restarts ? store.instancesOf(cluster) : [])
-          this.control.restartInstance(name, 'rebooted')
-        void this.control.reconfigureInstances(cluster)
-      },
-    })
-    const { volumes } = this.fleet
-    const backups = { home, database: store.database, region: space.hash, configured: configuredStore() }
-    this.backups = new BackupStores(backups)
-    this.control = new RegionControl({
-      store,
-      backups: this.backups,
-      hosts: this.hosts,
-      observer,
-      orders,
-      volumes,
-      databases,
+    const observer = new InstanceObserver(hosts)
+    const fleet = openFleet(registry)
+    const { volumes } = fleet
+    const storageNodes = new RegionStorage({ registry, fleet, zones, copies, say })
+    const records = { store, region: space.region, account: accountId(database) }
+    const storage = new StorageMaintenance({ home, records, volumes, say })
+
+    // What instances are started with.
+    const authority = new Authority(home, database)
+    secrets.onOpen(() => authority.sealKeys())
+    const parameters = new EngineParameters(home.root)
+    const listener = new LoginListener({ database, authority, say })
+    const iamLoginPort = (): Promise<number> => listener.port()
+    const orders = new InstanceOrders({ store, authority, parameters, names: space, memoryMib, iamLoginPort })
+
+    // The control plane.
+    const backups = new BackupStores({ home, database, region: space.hash, configured: configuredStore() })
+    const control = new RegionControl({
+      ...{ store, backups, hosts, observer, orders, volumes, databases, logError },
+      services: AWS_SERVICES,
       giveKeys: async (keys) => {
-        await Promise.all([...this.hosts.all()].map((host) => host.request('setVolumeKeys', { keys })))
+        await Promise.all([...hosts.all()].map((host) => host.request('setVolumeKeys', { keys })))
       },
       zones: ZONES,
-      authorities: this.authority,
+      authorities: authority,
       names: space,
-      storage: () => this.storage.report,
+      storage: () => storage.report,
       runExport: (run) => runExportProcess(home, run),
       rootKey: secrets.rootKey,
       externalKey: secrets.externalKey,
       onDecision: describeDecisionsTo(say),
-      logGroups: this.#logGroups,
+      logGroups: new LogStore(home.logGroups),
       newLogGroups: (member) => new LogStore(memberLogGroups(home, member)),
-      activityStreams,
-      beforeRemoval: async (instance) => {
-        await Promise.all([logExports.finish(instance), activity.finish(instance)])
-      },
-      logError,
     })
-    const { identities, dataKeys } = this.control.security
+
+    // What follows the control plane.
+    const { accounts, security } = control
+    const logExports = new LogExports({ store, hosts, logsOf: (member) => accounts.of(member).logGroups, logError })
     const activity = new ActivityDelivery({
-      scope: this.control,
-      store,
-      hosts: this.hosts,
-      streams: activityStreams,
-      dataKeys,
+      ...{ scope: control, store, hosts, logError },
+      streams: control.activityStreams,
+      dataKeys: security.dataKeys,
       target: configuredTarget(home.activityStreams),
-      isAvailable: (instance) => this.control.isAvailable(instance),
-      logError,
+      isAvailable: (instance) => control.isAvailable(instance),
     })
+    for (const reader of [logExports, activity]) control.loops.beforeRemoval((instance) => reader.finish(instance))
     // Buckets and functions belong to the first account.
-    serveSqlRequests({ home, store, hosts: this.hosts, identities, region: space.region })
-    this.past = new PastServers({ home, control: this.control, hosts: this.hosts, orders, volumes, say })
-    this.endpoints = new EndpointPublisher({
-      control: this.control,
-      names,
-      gatewayHost: this.hosts.ofZone(ZONES[0]),
-      say,
-    })
-    this.#topology = new TopologyUpdates(this.control, this.hosts, space)
-    this.storage = new StorageMaintenance({ home, control: this.control, volumes, say })
+    serveSqlRequests({ home, store, hosts, identities: security.identities, region: space.region })
+    const topology = new TopologyUpdates(control, hosts, space)
+    this.#logins = new IamLogins({ listener, control, names: space, say })
+    this.past = new PastServers({ home, control, hosts, orders, volumes, say })
+    this.endpoints = new EndpointPublisher({ control, names, gatewayHost: agent, say })
     this.#maintenance = new RegionMaintenance({
-      control: this.control,
-      hosts: this.hosts,
-      observer,
-      zones: this.zones,
-      fleet: this.fleet,
-      storage: this.storage,
-      storageNodes: this.storageNodes,
-      topology: this.#topology,
-      logExports,
-      activity,
-      secrets,
-      say,
+      ...{ control, hosts, observer, zones, fleet, storage, storageNodes },
+      ...{ topology, logExports, activity, secrets, say },
     })
+    this.#calls = new ApiCallLog(home, say)
+
+    this.#agent = agent
+    this.zones = zones
+    this.hosts = hosts
+    this.fleet = fleet
+    this.storageNodes = storageNodes
+    this.storage = storage
+    this.authority = authority
+    this.#parameters = parameters
+    this.#loginListener = listener
+    this.backups = backups
+    this.control = control
+    this.#topology = topology
+    hosts.onAddressInUse((address) => this.#moveBalancer(address))
   }
 
   /** Locks the home. @throws UserError when a region runs there already */
@@ -327,11 +290,11 @@ export class Region {
     const { accounts } = this.control
     const { host, port } = this.#options.api
     this.#stopSampling = startSampling(this.control, (member) => accounts.of(member).metrics)
-    this.#stopAlarms = startAlarmMonitor(accounts, this.#options.say)
     try {
       this.#api = await ApiServer.start({
         plane: this.control,
         accounts,
+        services: AWS_SERVICES,
         parameters: new RequestParameters(this.home.root, this.#parameters),
         host,
         port,
@@ -404,20 +367,19 @@ export class Region {
     const maintenanceEnded = this.#maintenance.stop()
     this.#topology.stop()
     this.#stopSampling()
-    this.#stopAlarms()
     this.storageNodes.stop()
     await this.#api?.stop()
     this.#calls.close()
     await Promise.all([this.control.stop(), this.past.close()])
     await this.#agent.request('endInstances', {})
     await this.endpoints.stop()
-    await this.#logins.stop()
+    await this.#loginListener.stop()
     await maintenanceEnded()
     await this.zones.stop()
     this.fleet.close()
     this.#registry.close()
     this.store.close()
-    this.#logGroups.close()
+    this.control.logGroups.close()
     this.#agent.close()
     this.#state = 'stopped'
     this.#lock.release()

@@ -33,14 +33,4 @@ export class SecurityServices {
     this.secrets = new SecretService(options, this.dataKeys)
     this.passwords = new ManagedPasswords(this.secrets, owners, options.now)
   }
-
-  /** Call this every minute. */
-  async runSchedule(): Promise<void> {
-    this.secrets.runSchedule()
-    await this.keys.runSchedule()
-  }
-
-  stop(): Promise<void> {
-    return this.passwords.stop()
-  }
 }

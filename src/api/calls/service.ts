@@ -3,6 +3,7 @@
 import type { FamilyParameters } from '../../cluster/parameters/engine-parameters.ts'
 import type { RegionAccounts } from '../../control/accounts/region-accounts.ts'
 import type { ControlPlane } from '../../control/interface/control-plane.ts'
+import type { ServiceDefinition } from '../../control/interface/service-definition.ts'
 import type { MetricHistory } from '../../services/metrics/metric-history.ts'
 import type { ApiError } from '../errors/api-error.ts'
 import type { OperationShape } from '../query/shapes.ts'
@@ -48,11 +49,23 @@ export interface RequestContext extends ServiceDependencies {
   readonly onCall: (call: ApiCall) => void
 }
 
-export interface Service {
-  /** The service's name in the scope of signatures. */
-  readonly name: string
+/** The operations of a service, apart from its protocol. */
+export interface Operations {
+  readonly shapes: ReadonlyMap<string, OperationShape>
+  /** @throws ApiError */
+  run(operation: string, input: ApiCall['input'], context: RequestContext): Promise<object | undefined>
+}
+
+/** Answers the requests for a service in its protocol. */
+export interface Responder {
   /** @throws ApiError */
   respond(request: ReceivedRequest, context: RequestContext): Promise<HttpResponse>
   /** Encodes an error in the format that the request's client reads. */
   respondWithError(error: ApiError, requestId: string, request: ReceivedRequest): HttpResponse
+}
+
+/** An AWS service. The region loads this object at its start, so its file must not import AWS's packages, or operations. */
+export interface AwsService extends ServiceDefinition {
+  /** Imports the module with the operations and AWS's schemas. */
+  operations(): Promise<{ readonly responder: Responder }>
 }

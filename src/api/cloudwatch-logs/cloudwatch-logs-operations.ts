@@ -1,7 +1,8 @@
 /** The operations of CloudWatch Logs, with AWS's schemas. Loaded at the first request. */
 import * as client from '@aws-sdk/client-cloudwatch-logs'
+import type { Operations } from '../calls/service.ts'
 import { refuse } from '../errors/api-error.ts'
-import type { JsonOperations } from '../protocols/json-service.ts'
+import { jsonResponder } from '../protocols/json-responder.ts'
 import { exportedOperations } from '../query/exported-operations.ts'
 import { operationShapes } from '../query/shapes.ts'
 import * as absentResources from './operations/absent-resources.ts'
@@ -17,7 +18,7 @@ type AnyOperation = LogsOperation<Readonly<Record<string, unknown>>, object | un
 
 const OPERATIONS = new Map(exportedOperations<AnyOperation>([absentResources, events, groups, streams, tags], shapes))
 
-export const CLOUDWATCH_LOGS: JsonOperations = {
+const CLOUDWATCH_LOGS: Operations = {
   shapes,
   async run(name, input, context) {
     const operation = OPERATIONS.get(name)
@@ -27,3 +28,5 @@ export const CLOUDWATCH_LOGS: JsonOperations = {
     return operation(input, call)
   },
 }
+
+export const responder = jsonResponder('Logs_20140328', CLOUDWATCH_LOGS)

@@ -1,8 +1,16 @@
-/** CloudWatch Logs. */
-import { jsonService } from '../protocols/json-service.ts'
+/** CloudWatch Logs. Each account has a database of its own for its log groups. */
+import { deleteExpiredEvents } from '../../services/logs/log-expiry.ts'
+import type { AwsService } from '../calls/service.ts'
 
-export const cloudWatchLogsService = jsonService(
-  'logs',
-  'Logs_20140328',
-  async () => (await import('./cloudwatch-logs-operations.ts')).CLOUDWATCH_LOGS,
-)
+export const cloudWatchLogsService: AwsService = {
+  name: 'logs',
+  operations: () => import('./cloudwatch-logs-operations.ts'),
+  // Logs grow to their limit slowly.
+  schedule: [
+    {
+      everyMs: 60_000,
+      run: ({ logGroups }, { nowMs, isStopping }) => deleteExpiredEvents(logGroups, nowMs, isStopping),
+    },
+  ],
+  owned: ({ logGroups }) => ({ 'log group': logGroups.groups().length }),
+}

@@ -1,42 +1,18 @@
-/** The operations of EC2 that infrastructure tools call for databases: VPCs and what belongs to them. */
+/** The part of EC2 that infrastructure tools call for databases: VPCs and what belongs to them. */
+import { createNetworkTables, Network } from '../../records/network/network.ts'
+import { DEFAULT_VPC, defaultGroupId } from '../../records/network/vpc-defaults.ts'
+import type { AwsService } from '../calls/service.ts'
 
-import type { HttpResponse, RequestContext, Service } from '../calls/service.ts'
-import { ApiError, malformed, refuse } from '../errors/api-error.ts'
-import { respondForMissingService } from '../protocols/missing-service.ts'
-import { formValue, parseForm } from '../query/form.ts'
-import type { ReceivedRequest } from '../signature/verify.ts'
-import { Ec2Call } from './requests/ec2-call.ts'
-import { flagOf } from './requests/ec2-input.ts'
-import { responseXml, shapeOf, toObject } from './requests/ec2-protocol.ts'
-
-export const EC2 = 'ec2'
-
-/** @throws ApiError */
-async function respond(request: ReceivedRequest, context: RequestContext): Promise<HttpResponse> {
-  const { method, url, body } = request
-  const input = parseForm(method === 'GET' ? new URL(url, 'http://host').search : Buffer.from(body).toString())
-  const name = formValue(input, 'Action')
-  if (name === undefined) throw malformed('The request has no Action.')
-  for (const each of ['Action', 'Version']) input.delete(each)
-  const operation = (await import('./ec2-operations.ts')).EC2_OPERATIONS.get(name)
-  if (operation === undefined)
-    refuse(
-      'InvalidAction',
-      `This region does not support ${name.slice(0, 80)}. Of EC2 it has VPCs, subnets, security groups, route tables, network ACLs, internet and NAT gateways, and VPC endpoints (docs/use/endpoints.md#networks)`,
-    )
-  context.onCall({ shape: { name, input: shapeOf(input, name), output: null }, input: toObject(input) })
-  const output = context.plane.transaction(() => {
-    const result = operation(input, new Ec2Call(context, name, input))
-    // The error rolls the changes back.
-    if (flagOf(input, 'DryRun'))
-      throw new ApiError('DryRunOperation', 412, 'Request would have succeeded, but DryRun flag is set.')
-    return result
-  })
-  return { status: 200, contentType: 'text/xml', body: responseXml(name, context.requestId, output) }
-}
-
-export const ec2Service: Service = {
-  name: EC2,
-  respond,
-  respondWithError: (error: ApiError, requestId, request) => respondForMissingService(EC2, error, requestId, request),
+export const ec2Service: AwsService = {
+  name: 'ec2',
+  tables: [createNetworkTables],
+  operations: () => import('./ec2-operations.ts'),
+  owned: ({ plane }) => {
+    const network = new Network(plane)
+    return {
+      'security group': network.all('security-group').filter(({ id, vpc }) => id !== defaultGroupId(plane.account, vpc))
+        .length,
+      VPC: network.all('vpc').filter(({ id }) => id !== DEFAULT_VPC).length,
+    }
+  },
 }

@@ -2,9 +2,9 @@
 import * as client from '@aws-sdk/client-iam'
 import { PolicyError } from '../../services/iam/policy-document.ts'
 import { accessDenied, authorize, requestedTagKeys } from '../calls/authorization.ts'
-import type { RequestContext } from '../calls/service.ts'
+import type { Operations, RequestContext } from '../calls/service.ts'
 import { ApiError } from '../errors/api-error.ts'
-import type { QueryOperations } from '../protocols/query-service.ts'
+import { queryResponder } from '../protocols/query-protocol.ts'
 import { exportedOperations } from '../query/exported-operations.ts'
 import { operationShapes } from '../query/shapes.ts'
 import * as absentResources from './operations/absent-resources.ts'
@@ -63,7 +63,7 @@ function authorizeIam(context: RequestContext, name: string, input: Input): void
   authorize(context, { action: `iam:${name}`, resource: resourceOf(context, name, input), keys })
 }
 
-export const IAM: QueryOperations = {
+export const IAM: Operations = {
   shapes,
   async run(name, input, context) {
     const operation = OPERATIONS.get(name)
@@ -82,3 +82,8 @@ export const IAM: QueryOperations = {
     }
   },
 }
+
+export const responder = queryResponder(
+  { version: '2010-05-08', namespace: 'https://iam.amazonaws.com/doc/2010-05-08/' },
+  IAM,
+)

@@ -1,8 +1,15 @@
 /** Identity and Access Management. */
-import { queryService } from '../protocols/query-service.ts'
+import { createIdentityTables, identities, managedPolicies } from '../../services/iam/identity-records.ts'
+import type { AwsService } from '../calls/service.ts'
 
-export const iamService = queryService(
-  'iam',
-  { version: '2010-05-08', namespace: 'https://iam.amazonaws.com/doc/2010-05-08/' },
-  async () => (await import('./iam-operations.ts')).IAM,
-)
+export const iamService: AwsService = {
+  name: 'iam',
+  tables: [createIdentityTables],
+  operations: () => import('./iam-operations.ts'),
+  owned: ({ plane: { database } }) => ({
+    user: identities(database, 'user').length,
+    'user group': identities(database, 'group').length,
+    role: identities(database, 'role').length,
+    policy: managedPolicies(database).length,
+  }),
+}

@@ -2,8 +2,9 @@
 import * as client from '@aws-sdk/client-kms'
 import { KeyError } from '../../records/sealing/key-error.ts'
 import { foreignRefusal } from '../calls/authorization.ts'
+import type { Operations } from '../calls/service.ts'
 import { ApiError } from '../errors/api-error.ts'
-import type { JsonOperations } from '../protocols/json-service.ts'
+import { jsonResponder } from '../protocols/json-responder.ts'
 import { exportedOperations } from '../query/exported-operations.ts'
 import { operationShapes } from '../query/shapes.ts'
 import * as aliases from './operations/aliases.ts'
@@ -34,7 +35,7 @@ type AnyOperation = KmsOperation<Readonly<Record<string, unknown>>, object | und
 const MODULES = [aliases, cryptography, grants, keys, policies, rotation, tags]
 const OPERATIONS = new Map(exportedOperations<AnyOperation>(MODULES, shapes))
 
-export const KMS: JsonOperations = {
+export const KMS: Operations = {
   shapes,
   async run(name, input, context) {
     const { plane, nowMs } = context
@@ -57,3 +58,5 @@ export const KMS: JsonOperations = {
     }
   },
 }
+
+export const responder = jsonResponder('TrentService', KMS)

@@ -1,7 +1,7 @@
 /** AWS's query protocol: requests are forms, responses are XML. */
 
 import { withPlainPolicies } from '../calls/policy-members.ts'
-import type { HttpResponse, RequestContext } from '../calls/service.ts'
+import type { HttpResponse, Operations, RequestContext, Responder } from '../calls/service.ts'
 import { ApiError } from '../errors/api-error.ts'
 import { type FormNode, formValue, parseForm } from '../query/form.ts'
 import { parseInput } from '../query/parse-input.ts'
@@ -60,4 +60,12 @@ export async function respondToQuery(
   const output = await run(action, input)
   const { namespace } = api
   return xmlResponse(200, responseXml(action, shape.output, { ...output }, { namespace, requestId }))
+}
+
+export function queryResponder(names: Omit<QueryApi, 'shapes'>, { shapes, run }: Operations): Responder {
+  const api = { ...names, shapes }
+  return {
+    respond: (request, context) => respondToQuery(api, request, context, (name, input) => run(name, input, context)),
+    respondWithError: (error, requestId) => respondWithQueryError(api, error, requestId),
+  }
 }

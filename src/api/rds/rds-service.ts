@@ -1,42 +1,33 @@
-/** The RDS API. */
+/** The Relational Database Service. The control plane stores its clusters and instances, and runs their loops and backups. */
+import { createExportTables } from '../../jobs/exports/export-records.ts'
+import { createArchiveTable } from '../../jobs/snapshots/archive-records.ts'
+import { createSnapshotTable } from '../../jobs/snapshots/snapshot-records.ts'
+import { createEventTable } from '../../records/events/event-log.ts'
+import { createActivityTables } from '../../records/resources/activity-records.ts'
+import { createAssociatedRoleTable } from '../../records/resources/associated-roles.ts'
+import { createParameterGroupTables, parameterGroups } from '../../records/resources/parameter-groups.ts'
+import { createSubnetGroupTable, DEFAULT_SUBNET_GROUP, subnetGroups } from '../../records/resources/subnet-groups.ts'
+import type { AwsService } from '../calls/service.ts'
 
-import type { Service } from '../calls/service.ts'
-import { ApiError } from '../errors/api-error.ts'
-import { type QueryApi, respondToQuery, respondWithQueryError } from '../protocols/query-protocol.ts'
-import { OPERATION_SHAPES } from '../query/shapes.ts'
-import { authorizeRds, authorizeStorageKey } from './access.ts'
-import { operationAlternative } from './alternatives.ts'
-import { controlPlaneFault } from './control-plane-faults.ts'
-import { OPERATIONS } from './operation-table.ts'
-import { parseTypedInput } from './typed-input.ts'
-import { refuseUnsupportedMembers } from './unsupported-members.ts'
-
-const RDS: QueryApi = {
-  version: '2014-10-31',
-  namespace: 'http://rds.amazonaws.com/doc/2014-10-31/',
-  shapes: OPERATION_SHAPES,
-}
-
-function unsupportedAction(name: string): ApiError {
-  const message = `The action ${name} is not supported in this region. ${operationAlternative(name) ?? ''}`
-  return new ApiError('InvalidAction', 400, message.trimEnd())
-}
-
-export const rdsService: Service = {
+export const rdsService: AwsService = {
   name: 'rds',
-  respond: (request, context) =>
-    respondToQuery(RDS, request, context, async (name, given) => {
-      const input = parseTypedInput(given)
-      const operation = OPERATIONS.get(name)
-      if (operation === undefined) throw unsupportedAction(name)
-      authorizeRds(context, name, input)
-      refuseUnsupportedMembers(name, input)
-      try {
-        await authorizeStorageKey(context, name, input)
-        return await operation(input, context)
-      } catch (error) {
-        throw controlPlaneFault(error) ?? error
-      }
-    }),
-  respondWithError: (error, requestId) => respondWithQueryError(RDS, error, requestId),
+  tables: [
+    createActivityTables,
+    createArchiveTable,
+    createAssociatedRoleTable,
+    createEventTable,
+    createExportTables,
+    createParameterGroupTables,
+    createSnapshotTable,
+    createSubnetGroupTable,
+  ],
+  operations: () => import('./rds-operations.ts'),
+  owned: ({ plane }) => ({
+    cluster: plane.clusters().length,
+    snapshot: plane.snapshots.all().length,
+    'retained backup': plane.retainedBackups().length,
+    'parameter group': (['cluster', 'instance'] as const).flatMap((kind) => parameterGroups(plane.database, kind, []))
+      .length,
+    'subnet group': subnetGroups(plane.database, []).filter(({ name }) => name !== DEFAULT_SUBNET_GROUP).length,
+  }),
 }

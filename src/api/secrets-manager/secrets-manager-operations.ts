@@ -3,8 +3,9 @@ import * as client from '@aws-sdk/client-secrets-manager'
 import { KeyError } from '../../records/sealing/key-error.ts'
 import { SecretError } from '../../services/secrets/secret-error.ts'
 import { foreignRefusal, ownerOfArn } from '../calls/authorization.ts'
+import type { Operations } from '../calls/service.ts'
 import { ApiError } from '../errors/api-error.ts'
-import type { JsonOperations } from '../protocols/json-service.ts'
+import { jsonResponder } from '../protocols/json-responder.ts'
 import { exportedOperations } from '../query/exported-operations.ts'
 import { operationShapes } from '../query/shapes.ts'
 import * as policies from './operations/policies.ts'
@@ -27,7 +28,7 @@ type AnyOperation = SecretsOperation<Readonly<Record<string, unknown>>, object |
 const MODULES = [policies, randomPassword, rotation, secrets, tags, values]
 const OPERATIONS = new Map(exportedOperations<AnyOperation>(MODULES, shapes))
 
-export const SECRETS_MANAGER: JsonOperations = {
+export const SECRETS_MANAGER: Operations = {
   shapes,
   async run(name, input, context) {
     const { plane, nowMs } = context
@@ -49,3 +50,5 @@ export const SECRETS_MANAGER: JsonOperations = {
     }
   },
 }
+
+export const responder = jsonResponder('secretsmanager', SECRETS_MANAGER)

@@ -16,9 +16,9 @@ import { identity } from '../../services/iam/identity-records.ts'
 import { PolicyError, parsePolicy } from '../../services/iam/policy-document.ts'
 import { createSession, type Session } from '../../services/iam/session-tokens.ts'
 import { accessDenied, authorize, ownerOfArn, refusalOf, requestedTagKeys } from '../calls/authorization.ts'
-import type { RequestContext } from '../calls/service.ts'
+import type { Operations, RequestContext } from '../calls/service.ts'
 import { ApiError } from '../errors/api-error.ts'
-import type { QueryOperations } from '../protocols/query-service.ts'
+import { queryResponder } from '../protocols/query-protocol.ts'
 import { operationShapes } from '../query/shapes.ts'
 
 /** Seconds, as on AWS. */
@@ -162,7 +162,7 @@ const OPERATIONS: ReadonlyMap<string, AnyOperation> = new Map(
   }),
 )
 
-export const STS: QueryOperations = {
+const STS: Operations = {
   shapes: operationShapes(client),
   async run(name, input, context) {
     const operation = OPERATIONS.get(name)
@@ -171,3 +171,8 @@ export const STS: QueryOperations = {
     return operation(input, context)
   },
 }
+
+export const responder = queryResponder(
+  { version: '2011-06-15', namespace: 'https://sts.amazonaws.com/doc/2011-06-15/' },
+  STS,
+)

@@ -1,8 +1,7 @@
-/** The Security Token Service. */
-import { queryService } from '../protocols/query-service.ts'
+/** The Security Token Service. It stores no sessions; their key is in a table of IAM. */
+import type { AwsService } from '../calls/service.ts'
 
-export const stsService = queryService(
-  'sts',
-  { version: '2011-06-15', namespace: 'https://sts.amazonaws.com/doc/2011-06-15/' },
-  async () => (await import('./sts-operations.ts')).STS,
-)
+export const stsService: AwsService = {
+  name: 'sts',
+  operations: () => import('./sts-operations.ts'),
+}

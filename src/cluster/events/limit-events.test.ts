@@ -4,7 +4,7 @@ import { it } from 'node:test'
 import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import { LimitNotices } from '../../instance/messages/limit-notices.ts'
 import { accountDatabase } from '../../records/accounts/account.ts'
-import type { Cluster, Instance } from '../../records/clusters/descriptions.ts'
+import type { ControlStore } from '../../records/clusters/control-store.ts'
 import { createEventTable, eventsBetween } from '../../records/events/event-log.ts'
 import { LimitEvents } from './limit-events.ts'
 
@@ -13,20 +13,21 @@ it('each limit that an instance reports is recorded as one event, even after a r
   createEventTable(database)
   const member = '111122223333'
   const [first, tables] = [accountDatabase(database, '123456789012'), accountDatabase(database, member)]
-  const control = {
-    ...{ region: 'local-1', account: '123456789012', database },
-    instance: (name: string) => ({ cluster: name.replace(/-1$/, '') }) as Instance,
-    cluster: (name: string) => ({ name, ...(name === 'demo' ? {} : { account: member }) }) as Cluster,
-  }
+  const store = {
+    database,
+    instance: (name: string) => ({ cluster: name.replace(/-1$/, '') }),
+    cluster: (name: string) => ({ name, ...(name === 'demo' ? {} : { account: member }) }),
+  } as unknown as ControlStore
+  const records = { region: 'local-1', account: '123456789012', store }
   const notices = new LimitNotices()
   const seen = () => new Map([['demo-1', { report: { notices: notices.all } } as unknown as ObservedInstance]])
-  const events = new LimitEvents(control)
+  const events = new LimitEvents(records)
   const details = { instance: 'demo-1', size: '900 MiB', limit: '1000 MiB' }
   notices.add('temporaryFilesLarge', details)
   notices.add('temporaryFilesLimited', { ...details, pid: '77' })
   events.recordNew(seen())
   events.recordNew(seen())
-  new LimitEvents(control).recordNew(seen())
+  new LimitEvents(records).recordNew(seen())
   notices.add('slotInvalidated', { slot: 's', reason: 'it kept too much write-ahead log' })
   events.recordNew(seen())
   const messages = eventsBetween(first, 0, Date.now() + 1000).map(({ message }) => message)

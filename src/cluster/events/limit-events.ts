@@ -1,26 +1,24 @@
 /** Records an event for each limit that an instance reports (`instance/limit-notices.ts`), once even after a restart of the region. */
 
-import type { DatabaseSync } from 'node:sqlite'
 import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import type { LimitNotice } from '../../instance/messages/limit-notices.ts'
 import { ownerOf } from '../../records/accounts/owner.ts'
-import type { Descriptions } from '../../records/clusters/descriptions.ts'
+import type { ControlStore } from '../../records/clusters/control-store.ts'
 import { hasEvent, recordEvent } from '../../records/events/event-log.ts'
-import { arnOf } from '../../records/names/arn.ts'
+import { type ArnScope, arnOf } from '../../records/names/arn.ts'
 
-export interface EventSources extends Pick<Descriptions, 'cluster' | 'instance'> {
-  readonly region: string
-  readonly account: string
-  readonly database: DatabaseSync
+/** The store of a region, with the region's name and first account. */
+export interface RegionRecords extends ArnScope {
+  readonly store: ControlStore
 }
 
 export class LimitEvents {
-  readonly #control: EventSources
+  readonly #records: RegionRecords
   /** The time of the latest notice that has its event, by instance. */
   readonly #recordedMs = new Map<string, number>()
 
-  constructor(control: EventSources) {
-    this.#control = control
+  constructor(records: RegionRecords) {
+    this.#records = records
   }
 
   recordNew(seen: ReadonlyMap<string, ObservedInstance>): void {
@@ -30,10 +28,10 @@ export class LimitEvents {
   }
 
   #record(name: string, { atMs, kind, details }: LimitNotice): void {
-    const cluster = this.#control.cluster(this.#control.instance(name)?.cluster ?? '')
-    // It was deleted, or is temporary.
-    if (cluster === undefined) return
-    const owner = ownerOf(this.#control, this.#control.database, cluster)
+    const { store } = this.#records
+    const cluster = store.cluster(store.instance(name)?.cluster ?? '')
+    if (cluster === undefined || cluster.isTemporary === true) return
+    const owner = ownerOf(this.#records, store.database, cluster)
     if (!hasEvent(owner.database, atMs, kind, name))
       recordEvent(owner.database, atMs, kind, { name, arn: arnOf(owner, 'db', name) }, details)
     this.#recordedMs.set(name, atMs)

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
 import { clusterRecord, instanceRecord, reportOf, seenInstance } from '../../../test/cluster-records.ts'
+import { createControlTables } from '../../../test/control-tables.ts'
 import { until } from '../../../test/waiting.ts'
-import { createResourceTables } from '../../control/database/resource-tables.ts'
 import { ADDRESS_IN_USE, type InstanceHosts, type InstanceOrder } from '../../host/interface/host-agent.ts'
 import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import type { InstanceCommand } from '../../instance/messages/instance-command.ts'
@@ -34,7 +34,7 @@ class Region implements AsyncDisposable {
   readonly loops: ClusterLoops
 
   constructor({ start, remove, install, createVolume, listVolumes, makeOrder, onDecision, onChange }: Changes) {
-    createResourceTables(this.store.database)
+    createControlTables(this.store.database)
     const hosts: Partial<InstanceHosts> = {
       newAddress: () => '127.20.7.7',
       seen: () => this.seen,

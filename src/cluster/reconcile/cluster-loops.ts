@@ -7,11 +7,15 @@ export class ClusterLoops {
   readonly #dependencies: ClusterLoopDependencies
   readonly #listeners = new Set<(cluster: string) => void>()
   readonly #loops = new Map<string, ClusterLoop>()
+  readonly #beforeRemoval: ((instance: string) => Promise<void>)[] = []
   #isRunning = false
   #configured: Promise<void> = Promise.resolve()
 
-  constructor(dependencies: ClusterLoopDependencies) {
-    this.#dependencies = dependencies
+  constructor(dependencies: Omit<ClusterLoopDependencies, 'beforeRemoval'>) {
+    const beforeRemoval = async (instance: string): Promise<void> => {
+      await Promise.all(this.#beforeRemoval.map((listener) => listener(instance)))
+    }
+    this.#dependencies = { ...dependencies, beforeRemoval }
     const { hosts, store } = dependencies
     hosts.onChange((name) => {
       // Temporary servers have no cluster, but callers of `nextChange` wait for them.
@@ -99,6 +103,11 @@ export class ClusterLoops {
   onChange(listener: (cluster: string) => void): () => void {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)
+  }
+
+  /** Calls back when an instance has ended. Its folder is deleted when all listeners have finished. */
+  beforeRemoval(listener: (instance: string) => Promise<void>): void {
+    this.#beforeRemoval.push(listener)
   }
 
   /** Resolves when something may have changed. */

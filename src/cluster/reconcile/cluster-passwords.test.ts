@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { clusterRecord, instanceRecord, observationOf, reportOf, seenInstance } from '../../../test/cluster-records.ts'
-import { createResourceTables } from '../../control/database/resource-tables.ts'
+import { createControlTables } from '../../../test/control-tables.ts'
 import type { InstanceCommand } from '../../instance/messages/instance-command.ts'
 import type { InstanceReport } from '../../instance/messages/instance-report.ts'
 import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
@@ -13,7 +13,7 @@ const CHANGE = { id: 'a', password: 'new', previous: 'secret' }
 /** A cluster with a writer and a reader, which report what each test sets. */
 function open(cluster: Partial<ClusterRecord> = {}) {
   const store = ControlStore.open(':memory:')
-  createResourceTables(store.database)
+  createControlTables(store.database)
   const { resourceId } = store.putCluster(clusterRecord(cluster))
   for (const name of ['demo-1', 'demo-2']) store.putInstance(instanceRecord(name))
   const reports = new Map<string, Partial<InstanceReport>>([

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { clusterRecord, instanceRecord, observationOf, reportOf, seenInstance } from '../../../test/cluster-records.ts'
+import { createControlTables } from '../../../test/control-tables.ts'
 import { MemoryRootKey } from '../../../test/memory-root-key.ts'
-import { createResourceTables } from '../../control/database/resource-tables.ts'
 import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import { volumeKeyId } from '../../protocol/volume-key.ts'
 import { ControlStore } from '../../records/clusters/control-store.ts'
@@ -29,7 +29,7 @@ class Region implements Disposable {
   supply: KeySupply
 
   constructor() {
-    createResourceTables(this.store.database)
+    createControlTables(this.store.database)
     this.kms = new KeyService({ scope: this.#scope, store: this.store, rootKey: this.rootKey })
     this.storageKeys = new StorageKeys(new RegionDataKeys(this.kms))
     this.supply = this.restart()

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { clusterRecord, instanceRecord } from '../../../test/cluster-records.ts'
-import { createResourceTables } from '../../control/database/resource-tables.ts'
+import { createControlTables } from '../../../test/control-tables.ts'
 import { accountDatabase } from '../../records/accounts/account.ts'
 import { ControlStore } from '../../records/clusters/control-store.ts'
 import { eventsBetween } from '../../records/events/event-log.ts'
@@ -16,7 +16,7 @@ const TAG = { key: 'team', value: 'data' }
 
 function setUp() {
   const store = ControlStore.open(':memory:')
-  createResourceTables(store.database)
+  createControlTables(store.database)
   const cluster = store.putCluster(clusterRecord())
   const instances = ['demo-1', 'demo-2'].map((name) => store.putInstance(instanceRecord(name)))
   const lists = { type: 'ANY', staticMembers: ['demo-2'], excludedMembers: [] } as const

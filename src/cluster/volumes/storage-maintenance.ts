@@ -9,7 +9,6 @@ import type { ObservedInstance } from '../../host/interface/observed-instance.ts
 import type { NodeStatus } from '../../protocol/calls.ts'
 import type { VolumeId } from '../../protocol/lsn.ts'
 import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
-import type { ControlStore } from '../../records/clusters/control-store.ts'
 import type { EventKind } from '../../records/events/event-catalog.ts'
 import { recordResourceEvent } from '../../records/events/resource-events.ts'
 import { isScarce } from '../../storage/context/space-level.ts'
@@ -28,7 +27,7 @@ import {
   spaceAdvice,
   storageSpace,
 } from '../decisions/storage-space.ts'
-import { type EventSources, LimitEvents } from '../events/limit-events.ts'
+import { LimitEvents, type RegionRecords } from '../events/limit-events.ts'
 import { backtrackWindowEvent, countChangeRecords } from './backtrack-window.ts'
 import { collectHistoryBefore, historyStartMs, keptMs, shortenedHistoryStart } from './history-retention.ts'
 
@@ -37,7 +36,7 @@ const SHORTEN_EVERY_MS = 10_000
 
 export interface StorageMaintenanceDependencies {
   readonly home: Home
-  readonly control: EventSources & { readonly store: ControlStore }
+  readonly records: RegionRecords
   readonly volumes: Volumes
   readonly say: (line: string) => void
 }
@@ -75,7 +74,7 @@ export class StorageMaintenance {
   constructor(dependencies: StorageMaintenanceDependencies) {
     this.#dependencies = dependencies
     this.#reserve = new SpaceReserve(dependencies.home.reserve)
-    this.#limits = new LimitEvents(dependencies.control)
+    this.#limits = new LimitEvents(dependencies.records)
   }
 
   get report(): StorageReport {
@@ -120,13 +119,13 @@ export class StorageMaintenance {
   }
 
   #reportSpace(space: StorageSpace): void {
-    const { control, say, home } = this.#dependencies
+    const { records, say, home } = this.#dependencies
     say(spaceAdvice(space) ?? `storage has enough free space again: ${sizeText(space.freeBytes)} are free`)
     const { blocks, bsize } = statfsSync(home.zones)
     const size = blocks * bsize
     const percentage = `${Math.round((100 * space.freeBytes) / size)}%`
     const details = { percentage, size: sizeText(size), free: sizeText(space.freeBytes) }
-    const writers = control.store.clusters().flatMap(({ writer }) => writer ?? [])
+    const writers = records.store.clusters().flatMap(({ writer }) => writer ?? [])
     // The events of the previous change come first.
     this.#recording = this.#recording.then(() =>
       forEachInSlices(writers, (writer) =>
@@ -136,9 +135,9 @@ export class StorageMaintenance {
   }
 
   #record(kind: EventKind, of: 'cluster' | 'db', name: string, details: Readonly<Record<string, string>>): void {
-    const { control, say } = this.#dependencies
+    const { records, say } = this.#dependencies
     try {
-      recordResourceEvent(control, kind, of, name, details)
+      recordResourceEvent(records, kind, of, name, details)
     } catch (error) {
       say(`events: ${messageOf(error)}`)
     }
@@ -146,16 +145,16 @@ export class StorageMaintenance {
 
   /** Deletes the older half of each cluster's history. */
   async #shortenHistory(): Promise<void> {
-    const { control, volumes, say } = this.#dependencies
-    for (const { name } of control.store.clusters()) {
+    const { records, volumes, say } = this.#dependencies
+    for (const { name } of records.store.clusters()) {
       // The record may have changed while the history of other clusters was deleted.
-      const cluster = control.store.cluster(name)
+      const cluster = records.store.cluster(name)
       const nowMs = Date.now()
       const startMs = cluster?.stage === 'live' ? shortenedHistoryStart(historyStartMs(cluster, nowMs), nowMs) : null
       if (cluster === undefined || startMs === null) continue
       try {
         // First, so that the API no longer offers times whose data is about to be deleted.
-        control.store.putCluster({ ...cluster, pastSinceMs: startMs })
+        records.store.putCluster({ ...cluster, pastSinceMs: startMs })
         for (const volume of volumesOf(cluster)) await collectHistoryBefore(volumes, volume, startMs)
         const time = new Date(startMs).toISOString()
         say(`cluster ${name}: storage is low, and its history now starts at ${time}`)
@@ -168,7 +167,7 @@ export class StorageMaintenance {
   }
 
   #checkBacktrackWindow(name: string): void {
-    const { store } = this.#dependencies.control
+    const { store } = this.#dependencies.records
     const cluster = store.cluster(name)
     const event = cluster && backtrackWindowEvent(cluster, Date.now())
     if (cluster === undefined || event === undefined) return
@@ -178,8 +177,8 @@ export class StorageMaintenance {
 
   /** Deletes history that is older than it has to be kept. To be called every few minutes. */
   async collectExpiredHistory(): Promise<void> {
-    const { control, volumes, say } = this.#dependencies
-    for (const cluster of control.store.clusters()) {
+    const { records, volumes, say } = this.#dependencies
+    for (const cluster of records.store.clusters()) {
       const { name, stage, settings, keyProblem } = cluster
       if (stage !== 'live' || keyProblem !== undefined) continue
       try {

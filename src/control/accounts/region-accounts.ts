@@ -25,10 +25,10 @@ import type { LogStore } from '../../services/logs/log-store.ts'
 import { MetricHistory } from '../../services/metrics/metric-history.ts'
 import { type SecurityOptions, SecurityServices } from '../../services/security-services.ts'
 import { UserError } from '../../system/user-error.ts'
-import type { ControlPlane, RegionPlane } from '../interface/control-plane.ts'
+import type { RegionPlane } from '../interface/control-plane.ts'
+import type { AccountServices, ServiceDefinition } from '../interface/service-definition.ts'
 import type { ResourceCommandsOptions } from '../resources/resource-commands.ts'
 import { AccountPlane, type AccountRegion } from './account-plane.ts'
-import { ownedResources } from './owned-resources.ts'
 import { storePrincipalIds } from './principal-migration.ts'
 
 /** Far more than an organization of AWS has at first. Each unknown access key is looked up in all accounts. */
@@ -36,19 +36,15 @@ export const MEMBERS_MAX = 100
 /** The rule of AWS Organizations. */
 const NAME = /^[\x20-\x7e]{1,50}$/
 
-/** The services that each account has apart from its rows. */
-export interface AccountServices {
-  readonly plane: ControlPlane
-  readonly security: SecurityServices
-  readonly logGroups: LogStore
-  readonly metrics: MetricHistory
-}
+const plural = (kind: string, count: number): string =>
+  count === 1 ? kind : `${kind}s`.replace(/([^aeiou])ys$/, '$1ies')
 
 export interface RegionAccountsOptions
   extends ResourceCommandsOptions,
     Pick<SecurityOptions, 'rootKey' | 'externalKey'> {
   /** The control plane with the resources of all accounts. */
   readonly region: RegionPlane & AccountRegion
+  readonly services: readonly ServiceDefinition[]
   /** Creates the log groups of a member account. */
   readonly newLogGroups: (member: string) => LogStore
 }
@@ -67,6 +63,10 @@ export class RegionAccounts {
     this.#first = accountId(database)
     createMemberTable(database)
     options.region.transaction(() => storePrincipalIds(database, recordedRegion(database), Date.now()))
+  }
+
+  get definitions(): readonly ServiceDefinition[] {
+    return this.#options.services
   }
 
   members(): readonly MemberAccount[] {
@@ -157,7 +157,7 @@ export class RegionAccounts {
     // The keys of AWS's services are destroyed with the account.
     region.database.exec('PRAGMA secure_delete = ON')
     region.transaction(() => {
-      const owned = ownedResources(services.plane)
+      const owned = this.#owned(services)
       if (owned.length > 0)
         throw new UserError(`account ${account.name} still has ${owned.join(', ')}: delete them first`)
       removeMemberAccount(region.database, id)
@@ -165,14 +165,26 @@ export class RegionAccounts {
     })
     this.#services.delete(id)
     keys.forgetDestroyed()
-    await services.security.stop()
+    await this.#close(services)
     services.logGroups.remove()
     return account
   }
 
+  /** @returns the number of resources of each kind: `2 clusters`, `1 secret` */
+  #owned(account: AccountServices): string[] {
+    return this.definitions
+      .flatMap((service) => Object.entries(service.owned?.(account) ?? {}))
+      .filter(([, count]) => count > 0)
+      .map(([kind, count]) => `${count} ${plural(kind, count)}`)
+  }
+
+  async #close(account: AccountServices): Promise<void> {
+    await Promise.all(this.definitions.map((service) => service.close?.(account)))
+  }
+
   /** Resolves when nothing uses the database any more. */
   async stop(): Promise<void> {
-    await Promise.all([...this.#services.values()].map(({ security }) => security.stop()))
+    await Promise.all([...this.#services.values()].map((account) => this.#close(account)))
     for (const [member, { logGroups }] of this.#services) if (member !== undefined) logGroups.close()
   }
 }

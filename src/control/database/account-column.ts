@@ -2,13 +2,15 @@
  * Converts a database of format 1 or 2 (docs/upgrading.md). In these formats the region's first account has the table `tag`, the
  * member account 111122223333 has `tag_111122223333`, and neither has the column `account`.
  */
+
 import { closeSync, fsyncSync, openSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
 import { accountId } from '../../records/accounts/account.ts'
 import { type ControlStore, formatOf, SCHEMA_VERSION } from '../../records/clusters/control-store.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
-import { createAccountTables } from './resource-tables.ts'
+import type { ServiceDefinition } from '../interface/service-definition.ts'
+import { createServiceTables } from './resource-tables.ts'
 
 /** The tables that each account had. Foreign keys refer to earlier ones. */
 const TABLES = [
@@ -74,10 +76,10 @@ function copyDatabase(database: DatabaseSync, path: string): void {
   }
 }
 
-function moveRows(database: DatabaseSync): void {
+function moveRows(database: DatabaseSync, services: readonly ServiceDefinition[]): void {
   const former = formerTables(database)
   for (const { name } of former) database.exec(`ALTER TABLE ${name} RENAME TO former_${name}`)
-  createAccountTables(database)
+  createServiceTables(database, services)
   for (const { table, name, account, columns } of former)
     database.prepare(`INSERT INTO ${table} (account, ${columns}) SELECT ?, ${columns} FROM former_${name}`).run(account)
   for (const { name } of former.toReversed()) database.exec(`DROP TABLE former_${name}`)
@@ -89,14 +91,14 @@ function moveRows(database: DatabaseSync): void {
  * region of an earlier version would take all rows for those of its first account.
  * @throws UserError, for example if the disk is full
  */
-export function addAccountColumn(store: ControlStore, path: string): void {
+export function addAccountColumn(store: ControlStore, path: string, services: readonly ServiceDefinition[]): void {
   const { database } = store
   if (formatOf(database) === SCHEMA_VERSION) return
   try {
     copyDatabase(database, path)
     // Otherwise free pages would keep the material of keys after these are destroyed.
     database.exec('PRAGMA secure_delete = ON')
-    store.transaction(() => moveRows(database))
+    store.transaction(() => moveRows(database, services))
   } catch (cause) {
     throw new UserError(`${path} cannot be converted for this version, and is unchanged: ${messageOf(cause)}`, {
       cause,

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { afterEach, beforeEach, describe, it } from 'node:test'
 import { clusterRecord } from '../../../test/cluster-records.ts'
+import { createControlTables } from '../../../test/control-tables.ts'
 import { MemoryRootKey } from '../../../test/memory-root-key.ts'
 import { archiveRecords, createArchiveTable, putArchiveRecord } from '../../jobs/snapshots/archive-records.ts'
 import { recoveryKey } from '../../jobs/snapshots/backup-stores.ts'
@@ -17,7 +18,6 @@ import { putUserKey, userKey } from '../../services/iam/identity-records.ts'
 import { createSession, readSession } from '../../services/iam/session-tokens.ts'
 import { RegionDataKeys } from '../../services/keys/data-keys.ts'
 import { KeyService } from '../../services/keys/key-service.ts'
-import { createResourceTables } from './resource-tables.ts'
 import { rewriteDatabase, unlockSecrets } from './secrets-key.ts'
 
 const PASSWORDS = ['Cluster-Secret', 'Snapshot-Secret', 'Archive-Secret', 'Foreign-Recovery-Key', 'User-Key-Secret']
@@ -36,7 +36,7 @@ describe('secrets in the control plane’s database', () => {
     folder = mkdtempSync(join(tmpdir(), 'borealis-secrets-'))
     path = join(folder, 'control.sqlite')
     store = ControlStore.open(path)
-    createResourceTables(store.database)
+    createControlTables(store.database)
     createMemberTable(store.database)
   })
   afterEach(() => {

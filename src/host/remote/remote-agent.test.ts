@@ -83,7 +83,6 @@ const hostsOf = (byZone: Readonly<Record<string, HostAgent>>, zoneOf: (name: str
     byZone: new Map(Object.entries(byZone)),
     zoneOf,
     onZone: () => {},
-    onAddressInUse: () => {},
     say: () => {},
   })
 

@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, it } from 'node:test'
 import { clusterRecord, instanceRecord } from '../../../test/cluster-records.ts'
+import { createControlTables } from '../../../test/control-tables.ts'
 import { decryptMessage, eventsOf, readRecord } from '../../../test/decrypted-activity.ts'
-import { createResourceTables } from '../../control/database/resource-tables.ts'
 import { listLogFiles, readLogFile } from '../../host/engine-logs.ts'
 import { ControlStore } from '../../records/clusters/control-store.ts'
 import { KeyError } from '../../records/sealing/key-error.ts'
@@ -64,7 +64,7 @@ describe('the delivery of activity streams', () => {
     folder = mkdtempSync(join(tmpdir(), 'borealis-activity-'))
     mkdirSync(join(folder, 'logs'))
     store = ControlStore.open(':memory:')
-    createResourceTables(store.database)
+    createControlTables(store.database)
     const cluster = clusterRecord({ engine: 'aurora-mysql' })
     store.putCluster({ ...cluster, settings: { ...cluster.settings, maintenanceWindow: 'mon:04:00-mon:05:00' } })
     store.putInstance(instanceRecord('demo-1'))
@@ -72,8 +72,8 @@ describe('the delivery of activity streams', () => {
     targetIsUp = keyIsUsable = true
     records = []
     changes = []
-    const onChange = (...change: unknown[]) => changes.push(change)
-    streams = new ActivityStreams({ database: store.database, onChange, now: () => nowMs })
+    streams = new ActivityStreams({ database: store.database, now: () => nowMs })
+    streams.onChange((...change) => changes.push(change))
     open()
   })
   afterEach(() => {

@@ -4,23 +4,16 @@ import type { DatabaseSync } from 'node:sqlite'
 import { engineNamed } from '../../engine/engines.ts'
 import { accountDatabase } from '../../records/accounts/account.ts'
 import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
-import {
-  type ActivityStream,
-  activityStream,
-  createActivityTables,
-  putActivityStream,
-} from '../../records/resources/activity-records.ts'
+import { type ActivityStream, activityStream, putActivityStream } from '../../records/resources/activity-records.ts'
 import { parameterValues } from '../../records/resources/parameter-groups.ts'
 
 export interface ActivityStreamsOptions {
   readonly database: DatabaseSync
-  /**
-   * The engines of a cluster have to log all activity from now on, or no longer.
-   * @param cluster its name @param restarts whether its instances have to restart for this
-   */
-  readonly onChange: (cluster: string, restarts: boolean) => void
   readonly now?: () => number
 }
+
+/** @param cluster its name @param restarts whether its instances have to restart for the change */
+type ChangeListener = (cluster: string, restarts: boolean) => void
 
 type StreamedCluster = Pick<ClusterRecord, 'name' | 'account' | 'resourceId' | 'engine' | 'settings'>
 
@@ -30,11 +23,16 @@ export const streamName = (cluster: string): string => `aws-rds-das-${cluster}`
 export class ActivityStreams {
   readonly #options: ActivityStreamsOptions
   readonly #now: () => number
+  readonly #listeners: ChangeListener[] = []
 
   constructor(options: ActivityStreamsOptions) {
     this.#options = options
     this.#now = options.now ?? Date.now
-    createActivityTables(options.database)
+  }
+
+  /** Calls back when the engines of a cluster have to log all activity from now on, or no longer. */
+  onChange(listener: ChangeListener): void {
+    this.#listeners.push(listener)
   }
 
   /** @param cluster its resource id */
@@ -63,7 +61,7 @@ export class ActivityStreams {
     const nowMs = this.#now()
     const started = { ...stream, state: 'starting', sinceMs: nowMs, fromMs: nowMs } as const
     putActivityStream(this.#options.database, started)
-    this.#options.onChange(cluster.name, this.#needsRestart(cluster))
+    for (const listener of this.#listeners) listener(cluster.name, this.#needsRestart(cluster))
     return started
   }
 
@@ -71,7 +69,7 @@ export class ActivityStreams {
   stop(cluster: StreamedCluster, stream: ActivityStream): ActivityStream {
     const stopping = { ...stream, state: 'stopping', sinceMs: this.#now() } as const
     putActivityStream(this.#options.database, stopping)
-    this.#options.onChange(cluster.name, false)
+    for (const listener of this.#listeners) listener(cluster.name, false)
     return stopping
   }
 }

@@ -6,11 +6,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { clusterRecord, VERSION } from '../../../test/cluster-records.ts'
+import { createControlTables } from '../../../test/control-tables.ts'
 import { openNew, put, valueIn, writeDurably } from '../../../test/features/blocks.ts'
 import { type LocalClient, LocalFleet } from '../../../test/local-fleet.ts'
 import { until } from '../../../test/waiting.ts'
 import { RestoringVolume } from '../../backup/snapshots/restoring-volume.ts'
-import { createResourceTables } from '../../control/database/resource-tables.ts'
 import { volumeName } from '../../protocol/lsn.ts'
 import { accountDatabase } from '../../records/accounts/account.ts'
 import { ControlStore } from '../../records/clusters/control-store.ts'
@@ -42,7 +42,7 @@ class TestHome implements AsyncDisposable {
     this.client = client
     this.writer = writer
     mkdirSync(this.place)
-    createResourceTables(this.store.database)
+    createControlTables(this.store.database)
     this.store.putCluster(clusterRecord({ volume: writer.volume.volume }))
     this.start()
   }

@@ -6,12 +6,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { clusterRecord, instanceRecord } from '../../../test/cluster-records.ts'
+import { createControlTables } from '../../../test/control-tables.ts'
 import { openNew, put, valueIn, writeDurably } from '../../../test/features/blocks.ts'
 import { type LocalClient, LocalFleet } from '../../../test/local-fleet.ts'
 import { until } from '../../../test/waiting.ts'
 import { RestoringVolume } from '../../backup/snapshots/restoring-volume.ts'
 import { removeVolume } from '../../cluster/volumes/volume-removal.ts'
-import { createResourceTables } from '../../control/database/resource-tables.ts'
 import type { CopyCount } from '../../protocol/group.ts'
 import { parseVolumeName } from '../../protocol/lsn.ts'
 import { MessageType } from '../../protocol/message.ts'
@@ -40,7 +40,7 @@ class TestHome implements AsyncDisposable {
     this.fleet = fleet
     this.client = client
     this.writer = writer
-    createResourceTables(this.store.database)
+    createControlTables(this.store.database)
     this.store.putCluster(clusterRecord({ volume: writer.volume.volume }))
     this.store.putInstance(instanceRecord('demo-1'))
     this.snapshots = this.#start()

@@ -3,7 +3,7 @@ import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { after, describe, it } from 'node:test'
-import { createResourceTables } from '../../control/database/resource-tables.ts'
+import { createControlTables } from '../../../test/control-tables.ts'
 import { putTags, tagsOf } from '../resources/tags.ts'
 import { AccountDatabase, accountTables, deleteAccountRows } from './account-database.ts'
 
@@ -13,7 +13,7 @@ const STATEMENT = /(['"`])\s*((?:SELECT|INSERT|REPLACE|UPDATE|DELETE|WITH) .*?)\
 describe('tables with the column `account`', () => {
   const connection = new DatabaseSync(':memory:')
   after(() => connection.close())
-  createResourceTables(connection)
+  createControlTables(connection)
   const tables = accountTables(connection)
 
   it('begin each key and each index with it', () => {

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { FakeRegion } from '../../../test/fake-region.ts'
+import { ServiceSchedule } from '../../control/accounts/service-schedule.ts'
+import { nextSlice } from '../../system/time-slices.ts'
 import { MINUTE_MS } from '../metrics/metric-history.ts'
-import { startAlarmMonitor } from './alarm-monitor.ts'
 import { type AlarmDefinition, defineAlarm, findAlarm } from './alarm-records.ts'
 
 const SERIES = { metric: 'Deadlocks', unit: 'Count', dimensions: {} } as const
@@ -18,17 +19,20 @@ describe('the monitor of alarms', () => {
     context.mock.timers.enable({ apis: ['setTimeout', 'Date'], now: 100 * MINUTE_MS + 5000 })
     region.accounts.create('member', Date.now())
     const accounts = [...region.accounts.all()]
-    const stop = startAlarmMonitor(region.accounts, assert.fail)
+    const schedule = new ServiceSchedule(region.accounts, assert.fail)
+    schedule.start()
     for (const { plane } of accounts) defineAlarm(plane.database, ALARM, Date.now())
-    const afterMinute = (...values: number[]) => {
+    const afterMinute = async (...values: number[]) => {
       for (const [i, value] of values.entries()) accounts[i]?.metrics.record(Date.now(), SERIES, value)
       context.mock.timers.tick(MINUTE_MS)
+      // Slices are resumed in the order of their calls, and the work for each account may need one.
+      for (let i = 0; i <= accounts.length; i++) await nextSlice()
       return accounts.map(({ plane }) => findAlarm(plane.database, ALARM.name)?.status.state)
     }
-    assert.deepEqual(afterMinute(1), ['ALARM', 'INSUFFICIENT_DATA'])
-    assert.deepEqual(afterMinute(0, 1), ['OK', 'ALARM'])
-    stop()
-    assert.deepEqual(afterMinute(1, 0), ['OK', 'ALARM'])
+    assert.deepEqual(await afterMinute(1), ['ALARM', 'INSUFFICIENT_DATA'])
+    assert.deepEqual(await afterMinute(0, 1), ['OK', 'ALARM'])
+    await schedule.stop()
+    assert.deepEqual(await afterMinute(1, 0), ['OK', 'ALARM'])
     context.mock.timers.reset()
   })
 })

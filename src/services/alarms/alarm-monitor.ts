@@ -1,8 +1,7 @@
-/** Evaluates the alarms of all accounts once a minute, when the metrics of the minute before are complete. */
+/** Evaluates the alarms of an account with its metrics, and records the states that change. */
 
 import type { AccountDatabase } from '../../records/database/account-database.ts'
 import { forEachInSlices } from '../../system/time-slices.ts'
-import { messageOf } from '../../system/user-error.ts'
 import { METRICS_NAMESPACE, type MetricHistory, MINUTE_MS, STATISTICS } from '../metrics/metric-history.ts'
 import { type DataPoint, evaluateAlarm, evaluationRange } from './alarm-evaluation.ts'
 import { type Alarm, alarmNames, changeAlarmState, findAlarm } from './alarm-records.ts'
@@ -78,29 +77,4 @@ export async function evaluateAlarms(
 ): Promise<void> {
   const batches = Map.groupBy(alarmNames(account.plane.database), (_, i) => Math.floor(i / BATCH_SIZE))
   await forEachInSlices(batches.values(), (names) => (isStopped() ? undefined : evaluateBatch(account, names, times)))
-}
-
-/** Timers may fire a little early, when the minute has not ended yet. */
-const DELAY_MS = 500
-
-/** @returns a function that stops it */
-export function startAlarmMonitor(
-  accounts: { all(): Iterable<AlarmAccount> },
-  log: (line: string) => void,
-): () => void {
-  const startedMs = Date.now()
-  const schedule = (): NodeJS.Timeout => setTimeout(evaluate, MINUTE_MS - (Date.now() % MINUTE_MS) + DELAY_MS).unref()
-  function evaluate(): void {
-    timer = schedule()
-    for (const account of accounts.all())
-      evaluateAlarms(account, { nowMs: Date.now(), startedMs }, () => isStopped).catch((error: unknown) =>
-        log(`the alarms of account ${account.plane.account} were not updated: ${messageOf(error)}`),
-      )
-  }
-  let timer = schedule()
-  let isStopped = false
-  return () => {
-    isStopped = true
-    clearTimeout(timer)
-  }
 }

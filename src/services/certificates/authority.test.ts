@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, it } from 'node:test'
 import { TESTS_ALL } from '../../../test/cases.ts'
 import { clusterRecord, instanceRecord, NAMES } from '../../../test/cluster-records.ts'
+import { AWS_SERVICES } from '../../../test/control-tables.ts'
 import { ServerKeys } from '../../cluster/reconcile/server-keys.ts'
 import { RegionControl, type RegionControlOptions } from '../../control/region-control.ts'
 import { createHome, type Home, homeAt } from '../../host/home/home.ts'
@@ -77,7 +78,7 @@ describe('certificate authorities', () => {
         },
         orders: { make: async () => ({ authorityCertificate: authority.certificate }) },
       }
-      const options = { store, authorities: authority, names: NAMES, zones: [], ...instances }
+      const options = { store, authorities: authority, names: NAMES, zones: [], services: AWS_SERVICES, ...instances }
       const control = new RegionControl(options as unknown as RegionControlOptions)
       store.putCluster(clusterRecord())
       const restored = instanceRecord('demo-1')

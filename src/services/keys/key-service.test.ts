@@ -3,8 +3,8 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, describe, it } from 'node:test'
+import { createControlTables } from '../../../test/control-tables.ts'
 import { MemoryRootKey } from '../../../test/memory-root-key.ts'
-import { createResourceTables } from '../../control/database/resource-tables.ts'
 import { ControlStore } from '../../records/clusters/control-store.ts'
 import { putTags, tagsOf } from '../../records/resources/tags.ts'
 import { alias, type KeyRecord, materialsOf, putKey } from './key-records.ts'
@@ -18,7 +18,7 @@ const HELLO = Buffer.from('hello')
 
 function open(path = join(folder, `${++files}.sqlite`), rootKey = new MemoryRootKey()) {
   const store = ControlStore.open(path)
-  createResourceTables(store.database)
+  createControlTables(store.database)
   const clock = { nowMs: Date.now() }
   const scope = { region: 'local-1', account: '123456789012' }
   const keys = new KeyService({ scope, store, rootKey, now: () => clock.nowMs })

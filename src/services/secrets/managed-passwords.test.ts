@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { clusterRecord } from '../../../test/cluster-records.ts'
+import { createControlTables } from '../../../test/control-tables.ts'
 import { MemoryRootKey } from '../../../test/memory-root-key.ts'
 import { until } from '../../../test/waiting.ts'
-import { createResourceTables } from '../../control/database/resource-tables.ts'
 import { ControlStore } from '../../records/clusters/control-store.ts'
 import { SecurityServices } from '../security-services.ts'
 import type { ChangeState, PasswordOwners } from './managed-passwords.ts'
@@ -36,7 +36,7 @@ class Owner implements PasswordOwners {
 /** A cluster with a managed password. */
 async function open() {
   const store = ControlStore.open(':memory:')
-  createResourceTables(store.database)
+  createControlTables(store.database)
   const owners = new Owner()
   const options = { scope: { region: 'local-1', account: '123456789012' }, store, rootKey: new MemoryRootKey() }
   const start = () => new SecurityServices(options, owners)

@@ -59,7 +59,6 @@ describe('a host that is reached over TLS', { skip: whyNoMount() ?? false }, () 
       byZone: new Map(ZONES.map((zone) => [zone, remote])),
       zoneOf: () => ZONES[0],
       onZone: (status: ZoneStatus) => void zones.onStatus(status),
-      onAddressInUse: assert.fail,
       say: console.log,
     })
     await until('the host is connected', () =>

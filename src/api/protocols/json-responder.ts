@@ -1,20 +1,8 @@
-/**
- * A service with the JSON protocol, version 1.1. Its operations and schemas are loaded at the first request, because many regions
- * never use them.
- */
-
-import type { HttpResponse, RequestContext, Service } from '../calls/service.ts'
+/** Answers the requests for a service with the JSON protocol. */
+import type { HttpResponse, Operations, RequestContext, Responder } from '../calls/service.ts'
 import { ApiError } from '../errors/api-error.ts'
-import type { OperationShape } from '../query/shapes.ts'
 import type { ReceivedRequest } from '../signature/verify.ts'
 import { parseRpcRequest, type RpcRequest, respondToRpc, respondWithRpcError } from './rpc-protocol.ts'
-
-type Input = Readonly<Record<string, unknown>>
-
-export interface JsonOperations {
-  readonly shapes: ReadonlyMap<string, OperationShape>
-  run(operation: string, input: Input, context: RequestContext): Promise<object | undefined>
-}
 
 /** Errors that all services have, and their names in this protocol. */
 const ERROR_NAMES: Readonly<Record<string, string>> = {
@@ -36,17 +24,13 @@ const ERROR_NAMES: Readonly<Record<string, string>> = {
 const UNKNOWN: ReceivedRequest['headers'] = { 'content-type': 'application/x-amz-json-1.1' }
 
 /** @param target the prefix of `X-Amz-Target`, such as `TrentService` */
-export function jsonService(name: string, target: string, load: () => Promise<JsonOperations>): Service {
-  let loading: Promise<JsonOperations> | undefined
+export function jsonResponder(target: string, { shapes, run }: Operations): Responder {
   const parse = (request: ReceivedRequest): RpcRequest | undefined => parseRpcRequest(request, target)
   return {
-    name,
     async respond(request: ReceivedRequest, context: RequestContext): Promise<HttpResponse> {
       const rpc = parse(request)
       if (rpc === undefined)
         throw new ApiError('InvalidAction', 400, `The header X-Amz-Target must be ${target}.OPERATION.`)
-      loading ??= load()
-      const { shapes, run } = await loading
       return respondToRpc(rpc, shapes, request, context, (operation, input) => run(operation, input, context))
     },
     respondWithError(error: ApiError, _, request: ReceivedRequest): HttpResponse {

@@ -1,0 +1,21 @@
+/** The AWS services of a region. README.md explains how to add one. */
+import type { AwsService } from './calls/service.ts'
+import { cloudWatchService } from './cloudwatch/cloudwatch-service.ts'
+import { cloudWatchLogsService } from './cloudwatch-logs/cloudwatch-logs-service.ts'
+import { ec2Service } from './ec2/ec2-service.ts'
+import { iamService } from './iam/iam-service.ts'
+import { kmsService } from './kms/kms-service.ts'
+import { rdsService } from './rds/rds-service.ts'
+import { secretsManagerService } from './secrets-manager/secrets-manager-service.ts'
+import { stsService } from './sts/sts-service.ts'
+
+export const AWS_SERVICES: readonly AwsService[] = [
+  rdsService,
+  stsService,
+  iamService,
+  kmsService,
+  secretsManagerService,
+  cloudWatchService,
+  cloudWatchLogsService,
+  ec2Service,
+]
