@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { FakeRegion } from '../../../test/fake-region.ts'
-import type { RegionControl } from '../../control/region-control.ts'
-import { accountDatabase } from '../../records/accounts/account.ts'
+import type { ControlPlane } from '../../control/interface/control-plane.ts'
 import { putIdentity } from '../../services/iam/identity-records.ts'
 import { ApiError } from '../errors/api-error.ts'
 import { IAM } from '../iam/iam-operations.ts'
@@ -14,7 +13,7 @@ import { SECRETS_MANAGER } from '../secrets-manager/secrets-manager-operations.t
 import type { RequestContext } from './service.ts'
 
 /** Values with which requests get as far as possible, by the names of members. */
-async function valuesFor(plane: RegionControl): Promise<Readonly<Record<string, unknown>>> {
+async function valuesFor(plane: ControlPlane): Promise<Readonly<Record<string, unknown>>> {
   const { keys, secrets } = plane.security
   const key = await keys.create({ description: '', policy: keys.defaultPolicy() }, (each) => each)
   const secret = { arn: secrets.newArn('s'), name: 's', description: '', kmsKey: null }
@@ -36,10 +35,10 @@ describe('a user without policies', () => {
   let values: Readonly<Record<string, unknown>> = {}
   before(async () => {
     region = await FakeRegion.start()
-    const plane = region.control
+    const { plane } = region.control.accounts.of(undefined)
     values = await valuesFor(plane)
     const user = { kind: 'user', name: 'a', path: '/', id: 'AIDA', createdMs: 0, inline: {}, attached: [] } as const
-    putIdentity(accountDatabase(plane.database, undefined), user)
+    putIdentity(plane.database, user)
     const identity = plane.security.identities.simulated(`arn:aws:iam::${plane.account}:user/a`)
     assert.ok(identity)
     context = {

@@ -45,7 +45,7 @@ describe('operations of EC2', () => {
   const api = suiteApi()
   const stored = (): unknown =>
     ['network_resource', 'security_group', 'tag'].map((table) =>
-      api.plane.database.prepare(`SELECT * FROM ${table}`).all(),
+      api.plane.database.prepare(`SELECT * FROM ${table} WHERE account = ?`).all(api.plane.account),
     )
   const userWith = async (name: string, ...statements: object[]) =>
     new Ec2Client(await userWithPolicy(api, name, statements))
