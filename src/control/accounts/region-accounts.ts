@@ -22,7 +22,7 @@ import {
 import { deleteAccountRows } from '../../records/database/account-database.ts'
 import type { Credential, CredentialProblem } from '../../services/iam/identity-service.ts'
 import type { LogStore } from '../../services/logs/log-store.ts'
-import { MetricHistory } from '../../services/metrics/metric-history.ts'
+import { MetricHistory, type MetricHistoryOptions } from '../../services/metrics/metric-history.ts'
 import { type SecurityOptions, SecurityServices } from '../../services/security-services.ts'
 import { UserError } from '../../system/user-error.ts'
 import type { RegionPlane } from '../interface/control-plane.ts'
@@ -47,6 +47,7 @@ export interface RegionAccountsOptions
   readonly services: readonly ServiceDefinition[]
   /** Creates the log groups of a member account. */
   readonly newLogGroups: (member: string) => LogStore
+  readonly metrics?: MetricHistoryOptions | undefined
 }
 
 export class RegionAccounts {
@@ -91,7 +92,7 @@ export class RegionAccounts {
     const logGroups = member === undefined ? region.logGroups : newLogGroups(member)
     const isOfRegion = (account: string) => this.has(account)
     const plane = new AccountPlane({ ...this.#options, member, security, logGroups, isOfRegion })
-    const services = { plane, security, logGroups, metrics: new MetricHistory() }
+    const services = { plane, security, logGroups, metrics: new MetricHistory(this.#options.metrics) }
     this.#services.set(member, services)
     return services
   }
@@ -167,6 +168,7 @@ export class RegionAccounts {
     keys.forgetDestroyed()
     await this.#close(services)
     services.logGroups.remove()
+    services.metrics.close()
     return account
   }
 
@@ -186,5 +188,6 @@ export class RegionAccounts {
   async stop(): Promise<void> {
     await Promise.all([...this.#services.values()].map((account) => this.#close(account)))
     for (const [member, { logGroups }] of this.#services) if (member !== undefined) logGroups.close()
+    for (const { metrics } of this.#services.values()) metrics.close()
   }
 }
