@@ -13,8 +13,8 @@ import { planCluster, primaryAddress, stalledReaders } from '../src/cluster/deci
 import type { ClusterState } from '../src/cluster/decisions/cluster-state.ts'
 import { type Decision, decisionAfterRemoval } from '../src/cluster/decisions/decision.ts'
 import { type Action, isAction } from '../src/cluster/decisions/plan-steps.ts'
-import type { InstanceOrders } from '../src/cluster/reconcile/instance-orders.ts'
 import { type DecisionContext, recordDecision } from '../src/cluster/reconcile/record-decision.ts'
+import type { StartRequests } from '../src/cluster/reconcile/start-requests.ts'
 import { earlierVersion } from '../src/cluster/volumes/history-point.ts'
 import { RegionControl } from '../src/control/region-control.ts'
 import type { InstanceHosts, StopMode } from '../src/host/interface/host-agent.ts'
@@ -304,7 +304,7 @@ export class ClusterModel {
       rootKey: new MemoryRootKey(),
       // The loops of the control plane do not run, as the model has its own.
       volumes: { newId: () => ++this.#volumes } as unknown as Volumes,
-      orders: { certificateUntilMs: () => null } as unknown as InstanceOrders,
+      startRequests: { certificateUntilMs: () => null } as unknown as StartRequests,
       backups: {} as BackupStores,
       giveKeys: async () => {},
       runExport: () => new Promise(() => {}),

@@ -12,7 +12,7 @@ import type {
   HostAgent,
   HostEvent,
   HostOperation,
-  InstanceOrder,
+  StartRequest,
   Takes,
 } from '../src/host/interface/host-agent.ts'
 import { type ObservedInstance, updateObserved } from '../src/host/interface/observed-instance.ts'
@@ -36,9 +36,9 @@ export const CONNECTIONS = 3
 
 /** One run of an instance. */
 export interface FakeInstance {
-  readonly order: InstanceOrder
+  readonly request: StartRequest
   /** What its engine is configured with. */
-  parameters: InstanceOrder['parameters']
+  parameters: StartRequest['parameters']
   certificate: string
   /** The passwords that its engine accepts from the master user. */
   passwords: readonly string[]
@@ -135,8 +135,8 @@ export class FakeHost implements HostAgent {
   }
 
   readonly #operations: Operations = {
-    startInstance: async (order) => {
-      await this.#start(order)
+    startInstance: async (request) => {
+      await this.#start(request)
       return null
     },
     endInstance: async ({ name }) => {
@@ -165,24 +165,31 @@ export class FakeHost implements HostAgent {
 
   // -------------------------------------------------------------- instances
 
-  async #start(order: InstanceOrder): Promise<void> {
-    const { name, run, role, primary, parameters, certificate, master, upgradesFrom } = order
+  async #start(request: StartRequest): Promise<void> {
+    const { name, run, role, primary, parameters, certificate, master, upgradesFrom } = request
     if (this.instances.has(name)) throw new Error(`${name} is started twice`)
     const isReader = role === 'reader'
-    const writer = isReader ? undefined : await this.#openVolume(order)
+    const writer = isReader ? undefined : await this.#openVolume(request)
     const report = reportOf(name, {
       ...{ run, role, primary, state: upgradesFrom === undefined ? 'available' : 'upgraded' },
       ...{ replication: 'certificate', refusedParameters: [], bytesUsed: 0, connections: CONNECTIONS },
       ...(isReader && { streaming: true, lagMs: READER_LAG_MS }),
     })
-    const instance = { order, parameters, certificate, passwords: [master.password], report, ...(writer && { writer }) }
+    const instance = {
+      request,
+      parameters,
+      certificate,
+      passwords: [master.password],
+      report,
+      ...(writer && { writer }),
+    }
     this.instances.set(name, instance)
     this.#report(instance)
   }
 
-  async #openVolume(order: InstanceOrder): Promise<VolumeWriter | undefined> {
+  async #openVolume(request: StartRequest): Promise<VolumeWriter | undefined> {
     const { volumes } = this.#options
-    const volume = parseVolumeName(order.volume)
+    const volume = parseVolumeName(request.volume)
     // A volume that is restored from the backup store stays incomplete.
     if (volumes === undefined || volume === undefined || (await volumes.restoreState(volume)) !== undefined)
       return undefined
@@ -213,7 +220,7 @@ export class FakeHost implements HostAgent {
     if (instance === undefined) return
     this.instances.delete(name)
     instance.writer?.close()
-    this.#observe({ name, run: instance.order.run, phase: 'gone', report: instance.report, reason })
+    this.#observe({ name, run: instance.request.run, phase: 'gone', report: instance.report, reason })
   }
 
   // -------------------------------------------------------------- events
@@ -230,7 +237,7 @@ export class FakeHost implements HostAgent {
     for (const instance of this.instances.values()) this.#report(instance)
   }
 
-  #report({ order: { name, run }, report }: FakeInstance): void {
+  #report({ request: { name, run }, report }: FakeInstance): void {
     this.#observe({ name, run, phase: 'running', report, reason: null })
   }
 

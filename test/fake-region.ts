@@ -16,7 +16,7 @@ import type { ObjectStore } from '../src/backup/stores/object-store.ts'
 import type { StorageReport } from '../src/cluster/decisions/storage-space.ts'
 import { EngineParameters } from '../src/cluster/parameters/engine-parameters.ts'
 import { InstanceObserver } from '../src/cluster/reconcile/instance-observer.ts'
-import { InstanceOrders } from '../src/cluster/reconcile/instance-orders.ts'
+import { StartRequests } from '../src/cluster/reconcile/start-requests.ts'
 import { RegionControl, type RegionControlOptions } from '../src/control/region-control.ts'
 import type { InvalidValue, ParameterDefinitions } from '../src/engine/interface/parameter-definition.ts'
 import { parameterDefinitions } from '../src/engine/postgres/parameter-groups/parameter-definitions.ts'
@@ -127,7 +127,7 @@ export class FakeRegion implements AsyncDisposable {
       ...{ store, hosts, volumes, rootKey, logError, names: NAMES, authorities: authority },
       zones: [...this.agents.keys()],
       observer: new InstanceObserver(hosts),
-      orders: new InstanceOrders({
+      startRequests: new StartRequests({
         ...{ store, authority, parameters, names: NAMES, memoryMib: 1024 },
         iamLoginPort: async () => LOGIN_PORT,
       }),

@@ -72,7 +72,7 @@ export async function loseHost(scale: ScaleRegion): Promise<HostLoss> {
   const [host] = scale.hosts.toSorted((a, b) => writersOn(b).length - writersOn(a).length)
   if (host === undefined) throw new Error('there is no host')
   const writers = writersOn(host).length
-  const addresses = new Set([...host.instances.values()].map(({ order }) => order.address))
+  const addresses = new Set([...host.instances.values()].map(({ request }) => request.address))
   const heardMs = Math.max(...[...host.instances.keys()].map((name) => hosts.seen().get(name)?.reportedAtMs ?? 0))
   host.lose()
   const silentMs = heardMs + SILENT_MS_MAX

@@ -107,7 +107,7 @@ export class RequestHandler {
       else {
         const request = { ...head, body }
         const requested = requestedService(request)
-        // Anyone could send any name, and each would need memory.
+        // A client could send any name, and each would need memory.
         service = this.#services.has(requested) ? requested : 'other'
         const origin = {
           address: incoming.socket.remoteAddress?.replace(/^::ffff:/, ''),

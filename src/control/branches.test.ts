@@ -23,8 +23,8 @@ function controlOf(clusters: readonly ClusterRecord[]): RegionControl {
   }
   const hosts = { seen: () => new Map(), onChange: () => {}, tell: () => {} }
   const options = { store, hosts, observer: { observe: () => observationOf([]) }, names: NAMES, zones: ['a'] }
-  const orders = { certificateUntilMs: () => null }
-  return new RegionControl({ ...options, orders, services: AWS_SERVICES } as unknown as RegionControlOptions)
+  const startRequests = { certificateUntilMs: () => null }
+  return new RegionControl({ ...options, startRequests, services: AWS_SERVICES } as unknown as RegionControlOptions)
 }
 
 const deleted = ({ store }: RegionControl): string[] =>

@@ -38,7 +38,7 @@ function demoRegion() {
     observer: { observe: () => observationOf(seen()) },
     names: NAMES,
     zones: ['a', 'b', 'c'],
-    orders: { certificateUntilMs: () => null, make: async () => ({}) },
+    startRequests: { certificateUntilMs: () => null, make: async () => ({}) },
     onDecision: () => {},
     logError: () => {},
   } as unknown as RegionControlOptions

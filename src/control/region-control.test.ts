@@ -36,7 +36,7 @@ function twoClusters(): RegionControl {
     observer: { observe: () => observationOf([...seen.values()]) },
     names: NAMES,
     zones: ['a', 'b', 'c'],
-    orders: { certificateUntilMs: () => null },
+    startRequests: { certificateUntilMs: () => null },
     onDecision: () => {},
   } as unknown as RegionControlOptions)
 }

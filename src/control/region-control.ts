@@ -3,8 +3,8 @@
 import type { DatabaseSync } from 'node:sqlite'
 import type { ClusterLoopDependencies, FailingStep } from '../cluster/reconcile/cluster-loop.ts'
 import { ClusterLoops } from '../cluster/reconcile/cluster-loops.ts'
-import type { InstanceOrders } from '../cluster/reconcile/instance-orders.ts'
 import { KeySupply, type KeySupplyDependencies } from '../cluster/reconcile/key-supply.ts'
+import type { StartRequests } from '../cluster/reconcile/start-requests.ts'
 import { ActivityStreams } from '../jobs/activity/activity-streams.ts'
 import { RegionArchives } from '../jobs/archives/region-archives.ts'
 import { volumeBackups } from '../jobs/archives/volume-backups.ts'
@@ -24,8 +24,8 @@ export interface RegionControlOptions
   extends Omit<ResourceCommandsOptions, 'activityStreams'>,
     Pick<RegionAccountsOptions, 'services' | 'rootKey' | 'externalKey' | 'newLogGroups'>,
     Pick<KeySupplyDependencies, 'giveKeys'>,
-    Omit<ClusterLoopDependencies, 'region' | 'account' | 'orders' | 'snapshots' | 'keys' | 'beforeRemoval'> {
-  readonly orders: InstanceOrders
+    Omit<ClusterLoopDependencies, 'region' | 'account' | 'startRequests' | 'snapshots' | 'keys' | 'beforeRemoval'> {
+  readonly startRequests: StartRequests
   readonly logGroups: LogStore
   readonly runExport: RegionExportsOptions['runExport']
 }

@@ -36,6 +36,6 @@ describe('the loops of a region', () => {
       writers().map(({ name }) => name),
       ['one-2', 'other-1', 'two-2'],
     )
-    assert.equal(region.instance('one-1')?.order.role, 'reader')
+    assert.equal(region.instance('one-1')?.request.role, 'reader')
   })
 })

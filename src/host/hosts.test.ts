@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { Hosts } from './hosts.ts'
-import type { HostAgent, InstanceOrder } from './interface/host-agent.ts'
+import type { HostAgent, StartRequest } from './interface/host-agent.ts'
 import { ADDRESSES } from './machine/addresses.ts'
 
 function host(addresses: readonly string[]) {
@@ -11,7 +11,7 @@ function host(addresses: readonly string[]) {
       listener({ event: 'state', instances: [], zones: [], addresses })
       return () => {}
     },
-    request: async (_, order) => void started.push((order as InstanceOrder).address),
+    request: async (_, request) => void started.push((request as StartRequest).address),
   } as HostAgent
   return { ...agent, started }
 }
@@ -25,7 +25,7 @@ const hostsOf = (storage: HostAgent, instanceHosts?: readonly HostAgent[]): Host
     ...{ zoneOf: () => 'a', onZone: () => {}, say: () => {} },
   })
 
-const start = (hosts: Hosts, address: string) => hosts.start({ name: address, zone: 'a', address } as InstanceOrder)
+const start = (hosts: Hosts, address: string) => hosts.start({ name: address, zone: 'a', address } as StartRequest)
 
 describe('the hosts of a zone', () => {
   it('get the same number of instances, each on the host of its address, until no address is left', async () => {

@@ -6,9 +6,9 @@ import type {
   HostEvent,
   HostLogFile,
   InstanceHosts,
-  InstanceOrder,
+  StartRequest,
   StopMode,
-  UpgradeOrder,
+  UpgradeRequest,
   ZoneStatus,
 } from './interface/host-agent.ts'
 import type { ObservedInstance } from './interface/observed-instance.ts'
@@ -155,18 +155,18 @@ export class Hosts implements InstanceHosts {
     await Promise.all([...this.all()].map((host) => host.request('installEngine', { engine, version })))
   }
 
-  async prepareUpgrade(order: UpgradeOrder): Promise<void> {
-    await this.#ofInstance(order.name).request('prepareUpgrade', order)
+  async prepareUpgrade(request: UpgradeRequest): Promise<void> {
+    await this.#ofInstance(request.name).request('prepareUpgrade', request)
   }
 
-  async start(order: InstanceOrder): Promise<void> {
-    const { zone, address } = order
+  async start(request: StartRequest): Promise<void> {
+    const { zone, address } = request
     // An instance from before the zone had hosts for instances stays where its address is.
     const host =
       this.#options.instanceHosts?.get(zone)?.find((each) => this.#addressesOf(each).has(address)) ?? this.ofZone(zone)
     // Commands for the instance may come before the host has reported it.
-    this.#hostOf.set(order.name, host)
-    await host.request('startInstance', order)
+    this.#hostOf.set(request.name, host)
+    await host.request('startInstance', request)
   }
 
   async end(name: string, how: StopMode): Promise<void> {

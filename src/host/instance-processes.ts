@@ -26,7 +26,7 @@ import { messageOf } from '../system/user-error.ts'
 import { type Home, instanceFolder, instanceSocket, logFile, mountFolder } from './home/home.ts'
 import type { MountingCommand } from './home/mount-check.ts'
 import { readerDiskMib } from './home/reader-disk.ts'
-import { ADDRESS_IN_USE, type InstanceOrder, type StopMode, type UpgradeOrder } from './interface/host-agent.ts'
+import { ADDRESS_IN_USE, type StartRequest, type StopMode, type UpgradeRequest } from './interface/host-agent.ts'
 import { type ObservedInstance, updateObserved } from './interface/observed-instance.ts'
 import { becomesFree } from './machine/addresses.ts'
 import { EngineAccounts } from './machine/engine-accounts.ts'
@@ -48,7 +48,7 @@ export interface InstanceProcessesOptions {
   readonly databases?: string | undefined
   /** Returns the address of the registry for file servers (`volume/real-registry.ts`). */
   readonly registryAddress: () => string
-  /** Memory for engines whose order does not say; undefined: depends on the machine. */
+  /** Memory for engines whose start request does not say; undefined: depends on the machine. */
   readonly memoryMib: number | undefined
   /** @param seen undefined: the instance was removed */
   readonly onChange: (name: string, seen: ObservedInstance | undefined) => void
@@ -201,9 +201,9 @@ export class InstanceProcesses {
   // -------------------------------------------------------------- starting
 
   /** @throws AddressInUse; Error when it cannot be started */
-  async start(order: InstanceOrder): Promise<void> {
+  async start(request: StartRequest): Promise<void> {
     const { home, list } = this.#options
-    const { name, run } = order
+    const { name, run } = request
     this.#unsent.set(name, [])
     try {
       if (!this.#cleared.delete(name) && existsSync(instanceFolder(home, name))) {
@@ -211,13 +211,13 @@ export class InstanceProcesses {
         await endListener(instanceSocket(home, name), KILL_MS_MAX)
         await this.#clear(name)
       }
-      await this.installEngine(order.engine, order.version)
-      const settings = await this.#writeSettings(order)
+      await this.installEngine(request.engine, request.version)
+      const settings = await this.#writeSettings(request)
       await this.#largePages.enable()
       this.#observe(name, { run, phase: 'running', report: null, reason: null })
       const daemon = await this.#startProcess(name, ...settings)
       this.#daemons.set(name, daemon)
-      list.add('instance', name, daemon.identity.pid, [order.port])
+      list.add('instance', name, daemon.identity.pid, [request.port])
       for (const command of this.#unsent.get(name) ?? []) daemon.send(command)
     } catch (error) {
       this.#observe(name, { run, phase: 'gone', report: null, reason: messageOf(error) })
@@ -241,7 +241,7 @@ export class InstanceProcesses {
   }
 
   /** @throws EngineError */
-  async prepareUpgrade({ name, engine, port, ...versions }: UpgradeOrder): Promise<void> {
+  async prepareUpgrade({ name, engine, port, ...versions }: UpgradeRequest): Promise<void> {
     const { home } = this.#options
     await engineNamed(engine).versions.prepareUpgrade?.(
       home.root,
@@ -252,18 +252,18 @@ export class InstanceProcesses {
   }
 
   /** @returns the path of the settings file, and the secrets as JSON @throws AddressInUse */
-  async #writeSettings(order: InstanceOrder): Promise<[path: string, secrets: string]> {
+  async #writeSettings(request: StartRequest): Promise<[path: string, secrets: string]> {
     const { home, databases } = this.#options
-    const { name, address, port, instanceClass, zone: _, ...rest } = order
+    const { name, address, port, instanceClass, zone: _, ...rest } = request
     const folder = instanceFolder(home, name)
-    const account = this.#accounts.accountFor(order.volume)
+    const account = this.#accounts.accountFor(request.volume)
     await prepareInstanceFolder(folder, account)
-    const dataFolder = databases && join(databases, order.volume)
+    const dataFolder = databases && join(databases, request.volume)
     if (dataFolder !== undefined) await prepareInstanceFolder(dataFolder, account)
     if (!(await becomesFree(address, port, RELEASE_MS_MAX)))
       throw new AddressInUse(`${address}:${port} is in use by another program`)
     const file = join(folder, 'settings.json')
-    const memoryMib = order.memoryMib ?? this.#options.memoryMib ?? defaultMemoryMib()
+    const memoryMib = request.memoryMib ?? this.#options.memoryMib ?? defaultMemoryMib()
     const cgroup = this.#cgroups.create(folder, instanceClass, memoryMib * MIB)
     const { secrets, rest: settings } = splitSecrets({
       ...rest,

@@ -86,8 +86,8 @@ export class LocalAgent implements HostAgent {
         return null
       },
       installEngine: ({ engine, version }) => done(instances.installEngine(engine, version)),
-      prepareUpgrade: (order) => done(instances.prepareUpgrade(order)),
-      startInstance: (order) => done(instances.start(order)),
+      prepareUpgrade: (request) => done(instances.prepareUpgrade(request)),
+      startInstance: (request) => done(instances.start(request)),
       endInstance: ({ name, how }) => done(instances.end(name, how)),
       removeInstance: ({ name }) => done(instances.remove(name)),
       commandInstance: async ({ name, command }) => {
@@ -100,10 +100,10 @@ export class LocalAgent implements HostAgent {
         const bytes = await readLogFile(engineLogs(home, name), file, offset, length, id)
         return bytes === undefined ? null : Buffer.from(bytes).toString('base64')
       },
-      startZone: async (order) => {
-        if (zones.has(order.zone)) return null
-        const zone = new ZoneProcess(order, zoneOptions)
-        zones.set(order.zone, zone)
+      startZone: async (request) => {
+        if (zones.has(request.zone)) return null
+        const zone = new ZoneProcess(request, zoneOptions)
+        zones.set(request.zone, zone)
         zone.start()
         return null
       },

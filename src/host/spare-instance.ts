@@ -110,7 +110,7 @@ export class SpareInstance {
   }
 
   /** Waits for a spare that is still loading, as another process would take as long. @returns the process that carries out the order */
-  async take(order: SpareAssignment): Promise<ChildProcess | undefined> {
+  async take(assignment: SpareAssignment): Promise<ChildProcess | undefined> {
     const spare = this.#removeSpare()
     if (spare === undefined) return undefined
     const { child, ready } = spare
@@ -120,7 +120,7 @@ export class SpareInstance {
       return undefined
     }
     // If it is gone, its end is reported.
-    child.send(order, () => {})
+    child.send(assignment, () => {})
     return child
   }
 

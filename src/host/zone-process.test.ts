@@ -41,8 +41,8 @@ describe('a zone process', () => {
       }),
     )
     await once(remaining.stdout as Readable, 'data')
-    const order = { zone: 'a', nodes: NODES.map((node) => ({ node, address: '127.0.0.1:1' })), settings: [] }
-    zone = new ZoneProcess(order, {
+    const request = { zone: 'a', nodes: NODES.map((node) => ({ node, address: '127.0.0.1:1' })), settings: [] }
+    zone = new ZoneProcess(request, {
       home,
       list: new ProcessList(home.state),
       remaining: [],

@@ -7,7 +7,7 @@ import { askZone } from '../storage/zone/real-zone-client.ts'
 import { isAlive } from '../system/process-identity.ts'
 import { messageOf } from '../system/user-error.ts'
 import { type Home, logFile, registrySocket, zoneSocket } from './home/home.ts'
-import type { ZoneOrder, ZoneStatus } from './interface/host-agent.ts'
+import type { ZoneRequest, ZoneStatus } from './interface/host-agent.ts'
 import { NODE_HOST } from './machine/addresses.ts'
 import type { ListedProcess, ProcessList } from './processes/process-list.ts'
 import { SupervisedProcess } from './processes/supervised-process.ts'
@@ -32,7 +32,7 @@ type Nodes = ZoneStatus['nodes']
 
 const portOf = (address: string): number => Number(address.slice(address.lastIndexOf(':') + 1))
 
-function commandOf(home: Home, { zone, nodes, settings }: ZoneOrder): readonly [string, ...string[]] {
+function commandOf(home: Home, { zone, nodes, settings }: ZoneRequest): readonly [string, ...string[]] {
   const folder = join(home.zones, zone)
   const args = ['--zone', zone, '--host', NODE_HOST, '--sockets', home.sockets]
   args.push('--control', zoneSocket(home, zone), '--faults', join(folder, 'faults.json'), '--keys')
@@ -51,8 +51,8 @@ export class ZoneProcess {
   /** The keys that the process has. */
   #keys: KeyTable | undefined
 
-  constructor(order: ZoneOrder, options: ZoneProcessOptions) {
-    const { zone, nodes } = order
+  constructor(request: ZoneRequest, options: ZoneProcessOptions) {
+    const { zone, nodes } = request
     const { home, list, remaining, onChange, say } = options
     this.#zone = zone
     this.#options = options
@@ -64,7 +64,7 @@ export class ZoneProcess {
         // The region that started it was killed before it had listed it.
         (await findListener(this.#socket)),
       onAdopted: () => void this.#askUntilReady(),
-      command: () => commandOf(home, { ...order, nodes: this.#nodes }),
+      command: () => commandOf(home, { ...request, nodes: this.#nodes }),
       input: () => {
         this.#keys = options.volumeKeys()
         return JSON.stringify(this.#keys)

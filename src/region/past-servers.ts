@@ -7,7 +7,7 @@
 import { randomBytes } from 'node:crypto'
 import { readdirSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
-import type { InstanceOrders } from '../cluster/reconcile/instance-orders.ts'
+import type { StartRequests } from '../cluster/reconcile/start-requests.ts'
 import type { HistoryPoint } from '../cluster/volumes/history-point.ts'
 import { withHistoryPoint } from '../cluster/volumes/restore-point.ts'
 import type { RegionControl } from '../control/region-control.ts'
@@ -45,7 +45,7 @@ export interface PastServersOptions {
   readonly home: Home
   readonly control: RegionControl
   readonly hosts: InstanceHosts
-  readonly orders: InstanceOrders
+  readonly startRequests: StartRequests
   readonly volumes: Volumes
   readonly say: (line: string) => void
 }
@@ -90,15 +90,15 @@ export class PastServers {
 
   async #startAtFreeAddress(name: string, present: ClusterRecord, point: BranchPoint): Promise<void> {
     const cluster = withVersion(present, point)
-    const { control, hosts, orders } = this.#options
+    const { control, hosts, startRequests } = this.#options
     for (let tried = 1; ; tried++) {
       const address = hosts.newAddress(new Set([...control.store.addresses(), ...this.#servers.values()]))
       this.#servers.set(name, address)
       const settings = defaultInstanceSettings(cluster)
       const instance = newInstance({ name, cluster: cluster.name, zone: null, settings }, { zone: ZONES[0], address })
-      const order = await orders.make(cluster, instance)
+      const request = await startRequests.make(cluster, instance)
       try {
-        return await hosts.start({ ...order, volume: volumeName(point.volume), primary: null, readPoint: point.lsn })
+        return await hosts.start({ ...request, volume: volumeName(point.volume), primary: null, readPoint: point.lsn })
       } catch (error) {
         const isInUse = error instanceof Error && error.name === ADDRESS_IN_USE
         if (!isInUse || tried === ADDRESSES_TRIED) throw error

@@ -16,7 +16,7 @@ import { startSampling } from '../cluster/metric-sampler.ts'
 import { EngineParameters } from '../cluster/parameters/engine-parameters.ts'
 import { RequestParameters } from '../cluster/parameters/request-parameters.ts'
 import { InstanceObserver } from '../cluster/reconcile/instance-observer.ts'
-import { InstanceOrders } from '../cluster/reconcile/instance-orders.ts'
+import { StartRequests } from '../cluster/reconcile/start-requests.ts'
 import { TopologyUpdates } from '../cluster/topology.ts'
 import { StorageMaintenance } from '../cluster/volumes/storage-maintenance.ts'
 import { deleteExpiredBranches } from '../control/branches.ts'
@@ -161,12 +161,12 @@ export class Region {
     const parameters = new EngineParameters(home.root)
     const listener = new LoginListener({ database, authority, say })
     const iamLoginPort = (): Promise<number> => listener.port()
-    const orders = new InstanceOrders({ store, authority, parameters, names: space, memoryMib, iamLoginPort })
+    const startRequests = new StartRequests({ store, authority, parameters, names: space, memoryMib, iamLoginPort })
 
     // The control plane.
     const backups = new BackupStores({ home, database, region: space.hash, configured: configuredStore() })
     const control = new RegionControl({
-      ...{ store, backups, hosts, observer, orders, volumes, databases, logError },
+      ...{ store, backups, hosts, observer, startRequests, volumes, databases, logError },
       services: AWS_SERVICES,
       giveKeys: async (keys) => {
         await Promise.all([...hosts.all()].map((host) => host.request('setVolumeKeys', { keys })))
@@ -198,7 +198,7 @@ export class Region {
     serveSqlRequests({ home, store, hosts, identities: security.identities, region: space.region })
     const topology = new TopologyUpdates(control, hosts, space)
     this.#logins = new IamLogins({ listener, control, names: space, say })
-    this.past = new PastServers({ home, control, hosts, orders, volumes, say })
+    this.past = new PastServers({ home, control, hosts, startRequests, volumes, say })
     this.endpoints = new EndpointPublisher({ control, names, gatewayHost: agent, say })
     this.#maintenance = new RegionMaintenance({
       ...{ control, hosts, observer, zones, fleet, storage, storageNodes },

@@ -1,18 +1,18 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { MemoryRegistry } from '../../test/memory-registry.ts'
-import type { HostAgent, HostOperation, Takes, ZoneOrder } from '../host/interface/host-agent.ts'
+import type { HostAgent, HostOperation, Takes, ZoneRequest } from '../host/interface/host-agent.ts'
 import { listNodes } from '../volume/fleet/fleet-nodes.ts'
 import { planStorage } from './storage-layout.ts'
 import { StorageZones } from './storage-zones.ts'
 
 /** Remembers which zones it was asked to start. */
 class ScriptedHost implements HostAgent {
-  readonly started: ZoneOrder[] = []
+  readonly started: ZoneRequest[] = []
   #port = 10_000
 
   async request<O extends HostOperation>(operation: O, argument: Takes<O>): Promise<never> {
-    if (operation === 'startZone') this.started.push(argument as ZoneOrder)
+    if (operation === 'startZone') this.started.push(argument as ZoneRequest)
     return (operation === 'allocateNodeAddress' ? `127.0.0.1:${this.#port++}` : null) as never
   }
 
@@ -28,7 +28,7 @@ function openZones(registry = new MemoryRegistry()) {
   const zones = new StorageZones({ hostOf: () => host, registry, settings: [], say: assert.fail })
   const names = () => host.started.map(({ zone }) => zone)
   /** The host reports that a zone is ready. */
-  const reportReady = ({ zone, nodes }: ZoneOrder) =>
+  const reportReady = ({ zone, nodes }: ZoneRequest) =>
     zones.onStatus({
       zone,
       state: 'running',

@@ -4,7 +4,7 @@
  * last of three zones starts after it.
  */
 import { setTimeout as pause } from 'node:timers/promises'
-import type { HostAgent, ZoneNode, ZoneOrder, ZoneStatus } from '../host/interface/host-agent.ts'
+import type { HostAgent, ZoneNode, ZoneRequest, ZoneStatus } from '../host/interface/host-agent.ts'
 import { nodeId } from '../protocol/lsn.ts'
 import type { NodeFault } from '../storage/zone/node-faults.ts'
 import { listNodes, registerNode } from '../volume/fleet/fleet-nodes.ts'
@@ -35,8 +35,8 @@ export class StorageZones {
   readonly #status = new Map<string, ZoneStatus>()
   readonly #ready = new Map(ZONES.map((zone) => [zone as string, Promise.withResolvers<void>()]))
   #layout: StorageLayout = { zones: [], ready: new Set(), unused: [] }
-  #orders: readonly ZoneOrder[] = []
-  #notStarted: readonly ZoneOrder[] = []
+  #requests: readonly ZoneRequest[] = []
+  #notStarted: readonly ZoneRequest[] = []
   #isStopped = false
 
   constructor(options: StorageZonesOptions) {
@@ -44,11 +44,11 @@ export class StorageZones {
   }
 
   /** Registered nodes keep their addresses; the others get one. */
-  async #makeOrders({ zones }: StorageLayout): Promise<readonly ZoneOrder[]> {
+  async #makeRequests({ zones }: StorageLayout): Promise<readonly ZoneRequest[]> {
     const { registry, hostOf, settings } = this.#options
     const addresses = new Map<string, string>()
     for (const { node, address } of await listNodes(registry)) addresses.set(node, address)
-    const orders: ZoneOrder[] = []
+    const requests: ZoneRequest[] = []
     for (const { zone, nodes: names } of zones) {
       const nodes: ZoneNode[] = []
       for (const node of names) {
@@ -57,9 +57,9 @@ export class StorageZones {
         addresses.set(node, address)
         nodes.push({ node, address })
       }
-      orders.push({ zone, nodes, settings })
+      requests.push({ zone, nodes, settings })
     }
-    return orders
+    return requests
   }
 
   /**
@@ -68,24 +68,24 @@ export class StorageZones {
    */
   async start(layout: StorageLayout, startsLastLater: boolean): Promise<void> {
     this.#layout = layout
-    const orders = await this.#makeOrders(layout)
+    const requests = await this.#makeRequests(layout)
     if (this.#isStopped) return
-    this.#orders = orders
+    this.#requests = requests
     // Zones that the last region has left running have a status already.
-    const canWait = startsLastLater && this.#status.size === 0 && orders.length === ZONES.length
-    const first = canWait ? this.#orders.slice(0, -1) : this.#orders
-    this.#notStarted = this.#orders.slice(first.length)
-    for (const order of first) this.#start(order)
+    const canWait = startsLastLater && this.#status.size === 0 && requests.length === ZONES.length
+    const first = canWait ? this.#requests.slice(0, -1) : this.#requests
+    this.#notStarted = this.#requests.slice(first.length)
+    for (const request of first) this.#start(request)
     // Another zone may be missing.
     const late = pause(START_MS_MAX, undefined, { ref: false }).then(() => this.startRest())
     await Promise.race([Promise.all(first.map(({ zone }) => this.#ready.get(zone)?.promise)), late])
   }
 
-  #start(order: ZoneOrder): void {
+  #start(request: ZoneRequest): void {
     this.#options
-      .hostOf(order.zone)
-      .request('startZone', order)
-      .catch((error: unknown) => this.#options.say(`zone ${order.zone}: ${error}`))
+      .hostOf(request.zone)
+      .request('startZone', request)
+      .catch((error: unknown) => this.#options.say(`zone ${request.zone}: ${error}`))
   }
 
   /**
@@ -96,22 +96,22 @@ export class StorageZones {
   async change(layout: StorageLayout, caughtUp: (nodes: readonly string[]) => Promise<void>): Promise<void> {
     this.startRest()
     this.#layout = layout
-    const before = this.#orders
-    this.#orders = await this.#makeOrders(layout)
-    for (const order of this.#orders) {
-      const running = before.find(({ zone }) => zone === order.zone)
-      const names = order.nodes.map(({ node }) => node)
+    const before = this.#requests
+    this.#requests = await this.#makeRequests(layout)
+    for (const request of this.#requests) {
+      const running = before.find(({ zone }) => zone === request.zone)
+      const names = request.nodes.map(({ node }) => node)
       if (names.every((name) => running?.nodes.some(({ node }) => node === name))) continue
-      if (running !== undefined) await this.#stop(order.zone)
+      if (running !== undefined) await this.#stop(request.zone)
       if (this.#isStopped) return
       const ready = Promise.withResolvers<void>()
-      this.#ready.set(order.zone, ready)
-      this.#start(order)
+      this.#ready.set(request.zone, ready)
+      this.#start(request)
       await ready.promise
       if (running !== undefined) await caughtUp(names)
     }
     for (const { zone } of before) {
-      if (this.#orders.some((order) => order.zone === zone)) continue
+      if (this.#requests.some((request) => request.zone === zone)) continue
       await this.#stop(zone)
       this.#status.delete(zone)
     }
@@ -127,7 +127,7 @@ export class StorageZones {
 
   /** Starts the remaining zones. Call it when no writer has to recover any more. */
   startRest(): void {
-    for (const order of this.#notStarted) this.#start(order)
+    for (const request of this.#notStarted) this.#start(request)
     this.#notStarted = []
   }
 
@@ -149,7 +149,7 @@ export class StorageZones {
   }
 
   status(): StorageNodeStatus[] {
-    return this.#orders.flatMap(({ zone, nodes }) => {
+    return this.#requests.flatMap(({ zone, nodes }) => {
       const { state = 'starting', pid = null, nodes: reported = [] } = this.#status.get(zone) ?? {}
       const known = reported.filter(({ node }) => this.#hasNode(node))
       const current: readonly ZoneNode[] = known.length > 0 ? known : nodes
@@ -158,7 +158,7 @@ export class StorageZones {
   }
 
   async injectFault(node: string, fault: NodeFault): Promise<void> {
-    const zone = this.#orders.find(({ nodes }) => nodes.some((each) => each.node === node))?.zone
+    const zone = this.#requests.find(({ nodes }) => nodes.some((each) => each.node === node))?.zone
     if (zone !== undefined) await this.#options.hostOf(zone).request('injectFault', { zone, node, fault })
   }
 
@@ -167,7 +167,7 @@ export class StorageZones {
    * @param lost nodes that have not answered for `lostAfterMs`
    */
   async restartHung(lost: ReadonlySet<string>, lostAfterMs: number): Promise<void> {
-    for (const { zone, nodes } of this.#orders) {
+    for (const { zone, nodes } of this.#requests) {
       if (nodes.every(({ node }) => lost.has(node)))
         await this.#options.hostOf(zone).request('restartHungZone', { zone, runningMsMin: lostAfterMs })
     }
@@ -176,6 +176,6 @@ export class StorageZones {
   async stop(): Promise<void> {
     this.#isStopped = true
     this.#notStarted = []
-    await Promise.all(this.#orders.map(({ zone }) => this.#stop(zone)))
+    await Promise.all(this.#requests.map(({ zone }) => this.#stop(zone)))
   }
 }

@@ -4,7 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { clusterRecord, instanceRecord, reportOf, seenInstance } from '../../../test/cluster-records.ts'
 import { createControlTables } from '../../../test/control-tables.ts'
 import { until } from '../../../test/waiting.ts'
-import { ADDRESS_IN_USE, type InstanceHosts, type InstanceOrder } from '../../host/interface/host-agent.ts'
+import { ADDRESS_IN_USE, type InstanceHosts, type StartRequest } from '../../host/interface/host-agent.ts'
 import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import type { InstanceCommand } from '../../instance/messages/instance-command.ts'
 import { ControlStore } from '../../records/clusters/control-store.ts'
@@ -18,7 +18,7 @@ import { InstanceObserver } from './instance-observer.ts'
 interface Changes extends Partial<Pick<InstanceHosts, 'start' | 'remove' | 'install'>> {
   readonly createVolume?: () => Promise<never>
   readonly listVolumes?: () => Promise<never>
-  readonly makeOrder?: ClusterLoopDependencies['orders']['make']
+  readonly makeRequest?: ClusterLoopDependencies['startRequests']['make']
   readonly onDecision?: () => void
   readonly onChange?: () => void
 }
@@ -33,15 +33,15 @@ class Region implements AsyncDisposable {
   readonly seen = new Map<string, ObservedInstance>()
   readonly loops: ClusterLoops
 
-  constructor({ start, remove, install, createVolume, listVolumes, makeOrder, onDecision, onChange }: Changes) {
+  constructor({ start, remove, install, createVolume, listVolumes, makeRequest, onDecision, onChange }: Changes) {
     createControlTables(this.store.database)
     const hosts: Partial<InstanceHosts> = {
       newAddress: () => '127.20.7.7',
       seen: () => this.seen,
       onChange: () => {},
-      start: (order) => {
-        this.started.push(order.name)
-        return start?.(order) ?? Promise.resolve()
+      start: (request) => {
+        this.started.push(request.name)
+        return start?.(request) ?? Promise.resolve()
       },
       remove: async (name) => remove?.(name),
       install: async (engine, version) => install?.(engine, version),
@@ -61,7 +61,7 @@ class Region implements AsyncDisposable {
         releaseVolume: async () => true,
       },
       keys: { provide: async () => {} },
-      orders: { make: makeOrder ?? (async (_, instance) => ({ name: instance.name }) as InstanceOrder) },
+      startRequests: { make: makeRequest ?? (async (_, instance) => ({ name: instance.name }) as StartRequest) },
       onDecision: (_, decision) => {
         this.decisions.push(decision)
         onDecision?.()
@@ -97,7 +97,7 @@ describe('the loop of a cluster', () => {
       { cluster: clusterRecord({ stage: 'deleting' }), does: { listVolumes: fails }, what: 'remove-volume #volume' },
       {
         cluster: clusterRecord(),
-        does: { makeOrder: fails },
+        does: { makeRequest: fails },
         what: 'start demo-1',
         instance: instanceRecord('demo-1'),
       },
@@ -123,7 +123,7 @@ describe('the loop of a cluster', () => {
   })
 
   it('says what it waits for, with the error of a step that fails, and records an event after 30 s', async (t) => {
-    await using region = new Region({ makeOrder: fails })
+    await using region = new Region({ makeRequest: fails })
     region.store.putCluster(clusterRecord())
     region.store.putInstance(instanceRecord('demo-1'))
     region.loops.start()
@@ -203,13 +203,13 @@ describe('the loop of a cluster', () => {
 
   it('sends settings in the order in which they have changed', async () => {
     let count = 0
-    const makeOrder = async (_: unknown, { name }: { name: string }) => {
+    const makeRequest = async (_: unknown, { name }: { name: string }) => {
       const parameters = { change: `${++count}` }
       // The first one takes longer.
       await pause(count === 1 ? 50 : 0)
-      return { name, parameters } as unknown as InstanceOrder
+      return { name, parameters } as unknown as StartRequest
     }
-    await using region = new Region({ makeOrder })
+    await using region = new Region({ makeRequest })
     region.store.putCluster(clusterRecord())
     region.store.putInstance(instanceRecord('demo-1'))
     await Promise.all([region.loops.configureInstances('demo'), region.loops.configureInstances('demo')])

@@ -27,14 +27,14 @@ import { type Action, isAction, resultOf } from '../decisions/plan-steps.ts'
 import { removeVolume } from '../volumes/volume-removal.ts'
 import { type ClusterWait, ClusterWaits, type PlannedWait, waitText } from './cluster-waits.ts'
 import type { InstanceObserver } from './instance-observer.ts'
-import { configureCommand, type InstanceOrders } from './instance-orders.ts'
 import type { KeySupply } from './key-supply.ts'
 import { type DecisionContext, recordDecision } from './record-decision.ts'
+import { configureCommand, type StartRequests } from './start-requests.ts'
 
 export interface ClusterLoopDependencies extends DecisionContext {
   readonly hosts: InstanceHosts
   readonly observer: Pick<InstanceObserver, 'observe'>
-  readonly orders: Pick<InstanceOrders, 'make'>
+  readonly startRequests: Pick<StartRequests, 'make'>
   readonly volumes: Volumes
   /** The folder with the data of all databases; undefined: it is in volumes (`host/data-place.ts`). */
   readonly databases?: string | undefined
@@ -87,12 +87,12 @@ export function sendMasterPassword(hosts: InstanceHosts, { writer, masterUser, m
 
 /** Sends an instance its certificates and parameters. */
 export async function configureInstance(dependencies: ClusterLoopDependencies, name: string): Promise<void> {
-  const { store, hosts, orders, logError } = dependencies
+  const { store, hosts, startRequests, logError } = dependencies
   const instance = store.instance(name)
   const cluster = instance && store.cluster(instance.cluster)
   if (instance === undefined || cluster === undefined) return
   try {
-    hosts.tell(name, configureCommand(await orders.make(cluster, instance)))
+    hosts.tell(name, configureCommand(await startRequests.make(cluster, instance)))
   } catch (error) {
     logError(`configuring instance ${name}`, error)
   }
@@ -432,10 +432,10 @@ export class ClusterLoop {
   }
 
   async #start(cluster: ClusterRecord, instance: InstanceRecord): Promise<void> {
-    const { hosts, store, orders } = this.#dependencies
+    const { hosts, store, startRequests } = this.#dependencies
     const settingsCount = this.#settingsCount
     try {
-      await hosts.start(await orders.make(cluster, instance))
+      await hosts.start(await startRequests.make(cluster, instance))
       if (settingsCount !== this.#settingsCount) await configureInstance(this.#dependencies, instance.name)
     } catch (error) {
       if (error instanceof Error && error.name === ADDRESS_IN_USE) {

@@ -7,7 +7,7 @@ import { isAvailable } from '../../cluster/decisions/availability.ts'
 import type { StorageReport } from '../../cluster/decisions/storage-space.ts'
 import { groupParameterName } from '../../cluster/parameters/parameter-refusals.ts'
 import type { InstanceObserver } from '../../cluster/reconcile/instance-observer.ts'
-import type { InstanceOrders } from '../../cluster/reconcile/instance-orders.ts'
+import type { StartRequests } from '../../cluster/reconcile/start-requests.ts'
 import {
   clusterStatus,
   describeCluster,
@@ -36,7 +36,7 @@ export interface VisibleResourcesOptions {
   readonly store: ControlStore
   readonly hosts: InstanceHosts
   readonly observer: Pick<InstanceObserver, 'observe'>
-  readonly orders: Pick<InstanceOrders, 'certificateUntilMs'>
+  readonly startRequests: Pick<StartRequests, 'certificateUntilMs'>
   /** The names of its endpoints, which contain the region. */
   readonly names: EndpointNamespace
   /** The names of zones without the region: `a`. */
@@ -171,7 +171,7 @@ export abstract class VisibleResources {
     const cluster = this.findCluster(instance.cluster)
     return describeInstance(cluster, instance, this.observer.observe(), {
       names: this.#options.names,
-      certificateUntilMs: this.#options.orders.certificateUntilMs(instance.name),
+      certificateUntilMs: this.#options.startRequests.certificateUntilMs(instance.name),
       refusedIn: this.#groupsWithRefusedParameters(cluster, instance),
     })
   }

@@ -14,7 +14,7 @@ import type { ProcessState } from '../processes/supervised-process.ts'
 import type { ObservedInstance } from './observed-instance.ts'
 
 /** All settings of one run of an instance, except those that depend on its host. */
-export interface InstanceOrder
+export interface StartRequest
   extends Omit<
     InstanceSettingsFile,
     'folder' | 'home' | 'registry' | 'memoryMib' | 'serverMemoryMib' | 'control' | 'cgroup' | 'account'
@@ -55,7 +55,7 @@ export interface ZoneNode {
   readonly address: string
 }
 
-export interface ZoneOrder {
+export interface ZoneRequest {
   readonly zone: string
   readonly nodes: readonly ZoneNode[]
   /** NAME=NUMBER, for its nodes (`node-options.ts`). */
@@ -70,7 +70,7 @@ export interface ZoneStatus {
   readonly nodes: readonly (ZoneNode & { readonly incarnation: string | null })[]
 }
 
-export interface UpgradeOrder extends VersionChange {
+export interface UpgradeRequest extends VersionChange {
   /** The instance. */
   readonly name: string
   readonly engine: string
@@ -86,9 +86,9 @@ export interface HostOperations {
   /** Installs the programs of an engine, unless they are there. It can take minutes. */
   installEngine: { takes: { readonly engine: string; readonly version: string }; answers: null }
   /** Prepares the upgrade of a running writer to another major version. Fails with the reason that prevents it. */
-  prepareUpgrade: { takes: UpgradeOrder; answers: null }
+  prepareUpgrade: { takes: UpgradeRequest; answers: null }
   /** Answers when the process runs. Fails with `AddressInUse`, or when the instance cannot be started; it is `gone` then. */
-  startInstance: { takes: InstanceOrder; answers: null }
+  startInstance: { takes: StartRequest; answers: null }
   /** Answers when nothing of the instance is left. */
   endInstance: { takes: { readonly name: string; readonly how: StopMode }; answers: null }
   /** Ends the instance and deletes its folder. */
@@ -112,7 +112,7 @@ export interface HostOperations {
   }
 
   /** Starts a zone, or adopts it when it runs. A `zone` event reports when its nodes are ready. */
-  startZone: { takes: ZoneOrder; answers: null }
+  startZone: { takes: ZoneRequest; answers: null }
   stopZone: { takes: { readonly zone: string }; answers: null }
   /**
    * Gives storage nodes the data keys of encrypted volumes, in base64, by id (`volumeKeyId`). They replace the earlier ones. Zones
@@ -177,9 +177,9 @@ export interface InstanceHosts {
   /** Installs an engine on all hosts. @see HostOperations.installEngine */
   install(engine: string, version: string): Promise<void>
   /** @see HostOperations.prepareUpgrade */
-  prepareUpgrade(order: UpgradeOrder): Promise<void>
+  prepareUpgrade(request: UpgradeRequest): Promise<void>
   /** @see HostOperations.startInstance */
-  start(order: InstanceOrder): Promise<void>
+  start(request: StartRequest): Promise<void>
   /** @see HostOperations.endInstance */
   end(name: string, how: StopMode): Promise<void>
   /** @see HostOperations.removeInstance */

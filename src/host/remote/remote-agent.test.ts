@@ -13,7 +13,7 @@ import {
   type HostAgent,
   type HostEvent,
   type HostOperation,
-  type InstanceOrder,
+  type StartRequest,
   type Takes,
 } from '../interface/host-agent.ts'
 import type { ObservedInstance } from '../interface/observed-instance.ts'
@@ -29,7 +29,7 @@ const peer = (): PeerCredentials => ({
   authorityCertificate: authority.certificate,
 })
 
-const ORDER = { name: 'demo-1', run: 7, zone: 'a' } as InstanceOrder
+const START_REQUEST = { name: 'demo-1', run: 7, zone: 'a' } as StartRequest
 const LOG = Uint8Array.of(0, 255, 10)
 
 /** Remembers its requests. */
@@ -123,8 +123,8 @@ describe('the agent of another host', () => {
     const { agent, hosts } = connected
     const changes: string[] = []
     hosts.onChange((name) => changes.push(name))
-    await assert.rejects(hosts.start({ ...ORDER, run: 13 }), { name: ADDRESS_IN_USE })
-    await hosts.start(ORDER)
+    await assert.rejects(hosts.start({ ...START_REQUEST, run: 13 }), { name: ADDRESS_IN_USE })
+    await hosts.start(START_REQUEST)
     const seen = hosts.seen().get('demo-1')
     assert.equal(seen?.run, 7)
     assert(Math.abs(performance.now() - seen.reportedAtMs) < 5000)
@@ -148,7 +148,7 @@ describe('the agent of another host', () => {
     agent.report('demo-1', 1)
     agent.report('demo-2', 1)
     await until('both are seen', () => hosts.seen().size === 2)
-    const pending = hosts.start({ ...ORDER, run: 14 })
+    const pending = hosts.start({ ...START_REQUEST, run: 14 })
     pending.catch(() => {})
     await until('the request has arrived', () => agent.requests.length === 1)
     const { port } = server
@@ -185,7 +185,7 @@ describe('the agent of another host', () => {
     await pause(50)
     lost.close()
     half.close()
-    await connected.hosts.start(ORDER)
+    await connected.hosts.start(START_REQUEST)
   })
 
   it('serves only clients with a client certificate of the region’s authority', async () => {
@@ -237,7 +237,7 @@ describe('connections to an agent are limited', () => {
     const startMs = performance.now()
     await Promise.all(silent.map(closed))
     assert(performance.now() - startMs < 5000)
-    await connected.hosts.start(ORDER)
+    await connected.hosts.start(START_REQUEST)
   })
 
   it('in the length of a line, and in the time without any data', async () => {
@@ -255,8 +255,8 @@ describe('connections to an agent are limited', () => {
 it('requests go to the host of the instance’s zone', async () => {
   const [one, two] = [new ScriptedAgent(), new ScriptedAgent()]
   const hosts = hostsOf({ a: one, b: two, c: two }, (name) => ({ fourth: 'b' })[name])
-  await hosts.start({ ...ORDER, name: 'first' })
-  await hosts.start({ ...ORDER, name: 'second', zone: 'c' })
+  await hosts.start({ ...START_REQUEST, name: 'first' })
+  await hosts.start({ ...START_REQUEST, name: 'second', zone: 'c' })
   await hosts.end('fourth', 'stop')
   assert.deepEqual([one.requests.length, two.requests.length], [1, 2])
   assert.deepEqual([...hosts.seen().keys()], ['first', 'second'])

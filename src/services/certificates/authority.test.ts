@@ -76,7 +76,7 @@ describe('certificate authorities', () => {
           onChange: () => {},
           tell: (_: string, command: Record<string, string>) => sent.push(command.authorityCertificate!),
         },
-        orders: { make: async () => ({ authorityCertificate: authority.certificate }) },
+        startRequests: { make: async () => ({ authorityCertificate: authority.certificate }) },
       }
       const options = { store, authorities: authority, names: NAMES, zones: [], services: AWS_SERVICES, ...instances }
       const control = new RegionControl(options as unknown as RegionControlOptions)

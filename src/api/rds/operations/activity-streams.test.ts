@@ -51,7 +51,7 @@ describe('activity streams', () => {
 
   it('are started, described and stopped', async () => {
     const running = api.fake.instance('shop-1') ?? assert.fail('the instance does not run')
-    const isAsBefore = () => isDeepStrictEqual(running.parameters, running.order.parameters)
+    const isAsBefore = () => isDeepStrictEqual(running.parameters, running.request.parameters)
     const { Status, KinesisStreamName, KmsKeyId, Mode } = await start()
     const { DbClusterResourceId, ...cluster } = (await described()) ?? {}
     assert.deepEqual([Status, KmsKeyId, Mode], ['starting', key, 'async'])

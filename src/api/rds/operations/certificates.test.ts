@@ -40,7 +40,7 @@ it('an instance gets certificates of the authority that a request names, without
   )
   const running = fake.instance(DBInstanceIdentifier) ?? assert.fail('the instance does not run')
   await until('it has the certificate', () => new X509Certificate(running.certificate).issuer === issuer)
-  assert.equal(running.order.run, 1)
+  assert.equal(running.request.run, 1)
   const choice = (input: rds.ModifyCertificatesMessage) => client.send(new rds.ModifyCertificatesCommand(input))
   const { Certificate } = await choice({ CertificateIdentifier: SECOND })
   assert.deepEqual([Certificate?.CertificateIdentifier, Certificate?.CustomerOverride], [SECOND, true])

@@ -4,7 +4,7 @@ import { hostname, networkInterfaces, totalmem } from 'node:os'
 import { engineNamed } from '../../engine/engines.ts'
 import { LOGIN_SERVER_HOST } from '../../engine/logins/login-server-address.ts'
 import { type EndpointNamespace, endpointName } from '../../gateway/endpoint-name.ts'
-import type { InstanceOrder } from '../../host/interface/host-agent.ts'
+import type { StartRequest } from '../../host/interface/host-agent.ts'
 import type { InstanceCommand } from '../../instance/messages/instance-command.ts'
 import { instanceClass } from '../../instance/resources/instance-classes.ts'
 import { volumeName } from '../../protocol/lsn.ts'
@@ -76,7 +76,7 @@ function forUpgrade(cluster: ClusterRecord, instance: InstanceRecord) {
   }
 }
 
-export interface InstanceOrdersOptions {
+export interface StartRequestsOptions {
   readonly store: ControlStore
   readonly authority: Authority
   readonly parameters: EngineParameters
@@ -88,18 +88,18 @@ export interface InstanceOrdersOptions {
 }
 
 /** Returns the command with the settings that can change while the instance runs: its certificates and parameters. */
-export const configureCommand = (order: InstanceOrder): InstanceCommand => {
-  const { certificate, key, authorityCertificate, readerCredentials, tokenPassword, parameters } = order
+export const configureCommand = (request: StartRequest): InstanceCommand => {
+  const { certificate, key, authorityCertificate, readerCredentials, tokenPassword, parameters } = request
   const optional = { ...(readerCredentials && { readerCredentials }), ...(tokenPassword && { tokenPassword }) }
   return { do: 'configure', certificate, key, authorityCertificate, ...optional, parameters }
 }
 
-export class InstanceOrders {
-  readonly #options: InstanceOrdersOptions
+export class StartRequests {
+  readonly #options: StartRequestsOptions
   readonly #serverKeys = new ServerKeys()
   readonly #certificateUntilMs = new Map<string, number>()
 
-  constructor(options: InstanceOrdersOptions) {
+  constructor(options: StartRequestsOptions) {
     this.#options = options
   }
 
@@ -109,7 +109,7 @@ export class InstanceOrders {
   }
 
   /** @throws KeyError `KeyUnavailableException` while secrets are locked */
-  async make(...records: readonly [ClusterRecord, InstanceRecord]): Promise<InstanceOrder> {
+  async make(...records: readonly [ClusterRecord, InstanceRecord]): Promise<StartRequest> {
     const { store, authority, parameters, names } = this.#options
     const { cluster, instance, upgradesFrom } = forUpgrade(...records)
     const { name, run, address, settings } = instance
