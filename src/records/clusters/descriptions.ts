@@ -10,12 +10,8 @@ import type { Backtrack, EndpointRecord, KeyProblem, StorageKey } from './cluste
 export type ClusterStatus =
   | 'creating'
   | 'available'
-  | 'modifying'
-  | 'renaming'
-  | 'resetting-master-credentials'
   | 'failing-over'
   | 'backtracking'
-  | 'maintenance'
   | 'upgrading'
   | 'starting'
   | 'stopping'
@@ -33,10 +29,8 @@ export type InstanceStatus =
   | 'available'
   | 'modifying'
   | 'renaming'
-  | 'resetting-master-credentials'
   | 'rebooting'
   | 'backtracking'
-  | 'maintenance'
   | 'upgrading'
   | 'starting'
   | 'stopping'
@@ -123,7 +117,7 @@ export interface Instance {
 
 export interface CustomEndpoint extends Omit<EndpointRecord, 'createdMs' | 'address'> {
   readonly host: string
-  readonly status: 'creating' | 'available' | 'modifying' | 'deleting'
+  readonly status: 'available' | 'deleting'
 }
 
 /** The key of a cluster that does not exist yet. */
