@@ -22,7 +22,7 @@ import { ResourceCommands, type ResourceCommandsOptions, type SharedParts } from
 
 export interface RegionControlOptions
   extends Omit<ResourceCommandsOptions, 'activityStreams'>,
-    Pick<RegionAccountsOptions, 'services' | 'rootKey' | 'externalKey' | 'newLogGroups'>,
+    Pick<RegionAccountsOptions, 'services' | 'rootKey' | 'externalKey' | 'newLogGroups' | 'metrics'>,
     Pick<KeySupplyDependencies, 'giveKeys'>,
     Omit<ClusterLoopDependencies, 'region' | 'account' | 'startRequests' | 'snapshots' | 'keys' | 'beforeRemoval'> {
   readonly startRequests: StartRequests

@@ -181,6 +181,7 @@ export class Region {
       onDecision: describeDecisionsTo(say),
       logGroups: new LogStore(home.logGroups),
       newLogGroups: (member) => new LogStore(memberLogGroups(home, member)),
+      metrics: { folder: home.region, logError },
     })
 
     // What follows the control plane.
