@@ -25,8 +25,8 @@ describe('the monitor of alarms', () => {
     const afterMinute = async (...values: number[]) => {
       for (const [i, value] of values.entries()) accounts[i]?.metrics.record(Date.now(), SERIES, value)
       context.mock.timers.tick(MINUTE_MS)
-      // Slices are resumed in the order of their calls, and the work for each account may need one.
-      for (let i = 0; i <= accounts.length; i++) await nextSlice()
+      // Slices are resumed in the order of their calls, and the work for each account may need two.
+      for (let i = 0; i <= 2 * accounts.length; i++) await nextSlice()
       return accounts.map(({ plane }) => findAlarm(plane.database, ALARM.name)?.status.state)
     }
     assert.deepEqual(await afterMinute(1), ['ALARM', 'INSUFFICIENT_DATA'])
