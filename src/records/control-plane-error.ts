@@ -39,3 +39,7 @@ export type ControlPlaneErrorCode =
 export class ControlPlaneError extends CodedError<ControlPlaneErrorCode> {
   override readonly name = 'ControlPlaneError'
 }
+
+export function refuse(code: ControlPlaneErrorCode, message: string): never {
+  throw new ControlPlaneError(code, message)
+}

@@ -58,6 +58,7 @@ import {
   splitInstanceChange,
 } from '../../records/clusters/settings-change.ts'
 import type { ControlPlaneErrorCode } from '../../records/control-plane-error.ts'
+import { refuse } from '../../records/control-plane-error.ts'
 import type { EventKind } from '../../records/events/event-catalog.ts'
 import { recordResourceEvent } from '../../records/events/resource-events.ts'
 import { arnOf } from '../../records/names/arn.ts'
@@ -68,7 +69,7 @@ import type { ClusterChange } from '../../records/settings/cluster-settings.ts'
 import type { InstanceChange } from '../../records/settings/instance-settings.ts'
 import { AWS_AUTHORITIES } from '../../services/certificates/authority.ts'
 import { createKey } from '../../system/certificates.ts'
-import { refuse, VisibleResources, type VisibleResourcesOptions } from './visible-resources.ts'
+import { VisibleResources, type VisibleResourcesOptions } from './visible-resources.ts'
 
 export interface ResourceCommandsOptions
   extends VisibleResourcesOptions,

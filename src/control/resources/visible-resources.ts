@@ -27,7 +27,7 @@ import type { ClusterRecord, EndpointRecord, InstanceRecord } from '../../record
 import type { ControlStore } from '../../records/clusters/control-store.ts'
 import type { Cluster, CustomEndpoint, Instance, InstanceStatus, LogFile } from '../../records/clusters/descriptions.ts'
 import { recordsFrom } from '../../records/clusters/record-table.ts'
-import { ControlPlaneError, type ControlPlaneErrorCode } from '../../records/control-plane-error.ts'
+import { refuse } from '../../records/control-plane-error.ts'
 import { type GroupKind, parameterValues } from '../../records/resources/parameter-groups.ts'
 import type { CertificateAuthorities } from '../../services/certificates/authority.ts'
 import { logFilesOf, readLogFileOf } from './engine-log-files.ts'
@@ -44,11 +44,6 @@ export interface VisibleResourcesOptions {
   readonly authorities: CertificateAuthorities
   readonly activityStreams: ActivityStreams
   storage(): StorageReport
-}
-
-/** @throws ControlPlaneError always */
-export function refuse(code: ControlPlaneErrorCode, message: string): never {
-  throw new ControlPlaneError(code, message)
 }
 
 export abstract class VisibleResources {

@@ -1,10 +1,11 @@
 /** Commands on snapshots. They change records; the worker (`snapshot-worker.ts`) carries them out. */
+
 import { randomInt } from 'node:crypto'
 import type { DatabaseSync } from 'node:sqlite'
 import { VolumeError } from '../../protocol/errors.ts'
 import type { VolumeId } from '../../protocol/lsn.ts'
 import { type Owner, ownedBy, ownerOf } from '../../records/accounts/owner.ts'
-import { ControlPlaneError, type ControlPlaneErrorCode } from '../../records/control-plane-error.ts'
+import { ControlPlaneError, refuse } from '../../records/control-plane-error.ts'
 import { type ArnScope, arnOf } from '../../records/names/arn.ts'
 import { MANUAL_SNAPSHOTS_MAX } from '../../records/quotas.ts'
 import { replaceTags } from '../../records/resources/tags.ts'
@@ -58,10 +59,6 @@ const STATUS = {
   deleting: 'deleting',
   removed: 'deleting',
 } as const satisfies Record<SnapshotState['is'], Snapshot['status']>
-
-function refuse(code: ControlPlaneErrorCode, message: string): never {
-  throw new ControlPlaneError(code, message)
-}
 
 export class SnapshotControl implements Snapshots {
   readonly #dependencies: SnapshotDependencies
