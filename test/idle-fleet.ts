@@ -32,7 +32,8 @@ export class IdleFleet {
   private constructor(registry: Registry) {
     const client = {
       call: async (address: string) => ({ value: await this.#status(address) }),
-      order: async (address: string, { volume }: { volume: VolumeId }) => void this.configured.push([address, volume]),
+      signedCall: async (address: string, { volume }: { volume: VolumeId }) =>
+        void this.configured.push([address, volume]),
     }
     this.dependencies = {
       registry,

@@ -165,6 +165,8 @@ describe('data keys of clusters', () => {
       if (owner.resourceId === slow) await answered
       return decrypt(owner)
     }
+    // The timer of the limit does not keep a process running.
+    using _ = setInterval(() => {}, 1000)
     await region.supply.check(10)
     assert.deepEqual([region.status('demo'), region.status('slow')], ['available', RECOVERABLE])
     answer()

@@ -399,6 +399,8 @@ export class RegionArchives {
       const point = await checkArchive(volumes, record.volume, archive, Math.random, storedUntilMs)
       this.#change(record, { checkedMs: Date.now(), problem: null, ...(point && { verifiedMs: point.timeMs }) })
     } catch (error) {
+      // The cluster was deleted during the check, and its volume with it.
+      if (error instanceof VolumeError && this.#record(record)?.state.is !== 'active') return
       if (!(error instanceof StoreError) || error.retryable) throw error
       // The next complete copy repairs what cannot be restored.
       this.#change(record, { checkedMs: Date.now(), problem: error.message, point: null, base: null })
