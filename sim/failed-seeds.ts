@@ -18,5 +18,6 @@ export const FAILED_SEEDS: Readonly<Record<string, readonly number[]>> = {
   'log that is not durable fills the memory of nodes before an opening': [1916143046],
   'an encrypted layer is copied to a full disk': [1916143084],
   'all complete copies are damaged while their key is disabled': [2030685853],
+  'each verification of a damaged layer delays the flush that its repair needs': [1316665201],
   'small memtables fill the memory of a node': [6001273, 9000175],
 }

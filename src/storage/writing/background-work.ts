@@ -222,9 +222,13 @@ export class BackgroundWork {
 
   #failed(segment: Segment, error: unknown): void {
     this.#jobMs = 0
+    this.#noteFailure(segment, error)
+    this.#notBeforeMs.set(segment, this.#node.now() + RETRY_MS)
+  }
+
+  #noteFailure(segment: Segment, error: unknown): void {
     if (!(error instanceof VolumeError) || error.family === 'invariant') throw error
     this.#node.count(`failed${error.code}`)
-    this.#notBeforeMs.set(segment, this.#node.now() + RETRY_MS)
     if (error.code === 'Corrupt') segment.noteDamage(error)
   }
 
@@ -374,7 +378,8 @@ export class BackgroundWork {
       }
     } catch (error) {
       this.#scrub = undefined
-      this.#failed(segment, error)
+      // Jobs are not delayed: the repair of this damage may need a flush.
+      this.#noteFailure(segment, error)
     }
     return this.#scrubBudget > 0
   }
