@@ -9,7 +9,6 @@ import { connectAddress, type Endpoint } from '../../src/gateway/endpoint.ts'
 import { homeAt } from '../../src/host/home/home.ts'
 import type { CopyCount } from '../../src/protocol/group.ts'
 import { accessKeys } from '../../src/records/accounts/account.ts'
-import { limitHeapGrowth } from '../../src/region/heap-growth.ts'
 import { Region } from '../../src/region/region.ts'
 import { engineHome, installed } from '../../test/postgres-instance.ts'
 import { signedHeaders } from '../../test/signed-request.ts'
@@ -46,7 +45,6 @@ export class ScaleRegion implements AsyncDisposable {
 
   /** @param log gets the first of each kind of the region's messages */
   async start(copies: CopyCount, log: (line: string) => void): Promise<void> {
-    limitHeapGrowth()
     for (let i = 0; i < HOSTS; i++) {
       this.hosts.push(new BusyHost({ number: 100 + i }))
       // Real hosts do not report at the same moment.

@@ -13,7 +13,6 @@ import { RISKY_REGION, RISKY_REGION_WARNING } from '../records/names/region-name
 import { apiAddress } from '../region/api-address.ts'
 import { addAuthority, removeAuthority, useAuthority } from '../region/authority-rotation.ts'
 import { type Handlers, serveCommands } from '../region/control-socket.ts'
-import { limitHeapGrowth } from '../region/heap-growth.ts'
 import { Region } from '../region/region.ts'
 import { type NewCluster, RegionCommands } from '../region/region-commands.ts'
 import { nameSettings } from '../region/region-names.ts'
@@ -50,7 +49,6 @@ export async function runRegion(options: UpOptions): Promise<void> {
     for (const each of waiting) each(line)
   }
   const { mounting, databases, notice } = await findDataPlace(home)
-  limitHeapGrowth()
   const region = await Region.open({
     home,
     copies,

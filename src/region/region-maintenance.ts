@@ -19,6 +19,7 @@ import type { LogExports } from '../services/logs/log-exports.ts'
 import { messageOf } from '../system/user-error.ts'
 import { FleetHealth } from '../volume/fleet/fleet-health.ts'
 import type { Fleet } from '../volume/tcp-fleet.ts'
+import { limitHeapGrowth } from './heap-growth.ts'
 import type { RegionSecrets } from './region-secrets.ts'
 import type { RegionStorage } from './region-storage.ts'
 import type { StorageZones } from './storage-zones.ts'
@@ -136,6 +137,7 @@ export class RegionMaintenance {
   }
 
   async #watch(): Promise<void> {
+    limitHeapGrowth(this.#options.control.store.clusters().length)
     const { control, hosts, observer, storage, topology, fleet } = this.#options
     await runScheduledMaintenance(control, new Date())
     const seen = hosts.seen()
