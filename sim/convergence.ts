@@ -29,8 +29,11 @@ export async function converge(simulation: Simulation): Promise<void> {
   try {
     await recoverAndCheck(simulation)
   } catch (error) {
-    if (!(error instanceof Stall && simulation.fleet.hasGroupLostToEarlierDamage)) throw error
-    simulation.count('group lost to damage that is older than its copies')
+    if (!(error instanceof Stall)) throw error
+    const { fleet } = simulation
+    if (fleet.hasGroupLostToEarlierDamage) simulation.count('group lost to damage that is older than its copies')
+    else if (fleet.hasBlockLostToStaleCopy) simulation.count('block intact only on a copy that fell behind')
+    else throw error
   }
 }
 

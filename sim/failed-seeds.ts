@@ -19,5 +19,6 @@ export const FAILED_SEEDS: Readonly<Record<string, readonly number[]>> = {
   'an encrypted layer is copied to a full disk': [1916143084],
   'all complete copies are damaged while their key is disabled': [2030685853],
   'each verification of a damaged layer delays the flush that its repair needs': [1316665201],
+  'the last intact copy of a block falls behind': [1233107214],
   'small memtables fill the memory of a node': [6001273, 9000175],
 }

@@ -146,6 +146,20 @@ describe('fault limits', () => {
     assert.equal(faultLimits.keepsBlocks, false, 'e may be intact only because it is empty')
   })
 
+  it('recognise a block that is intact only on a copy that cannot catch up', () => {
+    const lost = new BlockRanges()
+    lost.add(0, 4)
+    const faultLimits = new FaultLimits(
+      () => [GROUP],
+      3,
+      (_, { node }) => (node === 'e' ? new BlockRanges() : lost),
+    )
+    assert.deepEqual(
+      ['e', 'a', ''].map((stale) => faultLimits.isLostToStaleCopy(GROUP, ({ node }) => node === stale)),
+      [true, false, false],
+    )
+  })
+
   it('are checked afterwards', () => {
     const faultLimits = new FaultLimits(() => [GROUP])
     for (const name of 'ace') faultLimits.markDamaged(nodeId(name))

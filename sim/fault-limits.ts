@@ -12,7 +12,8 @@
  * until it has caught up. A copy on a node that is down, isolated or slow is still good.
  *
  * Limits cannot protect a group that does not exist yet: it may be placed on disks with damage that no node has found.
- * Such a group need not recover (`isLostToEarlierDamage`), but must not return wrong data either.
+ * Such a group need not recover (`isLostToEarlierDamage`), but must not return wrong data either. The same holds if the last
+ * intact copy of a block falls behind after the damage (`isLostToStaleCopy`).
  */
 import { type GroupConfig, isJoint, readQuorum } from '../src/protocol/group.ts'
 import type { NodeId } from '../src/protocol/lsn.ts'
@@ -177,6 +178,17 @@ export class FaultLimits {
     const hasQuorum = (has: (copy: Copy) => boolean): boolean =>
       isSatisfied(current, (member) => has(config.members[member] as Copy))
     return !hasQuorum(counts) && hasQuorum((copy) => counts(copy) || this.#damagedBefore.has(copyKey(name, copy)))
+  }
+
+  /**
+   * Whether a block is intact only on full copies that can no longer catch up.
+   * @param isStale whether all other copies have deleted log that this one lacks
+   */
+  isLostToStaleCopy(group: WatchedGroup, isStale: (copy: Copy) => boolean): boolean {
+    const full = group.config.members
+      .filter(({ kind }) => kind === 'full')
+      .map((copy) => ({ lost: this.#blocksLost(group, copy), isStale: isStale(copy) }))
+    return keepAll(full) && !keepAll(full.filter((each) => !each.isStale))
   }
 
   /** Call it when a copy is undamaged, active, and has all acknowledged log. */
