@@ -20,5 +20,7 @@ export const FAILED_SEEDS: Readonly<Record<string, readonly number[]>> = {
   'all complete copies are damaged while their key is disabled': [2030685853],
   'each verification of a damaged layer delays the flush that its repair needs': [1316665201],
   'the last intact copy of a block falls behind': [1233107214],
+  'a writer reads from a node that has missed its opening': [226452828],
+  'a restored memtable gives away memory that is not its own': [1053512181],
   'small memtables fill the memory of a node': [6001273, 9000175],
 }

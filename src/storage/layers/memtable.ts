@@ -194,7 +194,7 @@ export class Memtable {
     for (const [i, slab] of this.#slabs.entries()) {
       const size = slabBytes(i)
       // Not for an entry that needed a larger one, nor a part of the file from which the memtable was restored.
-      if (slab.bytes.buffer.byteLength !== size) continue
+      if (slab.bytes.length !== size || slab.bytes.buffer.byteLength !== size) continue
       const spare = spareSlabs.get(size) ?? []
       if (spare.length < SPARE_SLABS_MAX) spare.push(slab)
       spareSlabs.set(size, spare)

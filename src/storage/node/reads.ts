@@ -45,7 +45,7 @@ export class Reads {
 
   /** @returns the message. @throws VolumeError if the first block cannot be read */
   #answer(read: ReadRequest, segment: Segment | undefined): readonly Uint8Array[] {
-    const { request, block, count, volumeEpoch, readPoint, minScl } = read
+    const { request, block, count, volumeEpoch, readPoint } = read
     if (segment === undefined) throw this.#table.missing(read.volume, read.group)
     const { fencedEpoch, state } = segment.volume
     if (volumeEpoch > 0 && volumeEpoch < fencedEpoch)
@@ -53,7 +53,9 @@ export class Reads {
     if (read.membershipEpoch < segment.config.epoch) throw new VolumeError('StaleMembership', 'the group has changed')
     if (block >= state.blocksPerGroup) throw new VolumeError('BadRequest', 'no such block')
     if (count === 0) throw new VolumeError('BadRequest', 'a read of no blocks')
-    if (count > 1) return [this.#readRun(segment, read)]
+    // The SCL proves nothing before the node knows the reader's epoch: it may count records that this epoch has annulled.
+    const minScl = volumeEpoch > state.epoch ? null : read.minScl
+    if (count > 1) return [this.#readRun(segment, { ...read, minScl })]
     const { lsn, bytes } = segment.read(block, readPoint, minScl)
     return encodePage({ request, status: 'Ok', version: lsn, bytes: bytes ?? EMPTY })
   }

@@ -45,6 +45,11 @@ describe('annulled records', () => {
     lone.restart()
     assert.equal(segmentOf(lone).scl, first.lsn)
   })
+
+  it('are not read by the next writer from a node that does not know its epoch yet', () => {
+    const read = { block: 4, volumeEpoch: 2, readPoint: lsn(second.lsn + 20_000), minScl: first.lsn }
+    for (const count of [1, 2]) assert.equal(withBoth().read({ ...read, count }).status, 'ReadPointAhead')
+  })
 })
 
 describe('records that may not be durable', () => {
