@@ -74,6 +74,10 @@ for (const version of ['14', '18']) {
         await writer.query('CREATE ROLE watcher LOGIN IN ROLE pg_monitor')
         await standby.engine.start({ ...standby.configuration, primary: { host, port, credentials } })
         await until('the standby is streaming', async () => (await standby.engine.lag()).streaming)
+        await until('the standby has replayed the role', async () => {
+          const roles = await standby.engine.session((query) => query(`SELECT FROM pg_roles WHERE rolname = 'watcher'`))
+          return roles.length > 0
+        })
         const seen = await standby.engine.session(async (query) => {
           await query('SET SESSION AUTHORIZATION watcher')
           return [
