@@ -22,5 +22,6 @@ export const FAILED_SEEDS: Readonly<Record<string, readonly number[]>> = {
   'the last intact copy of a block falls behind': [1233107214],
   'a writer reads from a node that has missed its opening': [226452828],
   'a restored memtable gives away memory that is not its own': [1053512181],
+  'a former member returns to a group': [3100001344, 3100002873],
   'small memtables fill the memory of a node': [6001273, 9000175],
 }

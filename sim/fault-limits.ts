@@ -15,7 +15,7 @@
  * Such a group need not recover (`isLostToEarlierDamage`), but must not return wrong data either. The same holds if the last
  * intact copy of a block falls behind after the damage (`isLostToStaleCopy`).
  */
-import { type GroupConfig, isJoint, readQuorum } from '../src/protocol/group.ts'
+import { type GroupConfig, isJoint, readQuorum, withoutChange } from '../src/protocol/group.ts'
 import type { NodeId } from '../src/protocol/lsn.ts'
 import { isSatisfied } from '../src/protocol/quorum.ts'
 import { type BlockRange, BlockRanges } from '../src/storage/layers/block-ranges.ts'
@@ -174,7 +174,7 @@ export class FaultLimits {
    * @param counts whether a copy exists and counts in quorums
    */
   isLostToEarlierDamage({ name, config }: WatchedGroup, counts: (copy: Copy) => boolean): boolean {
-    const current = readQuorum({ ...config, sets: config.sets.slice(0, 1) })
+    const current = readQuorum(withoutChange(config))
     const hasQuorum = (has: (copy: Copy) => boolean): boolean =>
       isSatisfied(current, (member) => has(config.members[member] as Copy))
     return !hasQuorum(counts) && hasQuorum((copy) => counts(copy) || this.#damagedBefore.has(copyKey(name, copy)))

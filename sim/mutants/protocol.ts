@@ -49,13 +49,13 @@ export const PROTOCOL_MUTANTS: readonly Mutant[] = [
   group({
     name: 'read quorum equals write quorum',
     rule: 'A read quorum is the dual of the write quorum.',
-    find: 'return dual(writeQuorum(isShrinking ? { ...config, sets: [current] } : config))',
+    find: 'return dual(writeQuorum(isShrinking ? withoutChange(config) : config))',
     replace: 'return writeQuorum(config)',
   }),
   group({
     name: 'read quorum of fewer copies before they have everything',
     rule: 'A read quorum has all records that were acknowledged before a membership change.',
-    find: 'isShrinking ? { ...config, sets: [current] } : config',
+    find: 'isShrinking ? withoutChange(config) : config',
     replace: 'config',
   }),
   group({

@@ -134,7 +134,7 @@ export const VOLUME_MUTANTS: readonly Mutant[] = [
   changes({
     name: 'change rolled back without a fence',
     rule: 'The remaining members refuse all epochs below the last claimed one.',
-    find: 'if (!this.#keepsFence(record, { ...config, sets: config.sets.slice(0, 1) }, reports)) {',
+    find: 'if (!this.#keepsFence(record, withoutChange(config), reports)) {',
     replace: 'if (reports.size < 0) {',
   }),
   changes({

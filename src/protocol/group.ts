@@ -67,17 +67,23 @@ function writeQuorumOfSet(config: GroupConfig, set: readonly number[]): Quorum {
 export const writeQuorum = (config: GroupConfig): Quorum =>
   allOf(config.sets.map((set) => writeQuorumOfSet(config, set)))
 
+/** The configuration as if there were no pending change. */
+export const withoutChange = (config: GroupConfig): GroupConfig => ({ ...config, sets: config.sets.slice(0, 1) })
+
 /**
  * Needs in any set 3 of 6 including a full member, 2 of 3, or the only member.
  *
  * During a change, the next members may lack records that were acknowledged before it. New members count only when they have
  * proved that they have all of them, but current members count at once. So if there will be fewer copies, the next members are
  * no read quorum yet: they could all be current members that are behind.
+ *
+ * This holds for answers with the epoch of `config`. Callers that accept others need a read quorum `withoutChange`: a new
+ * member may answer from a segment that it had before an earlier removal.
  */
 export function readQuorum(config: GroupConfig): Quorum {
   const [current = []] = config.sets
   const isShrinking = nextMembers(config).length < current.length
-  return dual(writeQuorum(isShrinking ? { ...config, sets: [current] } : config))
+  return dual(writeQuorum(isShrinking ? withoutChange(config) : config))
 }
 
 export const isJoint = (config: GroupConfig): boolean => config.sets.length > 1

@@ -479,6 +479,9 @@ export class Segment {
   /** Adopts a newer membership. @returns whether it was newer */
   adopt(config: GroupConfig): boolean {
     if (config.epoch <= this.#config.epoch) return false
+    const isCurrent = config.sets[0]?.some((index) => config.members[index]?.incarnation === this.#node.incarnation)
+    // A new member that has missed epochs may have been removed in one of them, and then lacks the log since.
+    if (!isCurrent && config.epoch > this.#config.epoch + 1) this.markSuspect()
     this.persist({ config })
     this.#config = config
     return true

@@ -22,6 +22,7 @@ import {
   type Member,
   nextMembers,
   readQuorum,
+  withoutChange,
   writeQuorum,
 } from '../../protocol/group.ts'
 import type { NodeId } from '../../protocol/lsn.ts'
@@ -203,7 +204,7 @@ export class Membership {
     await this.#configureAll(groupId, config)
     for (const { record } of await this.#volumesOf(groupId)) {
       const reports = await this.#reports(record, config)
-      if (!this.#keepsFence(record, { ...config, sets: config.sets.slice(0, 1) }, reports)) {
+      if (!this.#keepsFence(record, withoutChange(config), reports)) {
         throw new VolumeError('Conflict', `the volume of group ${groupId.group} is being opened`)
       }
     }
@@ -234,8 +235,7 @@ export class Membership {
     for (const { record } of await this.#volumesOf(groupId)) {
       const reports = await this.#reports(record, config)
       const counts = (index: number): boolean => reports.has(index)
-      const old = { ...config, sets: config.sets.slice(0, 1) }
-      if (!isSatisfied(readQuorum(old), counts)) return false
+      if (!isSatisfied(readQuorum(withoutChange(config)), counts)) return false
       let bound = 0
       for (const index of config.sets[0] ?? []) bound = Math.max(bound, reports.get(index)?.report.scl ?? 0)
       const key = `${record.id} ${config.epoch}`

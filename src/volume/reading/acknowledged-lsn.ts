@@ -4,7 +4,7 @@
  */
 import type { SegmentReport } from '../../protocol/calls.ts'
 import { VolumeError } from '../../protocol/errors.ts'
-import { writeQuorum } from '../../protocol/group.ts'
+import { withoutChange, writeQuorum } from '../../protocol/group.ts'
 import { type Lsn, maxLsn, volumeName, ZERO_LSN } from '../../protocol/lsn.ts'
 import { quorumLsn } from '../../protocol/quorum.ts'
 import { gather } from '../nodes/gather.ts'
@@ -40,7 +40,7 @@ async function findStoredLsn(dependencies: VolumeDependencies, record: VolumeRec
       answers.get(address)?.find(({ group, suspect }) => group === config.group && !suspect),
     )
     const highest = reports.reduce((lsn, report) => maxLsn(lsn, report?.scl ?? ZERO_LSN), ZERO_LSN)
-    const reached = quorumLsn(writeQuorum(config), (member) => reports[member]?.scl ?? highest)
+    const reached = quorumLsn(writeQuorum(withoutChange(config)), (member) => reports[member]?.scl ?? highest)
     stored = maxLsn(stored, reached)
   }
   return stored

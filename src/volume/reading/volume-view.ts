@@ -6,7 +6,7 @@
  */
 import type { Calls } from '../../protocol/calls.ts'
 import { VolumeError } from '../../protocol/errors.ts'
-import { type Member, readQuorum } from '../../protocol/group.ts'
+import { type Member, readQuorum, withoutChange } from '../../protocol/group.ts'
 import { type BlockNumber, type GroupIndex, type Lsn, maxLsn, type VolumeId } from '../../protocol/lsn.ts'
 import { type BlockDigest, decodeBlockNumbers, decodeDigests } from '../../protocol/message.ts'
 import { isSatisfied } from '../../protocol/quorum.ts'
@@ -36,7 +36,7 @@ export async function findDurableLsn(dependencies: VolumeDependencies, record: V
   const [first] = [...record.groups].filter(([, stage]) => stage === 'active').sort(([a], [b]) => a - b)
   if (first === undefined) return record.base
   const { record: config } = await readGroup(dependencies.registry, record.placement, first[0])
-  const quorum = readQuorum(config)
+  const quorum = readQuorum(withoutChange(config))
   const { answers, errors } = await gather(
     config.members.map((_, index) => index),
     async (index) => {

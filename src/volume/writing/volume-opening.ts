@@ -14,7 +14,15 @@
 import type { Calls, SegmentReport } from '../../protocol/calls.ts'
 import { LSN_ALLOCATION_LIMIT_BYTES } from '../../protocol/durability.ts'
 import { VolumeError } from '../../protocol/errors.ts'
-import { type GroupConfig, isJoint, type Member, readQuorum, renewEpoch, writeQuorum } from '../../protocol/group.ts'
+import {
+  type GroupConfig,
+  isJoint,
+  type Member,
+  readQuorum,
+  renewEpoch,
+  withoutChange,
+  writeQuorum,
+} from '../../protocol/group.ts'
 import { type GroupIndex, type Lsn, lsn, maxLsn, minLsn, type VolumeId, ZERO_LSN } from '../../protocol/lsn.ts'
 import { decodeSummaries, type RecordSummary } from '../../protocol/message.ts'
 import { isSatisfied } from '../../protocol/quorum.ts'
@@ -207,7 +215,7 @@ export class VolumeOpening {
       (answers, of) => {
         const reports = new Map([...answers].map(([address, { segments }]) => [address, segments]))
         return of.every((config) =>
-          isSatisfied(readQuorum(config), (member) => reportOf(reports, config, member) !== undefined),
+          isSatisfied(readQuorum(withoutChange(config)), (member) => reportOf(reports, config, member) !== undefined),
         )
       },
     )
