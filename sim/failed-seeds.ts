@@ -23,5 +23,6 @@ export const FAILED_SEEDS: Readonly<Record<string, readonly number[]>> = {
   'a writer reads from a node that has missed its opening': [226452828],
   'a restored memtable gives away memory that is not its own': [1053512181],
   'a former member returns to a group': [3100001344, 3100002873],
+  'two copies that lack the same log copy each other': [3100008193],
   'small memtables fill the memory of a node': [6001273, 9000175],
 }

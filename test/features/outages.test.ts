@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { MessageType } from '../../src/protocol/message.ts'
+import { decodeCall, MessageType } from '../../src/protocol/message.ts'
 import { checkVolume } from '../../src/volume/reading/volume-check.ts'
 import type { VolumeWriter } from '../../src/volume/writing/writer.ts'
 import { isolated, type LocalClient, LocalFleet, type LocalNode } from '../local-fleet.ts'
 import { fullNodes, hasCode, openNew, put, valueIn, valuesIn, writeDurably } from './blocks.ts'
+import { copiesOf, segmentOn } from './damaged-copies.ts'
 
 /** Whether the work is done within `ms` of virtual time. */
 async function within(fleet: LocalFleet, ms: number, work: Promise<unknown>): Promise<boolean> {
@@ -80,6 +81,32 @@ describe('a node that was down', () => {
     assert.equal(node.node.counters.rebuilds, undefined, 'no blocks were copied')
     await fleet.until('the log is recycled', () => logBytes() < grown / 2)
     await copiesAgree(client, writer)
+  })
+
+  it('does not copy the layers of a peer that lacks the same log', async () => {
+    using fleet = await LocalFleet.start()
+    const writer = await openNew(fleet)
+    await writeDurably(writer, put(1, 1))
+    await fleet.flushed()
+    const full = copiesOf(fleet, writer)
+    const [returning, stale, complete] = full
+    killAll([returning, stale])
+    const last = await writeDurably(writer, put(1, 2))
+    await fleet.announced()
+    writer.close()
+    const source = segmentOn(complete, writer)
+    complete.node.work.requestFlush(source)
+    await fleet.until('the record is in layers', () => source.flushed >= last)
+    source.log.dropTo(last)
+    killAll([...fleet.nodes.values()].filter((node) => !full.includes(node)))
+    // The stale peer is asked first. It does not learn that it is behind, so it offers its layers.
+    fleet.drop = ({ from, type, body }) =>
+      from === stale.name && type === MessageType.CALL && decodeCall(body).method === 'pull'
+    startAll([returning, stale])
+    await fleet.until('the node has all records', () => segmentOn(returning, writer).scl >= last)
+    assert.equal(returning.node.counters.rebuilds, 1)
+    fleet.drop = undefined
+    assert.equal(await valueIn(await fleet.client().volumes.open(writer.volume.volume), 1), 2)
   })
 })
 

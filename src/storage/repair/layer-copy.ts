@@ -7,6 +7,7 @@
 import type { LayerSource } from '../../protocol/calls.ts'
 import { invariant, VolumeError } from '../../protocol/errors.ts'
 import type { Member } from '../../protocol/group.ts'
+import { type Lsn, maxLsn } from '../../protocol/lsn.ts'
 import type { NodeContext } from '../context/node-context.ts'
 import type { DiskFile } from '../disk/disk.ts'
 import { type LayerManifest, type LayerRef, parseLayerManifest } from '../layers/layer-ref.ts'
@@ -26,6 +27,7 @@ export class LayerCopy {
   readonly #segment: Segment
   readonly #node: NodeContext
   readonly #work: BackgroundWork
+  readonly #atLeast: Lsn
   #state: LayerCopyState = 'waiting'
   #notBeforeMs = 0
   #next = 0
@@ -42,10 +44,12 @@ export class LayerCopy {
   /** Names of the copied files, by the source's. */
   readonly #names = new Map<string, string>()
 
-  constructor(segment: Segment, node: NodeContext, work: BackgroundWork) {
+  /** @param atLeast the LSN that the layers of a source must reach */
+  constructor(segment: Segment, node: NodeContext, work: BackgroundWork, atLeast: Lsn) {
     this.#segment = segment
     this.#node = node
     this.#work = work
+    this.#atLeast = atLeast
   }
 
   get state(): LayerCopyState {
@@ -100,8 +104,8 @@ export class LayerCopy {
         group,
         volumeEpoch: volume.state.epoch,
         membershipEpoch: config.epoch,
-        // The layers must reach the start of the log here, or there would be a gap.
-        atLeast: segment.log.from,
+        // The layers must also reach the start of the log here, or there would be a gap.
+        atLeast: maxLsn(this.#atLeast, segment.log.from),
       },
       (answer) => {
         if (this.#state === 'done') return

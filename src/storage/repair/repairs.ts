@@ -1,5 +1,6 @@
 /** Keeps segments complete: gossip fetches missing log, column repairs damaged blocks, and layer copies all blocks. */
 import { VolumeError } from '../../protocol/errors.ts'
+import { lsn, ZERO_LSN } from '../../protocol/lsn.ts'
 import type { NodeContext } from '../context/node-context.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { SegmentTable } from '../segment/segment-table.ts'
@@ -64,19 +65,20 @@ export class Repairs {
     this.#columns.delete(segment)
   }
 
-  /** Copies the blocks of a full segment from a peer. */
-  rebuild(segment: Segment): void {
+  /** Copies the blocks of a full segment from a peer whose layers reach `atLeast`. */
+  rebuild(segment: Segment, atLeast = ZERO_LSN): void {
     this.#lackingLog.delete(segment)
     if (this.#copies.has(segment)) return
     this.#node.count('rebuilds')
     this.#endColumns(segment)
     segment.beginRebuild()
-    this.#copies.set(segment, new LayerCopy(segment, this.#node, this.#work))
+    this.#copies.set(segment, new LayerCopy(segment, this.#node, this.#work, atLeast))
   }
 
   #rebuildForLog(segment: Segment): void {
     if (this.#copies.has(segment)) return
-    this.rebuild(segment)
+    // Layers that end at or below the SCL do not help: two segments that lack the same log would copy each other for ever.
+    this.rebuild(segment, lsn(segment.scl + 1))
     this.#lackingLog.add(segment)
   }
 
