@@ -25,6 +25,7 @@ export class FakeArchives implements AsyncDisposable {
   readonly control = ControlStore.open(':memory:')
   readonly objects = new MemoryStore()
   readonly errors: string[] = []
+  readonly stores: BackupStores
   readonly archives: RegionArchives
   /** The number of calls of `onChange`. */
   changes = 0
@@ -36,6 +37,7 @@ export class FakeArchives implements AsyncDisposable {
     const home = { root: this.#root, backups: join(this.#root, 'backups') }
     const stores = new BackupStores({ home, database, region: 'one', configured: LOCATION })
     stores.open = async () => this.objects
+    this.stores = stores
     for (let number = 1; number <= count; number++) this.#addCluster(number)
     this.archives = new RegionArchives({
       ...{ scope: SCOPE, store: this.control, stores },

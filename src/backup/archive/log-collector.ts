@@ -1,6 +1,7 @@
 /** Collects the log of a volume into pieces that are worth an object in a backup store. */
 import type { Lsn } from '../../protocol/lsn.ts'
 import { controlWallClockMs, RecordKind, type RedoRecord } from '../../protocol/record.ts'
+import { clockDistanceMs } from '../../system/wall-clock.ts'
 import type { VolumeLog } from '../../volume/reading/volume-log.ts'
 import type { ArchivePoint } from './archive-objects.ts'
 import { encodeLog } from './archived-log.ts'
@@ -78,14 +79,15 @@ export class LogCollector {
         this.#timed = this.#records.length
       }
     }
-    const isDue = this.#bytes >= this.#limits.bytes || nowMs - this.#sinceMs >= this.#limits.ms
+    const ageMs = clockDistanceMs(this.#sinceMs, nowMs)
+    const isDue = this.#bytes >= this.#limits.bytes || ageMs >= this.#limits.ms
     // What remains was read a moment ago.
     if (this.#timed > 0 && isDue) {
       this.#sinceMs = nowMs
       return this.#cut(this.#timed)
     }
     const { untimedBytes, untimedMs } = this.#limits
-    const isUntimed = this.#bytes >= untimedBytes || (this.#bytes > 0 && nowMs - this.#sinceMs >= untimedMs)
+    const isUntimed = this.#bytes >= untimedBytes || (this.#bytes > 0 && ageMs >= untimedMs)
     return isUntimed ? this.#cut(this.#records.length) : undefined
   }
 

@@ -14,6 +14,7 @@ import type { ControlStore } from '../../records/clusters/control-store.ts'
 import type { EventKind } from '../../records/events/event-catalog.ts'
 import type { ArnScope } from '../../records/names/arn.ts'
 import { forEachInSlices, nextSlice } from '../../system/time-slices.ts'
+import { clockDistanceMs } from '../../system/wall-clock.ts'
 import type { Volumes } from '../../volume/volumes.ts'
 import {
   type ArchiveRecord,
@@ -275,7 +276,7 @@ export class RegionArchives {
       const record = summary.is === 'active' && !this.#stopped.signal.aborted ? this.#record(summary) : undefined
       if (record?.state.is === 'active') await this.#compareWithCluster(record, nowMs)
     })
-    if (nowMs - this.#expiredAtMs > EXPIRE_EVERY_MS) this.#options.onChange()
+    if (clockDistanceMs(this.#expiredAtMs, nowMs) > EXPIRE_EVERY_MS) this.#options.onChange()
   }
 
   /** Ends an archive whose volume or store is no longer used, and stores changes of the cluster's description. */
@@ -353,7 +354,7 @@ export class RegionArchives {
       ...readable
         .filter((summary) => this.#isCheckDue(summary, nowMs))
         .map(jobOf('checking the continuous backup', (record) => this.#check(record))),
-      ...(nowMs - this.#expiredAtMs > EXPIRE_EVERY_MS && summaries.length > 0
+      ...(clockDistanceMs(this.#expiredAtMs, nowMs) > EXPIRE_EVERY_MS && summaries.length > 0
         ? [{ key: 'deleting expired continuous backups', run: () => this.#expire(nowMs) }]
         : []),
       ...[...this.#unused].map((location) => ({
@@ -386,7 +387,7 @@ export class RegionArchives {
 
   /** Once a day, as soon as there is something to restore. */
   #isCheckDue({ is, baseId, checkedMs }: ArchiveSummary, nowMs: number): boolean {
-    return is === 'active' && baseId !== null && nowMs - (checkedMs ?? 0) > DAY_MS
+    return is === 'active' && baseId !== null && clockDistanceMs(checkedMs ?? 0, nowMs) > DAY_MS
   }
 
   async #check(record: ArchiveRecord): Promise<void> {

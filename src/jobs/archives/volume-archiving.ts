@@ -8,6 +8,7 @@ import type { Repository } from '../../backup/repository/repository.ts'
 import { StoreError } from '../../backup/stores/store-error.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { type Lsn, lsn, volumeName } from '../../protocol/lsn.ts'
+import { clockDistanceMs } from '../../system/wall-clock.ts'
 import type { ArchiveRecord } from '../snapshots/archive-records.ts'
 import type { UnsentObjects } from './unsent-objects.ts'
 import { type ArchiveState, needsBase, requestBase } from './wanted-base.ts'
@@ -57,7 +58,7 @@ export class VolumeArchiving {
   readonly #dependencies: VolumeArchivingDependencies
   readonly #system: ArchivingSystem
   #collector: LogCollector | undefined
-  #idleUntilMs = 0
+  #idleSinceMs = Number.NEGATIVE_INFINITY
 
   constructor(dependencies: VolumeArchivingDependencies) {
     this.#dependencies = dependencies
@@ -66,7 +67,7 @@ export class VolumeArchiving {
 
   /** Whether `step` has nothing to do. */
   isIdle(nowMs: number): boolean {
-    return nowMs < this.#idleUntilMs
+    return clockDistanceMs(this.#idleSinceMs, nowMs) < this.#system.idleMs
   }
 
   /**
@@ -89,7 +90,7 @@ export class VolumeArchiving {
       const before = collector.position
       for (let piece = await collector.collect(nowMs); piece !== undefined; piece = await collector.collect(nowMs))
         await this.#add(piece)
-      if (collector.position === before) this.#idleUntilMs = nowMs + this.#system.idleMs
+      if (collector.position === before) this.#idleSinceMs = nowMs
     } catch (error) {
       this.#handle(error, record)
     }

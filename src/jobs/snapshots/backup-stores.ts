@@ -16,6 +16,7 @@ import { StoreError } from '../../backup/stores/store-error.ts'
 import type { Home } from '../../host/home/home.ts'
 import { openSecret, sealSecret } from '../../records/sealing/secret-texts.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
+import { clockDistanceMs } from '../../system/wall-clock.ts'
 import { recordStoreMove } from './store-move.ts'
 
 /** The location in records of snapshots in the home, which can be moved. */
@@ -129,7 +130,7 @@ export class BackupStores {
    */
   async checkRules(nowMs: number): Promise<string | undefined> {
     const { checkedMs, warning: before } = this.#rules
-    if (nowMs - checkedMs < CHECK_RULES_MS) return undefined
+    if (clockDistanceMs(checkedMs, nowMs) < CHECK_RULES_MS) return undefined
     this.#rules = { checkedMs: nowMs, warning: before }
     const store = await this.open(this.current)
     const rules = (await store.harmfulRules?.()) ?? []
