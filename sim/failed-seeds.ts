@@ -10,6 +10,7 @@ export const FAILED_SEEDS: Readonly<Record<string, readonly number[]>> = {
   'a branch is detached under a view': [7000513, 16001092],
   'a replaced writer reads a group that it has inherited': [200000846, 200000969],
   'only an unreachable member may have the log that a backup needs': [67478244, 123450564, 5001180, 15001044],
+  'the clock of a backup is set back': [226452876],
   'the process of a backup is killed when it has caught up': [6000300, 7000236, 7001124, 8000292, 8000484],
   'the only copy that is to remain does not answer': [1777338798],
   'a copy moves while its branch is being detached': [2256781138],
