@@ -88,6 +88,10 @@ export function readQuorum(config: GroupConfig): Quorum {
 
 export const isJoint = (config: GroupConfig): boolean => config.sets.length > 1
 
+/** Whether a member is only among the next members. */
+export const isJoining = ({ members, sets: [current = []] }: GroupConfig, incarnation: string): boolean =>
+  current.every((index) => members[index]?.incarnation !== incarnation)
+
 /** The members after the current change is completed; without a change, the current members. */
 export function nextMembers(config: GroupConfig): readonly number[] {
   const set = config.sets.at(-1)

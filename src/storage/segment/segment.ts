@@ -14,7 +14,7 @@
 import type { Ancestor, SegmentReport } from '../../protocol/calls.ts'
 import { Chain } from '../../protocol/chain.ts'
 import { invariant, VolumeError } from '../../protocol/errors.ts'
-import type { GroupConfig, Member, SegmentKind } from '../../protocol/group.ts'
+import { type GroupConfig, isJoining, type Member, type SegmentKind } from '../../protocol/group.ts'
 import { type GroupIndex, type Lsn, maxLsn, minLsn, ZERO_LSN } from '../../protocol/lsn.ts'
 import type { RecordSummary } from '../../protocol/message.ts'
 import { copyRecord, type RedoRecord } from '../../protocol/record.ts'
@@ -479,9 +479,8 @@ export class Segment {
   /** Adopts a newer membership. @returns whether it was newer */
   adopt(config: GroupConfig): boolean {
     if (config.epoch <= this.#config.epoch) return false
-    const isCurrent = config.sets[0]?.some((index) => config.members[index]?.incarnation === this.#node.incarnation)
     // A new member that has missed epochs may have been removed in one of them, and then lacks the log since.
-    if (!isCurrent && config.epoch > this.#config.epoch + 1) this.markSuspect()
+    if (isJoining(config, this.#node.incarnation) && config.epoch > this.#config.epoch + 1) this.markSuspect()
     this.persist({ config })
     this.#config = config
     return true
