@@ -217,8 +217,15 @@ async function printProblem(home: Home, progress: Progress): Promise<void> {
   if (snapshotsProblem !== null) progress.print('snapshots', snapshotsProblem)
 }
 
-export async function waitForInstanceDeletion(home: Home, rds: RDS, name: string): Promise<void> {
+/** @param answered what the API has answered to the deletion or renaming of the instance, which may be gone at the first poll */
+export async function waitForInstanceDeletion(
+  home: Home,
+  rds: RDS,
+  name: string,
+  answered: DBInstance | undefined,
+): Promise<void> {
   const progress = new Progress()
+  progress.print(`instance ${name}`, answered?.DBInstanceStatus ?? '')
   await poll(home, async () => {
     const instance = await findInstance(rds, name)
     if (instance === undefined) return true

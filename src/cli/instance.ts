@@ -67,9 +67,11 @@ async function modify(home: Home, { values, positionals }: Input['modify']): Pro
   const rename = values.rename === undefined ? name : parseName(values.rename)
   const change = { ...settingsFrom(values), DBInstanceIdentifier: name, ApplyImmediately: true }
   await withApi(home, async (rds) => {
-    await rds.modifyDBInstance(rename === name ? change : { ...change, NewDBInstanceIdentifier: rename })
+    const { DBInstance } = await rds.modifyDBInstance(
+      rename === name ? change : { ...change, NewDBInstanceIdentifier: rename },
+    )
     if (values['no-wait']) return print(`instance ${name} is being modified`)
-    if (rename !== name) await waitForInstanceDeletion(home, rds, name)
+    if (rename !== name) await waitForInstanceDeletion(home, rds, name, DBInstance)
     await waitForInstances(home, rds, [rename])
     print(`instance ${rename} is changed`)
   })
@@ -88,9 +90,9 @@ async function reboot(home: Home, { values, positionals }: Input['reboot']): Pro
 async function remove(home: Home, { values, positionals }: Input['delete']): Promise<void> {
   const [name] = positionals
   await withApi(home, async (rds) => {
-    await rds.deleteDBInstance({ DBInstanceIdentifier: name })
+    const { DBInstance } = await rds.deleteDBInstance({ DBInstanceIdentifier: name })
     if (values['no-wait']) return print(`instance ${name} is being deleted`)
-    await waitForInstanceDeletion(home, rds, name)
+    await waitForInstanceDeletion(home, rds, name, DBInstance)
     print(`instance ${name} is deleted; its cluster keeps its data`)
   })
 }
