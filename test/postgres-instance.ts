@@ -19,6 +19,7 @@ import { defaultHome } from '../src/host/home/home.ts'
 import { engineAccount } from '../src/system/account.ts'
 import { createAuthority, issueServer, replicationName } from '../src/system/certificates.ts'
 import { whenWeEnd } from './child-processes.ts'
+import { until } from './waiting.ts'
 
 // Most tests use the builds from npm, which take a third of the time to install. `debian-build.test.ts` uses Debian's.
 process.env.BOREALIS_POSTGRES_PACKAGES ??= 'npm'
@@ -56,6 +57,15 @@ export async function connectAsSuperuser(folder: string, port: number): Promise<
   client.on('error', () => {})
   await client.connect()
   return client
+}
+
+/** Waits until a reader shows everything that its writer has committed so far. A reader that is streaming may still be behind. */
+export async function untilReplayed(writer: pg.Client, reader: pg.Client): Promise<void> {
+  const [{ lsn }] = (await writer.query('SELECT pg_current_wal_flush_lsn() AS lsn')).rows
+  await until(
+    `the reader has replayed ${lsn}`,
+    async () => (await reader.query('SELECT WHERE pg_last_wal_replay_lsn() >= $1', [lsn])).rowCount === 1,
+  )
 }
 
 export class PostgresInstance {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import type pg from 'pg'
-import { connectAsSuperuser } from './postgres-instance.ts'
+import { connectAsSuperuser, untilReplayed } from './postgres-instance.ts'
 import type { RegionHome } from './region-home.ts'
 import { until } from './waiting.ts'
 
@@ -105,6 +105,7 @@ async function checkRegression(home: RegionHome, cluster: string, client: pg.Cli
   const reader = (await home.status()).instances.find((each) => each.cluster === cluster && each.role === 'reader')!
   const there = await connectAsSuperuser(join(home.root, 'instances', reader.name, 'run'), reader.port)
   try {
+    await untilReplayed(client, there)
     // Only the superuser's own settings turn them off.
     await there.query('SET pg_hint_plan.enable_hint = on; SET pg_hint_plan.enable_hint_table = on')
     await until('the reader uses the approved plan', async () => (await planOf(there, JOIN)) === good)

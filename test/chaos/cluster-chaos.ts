@@ -35,6 +35,8 @@ const OUTAGE_MS_MAX = 180_000
 const PROBLEMS_SHOWN = 40
 /** A run that has fewer goes on. */
 const EVENTS_MIN = 5
+/** A run that has no more than these goes on as well, for a limited time. */
+const FEW = { commits: 200, snapshots: 50, extraMsMax: 60_000 }
 
 export interface ChaosReport {
   readonly seed: number
@@ -95,9 +97,21 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
 const countAll = (events: Readonly<Record<string, number>>): number =>
   Object.values(events).reduce((sum, count) => sum + count, 0)
 
-async function injectFaults({ load, events, options }: Chaos, random: Random): Promise<void> {
+function countOutcomes({ authors, transactions }: ChaosLoad, outcome: string): number {
+  const all = [...authors.flatMap((author) => author.outcomes), ...transactions.map((each) => each.outcome)]
+  return all.filter((each) => each === outcome).length
+}
+
+const countSnapshots = ({ snapshots }: ChaosSessions, role: string): number =>
+  snapshots.filter((each) => each.role === role).length
+
+async function injectFaults({ load, sessions, events, options }: Chaos, random: Random): Promise<void> {
   const end = performance.now() + options.ms
-  while (performance.now() < end || countAll(events.counts) < EVENTS_MIN) {
+  const roles = options.readers > 0 ? ['writer', 'reader'] : ['writer']
+  const hasFew = (): boolean =>
+    countOutcomes(load, 'committed') <= FEW.commits ||
+    roles.some((role) => countSnapshots(sessions, role) <= FEW.snapshots)
+  while (performance.now() < end + (hasFew() ? FEW.extraMsMax : 0) || countAll(events.counts) < EVENTS_MIN) {
     await events.injectEvent()
     if (random.chance(CALM_CHANCE)) await load.progress(CALM_WRITES, OUTAGE_MS_MAX)
     await pause(random.below(GAP_MS_MAX))
@@ -178,12 +192,8 @@ async function checkEverything({ home, load, sessions, events, options }: Chaos)
   await until('two more snapshots', () => sessions.snapshots.length > shown + 1, OUTAGE_MS_MAX)
   await sessions.stop()
   const { snapshots } = sessions
-  const of = (role: string) => snapshots.filter((each) => each.role === role).length
-  const outcomes = [
-    ...load.authors.flatMap((author) => author.outcomes),
-    ...load.transactions.map(({ outcome }) => outcome),
-  ]
-  const count = (outcome: string) => outcomes.filter((each) => each === outcome).length
+  const of = (role: string) => countSnapshots(sessions, role)
+  const count = (outcome: string) => countOutcomes(load, outcome)
   const found = await writers(home, database)
   const check = await home.borealis('volume', 'check', CLUSTER)
   const problems = [
@@ -219,6 +229,6 @@ async function readerCounts(home: RegionHome, database: ChaosDatabase): Promise<
 /** Checks that a run had enough events, commits and snapshots to be a test. */
 export function assertEnoughActivity({ committed, snapshots, events }: ChaosReport): void {
   assert(countAll(events) >= EVENTS_MIN, `only ${JSON.stringify(events)}`)
-  assert(committed > 200, `only ${committed} commits`)
-  assert(snapshots.reader > 50 && snapshots.writer > 50, `only ${JSON.stringify(snapshots)} snapshots`)
+  assert(committed > FEW.commits, `only ${committed} commits`)
+  assert(Math.min(snapshots.reader, snapshots.writer) > FEW.snapshots, `only ${JSON.stringify(snapshots)} snapshots`)
 }

@@ -171,13 +171,11 @@ describe('injected faults', { skip }, () => {
     await reader.until('streaming', ({ streaming }) => streaming === true)
     const shown = async () => Number((await reader.query('SELECT max(n) AS n FROM kept'))[0]?.n)
     reader.ask({ do: 'stall', percent: 100, seconds: 3 })
-    await until('replay is paused', async () => (await reader.query('SELECT pg_is_wal_replay_paused() AS is'))[0]?.is)
-    const first = await until('the reader shows no new rows', async () => {
-      const n = await shown()
-      return n === (await shown()) ? n : undefined
-    })
+    const replayState = async () => (await reader.query('SELECT pg_get_wal_replay_pause_state() AS state'))[0]?.state
+    await until('replay is paused', async () => (await replayState()) === 'paused')
+    const first = await shown()
     await inserted(10)
-    assert.equal((await reader.query('SELECT pg_is_wal_replay_paused() AS is'))[0]?.is, true)
+    assert.equal(await replayState(), 'paused')
     assert.equal(await shown(), first)
     await until('the reader catches up', async () => (await shown()) >= first + 10, 60_000)
   })

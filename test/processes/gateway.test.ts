@@ -148,9 +148,8 @@ describe('the gateway', () => {
     taken.close()
     await until('the endpoint listens', () => state('other') === 'listening')
     assert.equal(state(NAME), 'listening')
-    assert.match(
-      readFileSync(join(folder, 'log'), 'utf8'),
-      /^\S+ control: command\.do must be one of endpoints, stop$/m,
+    await until('the unknown message is logged', () =>
+      /^\S+ control: command\.do must be one of endpoints, stop$/m.test(readFileSync(join(folder, 'log'), 'utf8')),
     )
   })
 

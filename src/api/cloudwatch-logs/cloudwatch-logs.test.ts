@@ -162,7 +162,7 @@ describe('CloudWatch Logs, with AWS’s client', () => {
     await assert.rejects(create(['audit']), { name: 'InvalidParameterCombination', message: /log types 'audit'/ })
     const { DBCluster } = await create(['postgresql'])
     assert.deepEqual(DBCluster?.EnabledCloudwatchLogsExports, ['postgresql'])
-    await rds.waitUntilDBClusterAvailable({ client: api.client, minDelay: 0.1, maxWaitTime: 5 }, settings)
+    await api.fake.settled()
     const change = { EnableLogTypes: ['instance'], DisableLogTypes: ['postgresql'] }
     const { DBCluster: changed } = await api.client.send(
       new rds.ModifyDBClusterCommand({ DBClusterIdentifier: 'demo', CloudwatchLogsExportConfiguration: change }),

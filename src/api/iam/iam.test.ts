@@ -78,6 +78,7 @@ describe('IAM, with AWS’s clients', () => {
           Tags: [{ Key: 'stage', Value: stage }],
         }),
       )
+    await api.fake.settled()
   })
 
   it('refuses users what no policy allows, with AWS’s error', async () => {

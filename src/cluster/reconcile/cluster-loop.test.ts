@@ -113,10 +113,14 @@ describe('the loop of a cluster', () => {
         await using region = new Region(does)
         region.store.putCluster(cluster)
         if (instance !== undefined) region.store.putInstance(instance)
+        const startedMs = performance.now()
         region.loops.start()
-        await pause(1500)
-        const { length } = region.complaints
-        assert(length === 1 || length === 2, `${what}: ${length} times in 1.5 s`)
+        for (const repeats of [1, 2]) {
+          await until('the step is repeated', () => region.complaints.length > repeats)
+          const tookMs = performance.now() - startedMs
+          // The pause is a second, and timers can fire slightly early.
+          assert(tookMs >= repeats * 950, `${what}: repeated ${repeats} times in ${tookMs} ms`)
+        }
         assert.equal(region.complaints[0], `cluster demo: ${what}: no`)
       }),
     )

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { after, afterEach, before, describe, it } from 'node:test'
 import { Echo, type EchoState } from '../../../test/echo-node.ts'
 import { ECHO_MODULE, type EchoThread, startEcho } from '../../../test/echo-thread.ts'
+import { pause, until } from '../../../test/waiting.ts'
 import { FrameDecoder, partsBytes, preamble, writeFrame } from '../../protocol/framing.ts'
 import { nodeId } from '../../protocol/lsn.ts'
 import { connectLocally } from '../../system/local-stream.ts'
@@ -119,8 +120,12 @@ describe('the thread of a node', () => {
   it('ticks while it is idle and during background work', async () => {
     const { address } = await start()
     const one = client(address)
+    // Both messages arrive together, so that the state is from before the work.
+    one.socket.cork()
     one.send(Echo.WORK, u32(400))
-    const from = await one.state()
+    const asked = one.state()
+    one.socket.uncork()
+    const from = await asked
     let to = from
     // 400 slices of at least 0.5 ms each: ten periods between ticks.
     while (to.slices < 400) {
@@ -129,9 +134,11 @@ describe('the thread of a node', () => {
     }
     const working = to.ticks
     assert(working - from.ticks >= 5, `${working - from.ticks} ticks beside background work`)
-    await new Promise((resolve) => setTimeout(resolve, 300))
-    const idle = (await one.state()).ticks - working
-    assert(idle >= 5, `${idle} ticks in 300 ms without anything to do`)
+    await until('it ticks five times in 300 ms without anything to do', async () => {
+      const { ticks } = await one.state()
+      await pause(300)
+      return (await one.state()).ticks - ticks >= 5
+    })
   })
 
   it('reserves time for background work under constant load', async () => {

@@ -279,7 +279,8 @@ describe('a cluster with readers', { skip }, () => {
     await certificate('delete', 'rds-ca-ecc256-g1')
     assert.equal(authorities().length, 1)
     // Clients only trust the new authority now.
-    await until('the new certificates are used', () => membersOf('reader').then(String, () => undefined))
+    for (const type of ['reader', 'writer'])
+      await until(`the ${type} endpoint has the new certificates`, () => membersOf(type).then(String, () => undefined))
     assert.deepEqual(await membersOf('writer'), ['demo-1'])
     await held.query('SELECT 1')
     await held.end()
@@ -468,7 +469,7 @@ describe('a cluster with readers', { skip }, () => {
       signal(zone, 'SIGKILL')
       signal(pid, 'SIGKILL')
     })
-    await until('the zone has restarted', async () => (await home.zonePid('b')) !== zone)
+    await until('the zone has restarted', async () => (await home.zonePid('b').catch(() => zone)) !== zone)
   })
 
   it('serves reads from its writer without a reader, and keeps its data without any instance', async () => {

@@ -26,8 +26,14 @@ for (const [version, destination] of [
       files()
         .map((name) => readFileSync(join(folder(), name), 'utf8'))
         .join('\n')
+    /** Each file is created with its first entry. */
+    const allLogsHave = (part: string): boolean =>
+      files().filter((name) => readFileSync(join(folder(), name)).includes(part)).length ===
+      destination.split(',').length
     const parameters = {
       log_destination: destination,
+      // Otherwise, new files begin at the full hour.
+      log_rotation_age: '0',
       log_statement: 'all',
       log_min_duration_statement: '0',
       log_connections: 'on',
@@ -53,9 +59,7 @@ for (const [version, destination] of [
         await client.query('INSERT INTO users (name, password) VALUES ($1, $2)', ['bob', 'tr0ub4dor']).catch(() => {})
       await assert.rejects(client.query('ALTER ROLE one PASSWORD "correct-horse"'), { code: '42601' })
       await client.query(`SELECT 'the last' AS said`)
-      await until('the last statement is in all logs', () =>
-        files().every((name) => readFileSync(join(folder(), name)).includes('the last')),
-      )
+      await until('the last statement is in all logs', () => allLogsHave('the last'))
       const log = text()
       for (const secret of SECRETS) assert(!log.includes(secret), secret)
       assert.match(log, /CREATE ROLE one LOGIN\n\tPASSWORD '\*\*\*'/)
@@ -74,9 +78,7 @@ for (const [version, destination] of [
       const request = Buffer.from(`\0\0\0\0\0\x03\0\0user\0d${forged.repeat(100)}\0replication\0\rwrong\0\0`)
       request.writeInt32BE(request.length)
       await once(connect(port, address).end(request).resume(), 'close')
-      await until('the last refusal is in all logs', () =>
-        files().every((name) => readFileSync(join(folder(), name)).includes('wrong')),
-      )
+      await until('the last refusal is in all logs', () => allLogsHave('wrong'))
       const log = text()
       assert.doesNotMatch(log, /^\t?2026-01-01|\r/m)
       assert.match(log, /^[^\t].*\):a\\n2026.*@postgres:\[\d+\]:28P01:FATAL: .* user "a\\n2026.*forged\\r"$/m)

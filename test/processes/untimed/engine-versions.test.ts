@@ -8,7 +8,7 @@ import { EngineError } from '../../../src/engine/interface/engine-error.ts'
 import { MAJORS } from '../../../src/engine/postgres/versions/versions.ts'
 import { someOf } from '../../cases.ts'
 import { whyNoMount } from '../../fuse-mounts.ts'
-import { connectAsSuperuser, installed } from '../../postgres-instance.ts'
+import { connectAsSuperuser, installed, untilReplayed } from '../../postgres-instance.ts'
 import { checkQueryPlans } from '../../query-plans.ts'
 import { RegionHome } from '../../region-home.ts'
 import { until } from '../../waiting.ts'
@@ -86,9 +86,13 @@ describe('a cluster of any version', { skip: whyNoMount() ?? false }, () => {
       const members = instances.filter((each) => each.cluster === 'debian')
       return members.every((each) => each.state === 'available' && each.enginePid !== enginePid) && streams('debian')
     })
-    for (const { name, port } of (await home.status()).instances.filter((each) => each.cluster === 'debian')) {
+    for (const { name, port, role } of (await home.status()).instances.filter((each) => each.cluster === 'debian')) {
       const client = await connectAsSuperuser(join(home.root, 'instances', name, 'run'), port)
       try {
+        if (role === 'reader') {
+          const writer = await home.connect('debian')
+          await untilReplayed(writer, client).finally(() => writer.end())
+        }
         const sorted = await client.query('SELECT name FROM items ORDER BY name')
         assert.deepEqual(
           sorted.rows.map((row) => row.name),

@@ -11,6 +11,7 @@ import { Random } from '../../../sim/random.ts'
 import { homeAt } from '../../../src/host/home/home.ts'
 import { ask } from '../../../src/region/control-socket.ts'
 import type { InstanceStatus } from '../../../src/region/region-status.ts'
+import { signal } from '../../../src/system/processes.ts'
 import { TESTS_ALL } from '../../cases.ts'
 import { whyNoMount } from '../../fuse-mounts.ts'
 import { checkInserts, createLedger, Inserts } from '../../ledger-inserts.ts'
@@ -38,8 +39,8 @@ const isAlive = (pid: number | null): boolean => {
   }
 }
 
-const kill = (pid: number | null | undefined, signal: NodeJS.Signals = 'SIGKILL'): void => {
-  if (typeof pid === 'number' && isAlive(pid)) process.kill(pid, signal)
+const kill = (pid: number | null | undefined, name: NodeJS.Signals = 'SIGKILL'): void => {
+  if (typeof pid === 'number') signal(pid, name)
 }
 
 /** The file servers of an instance, including waiting successors. */
@@ -93,6 +94,15 @@ describe('the file server of an instance', { skip }, () => {
 
   const patch = () => ask(homeAt(home.root), 'patch', { name: 'demo' })
 
+  /** Other tests may keep the disk busy for a moment. */
+  const patchWhenStorageAnswers = () =>
+    until('the storage answers', () =>
+      patch().catch((error: unknown) => {
+        if (!/storage quorum does not answer/.test(String(error))) throw error
+        return undefined
+      }),
+    )
+
   const mounted = (...path: string[]) => join(home.root, 'instances', 'demo-1', 'mount', ...path)
 
   const bytesUsed = async () => (await home.status()).clusters[0]?.volume.bytesUsed ?? 0
@@ -127,7 +137,7 @@ describe('the file server of an instance', { skip }, () => {
     const pauses: number[] = []
     for (let round = 0; round < 5; round++) {
       await inserts.progress(100)
-      pauses.push(await patch())
+      pauses.push(await patchWhenStorageAnswers())
     }
     await inserts.progress(100)
     const { failures, slowestMs } = inserts
@@ -168,13 +178,13 @@ describe('the file server of an instance', { skip }, () => {
       realpathSync(mounted('data', 'base', 'pgsql_tmp')),
       realpathSync(join(mounted(), '..', 'temporary', 'sorts')),
     )
-    await patch()
+    await patchWhenStorageAnswers()
     // The cursor still needs its sort.
     const known = first[0] as string
     assert.notEqual(temporaryFilesWith(known, join(mounted(), '..')).length, 0)
     assert.deepEqual(findPlainText(known, home.root), { searched: 2, found: [] })
     await temporary.query('DROP TABLE doomed')
-    await patch()
+    await patchWhenStorageAnswers()
 
     const rows = first.concat(await fetch('ALL'))
     assert.equal(rows.length, SORTED_ROWS)
@@ -189,18 +199,6 @@ describe('the file server of an instance', { skip }, () => {
     for (const client of [cursor, sort, temporary, writer]) await client.end()
     assert.deepEqual(readdirSync(mounted('data', 'base', 'pgsql_tmp')), [])
   })
-
-  /** Other tests may keep the disk busy for a moment. */
-  async function patchWhenStorageAnswers(): Promise<void> {
-    for (let attempt = 1; ; attempt++)
-      try {
-        await patch()
-        return
-      } catch (error) {
-        if (attempt === 10 || !/storage quorum does not answer/.test(String(error))) throw error
-        await pause(500)
-      }
-  }
 
   it('keeps deleted files exactly as long as they are open', async () => {
     await mkdir(mounted('tried'), { recursive: true })

@@ -21,6 +21,8 @@ const CHAOS_MS = Number(process.env.BOREALIS_CHAOS_MS ?? 8_000)
 const DOWN_MS_MAX = 1500
 
 const FENCED = 3
+/** The faults continue until the view was checked at this many read points. */
+const POINTS_MIN = 21
 
 /** Injects random faults into a fleet, and ends them after a while. */
 class FaultInjection {
@@ -125,7 +127,8 @@ async function run(layout: Layout, fleet: ProcessFleet, client: Fleet): Promise<
   const follower = new LedgerFollower(client, volume, ledger)
   const end = performance.now() + CHAOS_MS
   let oldest = 1
-  for (let events = 1; performance.now() < end; events++) {
+  const needsPoints = () => follower.points < POINTS_MIN && follower.problems.length === 0
+  for (let events = 1; performance.now() < end || needsPoints(); events++) {
     await faults.event()
     await pause(random.below(400))
     // Sometimes deletes history, so that nodes merge and collect layers during the faults.
@@ -142,7 +145,6 @@ async function run(layout: Layout, fleet: ProcessFleet, client: Fleet): Promise<
   console.log(
     JSON.stringify({ ...faults.counts, acknowledged: ledger.highest, found: checked.number, points, refused }),
   )
-  assert(follower.points > 20, `the view was only checked at ${follower.points} read points`)
 }
 
 describe('a volume keeps all acknowledged writes when any process is killed or frozen', () => {

@@ -1,6 +1,7 @@
 /** MySQL keeps what it has acknowledged, whatever is killed, and recovers from any point of the volume log. */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
+import { isAlive } from '../../../src/system/processes.ts'
 import { someOf, TESTS_ALL } from '../../cases.ts'
 import { checkLoad, MysqlLoad, onServer } from '../../mysql-load.ts'
 import { mysqlProblem } from '../../mysql-packages.ts'
@@ -33,10 +34,17 @@ describe('MySQL under load', { skip: (await mysqlProblem()) ?? false }, () => {
     await until('all sessions write again', isWritten, RECOVERY_MS_MAX)
   }
 
+  /** Resolves when the server has ended, which continues to commit for a moment after another process was killed. */
+  async function killOfWriter(victim: 'enginePid' | 'serverPid' | 'pid'): Promise<void> {
+    const writer = await home.writer()
+    kill(writer[victim])
+    await until('the server has ended', () => !isAlive(writer.enginePid ?? assert.fail('no server runs')))
+  }
+
   const faults: readonly (readonly [string, () => Promise<void>])[] = [
-    ['its server', async () => kill((await home.writer()).enginePid)],
-    ['the file server', async () => kill((await home.writer()).serverPid)],
-    ['the whole instance', async () => kill((await home.writer()).pid)],
+    ['its server', () => killOfWriter('enginePid')],
+    ['the file server', () => killOfWriter('serverPid')],
+    ['the whole instance', () => killOfWriter('pid')],
     ['a storage zone', async () => kill(await home.zonePid('b'))],
   ]
   for (const [name, fault] of someOf(faults)) {

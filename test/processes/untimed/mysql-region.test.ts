@@ -120,8 +120,10 @@ describe('a MySQL cluster', { skip: (await mysqlProblem()) ?? false }, () => {
   it('has all acknowledged rows after a failover, and its readers follow the new writer', async () => {
     const before = await home.writer()
     let last = 1
+    let isKilled = false
     const writes = (async () => {
-      for (;;) {
+      // A client that starts slowly reaches the new writer without an error.
+      while (!isKilled) {
         await run(`INSERT INTO shop.orders VALUES (${last + 1})`)
         last++
       }
@@ -129,6 +131,7 @@ describe('a MySQL cluster', { skip: (await mysqlProblem()) ?? false }, () => {
     await until('rows are written', () => last > 3)
     assert(before.pid !== null)
     process.kill(before.pid, 'SIGKILL')
+    isKilled = true
     await writes
     await until(
       'there is another writer',

@@ -165,7 +165,7 @@ describe("Aurora's SQL in MySQL", { skip: problem ?? false }, () => {
     const startedMs = performance.now()
     await until('both checks succeed', () => (mysql.engine.report.answeredAtMs ?? 0) > startedMs + WATCHED_MS)
     await mysql.engine.setPassword(mysql.master)
-    assert.notEqual(mysql.engine.report.activity, null)
+    await until('the counters are read', () => mysql.engine.report.activity !== null)
     const expiring =
       "SELECT count(*) FROM mysql.user WHERE user LIKE 'rds%' AND account_locked = 'N' AND password_lifetime IS NULL"
     assert.equal(await mysql.run(`SET max_execution_time = 0; ${expiring}`), '0')
@@ -199,11 +199,7 @@ describe("Aurora's SQL in MySQL", { skip: problem ?? false }, () => {
     await mysql.engine.configure({ parameters: audit })
     await mysql.run("CREATE DATABASE audited; SELECT 'not audited'; CREATE USER u IDENTIFIED BY 'topsecret'")
     await assert.rejects(mysql.run('SELECT 1', { name: 'nobody', password: 'x' }))
-    await until(
-      'the audit log',
-      () => /FAILED_CONNECT/.test(read('audit.log')) && /,CONNECT,/.test(read('audit.log')),
-      5000,
-    )
+    await until('the audit log', () => /FAILED_CONNECT/.test(read('audit.log')) && /,CONNECT,/.test(read('audit.log')))
     const lines = read('audit.log').split('\n')
     const created = lines.find((line) => line.includes('DATABASE')) ?? ''
     assert.match(created, /^\d{16},demo-1,admin,127\.[\d.]+,\d+,\d+,QUERY,,'CREATE DATABASE audited',$/)
@@ -223,17 +219,18 @@ describe("Aurora's SQL in MySQL", { skip: problem ?? false }, () => {
       read('audit.log')
         .split('\n')
         .findLast((line) => line.includes(',QUERY,')) ?? ''
-    await until('the statement is in the audit log', () => lastLine().includes('DROP TABLE t'), 5000)
+    await until('the statement is in the audit log', () => lastLine().includes('DROP TABLE t'))
     assert.match(lastLine(), /'CREATE DATABASE `x\\n/)
-    assert.ok(Math.abs(Number(lastLine().slice(0, 13)) - before) < 5000, lastLine())
+    const loggedMs = Number(lastLine().slice(0, 13))
+    assert.ok(before <= loggedMs && loggedMs <= Date.now(), lastLine())
     await assert.rejects(mysql.run('CALL mysql.rds_rotate_general_log'), /while the audit log is on/)
     await mysql.engine.kill()
     await mysql.engine.start()
     await mysql.run('CREATE DATABASE after_crash')
-    await until('the audit log continues after a crash', () => lastLine().includes('after_crash'), 5000)
+    await until('the audit log continues after a crash', () => lastLine().includes('after_crash'))
     await mysql.engine.configure({ parameters: { ...audit, general_log: '1' } })
     await mysql.run('SELECT 7')
-    await until('the general log', () => /SELECT 7/.test(read('mysql-general.log')), 5000)
+    await until('the general log', () => /SELECT 7/.test(read('mysql-general.log')))
     await mysql.engine.configure({ parameters: {} })
     assert.equal(await mysql.run('SELECT @@general_log'), '0')
     await mysql.run('CALL mysql.rds_rotate_general_log')
@@ -268,8 +265,12 @@ describe("Aurora's SQL in MySQL", { skip: problem ?? false }, () => {
   })
 
   it('reports metrics of Aurora MySQL', async () => {
-    const { activity } = mysql.engine.report
-    const metrics = new Map(activity?.more?.map(({ name, value }) => [name, value]))
+    const startedMs = Date.now()
+    const activity = await until('the counters are read again', () => {
+      const now = mysql.engine.report.activity
+      return now !== null && now.atMs > startedMs && now
+    })
+    const metrics = new Map(activity.more?.map(({ name, value }) => [name, value]))
     for (const name of ['Queries', 'SelectThroughput', 'DDLThroughput', 'ConnectionAttempts'])
       assert((metrics.get(name) ?? 0) > 0, name)
     assert.equal(metrics.get('BlockedTransactions'), 0)

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
+import { signal } from '../../../src/system/processes.ts'
 import { foreignUser } from '../../foreign-user.ts'
 import { hasProgram } from '../../fuse-mounts.ts'
 import { OrdinaryUser } from '../../ordinary-user.ts'
@@ -105,7 +106,8 @@ describe('an ordinary user', { skip }, () => {
     const { pid, storageNodes } = await home.status()
     const { instance, engine } = await available()
     const zones = new Set(storageNodes.flatMap((node) => node.pid ?? []))
-    for (const each of [pid, instance, engine, ...zones]) process.kill(each, 'SIGKILL')
+    // The engine may already have ended with its instance.
+    for (const each of [pid, instance, engine, ...zones]) signal(each, 'SIGKILL')
     await until('all processes have ended', () => ![pid, instance, engine, ...zones].some(isThere))
     await home.up()
     await available()

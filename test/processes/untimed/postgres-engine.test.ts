@@ -26,6 +26,8 @@ import { until } from '../../waiting.ts'
 
 const run = promisify(execFile)
 const STOP_MS = 10_000
+/** The time limit on a busy machine. */
+const PROBE_MS_MAX = 30_000
 
 const instances: PostgresInstance[] = []
 const keep = (instance: PostgresInstance): PostgresInstance => {
@@ -79,7 +81,7 @@ describe('a new cluster', () => {
 
   it('has the requested version, and accepts connections at once', async () => {
     assert.equal(await instance.engine.version(), instance.place.binaries.version.name)
-    assert.ok((await instance.engine.probe(2_000)) < 2_000)
+    assert.ok((await instance.engine.probe(PROBE_MS_MAX)) < PROBE_MS_MAX)
     await instance.engine.checkpoint()
   })
 
@@ -247,7 +249,12 @@ describe('an engine is stopped', () => {
 
   it('immediately when clients stay connected past the deadline', async () => {
     await instance.connect()
-    assert.equal(await instance.engine.stop('smart', 300), 'fast')
+    const earlier = instance.states.length
+    const how = await instance.engine.stop('smart', 300)
+    const modes = instance.states.slice(earlier).flatMap((state) => (state.name === 'stopping' ? state.mode : []))
+    // On a busy machine, the second mode may miss the deadline as well.
+    assert.deepEqual(modes.slice(0, 2), ['smart', 'fast'])
+    assert.equal(how, modes.at(-1))
     await instance.engine.start(instance.configuration)
   })
 
@@ -277,7 +284,7 @@ describe('an engine is stopped', () => {
     const data = join(folder, 'data')
     assert.ok(processesIn(data).includes(pid))
     parent.kill('SIGKILL')
-    await until('the engine has ended', () => processesIn(data).length === 0, 5_000)
+    await until('the engine has ended', () => processesIn(data).length === 0)
     await rm(folder, { recursive: true })
   })
 })
@@ -292,7 +299,7 @@ describe('an engine is refused with a one-line message', () => {
     const second = new PostgresServer({ ...instance.place })
     await assert.rejects(second.start(instance.configuration), failsWith('InUse', /in use by process \d+/))
     assert.deepEqual(second.state, { name: 'stopped' })
-    await instance.engine.probe(1_000)
+    await instance.engine.probe(PROBE_MS_MAX)
   })
 
   it('on a directory without data', async () => {

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { parseVolumeName } from '../../../src/protocol/lsn.ts'
 import type { RegionStatus } from '../../../src/region/region-status.ts'
-import { childrenOf, isAlive, statusOf, titleOf } from '../../../src/system/processes.ts'
+import { childrenOf, isAlive, signal, statusOf, titleOf } from '../../../src/system/processes.ts'
 import { SqliteRegistry } from '../../../src/volume/registry/sqlite-registry.ts'
 import { openFleet } from '../../../src/volume/tcp-fleet.ts'
 import { freezeRecovery } from '../../frozen-recovery.ts'
@@ -132,7 +132,8 @@ describe('PostgreSQL on the volume', { skip }, () => {
       assert(pid !== null && enginePid !== null)
       // Kills both, only the instance, and only the engine, which the instance restarts.
       if (round !== 2) process.kill(pid, 'SIGKILL')
-      if (round !== 1) process.kill(enginePid, 'SIGKILL')
+      // The engine may already have ended with its instance.
+      if (round !== 1) signal(enginePid, 'SIGKILL')
       await inserts.stop()
       acknowledged.push(...inserts.acknowledged)
       const startedMs = performance.now()
@@ -196,12 +197,15 @@ describe('PostgreSQL on the volume', { skip }, () => {
     try {
       await inserts.progress(1)
       await fleet.volumes.open(volume)
-      await until('the instance is fenced', async () => (await home.writer()).state === 'fenced')
+      const { reason } = await until('the instance is fenced', async () => {
+        const writer = await home.writer()
+        return writer.state === 'fenced' && writer
+      })
       await inserts.stop()
       acknowledged.push(...inserts.acknowledged)
       assert.throws(() => process.kill(instances[0]?.enginePid ?? 0, 0), { code: 'ESRCH' })
       assert.equal(home.mounts, 0)
-      assert.match((await home.writer()).reason ?? '', /another instance opened its volume/)
+      assert.match(reason ?? '', /another instance opened its volume/)
     } finally {
       fleet.close()
       registry.close()

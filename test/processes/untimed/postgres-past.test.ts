@@ -163,7 +163,7 @@ describe('an earlier state of a cluster', { skip }, () => {
     assert.match(await succeeds('status'), /^through will be deleted in 1h 59m$/m)
     const branches = await succeeds('cluster', 'branches')
     assert.match(branches, new RegExp(`^through +at-head +LSN ${thousandLsn} +\\d+s +1h 59m +\\d+ MiB$`, 'm'))
-    assert.match(branches, new RegExp(`^at-time +demo +${thousandAt} +.*s +- +\\d+ MiB$`, 'm'))
+    assert.match(branches, new RegExp(`^at-time +demo +${thousandAt} +(?:\\d+[ms] )+ *- +\\d+ MiB$`, 'm'))
     await succeeds('cluster', 'modify', 'through', '--ttl', '1s')
     await until('the branch is deleted', async () => !(await clusters()).includes('through'))
   })

@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict'
 import { after, describe, it } from 'node:test'
+import { statusOf } from '../../../src/system/processes.ts'
 import { freezeRecovery } from '../../frozen-recovery.ts'
 import type { PostgresInstance as Instance } from '../../postgres-instance.ts'
 import { installed, PostgresInstance } from '../../postgres-instance.ts'
@@ -58,7 +59,13 @@ async function startFrozen(instance: Instance) {
     start.catch(() => {})
     try {
       const pid = () => (engine.state.name === 'starting' ? engine.state.pid : undefined)
-      return { start, recovery: await freezeRecovery(pid, () => engine.state.name === 'running') }
+      const recovery = await freezeRecovery(pid, () => engine.state.name === 'running')
+      // Until then, it refuses connections.
+      await until(
+        'the postmaster is frozen',
+        () => statusOf(pid() ?? assert.fail('the recovery has ended'))?.[0] === 'T',
+      )
+      return { start, recovery }
     } catch (error) {
       if (attempt === ATTEMPTS || engine.state.name !== 'running') throw error
       // On a busy machine, a recovery may have ended before this process looked again.
@@ -139,8 +146,6 @@ for (const version of ['14', '17']) {
     it('lets clients wait during the recovery, and then accepts them', async () => {
       await loadAndKill(instance, await highest(instance))
       const { start, recovery } = await startFrozen(instance)
-      // Before the postmaster is frozen, it may briefly refuse connections.
-      await pause(TURNED_AWAY_MS)
       const row = instance.query('SELECT pg_is_in_recovery() AS standby')
       assert.equal(await Promise.race([row.then(String, String), pause(TURNED_AWAY_MS)]), undefined)
       recovery[Symbol.dispose]()
@@ -151,7 +156,6 @@ for (const version of ['14', '17']) {
     it('can be stopped during the recovery', async () => {
       await loadAndKill(instance, await highest(instance))
       const { start, recovery } = await startFrozen(instance)
-      await pause(TURNED_AWAY_MS)
       const stop = instance.engine.stop('fast', STOP_MS)
       recovery[Symbol.dispose]()
       assert.equal(await stop, 'fast')
@@ -187,7 +191,6 @@ describe('a long recovery', () => {
       await instance.query('CREATE TABLE numbers (id int PRIMARY KEY)')
       await loadAndKill(instance, 0)
       const { start, recovery } = await startFrozen(instance)
-      await pause(TURNED_AWAY_MS)
       const startedMs = performance.now()
       await assert.rejects(instance.connect({ connectionTimeoutMillis: TOLD_MS_MAX }), { code: '57P03' })
       assert(performance.now() - startedMs > TURNED_AWAY_MS)

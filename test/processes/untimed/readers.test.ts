@@ -324,11 +324,12 @@ describe('a cluster with readers', { skip }, () => {
 
   it('continues with another writer, which the other readers follow without a restart', async () => {
     const enginePid = second.report?.enginePid
-    const rows = await rowsOf(second)
+    const shown = await rowsOf(second)
     await first.start({ role: 'writer' })
     await first.available()
     assert.deepEqual(streamed(first), [])
-    assert((await rowsOf(first)) >= rows)
+    const rows = await rowsOf(first)
+    assert(rows >= shown)
     await insert(first, rows + 1)
     second.ask({ do: 'follow', primary: first.address })
     await shows(second, rows + 1)
@@ -395,7 +396,8 @@ describe('a cluster with readers', { skip }, () => {
   it('stops in order', async () => {
     for (const instance of instances()) {
       assert.equal(await instance.stop(), 0)
-      assert.equal(instance.report?.state, 'stopped')
+      // Its last report may be read after its exit.
+      await instance.until('stopped', ({ state }) => state === 'stopped')
     }
   })
 })

@@ -64,7 +64,14 @@ describe('a snapshot', { skip: whyNoMount() ?? (await whyNotInstalled()) ?? fals
         const instance = { DBInstanceIdentifier: key, DBInstanceClass: 'db.t4g.micro' }
         await rds.createDBInstance({ ...cluster, ...instance, CACertificateIdentifier: `rds-ca-${key}-g1` })
       }
-      await until('the data is upgraded', isAvailable, 300_000)
+      // The cluster is still available before the upgrade has begun, but its instances are not.
+      await until(
+        'the data is upgraded',
+        async () =>
+          (await home.status()).instances.filter(({ cluster, state }) => cluster === 'major' && state === 'available')
+            .length === 2,
+        300_000,
+      )
     })
     await until('the reader follows', async () => (await contentOf('major')).readers === 1, 120_000)
     const expected = { release: MAJOR, sum: 500_500, readers: 1, signer: 'Borealis region rsa2048 g1, 2048 bits' }

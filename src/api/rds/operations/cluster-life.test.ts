@@ -27,6 +27,7 @@ import {
   waitUntilDBInstanceDeleted,
 } from '@aws-sdk/client-rds'
 import { suiteApi } from '../../../../test/api-server.ts'
+import { until } from '../../../../test/waiting.ts'
 
 const WAIT = { maxWaitTime: 60, minDelay: 0.05, maxDelay: 0.1 }
 
@@ -173,8 +174,7 @@ describe('the life of a cluster, with AWS’s client and its waiters', () => {
     const stopped = await api.client.send(new StopDBClusterCommand(cluster))
     assert.equal(stopped.DBCluster?.Status, 'stopping')
     assert.ok(stopped.DBCluster.AutomaticRestartTime instanceof Date)
-    for (const deadline = Date.now() + 10_000; (await described())?.Status !== 'stopped'; )
-      assert.ok(Date.now() < deadline)
+    await until('the cluster is stopped', async () => (await described())?.Status === 'stopped')
     await assert.rejects(api.client.send(new StopDBClusterCommand(cluster)), { name: 'InvalidDBClusterStateFault' })
     await api.client.send(new StartDBClusterCommand(cluster))
     await waitUntilDBClusterAvailable(wait(), cluster)
