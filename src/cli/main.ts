@@ -1,4 +1,5 @@
 /** `borealis COMMAND`: runs the command, or prints one line on stderr that says what went wrong and what to do. */
+import '../system/own-imports.ts'
 import { currentHome } from '../host/home/home.ts'
 import { messageOf, UsageError } from '../system/user-error.ts'
 import { findCommand, findSubcommand } from './commands.ts'

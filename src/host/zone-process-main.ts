@@ -6,6 +6,7 @@
  *
  * REGISTRY is the registry's SQLite file, and OPTIONS are those of `storage/zone/zone-main.ts`.
  */
+import '../system/own-imports.ts'
 import { writeLogLine } from '../system/log-line.ts'
 import { messageOf } from '../system/user-error.ts'
 import { type RegistryServer, serveRegistry } from '../volume/registry/real-registry-server.ts'

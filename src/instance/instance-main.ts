@@ -12,6 +12,7 @@
  * Exit status: 0 it was stopped; 1 it failed, and a line on stderr says why; 2 wrong usage; 3 another instance has opened
  * the volume.
  */
+import '../system/own-imports.ts'
 import { createInterface } from 'node:readline'
 import { text as streamText } from 'node:stream/consumers'
 import { parseArgs } from 'node:util'

@@ -6,11 +6,9 @@
  *
  * Exit status 75: the next file server can continue. 3: another instance has opened the volume.
  */
-import { ENGINES } from '../engine/engines.ts'
-import { KeptServer } from '../fuse/kept-server.ts'
+import '../system/own-imports.ts'
 import { writeLogLine } from '../system/log-line.ts'
 import { messageOf } from '../system/user-error.ts'
-import { FileServer } from './file-server/file-server.ts'
 
 function logError(what: string, error: unknown): void {
   const detail = process.env.BOREALIS_DEBUG === '1' && error instanceof Error ? `\n${error.stack}` : ''
@@ -18,6 +16,10 @@ function logError(what: string, error: unknown): void {
 }
 
 try {
+  // Static imports would take longer (`own-imports.ts`).
+  const { ENGINES } = await import('../engine/engines.ts')
+  const { KeptServer } = await import('../fuse/kept-server.ts')
+  const { FileServer } = await import('./file-server/file-server.ts')
   // Loaded before the process reports that it is ready, because a failover waits for everything after that.
   await Promise.all(ENGINES.map((engine) => engine.files.rules()))
   const kept = KeptServer.fromKeeper()

@@ -1,4 +1,5 @@
 /** The worker thread of a zone: opens folders and sockets of its storage nodes, starts the nodes, and runs the loop. */
+import '../../system/own-imports.ts'
 import { rmSync } from 'node:fs'
 import { parentPort, workerData } from 'node:worker_threads'
 import type { NodeId } from '../../protocol/lsn.ts'
