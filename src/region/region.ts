@@ -33,6 +33,7 @@ import { BackupStores, configuredStore } from '../jobs/snapshots/backup-stores.t
 import type { CopyCount } from '../protocol/group.ts'
 import { accountId } from '../records/accounts/account.ts'
 import { ControlStore } from '../records/clusters/control-store.ts'
+import { parameterFamily } from '../records/resources/parameter-family.ts'
 import { Authority } from '../services/certificates/authority.ts'
 import { LogExports } from '../services/logs/log-exports.ts'
 import { LogStore } from '../services/logs/log-store.ts'
@@ -272,6 +273,7 @@ export class Region {
       await this.#agent.request('prepareInstance', {})
     // The API is available while storage is still starting.
     await this.#serveApi()
+    void this.#prepareParameters()
     await Promise.race([storage, stopped])
     if (this.#state !== 'starting') return
     this.#state = 'running'
@@ -285,6 +287,12 @@ export class Region {
     this.#logins.resume()
     // After the first instances, as the programs that start would slow each other down.
     await this.endpoints.start()
+  }
+
+  /** Loads the parameters of engines while storage starts. If that fails, the start of an instance tries again and reports it. */
+  async #prepareParameters(): Promise<void> {
+    const clusters = this.store.clusters().filter(shouldRun)
+    await Promise.allSettled(clusters.map(async (cluster) => this.#parameters.definitions(parameterFamily(cluster))))
   }
 
   async #serveApi(): Promise<void> {

@@ -125,7 +125,7 @@ export const POSTGRES: EngineKind = {
   roleFeatures: ['s3Import', 's3Export', 'Lambda'],
 
   async preload() {
-    await import('./postgres-database.ts')
+    await Promise.all([import('./postgres-database.ts'), import('pg')])
   },
 
   async open(instance, events) {

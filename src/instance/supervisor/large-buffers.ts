@@ -18,6 +18,8 @@ const LARGE_PAGE_FILE = '/sys/kernel/mm/transparent_hugepage/hpage_pmd_size'
 /** Creating a large page takes a millisecond, which blocks this process and the sessions that use the page. */
 const WORK_MS = 5
 const REST_MS = 25
+/** The first queries, and the readers that start after a writer, come first. */
+const FIRST_ROUND_AFTER_MS = 1000
 /** The pause between rounds, which look for memory that has come into use. It doubles after each round without success. */
 const PAUSE_MS_MIN = 5000
 const PAUSE_MS_MAX = 30_000
@@ -58,7 +60,7 @@ export class LargeBuffers {
       const bytes = Number(readFileSync(LARGE_PAGE_FILE, 'latin1'))
       this.#current = largePageAddresses(pid, bytes)
       this.#range.view.setBigUint64(8, BigInt(bytes), true)
-      this.#schedule(0)
+      this.#schedule(FIRST_ROUND_AFTER_MS)
     } catch {
       // The kernel has no large pages, or the engine has just ended.
     }

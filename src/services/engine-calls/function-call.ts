@@ -1,7 +1,6 @@
 /** Calls a configured function: a URL gets the payload by POST, a program on its standard input. */
 import { spawn } from 'node:child_process'
-import { request as httpRequest, type IncomingHttpHeaders } from 'node:http'
-import { request as httpsRequest } from 'node:https'
+import type { IncomingHttpHeaders } from 'node:http'
 import { UserError } from '../../system/user-error.ts'
 import { decodeUserText } from '../../system/user-text.ts'
 import type { ConfiguredFunction } from './function-list.ts'
@@ -39,7 +38,8 @@ function collector(bytesMax: number): (chunk: Buffer) => Buffer[] | undefined {
 function callUrl(url: string, payload: Buffer, signal: AbortSignal): Promise<FunctionResult> {
   const { promise, resolve, reject } = Promise.withResolvers<FunctionResult>()
   const headers = { 'content-type': 'application/json', 'content-length': payload.length }
-  const open = url.startsWith('https:') ? httpsRequest : httpRequest
+  // A static import of `node:http` would load its WebSocket client at each start of the region.
+  const open = process.getBuiltinModule(url.startsWith('https:') ? 'node:https' : 'node:http').request
   const request = open(url, { method: 'POST', headers, signal }, (response) => {
     const collect = collector(PAYLOAD_BYTES_MAX)
     let chunks: Buffer[] | undefined = []

@@ -207,8 +207,8 @@ describe('a cluster with readers', { skip }, () => {
   })
 
   it('has its shared memory in large pages', { skip: whyNoLargePages() }, async () => {
-    const memory = readFileSync(`/proc/${(await home.writer()).enginePid}/smaps_rollup`, 'utf8')
-    assert.match(memory, /^ShmemPmdMapped: +[1-9]/m)
+    const memory = `/proc/${(await home.writer()).enginePid}/smaps_rollup`
+    await until('there are large pages', async () => /^ShmemPmdMapped: +[1-9]/m.test(readFileSync(memory, 'utf8')))
   })
 
   it('soon moves shared memory from small to large pages', { skip: whyNoLargePages() }, async () => {

@@ -6,7 +6,7 @@
  * the control files of the installation. Some extensions have objects that only superusers may use; their scripts are extended
  * to let `rds_superuser` use them. The engine's programs are not changed.
  */
-import { existsSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { lstat, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { hintViewScript } from '../plans/extension-script.ts'
@@ -193,7 +193,8 @@ export async function creatableExtensions(folder: string): Promise<readonly stri
   const names: string[] = []
   for (const file of (await readdir(folder)).sort()) {
     if (!file.endsWith('.control')) continue
-    const text = await readFile(join(folder, file), 'utf8')
+    // Each start waits for about 80 small files, which take many times as long through the thread pool.
+    const text = readFileSync(join(folder, file), 'utf8')
     if (isCreatable(text)) names.push(file.slice(0, -'.control'.length))
   }
   return names

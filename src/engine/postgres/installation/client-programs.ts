@@ -7,7 +7,6 @@ import { makeTemporaryFolder } from '../../installation/installation-folder.ts'
 import { EngineError } from '../../interface/engine-error.ts'
 import { runProgram } from '../../process/program.ts'
 import { availableVersions, type PostgresVersion, selectVersion } from '../versions/versions.ts'
-import { installDebianClient } from './debian-build.ts'
 import { programFolder } from './launchers.ts'
 
 const VERSION_DEADLINE_MS = 10_000
@@ -51,6 +50,7 @@ export async function findClientProgram(
   if (version === undefined) return undefined
   say(`downloading ${program} ${version.major} (this happens once)`)
   const folder = join(enginesFolder(home), `postgres-client-${version.id}`)
+  const { installDebianClient } = await import('./debian-build.ts')
   const temporary = await makeTemporaryFolder(folder)
   try {
     await installDebianClient(version, temporary, folder)

@@ -1,12 +1,16 @@
 /** The instance's own sessions: over the local socket, as the superuser, without a password. */
 
 import { once } from 'node:events'
+import { createRequire } from 'node:module'
 import type { Socket } from 'node:net'
 import { join } from 'node:path'
-import pg from 'pg'
+import type pg from 'pg'
 import { ConfinedSocket } from '../../../system/confined-socket.ts'
 import { EngineError } from '../../interface/engine-error.ts'
 import { SUPERUSER } from './role-names.ts'
+
+/** The driver is loaded at its first use: the region and commands import this module, and seldom have sessions. */
+const driver = (): typeof pg => createRequire(import.meta.url)('pg')
 
 /** The name of these sessions in `pg_stat_activity`. */
 const APPLICATION = 'borealis'
@@ -79,7 +83,7 @@ export function newClient({ folder, port, database = 'postgres' }: SessionAddres
   readonly stream: Socket
 } {
   const stream = new ConfinedSocket()
-  const client = new pg.Client({
+  const client = new (driver().Client)({
     host: folder,
     port,
     user: SUPERUSER,
