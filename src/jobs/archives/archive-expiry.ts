@@ -28,7 +28,7 @@ export interface ArchiveExpiryDependencies {
 export async function expireArchives(dependencies: ArchiveExpiryDependencies, nowMs: number): Promise<void> {
   const { database } = dependencies.store
   const recordOf = ({ volume, store }: ArchiveSummary) => archiveRecord(database, volume, store)
-  const summaries = archiveSummaries(database).sort((a, b) => (a.latestMs ?? 0) - (b.latestMs ?? 0))
+  const summaries = archiveSummaries(database).toSorted((a, b) => (a.latestMs ?? 0) - (b.latestMs ?? 0))
   const newest = new Map(summaries.map((each) => [each.resourceId, each]))
   await forEachInSlices(summaries, async (summary) => {
     const record = dependencies.signal.aborted ? undefined : recordOf(summary)

@@ -103,7 +103,7 @@ export class RegionArchives {
     return archiveRecords(this.#options.store.database)
   }
 
-  #summaries(): ArchiveSummary[] {
+  #summaries(): readonly ArchiveSummary[] {
     return archiveSummaries(this.#options.store.database)
   }
 

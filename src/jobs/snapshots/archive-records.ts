@@ -6,6 +6,7 @@ import { type Owned, ownedBy } from '../../records/accounts/owner.ts'
 import { readBackup, sealBackup } from '../../records/sealing/secret-texts.ts'
 import { parseJson } from '../../system/json-fields.ts'
 import { statement } from '../../system/sqlite-statements.ts'
+import { RowCache } from './row-cache.ts'
 import type { SnapshotCluster } from './snapshot.ts'
 
 /**
@@ -77,7 +78,7 @@ export const archiveRecords = (database: DatabaseSync): ArchiveRecord[] =>
     .all()
     .map((row) => parse(database, row))
 
-/** The fields by which periodic work selects archives. Reading them takes a fraction of the time for whole records. */
+/** The fields by which periodic work selects archives. They take a fraction of the memory of whole records. */
 export interface ArchiveSummary extends Pick<ArchiveRecord, 'volume' | 'store' | 'latestMs'> {
   readonly is: ArchiveState['is']
   /** The name and the resource id of the cluster. */
@@ -88,14 +89,23 @@ export interface ArchiveSummary extends Pick<ArchiveRecord, 'volume' | 'store' |
   readonly checkedMs: number | null
 }
 
-export const archiveSummaries = (database: DatabaseSync): ArchiveSummary[] =>
-  statement(
-    database,
-    `SELECT volume, store, record ->> '$.state.is' AS "is", record ->> '$.cluster.name' AS name,
-       record ->> '$.cluster.resourceId' AS resourceId, record ->> '$.base.id' AS baseId,
-       record ->> '$.wantedBase.id' AS wantedBaseId, record ->> '$.checkedMs' AS checkedMs, record ->> '$.latestMs' AS latestMs
-     FROM archive`,
-  ).all() as unknown as ArchiveSummary[]
+const keyOf = ({ volume, store }: Readonly<Partial<Record<'volume' | 'store', unknown>>>): string =>
+  `${volume} ${store}`
+
+const summaries = new RowCache<ArchiveSummary>({
+  keys: (database) => statement(database, 'SELECT volume, store FROM archive').all().map(keyOf),
+  read: (database, key) =>
+    statement(
+      database,
+      `SELECT volume, store, record ->> '$.state.is' AS "is", record ->> '$.cluster.name' AS name,
+         record ->> '$.cluster.resourceId' AS resourceId, record ->> '$.base.id' AS baseId,
+         record ->> '$.wantedBase.id' AS wantedBaseId, record ->> '$.checkedMs' AS checkedMs, record ->> '$.latestMs' AS latestMs
+       FROM archive WHERE volume = ? AND store = ?`,
+    ).get(Number.parseInt(key, 10), key.slice(key.indexOf(' ') + 1)) as ArchiveSummary | undefined,
+  compare: (a, b) => a.volume - b.volume || (a.store < b.store ? -1 : 1),
+})
+
+export const archiveSummaries = (database: DatabaseSync): readonly ArchiveSummary[] => summaries.rows(database)
 
 export function archiveRecord(database: DatabaseSync, volume: VolumeId, store: string): ArchiveRecord | undefined {
   const row = statement(database, 'SELECT record FROM archive WHERE volume = ? AND store = ?').get(volume, store)
@@ -109,6 +119,7 @@ export function putArchiveRecord(database: DatabaseSync, record: ArchiveRecord):
     record.store,
     JSON.stringify(sealBackup(database, record)),
   )
+  summaries.noteChange(database, keyOf(record))
   return record
 }
 
@@ -117,4 +128,5 @@ export function deleteArchiveRecord(
   { volume, store }: Pick<ArchiveRecord, 'volume' | 'store'>,
 ): void {
   statement(database, 'DELETE FROM archive WHERE volume = ? AND store = ?').run(volume, store)
+  summaries.noteChange(database, keyOf({ volume, store }))
 }

@@ -2,9 +2,10 @@
 import type { DatabaseSync } from 'node:sqlite'
 import type { VolumeId } from '../../protocol/lsn.ts'
 import type { Owned } from '../../records/accounts/owner.ts'
-import { readBackup, sealBackup, secretsKeyOf } from '../../records/sealing/secret-texts.ts'
+import { readBackup, sealBackup } from '../../records/sealing/secret-texts.ts'
 import { parseJson } from '../../system/json-fields.ts'
 import { statement } from '../../system/sqlite-statements.ts'
+import { RowCache } from './row-cache.ts'
 import type { SnapshotDetails } from './snapshot.ts'
 
 /**
@@ -61,56 +62,18 @@ export function createSnapshotTable(database: DatabaseSync): void {
   database.exec('CREATE TABLE IF NOT EXISTS snapshot (id TEXT PRIMARY KEY, record TEXT NOT NULL) STRICT, WITHOUT ROWID')
 }
 
-/** The records that a connection has read: 1,000 clusters have thousands, and most operations look at all of them. */
-interface ReadRecords {
-  /** Changes when another connection writes; undefined: nothing was read yet. */
-  readonly dataVersion?: unknown
-  readonly secretsKey?: Uint8Array | undefined
-  readonly byId: Map<string, SnapshotRecord>
-  /** Ids that were written since. Within a transaction they stay, as it may fail. */
-  readonly changed: Set<string>
-  sorted: readonly SnapshotRecord[]
-}
-
-const readRecords = new WeakMap<DatabaseSync, ReadRecords>()
-
-function noteChange(database: DatabaseSync, id: string): void {
-  const read = readRecords.get(database) ?? { byId: new Map(), changed: new Set(), sorted: [] }
-  read.changed.add(id)
-  readRecords.set(database, read)
-}
-
-function currentRecords(database: DatabaseSync): readonly SnapshotRecord[] {
-  const dataVersion = statement(database, 'PRAGMA data_version').get()?.data_version
-  const secretsKey = secretsKeyOf(database)
-  let read = readRecords.get(database)
-  if (read === undefined || read.dataVersion !== dataVersion || read.secretsKey !== secretsKey) {
-    const ids = statement(database, 'SELECT id FROM snapshot')
+const cache = new RowCache<SnapshotRecord>({
+  keys: (database) =>
+    statement(database, 'SELECT id FROM snapshot')
       .all()
-      .map(({ id }) => String(id))
-    read = {
-      dataVersion,
-      secretsKey,
-      byId: new Map(),
-      changed: new Set([...ids, ...(read?.changed ?? [])]),
-      sorted: [],
-    }
-    readRecords.set(database, read)
-  }
-  if (read.changed.size === 0) return read.sorted
-  for (const id of read.changed) {
-    const record = snapshotRecord(database, id)
-    if (record === undefined) read.byId.delete(id)
-    else read.byId.set(id, record)
-  }
-  if (!database.isTransaction) read.changed.clear()
-  read.sorted = [...read.byId.values()].sort((a, b) => a.createdMs - b.createdMs || (a.id < b.id ? -1 : 1))
-  return read.sorted
-}
+      .map(({ id }) => String(id)),
+  read: snapshotRecord,
+  compare: (a, b) => a.createdMs - b.createdMs || (a.id < b.id ? -1 : 1),
+})
 
 /** Oldest first. @param is selects one state */
 export const snapshotRecords = (database: DatabaseSync, is?: SnapshotState['is']): SnapshotRecord[] =>
-  currentRecords(database).filter(({ state }) => is === undefined || state.is === is)
+  cache.rows(database).filter(({ state }) => is === undefined || state.is === is)
 
 export function snapshotRecord(database: DatabaseSync, id: string): SnapshotRecord | undefined {
   const row = statement(database, 'SELECT record FROM snapshot WHERE id = ?').get(id)
@@ -121,13 +84,13 @@ export function snapshotRecord(database: DatabaseSync, id: string): SnapshotReco
 export function putSnapshotRecord(database: DatabaseSync, record: SnapshotRecord): SnapshotRecord {
   const sealed = JSON.stringify(sealBackup(database, record))
   statement(database, 'INSERT OR REPLACE INTO snapshot VALUES (?, ?)').run(record.id, sealed)
-  noteChange(database, record.id)
+  cache.noteChange(database, record.id)
   return record
 }
 
 export function deleteSnapshotRecord(database: DatabaseSync, id: string): void {
   statement(database, 'DELETE FROM snapshot WHERE id = ?').run(id)
-  noteChange(database, id)
+  cache.noteChange(database, id)
 }
 
 /** Whether the volume is needed to complete a snapshot. */
