@@ -99,6 +99,8 @@ export class InstanceProcesses {
   readonly #overlayMib = readerDiskMib()
   /** Instances of which `end` has left nothing that the next start would have to clear. */
   readonly #cleared = new Set<string>()
+  /** Writers that are being started. Readers leave the spare to them, as clients and readers wait for a writer. */
+  readonly #startingWriters = new Set<string>()
 
   constructor(options: InstanceProcessesOptions) {
     this.#options = options
@@ -205,6 +207,7 @@ export class InstanceProcesses {
     const { home, list } = this.#options
     const { name, run } = request
     this.#unsent.set(name, [])
+    if (request.role === 'writer') this.#startingWriters.add(name)
     try {
       if (!this.#cleared.delete(name) && existsSync(instanceFolder(home, name))) {
         // A process that began to listen after the search for instances to adopt.
@@ -224,6 +227,7 @@ export class InstanceProcesses {
       throw error
     } finally {
       this.#unsent.delete(name)
+      this.#startingWriters.delete(name)
       this.#spare.prepare()
     }
   }
@@ -288,7 +292,8 @@ export class InstanceProcesses {
   async #startProcess(name: string, settings: string, secrets: string): Promise<Daemon> {
     const { home, mounting } = this.#options
     const log = logFile(home, name)
-    const spare = await this.#spare.take({ settings, secrets, log })
+    const mayTakeSpare = this.#startingWriters.size === 0 || this.#startingWriters.has(name)
+    const spare = mayTakeSpare ? await this.#spare.take({ settings, secrets, log }) : undefined
     if (spare !== undefined) return Daemon.ofChild(spare, this.#connectionTo(name))
     const command = mounting([process.execPath, PROGRAM, '--settings', settings, '--secrets-on-input'])
     return Daemon.start(command, log, this.#connectionTo(name), secrets)
