@@ -118,6 +118,28 @@ describe('one copy', () => {
     assert.equal(segmentOn(node, writer).report().damagedBlocks, 1)
   })
 
+  it('forgets damage in a layer that a merge has read before, and replaces', async () => {
+    using fleet = await LocalFleet.start({ zones: ['a'], nodesPerZone: 1, copies: 1, node: NO_SCRUB })
+    const writer = await withLayers(fleet)
+    const node = fleet.node('a1')
+    const { layers } = segmentOn(node, writer)
+    const install = layers.install.bind(layers)
+    let before: number | string | undefined
+    layers.install = (edit, persist) => {
+      if (edit.hide.length > 0 && before === undefined) {
+        spoilBlock(node, writer, 5)
+        before = readOn(node, writer, 5)
+      }
+      install(edit, persist)
+    }
+    for (let round = 0; before === undefined; round++) {
+      assert(round < 50, 'no layers are merged')
+      await writeDurably(writer, put(6, round))
+      await fleet.flushed()
+    }
+    assert.deepEqual([before, readOn(node, writer, 5), segmentOn(node, writer).isWhole], ['Corrupt', 6, true])
+  })
+
   it('does not open without its log, instead of losing what was acknowledged', async () => {
     using fleet = await LocalFleet.start({ zones: ['a'], nodesPerZone: 1, copies: 1 })
     const client = fleet.client()

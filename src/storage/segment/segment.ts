@@ -19,14 +19,13 @@ import { type GroupIndex, type Lsn, maxLsn, minLsn, ZERO_LSN } from '../../proto
 import type { RecordSummary } from '../../protocol/message.ts'
 import { copyRecord, type RedoRecord } from '../../protocol/record.ts'
 import { cutBack, isAnnulled } from '../../protocol/truncation.ts'
-import { BlockRanges } from '../layers/block-ranges.ts'
 import type { BlockVersion } from '../layers/chain.ts'
-import { damagedBlocks } from '../layers/layer-damage.ts'
 import type { LayerEdit, LayerManifest, LayerRef } from '../layers/layer-ref.ts'
 import { LayerSet } from '../layers/layer-set.ts'
 import { type BlockSource, readBlock } from '../layers/read-block.ts'
 import { isBehind, type LogPosition } from '../log/hot-log.ts'
 import { Completeness } from './completeness.ts'
+import { KnownDamage } from './known-damage.ts'
 import type { NodeVolume } from './node-volume.ts'
 import type { SegmentDependencies } from './segment-dependencies.ts'
 import { type LoggedRecord, SegmentLog } from './segment-log.ts'
@@ -55,8 +54,7 @@ export class Segment {
   #below: Ancestor | null
   #state: SegmentState
   readonly memory = new SegmentMemory()
-  /** Blocks whose layers are known to be damaged. Not durable: the next read finds the damage again. */
-  readonly damage = new BlockRanges()
+  readonly damage = new KnownDamage()
   /** Records up to this LSN are in layers: its own (full), or those of every full member (tail). */
   #flushed: Lsn
   readonly #complete: Completeness
@@ -427,9 +425,9 @@ export class Segment {
 
   /** Notes blocks that cannot be read; `repair/repairs.ts` fetches them from a peer. @returns whether any is new */
   noteDamage(error: VolumeError): boolean {
-    const fresh = damagedBlocks(this.layers.refs, error).filter(({ from, to }) => this.damage.add(from, to))
-    if (fresh.length > 0) this.#node.count('damage')
-    return fresh.length > 0
+    const isNew = this.damage.note(this.layers.refs, error)
+    if (isNew) this.#node.count('damage')
+    return isNew
   }
 
   /** No peer has the missing log any more. Reads stop; new log is still accepted. */

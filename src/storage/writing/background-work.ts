@@ -340,6 +340,7 @@ export class BackgroundWork {
       return
     }
     segment.layers.install(edit, () => segment.persist())
+    segment.damage.keepWithin(segment.layers.refs)
     this.#node.count(edit.collectedTo === undefined ? 'merges' : 'collections')
   }
 
