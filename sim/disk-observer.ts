@@ -83,7 +83,9 @@ export function blocksLost(disk: SimDisk, segment: SegmentIdentity, known?: Laye
   if (disk.damage(isOurs).length === 0) return lost
   const seen = observed(disk)
   const manifest = known ?? readManifest(seen, folder)?.layers
-  if (manifest === undefined) {
+  const isListed = (path: string): boolean => manifest?.refs.some(({ file }) => path === `${folder}/${file}`) === true
+  // A layer that is still being written may replace any block.
+  if (manifest === undefined || disk.damage((path) => isOurs(path) && !isListed(path)).length > 0) {
     lost.add(0, BLOCK_END)
     return lost
   }

@@ -20,10 +20,12 @@ export const FAILED_SEEDS: Readonly<Record<string, readonly number[]>> = {
   'an encrypted layer is copied to a full disk': [1916143084],
   'all complete copies are damaged while their key is disabled': [2030685853],
   'each verification of a damaged layer delays the flush that its repair needs': [1316665201],
-  'the last intact copy of a block falls behind': [1233107214],
+  'the last intact copy of a block falls behind': [1233107214, 3971168178],
   'a writer reads from a node that has missed its opening': [226452828],
   'a restored memtable gives away memory that is not its own': [1053512181],
   'a former member returns to a group': [3100001344, 3100002873],
   'two copies that lack the same log copy each other': [3100008193],
+  'a layer is damaged after a merge has read it': [3971178183],
+  'a layer is damaged while it is written': [3971180029],
   'small memtables fill the memory of a node': [6001273, 9000175],
 }

@@ -155,7 +155,9 @@ describe('fault limits', () => {
       (_, { node }) => (node === 'e' ? new BlockRanges() : lost),
     )
     assert.deepEqual(
-      ['e', 'a', ''].map((stale) => faultLimits.isLostToStaleCopy(GROUP, ({ node }) => node === stale)),
+      ['e', 'a', ''].map((stale) =>
+        faultLimits.isLostToStaleCopy(GROUP, GROUP.config.members, ({ node }) => node === stale),
+      ),
       [true, false, false],
     )
   })

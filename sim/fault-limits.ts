@@ -15,7 +15,7 @@
  * Such a group need not recover (`isLostToEarlierDamage`), but must not return wrong data either. The same holds if the last
  * intact copy of a block falls behind after the damage (`isLostToStaleCopy`).
  */
-import { type GroupConfig, isJoint, readQuorum, withoutChange } from '../src/protocol/group.ts'
+import { type GroupConfig, isJoint, type Member, readQuorum, withoutChange } from '../src/protocol/group.ts'
 import type { NodeId } from '../src/protocol/lsn.ts'
 import { isSatisfied } from '../src/protocol/quorum.ts'
 import { type BlockRange, BlockRanges } from '../src/storage/layers/block-ranges.ts'
@@ -184,8 +184,8 @@ export class FaultLimits {
    * Whether a block is intact only on full copies that can no longer catch up.
    * @param isStale whether all other copies have deleted log that this one lacks
    */
-  isLostToStaleCopy(group: WatchedGroup, isStale: (copy: Copy) => boolean): boolean {
-    const full = group.config.members
+  isLostToStaleCopy(group: WatchedGroup, members: readonly Member[], isStale: (copy: Copy) => boolean): boolean {
+    const full = members
       .filter(({ kind }) => kind === 'full')
       .map((copy) => ({ lost: this.#blocksLost(group, copy), isStale: isStale(copy) }))
     return keepAll(full) && !keepAll(full.filter((each) => !each.isStale))

@@ -191,15 +191,17 @@ export class SimFleet {
 
   /** Whether a group cannot recover, because the last intact copy of a block has fallen behind the log of all others. */
   get hasBlockLostToStaleCopy(): boolean {
-    return this.#options.watch.groups().some((group) =>
-      this.#options.faultLimits().isLostToStaleCopy(group, (copy) => {
+    return this.#options.watch.groups().some((group) => {
+      // A new member that has got nothing yet has neither blocks nor log.
+      const members = group.config.members.filter((copy) => this.#segmentOf(group.segment, copy)?.scl !== 0)
+      return this.#options.faultLimits().isLostToStaleCopy(group, members, (copy) => {
         const own = this.#segmentOf(group.segment, copy)
-        const others = group.config.members.filter(({ node }) => node !== copy.node)
+        const others = members.filter(({ node }) => node !== copy.node)
         // An empty copy has no intact blocks.
         if (own === undefined || own.layers.refs.length === 0) return false
         return others.every((other) => (this.#segmentOf(group.segment, other)?.log.from ?? 0) > own.scl)
-      }),
-    )
+      })
+    })
   }
 
   /** The segment of a copy; undefined while its node is down. */
