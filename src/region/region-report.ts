@@ -15,7 +15,7 @@ import { archiveRecord } from '../jobs/snapshots/archive-records.ts'
 import { volumeName } from '../protocol/lsn.ts'
 import type { ClusterRecord, InstanceRecord } from '../records/clusters/cluster-records.ts'
 import { durabilityProblem } from '../system/mounts.ts'
-import { forEachInSlices } from '../system/time-slices.ts'
+import { forEachInSlices, nextSlice } from '../system/time-slices.ts'
 import { copiesWarning, FOLDER_WARNING } from './copies.ts'
 import type { Region } from './region.ts'
 import type { ClusterStatus, EndpointStatus, InstanceStatus, RegionStatus } from './region-status.ts'
@@ -132,10 +132,8 @@ function endpointsOf(region: Region, of: ClusterRecord): EndpointStatus[] {
   })
 }
 
-function hostChanges(region: Region): string[] {
-  const { home, names } = region
-  const instances = region.store.instances()
-  const { hostsFile } = names.status()
+function hostChanges({ home, store }: Region, hostsFile: string | null): string[] {
+  const instances = store.instances()
   return [
     ...openHostChanges(home).describe(),
     ...(hostsFile === null || instances.length === 0 ? [] : [`${hostsFile}: a block with the names of endpoints`]),
@@ -173,6 +171,11 @@ export async function buildStatus(region: Region): Promise<RegionStatus> {
     instances.push(...store.instancesOf(cluster.name).map((each) => instanceOf(region, cluster, each)))
     endpoints.push(...endpointsOf(region, cluster))
   })
+  // These look at all endpoints and instances, and the caller serialises all.
+  await nextSlice()
+  const names = region.names.status()
+  const changes = hostChanges(region, names.hostsFile)
+  await nextSlice()
   const { space } = region.storage.report
   return {
     api: region.api,
@@ -191,8 +194,8 @@ export async function buildStatus(region: Region): Promise<RegionStatus> {
     storageNodes: nodesOf(region),
     storage: space && { level: space.level, freeBytes: space.freeBytes, advice: spaceAdvice(space) },
     endpoints,
-    names: region.names.status(),
-    hostChanges: hostChanges(region),
+    names,
+    hostChanges: changes,
     durabilityProblem: durabilityProblem(dataFolders(region.home)) ?? null,
   }
 }
