@@ -113,7 +113,7 @@ async function writeData(home: RegionHome): Promise<void> {
 }
 
 /** The archive contains the folders `borealis` and `backups`. */
-export async function packReleaseHome(file: string): Promise<void> {
+async function packReleaseHome(file: string): Promise<void> {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'borealis-release-'))
   await using home = await RegionHome.make(['--no-demo', '--copies', '1', '--memory-mib', '256', ...SMALL_LOG])
   home.environment.BOREALIS_BACKUP_STORE = join(folder.path, 'backups')
@@ -133,3 +133,5 @@ export async function packReleaseHome(file: string): Promise<void> {
   }
   writeFileSync(file, zstdCompressSync(archive, { params }))
 }
+
+if (import.meta.main) await packReleaseHome(process.argv[2] ?? assert.fail('usage: release-home.ts FILE'))

@@ -1,12 +1,17 @@
 /** `npm run release -- VERSION`: prepares a release, unless a test or an upgrade fails. */
 import { join } from 'node:path'
 import { UserError } from '../../src/system/user-error.ts'
-import { packReleaseHome } from '../../test/release-home.ts'
-import { checkWithTally } from '../checks/program.ts'
+import { checkWithTally, checkWithTool } from '../checks/program.ts'
 import { prepareRelease } from './release.ts'
 
 const LIMIT_MS = 90 * 60_000
 const npmTest = (...args: readonly string[]) => checkWithTally(['npm', 'test', '--silent', '--', ...args], LIMIT_MS)
+
+/** In a process of its own: the helpers of tests set environment variables, which `npm test` must not inherit. */
+async function packHome(file: string): Promise<void> {
+  const { failed } = await checkWithTool([process.execPath, 'test/release-home.ts', file], LIMIT_MS)
+  if (failed > 0) throw new UserError('the home of this version could not be packed')
+}
 
 const [version, ...rest] = process.argv.slice(2)
 if (version === undefined || version.startsWith('-') || rest.length > 0) {
@@ -18,7 +23,7 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal
 try {
   await prepareRelease(join(import.meta.dirname, '../..'), version, new Date().toISOString().slice(0, 10), {
     testUpgrades: () => npmTest('--all', '--only', 'processes', '/released-'),
-    packHome: packReleaseHome,
+    packHome,
     testEverything: () => npmTest('--all'),
   })
   console.log(`\n${version} is prepared. Read its section of CHANGELOG.md, then:\n`)
