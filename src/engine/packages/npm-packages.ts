@@ -46,7 +46,8 @@ export async function downloadPackages(
   const options = ['--ignore-scripts', '--no-audit', '--no-fund', '--prefer-offline', '--no-progress']
   // By default, npm waits 10 s and then 60 s between attempts.
   const retries = ['--fetch-retry-mintimeout=1000', '--fetch-retry-maxtimeout=5000']
-  const npm = await runProgram('npm', ['ci', '--prefix', folder, ...options, ...retries], {
+  // After `npm start --silent`, npm would inherit that, and not print its error code.
+  const npm = await runProgram('npm', ['ci', '--prefix', folder, '--loglevel=error', ...options, ...retries], {
     folder,
     deadlineMs: INSTALL_DEADLINE_MS,
   })

@@ -372,6 +372,7 @@ describe('the installation of PostgreSQL', () => {
       npm_config_registry: 'http://127.0.0.1:9/',
       npm_config_cache: join(home, 'cache'),
       npm_config_fetch_retries: '0',
+      npm_config_loglevel: 'silent',
     }
     Object.assign(process.env, settings)
     try {
