@@ -1,5 +1,5 @@
 /**
- * `node test/cluster-chaos.ts --minutes N [--seed S] [--readers 2]` runs the test of test/processes/untimed/cluster-chaos.test.ts
+ * `node test/cluster-chaos.ts --minutes N [--seed S] [--readers 2]` runs the test of test/processes/long/cluster-chaos.test.ts
  * for any time, with `--engine mysql` for MySQL. The exit status is 1 if a check failed. `--asynchronous-commits` tests the checks
  * themselves: commits are acknowledged before they are durable, and the lost ones must be reported.
  */

@@ -1,4 +1,5 @@
 import { availableParallelism } from 'node:os'
+import { firstNewSeed } from '../../sim/new-seeds.ts'
 import type { DueTests } from './due-tests.ts'
 import { checkWithTally, checkWithTool } from './program.ts'
 import { addTallies, NOTHING, type Tally } from './tally.ts'
@@ -28,7 +29,7 @@ const SMOKE = [
 
 export interface Selection {
   /**
-   * `all`: every test, with every case. `named`: the requested stages and files. `due`: the smoke set, and what changes
+   * `all`: every test with every case, and some of the long ones. `named`: the requested stages and files. `due`: the smoke set, and what changes
    * can affect.
    */
   readonly tests: 'all' | 'named' | 'due'
@@ -51,6 +52,22 @@ const tool = (name: string, what: string, command: readonly string[]): Stage => 
   run: () => checkWithTool(command, 5 * MINUTE_MS),
 })
 
+/** All long tests would make `--all` ten minutes longer, so it takes this many, and `--only long` runs the others. */
+const LONG_FILES_SAMPLED = 2
+
+/** Returns neighbouring files from a position that the commit chooses, so that every file has its turn. */
+function sampleOf(paths: readonly string[]): string[] {
+  const first = firstNewSeed() % paths.length
+  return [...paths, ...paths].slice(first, first + LONG_FILES_SAMPLED)
+}
+
+const LONG_TESTS: TestFiles = {
+  include: ['test/processes/long/*.test.ts'],
+  atOnce: availableParallelism() + 1,
+  testLimitMs: 5 * MINUTE_MS,
+  stageLimitMs: 20 * MINUTE_MS,
+}
+
 /** Runs all files of the groups that match, one group after another. */
 async function runMatching(groups: readonly TestFiles[], { tests, only, due }: Selection): Promise<Tally> {
   let tally = NOTHING
@@ -59,7 +76,9 @@ async function runMatching(groups: readonly TestFiles[], { tests, only, due }: S
     // There are up to three times as many cases.
     const stageLimitMs = files.stageLimitMs * (tests === 'all' ? 3 : 1)
     const onResult = due.noteResult.bind(due)
-    tally = addTallies(tally, await runTestFiles(findTestFiles(files, only), { ...files, stageLimitMs }, { onResult }))
+    const found = findTestFiles(files, only)
+    const paths = files.isLong && only.length === 0 ? sampleOf(found) : found
+    tally = addTallies(tally, await runTestFiles(paths, { ...files, stageLimitMs }, { onResult }))
   }
   return tally
 }
@@ -82,7 +101,7 @@ async function runDue(groups: readonly TestFiles[], due: DueTests): Promise<Tall
   }
   const leftOut = due.among(groups.flatMap((files) => findTestFiles(files, []))).filter((path) => !ran.has(path))
   if (leftOut.length > 0) {
-    console.log('left out, although changes can affect them; the next run or --all continues with them:')
+    console.log('left out, although changes can affect them; the next run, --all or --only long continues with them:')
     for (const path of leftOut) console.log(`  ${path}`)
   }
   return tally
@@ -127,13 +146,7 @@ export const STAGES: readonly Stage[] = [
   tests(
     'processes',
     'real processes, disks and sockets',
-    {
-      include: ['test/processes/long/*.test.ts'],
-      isLong: true,
-      atOnce: availableParallelism() + 1,
-      testLimitMs: 5 * MINUTE_MS,
-      stageLimitMs: 15 * MINUTE_MS,
-    },
+    { ...LONG_TESTS, isLong: true },
     {
       include: ['test/processes/untimed/*.test.ts'],
       atOnce: availableParallelism() + 1,
@@ -148,6 +161,7 @@ export const STAGES: readonly Stage[] = [
       stageLimitMs: 25 * MINUTE_MS,
     },
   ),
+  { ...tests('long', 'all long tests with real processes', LONG_TESTS), isOnRequest: true },
   {
     ...tests('hosts', 'regions of several hosts under faults', {
       include: ['test/processes/hosts/*.test.ts'],

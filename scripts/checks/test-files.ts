@@ -10,7 +10,7 @@ import { addTallies, NOTHING, ONE_FAILED, type Tally } from './tally.ts'
 export interface TestFiles {
   readonly include: readonly string[]
   readonly exclude?: readonly string[]
-  /** Only run with `--all`, or if asked for by name. */
+  /** Only run if asked for by name, except for a sample with `--all`. */
   readonly isLong?: boolean
   /** Files without input and output run together in one process. */
   readonly sharesProcesses?: boolean

@@ -24,7 +24,7 @@ try {
   await prepareRelease(join(import.meta.dirname, '../..'), version, new Date().toISOString().slice(0, 10), {
     testUpgrades: () => npmTest('--all', '--only', 'processes', '/released-'),
     packHome,
-    testEverything: () => npmTest('--all'),
+    testEverything: () => npmTest('--all', '--only', 'types,lint,unit,sim,mutants,processes,long'),
   })
   console.log(`\n${version} is prepared. Read its section of CHANGELOG.md, then:\n`)
   console.log(`    git add --all && git commit --message "Release ${version}" && git tag v${version}`)
