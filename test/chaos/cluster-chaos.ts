@@ -1,6 +1,7 @@
 /** Injects random faults into a cluster under load, and then checks the data and everything that clients saw. */
 import assert from 'node:assert/strict'
 import { Random } from '../../sim/random.ts'
+import { listAppendAnomalies } from '../histories/list-append.ts'
 import { RegionHome } from '../region-home.ts'
 import { pause, until } from '../waiting.ts'
 import type { AdministratorQuery, ChaosDatabase, Rows } from './chaos-database.ts'
@@ -9,7 +10,6 @@ import { ACCOUNT_BALANCE, ACCOUNTS, ChaosLoad, TOTAL_BALANCE } from './chaos-loa
 import { ChaosSessions } from './chaos-sessions.ts'
 import { EndpointNames } from './endpoint-client.ts'
 import { finalProblems, snapshotProblems } from './ledger-history.ts'
-import { listAppendAnomalies } from './list-append.ts'
 
 export interface ChaosOptions {
   readonly database: ChaosDatabase

@@ -1,7 +1,7 @@
 /** Finds cycles in the dependencies between transactions. */
 
-/** `ww`: overwritten by; `wr`: read by; `rw`: read what the other overwrote. */
-type DependencyKind = 'ww' | 'wr' | 'rw'
+/** `ww`: overwritten by; `wr`: read by; `rw`: read what the other overwrote; `time`: ended before the other began. */
+export type DependencyKind = 'ww' | 'wr' | 'rw' | 'time'
 
 export interface Dependency {
   readonly to: number
