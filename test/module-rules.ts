@@ -17,6 +17,7 @@ export const MODULES: readonly string[] = [
   'export',
   'insights',
   'instance',
+  'dsql',
   'gateway',
   'host',
   'link',

@@ -1,0 +1,73 @@
+/** The interface between the commit path and the catalog, which knows what decoding does not show. */
+import type { Keys } from './entry.ts'
+import type { Position } from './journal.ts'
+import type { TextRow } from './transaction.ts'
+
+/** A connection of the superuser. */
+export interface SqlConnection {
+  /** Runs several statements without parameters, or one with them, and returns all rows. @throws BackendError */
+  query(sql: string, parameters?: TextRow): Promise<readonly TextRow[]>
+}
+
+/** A table as decoding describes it. Generated columns are missing. */
+export interface DecodedTable {
+  /** The OID on this server. Other servers have other OIDs, so keys must not contain them. */
+  readonly oid: number
+  readonly schema: string
+  readonly name: string
+  readonly columns: readonly { readonly name: string; readonly typeOid: number }[]
+}
+
+/** A changed row, with all its columns. Values do not depend on the session's settings: ISO dates, UTC, exact floats. */
+export interface DecodedChange {
+  readonly table: DecodedTable
+  /** Missing for an insert. */
+  readonly before?: TextRow
+  /** Missing for a delete. */
+  readonly after?: TextRow
+}
+
+export interface DecodedTransaction {
+  readonly changes: readonly DecodedChange[]
+  /** The calls of `pg_logical_emit_message(true, prefix, content)`, without those that a savepoint has rolled back. */
+  readonly messages: readonly { readonly prefix: string; readonly content: string }[]
+}
+
+/** Work that every server does at one position of the journal, such as DDL. */
+export interface Action {
+  /** Whether all transactions with an earlier snapshot must fail with OC001. */
+  readonly changesSchema: boolean
+  /** The argument of `CatalogHooks.apply`; it must survive JSON. */
+  readonly payload: unknown
+}
+
+/**
+ * Additions to the entry of a transaction. With an action, the transaction is rolled back on its own processor, and all
+ * servers alike run the action and then apply the changed rows.
+ */
+export interface Additions extends Partial<Keys> {
+  readonly action?: Action
+}
+
+export interface CatalogHooks {
+  /** Creates the catalog's objects in a new base, once, in the transaction that creates those of the commit path. */
+  install(connection: SqlConnection): Promise<void>
+  /**
+   * Returns the further keys of a prepared transaction, or throws to refuse it.
+   * @param connection shared and outside of the transaction: it must not wait for locks, or change logged tables
+   */
+  inspect(transaction: DecodedTransaction, connection: SqlConnection): Additions | Promise<Additions>
+  /**
+   * Runs an action in the applier's transaction, on the base and on every processor. It must have the same effect
+   * everywhere, and must not fail: an error stops the server. Settings must be changed with SET LOCAL.
+   */
+  apply(payload: unknown, connection: SqlConnection, position: Position): Promise<void>
+  /** Called when the transaction of `apply` has committed, before a snapshot includes its position. */
+  applied?(payload: unknown, connection: SqlConnection): void | Promise<void>
+}
+
+/**
+ * Returns the key that every transaction shares which changes rows of a table. DDL that is only valid for the rows that it
+ * has seen uses it as a write key.
+ */
+export const tableKey = (schema: string, name: string): string => `t${JSON.stringify([schema, name])}`

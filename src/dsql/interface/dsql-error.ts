@@ -1,0 +1,31 @@
+import { CodedError } from '../../system/coded-error.ts'
+
+export type DsqlErrorCode =
+  /** A concurrent transaction has committed a change of the same key (OC000). */
+  | 'Conflict'
+  /** The schema has changed since the snapshot (OC001). */
+  | 'SchemaChanged'
+  | 'TooManyRows'
+  | 'TooManyBytes'
+  /** The transaction contains a change that the journal cannot carry. */
+  | 'Unsupported'
+  /** The adjudicator or the processor does not answer. Nothing was committed. */
+  | 'Unavailable'
+  /** The adjudicator got the request, or may have, and did not answer: the transaction may be committed. */
+  | 'OutcomeUnknown'
+  /** The journal no longer has the entries that this server needs: replace it with a new branch of the base. */
+  | 'Trimmed'
+  /** An invariant is violated, and the process must stop. */
+  | 'Broken'
+
+export class DsqlError extends CodedError<DsqlErrorCode> {}
+
+/** An error that PostgreSQL has sent. */
+export class BackendError extends CodedError<string> {
+  /** The fields of the ErrorResponse by their letter; `code` is the SQLSTATE. */
+  readonly fields: Readonly<Record<string, string>>
+  constructor(fields: Readonly<Record<string, string>>) {
+    super(fields.C ?? 'XX000', fields.M ?? 'unknown error')
+    this.fields = fields
+  }
+}

@@ -1,0 +1,45 @@
+/** The arguments with which a program starts the base or a processor. */
+import type { Duplex } from 'node:stream'
+import type { CatalogHooks } from './catalog-hooks.ts'
+import type { CommitLimits } from './transaction.ts'
+
+/** A running PostgreSQL that trusts connections on its socket, for every role and for replication. */
+export interface PostgresAddress {
+  /** The path of the socket, ending in `.s.PGSQL.<port>`. */
+  readonly socketPath: string
+  readonly superuser: string
+  readonly database: string
+}
+
+export interface ServerOptions {
+  readonly postgres: PostgresAddress
+  /** Opens a connection to the present adjudicator. It is called again whenever that fails or the connection ends. */
+  readonly connect: () => Duplex | Promise<Duplex>
+  /** The identity of the journal. A base that was restored from another cluster begins the new journal at position 0. */
+  readonly journalId: string
+  readonly catalog: CatalogHooks
+  readonly log?: (line: string) => void
+  readonly faults?: Faults
+}
+
+export interface BaseOptions extends ServerOptions {
+  /** One of the adjudicator's `bases`; by default `base`. */
+  readonly name?: string
+}
+
+export interface ProcessorOptions extends ServerOptions {
+  readonly limits: CommitLimits
+}
+
+/** The steps of a commit at which tests kill a processor. */
+export type CommitStep = 'prepared' | 'journaled' | 'committed'
+
+/** Deliberate faults, with which tests show that their checks find anomalies. Programs of a region never set them. */
+export interface Faults {
+  /** The adjudicator accepts conflicting transactions, and appliers tolerate missing and duplicate rows. */
+  readonly skipsConflictCheck?: boolean
+  /** A processor commits its own transactions as soon as they are accepted, ahead of earlier entries. */
+  readonly skipsApplyOrder?: boolean
+  /** Called and awaited after PREPARE TRANSACTION, before COMMIT PREPARED, and before the client's answer. */
+  readonly onStep?: (step: CommitStep) => void | Promise<void>
+}

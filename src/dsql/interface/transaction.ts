@@ -1,0 +1,65 @@
+/** The interface between a session and the commit path of its processor. */
+import type { Additions } from './catalog-hooks.ts'
+import type { DsqlError } from './dsql-error.ts'
+import type { Position } from './journal.ts'
+
+/** A row in PostgreSQL's text format. */
+export type TextRow = readonly (string | null)[]
+
+/** The connection of a session to its backend. The client sees nothing of what `query` sends and receives. */
+export interface TransactionConnection {
+  /** The process id of the backend, from BackendKeyData. */
+  readonly pid: number
+  /** Runs one statement without parameters, and returns its rows. Calls may overlap, and run in their order. */
+  query(statement: string): Promise<readonly TextRow[]>
+}
+
+export interface BeginOptions {
+  readonly isReadOnly?: boolean
+  /**
+   * Called at most once, and never after `commit` or `rollback`, when the transaction holds a lock that a committed entry
+   * needs. The session must cancel a running statement, call `rollback`, and give the error to its client at the next
+   * opportunity. Otherwise the backend is terminated after a second.
+   */
+  readonly onDoomed: (error: DsqlError) => void
+}
+
+export interface Transaction {
+  /** A position that the snapshot includes: at least every commit that was acknowledged anywhere before `begin`. */
+  readonly snapshot: Position
+  /**
+   * Commits, and resolves when the transaction is durable and visible on this processor. The connection must be idle, and
+   * its transaction must not have failed. Afterwards it is outside of a transaction, whatever the outcome.
+   * @throws DsqlError, an error of the catalog's `inspect`, or of `query`, such as a violated deferred constraint
+   */
+  commit(additions?: Additions): Promise<void>
+  /** Rolls back. Call it also when the connection has ended. It never fails, and does nothing after `commit`. */
+  rollback(): Promise<void>
+}
+
+export interface CommitLimits {
+  readonly rowsMax: number
+  /** The limit for the values that a transaction inserts or changes. */
+  readonly bytesMax: number
+}
+
+export interface TransactionProcessor {
+  /**
+   * Waits until the server has applied the journal's end, begins a transaction and takes its snapshot. Every statement of a
+   * client must run in such a transaction: a plain COMMIT of changed rows bypasses the journal, and stops the processor.
+   * @throws DsqlError `Unavailable`
+   */
+  begin(connection: TransactionConnection, options: BeginOptions): Promise<Transaction>
+  /** Waits until the server has applied the journal's end, for example before a login. @throws DsqlError `Unavailable` */
+  catchUp(): Promise<Position>
+  /**
+   * Commits an entry without a transaction, and resolves when this processor has applied it.
+   * @param snapshot a result of `catchUp`, from before the caller has read what the entry relies on
+   */
+  submit(snapshot: Position, additions: Additions): Promise<void>
+  /**
+   * Takes `count` consecutive numbers from a counter, which begins at 0, and returns the first. No number is returned twice
+   * in a cluster. It costs one write to the journal, and does not wait for the applier.
+   */
+  allocate(counter: string, count: number): Promise<number>
+}
