@@ -133,7 +133,7 @@ export class FileBlocks {
       const start = block * blockBytes - from
       block += count
       if (place === undefined) {
-        into.fill(0, Math.max(0, start), block * blockBytes - from)
+        into.fill(0, Math.max(0, start), Math.min(into.length, block * blockBytes - from))
         continue
       }
       const done = readBlocks(this.#metadata.device, place, count, (bytes, index) => {

@@ -107,6 +107,17 @@ describe('the content of a file', () => {
   }
 })
 
+describe('a hole', () => {
+  it('can be read in part into a Buffer, which refuses to be filled beyond its end', async () => {
+    const system = await fresh(new MemoryDevice())
+    const file = await newFile(system)
+    await system.setattr(file, { size: MIB })
+    const into = Buffer.alloc(36, 0xee)
+    assert.equal(await system.read(file, 0, into), 36)
+    assert.deepEqual(into, Buffer.alloc(36))
+  })
+})
+
 describe('concurrent operations on many files, on a slow device', () => {
   it('leave the metadata in memory the same as in the blocks', async () => {
     const number = fc.nat(1000)
