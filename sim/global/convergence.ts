@@ -1,12 +1,10 @@
 /** The end of a run: without further faults, all members must come to one primary and one state. */
 import { isSynchronized } from '../../src/cluster/global-clusters/global-status.ts'
-import { DRAIN_MS_MAX } from '../../src/cluster/global-clusters/member-plan.ts'
 import { lsn, type VolumeId } from '../../src/protocol/lsn.ts'
 import { primaryOf } from '../../src/records/global/global-records.ts'
 import { Violation } from '../oracle.ts'
 import { DISTURBANCES } from './disturbances.ts'
 import type { State } from './history.ts'
-import { NodeStorage } from './node-storage.ts'
 import type { SimRegion } from './region.ts'
 import type { GlobalSimulation } from './simulation.ts'
 
@@ -50,8 +48,7 @@ async function readState(region: SimRegion, volume: VolumeId, at?: number): Prom
 export async function converge(run: GlobalSimulation): Promise<void> {
   const { timeline, regions, history } = run
   const wait = (ms: number) => timeline.runUntil(() => false, ms)
-  // A restarted node forgets how far a volume without a writer is durable, so a switchover may have to be cancelled.
-  const endMs = timeline.nowMs + CONVERGENCE_MS_MAX + (regions[0]?.storage instanceof NodeStorage ? DRAIN_MS_MAX : 0)
+  const endMs = timeline.nowMs + CONVERGENCE_MS_MAX
   // Late messages may still arrive, so it has to last.
   for (let calmChecks = 0; calmChecks < 2; await wait(CHECK_MS)) {
     const problem = problemOf(run)

@@ -183,7 +183,7 @@ export class RegionSecondaries extends SecondaryCommands {
       case 'stopping':
         return this.#findEnd(cluster, state)
       case 'stopped':
-        return
+        return this.#announceEnd(cluster, state)
       case 'rejoining':
         return this.#rejoin(cluster, state)
     }
@@ -249,6 +249,16 @@ export class RegionSecondaries extends SecondaryCommands {
     if (seen?.phase === 'running' && silentMs(seen, observation) <= SILENT_MS_MAX) return
     await provideKey(cluster)
     this.#decideIn(cluster, { kind: 'writing-stopped', end: await fenceVolume(volumes, cluster.volume) })
+  }
+
+  /** Restarted storage nodes forget how far a volume without a writer is durable, and then its end cannot be shipped. */
+  async #announceEnd(cluster: ClusterRecord, { end }: StateOf<'stopped'>): Promise<void> {
+    const { store, volumes, provideKey } = this.#options
+    if ((await volumes.head(cluster.volume)) >= end.lsn) return
+    await provideKey(cluster)
+    // A switchover that was cancelled meanwhile has a writer again.
+    if (store.clusterById(cluster.resourceId)?.secondary?.state.is === 'stopped')
+      await fenceVolume(volumes, cluster.volume)
   }
 
   async #rejoin(cluster: ClusterRecord, state: StateOf<'rejoining'>): Promise<void> {
