@@ -59,6 +59,20 @@ describe('a branch', () => {
     assert.deepEqual(await valuesIn(branch, [1, 70, 200]), [2, 1, 1])
   })
 
+  it('is detached without looking up the blocks behind the last one that an ancestor has written', async () => {
+    using fleet = await LocalFleet.start()
+    const { volumes } = fleet.client()
+    // Looking up all blocks of such a group would take hours.
+    let id = await volumes.create({ ...SMALL, blocksPerGroup: 2 ** 31 })
+    for (const block of [700, 5, 300]) {
+      await writeDurably(await volumes.open(id), put(block, 1))
+      await fleet.announced()
+      id = await volumes.branch(id)
+    }
+    await volumes.detach(id)
+    assert.deepEqual(await valuesIn(await volumes.open(id), [5, 300, 700, 701]), [1, 1, 1, 0])
+  })
+
   it('does not show a replaced writer what its successor has written to an inherited group', async () => {
     using fleet = await LocalFleet.start()
     const { volumes } = fleet.client()

@@ -345,7 +345,7 @@ export class BackgroundWork {
   }
 
   *#materialised(segment: Segment): Generator<void, void> {
-    yield* materialise(segment)
+    yield* materialise(segment, this.#table.ancestorsOf(segment))
     this.#materialiseRequests.delete(segment)
     this.#node.count('materialised')
   }
