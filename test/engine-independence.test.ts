@@ -9,6 +9,9 @@ import { isTest, parseSource, type SourceFile, sourceFiles } from './source-file
 /** The list of engines. */
 const ENGINE_LIST = 'src/engine/engines.ts'
 
+/** DSQL is PostgreSQL, and so is its command. */
+const DSQL = /^src\/dsql\/|^src\/cli\/(?:definitions\/)?dsql/
+
 interface Engine {
   readonly terms: readonly RegExp[]
   /** Imports that only its own folder may have. */
@@ -47,7 +50,7 @@ const RELEASED_FIELDS = [
 const OTHER_LOGS = /journal_mode = WAL|wal_(?:auto)?checkpoint|'-wal', '-shm'|'member', 'wal'/g
 
 function engineTerms({ path, code, imports }: SourceFile): string[] {
-  if (path === ENGINE_LIST || isTest(path)) return []
+  if (path === ENGINE_LIST || DSQL.test(path) || isTest(path)) return []
   let text = code.replace(OTHER_LOGS, '')
   for (const { name, files } of RELEASED_FIELDS) if (files.test(path)) text = text.replace(name, '')
   return Object.entries(ENGINES)

@@ -3,6 +3,7 @@ import { applicationAutoScalingService } from './application-autoscaling/applica
 import type { AwsService } from './calls/service.ts'
 import { cloudWatchService } from './cloudwatch/cloudwatch-service.ts'
 import { cloudWatchLogsService } from './cloudwatch-logs/cloudwatch-logs-service.ts'
+import { dsqlService } from './dsql/dsql-service.ts'
 import { ec2Service } from './ec2/ec2-service.ts'
 import { iamService } from './iam/iam-service.ts'
 import { kmsService } from './kms/kms-service.ts'
@@ -24,4 +25,5 @@ export const AWS_SERVICES: readonly AwsService[] = [
   ec2Service,
   piService,
   applicationAutoScalingService,
+  dsqlService,
 ]

@@ -38,6 +38,10 @@ export function endpointName(type: EndpointType, name: string, { hash, region, d
   return `${name}.${PREFIXES[type]}${hash}.${region}.${domain}`
 }
 
+/** @param name the identifier of a DSQL cluster, or the name of one of its processors */
+export const dsqlEndpointName = (name: string, { region, domain }: EndpointNamespace): string =>
+  `${name}.dsql.${region}.${domain}`
+
 /** @returns why some endpoints could not have valid names; undefined when all can */
 export function namespaceProblem({ hash, region, domain }: EndpointNamespace): string | undefined {
   const labels = domain.split('.')

@@ -2,6 +2,7 @@
 
 /** AWS starts with 40, and raises it on request. A region process is measured with this many (`npm run bench -- scale`). */
 export const CLUSTERS_MAX = 1000
+export const DSQL_CLUSTERS_MAX = 20
 /** AWS has 40. Every region plans and compares all of them twice a second. */
 export const GLOBAL_CLUSTERS_MAX = 100
 /** The limit per region. */

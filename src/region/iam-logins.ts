@@ -1,11 +1,13 @@
 /** Decides on logins to databases with tokens of IAM, and logs those that it refuses. */
+import type { LoginDecision } from '../api/rds-db/login-server.ts'
 import type { DatabaseLogin } from '../api/rds-db/login-token.ts'
 import { isServerless } from '../cluster/decisions/pause.ts'
+import { dsqlHosts } from '../cluster/endpoints/dsql-endpoints.ts'
 import type { RegionControl } from '../control/region-control.ts'
 import { engineNamed } from '../engine/engines.ts'
 import { type EndpointNamespace, endpointName } from '../gateway/endpoint-name.ts'
 import { frontAddress } from '../gateway/front-end-messages.ts'
-import type { ClusterRecord } from '../records/clusters/cluster-records.ts'
+import { type ClusterRecord, type DsqlCluster, isDsql } from '../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../records/clusters/control-store.ts'
 import { exportRefusedLogin } from '../services/logs/log-exports.ts'
 import type { Barrier } from '../system/barrier.ts'
@@ -62,17 +64,28 @@ export class IamLogins {
   }
 
   /** @see CheckLogin */
-  async #check(login: DatabaseLogin): Promise<string | undefined> {
+  async #check(login: DatabaseLogin): Promise<LoginDecision> {
     const { refusalOfLogin } = await import('../api/rds-db/login-token.ts')
     const { control, names } = this.#options
     const cluster = control.store.clusterById(login.cluster)
     if (cluster === undefined) return 'there is no such cluster'
+    if (isDsql(cluster)) return this.#checkDsql(cluster, login)
     const { plane } = control.accounts.of(cluster.account)
     const reason = await refusalOfLogin(plane, login, hostsOf(control.store, cluster, names), Date.now())
     if (reason !== undefined) this.#logRefusal(cluster, login.user, reason)
     // A manager that was replaced does not know which keys were deleted since.
     await this.#options.barrier?.()
     return reason
+  }
+
+  /** The processor logs refusals. */
+  async #checkDsql(cluster: DsqlCluster, login: DatabaseLogin): Promise<LoginDecision> {
+    const { decideDsqlLogin } = await import('../api/dsql/login-token.ts')
+    const { control, names, barrier } = this.#options
+    const hosts = dsqlHosts(cluster, control.store.instancesOf(cluster.name), names)
+    const decision = await decideDsqlLogin(control.accounts, cluster, login, hosts, Date.now())
+    await barrier?.()
+    return decision
   }
 
   /** A login is answered all the same when the disk is full. */

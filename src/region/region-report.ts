@@ -8,6 +8,7 @@ import { forEachInSlices, nextSlice } from '../system/time-slices.ts'
 import { clusterOf, instanceOf } from './cluster-report.ts'
 import type { CommandOrigin } from './control-socket.ts'
 import { copiesWarning, FOLDER_WARNING } from './copies.ts'
+import { dsqlClustersOf } from './dsql-report.ts'
 import { globalsOf } from './global-report.ts'
 import type { Region } from './region.ts'
 import type { ClusterStatus, EndpointStatus, InstanceStatus, RegionStatus } from './region-status.ts'
@@ -54,7 +55,7 @@ export async function buildStatus(region: Region, origin?: CommandOrigin): Promi
   const endpoints: EndpointStatus[] = []
   await forEachInSlices(store.clusters(), ({ resourceId }) => {
     const cluster = store.clusterById(resourceId)
-    if (cluster === undefined) return
+    if (cluster === undefined || cluster.dsql !== undefined) return
     clusters.push(clusterOf(region, cluster, pauses.get(resourceId) ?? null))
     instances.push(...store.instancesOf(cluster.name).map((each) => instanceOf(region, cluster, each)))
     endpoints.push(...endpointsOf(region, cluster, host?.resolved))
@@ -71,6 +72,7 @@ export async function buildStatus(region: Region, origin?: CommandOrigin): Promi
     machines: [],
     clusters,
     globalClusters: globalsOf(region),
+    dsqlClusters: dsqlClustersOf(region, host?.resolved),
     instances,
     copies: region.storageNodes.copies,
     copiesWarning: region.databases === undefined ? copiesWarning(region.storageNodes.copies) : FOLDER_WARNING,

@@ -6,6 +6,7 @@ import type { SpaceLevel } from '../protocol/calls.ts'
 import type { CopyCount } from '../protocol/group.ts'
 import type { ServerlessCapacity } from '../records/clusters/descriptions.ts'
 import type { SecondaryProgress, SecondaryState } from '../records/clusters/secondary.ts'
+import type { DsqlClusterStatus } from './dsql-status.ts'
 import type { HostStatus } from './host-messages.ts'
 import type { PauseStatus } from './region-pauses.ts'
 import type { StorageNodeStatus } from './storage-zones.ts'
@@ -173,6 +174,8 @@ export interface RegionStatus {
   readonly clusters: readonly ClusterStatus[]
   /** Missing in the status of a region that runs an earlier version. */
   readonly globalClusters?: readonly GlobalClusterStatus[]
+  /** Missing as above. Their instances and endpoints are not in the other lists. */
+  readonly dsqlClusters?: readonly DsqlClusterStatus[]
   readonly instances: readonly InstanceStatus[]
   readonly storageNodes: readonly (StorageNodeStatus & { readonly freeBytes: number | null })[]
   /** Room for data; null while no storage node has said anything. */

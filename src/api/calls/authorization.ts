@@ -8,6 +8,9 @@ import type { RequestContext } from './service.ts'
 
 export type { Access, ConditionKeys } from '../../services/iam/identity-service.ts'
 
+/** The part of a request on which access depends. */
+type AccessContext = Pick<RequestContext, 'plane' | 'accounts' | 'caller' | 'nowMs' | 'origin'>
+
 /** The length that messages show; no valid ARN is longer. */
 const RESOURCE_CHARS_MAX = 2048
 
@@ -15,14 +18,14 @@ const RESOURCE_CHARS_MAX = 2048
  * The region as the owner of a resource sees it.
  * @param reference an ARN; names, and ARNs without an account of this region, are the caller's
  */
-export function ownerOfArn({ plane, accounts }: RequestContext, reference: string): ControlPlane {
+export function ownerOfArn({ plane, accounts }: AccessContext, reference: string): ControlPlane {
   const account = /^arn:[\w-]+:[\w-]+:[\w-]*:(\d{12}):/.exec(reference)?.[1]
   return account === undefined || account === plane.account ? plane : (accounts.find(account)?.plane ?? plane)
 }
 
 /** Condition keys that every request has. */
 const requestKeys = (
-  { plane, nowMs, origin }: RequestContext,
+  { plane, nowMs, origin }: AccessContext,
   resource: string,
   owner: ControlPlane,
   canSeeTags: boolean,
@@ -52,7 +55,7 @@ export const requestedTagKeys = (
 
 /** @returns AWS's message for a refusal; undefined: the request is allowed */
 export function refusalOf(
-  context: RequestContext,
+  context: AccessContext,
   access: Access,
 ): { readonly isExplicit: boolean; readonly message: string } | undefined {
   const { plane, caller } = context

@@ -21,8 +21,10 @@ import {
 } from './ldap-message.ts'
 import type { DatabaseLogin } from './login-token.ts'
 
-/** @returns why the login is refused; undefined: it is allowed */
-export type CheckLogin = (login: DatabaseLogin) => Promise<string | undefined>
+/** Why a login is refused. If it is allowed: undefined, or for DSQL the ARNs of the token's identity. */
+export type LoginDecision = string | undefined | { readonly principalArns: readonly string[] }
+
+export type CheckLogin = (login: DatabaseLogin) => Promise<LoginDecision>
 
 export interface LoginServerOptions {
   /** Called for each connection, as the certificate changes when its authority is deleted. */
@@ -144,14 +146,15 @@ export class LoginServer {
   ): Promise<void> {
     const end = name.lastIndexOf(' ')
     const login = { user: name.slice(0, end), cluster: name.slice(end + 1), token: password }
-    let refusal: string | undefined = 'the login could not be checked'
+    let decision: LoginDecision = 'the login could not be checked'
     try {
-      refusal = await this.#options.check(login)
+      decision = await this.#options.check(login)
     } catch (error) {
       this.#options.log(`checking a login with IAM: ${messageOf(error)}`)
     }
-    const code = refusal === undefined ? ResultCode.success : ResultCode.invalidCredentials
-    if (!socket.destroyed) socket.write(bindResponse(id, code, refusal ?? ''))
+    const code = typeof decision === 'string' ? ResultCode.invalidCredentials : ResultCode.success
+    const message = typeof decision === 'string' ? decision : (decision?.principalArns.join('\n') ?? '')
+    if (!socket.destroyed) socket.write(bindResponse(id, code, message))
   }
 
   async stop(): Promise<void> {

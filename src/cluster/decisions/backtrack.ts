@@ -131,6 +131,7 @@ export function volumesOf(cluster: ClusterRecord): ClusterRecord['volume'][] {
   const { upgrade, secondary } = cluster
   const next = secondary !== undefined && 'volume' in secondary.state ? secondary.state.volume : cluster.volume
   return [
+    ...(cluster.dsql === undefined ? [] : [cluster.dsql.journal]),
     ...(cluster.formerVolumes ?? []).map(({ volume }) => volume),
     cluster.volume,
     ...(current?.is === 'branching' ? [current.volume] : []),

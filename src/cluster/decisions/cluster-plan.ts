@@ -79,6 +79,8 @@ const isSameAddress = (a: Address | null, b: Address | null): boolean => a?.host
 /** @returns undefined when no reader is available */
 export function readerToPromote(state: DesiredState & Observation): Candidate | undefined {
   const { cluster, instances, seen } = state
+  // The processors of a DSQL cluster keep their sessions while its base is restarted.
+  if (cluster.dsql !== undefined) return undefined
   const available = instances.filter((each) => each.name !== cluster.writer && isAvailable(each, state))
   const withStorage = available.filter(({ name }) => seen.get(name)?.report?.storage !== 'waiting')
   // A reader that cannot reach the storage could not open the volume.
@@ -110,10 +112,12 @@ function planFailover(state: ClusterState, why: string, inOrder = false): Cluste
 const waitForRestart = (name: string): ClusterPlan => waitFor(`the next attempt to start ${name}, which has ended`)
 
 /** Plans the next run of an instance whose desired run has ended. */
-function planRestart(instance: InstanceRecord, seen: ObservedInstance, { nowMs, failures }: ClusterState): ClusterPlan {
+function planRestart(instance: InstanceRecord, seen: ObservedInstance, state: ClusterState): ClusterPlan {
   const { name, run, availableRun } = instance
-  const pauseMs =
-    seen.report?.state === 'fenced' ? FENCED_PAUSE_MS : restartPauseMs(failures.get(name) ?? 1, run - availableRun)
+  const { cluster, nowMs } = state
+  // The instances of a DSQL cluster end for reasons that a new start removes, so only failed starts count.
+  const failures = cluster.dsql === undefined ? (state.failures.get(name) ?? 1) : run - availableRun
+  const pauseMs = seen.report?.state === 'fenced' ? FENCED_PAUSE_MS : restartPauseMs(failures, run - availableRun)
   if (nowMs - seen.reportedAtMs < pauseMs) return waitForRestart(name)
   return decide({ kind: 'restart', instance: name, reason: 'failed', why: seen.reason ?? 'it ended', ending: 'kill' })
 }

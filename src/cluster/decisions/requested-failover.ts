@@ -19,6 +19,7 @@ const pausedReaderToPromote = ({ cluster, instances }: DesiredState): string | u
  */
 export function requestedFailover(state: DesiredState & Observation, target: string | null): Decision {
   const { cluster, instances, seen } = state
+  if (cluster.dsql !== undefined) refuse('ClusterState', `${cluster.name} is a DSQL cluster, which has no writer.`)
   const chosen = target ?? (isPaused(cluster) ? pausedReaderToPromote(state) : readerToPromote(state)?.name)
   const to = instances.find(({ name }) => name === chosen)
   if (to === undefined && target !== null) refuse('InstanceNotFound', `DBInstance ${target} not found.`)

@@ -8,6 +8,7 @@ import type { ControlStore } from '../../records/clusters/control-store.ts'
 import { isAvailable, type Observation } from '../decisions/availability.ts'
 import { resumesOnDemand } from '../decisions/pause.ts'
 import { drainingReader } from '../decisions/reader-renewal.ts'
+import { dsqlEndpoints } from './dsql-endpoints.ts'
 import { engineProxy } from './engine-proxy.ts'
 import { publishedAddress } from './instance-address.ts'
 import { heldAddress } from './writer-addresses.ts'
@@ -26,6 +27,7 @@ export function clusterEndpoints(
   space: EndpointNamespace,
 ): RegionEndpoint[] {
   if (cluster.isTemporary === true) return []
+  if (cluster.dsql !== undefined) return dsqlEndpoints(cluster, store.instancesOf(cluster.name), observation, space)
   const instances = store.instancesOf(cluster.name).filter(({ stage }) => stage === 'live')
   const proxy = engineProxy(store, cluster)
   const draining = drainingReader({ ...observation, cluster, instances })

@@ -473,6 +473,7 @@ export class ClusterLoop {
     const isWanted = (): boolean => !this.#isStopped && current()?.stage === 'creating'
     let restored: RestoredVolume | undefined
     try {
+      if (cluster.dsql !== undefined) await volumes.create(undefined, cluster.dsql.journal, storageKey?.id)
       if (restoredFrom !== undefined) {
         restored = await snapshots.restoreVolume(cluster, isWanted)
         if (restored === undefined) return

@@ -11,7 +11,12 @@ import { ACU_STEP, SERVERLESS_CLASS } from '../../instance/resources/capacity-un
 import { largestSize } from '../../instance/resources/instance-classes.ts'
 import { volumeName } from '../../protocol/lsn.ts'
 import { accountDatabase } from '../../records/accounts/account.ts'
-import type { ClusterRecord, InstanceRecord } from '../../records/clusters/cluster-records.ts'
+import {
+  type ClusterRecord,
+  type DsqlCluster,
+  type InstanceRecord,
+  isDsql,
+} from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
 import { logsActivity } from '../../records/resources/activity-records.ts'
 import { requireSecret } from '../../records/sealing/secret-texts.ts'
@@ -21,6 +26,7 @@ import { nextSlice } from '../../system/time-slices.ts'
 import { capacityTarget } from '../decisions/capacity-target.ts'
 import { primaryAddress } from '../decisions/cluster-plan.ts'
 import { isServerless } from '../decisions/pause.ts'
+import { dsqlHosts } from '../endpoints/dsql-endpoints.ts'
 import { engineProxy } from '../endpoints/engine-proxy.ts'
 import { globalNamesOf } from '../global-clusters/global-endpoint.ts'
 import type { EngineParameters, InstanceCapacity } from '../parameters/engine-parameters.ts'
@@ -52,11 +58,17 @@ const machineNames = (): string[] => [
 /** All names and addresses by which clients connect to an instance: any endpoint of its cluster can lead to it. */
 function certificateNames(
   store: ControlStore,
-  { name, resourceId, volume, readerAddress, engine }: ClusterRecord,
+  cluster: ClusterRecord,
   instance: InstanceRecord,
   space: EndpointNamespace,
   hostAddresses: readonly string[] = [],
 ): [string, ...string[]] {
+  const { name, resourceId, volume, readerAddress, engine } = cluster
+  // Only the base may answer as the adjudicator.
+  if (cluster.dsql !== undefined)
+    return instance.name === cluster.writer
+      ? [replicationName(volumeName(volume))]
+      : dsqlHosts(cluster, [instance], space)
   const custom = store.endpointsOf(name)
   const { proxy } = engineNamed(engine)
   return [
@@ -109,7 +121,8 @@ export interface StartRequestsOptions {
 export const configureCommand = (request: StartRequest): InstanceCommand => {
   const { certificate, key, authorityCertificate, readerCredentials, tokenPassword, parameters } = request
   const optional = { ...(readerCredentials && { readerCredentials }), ...(tokenPassword && { tokenPassword }) }
-  return { do: 'configure', certificate, key, authorityCertificate, ...optional, parameters }
+  const dsql = request.dsql && { dsql: request.dsql }
+  return { do: 'configure', certificate, key, authorityCertificate, ...optional, parameters, ...dsql }
 }
 
 export class StartRequests {
@@ -128,7 +141,7 @@ export class StartRequests {
 
   /** @throws KeyError `KeyUnavailableException` while secrets are locked */
   async make(...records: readonly [ClusterRecord, InstanceRecord]): Promise<StartRequest> {
-    const { store, authority, parameters, leases, names } = this.#options
+    const { store, authority, leases, names } = this.#options
     const { cluster, instance, upgradesFrom } = forUpgrade(...records)
     const { name, run, address, settings } = instance
     const isWriter = name === cluster.writer
@@ -142,12 +155,9 @@ export class StartRequests {
     )
     this.#certificateUntilMs.set(name, untilMs)
     const capacity = this.#capacityOf(cluster, settings.instanceClass)
-    const values = await parameters.valuesFor(
-      accountDatabase(store.database, cluster.account),
-      cluster,
-      instance,
-      capacity,
-    )
+    const own = isDsql(cluster)
+      ? await this.#dsqlSettings(cluster, isWriter)
+      : await this.#parameters(cluster, instance, capacity)
     const target = capacityTarget(cluster, instance, store.instancesOf(cluster.name))
     // A server of a past state has no record, and its data cannot become outdated.
     const lease = store.instance(name) && leases?.settingsFor(cluster)
@@ -177,6 +187,29 @@ export class StartRequests {
         : { readerCredentials: authority.issueReader(volumeName(cluster.volume), settings.caIdentifier) }),
       ...tokenPasswordOf(store, cluster),
       primary: isWriter ? null : primaryAddress({ cluster, instances: store.instancesOf(cluster.name) }),
+      ...own,
+    }
+  }
+
+  /** The engine's settings are fixed: no parameter group applies. */
+  async #dsqlSettings(
+    { dsql, resourceId }: DsqlCluster,
+    isBase: boolean,
+  ): Promise<Pick<StartRequest, 'dsql' | 'parameters'>> {
+    const { instanceParameters } = await import('../../dsql/instance-parameters.ts')
+    const logins = { port: await this.#options.iamLoginPort(), cluster: resourceId }
+    return { dsql: { journal: volumeName(dsql.journal), logins }, parameters: instanceParameters(isBase) }
+  }
+
+  async #parameters(cluster: ClusterRecord, instance: InstanceRecord, capacity: InstanceCapacity) {
+    const { store, parameters } = this.#options
+    const values = await parameters.valuesFor(
+      accountDatabase(store.database, cluster.account),
+      cluster,
+      instance,
+      capacity,
+    )
+    return {
       parameters: {
         ...values,
         ...(logsActivity(store.database, cluster.resourceId)

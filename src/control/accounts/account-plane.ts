@@ -6,7 +6,13 @@ import { requireVolume } from '../../cluster/volumes/volume-requirement.ts'
 import type { Exports } from '../../jobs/exports/export-task.ts'
 import { accountDatabase } from '../../records/accounts/account.ts'
 import { type Owned, ownedBy } from '../../records/accounts/owner.ts'
-import type { Backtrack, BranchPoint, ClusterRecord, RestoredData } from '../../records/clusters/cluster-records.ts'
+import {
+  type Backtrack,
+  type BranchPoint,
+  type ClusterRecord,
+  isRdsCluster,
+  type RestoredData,
+} from '../../records/clusters/cluster-records.ts'
 import type { Cluster, ClusterSpec, RestoreSpec } from '../../records/clusters/descriptions.ts'
 import { refuse } from '../../records/control-plane-error.ts'
 import type { AccountDatabase } from '../../records/database/account-database.ts'
@@ -14,6 +20,7 @@ import type { GroupKind } from '../../records/resources/parameter-groups.ts'
 import type { ClusterChange } from '../../records/settings/cluster-settings.ts'
 import type { LogStore } from '../../services/logs/log-store.ts'
 import type { SecurityServices } from '../../services/security-services.ts'
+import type { DsqlCommands } from '../dsql/dsql-commands.ts'
 import { GlobalCommands } from '../global/global-commands.ts'
 import {
   checkMemberDeletion,
@@ -36,7 +43,7 @@ const NO_EXPORTS: Exports = {
 }
 
 /** The parts of the region that its accounts use. Some are created after the plane of the first account. */
-export interface AccountRegion extends SharedParts, Pick<ControlPlane, 'account' | 'exports' | 'checkKeys'> {
+export interface AccountRegion extends SharedParts, Pick<ControlPlane, 'region' | 'account' | 'exports' | 'checkKeys'> {
   readonly globals: RegionGlobals
 }
 
@@ -60,12 +67,14 @@ export class AccountPlane extends ResourceCommands implements ControlPlane {
   readonly globals: GlobalCommands
   protected readonly shared: AccountRegion
   readonly #member: string | undefined
+  readonly #options: AccountPlaneOptions
 
   constructor(options: AccountPlaneOptions) {
     super(options)
     const { region, member, isOfRegion } = options
     this.shared = region
     this.#member = member
+    this.#options = options
     this.database = accountDatabase(this.store.database, member)
     this.account = this.database.account
     this.isMember = member !== undefined
@@ -85,8 +94,17 @@ export class AccountPlane extends ResourceCommands implements ControlPlane {
     })
   }
 
-  protected sees({ account, isTemporary }: Owned & Pick<ClusterRecord, 'isTemporary'>): boolean {
-    return account === this.#member && isTemporary !== true
+  protected sees(resource: Owned & Pick<ClusterRecord, 'isTemporary' | 'dsql'>): boolean {
+    return resource.account === this.#member && isRdsCluster(resource)
+  }
+
+  async dsql(): Promise<DsqlCommands> {
+    const { DsqlCommands } = await import('../dsql/dsql-commands.ts')
+    return new DsqlCommands(this.#options)
+  }
+
+  get dsqlClusterCount(): number {
+    return this.store.clusters().filter(({ account, dsql }) => account === this.#member && dsql !== undefined).length
   }
 
   get exports(): Exports {

@@ -38,6 +38,7 @@ import type { CertificateAuthorities } from '../../services/certificates/authori
 import type { InstanceInsights } from '../../services/insights/instance-insights.ts'
 import type { LogStore } from '../../services/logs/log-store.ts'
 import type { SecurityServices } from '../../services/security-services.ts'
+import type { DsqlCommands } from '../dsql/dsql-commands.ts'
 import type { GlobalCommands } from '../global/global-commands.ts'
 
 export interface ControlPlane extends Descriptions {
@@ -68,6 +69,9 @@ export interface ControlPlane extends Descriptions {
   readonly insights: InstanceInsights
   /** Global clusters and cross-region replicas. */
   readonly globals: GlobalCommands
+  readonly dsqlClusterCount: number
+  /** Loads the commands on DSQL clusters, which all other members of this interface leave out. */
+  dsql(): Promise<DsqlCommands>
 
   /** Commits all changes of `body` or none. A nested call joins the outer transaction. */
   transaction<T>(body: () => T): T
@@ -185,6 +189,10 @@ export interface ControlPlane extends Descriptions {
 }
 
 /** The control plane with the resources of all accounts. */
-export interface RegionPlane extends Omit<ControlPlane, 'database' | 'isMember' | 'globals' | 'parameterGroupChanged'> {
+export interface RegionPlane
+  extends Omit<
+    ControlPlane,
+    'database' | 'isMember' | 'globals' | 'parameterGroupChanged' | 'dsql' | 'dsqlClusterCount'
+  > {
   readonly database: DatabaseSync
 }

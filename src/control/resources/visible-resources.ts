@@ -23,7 +23,12 @@ import type { ActivityStreams } from '../../jobs/activity/activity-streams.ts'
 import { type RetainedBackup, retainedBackups } from '../../jobs/archives/retained-backups.ts'
 import { accountDatabase } from '../../records/accounts/account.ts'
 import type { Owned } from '../../records/accounts/owner.ts'
-import type { ClusterRecord, EndpointRecord, InstanceRecord } from '../../records/clusters/cluster-records.ts'
+import {
+  type ClusterRecord,
+  type EndpointRecord,
+  type InstanceRecord,
+  isRdsCluster,
+} from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
 import type { Cluster, CustomEndpoint, Instance, InstanceStatus, LogFile } from '../../records/clusters/descriptions.ts'
 import { recordsFrom } from '../../records/clusters/record-table.ts'
@@ -82,7 +87,7 @@ export abstract class VisibleResources {
   // -------------------------------------------------------------- finding
 
   /** @param resource a cluster, which also stands for its instances and endpoints, or a retained backup */
-  protected abstract sees(resource: Owned & Pick<ClusterRecord, 'isTemporary'>): boolean
+  protected abstract sees(resource: Owned & Pick<ClusterRecord, 'isTemporary' | 'dsql'>): boolean
 
   #visibleCluster(name: string): ClusterRecord | undefined {
     const record = this.store.cluster(name)
@@ -94,10 +99,10 @@ export abstract class VisibleResources {
     return record && this.#visibleCluster(record.cluster) && record
   }
 
-  /** Commands of the region find temporary clusters, but no description shows them. */
+  /** Commands of the region find temporary and DSQL clusters, but no description shows them. */
   #isShown(cluster: string): boolean {
     const record = this.#visibleCluster(cluster)
-    return record !== undefined && record.isTemporary !== true
+    return record !== undefined && isRdsCluster(record)
   }
 
   protected findEndpoint(name: string): EndpointRecord {

@@ -97,6 +97,11 @@ export interface EngineInstance extends EngineChanges {
    * Default: no.
    */
   readonly isDisposable?: boolean
+  /**
+   * Whether only a program of the instance connects, to the server's Unix socket. Such a server has no master user and replicates
+   * nothing; on a reader, it writes to the overlay. Only the engine of DSQL clusters supports it. Default: no.
+   */
+  readonly isPrivate?: boolean
   /** Whether the data is in an ordinary folder, where a crash of the machine can tear a page. Default: no. */
   readonly tearsPages?: boolean
   /** The volume's name, which certificates for replication contain. */
@@ -158,6 +163,8 @@ export interface EngineReport {
   readonly activity: EngineActivity | null
   /** Why a reader has to be restarted with a new view of the volume. */
   readonly rebuildReason: string | null
+  /** How long that restart can wait. Default: not at all. */
+  readonly rebuildWhen?: 'in-turn' | 'without-sessions'
   /** null until the parameters have been tested. */
   readonly refusedParameters: readonly RefusedParameter[] | null
   readonly source: EngineAddress | null

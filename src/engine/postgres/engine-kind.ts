@@ -132,6 +132,7 @@ export const POSTGRES: EngineKind = {
   },
 
   async open(instance, events) {
+    if (instance.isPrivate) return (await import('./private-database.ts')).PrivateDatabase.open(instance, events)
     const { PostgresDatabase } = await import('./postgres-database.ts')
     return PostgresDatabase.open(instance, events)
   },

@@ -5,6 +5,7 @@ import { CRASHES, type Crash, type ReplicationStall } from '../../engine/interfa
 import type { SqlAnswer } from '../../engine/interface/sql-request.ts'
 import { fields, integer, list, oneOf, record, text } from '../../system/json-fields.ts'
 import { type CapacityTarget, capacityField } from './capacity-messages.ts'
+import { type DsqlSettings, dsqlField } from './dsql-messages.ts'
 import { type GlobalUpdate, globalField } from './global-messages.ts'
 import { type LeaseSettings, leaseField } from './lease-messages.ts'
 import { type Address, addressField, parametersField } from './settings-file.ts'
@@ -28,6 +29,7 @@ export type InstanceCommand =
       readonly readerCredentials?: EngineCredentials
       readonly tokenPassword?: string
       readonly parameters?: Readonly<Record<string, string>>
+      readonly dsql?: DsqlSettings
     }
   /**
    * Sets the master user's password; for a writer. Engines that can have two passwords accept `previous` as well. The report
@@ -95,7 +97,7 @@ export function parseCommand(raw: unknown): InstanceCommand {
       return { do: what, primary: primary === null ? null : addressField(primary, `${path}.primary`) }
     }
     case 'configure': {
-      const optional = ['authorityCertificate', 'readerCredentials', 'tokenPassword', 'parameters'] as const
+      const optional = ['authorityCertificate', 'readerCredentials', 'tokenPassword', 'parameters', 'dsql'] as const
       const given = fields(raw, path, ['do', 'certificate', 'key'], optional)
       const { authorityCertificate: authority, readerCredentials: reader, tokenPassword, parameters } = given
       return {
@@ -105,6 +107,7 @@ export function parseCommand(raw: unknown): InstanceCommand {
         ...(reader === undefined ? {} : { readerCredentials: credentialsField(reader, `${path}.readerCredentials`) }),
         ...(tokenPassword === undefined ? {} : { tokenPassword: text(tokenPassword, `${path}.tokenPassword`) }),
         ...(parameters === undefined ? {} : { parameters: parametersField(parameters, `${path}.parameters`) }),
+        ...(given.dsql === undefined ? {} : { dsql: dsqlField(given.dsql, `${path}.dsql`) }),
       }
     }
     case 'login': {

@@ -6,6 +6,7 @@ import { validSqlRequests } from '../../engine/interface/engine-messages.ts'
 import type { RefusedParameter } from '../../engine/interface/parameter-definition.ts'
 import type { SqlRequest } from '../../engine/interface/sql-request.ts'
 import { type CapacityReport, readCapacity } from './capacity-messages.ts'
+import { type DsqlReport, readDsqlReport } from './dsql-messages.ts'
 import { type InstanceState, type InstanceStateName, isInstanceState, type StorageState } from './instance-state.ts'
 import type { WriterEpoch } from './lease-messages.ts'
 import { type LimitNotice, readNotices } from './limit-notices.ts'
@@ -81,6 +82,8 @@ export interface InstanceReport {
   readonly holdsCommits?: boolean | null
   /** null for a provisioned instance. */
   readonly capacity?: CapacityReport | null
+  /** Missing unless it belongs to a DSQL cluster. */
+  readonly dsql?: DsqlReport
 }
 
 export const NO_REPLACEMENTS: Replacements = { count: 0, pauseMs: null, problem: null }
@@ -93,12 +96,19 @@ export interface InstanceStatus {
   readonly serverPid: number | null
   readonly replacements: Replacements
   /** undefined until the files are served. */
-  readonly engine: EngineReport | undefined
+  readonly engine: (EngineReport & Pick<InstanceReport, 'dsql'>) | undefined
   readonly answeredMsAgo: number | null
   readonly notices: readonly LimitNotice[]
   readonly capacity?: CapacityReport | undefined
   readonly holdsCommits?: boolean
   readonly login: string | null
+}
+
+/** @param ofEngine undefined: the engine needs no restart */
+function moreUrgent(ofEngine: RebuildWhen | undefined, { rebuild, rebuildWhen }: FileServerReport): RebuildWhen {
+  if (ofEngine === undefined) return rebuildWhen
+  const wanted = rebuild === null ? [ofEngine] : [ofEngine, rebuildWhen]
+  return (['at-once', 'in-turn'] as const).find((each) => wanted.includes(each)) ?? 'without-sessions'
 }
 
 export function reportOf(state: InstanceState, status: InstanceStatus): InstanceReport {
@@ -133,13 +143,14 @@ export function reportOf(state: InstanceState, status: InstanceStatus): Instance
     activity: engine?.activity ?? null,
     overlayBytes: server.overlayBytes,
     rebuild: rebuild ?? server.rebuild,
-    rebuildWhen: rebuild === null ? server.rebuildWhen : 'at-once',
+    rebuildWhen: moreUrgent(rebuild === null ? undefined : (engine?.rebuildWhen ?? 'at-once'), server),
     refusedParameters: engine?.refusedParameters ?? null,
     requests: engine?.sqlRequests ?? [],
     notices,
     login,
     holdsCommits: status.holdsCommits ?? false,
     capacity: status.capacity ?? null,
+    ...(engine?.dsql && { dsql: engine.dsql }),
   }
 }
 
@@ -216,5 +227,6 @@ export function readReport(raw: unknown): InstanceReport | undefined {
     login: textOrNull(raw.login),
     holdsCommits: flagOrNull(raw.holdsCommits),
     capacity: readCapacity(raw.capacity),
+    ...(isRecord(raw.dsql) && { dsql: readDsqlReport(raw.dsql) }),
   }
 }

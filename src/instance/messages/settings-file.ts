@@ -10,6 +10,7 @@ import { fields, integer, oneOf, parseJson, record, text } from '../../system/js
 import { replaceSecretFile } from '../../system/secret-file.ts'
 import { volumeField } from '../../volume/records/record-fields.ts'
 import { type CapacityTarget, capacityField } from './capacity-messages.ts'
+import { type DsqlSettings, dsqlField } from './dsql-messages.ts'
 import { type LeaseSettings, leaseField } from './lease-messages.ts'
 
 /** The address on which an engine listens. */
@@ -44,6 +45,8 @@ export interface InstanceSettingsFile {
   readonly readPoint?: number
   /** Set in a region with several hosts: the instance serves clients only while it has a lease from its storage. */
   readonly lease?: LeaseSettings
+  /** Set for the instances of a DSQL cluster. */
+  readonly dsql?: DsqlSettings
   /** `EngineKind.name`; default: `DEFAULT_ENGINE`. */
   readonly engine?: string
   readonly version: string
@@ -145,6 +148,7 @@ export function parseSettings(raw: unknown): InstanceSettingsFile {
       'dataFolder',
       'upgradesFrom',
       'lease',
+      'dsql',
     ],
   )
   for (const name of ['engine', 'database', 'cgroupProblem', 'tokenPassword', 'dataFolder', 'upgradesFrom'] as const)
@@ -157,6 +161,7 @@ export function parseSettings(raw: unknown): InstanceSettingsFile {
   if (given.cgroup !== undefined) cgroupField(given.cgroup, `${path}.cgroup`)
   if (given.capacity !== undefined) capacityField(given.capacity, `${path}.capacity`)
   if (given.lease !== undefined) leaseField(given.lease, `${path}.lease`)
+  if (given.dsql !== undefined) dsqlField(given.dsql, `${path}.dsql`)
   oneOf(given.role, `${path}.role`, ROLES)
   volumeField(given.volume, `${path}.volume`)
   integer(given.port, `${path}.port`, 1, PORT_MAX)

@@ -1,7 +1,13 @@
 /** Derives an engine's settings from those of its instance. */
 
 import { join } from 'node:path'
-import type { EngineChanges, EngineInstance } from '../../engine/interface/database-engine.ts'
+import type {
+  DatabaseEngine,
+  EngineChanges,
+  EngineEvents,
+  EngineInstance,
+} from '../../engine/interface/database-engine.ts'
+import type { EngineKind } from '../../engine/interface/engine.ts'
 import { DEFAULT_NODE_OPTIONS } from '../../storage/context/node-options.ts'
 import { hostSize, minimumAcu } from '../capacity/capacity-bounds.ts'
 import type { InstanceCommand } from '../messages/instance-command.ts'
@@ -47,6 +53,21 @@ export function engineInstance(settings: InstanceSettingsFile): EngineInstance {
   }
 }
 
+export async function openEngine(
+  kind: EngineKind,
+  settings: InstanceSettingsFile,
+  events: EngineEvents,
+): Promise<DatabaseEngine> {
+  const { dsql } = settings
+  if (dsql === undefined) return kind.open(engineInstance(settings), events)
+  const { DsqlEngine } = await import('./dsql-engine.ts')
+  return DsqlEngine.open(kind, { ...settings, dsql }, engineInstance(settings), events)
+}
+
+/** Upgrades of data are not repeated, and a processor of DSQL gets a new view of its base. */
+export const restartsInPlace = ({ upgradesFrom, dsql, role }: InstanceSettingsFile): boolean =>
+  upgradesFrom === undefined && (dsql === undefined || role === 'writer')
+
 export function engineChanges(command: InstanceCommand & { readonly do: 'configure' }): Partial<EngineChanges> {
   const { certificate, key, authorityCertificate, readerCredentials, tokenPassword, parameters } = command
   return {
@@ -55,5 +76,6 @@ export function engineChanges(command: InstanceCommand & { readonly do: 'configu
     ...(readerCredentials === undefined ? {} : { replicationCredentials: readerCredentials }),
     ...(tokenPassword === undefined ? {} : { tokenPassword }),
     ...(parameters === undefined ? {} : { parameters }),
+    ...(command.dsql && { dsql: command.dsql }),
   }
 }

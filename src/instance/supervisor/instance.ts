@@ -47,7 +47,7 @@ import { lockInstance, syncFileSystem } from '../resources/instance-folder.ts'
 import { endProcessesBelow } from '../resources/leftover-processes.ts'
 import { newLocalKeys } from '../resources/temporary-mount.ts'
 import { CrashBudget } from './crash-budget.ts'
-import { engineChanges, engineInstance } from './engine-instance.ts'
+import { engineChanges, openEngine, restartsInPlace } from './engine-instance.ts'
 import { stopEngine } from './engine-stop.ts'
 import { EngineTopology } from './engine-topology.ts'
 import { HeadRequests } from './head-requests.ts'
@@ -193,7 +193,7 @@ export class Instance {
     else await this.#useFolder(dataFolder)
     await this.#capacity?.release()
     this.#proceed({ name: 'preparing' })
-    const engine = await kind.open(engineInstance(this.#settings), this.#engineEvents)
+    const engine = await openEngine(kind, this.#settings, this.#engineEvents)
     this.#engine = engine
     // The files of a new database were copied, which does not make them durable.
     if (dataFolder !== undefined) await syncFileSystem(dataFolder)
@@ -264,14 +264,14 @@ export class Instance {
     this.#hasServed = true
   }
 
-  /** Starts the engine, and restarts it after each crash until the instance stops. Upgrades of data are not repeated. */
+  /** Starts the engine, and restarts it after each crash until the instance stops. */
   async #keepRunning(engine: DatabaseEngine): Promise<void> {
     const budget = new CrashBudget()
     for (;;) {
       await this.#waitForLocalDisk()
       this.#proceed({ name: 'starting' })
       const reason = await this.#runEngine(engine)
-      if (this.#settings.upgradesFrom !== undefined) throw new Error(reason)
+      if (!restartsInPlace(this.#settings)) throw new Error(reason)
       this.#proceed({ name: 'recovering', reason })
       this.#onError('the engine ended', reason)
       const pauseMs = budget.recordCrash(performance.now())

@@ -9,7 +9,7 @@ import { volumesOf } from '../../cluster/decisions/backtrack.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { type Lsn, type VolumeId, volumeName } from '../../protocol/lsn.ts'
 import { ownedBy } from '../../records/accounts/owner.ts'
-import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
+import { type ClusterRecord, isRdsCluster } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
 import type { EventKind } from '../../records/events/event-catalog.ts'
 import type { ArnScope } from '../../records/names/arn.ts'
@@ -138,7 +138,7 @@ export class RegionArchives {
 
   #startStep(cluster: ClusterRecord, unsent: UnsentObjects, nowMs: number): void {
     const isUsable = cluster.stage === 'live' && cluster.hasData && cluster.isRestoring !== true
-    if (!isUsable || cluster.keyProblem !== undefined || cluster.isTemporary === true) return
+    if (!isUsable || cluster.keyProblem !== undefined || !isRdsCluster(cluster)) return
     this.#activate(cluster)
     const following = this.#following(cluster, unsent)
     following.running ??= following.archiving

@@ -3,7 +3,12 @@ import { availableParallelism } from 'node:os'
 import type { InstanceHosts } from '../../host/interface/host-agent.ts'
 import { largestSize } from '../../instance/resources/instance-classes.ts'
 import { accountDatabase } from '../../records/accounts/account.ts'
-import { type ClusterRecord, type InstanceRecord, machineOf } from '../../records/clusters/cluster-records.ts'
+import {
+  type ClusterRecord,
+  type InstanceRecord,
+  isRdsCluster,
+  machineOf,
+} from '../../records/clusters/cluster-records.ts'
 import type { Descriptions } from '../../records/clusters/descriptions.ts'
 import type { InstanceInsights } from '../../services/insights/instance-insights.ts'
 import { DAY_MS, type MetricHistory, MINUTE_MS, STATISTICS } from '../../services/metrics/metric-history.ts'
@@ -108,7 +113,7 @@ export class RegionAdvisor {
 
   #find(name: string): ClusterRecord {
     const cluster = this.#options.store.cluster(name)
-    if (cluster === undefined || cluster.isTemporary === true)
+    if (cluster === undefined || !isRdsCluster(cluster))
       throw new UserError(`there is no cluster ${name}: see borealis cluster list`)
     return cluster
   }
@@ -135,9 +140,7 @@ export class RegionAdvisor {
       for (const each of allRecommendations(database))
         if (!existing.has(each.clusterId)) store.transaction(() => deleteRecommendation(database, each))
     }
-    for (const { name } of store
-      .clusters()
-      .filter(({ isTemporary, createdMs }) => !isTemporary && nowMs - createdMs > HOUR_MS)) {
+    for (const { name } of store.clusters().filter((each) => isRdsCluster(each) && nowMs - each.createdMs > HOUR_MS)) {
       if (this.#stopped.signal.aborted) return
       await this.#inTurn(async () => {
         const cluster = store.cluster(name)

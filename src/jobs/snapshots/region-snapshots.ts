@@ -10,7 +10,7 @@ import { beginRestore } from '../../backup/snapshots/snapshot-restore.ts'
 import type { RestoredVolume } from '../../cluster/reconcile/cluster-loop.ts'
 import { requireVolume } from '../../cluster/volumes/volume-requirement.ts'
 import type { Lsn, VolumeId } from '../../protocol/lsn.ts'
-import { type ClusterRecord, isRestoredFrom } from '../../records/clusters/cluster-records.ts'
+import { type ClusterRecord, isRdsCluster, isRestoredFrom } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
 import { ControlPlaneError } from '../../records/control-plane-error.ts'
 import type { ArnScope } from '../../records/names/arn.ts'
@@ -181,7 +181,7 @@ export class RegionSnapshots extends SnapshotControl {
         cluster.wanted === 'running' &&
         cluster.keyProblem === undefined &&
         cluster.isRestoring !== true &&
-        cluster.isTemporary !== true,
+        isRdsCluster(cluster),
     }))
     const { create, expired } = planSnapshots(clusters, snapshotRecords(store.database), nowMs)
     await forEachInSlices(expired, ({ id }) => {

@@ -10,6 +10,7 @@ import type { GroupKind } from '../resources/parameter-groups.ts'
 import type { KeyErrorCode } from '../sealing/key-error.ts'
 import type { ClusterPending, ClusterSettings, UpgradeGroups } from '../settings/cluster-settings.ts'
 import type { InstancePending, InstanceSettings } from '../settings/instance-settings.ts'
+import type { DsqlRecord } from './dsql-records.ts'
 import type { Secondary } from './secondary.ts'
 
 /** Where the data of a new cluster starts: the volume of another cluster, or an ancestor of that volume, at an LSN. */
@@ -197,6 +198,8 @@ export interface ClusterRecord extends Owned {
   readonly isRestoring?: boolean
   /** The cluster belongs to an export: users do not see it, and nothing in it changes. */
   readonly isTemporary?: true
+  /** Missing unless it is a DSQL cluster. */
+  readonly dsql?: DsqlRecord
   /** `creating` until the volume can be used. */
   readonly stage: 'creating' | 'live' | 'deleting'
   /** A writer has been available at least once, so readers can start. */
@@ -223,6 +226,15 @@ export interface ClusterRecord extends Owned {
   /** The address on which the gateway listens for the reader endpoint. */
   readonly readerAddress: string
 }
+
+/** DSQL clusters are always encrypted. */
+export type DsqlCluster = ClusterRecord & { readonly dsql: DsqlRecord; readonly storageKey: StorageKey }
+
+export const isDsql = (cluster: ClusterRecord): cluster is DsqlCluster => cluster.dsql !== undefined
+
+/** Whether the API of RDS shows a cluster. */
+export const isRdsCluster = ({ isTemporary, dsql }: Pick<ClusterRecord, 'isTemporary' | 'dsql'>): boolean =>
+  isTemporary !== true && dsql === undefined
 
 /** Why the current run was started. It determines the status that users see until the instance is available. */
 export type StartReason =

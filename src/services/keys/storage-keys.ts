@@ -82,6 +82,16 @@ export class StorageKeys {
     }
   }
 
+  /** Encrypts the data key of a cluster with another KMS key. @param kmsKey null: the default key @throws KeyError */
+  async reencrypt(owner: KeyOwner, kmsKey: string | null): Promise<StorageKey> {
+    const plaintext = await this.decrypt(owner)
+    try {
+      return stored(plaintext, await this.#dataKeys.encrypt(kmsKey, 'rds', plaintext, contextOf(owner.resourceId)))
+    } finally {
+      plaintext.fill(0)
+    }
+  }
+
   /** @returns the data key, which the caller erases @throws KeyError */
   async decrypt({ resourceId, storageKey }: KeyOwner): Promise<Buffer> {
     const plaintext = await this.#dataKeys.decrypt(encryptedKey(storageKey), contextOf(resourceId))

@@ -1,8 +1,8 @@
 /** Messages between an instance's supervisor and its proxy. */
 import type { EngineAddress } from '../../interface/database-engine.ts'
 import type { SqlAnswer } from '../../interface/sql-request.ts'
+import type { LoginServer } from '../../logins/token-check.ts'
 import type { CausedFault, ServiceCall } from './region-calls.ts'
-import type { LoginServer } from './token-check.ts'
 
 export interface ProxySettings {
   readonly listen: EngineAddress

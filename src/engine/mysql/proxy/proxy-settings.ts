@@ -1,7 +1,7 @@
 /** How an instance learns whether it has a proxy, and where the proxy listens. */
 import type { EngineProxy } from '../../interface/engine.ts'
 import type { ParameterDefinition } from '../../interface/parameter-definition.ts'
-import type { LoginServer } from './token-check.ts'
+import type { LoginServer } from '../../logins/token-check.ts'
 
 /** Parameters of instances that the server does not know. */
 const OWN_PREFIX = 'borealis.'

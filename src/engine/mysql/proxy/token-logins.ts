@@ -2,13 +2,13 @@
 import { randomBytes } from 'node:crypto'
 import type { Duplex } from 'node:stream'
 import type { SecureContext } from 'node:tls'
+import { checkToken, type LoginServer } from '../../logins/token-check.ts'
 import { tokenAuthentication, tokenUsers } from '../accounts/token-users.ts'
 import { packet } from '../sql/packets.ts'
 import type { Query } from '../sql/session.ts'
 import { ERROR, errorPacket, OK } from './client-protocol.ts'
 import { acceptsQuestions, TOKEN_QUESTION, userOf, withPassword } from './login-packet.ts'
 import { type ReceivedPacket, readPacket } from './packet-stream.ts'
-import { isValidToken, type LoginServer } from './token-check.ts'
 
 export interface TokenLoginOptions {
   readonly server: LoginServer
@@ -76,7 +76,7 @@ export class TokenLogins {
     const reply = await readPacket(client)
     const token = reply.payload.toString('utf8').replace(/\0$/, '')
     const { server: loginServer, authority, password } = this.#options
-    const isValid = token !== '' && (await isValidToken(loginServer, authority, user, token))
+    const isValid = token !== '' && (await checkToken(loginServer, authority, user, token))?.isValid === true
     const server = connect()
     const used = isValid ? password : randomBytes(32).toString('hex')
     server.write(packet(sequence, withPassword(login, used, scramble)))

@@ -60,6 +60,8 @@ export interface Configuration {
   readonly tearsPages?: boolean
   /** Whether only the instance itself can connect, and readers can replicate. */
   readonly isClosed?: boolean
+  /** `EngineInstance.isPrivate`. If it is disposable as well, it never recovers what it has written. */
+  readonly isPrivate?: boolean
   /** Whether commits of clients wait (`rds.global_db_rpo`). */
   readonly holdsCommits?: boolean
   /** Whether queries must not search in indexes, because their order of text is that of other libraries. */
@@ -131,7 +133,7 @@ function restoreCommand(folder: string): string {
 
 function instanceSettings(configuration: Configuration, { run, logs }: InstanceFolders): Setting[] {
   const { name, address, port, primary, volume, isDisposable = false, tearsPages = false, walFolder } = configuration
-  const { avoidsIndexes = false, holdsCommits = false } = configuration
+  const { avoidsIndexes = false, holdsCommits = false, isPrivate = false } = configuration
   const reason = 'set by the instance'
   const toSettings = (values: Readonly<Record<string, string>>): Setting[] =>
     Object.entries(values).map(([setting, value]) => ({ name: setting, value, reason }))
@@ -151,9 +153,9 @@ function instanceSettings(configuration: Configuration, { run, logs }: InstanceF
     log_filename: logPipeSetting(run, logs),
     log_line_prefix: MARKED_PREFIX,
     // No server replicates from a standby, so it only keeps the WAL that it still has to replay.
-    ...(primary === undefined ? {} : { wal_keep_size: '0' }),
+    ...(primary === undefined && !isPrivate ? {} : { wal_keep_size: '0' }),
     // In an ordinary folder, a page can also be torn when its process is killed.
-    ...(isDisposable || tearsPages ? { full_page_writes: 'on' } : {}),
+    ...((isDisposable && !isPrivate) || tearsPages ? { full_page_writes: 'on' } : {}),
     ...(isDisposable ? { fsync: 'off' } : {}),
     ...(avoidsIndexes ? { enable_indexscan: 'off', enable_indexonlyscan: 'off', enable_bitmapscan: 'off' } : {}),
     ...(holdsCommits ? { synchronous_standby_names: ABSENT_STANDBYS } : {}),
@@ -213,6 +215,9 @@ local all ${SUPERUSER} peer map=instance
 hostssl replication ${REPLICATION_ROLE} all cert map=readers
 `
 
+/** A private server lets the operating system user of its instance log in as any role, which needs version 16. */
+const PRIVATE_HBA = 'local all all peer map=instance\n'
+
 function currentUserName(): string {
   try {
     return userInfo().username
@@ -264,8 +269,13 @@ export async function writeConfiguration(
     for (const path of [readerCertificateFile(run), readerKeyFile(run)]) await removeEntry(inItsFolder(path))
   }
   const { tlsOnly, localUser, iamLogins, isClosed = false } = configuration
-  await write(hbaFile(run), isClosed ? CLOSED_HBA : hbaText(tlsOnly, localUser, iamLogins))
-  await write(identFile(run), identText(currentUserName(), configuration.volume, configuration.localUser))
+  if (configuration.isPrivate) {
+    await write(hbaFile(run), PRIVATE_HBA)
+    await write(identFile(run), `instance "${currentUserName()}" all\n`)
+  } else {
+    await write(hbaFile(run), isClosed ? CLOSED_HBA : hbaText(tlsOnly, localUser, iamLogins))
+    await write(identFile(run), identText(currentUserName(), configuration.volume, localUser))
+  }
   await write(join(run, SETTINGS_FILE), JSON.stringify(auroraSettingsOf(configuration, options)))
   await write(configurationFile(folders), configurationText(configuration, options, folders))
 }

@@ -1,11 +1,12 @@
 /** Asks the region whether a token of IAM is valid, as PostgreSQL does: by a simple bind of LDAP (RFC 4511) after StartTLS. */
 import { connect } from 'node:net'
 import { connect as connectTls, type SecureContext } from 'node:tls'
-import { element, integer, octets, sequence, tagged } from '../../../system/der.ts'
-import { LOGIN_ANSWER_SECONDS_MAX, LOGIN_SERVER_HOST } from '../../logins/login-server-address.ts'
+import { element, integer, octets, sequence, tagged } from '../../system/der.ts'
+import { LOGIN_ANSWER_SECONDS_MAX, LOGIN_SERVER_HOST } from './login-server-address.ts'
 
 const SEQUENCE = 0x30
 const INTEGER = 0x02
+const OCTET_STRING = 0x04
 const BIND_REQUEST = 0x60
 const BIND_RESPONSE = 0x61
 const EXTENDED_REQUEST = 0x77
@@ -33,8 +34,14 @@ const bindRequest = (name: string, password: string): Buffer =>
     ),
   )
 
-/** A message contains its number and a response, which begins with the result. */
-export function isSuccess(answer: Buffer): boolean {
+export interface TokenAnswer {
+  readonly isValid: boolean
+  /** Why it is not. For a valid token of DSQL: the ARNs of its identity, one in each line. */
+  readonly message: string
+}
+
+/** A message contains its number and a response: the result, a name, and a text. */
+function readAnswer(answer: Buffer): TokenAnswer {
   let at = 0
   /** @returns the length of the element's content, which begins at `at` */
   const enter = (tag: number): number => {
@@ -48,34 +55,38 @@ export function isSuccess(answer: Buffer): boolean {
   const numberLength = enter(INTEGER)
   at += numberLength
   enter(BIND_RESPONSE)
-  return enter(RESULT_CODE) === 1 && answer[at] === 0
+  const isValid = enter(RESULT_CODE) === 1 && answer[at++] === 0
+  const nameLength = enter(OCTET_STRING)
+  at += nameLength
+  const length = enter(OCTET_STRING)
+  return { isValid, message: at + length <= answer.length ? answer.toString('utf8', at, at + length) : '' }
 }
 
 /**
  * @param authority trusts the region's authorities, and no others
- * @returns false also when the region does not answer, or another program does
+ * @returns undefined when the region does not answer, or another program does
  */
-export function isValidToken(
+export function checkToken(
   { port, cluster }: LoginServer,
   authority: SecureContext,
   user: string,
   token: string,
-): Promise<boolean> {
+): Promise<TokenAnswer | undefined> {
   return new Promise((resolve) => {
     const socket = connect(port, LOGIN_SERVER_HOST)
-    const end = (isValid: boolean): void => {
-      resolve(isValid)
+    const end = (answer?: TokenAnswer): void => {
+      resolve(answer)
       clearTimeout(deadline)
       socket.destroy()
     }
-    const deadline = setTimeout(() => end(false), LOGIN_ANSWER_SECONDS_MAX * 1000)
-    socket.on('error', () => end(false))
-    socket.on('close', () => end(false))
+    const deadline = setTimeout(() => end(), LOGIN_ANSWER_SECONDS_MAX * 1000)
+    socket.on('error', () => end())
+    socket.on('close', () => end())
     // What the first answer says does not matter, as any program may have sent it.
     socket.once('data', () => {
       const secure = connectTls({ socket, host: LOGIN_SERVER_HOST, secureContext: authority, rejectUnauthorized: true })
-      secure.on('error', () => end(false))
-      secure.once('data', (answer: Buffer) => end(isSuccess(answer)))
+      secure.on('error', () => end())
+      secure.once('data', (answer: Buffer) => end(readAnswer(answer)))
       secure.once('secureConnect', () => secure.write(bindRequest(`${user} ${cluster}`, token)))
     })
     socket.write(START_TLS)

@@ -1,0 +1,60 @@
+/** Tags of clusters. */
+import type {
+  ListTagsForResourceInput,
+  ListTagsForResourceOutput,
+  TagResourceInput,
+  UntagResourceInput,
+} from '@aws-sdk/client-dsql'
+import { PROCESSORS_MIN } from '../../../control/dsql/dsql-commands.ts'
+import type { DsqlCluster } from '../../../records/clusters/cluster-records.ts'
+import { dsqlArnOf, PROCESSORS_TAG } from '../../../records/clusters/dsql-records.ts'
+import { removeTags, tagsOf } from '../../../records/resources/tags.ts'
+import { type ConditionKeys, requestedTagKeys } from '../../calls/authorization.ts'
+import { addTags } from '../../calls/tag-rules.ts'
+import { requestedProcessors, requestedTags, tagMap } from '../requests/cluster-tags.ts'
+import { authorizedCluster, type DsqlCall, type DsqlOperation } from '../requests/dsql-call.ts'
+import { invalid } from '../requests/dsql-errors.ts'
+
+function taggedCluster(call: DsqlCall, arn: string, keys?: ConditionKeys): DsqlCluster {
+  const prefix = dsqlArnOf(call.plane, '')
+  if (!arn.startsWith(prefix))
+    throw invalid(`resourceArn must be that of a cluster of this account: ${prefix}IDENTIFIER.`)
+  return authorizedCluster(call, arn.slice(prefix.length), keys)
+}
+
+/** Changes tags and processors together. @param processors undefined: their number stays */
+async function changeTags(call: DsqlCall, { name }: DsqlCluster, processors: number | undefined, change: () => void) {
+  const { plane, dsql } = call
+  if (processors === undefined) return plane.transaction(change)
+  // The right to tag a cluster is not one to end its sessions.
+  authorizedCluster({ ...call, operation: 'UpdateCluster' }, name)
+  const preparation = await dsql.prepare()
+  plane.transaction(() => {
+    change()
+    dsql.setProcessors(name, processors, preparation)
+  })
+}
+
+export const listTagsForResource: DsqlOperation<ListTagsForResourceInput, ListTagsForResourceOutput> = (
+  { resourceArn = '' },
+  call,
+) => {
+  taggedCluster(call, resourceArn)
+  return { tags: tagMap(tagsOf(call.plane.database, resourceArn)) }
+}
+
+export const tagResource: DsqlOperation<TagResourceInput, void> = ({ resourceArn = '', tags: map }, call) => {
+  const tags = requestedTags(map)
+  const cluster = taggedCluster(call, resourceArn, requestedTagKeys(tags))
+  return changeTags(call, cluster, requestedProcessors(tags), () =>
+    addTags(call.plane.database, resourceArn, tags, ({ message }) => {
+      throw invalid(message)
+    }),
+  )
+}
+
+export const untagResource: DsqlOperation<UntagResourceInput, void> = ({ resourceArn = '', tagKeys = [] }, call) => {
+  const cluster = taggedCluster(call, resourceArn, { 'aws:TagKeys': tagKeys })
+  const processors = tagKeys.includes(PROCESSORS_TAG) ? PROCESSORS_MIN : undefined
+  return changeTags(call, cluster, processors, () => removeTags(call.plane.database, resourceArn, tagKeys))
+}

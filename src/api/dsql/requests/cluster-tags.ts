@@ -1,0 +1,27 @@
+/** The tags of requests. One of them sets the number of processors: AWS has no such setting, and its clients send no unknown fields. */
+import { PROCESSORS_MAX, PROCESSORS_MIN } from '../../../control/dsql/dsql-commands.ts'
+import { PROCESSORS_TAG } from '../../../records/clusters/dsql-records.ts'
+import type { Tag } from '../../../records/resources/tags.ts'
+import { tagProblem } from '../../calls/tag-rules.ts'
+import { invalid } from './dsql-errors.ts'
+
+type TagMap = Readonly<Record<string, string>>
+
+export const tagMap = (tags: readonly Tag[]): TagMap => Object.fromEntries(tags.map(({ key, value }) => [key, value]))
+
+/** @throws ApiError `ValidationException` */
+export function requestedTags(map: TagMap = {}): Tag[] {
+  const tags = Object.entries(map).map(([key, value]) => ({ key, value }))
+  const problem = tagProblem(tags)
+  if (problem !== undefined) throw invalid(problem.message)
+  return tags
+}
+
+/** @returns undefined without the tag @throws ApiError `ValidationException` */
+export function requestedProcessors(tags: readonly Tag[]): number | undefined {
+  const value = tags.find(({ key }) => key === PROCESSORS_TAG)?.value
+  if (value === undefined) return undefined
+  const count = /^\d+$/.test(value.trim()) ? Number(value) : 0
+  if (count >= PROCESSORS_MIN && count <= PROCESSORS_MAX) return count
+  throw invalid(`The number of processors (tag ${PROCESSORS_TAG}) must be from ${PROCESSORS_MIN} to ${PROCESSORS_MAX}.`)
+}

@@ -1,0 +1,215 @@
+/**
+ * The commands on the DSQL clusters of one account. Such a cluster is a record with a writer, the base, and readers, the processors:
+ * the same loop runs it as any other. Commands are synchronous; what they need from hosts is asked before (`prepare`).
+ */
+import { randomInt } from 'node:crypto'
+import { chooseMachine } from '../../cluster/decisions/placement.ts'
+import { processorsOf } from '../../cluster/endpoints/dsql-endpoints.ts'
+import { requireVolume } from '../../cluster/volumes/volume-requirement.ts'
+import { DEFAULT_ENGINE } from '../../engine/engines.ts'
+import { generatePassword } from '../../engine/logins/generated-password.ts'
+import { dsqlEndpointName } from '../../gateway/endpoint-name.ts'
+import type { HostHeadroom } from '../../host/interface/host-headroom.ts'
+import { ownedBy } from '../../records/accounts/owner.ts'
+import {
+  type ClusterRecord,
+  type DsqlCluster,
+  type InstanceRecord,
+  isDsql,
+  machineOf,
+} from '../../records/clusters/cluster-records.ts'
+import type { NewStorageKey } from '../../records/clusters/descriptions.ts'
+import type { DsqlRecord } from '../../records/clusters/dsql-records.ts'
+import { leastUsedZone, newCluster, newInstance } from '../../records/clusters/new-records.ts'
+import { refuse } from '../../records/control-plane-error.ts'
+import { recordResourceEvent } from '../../records/events/resource-events.ts'
+import type { ArnScope } from '../../records/names/arn.ts'
+import { CLUSTER_READERS_MAX, DSQL_CLUSTERS_MAX } from '../../records/quotas.ts'
+import { defaultClusterSettings, defaultInstanceSettings } from '../../records/settings/defaults.ts'
+import type { ResourceCommandsOptions, SharedParts } from '../resources/resource-commands.ts'
+import { memoryProblem } from './dsql-memory.ts'
+import { type DsqlStatus, dsqlStatus } from './dsql-status.ts'
+
+/** The major version that Aurora DSQL reports. */
+const MAJOR_VERSION = '16'
+/** With one, clients would have no endpoint while it is replaced. */
+export const PROCESSORS_MIN = 2
+export const PROCESSORS_MAX = CLUSTER_READERS_MAX
+
+const IDENTIFIER_CHARS = 26
+const newIdentifier = (): string =>
+  Array.from({ length: IDENTIFIER_CHARS }, (_, i) => randomInt(i === 0 ? 10 : 0, 36).toString(36)).join('')
+
+export interface DsqlCommandsOptions extends ResourceCommandsOptions {
+  readonly region: SharedParts & ArnScope
+  /** undefined: the region's first account. */
+  readonly member: string | undefined
+}
+
+/** What the hosts have answered. */
+export interface Preparation {
+  readonly port: number
+  readonly headroom: ReadonlyMap<string, HostHeadroom>
+}
+
+export interface DsqlSpec extends Omit<DsqlRecord, 'journal' | 'policyVersion'> {
+  readonly processors: number
+  readonly deletionProtection: boolean
+  readonly storageKey: NewStorageKey
+}
+
+export class DsqlCommands {
+  readonly #options: DsqlCommandsOptions
+
+  constructor(options: DsqlCommandsOptions) {
+    this.#options = options
+  }
+
+  // -------------------------------------------------------------- reading
+
+  /** Sorted by identifier. */
+  all(): DsqlCluster[] {
+    const { store, member } = this.#options
+    return store
+      .clusters()
+      .filter(isDsql)
+      .filter(({ account }) => account === member)
+  }
+
+  find(identifier: string): DsqlCluster | undefined {
+    const cluster = this.#options.store.cluster(identifier)
+    return cluster !== undefined && isDsql(cluster) && cluster.account === this.#options.member ? cluster : undefined
+  }
+
+  statusOf(cluster: DsqlCluster): DsqlStatus {
+    return dsqlStatus(cluster, this.#options.store.instancesOf(cluster.name))
+  }
+
+  endpointOf({ name }: DsqlCluster): string {
+    return dsqlEndpointName(name, this.#options.names)
+  }
+
+  /** @throws ControlPlaneError `ClusterNotFound`; `ClusterState` while it is being deleted */
+  #changeable(identifier: string): DsqlCluster {
+    const cluster = this.find(identifier) ?? refuse('ClusterNotFound', `The cluster ${identifier} does not exist.`)
+    return cluster.stage === 'deleting'
+      ? refuse('ClusterState', `The cluster ${identifier} is being deleted.`)
+      : cluster
+  }
+
+  // -------------------------------------------------------------- changing
+
+  /** Asks the hosts for their memory, which takes a second. @throws ControlPlaneError `ClusterState` in a region without volumes */
+  async prepare(): Promise<Preparation> {
+    const { hosts, store, databases } = this.#options
+    requireVolume(databases, 'DSQL clusters')
+    const machines = hosts.machines().filter(({ contact, isLocal }) => isLocal || contact === 'answers')
+    const measured = machines.map(async ({ name }) => [name, await hosts.headroomOf(name)] as const)
+    const headroom = new Map(await Promise.all(measured))
+    const local = machines.find(({ isLocal }) => isLocal) ?? machines[0]
+    const wanted = { port: DEFAULT_ENGINE.defaultPort, taken: [...store.addresses()] }
+    const port =
+      local === undefined ? wanted.port : await hosts.agentOn(local.name).request('allocateEnginePort', wanted)
+    return { port, headroom }
+  }
+
+  /** @throws ControlPlaneError `ClusterQuota`, `InstanceQuota` if memory is short, `InvalidValue` */
+  create(spec: DsqlSpec, { port, headroom }: Preparation): DsqlCluster {
+    const { store, hosts, volumes, region, member } = this.#options
+    const { processors, deletionProtection, storageKey, ...dsql } = spec
+    if (this.all().length >= DSQL_CLUSTERS_MAX) refuse('ClusterQuota', `There are ${DSQL_CLUSTERS_MAX} DSQL clusters.`)
+    const name = newIdentifier()
+    const engine = { engine: DEFAULT_ENGINE.name, engineVersion: DEFAULT_ENGINE.versions.select(MAJOR_VERSION).name }
+    // The history of the base serves only the processors, whose views keep what they need.
+    const own = { deletionProtection, iamAuthentication: true, backupRetentionDays: 0 }
+    const record = newCluster(
+      {
+        ...{ name, ...engine, ...ownedBy(member), storageKey, databaseName: null, zones: null },
+        // No role has this password.
+        ...{ masterUser: 'admin', masterPassword: generatePassword() },
+        settings: { ...defaultClusterSettings(engine, port), ...own },
+      },
+      null,
+      { volume: volumes.newId(), readerAddress: hosts.newAddress(store.addresses()) },
+    )
+    const writer = `${name}-base`
+    const cluster = {
+      ...{ ...record, writer, term: 1, storageKey: storageKey.key },
+      dsql: { ...dsql, journal: volumes.newId(), policyVersion: 0 },
+    }
+    return store.transaction(() => {
+      store.putCluster(cluster)
+      this.#addInstances(cluster, [writer, ...processorNames(name, processors)], cluster.createdMs, headroom)
+      recordResourceEvent({ store, ...scopeOf(region) }, 'clusterCreated', 'cluster', name)
+      region.loops.wake(name)
+      return cluster
+    })
+  }
+
+  /** Call this in a transaction. */
+  #addInstances(
+    cluster: ClusterRecord,
+    names: readonly string[],
+    createdMs: number,
+    headroom: Preparation['headroom'],
+  ) {
+    const { store, hosts, zones } = this.#options
+    const added = names.map((name): InstanceRecord => {
+      const placed = { name, cluster: cluster.name, zone: leastUsedZone(zones, store.instancesOf(cluster.name)) }
+      const machine = chooseMachine({ machines: hosts.machines(), cluster }, placed, store.instances())
+      const chosen = { zone: placed.zone, machine, address: hosts.newAddress(store.addresses(), machine) }
+      const instance = newInstance({ ...placed, settings: defaultInstanceSettings(cluster) }, chosen)
+      return store.putInstance({ ...instance, createdMs })
+    })
+    const problem = memoryProblem(added.map(machineOf), headroom)
+    if (problem !== undefined) refuse('InstanceQuota', problem)
+  }
+
+  /** Adds processors, or removes the last ones with their sessions. @throws ControlPlaneError as `create`, `ClusterState` */
+  setProcessors(identifier: string, count: number, { headroom }: Preparation): void {
+    const { store, region } = this.#options
+    const cluster = this.#changeable(identifier)
+    const wanted = processorNames(identifier, count)
+    const present = processorsOf(cluster, store.instancesOf(identifier))
+    const missing = wanted.filter((name) => !present.some((each) => each.name === name))
+    if (missing.some((name) => store.instance(name) !== undefined))
+      refuse('ClusterState', `Processors of the cluster ${identifier} are still being removed: try again in a moment.`)
+    store.transaction(() => {
+      for (const each of present) if (!wanted.includes(each.name)) store.putInstance({ ...each, stage: 'deleting' })
+      this.#addInstances(cluster, missing, Date.now(), headroom)
+    })
+    region.loops.wake(identifier)
+  }
+
+  /** Changes what needs no step of the loop. @throws ControlPlaneError `ClusterNotFound`, `ClusterState` */
+  update(identifier: string, change: (cluster: DsqlCluster) => DsqlCluster): DsqlCluster {
+    const changed = change(this.#changeable(identifier))
+    this.#options.store.putCluster(changed)
+    return changed
+  }
+
+  /** Does nothing to a cluster that is being deleted. @throws ControlPlaneError `ClusterNotFound`, `DeletionProtected` */
+  delete(identifier: string): DsqlCluster {
+    const { store, region } = this.#options
+    const known = this.find(identifier)
+    if (known?.stage === 'deleting') return known
+    const cluster = this.#changeable(identifier)
+    if (cluster.settings.deletionProtection)
+      refuse('DeletionProtected', `The cluster ${identifier} has deletion protection: disable it first.`)
+    return store.transaction(() => {
+      for (const each of store.instancesOf(identifier)) store.putInstance({ ...each, stage: 'deleting' })
+      recordResourceEvent({ store, ...scopeOf(region) }, 'clusterDeleted', 'cluster', identifier)
+      region.loops.wake(identifier)
+      return this.update(identifier, (now) => ({ ...now, stage: 'deleting' }))
+    })
+  }
+}
+
+const scopeOf = ({ region, account }: ArnScope): ArnScope => ({ region, account })
+
+/** @throws ControlPlaneError `InvalidValue` */
+function processorNames(identifier: string, count: number): string[] {
+  if (!Number.isInteger(count) || count < PROCESSORS_MIN || count > PROCESSORS_MAX)
+    refuse('InvalidValue', `A cluster must have ${PROCESSORS_MIN} to ${PROCESSORS_MAX} processors.`)
+  return Array.from({ length: count }, (_, i) => `${identifier}-${i + 1}`)
+}

@@ -1,0 +1,17 @@
+/** The status of a DSQL cluster in AWS's terms. Pure. */
+import { failsToStart } from '../../cluster/decisions/start-failures.ts'
+import type { ClusterRecord, InstanceRecord } from '../../records/clusters/cluster-records.ts'
+
+export type DsqlStatus = 'CREATING' | 'ACTIVE' | 'UPDATING' | 'INACTIVE' | 'FAILED' | 'DELETING'
+
+/** As on AWS, a cluster stays `ACTIVE` while its processes are replaced. `FAILED` lasts until a start succeeds. */
+export function dsqlStatus(cluster: ClusterRecord, instances: readonly InstanceRecord[]): DsqlStatus {
+  if (cluster.stage === 'deleting') return 'DELETING'
+  if (cluster.keyProblem !== undefined) return 'INACTIVE'
+  const isBase = ({ name }: InstanceRecord): boolean => name === cluster.writer
+  const processors = instances.filter((each) => !isBase(each) && each.stage === 'live')
+  if (instances.filter(isBase).some(failsToStart) || processors.every(failsToStart)) return 'FAILED'
+  const changing = instances.filter(({ wasAvailable, stage }) => !wasAvailable || stage === 'deleting')
+  if (changing.some(({ createdMs, stage }) => stage === 'live' && createdMs === cluster.createdMs)) return 'CREATING'
+  return changing.length > 0 ? 'UPDATING' : 'ACTIVE'
+}

@@ -1,0 +1,74 @@
+/**
+ * The settings of an instance of a DSQL cluster, and the messages between its supervisor and its program (`src/dsql/*-main.ts`). The
+ * cluster's writer is its base, whose program is the adjudicator. Each reader is a query processor.
+ */
+import type { EngineAddress, EngineCredentials } from '../../engine/interface/database-engine.ts'
+import { integer, record, text } from '../../system/json-fields.ts'
+
+/** The settings that come from the control plane. */
+export interface DsqlSettings {
+  /** The journal's volume: `vol-0a1b2c3d`. */
+  readonly journal: string
+  /** Where tokens are verified, and the resource id by which that server knows the cluster. */
+  readonly logins: { readonly port: number; readonly cluster: string }
+}
+
+/** Ignores unknown fields, which the program receives as well. @throws SystemError `InvalidField` */
+export function dsqlField(value: unknown, path: string): DsqlSettings {
+  const { journal, logins } = record(value, path)
+  const { port, cluster } = record(logins, `${path}.logins`)
+  text(journal, `${path}.journal`)
+  integer(port, `${path}.logins.port`, 1)
+  text(cluster, `${path}.logins.cluster`)
+  return value as DsqlSettings
+}
+
+export interface ProgramSettings extends DsqlSettings {
+  /** The name of the instance. */
+  readonly name: string
+  readonly run: number
+  /** The registry's address. */
+  readonly registry: string
+  /** The volume of the base, which certificates between the instances contain. */
+  readonly volume: string
+  /** The Unix socket of the instance's database server. */
+  readonly database: { readonly folder: string; readonly port: number }
+  /** Where the program listens: a processor for clients, the adjudicator for processors. */
+  readonly address: EngineAddress
+  /** The address of the adjudicator; null on the base itself. */
+  readonly base: EngineAddress | null
+  readonly credentials: EngineCredentials
+  /** The client certificate with which a processor connects to the adjudicator. */
+  readonly clientCredentials: EngineCredentials | undefined
+  readonly authorityCertificate: string
+  /** Whether the database server accepts connections. */
+  readonly isDatabaseRunning: boolean
+}
+
+/** A program sends this after each change of `isReady`, and regularly. */
+export interface ProgramReport {
+  /** Whether a processor accepts clients, or the base applies the journal. */
+  readonly isReady: boolean
+  /** The position in the journal up to which the instance has applied it. */
+  readonly applied: number | null
+  /** The end of the journal, as far as the program knows. */
+  readonly journalEnd: number | null
+  /** Sessions of clients. */
+  readonly sessions: number
+  /** Whether a processor is connected to the adjudicator; null for the base. */
+  readonly isConnected: boolean | null
+}
+
+/** The part of `InstanceReport` that only instances of DSQL clusters have. */
+export interface DsqlReport extends Pick<ProgramReport, 'applied' | 'journalEnd'> {
+  /** The process id of the program. */
+  readonly pid: number | null
+}
+
+export function readDsqlReport(raw: Readonly<Record<string, unknown>>): DsqlReport {
+  const numberAt = (name: keyof DsqlReport): number | null => {
+    const value = raw[name]
+    return typeof value === 'number' ? value : null
+  }
+  return { pid: numberAt('pid'), applied: numberAt('applied'), journalEnd: numberAt('journalEnd') }
+}

@@ -1,0 +1,32 @@
+/**
+ * What the record of a DSQL cluster has besides that of other clusters. Its writer is the base, and its readers are the query
+ * processors. The API of RDS does not show it.
+ */
+import type { VolumeId } from '../../protocol/lsn.ts'
+import type { ArnScope } from '../names/arn.ts'
+
+export interface DsqlPolicy {
+  readonly document: string
+  /** The ids of the users and roles that it names, by their ARNs. */
+  readonly ids: Readonly<Record<string, string | null>>
+}
+
+export interface DsqlRecord {
+  /** Chosen before the volume is created. It has the same data key as the base. */
+  readonly journal: VolumeId
+  /** Whether the request named its KMS key. */
+  readonly hasOwnKey: boolean
+  /** The token of the request that created it, and a hash of that request. */
+  readonly creation?: { readonly token: string; readonly hash: string }
+  readonly policy?: DsqlPolicy
+  /** Raised with each change of the policy, also when it is deleted. */
+  readonly policyVersion: number
+  /** The client token of the last change. */
+  readonly policyToken?: string
+}
+
+export const dsqlArnOf = ({ region, account }: ArnScope, identifier: string): string =>
+  `arn:aws:dsql:${region}:${account}:cluster/${identifier}`
+
+/** The tag with which users choose the number of processors. */
+export const PROCESSORS_TAG = 'borealis:processors'

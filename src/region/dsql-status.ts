@@ -1,0 +1,53 @@
+/** The fields of `borealis status --json` for DSQL clusters. Scripts use them: fields may be added, but not renamed. */
+import type { ClusterWait } from '../cluster/reconcile/cluster-waits.ts'
+
+export interface DsqlEndpointStatus {
+  /** The host for clients on this machine: the name in DNS where that resolves, otherwise the address. */
+  readonly host: string
+  readonly port: number
+  readonly dnsName: string
+}
+
+export interface DsqlInstanceStatus {
+  readonly name: string
+  readonly state: string
+  /** Why it is recovering or has failed. */
+  readonly reason: string | null
+  readonly zone: string
+  readonly machine: string
+  /** Counts its starts. */
+  readonly run: number
+  /** The process ids of its supervisor, file server and database server. */
+  readonly pid: number | null
+  readonly serverPid: number | null
+  readonly enginePid: number | null
+  /** The process id of the adjudicator for the base, and of the process that serves clients for a processor. */
+  readonly programPid: number | null
+  /** The position in the journal up to which it has applied all transactions. */
+  readonly applied: number | null
+  /** The entries of the journal that it has not applied yet. */
+  readonly lag: number | null
+}
+
+export interface DsqlProcessorStatus extends DsqlInstanceStatus, DsqlEndpointStatus {
+  readonly sessions: number | null
+  /** The bytes that it has written on the local disk. */
+  readonly overlayBytes: number | null
+}
+
+export interface DsqlClusterStatus {
+  readonly identifier: string
+  readonly arn: string
+  /** The status in AWS's API: `ACTIVE`. */
+  readonly status: string
+  readonly endpoint: DsqlEndpointStatus
+  /** `position`: that of its last entry. */
+  readonly journal: { readonly volume: string; readonly position: number | null }
+  /** null at the end of a deletion. */
+  readonly base: (DsqlInstanceStatus & { readonly volume: string; readonly bytesUsed: number | null }) | null
+  readonly processors: readonly DsqlProcessorStatus[]
+  readonly kmsKey: string
+  /** Why it cannot be decrypted; null when it can. */
+  readonly keyProblem: string | null
+  readonly waiting: readonly ClusterWait[]
+}
