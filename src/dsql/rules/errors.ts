@@ -39,7 +39,7 @@ export const DSQL_ERRORS = {
   messageBytes: rule('08P01', 'invalid message length'),
 } as const satisfies Record<string, ErrorRule>
 
-export type DsqlErrorName = keyof typeof DSQL_ERRORS
+export type SqlStateErrorName = keyof typeof DSQL_ERRORS
 
 export interface ErrorDetails {
   readonly detail?: string
@@ -50,10 +50,10 @@ export interface ErrorDetails {
 }
 
 /** An error for a client of the endpoint. `code` is its SQLSTATE. */
-export class DsqlError extends CodedError<string> {
+export class SqlStateError extends CodedError<string> {
   readonly details: ErrorDetails
 
-  constructor(error: DsqlErrorName | ErrorRule, details: ErrorDetails = {}) {
+  constructor(error: SqlStateErrorName | ErrorRule, details: ErrorDetails = {}) {
     const { sqlState, message } = typeof error === 'string' ? DSQL_ERRORS[error] : error
     super(sqlState, message, 'cause' in details ? { cause: details.cause } : undefined)
     this.details = details
@@ -61,5 +61,5 @@ export class DsqlError extends CodedError<string> {
 }
 
 /** Refuses something that PostgreSQL has and DSQL lacks. */
-export const notSupported = (message: string, details?: ErrorDetails): DsqlError =>
-  new DsqlError(rule('0A000', message), details)
+export const notSupported = (message: string, details?: ErrorDetails): SqlStateError =>
+  new SqlStateError(rule('0A000', message), details)
