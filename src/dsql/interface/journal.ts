@@ -10,6 +10,8 @@ export interface Journal {
   readonly trimmed: Position
   /** The last durable entry. */
   readonly end: Position
+  /** Whether new requests must be refused until entries are trimmed. */
+  readonly isFull?: boolean
   /**
    * Appends entries behind `end`, and resolves when they are durable. After a failure, the next opening finds a prefix of
    * them. Without entries, it only proves that nobody else had opened the journal when it was called. Calls do not overlap.

@@ -1,0 +1,296 @@
+/** The adjudicator: connects its reducer to the journal, and to the processors and bases that follow it. */
+import type { Duplex } from 'node:stream'
+import { setTimeout as pause } from 'node:timers/promises'
+import { bootTimeMs } from '../../system/boot-clock.ts'
+import type { Entry, Request } from '../interface/entry.ts'
+import type { Journal, Position } from '../interface/journal.ts'
+import type { Faults } from '../interface/server-options.ts'
+import { decodeEntry, encodeEntry } from '../journal/entry-encoding.ts'
+import { type Adjudication, type AdjudicationEvent, adjudicate, recoverAdjudication } from './adjudication.ts'
+import {
+  type AdjudicatorMessage,
+  encodeMessage,
+  type FollowerMessage,
+  PROTOCOL_VERSION,
+  readMessages,
+} from './messages.ts'
+import { Retention } from './retention.ts'
+
+export interface AdjudicatorOptions {
+  /** A journal that was just opened. The server closes it. */
+  readonly journal: Journal
+  /** The names of the bases, which must all have applied an entry before it is trimmed. By default `base`. */
+  readonly bases?: readonly string[]
+  /**
+   * The time after a write to the journal in which the adjudicator relies on being the only one. Its successor waits that
+   * long, so all adjudicators of a journal need the same value. With 0, every snapshot costs a write.
+   */
+  readonly leaseMs?: number
+  /** The time for which entries are kept after their last use. */
+  readonly retentionMs?: number
+  readonly log?: (line: string) => void
+  readonly faults?: Faults
+}
+
+/** Short, because it delays a restart. A snapshot after a longer pause costs one write. */
+const LEASE_MS = 300
+/** Allows for clocks whose rates differ. */
+const LEASE_MARGIN = 1.1
+const RETENTION_MS = 60_000
+const MAINTENANCE_MS = 1000
+/** Followers report each second. A frozen one must not keep the journal from being trimmed. */
+const SILENCE_MS_MAX = 30_000
+/** The end of the journal that a start reads. Transactions with older snapshots are refused. */
+const RECOVERY_BYTES = 16 * 2 ** 20
+/** The entries in one message, and the unsent bytes from which a follower is served from the journal at its own pace. */
+const SEND_BYTES = 2 ** 20
+
+interface Follower {
+  readonly stream: Duplex
+  readonly base: string | undefined
+  sent: Position
+  needed: Position
+  heardAtMs: number
+  isCatchingUp: boolean
+}
+
+const isPosition = (value: unknown): value is Position => Number.isSafeInteger(value) && (value as number) >= 0
+
+function send(stream: Duplex, message: AdjudicatorMessage, attachments?: readonly Uint8Array[]): void {
+  if (stream.writable) stream.write(encodeMessage(message, attachments))
+}
+
+function drained(stream: Duplex): Promise<void> {
+  return new Promise((resolve) => {
+    const done = (): void => {
+      stream.off('drain', done).off('close', done)
+      resolve()
+    }
+    stream.on('drain', done).on('close', done)
+  })
+}
+
+export class AdjudicatorServer {
+  readonly #options: AdjudicatorOptions
+  readonly #journal: Journal
+  readonly #state: Adjudication<Uint8Array>
+  readonly #retention: Retention
+  readonly #streams = new Set<Duplex>()
+  readonly #followers = new Set<Follower>()
+  /** The last report of each base, which stays true while it is away. */
+  readonly #basePositions: Map<string, Position>
+  /** The connection on which each unanswered request came last. */
+  readonly #askers = new Map<string, Duplex>()
+  readonly #timer: NodeJS.Timeout
+  readonly #end = Promise.withResolvers<Error | undefined>()
+  #isClosed = false
+  /** The encoded entries that the reducer wants appended, until they are published. */
+  #batch: readonly Uint8Array[] = []
+  #isWriting = false
+  /** The start of the last write that has succeeded. */
+  #confirmedAtMs = Number.NEGATIVE_INFINITY
+  /** Answers that are only true if no other adjudicator exists, and wait for a write that begins after their question. */
+  #unconfirmed: (() => void)[] = []
+  /** The position up to which the journal is trimmed, or being trimmed. */
+  #trimmed: Position
+  #isTrimming = false
+
+  private constructor(options: AdjudicatorOptions, last: readonly Entry[]) {
+    const { journal } = options
+    this.#options = options
+    this.#journal = journal
+    this.#trimmed = journal.trimmed
+    this.#state = recoverAdjudication(journal.end - last.length, last, { ...options.faults })
+    this.#retention = new Retention(options.retentionMs ?? RETENTION_MS, bootTimeMs())
+    this.#basePositions = new Map((options.bases ?? ['base']).map((name) => [name, 0]))
+    this.#timer = setInterval(() => this.#maintain(), MAINTENANCE_MS)
+  }
+
+  static async start(options: AdjudicatorOptions): Promise<AdjudicatorServer> {
+    const { journal, leaseMs = LEASE_MS } = options
+    try {
+      const [last] = await Promise.all([journal.readLast(RECOVERY_BYTES), pause(leaseMs * LEASE_MARGIN)])
+      return new AdjudicatorServer(options, last.map(decodeEntry))
+    } catch (error) {
+      journal.close()
+      throw error
+    }
+  }
+
+  /** The journal's end. */
+  get position(): Position {
+    return this.#state.durable
+  }
+
+  /** Resolves after `close`, or with the error of the journal, for example because it was fenced. */
+  get ended(): Promise<Error | undefined> {
+    return this.#end.promise
+  }
+
+  close(error?: Error): void {
+    if (this.#isClosed) return
+    this.#isClosed = true
+    clearInterval(this.#timer)
+    for (const stream of this.#streams) stream.destroy()
+    this.#journal.close()
+    this.#end.resolve(error)
+  }
+
+  /** Serves a processor or a base. The caller has authenticated it. */
+  accept(stream: Duplex): void {
+    stream.on('error', (error) => this.#options.log?.(`a connection has ended: ${error.message}`))
+    if (this.#isClosed) return void stream.destroy()
+    let follower: Follower | undefined
+    let isFirst = true
+    this.#streams.add(stream)
+    stream.on('end', () => stream.destroy())
+    stream.on('close', () => {
+      this.#streams.delete(stream)
+      if (follower !== undefined) this.#followers.delete(follower)
+    })
+    readMessages<FollowerMessage>(stream, (message, attachments) => {
+      if (isFirst) follower = this.#admit(stream, message)
+      else if (follower !== undefined) this.#receive(follower, message, attachments)
+      isFirst = false
+    })
+  }
+
+  #admit(stream: Duplex, message: FollowerMessage): Follower | undefined {
+    if (message.type !== 'follow' || !isPosition(message.after))
+      throw new RangeError('the first message must be follow')
+    const { after, base, version, needed } = message
+    const refuse = (code: 'Trimmed' | 'Broken', reason: string): undefined =>
+      void stream.end(encodeMessage({ type: 'refused', code, reason }))
+    if (version !== PROTOCOL_VERSION) return refuse('Broken', 'the adjudicator has another version')
+    if (after > this.position) {
+      // The server may have followed a successor, in which case the write fails.
+      const reason = `the server is at position ${after}, but the journal ends at ${this.position}`
+      this.#whenConfirmed(() => refuse('Broken', reason))
+      return undefined
+    }
+    if (after < this.#trimmed)
+      return refuse('Trimmed', `the server is at position ${after}, but the journal is trimmed up to ${this.#trimmed}`)
+    const follower = { stream, base, sent: after, needed: 0, heardAtMs: 0, isCatchingUp: false }
+    this.#receive(follower, { type: 'progress', needed }, [])
+    this.#followers.add(follower)
+    this.#catchUp(follower)
+    return follower
+  }
+
+  #receive(follower: Follower, message: FollowerMessage, [attachment]: readonly Uint8Array[]): void {
+    const { stream, base } = follower
+    follower.heardAtMs = bootTimeMs()
+    if (message.type === 'progress' && isPosition(message.needed) && message.needed <= follower.sent) {
+      follower.needed = message.needed
+      if (base !== undefined && this.#basePositions.has(base)) this.#basePositions.set(base, message.needed)
+    } else if (message.type === 'end') {
+      const answer = (): void => send(stream, { type: 'end', id: message.id, position: this.position })
+      if (follower.heardAtMs < this.#confirmedAtMs + (this.#options.leaseMs ?? LEASE_MS)) answer()
+      else this.#whenConfirmed(answer)
+    } else if (message.type === 'request' && attachment !== undefined) {
+      const request = decodeEntry(attachment) as Request
+      if (!isPosition(request.snapshot) || request.snapshot > this.position)
+        throw new RangeError('a request has a snapshot that the journal does not have')
+      if (this.#journal.isFull) send(stream, { type: 'full', id: request.id })
+      else {
+        this.#askers.set(request.id, stream)
+        this.#step({ type: 'request', request })
+      }
+    } else throw new RangeError('a message is malformed')
+  }
+
+  #step(event: AdjudicationEvent<Uint8Array>): void {
+    for (const effect of adjudicate(this.#state, event)) {
+      if (effect.type === 'append') this.#batch = effect.entries.map(encodeEntry)
+      else if (effect.type === 'publish') this.#publish(effect.after, this.#batch)
+      else {
+        const { id, verdict } = effect
+        const asker = this.#askers.get(id)
+        this.#askers.delete(id)
+        if (asker !== undefined) send(asker, { type: 'verdict', id, verdict })
+      }
+    }
+    this.#write()
+  }
+
+  #whenConfirmed(answer: () => void): void {
+    this.#unconfirmed.push(answer)
+    this.#write()
+  }
+
+  /** Begins the next write, if one is needed: it appends a batch, confirms that no other adjudicator exists, or both. */
+  #write(): void {
+    const entries = this.#batch
+    if (this.#isWriting || this.#isClosed || entries.length + this.#unconfirmed.length === 0) return
+    const answers = this.#unconfirmed.splice(0)
+    const startMs = bootTimeMs()
+    this.#isWriting = true
+    this.#journal
+      .append(entries)
+      .then(() => {
+        this.#confirmedAtMs = startMs
+        if (entries.length > 0) this.#step({ type: 'appended' })
+        for (const answer of answers) answer()
+        this.#isWriting = false
+        this.#write()
+      })
+      .catch((error: Error) => this.close(error))
+  }
+
+  #publish(after: Position, entries: readonly Uint8Array[]): void {
+    this.#batch = []
+    const isSmall = entries.reduce((sum, entry) => sum + entry.length, 0) <= SEND_BYTES
+    const frame = isSmall ? encodeMessage({ type: 'entries', after }, entries) : undefined
+    for (const follower of this.#followers) {
+      const { stream } = follower
+      if (frame === undefined || follower.isCatchingUp || follower.sent !== after || stream.writableLength > SEND_BYTES)
+        this.#catchUp(follower)
+      else if (stream.writable) {
+        follower.sent += entries.length
+        stream.write(frame)
+      }
+    }
+  }
+
+  /** Sends entries from the journal, as fast as the follower takes them. */
+  #catchUp(follower: Follower): void {
+    if (follower.isCatchingUp) return
+    const { stream } = follower
+    const run = async (): Promise<void> => {
+      follower.isCatchingUp = true
+      while (stream.writable && follower.sent < this.position) {
+        if (stream.writableNeedDrain) {
+          await drained(stream)
+          continue
+        }
+        const after = follower.sent
+        const entries = (await this.#journal.read(after, SEND_BYTES)).slice(0, this.position - after)
+        follower.sent += entries.length
+        send(stream, { type: 'entries', after }, entries)
+      }
+      follower.isCatchingUp = false
+    }
+    // The entries of a follower that has left may be trimmed during the read.
+    run().catch((error: Error) => stream.writable && this.close(error))
+  }
+
+  #maintain(): void {
+    const nowMs = bootTimeMs()
+    let needed = this.position
+    for (const { stream, heardAtMs, needed: its } of this.#followers) {
+      if (nowMs - heardAtMs > SILENCE_MS_MAX) stream.destroy(new Error('the server was silent for too long'))
+      needed = Math.min(needed, its)
+    }
+    const released = this.#retention.release(nowMs, Math.min(needed, ...this.#basePositions.values()))
+    this.#step({ type: 'forget', upTo: released })
+    if (this.#isTrimming) return
+    this.#isTrimming = true
+    this.#trimmed = Math.max(this.#trimmed, released)
+    this.#journal.trim(this.#trimmed).then(
+      () => {
+        this.#isTrimming = false
+      },
+      (error: Error) => this.close(error),
+    )
+  }
+}

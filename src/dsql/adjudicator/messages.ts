@@ -1,0 +1,84 @@
+/**
+ * The messages between the adjudicator and the servers that follow it. A frame is its length (4 bytes), the length of a JSON
+ * header (4 bytes), the header, and attachments, each behind its length (4 bytes).
+ */
+import type { Duplex } from 'node:stream'
+import type { Verdict } from '../interface/entry.ts'
+import type { Position } from '../interface/journal.ts'
+import { FrameReader } from '../journal/frame-reader.ts'
+
+export const PROTOCOL_VERSION = 1
+
+/** The largest encoded request. Ten MiB of values grow by their text format, JSON and keys. */
+export const REQUEST_BYTES_MAX = 96 * 2 ** 20
+const FRAME_BYTES_MAX = REQUEST_BYTES_MAX + 16 * 2 ** 20
+
+export type FollowerMessage =
+  /** The first message: asks for all entries behind `after`. */
+  | {
+      readonly type: 'follow'
+      readonly version: number
+      readonly after: Position
+      readonly needed: Position
+      readonly base?: string
+    }
+  /** The follower needs nothing up to this position: a base has applied it durably, and a processor has no older snapshot. */
+  | { readonly type: 'progress'; readonly needed: Position }
+  | { readonly type: 'end'; readonly id: string }
+  /** The attachment is the request. */
+  | { readonly type: 'request' }
+
+export type AdjudicatorMessage =
+  /** The attachments are the entries. */
+  | { readonly type: 'entries'; readonly after: Position }
+  | { readonly type: 'end'; readonly id: string; readonly position: Position }
+  | { readonly type: 'verdict'; readonly id: string; readonly verdict: Verdict }
+  /** The request was not looked at, because the journal is full. */
+  | { readonly type: 'full'; readonly id: string }
+  /** The follower cannot follow this journal. */
+  | { readonly type: 'refused'; readonly code: 'Trimmed' | 'Broken'; readonly reason: string }
+
+export function encodeMessage(
+  message: FollowerMessage | AdjudicatorMessage,
+  attachments: readonly Uint8Array[] = [],
+): Buffer {
+  const parts = [Buffer.from(JSON.stringify(message)), ...attachments]
+  const frame = Buffer.allocUnsafe(parts.reduce((sum, part) => sum + 4 + part.length, 4))
+  let at = frame.writeUInt32BE(frame.length - 4)
+  for (const part of parts) {
+    at = frame.writeUInt32BE(part.length, at)
+    frame.set(part, at)
+    at += part.length
+  }
+  return frame
+}
+
+/** Calls `receive` for each message. A malformed frame, or an error of `receive`, destroys the stream with that error. */
+export function readMessages<Message>(
+  stream: Duplex,
+  receive: (message: Message, attachments: Buffer[]) => void,
+): void {
+  const reader = new FrameReader(4, (start) => {
+    const length = start.readUInt32BE()
+    if (length > FRAME_BYTES_MAX) throw new RangeError(`a message has ${length} bytes`)
+    return 4 + length
+  })
+  stream.on('data', (chunk: Buffer) => {
+    try {
+      for (const frame of reader.push(chunk)) {
+        if (stream.destroyed) return
+        const parts: Buffer[] = []
+        for (let at = 4; at < frame.length; ) {
+          const end = at + 4 + frame.readUInt32BE(at)
+          if (end > frame.length) throw new RangeError('a message is malformed')
+          parts.push(frame.subarray(at + 4, end))
+          at = end
+        }
+        receive(JSON.parse(String(parts.shift())), parts)
+      }
+    } catch (error) {
+      stream.destroy(error as Error)
+    }
+  })
+  stream.resume()
+}
