@@ -115,11 +115,15 @@ const tests = (name: string, what: string, ...groups: readonly TestFiles[]): Sta
 
 const simulation: Stage = {
   name: 'sim',
-  what: 'the storage protocol under faults, with the seeds of this commit',
-  run: ({ tests }) => {
+  what: 'the protocols of storage and DSQL under faults, with the seeds of this commit',
+  run: async ({ tests }) => {
+    const simulate = (...args: string[]) =>
+      checkWithTally(['npm', 'run', '--silent', 'sim', '--', ...args, '--from', 'new'], 20 * MINUTE_MS)
     // Enough to test every kind of fault many times.
-    const options = ['--seeds', tests === 'all' ? '2000' : '200', '--from', 'new']
-    return checkWithTally(['npm', 'run', '--silent', 'sim', '--', ...options], 20 * MINUTE_MS)
+    return addTallies(
+      await simulate('--seeds', tests === 'all' ? '2000' : '200'),
+      await simulate('dsql', '--seeds', '100'),
+    )
   },
 }
 

@@ -123,9 +123,11 @@ export class SimServer {
         this.postgres.unlock(id)
       }
     }
-    if (holders.length > 0) return this.#later(() => this.#apply(batch))
-    for (const entry of batch.entries) this.postgres.commit(entry)
-    this.#later(() => this.step({ type: 'done' }))
+    if (holders.length > 0) this.#later(() => this.#apply(batch))
+    else {
+      for (const entry of batch.entries) this.postgres.commit(entry)
+      this.#later(() => this.step({ type: 'done' }))
+    }
   }
 
   #commitPrepared([entry, ...rest]: readonly Entry[]): void {

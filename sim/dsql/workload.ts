@@ -46,7 +46,11 @@ export class Workload {
   async #allocate(server: SimServer): Promise<void> {
     const count = this.#cluster.timeline.random.between(1, 3)
     const request = { kind: 'allocation', id: `a${this.#nextId++}`, counter: 'numbers', count } as const
-    const verdict = await server.client.request({ ...request, first: server.postgres.counter, snapshot: server.position })
+    const verdict = await server.client.request({
+      ...request,
+      first: server.postgres.counter,
+      snapshot: server.position,
+    })
     if (verdict.outcome === 'allocated') this.allocations.push({ first: verdict.first, count })
   }
 
@@ -124,11 +128,12 @@ export class Workload {
       throw error
     })
     this.#cluster.timeline.count(`verdict: ${verdict.outcome}`)
-    if (verdict.outcome === 'committed') await server.until(() => server.visible.has(id))
-    else if (verdict.outcome === 'expired') await server.until(() => server.position >= verdict.horizon)
-    if (server.visible.has(id)) this.#cluster.reach('committed', server)
+    if (verdict.outcome === 'committed') {
+      await server.until(() => server.visible.has(id))
+      this.#cluster.reach('committed', server)
+    }
     server.checkUp()
-    sent.outcome = server.visible.has(id) ? 'committed' : 'failed'
+    sent.outcome = verdict.outcome === 'committed' ? 'committed' : 'failed'
   }
 }
 

@@ -1,6 +1,7 @@
 /** All mutants. Add one with each new rule, in the file of its module. */
 import { BACKUP_MUTANTS } from './backup.ts'
 import { DAMAGE_MUTANTS } from './damage.ts'
+import { DSQL_MUTANTS } from './dsql.ts'
 import { GLOBAL_MUTANTS } from './global.ts'
 import type { Mutant } from './mutant.ts'
 import { PROTOCOL_MUTANTS } from './protocol.ts'
@@ -16,4 +17,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...SEED_MUTANTS,
   ...BACKUP_MUTANTS,
   ...GLOBAL_MUTANTS,
+  ...DSQL_MUTANTS,
 ]

@@ -29,11 +29,18 @@ export const DSQL_MUTANTS: readonly Mutant[] = [
   },
   {
     ...adjudication,
-    name: 'entries published before the write',
-    rule: 'Nobody reads an entry that is not durable.',
-    find: "effects.push({ type: 'append', entries: state.appending })",
-    replace:
-      "effects.push({ type: 'append', entries: state.appending }, ...state.held.map(({ id, verdict }) => ({ type: 'answer', id, verdict })))",
+    name: 'answer before the write',
+    rule: 'A verdict is sent when its entry is durable.',
+    find: 'until: state.accepted',
+    replace: 'until: 0',
+  },
+  {
+    name: 'repeated request refused as expired',
+    rule: 'A refusal is only reported if no attempt can have been accepted.',
+    file: 'src/dsql/adjudicator/adjudicator-client.ts',
+    find: 'question.sendCount > 1',
+    replace: 'question.sendCount < 0',
+    runner,
   },
   {
     ...server,

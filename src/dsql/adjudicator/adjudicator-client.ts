@@ -56,6 +56,8 @@ export class AdjudicatorClient {
   #retry: NodeJS.Timeout | undefined
   #retryMs = RECONNECT_MS.first
   #received: Position
+  /** The last position that an answer has named. Its entries may still be under way, and somebody waits for them. */
+  #announced: Position = 0
   #heardAtMs = 0
   #isPaused = false
   #isClosed = false
@@ -184,8 +186,13 @@ export class AdjudicatorClient {
       if (message.type === 'full') {
         question.sendCount--
         this.#giveUp(message.id, 'the journal is full, because the base does not apply it')
+      } else if (message.type === 'verdict' && message.verdict.outcome === 'expired' && question.sendCount > 1) {
+        // An earlier attempt may be among the forgotten entries, or may have reached this adjudicator's successor.
+        this.#giveUp(message.id, 'the adjudicator has forgotten whether it has accepted the request')
       } else {
         this.#questions.delete(message.id)
+        const answer = message.type === 'end' ? message : message.verdict
+        if ('position' in answer) this.#announced = Math.max(this.#announced, answer.position)
         question.resolve(message)
       }
     }
@@ -194,6 +201,8 @@ export class AdjudicatorClient {
   #tick(): void {
     const nowMs = performance.now()
     this.#send({ type: 'progress', needed: this.#options.needed() })
+    if (!this.#isPaused && this.#received < this.#announced && nowMs - this.#heardAtMs > SILENCE_MS_MAX)
+      this.#stream?.destroy(new Error('it does not send its entries'))
     for (const [id, { askedAtMs }] of this.#questions) {
       if (!this.#isPaused && nowMs - Math.max(askedAtMs, this.#heardAtMs) > SILENCE_MS_MAX)
         this.#stream?.destroy(new Error('it does not answer'))

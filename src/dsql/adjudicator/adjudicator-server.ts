@@ -30,6 +30,8 @@ export interface AdjudicatorOptions {
   readonly retentionMs?: number
   readonly log?: (line: string) => void
   readonly faults?: Faults
+  /** The clock of the lease; by default the time since the machine has started. */
+  readonly nowMs?: () => number
 }
 
 /** Short, because it delays a restart. A snapshot after a longer pause costs one write. */
@@ -73,6 +75,7 @@ function drained(stream: Duplex): Promise<void> {
 export class AdjudicatorServer {
   readonly #options: AdjudicatorOptions
   readonly #journal: Journal
+  readonly #nowMs: () => number
   readonly #state: Adjudication<Uint8Array>
   readonly #retention: Retention
   readonly #streams = new Set<Duplex>()
@@ -99,9 +102,10 @@ export class AdjudicatorServer {
     const { journal } = options
     this.#options = options
     this.#journal = journal
+    this.#nowMs = options.nowMs ?? bootTimeMs
     this.#trimmed = journal.trimmed
     this.#state = recoverAdjudication(journal.end - last.length, last, { ...options.faults })
-    this.#retention = new Retention(options.retentionMs ?? RETENTION_MS, bootTimeMs())
+    this.#retention = new Retention(options.retentionMs ?? RETENTION_MS, this.#nowMs())
     this.#basePositions = new Map((options.bases ?? ['base']).map((name) => [name, 0]))
     this.#timer = setInterval(() => this.#maintain(), MAINTENANCE_MS)
   }
@@ -179,7 +183,7 @@ export class AdjudicatorServer {
 
   #receive(follower: Follower, message: FollowerMessage, [attachment]: readonly Uint8Array[]): void {
     const { stream, base } = follower
-    follower.heardAtMs = bootTimeMs()
+    follower.heardAtMs = this.#nowMs()
     if (message.type === 'progress' && isPosition(message.needed) && message.needed <= follower.sent) {
       follower.needed = message.needed
       if (base !== undefined && this.#basePositions.has(base)) this.#basePositions.set(base, message.needed)
@@ -223,7 +227,7 @@ export class AdjudicatorServer {
     const entries = this.#batch
     if (this.#isWriting || this.#isClosed || entries.length + this.#unconfirmed.length === 0) return
     const answers = this.#unconfirmed.splice(0)
-    const startMs = bootTimeMs()
+    const startMs = this.#nowMs()
     this.#isWriting = true
     this.#journal
       .append(entries)
@@ -275,7 +279,7 @@ export class AdjudicatorServer {
   }
 
   #maintain(): void {
-    const nowMs = bootTimeMs()
+    const nowMs = this.#nowMs()
     let needed = this.position
     for (const { stream, heardAtMs, needed: its } of this.#followers) {
       if (nowMs - heardAtMs > SILENCE_MS_MAX) stream.destroy(new Error('the server was silent for too long'))
