@@ -15,7 +15,7 @@ const FAILED_STATUSES: ReadonlySet<string> = new Set(['failed', 'incompatible-pa
 const startedMs = performance.now()
 
 /** Prints each new status with the time since the command started. */
-class Progress {
+export class Progress {
   readonly #printed = new Map<string, string>()
 
   /** @param resource such as `instance demo-1` */
@@ -30,7 +30,7 @@ class Progress {
  * Polls until `check` returns a value, then waits until endpoints lead to the new state.
  * @param check returns undefined while the operation is in progress
  */
-async function poll<T>(home: Home, check: () => Promise<T | undefined>): Promise<T> {
+export async function poll<T>(home: Home, check: () => Promise<T | undefined>): Promise<T> {
   for (;;) {
     const result = await check()
     if (result !== undefined) {

@@ -61,6 +61,7 @@ const SECTIONS: readonly { readonly title: string; readonly commands: readonly C
     command('top', () => import('./definitions/top.ts'), () => import('./top.ts')),
     command('failover', () => import('./definitions/failover.ts'), () => import('./failover.ts')),
     group('global', () => import('./definitions/global.ts'), () => import('./global.ts')),
+    group('dsql', () => import('./definitions/dsql.ts'), () => import('./dsql.ts')),
     command('recommendations', () => import('./definitions/recommendations.ts'), () => import('./recommendations.ts')),
     command('cost', () => import('./definitions/cost.ts'), () => import('./cost.ts')),
     command('patch', () => import('./definitions/patch.ts'), () => import('./patch.ts')),

@@ -43,8 +43,33 @@ async function runClient(
   if (engine.client !== client)
     throw new UsageError(`cluster ${name} runs ${engine.productName}: use borealis ${engine.client.name} ${name}`)
   const { host, port } = at === undefined ? writerOf(name, cluster) : await openPast(home, name, at)
-  const connection = { host, port, user: master, authorityFile: home.authorityCertificate }
-  const { args: ownArgs, environment } = client.command(connection, await readMasterPassword(home, name))
+  const password = await readMasterPassword(home, name)
+  const login = { host, port, user: master, password, passwordCommand: `borealis cluster password ${name}` }
+  return runProgram(home, { client, program, engineVersion }, login, passedOn)
+}
+
+interface Login {
+  readonly host: string
+  readonly port: number
+  readonly user: string
+  readonly password: string
+  /** The command that prints the password, for users of other clients. */
+  readonly passwordCommand: string
+}
+
+/** @returns the exit status of the client program */
+export async function runProgram(
+  home: Home,
+  {
+    client,
+    program,
+    engineVersion,
+  }: { readonly client: ClientProgram; readonly program: string; readonly engineVersion: string },
+  { password, passwordCommand, ...server }: Login,
+  passedOn: readonly string[],
+): Promise<number> {
+  const connection = { ...server, authorityFile: home.authorityCertificate }
+  const { args: ownArgs, environment } = client.command(connection, password)
   // Ctrl-C cancels a query in the client, and must not end this process.
   process.on('SIGINT', () => {})
   const env = { ...process.env, ...environment }
@@ -52,7 +77,7 @@ async function runClient(
   const child = spawn(path, [...first, ...ownArgs, ...passedOn], { stdio: 'inherit', env })
   return new Promise((resolve, reject) => {
     child.once('error', (cause) => {
-      const other = `connect with any client to ${client.url(connection)}; borealis cluster password ${name} prints the password`
+      const other = `connect with any client to ${client.url(connection)}; ${passwordCommand} prints the password`
       const message = `${program} cannot be started: install it (package ${client.packageName}), or ${other}`
       reject(new UserError(message, { cause }))
     })

@@ -34,28 +34,38 @@ export async function apiAddressOf(home: Home): Promise<string> {
   return api
 }
 
-/**
- * @returns what `body` returns
- * @throws ApiRefusal for the first error of the API
- */
-export async function withApi<T>(home: Home, body: (rds: RDS) => Promise<T>): Promise<T> {
+/** Returns the settings of a client of AWS's SDK, for any service. */
+export async function clientSettings(home: Home) {
   const address = await apiAddressOf(home)
   const { id, secret, region } = await readAccessKey(home)
-  const sdk = await import('@aws-sdk/client-rds')
-  const rds = new sdk.RDS({
+  return {
     endpoint: `http://${address}`,
     region,
     credentials: { accessKeyId: id, secretAccessKey: secret },
     // A retry of a request that succeeded would fail, because the resource exists.
     maxAttempts: 1,
-  })
+  }
+}
+
+/** Explains the error of a request during which the region has ended, and returns others as they are. */
+export const withLostRegion = (home: Home, error: unknown): unknown =>
+  error instanceof Error && 'code' in error && CONNECTION_LOST.includes(`${error.code}`)
+    ? new UserError(`the region ended before it responded: see ${home.logs}`, { cause: error })
+    : error
+
+/**
+ * @returns what `body` returns
+ * @throws ApiRefusal for the first error of the API
+ */
+export async function withApi<T>(home: Home, body: (rds: RDS) => Promise<T>): Promise<T> {
+  const settings = await clientSettings(home)
+  const sdk = await import('@aws-sdk/client-rds')
+  const rds = new sdk.RDS(settings)
   try {
     return await body(rds)
   } catch (error) {
     if (error instanceof sdk.RDSServiceException) throw new ApiRefusal(errorCode(error), error)
-    if (error instanceof Error && 'code' in error && CONNECTION_LOST.includes(`${error.code}`))
-      throw new UserError(`the region ended before it responded: see ${home.logs}`, { cause: error })
-    throw error
+    throw withLostRegion(home, error)
   } finally {
     rds.destroy()
   }

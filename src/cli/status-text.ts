@@ -8,6 +8,7 @@ import { sizeText } from '../system/size-text.ts'
 import { remainingText } from './branches.ts'
 import { capacityTexts } from './capacity-text.ts'
 import { COMMAND } from './command-name.ts'
+import { dsqlText } from './dsql-text.ts'
 import { globalTexts } from './global-text.ts'
 import { hostsText } from './host-text.ts'
 import { pauseText } from './pause-text.ts'
@@ -43,6 +44,7 @@ export function statusText({
   names,
   // Missing in the status of a region that runs an earlier version.
   globalClusters = [],
+  dsqlClusters = [],
   external = null,
   networkProblems = [],
   hostChanges = [],
@@ -105,7 +107,7 @@ export function statusText({
       ]),
     ]),
   ]
-  tables.push(...globalTexts(globalClusters))
+  tables.push(...globalTexts(globalClusters), ...dsqlClusters.map(dsqlText))
   if (machines.length > 0) tables.push(hostsText(machines))
   if (copies !== undefined) tables.push(copiesWarning ?? `storage keeps ${copies} copies of all data`)
   if (hostLossWarning !== null) tables.push(hostLossWarning)

@@ -19,6 +19,8 @@ function checkLocation({ machines: { self } }: Region, location: string, origin:
   )
 }
 
+const loadDsql = () => import('./dsql-handlers.ts')
+
 export function regionHandlers(region: Region, commands: RegionCommands) {
   return {
     ...region.pairing.handlers,
@@ -71,6 +73,9 @@ export function regionHandlers(region: Region, commands: RegionCommands) {
       if (analyzes) await region.control.advisor.analyze(name, { earlierMs, say })
       return region.control.advisor.recommendationsOf(name)
     },
+    dsqlSnapshot: async (request) => (await loadDsql()).createSnapshot(region, request),
+    dsqlRestore: async (request) => (await loadDsql()).restoreSnapshot(region, request),
+    dsqlLogs: async (request) => (await loadDsql()).readLogs(region, request),
     patch: ({ name }) => commands.patch(name),
     pauseCluster: ({ name }) => region.pauses.pauseNow(name).then(() => null),
     changeCopies: async (change) => {

@@ -23,6 +23,7 @@ import { sendLine, serveLines } from '../system/json-line-server.ts'
 import { connectLocally, descriptorOf } from '../system/local-stream.ts'
 import { peerOf } from '../system/peer-identity.ts'
 import { messageOf, UserError } from '../system/user-error.ts'
+import type { DsqlCommandTypes } from './dsql-messages.ts'
 import type { HostCommandTypes } from './host-messages.ts'
 import type { LoadReport, LoadRequest } from './load-report.ts'
 import type { PairingCommandTypes } from './pairing/pairing-messages.ts'
@@ -35,7 +36,7 @@ import type { StoreFollowing, StorePromotion } from './secondaries/store-followi
 import type { StoreRestore } from './store-restore.ts'
 
 /** Arguments and results by command. */
-export interface Commands extends HostCommandTypes, PairingCommandTypes {
+export interface Commands extends DsqlCommandTypes, HostCommandTypes, PairingCommandTypes {
   /** Answers with the key of the secrets in the control plane's database, in base64 (`cluster/keys/secrets-key.ts`). */
   secretsKey: { argument: Record<string, never>; result: string }
   /** Answers as `queryRecords` does. */

@@ -9,7 +9,7 @@ import { ownerOf } from '../records/accounts/owner.ts'
 import { type DsqlCluster, type InstanceRecord, isDsql } from '../records/clusters/cluster-records.ts'
 import { dsqlArnOf } from '../records/clusters/dsql-records.ts'
 import { instanceOf, type ReportSources } from './cluster-report.ts'
-import type { DsqlClusterStatus, DsqlEndpointStatus, DsqlInstanceStatus } from './dsql-status.ts'
+import type { DsqlClusterStatus, DsqlEndpointStatus, DsqlInstanceStatus } from './dsql-messages.ts'
 
 type Sources = ReportSources & { readonly names: { readonly namespace: EndpointNamespace } }
 

@@ -95,6 +95,7 @@ export class RegionCommands {
     this.#checkRunning()
     const record = this.#region.store.cluster(name)
     if (record === undefined) throw new UserError(`there is no cluster ${name}: see borealis cluster list`)
+    if (record.dsql !== undefined) throw new UserError(`${name} is a DSQL cluster: see borealis dsql --help`)
     return record
   }
 

@@ -10,7 +10,8 @@ import { DEFAULT_ENGINE } from '../../engine/engines.ts'
 import { generatePassword } from '../../engine/logins/generated-password.ts'
 import { dsqlEndpointName } from '../../gateway/endpoint-name.ts'
 import type { HostHeadroom } from '../../host/interface/host-headroom.ts'
-import { ownedBy } from '../../records/accounts/owner.ts'
+import { ownedBy, ownerOf } from '../../records/accounts/owner.ts'
+import type { RestoreSource } from '../../records/clusters/cluster-records.ts'
 import {
   type ClusterRecord,
   type DsqlCluster,
@@ -19,22 +20,24 @@ import {
   machineOf,
 } from '../../records/clusters/cluster-records.ts'
 import type { NewStorageKey } from '../../records/clusters/descriptions.ts'
-import type { DsqlRecord } from '../../records/clusters/dsql-records.ts'
+import {
+  type DsqlRecord,
+  dsqlArnOf,
+  ENGINE_MAJOR,
+  NO_MASTER_USER,
+  PROCESSORS_MAX,
+  PROCESSORS_MIN,
+} from '../../records/clusters/dsql-records.ts'
 import { leastUsedZone, newCluster, newInstance } from '../../records/clusters/new-records.ts'
 import { refuse } from '../../records/control-plane-error.ts'
 import { recordResourceEvent } from '../../records/events/resource-events.ts'
 import type { ArnScope } from '../../records/names/arn.ts'
-import { CLUSTER_READERS_MAX, DSQL_CLUSTERS_MAX } from '../../records/quotas.ts'
+import { DSQL_CLUSTERS_MAX } from '../../records/quotas.ts'
+import { replaceTags, type Tag } from '../../records/resources/tags.ts'
 import { defaultClusterSettings, defaultInstanceSettings } from '../../records/settings/defaults.ts'
 import type { ResourceCommandsOptions, SharedParts } from '../resources/resource-commands.ts'
 import { memoryProblem } from './dsql-memory.ts'
 import { type DsqlStatus, dsqlStatus } from './dsql-status.ts'
-
-/** The major version that Aurora DSQL reports. */
-const MAJOR_VERSION = '16'
-/** With one, clients would have no endpoint while it is replaced. */
-export const PROCESSORS_MIN = 2
-export const PROCESSORS_MAX = CLUSTER_READERS_MAX
 
 const IDENTIFIER_CHARS = 26
 const newIdentifier = (): string =>
@@ -56,6 +59,9 @@ export interface DsqlSpec extends Omit<DsqlRecord, 'journal' | 'policyVersion'> 
   readonly processors: number
   readonly deletionProtection: boolean
   readonly storageKey: NewStorageKey
+  readonly tags: readonly Tag[]
+  /** The snapshot of a base. Processors wait until the restored base has begun the new journal, as they do in a new cluster. */
+  readonly restoredFrom?: RestoreSource
 }
 
 export class DsqlCommands {
@@ -116,17 +122,17 @@ export class DsqlCommands {
   /** @throws ControlPlaneError `ClusterQuota`, `InstanceQuota` if memory is short, `InvalidValue` */
   create(spec: DsqlSpec, { port, headroom }: Preparation): DsqlCluster {
     const { store, hosts, volumes, region, member } = this.#options
-    const { processors, deletionProtection, storageKey, ...dsql } = spec
+    const { processors, deletionProtection, storageKey, tags, restoredFrom, ...dsql } = spec
     if (this.all().length >= DSQL_CLUSTERS_MAX) refuse('ClusterQuota', `There are ${DSQL_CLUSTERS_MAX} DSQL clusters.`)
     const name = newIdentifier()
-    const engine = { engine: DEFAULT_ENGINE.name, engineVersion: DEFAULT_ENGINE.versions.select(MAJOR_VERSION).name }
+    const engine = { engine: DEFAULT_ENGINE.name, engineVersion: DEFAULT_ENGINE.versions.select(ENGINE_MAJOR).name }
     // The history of the base serves only the processors, whose views keep what they need.
     const own = { deletionProtection, iamAuthentication: true, backupRetentionDays: 0 }
     const record = newCluster(
       {
         ...{ name, ...engine, ...ownedBy(member), storageKey, databaseName: null, zones: null },
         // No role has this password.
-        ...{ masterUser: 'admin', masterPassword: generatePassword() },
+        ...{ masterUser: NO_MASTER_USER, masterPassword: generatePassword() },
         settings: { ...defaultClusterSettings(engine, port), ...own },
       },
       null,
@@ -134,11 +140,13 @@ export class DsqlCommands {
     )
     const writer = `${name}-base`
     const cluster = {
-      ...{ ...record, writer, term: 1, storageKey: storageKey.key },
+      ...{ ...record, writer, term: 1, storageKey: storageKey.key, ...(restoredFrom && { restoredFrom }) },
       dsql: { ...dsql, journal: volumes.newId(), policyVersion: 0 },
     }
     return store.transaction(() => {
       store.putCluster(cluster)
+      const owner = ownerOf(region, store.database, cluster)
+      replaceTags(owner.database, dsqlArnOf(owner, name), tags)
       this.#addInstances(cluster, [writer, ...processorNames(name, processors)], cluster.createdMs, headroom)
       recordResourceEvent({ store, ...scopeOf(region) }, 'clusterCreated', 'cluster', name)
       region.loops.wake(name)

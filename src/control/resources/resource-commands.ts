@@ -48,7 +48,7 @@ import type {
   InstanceSpec,
   RestoreSpec,
 } from '../../records/clusters/descriptions.ts'
-import { inheritedFrom, withVersion } from '../../records/clusters/inherited.ts'
+import { inheritedFrom, refuseDsqlData, withVersion } from '../../records/clusters/inherited.ts'
 import {
   leastUsedZone,
   newBacktrack,
@@ -200,6 +200,7 @@ export abstract class ResourceCommands extends VisibleResources {
   createClusterFrom(spec: ClusterSpec, branchOf: BranchPoint | null, restored?: RestoredData): Cluster {
     const { name } = spec
     this.#checkNewCluster(name)
+    refuseDsqlData(spec)
     if (branchOf !== null || restored !== undefined)
       requireVolume(this.#options.databases, 'clones and restored clusters')
     if (spec.follows !== undefined) requireVolume(this.#options.databases, 'secondary clusters')

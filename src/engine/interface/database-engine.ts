@@ -238,6 +238,8 @@ export interface DatabaseEngine {
   answerSqlRequest(id: string, answer: SqlAnswer): void
   /** Waits for an execution of each statement, if the engine's samples lack values. null: it has not run meanwhile. */
   captureExecutions?(wanted: readonly WantedStatement[]): Promise<readonly (Execution | null)[]>
+  /** Lets the base of a DSQL cluster apply its journal up to the present end, and report `id` then. */
+  catchUp?(id: string): void
   stallReplication(stall: ReplicationStall): Promise<void>
   /** Whether a recovery would lose data that a clean stop keeps, such as unlogged tables. */
   losesDataByRecovery(): Promise<boolean>

@@ -43,6 +43,8 @@ export interface ProgramSettings extends DsqlSettings {
   readonly authorityCertificate: string
   /** Whether the database server accepts connections. */
   readonly isDatabaseRunning: boolean
+  /** The id of the last request that the base catch up with the journal. */
+  readonly catchUp?: string
 }
 
 /** A program sends this after each change of `isReady`, and regularly. */
@@ -57,10 +59,12 @@ export interface ProgramReport {
   readonly sessions: number
   /** Whether a processor is connected to the adjudicator; null for the base. */
   readonly isConnected: boolean | null
+  /** The last `catchUp` that is complete and durable. */
+  readonly caughtUp?: string | undefined
 }
 
 /** The part of `InstanceReport` that only instances of DSQL clusters have. */
-export interface DsqlReport extends Pick<ProgramReport, 'applied' | 'journalEnd'> {
+export interface DsqlReport extends Pick<ProgramReport, 'applied' | 'journalEnd' | 'caughtUp'> {
   /** The process id of the program. */
   readonly pid: number | null
 }
@@ -70,5 +74,6 @@ export function readDsqlReport(raw: Readonly<Record<string, unknown>>): DsqlRepo
     const value = raw[name]
     return typeof value === 'number' ? value : null
   }
-  return { pid: numberAt('pid'), applied: numberAt('applied'), journalEnd: numberAt('journalEnd') }
+  const caughtUp = typeof raw.caughtUp === 'string' ? raw.caughtUp : undefined
+  return { pid: numberAt('pid'), applied: numberAt('applied'), journalEnd: numberAt('journalEnd'), caughtUp }
 }

@@ -48,6 +48,8 @@ export type InstanceCommand =
   | { readonly do: 'lease'; readonly lease: LeaseSettings | null }
   /** Sets the capacities between which a serverless instance scales. */
   | { readonly do: 'capacity'; readonly target: CapacityTarget }
+  /** Lets the base of a DSQL cluster apply the journal up to its present end. The report contains `id` when it is done. */
+  | { readonly do: 'catch-up'; readonly id: string }
   /** Fault injection. */
   | { readonly do: 'crash'; readonly what: Crash }
   /** Fault injection, for readers. */
@@ -67,6 +69,7 @@ const COMMANDS = [
   'topology',
   'lease',
   'capacity',
+  'catch-up',
   'crash',
   'stall',
   'taken',
@@ -131,6 +134,8 @@ export function parseCommand(raw: unknown): InstanceCommand {
     }
     case 'capacity':
       return { do: what, target: capacityField(record(raw, path).target, `${path}.target`) }
+    case 'catch-up':
+      return { do: what, id: text(record(raw, path).id, `${path}.id`) }
     case 'crash':
       return { do: what, what: oneOf(record(raw, path).what, `${path}.what`, CRASHES) }
     case 'stall': {

@@ -152,8 +152,8 @@ export class DsqlEngine implements DatabaseEngine {
   get report(): EngineReport & { readonly dsql: DsqlReport } {
     const database = this.#database.report
     const { report, reportedAtMs, pid } = this.#program
-    const { applied = null, journalEnd = null, sessions = null, isConnected = null } = report ?? {}
-    const common = { ...database, source: this.#settings.base, dsql: { pid, applied, journalEnd } }
+    const { applied = null, journalEnd = null, sessions = null, isConnected = null, caughtUp } = report ?? {}
+    const common = { ...database, source: this.#settings.base, dsql: { pid, applied, journalEnd, caughtUp } }
     if (this.#isBase) return common
     const ageMs = performance.now() - this.#openedAtMs
     return {
@@ -201,6 +201,10 @@ export class DsqlEngine implements DatabaseEngine {
 
   async follow(base: EngineAddress | null): Promise<void> {
     this.#tell({ base })
+  }
+
+  catchUp(id: string): void {
+    if (id !== this.#settings.catchUp) this.#tell({ catchUp: id })
   }
 
   losesDataByRecovery(): Promise<boolean> {

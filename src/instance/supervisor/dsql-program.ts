@@ -7,8 +7,11 @@ import type { Role } from '../messages/settings-file.ts'
 
 const PROGRAMS: Readonly<Record<Role, string>> = { writer: 'adjudicator-main.ts', reader: 'processor-main.ts' }
 
+/** The parts of a report that others wait for. */
+const NEWS = ['isReady', 'isConnected', 'caughtUp'] as const
+
 export interface ProgramEvents {
-  /** `isReady` or `isConnected` has changed. */
+  /** One of `NEWS` has changed. */
   onChange(): void
   /** Not called after `kill`. */
   onEnded(reason: string): void
@@ -41,7 +44,7 @@ export class DsqlProgram {
       const before = this.report
       this.report = report
       this.reportedAtMs = performance.now()
-      if (report.isReady !== before?.isReady || report.isConnected !== before.isConnected) events.onChange()
+      if (NEWS.some((name) => report[name] !== before?.[name])) events.onChange()
     })
     this.configure(settings)
   }

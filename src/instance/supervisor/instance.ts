@@ -407,6 +407,8 @@ export class Instance {
         return this.#updateLease()
       case 'capacity':
         return this.#capacity?.setTarget(command.target)
+      case 'catch-up':
+        return this.#engine?.catchUp?.(command.id)
       case 'crash':
         return this.#crash(command.what)
       case 'stall':

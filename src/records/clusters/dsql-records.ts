@@ -4,6 +4,7 @@
  */
 import type { VolumeId } from '../../protocol/lsn.ts'
 import type { ArnScope } from '../names/arn.ts'
+import { CLUSTER_READERS_MAX } from '../quotas.ts'
 
 export interface DsqlPolicy {
   readonly document: string
@@ -27,6 +28,16 @@ export interface DsqlRecord {
 
 export const dsqlArnOf = ({ region, account }: ArnScope, identifier: string): string =>
   `arn:aws:dsql:${region}:${account}:cluster/${identifier}`
+
+/** The major version that Aurora DSQL reports. */
+export const ENGINE_MAJOR = '16'
+
+/** The master user in the records of DSQL clusters and of their snapshots. No other cluster can have this name. */
+export const NO_MASTER_USER = 'aws:dsql'
+
+/** With one, clients would have no endpoint while it is replaced. */
+export const PROCESSORS_MIN = 2
+export const PROCESSORS_MAX = CLUSTER_READERS_MAX
 
 /** The tag with which users choose the number of processors. */
 export const PROCESSORS_TAG = 'borealis:processors'

@@ -1,9 +1,11 @@
 import { engineNamed } from '../../engine/engines.ts'
+import { refuse } from '../control-plane-error.ts'
 import { parameterFamily } from '../resources/parameter-family.ts'
 import { defaultGroupName } from '../resources/parameter-groups.ts'
 import type { ClusterSettings } from '../settings/cluster-settings.ts'
 import type { BranchPoint, ClusterRecord } from './cluster-records.ts'
 import type { ClusterSpec } from './descriptions.ts'
+import { NO_MASTER_USER } from './dsql-records.ts'
 
 /** Adapts a cluster to data from before an upgrade to another major version: it gets that version, and its default parameters. */
 export function withVersion<
@@ -30,6 +32,12 @@ export function withDataVersion(record: ClusterRecord): ClusterRecord {
     hasData: true,
     settings: { ...settings, iamAuthentication: settings.iamAuthentication && acceptsIamTokens },
   }
+}
+
+/** @throws ControlPlaneError `InvalidValue` for a cluster that would get the data of a DSQL cluster */
+export function refuseDsqlData({ masterUser }: Pick<ClusterSpec, 'masterUser'>): void {
+  if (masterUser === NO_MASTER_USER)
+    refuse('InvalidValue', 'The data is that of a DSQL cluster, which only borealis dsql restore can use.')
 }
 
 /** Returns the fields that come with the data of a cluster. */

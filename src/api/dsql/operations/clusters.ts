@@ -13,10 +13,9 @@ import type {
   UpdateClusterInput,
   UpdateClusterOutput,
 } from '@aws-sdk/client-dsql'
-import { PROCESSORS_MIN } from '../../../control/dsql/dsql-commands.ts'
 import type { DsqlCluster } from '../../../records/clusters/cluster-records.ts'
-import { dsqlArnOf } from '../../../records/clusters/dsql-records.ts'
-import { replaceTags, tagsOf } from '../../../records/resources/tags.ts'
+import { dsqlArnOf, PROCESSORS_MIN } from '../../../records/clusters/dsql-records.ts'
+import { tagsOf } from '../../../records/resources/tags.ts'
 import { authorize, requestedTagKeys } from '../../calls/authorization.ts'
 import { pager } from '../../calls/pages.ts'
 import { authorizeServiceKey } from '../../kms/requests/key-access.ts'
@@ -91,15 +90,13 @@ export const createCluster: DsqlOperation<CreateClusterInput, CreateClusterOutpu
   const key = await authorizedKey(call, input.kmsEncryptionKey)
   const preparation = await dsql.prepare()
   const storageKey = await plane.security.storageKeys.generate(key)
-  const spec = { processors, deletionProtection, storageKey, hasOwnKey: key !== null }
+  const spec = { processors, deletionProtection, storageKey, tags, hasOwnKey: key !== null }
   return plane.transaction(() => {
     // A repeated request may have overtaken this one.
     const overtaken = createdBefore(call, creation)
     if (overtaken !== undefined) return describe(call, overtaken)
     const cluster = dsql.create({ ...spec, ...(creation && { creation }), ...(policy && { policy }) }, preparation)
-    const arn = dsqlArnOf(plane, cluster.name)
-    replaceTags(plane.database, arn, tags)
-    if (policy !== undefined) checkLockout(call, arn, policy, input)
+    if (policy !== undefined) checkLockout(call, dsqlArnOf(plane, cluster.name), policy, input)
     return describe(call, cluster)
   })
 }

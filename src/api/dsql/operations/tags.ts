@@ -5,9 +5,8 @@ import type {
   TagResourceInput,
   UntagResourceInput,
 } from '@aws-sdk/client-dsql'
-import { PROCESSORS_MIN } from '../../../control/dsql/dsql-commands.ts'
 import type { DsqlCluster } from '../../../records/clusters/cluster-records.ts'
-import { dsqlArnOf, PROCESSORS_TAG } from '../../../records/clusters/dsql-records.ts'
+import { dsqlArnOf, PROCESSORS_MIN, PROCESSORS_TAG } from '../../../records/clusters/dsql-records.ts'
 import { removeTags, tagsOf } from '../../../records/resources/tags.ts'
 import { type ConditionKeys, requestedTagKeys } from '../../calls/authorization.ts'
 import { addTags } from '../../calls/tag-rules.ts'

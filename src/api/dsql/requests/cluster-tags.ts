@@ -1,6 +1,5 @@
 /** The tags of requests. One of them sets the number of processors: AWS has no such setting, and its clients send no unknown fields. */
-import { PROCESSORS_MAX, PROCESSORS_MIN } from '../../../control/dsql/dsql-commands.ts'
-import { PROCESSORS_TAG } from '../../../records/clusters/dsql-records.ts'
+import { PROCESSORS_MAX, PROCESSORS_MIN, PROCESSORS_TAG } from '../../../records/clusters/dsql-records.ts'
 import type { Tag } from '../../../records/resources/tags.ts'
 import { tagProblem } from '../../calls/tag-rules.ts'
 import { invalid } from './dsql-errors.ts'

@@ -1,4 +1,4 @@
-/** The fields of `borealis status --json` for DSQL clusters. Scripts use them: fields may be added, but not renamed. */
+/** The commands for DSQL clusters, and their fields in `borealis status --json`. Scripts use those: add fields, but rename none. */
 import type { ClusterWait } from '../cluster/reconcile/cluster-waits.ts'
 
 export interface DsqlEndpointStatus {
@@ -50,4 +50,25 @@ export interface DsqlClusterStatus {
   /** Why it cannot be decrypted; null when it can. */
   readonly keyProblem: string | null
   readonly waiting: readonly ClusterWait[]
+}
+
+/** The commands of the control socket for DSQL clusters (`dsql-handlers.ts`). */
+export interface DsqlCommandTypes {
+  /** Answers when the snapshot is being created. It has all transactions that were committed before the command. */
+  dsqlSnapshot: { argument: { readonly identifier: string; readonly name: string }; result: null }
+  /** Answers with the identifier of the new cluster, which is being created. */
+  dsqlRestore: {
+    argument: {
+      readonly snapshot: string
+      readonly processors: number
+      readonly tags: Readonly<Record<string, string>>
+      readonly kmsKey: string | null
+      readonly deletionProtection: boolean
+    }
+    result: string
+  }
+  dsqlLogs: {
+    argument: { readonly identifier: string }
+    result: readonly { readonly instance: string; readonly text: string }[]
+  }
 }

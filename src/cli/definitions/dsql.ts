@@ -1,0 +1,87 @@
+import type { GroupDefinition } from '../usage/definition.ts'
+import { NO_WAIT } from './shared-arguments.ts'
+
+const CLUSTER = { name: 'CLUSTER', text: 'the identifier of the cluster, or its tag `Name`', keepsCase: true } as const
+const NEW_CLUSTER = {
+  processors: { value: 'N', text: 'the number of query processors, from 2 to 15', default: '2' },
+  'kms-key': {
+    value: 'KEY',
+    text: 'the KMS key that encrypts it: an id, an alias or an ARN',
+    defaultText: 'the default key',
+  },
+  'deletion-protection': { text: 'refuse to delete it without `--force`' },
+  ...NO_WAIT,
+} as const
+const NAME = { name: 'NAME', text: 'its tag `Name`, by which other commands find it', isOptional: true } as const
+const page = 'use/dsql.md'
+
+export const definition = {
+  summary: 'run DSQL clusters, in which several PostgreSQL servers accept writes',
+  subcommands: {
+    create: {
+      summary: 'create a DSQL cluster',
+      arguments: [NAME],
+      options: NEW_CLUSTER,
+      examples: ['dsql create shop', 'dsql create --processors 3'],
+      page,
+    },
+    list: { summary: 'list the DSQL clusters', examples: ['dsql list'], page },
+    psql: {
+      summary: 'connect with psql, as admin',
+      arguments: [CLUSTER],
+      options: {
+        processor: { value: 'N', text: 'connect to this processor', defaultText: 'any' },
+        user: { value: 'ROLE', text: 'the role to log in as', default: 'admin' },
+      },
+      passesOn: 'arguments for psql',
+      examples: ['dsql psql shop', 'dsql psql shop --processor 2 -c "SELECT 1"'],
+      page,
+    },
+    token: {
+      summary: 'print a token, which clients use as the password',
+      arguments: [CLUSTER],
+      options: {
+        user: { value: 'ROLE', text: 'the role to log in as', default: 'admin' },
+        'expires-in': { value: 'SECONDS', text: 'how long it is valid, up to a week', default: '900' },
+      },
+      examples: ['dsql token shop'],
+      page,
+    },
+    scale: {
+      summary: 'change the number of query processors',
+      details: 'The sessions of processors that are removed end.',
+      arguments: [CLUSTER, { name: 'N', text: 'the number of processors, from 2 to 15' }],
+      options: NO_WAIT,
+      examples: ['dsql scale shop 3'],
+      page,
+    },
+    logs: {
+      summary: 'print the end of the logs of its PostgreSQL servers',
+      arguments: [CLUSTER],
+      examples: ['dsql logs shop'],
+      page: 'use/dsql.md#status-logs-and-events',
+    },
+    snapshot: {
+      summary: 'create a snapshot of a DSQL cluster',
+      details: 'The command `snapshot` lists, copies, checks and deletes it.',
+      arguments: [CLUSTER, { name: 'SNAPSHOT', text: 'the name of the snapshot' }],
+      options: NO_WAIT,
+      examples: ['dsql snapshot shop monday'],
+      page: 'use/dsql.md#snapshots',
+    },
+    restore: {
+      summary: 'create a DSQL cluster from a snapshot',
+      arguments: [{ name: 'SNAPSHOT', text: 'the snapshot', completes: { of: ['snapshot'] } }, NAME],
+      options: NEW_CLUSTER,
+      examples: ['dsql restore monday shop-2'],
+      page: 'use/dsql.md#snapshots',
+    },
+    delete: {
+      summary: 'delete a DSQL cluster with its data',
+      arguments: [CLUSTER],
+      options: { force: { text: 'turn its deletion protection off first' }, ...NO_WAIT },
+      examples: ['dsql delete shop'],
+      page,
+    },
+  },
+} as const satisfies GroupDefinition

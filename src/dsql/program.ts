@@ -1,0 +1,86 @@
+/**
+ * The part that the programs of the base and of a processor have in common: the channel to their supervisor
+ * (`src/instance/supervisor/dsql-program.ts`), from which they get their settings, and with which they end.
+ */
+import { EventEmitter, once } from 'node:events'
+import { join } from 'node:path'
+import { createSecureContext, type SecureContext } from 'node:tls'
+import type { EngineCredentials } from '../engine/interface/database-engine.ts'
+import { SUPERUSER } from '../engine/postgres/sql/role-names.ts'
+import type { ProgramReport, ProgramSettings } from '../instance/messages/dsql-messages.ts'
+import { onHeartbeat } from '../system/heartbeat.ts'
+import { writeLogLine } from '../system/log-line.ts'
+import { messageOf } from '../system/user-error.ts'
+import type { PostgresAddress } from './interface/server-options.ts'
+import { DATABASE } from './rules/limits.ts'
+
+export class Program {
+  readonly #name: string
+  readonly #changes = new EventEmitter()
+  readonly #contexts = new Map<EngineCredentials | undefined, SecureContext>()
+  #settings: ProgramSettings
+  #report: () => Partial<ProgramReport> = () => ({})
+
+  private constructor(name: string, settings: ProgramSettings) {
+    this.#name = name
+    this.#settings = settings
+    process.on('message', (next: ProgramSettings) => {
+      this.#settings = next
+      this.#contexts.clear()
+      this.#changes.emit('change')
+    })
+    onHeartbeat(() => this.sendReport())
+  }
+
+  /** Runs a program until `body` settles. Its supervisor decides what follows. @param name for the log */
+  static run(name: string, body: (program: Program) => Promise<Error | undefined>): void {
+    const end = (error: unknown): never => {
+      writeLogLine(`${new Date().toISOString()} ${name} ends: ${messageOf(error ?? 'it was closed')}`)
+      process.exit(1)
+    }
+    process.on('disconnect', () => process.exit(0))
+    process.once('message', (settings: ProgramSettings) => void body(new Program(name, settings)).then(end, end))
+  }
+
+  /** The latest settings. */
+  get settings(): ProgramSettings {
+    return this.#settings
+  }
+
+  get postgres(): PostgresAddress {
+    const { folder, port } = this.#settings.database
+    return { socketPath: join(folder, `.s.PGSQL.${port}`), superuser: SUPERUSER, database: DATABASE }
+  }
+
+  /** Returns a context with the region's authorities, and with one of the certificates in `settings`. */
+  secureContext(credentials?: EngineCredentials): SecureContext {
+    const own = credentials && { cert: credentials.certificate, key: credentials.key }
+    const ca = this.#settings.authorityCertificate
+    return this.#contexts.getOrInsertComputed(credentials, () =>
+      createSecureContext({ ...own, ca, minVersion: 'TLSv1.2' }),
+    )
+  }
+
+  /** Line breaks in what clients have sent must not begin lines of the log. */
+  readonly log = (line: string): void =>
+    writeLogLine(`${new Date().toISOString()} ${this.#name}: ${line.replace(/\p{Cc}/gu, ' ')}`)
+
+  onChange(listener: () => void): void {
+    this.#changes.on('change', listener)
+  }
+
+  async untilDatabaseRuns(): Promise<void> {
+    while (!this.#settings.isDatabaseRunning) await once(this.#changes, 'change')
+  }
+
+  /** Sets the source of the regular reports, and sends one. */
+  setReport(report: () => Partial<ProgramReport>): void {
+    this.#report = report
+    this.sendReport()
+  }
+
+  sendReport(): void {
+    const report: ProgramReport = { isReady: false, applied: null, journalEnd: null, sessions: 0, isConnected: null }
+    process.send?.({ ...report, ...this.#report() }, undefined, undefined, () => {})
+  }
+}
