@@ -1,0 +1,176 @@
+/** The part that the base and processors share: it receives the journal from the adjudicator, and applies it in order. */
+import { AdjudicatorClient } from '../adjudicator/adjudicator-client.ts'
+import { DsqlError } from '../interface/dsql-error.ts'
+import type { Entry } from '../interface/entry.ts'
+import type { Position } from '../interface/journal.ts'
+import type { ServerOptions } from '../interface/server-options.ts'
+import {
+  type ApplyEffect,
+  type ApplyEvent,
+  type ApplyOrder,
+  type Batch,
+  newApplyOrder,
+  orderApply,
+} from './apply-order.ts'
+import { type BatchWriter, isAction } from './batch-writer.ts'
+import type { ServerLife } from './server-life.ts'
+
+export interface FollowerOptions {
+  readonly server: ServerOptions
+  readonly life: ServerLife
+  readonly position: Position
+  /** The name of a base. */
+  readonly base?: string
+  /** The time for which entries are collected before they are applied, unless somebody waits for them. */
+  readonly lingerMs?: number
+  readonly apply: BatchWriter['apply']
+  /** The callbacks of a processor. */
+  readonly own?: {
+    readonly oldestSnapshot: () => Position
+    readonly received: (after: Position, entries: readonly Entry[]) => void
+    readonly commitPrepared: (batch: Batch<Uint8Array>) => Promise<void>
+    readonly rollbackPrepared: (id: string) => void
+    readonly applied: (entries: readonly Entry[]) => void
+  }
+}
+
+/** Larger batches save nothing, and hold their locks longer. */
+const BATCH_BYTES = 2 ** 20
+/** No more entries are read while this much is waiting to be applied. */
+const BACKLOG_BYTES_MAX = 64 * 2 ** 20
+/** An estimate of the memory of an entry without its body. */
+const ENTRY_BYTES = 512
+/** The time for which a client waits for a server that is behind. */
+const CATCH_UP_MS_MAX = 30_000
+
+const bytesOf = (entry: Entry): number => ENTRY_BYTES + (entry.kind === 'commit' ? entry.body.length : 0)
+const totalBytes = (entries: readonly Entry[]): number => entries.reduce((sum, entry) => sum + bytesOf(entry), 0)
+
+interface Waiter {
+  readonly position: Position
+  readonly finish: (error?: DsqlError) => void
+}
+
+export class Follower {
+  readonly client: AdjudicatorClient
+  readonly #options: FollowerOptions
+  readonly #order: ApplyOrder<Uint8Array>
+  readonly #waiters = new Set<Waiter>()
+  #lingering: Entry[] = []
+  #lingerTimer: NodeJS.Timeout | undefined
+  #backlogBytes = 0
+
+  constructor(options: FollowerOptions) {
+    const { server, life, position, base, own } = options
+    this.#options = options
+    this.#order = newApplyOrder(position, {
+      ...server.faults,
+      shareOf: (entry) => (isAction(entry) ? Number.POSITIVE_INFINITY : bytesOf(entry) / BATCH_BYTES),
+    })
+    this.client = new AdjudicatorClient({
+      connect: server.connect,
+      after: position,
+      ...(base === undefined ? {} : { base }),
+      needed: () => Math.min(this.position, own?.oldestSnapshot() ?? Number.POSITIVE_INFINITY),
+      onEntries: (after, entries) => this.#receive(after, entries),
+      onRefused: (error) => life.end(error),
+      log: server.log ?? (() => {}),
+    })
+    life.atEnd(() => {
+      this.client.close()
+      clearTimeout(this.#lingerTimer)
+      for (const { finish } of this.#waiters) finish(new DsqlError('Unavailable', 'the server is stopping'))
+    })
+  }
+
+  /** All entries up to this position are visible. */
+  get position(): Position {
+    return this.#order.applied
+  }
+
+  /** Waits until the journal's end is applied. @throws DsqlError `Unavailable` */
+  async catchUp(): Promise<Position> {
+    await this.untilApplied(await this.client.end())
+    return this.position
+  }
+
+  /** Catches up at the start, for as long as that takes. @throws the error that has ended the server */
+  async start(): Promise<void> {
+    const { life } = this.#options
+    for (;;) {
+      try {
+        await this.catchUp()
+        return
+      } catch (error) {
+        if (life.hasEnded) throw (await life.ended) ?? error
+      }
+    }
+  }
+
+  /** @throws DsqlError `Unavailable` */
+  untilApplied(position: Position): Promise<void> | undefined {
+    if (position <= this.position) return undefined
+    if (this.#options.life.hasEnded) throw new DsqlError('Unavailable', 'the server is stopping')
+    this.#handOver()
+    return new Promise((resolve, reject) => {
+      const finish = (error?: DsqlError): void => {
+        clearTimeout(timer)
+        this.#waiters.delete(waiter)
+        if (error === undefined) resolve()
+        else reject(error)
+      }
+      const timer = setTimeout(
+        () => finish(new DsqlError('Unavailable', 'the server is behind the journal')),
+        CATCH_UP_MS_MAX,
+      )
+      const waiter = { position, finish }
+      this.#waiters.add(waiter)
+    })
+  }
+
+  step(event: ApplyEvent<Uint8Array>): void {
+    if (this.#options.life.hasEnded) return
+    for (const effect of orderApply(this.#order, event)) this.#carryOut(effect)
+  }
+
+  #receive(after: Position, entries: readonly Entry[]): void {
+    const { own, lingerMs } = this.#options
+    own?.received(after, entries)
+    this.#changeBacklog(totalBytes(entries))
+    for (const entry of entries) this.#lingering.push(entry)
+    if (lingerMs === undefined || this.#waiters.size > 0 || this.#backlogBytes > BATCH_BYTES) this.#handOver()
+    else this.#lingerTimer ??= setTimeout(() => this.#handOver(), lingerMs)
+  }
+
+  #handOver(): void {
+    clearTimeout(this.#lingerTimer)
+    this.#lingerTimer = undefined
+    const entries = this.#lingering
+    this.#lingering = []
+    if (entries.length > 0) this.step({ type: 'entries', after: this.#order.received, entries })
+  }
+
+  #changeBacklog(bytes: number): void {
+    this.#backlogBytes += bytes
+    this.client.setPaused(this.#backlogBytes > BACKLOG_BYTES_MAX)
+  }
+
+  #carryOut(effect: ApplyEffect<Uint8Array>): void {
+    const { own, apply, life } = this.#options
+    if (effect.type === 'rollback-prepared') own?.rollbackPrepared(effect.id)
+    else if (effect.type === 'applied') {
+      this.#changeBacklog(-totalBytes(effect.entries))
+      own?.applied(effect.entries)
+      for (const { position, finish } of this.#waiters) if (position <= this.position) finish()
+    } else {
+      const { after, entries } = effect
+      const done = effect.type === 'apply' || own === undefined ? apply(effect) : own.commitPrepared(effect)
+      done
+        .then(() => this.step({ type: 'done' }))
+        .catch((cause: Error) => {
+          const what = `entries ${after + 1} to ${after + entries.length} of the journal cannot be applied`
+          life.end(new DsqlError('Broken', `${what}: ${cause.message}`, { cause }))
+        })
+    }
+  }
+}

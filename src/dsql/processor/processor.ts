@@ -1,0 +1,177 @@
+/** The commit path of a query processor: it gives sessions their transactions, and keeps its PostgreSQL at the journal's end. */
+import { randomUUID } from 'node:crypto'
+import type { Additions } from '../interface/catalog-hooks.ts'
+import { DsqlError } from '../interface/dsql-error.ts'
+import type { Entry } from '../interface/entry.ts'
+import type { Position } from '../interface/journal.ts'
+import type { ProcessorOptions } from '../interface/server-options.ts'
+import type {
+  BeginOptions,
+  Transaction,
+  TransactionConnection,
+  TransactionProcessor,
+} from '../interface/transaction.ts'
+import type { BackendConnection } from './backend-connection.ts'
+import { type BatchWriter, isAction } from './batch-writer.ts'
+import { type BlockerDependencies, withoutBlockers } from './blocker-watch.ts'
+import { CommitPath } from './commit-path.ts'
+import { endEarlierBackends, readCounters, recoverPosition } from './commit-schema.ts'
+import { STREAM_SETTINGS, startDecoding } from './decoding-stream.ts'
+import { Follower } from './follower.ts'
+import { OpenTransaction, type TransactionDependencies } from './open-transaction.ts'
+import { PgoutputReader } from './pgoutput.ts'
+import { ServerLife } from './server-life.ts'
+import { TableKeys } from './table-keys.ts'
+
+interface Opened {
+  readonly life: ServerLife
+  readonly position: Position
+  readonly counters: Map<string, number>
+  readonly maintenance: BackendConnection
+  readonly inspection: BackendConnection
+  readonly writer: BatchWriter
+}
+
+/** The name is a key of an index, whose entries are limited to about 2,700 bytes. */
+const COUNTER_NAME_BYTES_MAX = 1024
+
+export class Processor implements TransactionProcessor {
+  readonly #life: ServerLife
+  readonly #follower: Follower
+  readonly #commitPath: CommitPath
+  /** The open transactions, oldest first. */
+  readonly #transactions = new Set<OpenTransaction>()
+  readonly #transactionDependencies: TransactionDependencies
+  /** The next number of each counter, at the position `#received`. */
+  readonly #counters: Map<string, number>
+  #received: Position
+
+  private constructor(
+    options: ProcessorOptions,
+    { life, position, counters, maintenance, inspection, writer }: Opened,
+  ) {
+    this.#life = life
+    this.#counters = counters
+    this.#received = position
+    const tableKeys = new TableKeys(maintenance)
+    const blockers: BlockerDependencies = {
+      connection: maintenance,
+      doom: (pid, seenAtMs, error) => {
+        for (const open of this.#transactions)
+          if (open.connection.pid === pid && open.beganAtMs < seenAtMs) open.doom(error)
+      },
+      release: (id) => follower.step({ type: 'release', id }),
+      onError: (error) => life.end(error),
+    }
+    const follower: Follower = new Follower({
+      server: options,
+      life,
+      position,
+      apply: async (batch) => {
+        const applier = { pid: writer.pidFor(batch), isAction: batch.entries.some(isAction) }
+        await withoutBlockers(blockers, applier, writer.apply(batch))
+        if (applier.isAction) tableKeys.forget()
+      },
+      own: {
+        oldestSnapshot: () => this.#transactions.values().next().value?.snapshot ?? follower.position,
+        received: (after, entries) => this.#receive(after, entries),
+        commitPrepared: async (batch) => {
+          const xids = batch.entries.map(({ id }) => commitPath.xidOf(id))
+          if (options.faults?.onStep !== undefined) await options.faults.onStep('journaled')
+          await writer.commitPrepared(batch, xids)
+        },
+        rollbackPrepared: (id) => commitPath.rollbackPrepared(id),
+        applied: (entries) => commitPath.applied(entries),
+      },
+    })
+    const commitPath = new CommitPath({ options, life, follower, tableKeys, maintenance, inspection })
+    this.#follower = follower
+    this.#commitPath = commitPath
+    this.#transactionDependencies = {
+      commit: (transaction, xid, additions) => commitPath.commit(transaction, xid, additions),
+      onEnded: (transaction) => this.#transactions.delete(transaction),
+    }
+  }
+
+  /**
+   * Removes what an earlier process has left in PostgreSQL, and resolves when it has applied the journal's end. It waits for
+   * the adjudicator as long as that takes.
+   * @throws DsqlError `Trimmed` when the database is too old for the journal
+   */
+  static start(options: ProcessorOptions): Promise<Processor> {
+    const life = new ServerLife(options)
+    return life.start(async () => {
+      const maintenance = await life.connect()
+      await endEarlierBackends(maintenance)
+      const position = await recoverPosition(maintenance, options.journalId)
+      const [counters, inspection, stream, writer] = await Promise.all([
+        readCounters(maintenance),
+        life.connect(),
+        life.connect(STREAM_SETTINGS),
+        life.connectWriter('processor'),
+      ])
+      // Nothing is prepared before the processor exists, and a slot is created fastest while nothing is applied.
+      const reader = new PgoutputReader(options.limits, (id, decoded) => processor.#commitPath.decoded(id, decoded))
+      life.atEnd(await startDecoding(stream, reader))
+      const processor: Processor = new Processor(options, { life, position, counters, maintenance, inspection, writer })
+      await processor.#follower.start()
+      return processor
+    })
+  }
+
+  /** All entries up to this position are visible. */
+  get position(): Position {
+    return this.#follower.position
+  }
+
+  /** Resolves after `close`, or with the error that has stopped the processor. */
+  get ended(): Promise<Error | undefined> {
+    return this.#life.ended
+  }
+
+  close(): void {
+    this.#life.end()
+  }
+
+  catchUp(): Promise<Position> {
+    return this.#follower.catchUp()
+  }
+
+  async begin(connection: TransactionConnection, options: BeginOptions): Promise<Transaction> {
+    await this.catchUp()
+    // PostgreSQL's snapshot may include later entries. The check then covers more than it must, which is safe.
+    const transaction = new OpenTransaction(connection, this.position, options, this.#transactionDependencies)
+    this.#transactions.add(transaction)
+    await transaction.begin()
+    return transaction
+  }
+
+  submit(snapshot: Position, additions: Additions): Promise<void> {
+    if (snapshot > this.position) return Promise.reject(new RangeError('the snapshot must be a result of catchUp'))
+    return this.#commitPath.submit(snapshot, additions)
+  }
+
+  async allocate(counter: string, count: number): Promise<number> {
+    if (Buffer.byteLength(counter) > COUNTER_NAME_BYTES_MAX || counter.includes('\0') || !counter.isWellFormed())
+      throw new DsqlError(
+        'Unsupported',
+        `the name of a counter must be text of at most ${COUNTER_NAME_BYTES_MAX} bytes`,
+      )
+    for (;;) {
+      const first = this.#counters.get(counter) ?? 0
+      if (!Number.isInteger(count) || count < 1) throw new RangeError('the count must be a positive integer')
+      // The margin is for concurrent requests, which have the same `first`.
+      if (count > 2 ** 32 || first > 2 ** 52) throw new DsqlError('Unsupported', 'the counter has too few numbers left')
+      const request = { kind: 'allocation', id: randomUUID(), counter, first, count, snapshot: this.#received } as const
+      const verdict = await this.#follower.client.request(request)
+      if (verdict.outcome === 'allocated') return verdict.first
+      await this.catchUp()
+    }
+  }
+
+  #receive(after: Position, entries: readonly Entry[]): void {
+    for (const entry of entries)
+      if (entry.kind === 'allocation') this.#counters.set(entry.counter, entry.first + entry.count)
+    this.#received = after + entries.length
+  }
+}
