@@ -35,7 +35,7 @@ export interface DecodedTransaction {
 
 /** Work that every server does at one position of the journal, such as DDL. */
 export interface Action {
-  /** Whether all transactions with an earlier snapshot must fail with OC001. */
+  /** Whether all transactions with an earlier snapshot must fail with OC001. Required if it creates or alters a table. */
   readonly changesSchema: boolean
   /** The argument of `CatalogHooks.apply`; it must survive JSON. */
   readonly payload: unknown
@@ -52,6 +52,10 @@ export interface Additions extends Partial<Keys> {
 export interface CatalogHooks {
   /** Creates the catalog's objects in a new base, once, in the transaction that creates those of the commit path. */
   install(connection: SqlConnection): Promise<void>
+  /** A statement that returns one row. It runs in each transaction, and takes its snapshot. */
+  readonly beginStatement?: string
+  /** Returns the statements that begin each commit, from that row. An error refuses the commit. */
+  sealStatements?(row: TextRow): readonly string[]
   /**
    * Returns the further keys of a prepared transaction, or throws to refuse it.
    * @param connection shared and outside of the transaction: it must not wait for locks, or change logged tables

@@ -2,7 +2,7 @@
  * A connection of the commit path to its PostgreSQL. Requests are pipelined, values are text, and a replication connection
  * can switch to a stream. Hot path: every commit makes several requests.
  */
-import { connect, type Socket } from 'node:net'
+import { ConfinedSocket } from '../../system/confined-socket.ts'
 import type { SqlConnection } from '../interface/catalog-hooks.ts'
 import { BackendError, DsqlError } from '../interface/dsql-error.ts'
 import type { PostgresAddress } from '../interface/server-options.ts'
@@ -30,7 +30,7 @@ const STATEMENTS_MAX = 1000
 
 export class BackendConnection implements SqlConnection {
   pid = 0
-  readonly #socket: Socket
+  readonly #socket = new ConfinedSocket()
   readonly #pending: Pending[] = []
   /** The names of prepared statements by their text. */
   readonly #statements = new Map<string, string>()
@@ -46,7 +46,8 @@ export class BackendConnection implements SqlConnection {
       this.#fail(
         new DsqlError('Unavailable', `the connection to PostgreSQL has ended${cause ? `: ${cause.message}` : ''}`),
       )
-    this.#socket = connect(socketPath)
+    this.#socket
+      .connect(socketPath)
       .on('error', lost)
       .on('close', () => lost())
     this.#socket.on('data', (chunk: Buffer) => {

@@ -26,6 +26,8 @@ const PRUNE_ENTRIES = 1000
 
 export const isAction = (entry: Entry): boolean => entry.kind === 'commit' && hasAction(entry.body)
 
+export const changesSchema = (entry: Entry): boolean => entry.kind === 'commit' && entry.changesSchema
+
 export class BatchWriter {
   readonly #options: BatchWriterOptions
   #prunedAt: Position = 0
@@ -69,9 +71,12 @@ export class BatchWriter {
     const { superuser, rows, catalog } = this.#options
     await superuser.query('BEGIN')
     await catalog.apply(payload, superuser, batch.after + 1)
-    await superuser.query(`RESET SESSION AUTHORIZATION; RESET ROLE; RESET ALL; ${DECODE_WHOLE_ROWS}`)
-    superuser.forgetStatements()
-    rows.forgetStatements()
+    await superuser.query('RESET SESSION AUTHORIZATION; RESET ROLE; RESET ALL')
+    if (batch.entries.some(changesSchema)) {
+      await superuser.query(DECODE_WHOLE_ROWS)
+      superuser.forgetStatements()
+      rows.forgetStatements()
+    }
     await this.#write(superuser, [], batch)
     await catalog.applied?.(payload, superuser)
   }

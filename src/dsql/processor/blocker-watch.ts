@@ -15,7 +15,7 @@ export interface BlockerDependencies {
 /** Most batches take less time than this, and cost no query. */
 const ROWS_GRACE_MS = 3
 /** DDL also waits for readers, of which most end by themselves in this time. */
-const ACTION_GRACE_MS = 100
+const SCHEMA_GRACE_MS = 100
 const POLL_MS = { first: 2, longest: 50 }
 /** The time in which a session must roll back. */
 const TERMINATE_AFTER_MS = 1000
@@ -39,12 +39,12 @@ WHERE NOT wanted.granted`
 /** Removes the blockers of the backend `pid` until `work` is done. */
 export async function withoutBlockers(
   { connection, doom, release, onError }: BlockerDependencies,
-  { pid, isAction }: { readonly pid: number; readonly isAction: boolean },
+  { pid, changesSchema }: { readonly pid: number; readonly changesSchema: boolean },
   work: Promise<void>,
 ): Promise<void> {
   let isDone = false
   const watch = async (): Promise<void> => {
-    const error = isAction
+    const error = changesSchema
       ? new DsqlError('SchemaChanged', 'another transaction has changed the schema')
       : new DsqlError('Conflict', 'another transaction has changed a row that this one has locked')
     const firstSeenAtMs = new Map<string, number>()
@@ -63,7 +63,7 @@ export async function withoutBlockers(
       for (const [id] of await connection.query(BLOCKING_PREPARED, [`${pid}`])) release(id as string)
     }
   }
-  const timer = setTimeout(() => watch().catch(onError), isAction ? ACTION_GRACE_MS : ROWS_GRACE_MS)
+  const timer = setTimeout(() => watch().catch(onError), changesSchema ? SCHEMA_GRACE_MS : ROWS_GRACE_MS)
   try {
     await work
   } finally {

@@ -53,10 +53,10 @@ export class CommitPath {
   }
 
   /** Commits a transaction that has written or locked something. */
-  commit({ connection, snapshot }: OpenTransaction, xid: string, additions: Additions): Promise<void> {
+  commit(transaction: OpenTransaction, xid: string, additions: Additions): Promise<void> {
     const { follower, options } = this.#dependencies
     return this.#track(xid, async (id, commit) => {
-      await connection.query(`PREPARE TRANSACTION '${id}'`)
+      await transaction.prepare(id)
       const decoded = await commit.decoded.promise
       if (decoded instanceof DsqlError) throw decoded
       await options.faults?.onStep?.('prepared')
@@ -65,7 +65,7 @@ export class CommitPath {
       if (parts.every(isEmpty)) return
       // Every server runs an action in the same way, including this one.
       if (parts.some(({ action }) => action !== undefined)) follower.step({ type: 'release', id })
-      await this.#adjudicate(requestOf(id, snapshot, tables, parts), commit)
+      await this.#adjudicate(requestOf(id, transaction.snapshot, tables, parts), commit)
       await options.faults?.onStep?.('committed')
     })
   }
@@ -153,15 +153,8 @@ export class CommitPath {
       throw new DsqlError('Conflict', 'a concurrent transaction has changed the same rows')
     if (verdict?.outcome === 'schema-changed')
       throw new DsqlError('SchemaChanged', 'another transaction has changed the schema')
-    if (verdict?.outcome === 'expired') {
-      // This processor gets all entries, so it sees an earlier attempt that the adjudicator has forgotten.
-      try {
-        await follower.untilApplied(verdict.horizon)
-      } catch (cause) {
-        if (!commit.isApplied) throw new DsqlError('OutcomeUnknown', 'the processor is behind the journal', { cause })
-      }
-      if (!commit.isApplied) throw new DsqlError('Conflict', 'too much was committed since the transaction began')
-    }
+    if (verdict?.outcome === 'expired')
+      throw new DsqlError('Conflict', 'too much was committed since the transaction began')
     if (!(await commit.applied.promise)) throw new DsqlError('OutcomeUnknown', 'the processor is stopping')
   }
 }

@@ -1,9 +1,10 @@
-import type { Additions } from '../interface/catalog-hooks.ts'
+import type { Additions, CatalogHooks } from '../interface/catalog-hooks.ts'
 import { DsqlError } from '../interface/dsql-error.ts'
 import type { Position } from '../interface/journal.ts'
-import type { BeginOptions, Transaction, TransactionConnection } from '../interface/transaction.ts'
+import type { BeginOptions, TextRow, Transaction, TransactionConnection } from '../interface/transaction.ts'
 
 export interface TransactionDependencies {
+  readonly catalog: CatalogHooks
   /** Prepares and commits the transaction, whose id in PostgreSQL is `xid`. */
   readonly commit: (transaction: OpenTransaction, xid: string, additions: Additions) => Promise<void>
   readonly onEnded: (transaction: OpenTransaction) => void
@@ -20,6 +21,7 @@ export class OpenTransaction implements Transaction {
   readonly #options: BeginOptions
   readonly #dependencies: TransactionDependencies
   #state: 'beginning' | 'open' | { readonly doomedBy: DsqlError } | 'ending' = 'beginning'
+  #beginRow: TextRow = []
 
   constructor(
     connection: TransactionConnection,
@@ -35,9 +37,15 @@ export class OpenTransaction implements Transaction {
 
   async begin(): Promise<void> {
     const { connection } = this
-    const begin = `BEGIN ISOLATION LEVEL REPEATABLE READ${this.#options.isReadOnly ? ' READ ONLY' : ''}`
+    const mode = this.#options.isReadOnly ? 'READ ONLY' : 'READ WRITE'
+    // The first query takes the snapshot.
+    const { beginStatement = 'SELECT 1' } = this.#dependencies.catalog
     try {
-      await Promise.all([connection.query(begin), connection.query('SELECT 1')])
+      const [, rows] = await Promise.all([
+        connection.query(`BEGIN ISOLATION LEVEL REPEATABLE READ ${mode}`),
+        connection.query(beginStatement),
+      ])
+      this.#beginRow = rows[0] ?? []
     } catch (error) {
       await this.rollback()
       throw error
@@ -52,7 +60,6 @@ export class OpenTransaction implements Transaction {
   }
 
   async commit(additions: Additions = {}): Promise<void> {
-    const { connection } = this
     const state = this.#state
     if (typeof state === 'object') {
       await this.rollback()
@@ -61,15 +68,11 @@ export class OpenTransaction implements Transaction {
     if (state !== 'open') throw new DsqlError('Broken', 'the transaction has ended already')
     this.#state = 'ending'
     try {
-      const [[xid = null] = []] = await connection
-        .query(`SELECT dsql_commit.mark(${!isEmpty(additions)})`)
-        .catch(this.#abort)
+      const seal = this.#dependencies.catalog.sealStatements?.(this.#beginRow) ?? []
+      const [[xid = null] = []] = await this.#run([...seal, `SELECT dsql_commit.mark(${!isEmpty(additions)})`])
       if (xid !== null) await this.#dependencies.commit(this, xid, additions)
       // COMMIT runs the queries of cursors WITH HOLD, which could write.
-      else
-        await Promise.all([connection.query('SET TRANSACTION READ ONLY'), connection.query('COMMIT')]).catch(
-          this.#abort,
-        )
+      else await this.#run(['SET TRANSACTION READ ONLY', 'COMMIT'])
     } finally {
       this.#dependencies.onEnded(this)
     }
@@ -82,9 +85,18 @@ export class OpenTransaction implements Transaction {
     this.#dependencies.onEnded(this)
   }
 
-  /** Leaves the transaction block after an error, and throws the error. */
-  readonly #abort = async (error: unknown): Promise<never> => {
-    await this.connection.query('ROLLBACK').catch(() => {})
-    throw error
+  async prepare(id: string): Promise<void> {
+    await this.#run([`PREPARE TRANSACTION '${id}'`])
+  }
+
+  /** Runs statements in one round trip, and returns the rows of the last. After an error, it leaves the transaction. */
+  async #run(statements: readonly string[]): Promise<readonly TextRow[]> {
+    const { connection } = this
+    try {
+      return (await Promise.all(statements.map((statement) => connection.query(statement)))).at(-1) ?? []
+    } catch (error) {
+      await connection.query('ROLLBACK').catch(() => {})
+      throw error
+    }
   }
 }

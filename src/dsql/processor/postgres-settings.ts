@@ -16,6 +16,9 @@ export const PROCESSOR_SETTINGS: Settings = {
   synchronous_commit: 'off',
   full_page_writes: 'off',
   wal_level: 'logical',
+  // The catalog reads the WAL of a transaction at its commit, to find its row locks.
+  wal_keep_size: '128MB',
+  track_counts: 'on',
   // Each session has at most one. Commits beyond this number fail, and change nothing.
   max_prepared_transactions: '1000',
   max_wal_senders: '4',

@@ -12,7 +12,7 @@ import type {
   TransactionProcessor,
 } from '../interface/transaction.ts'
 import type { BackendConnection } from './backend-connection.ts'
-import { type BatchWriter, isAction } from './batch-writer.ts'
+import { type BatchWriter, changesSchema } from './batch-writer.ts'
 import { type BlockerDependencies, withoutBlockers } from './blocker-watch.ts'
 import { CommitPath } from './commit-path.ts'
 import { endEarlierBackends, readCounters, recoverPosition } from './commit-schema.ts'
@@ -68,9 +68,9 @@ export class Processor implements TransactionProcessor {
       life,
       position,
       apply: async (batch) => {
-        const applier = { pid: writer.pidFor(batch), isAction: batch.entries.some(isAction) }
+        const applier = { pid: writer.pidFor(batch), changesSchema: batch.entries.some(changesSchema) }
         await withoutBlockers(blockers, applier, writer.apply(batch))
-        if (applier.isAction) tableKeys.forget()
+        if (applier.changesSchema) tableKeys.forget()
       },
       own: {
         oldestSnapshot: () => this.#transactions.values().next().value?.snapshot ?? follower.position,
@@ -88,6 +88,7 @@ export class Processor implements TransactionProcessor {
     this.#follower = follower
     this.#commitPath = commitPath
     this.#transactionDependencies = {
+      catalog: options.catalog,
       commit: (transaction, xid, additions) => commitPath.commit(transaction, xid, additions),
       onEnded: (transaction) => this.#transactions.delete(transaction),
     }
