@@ -5,7 +5,10 @@ import type { CopyCount } from '../src/protocol/group.ts'
 import { SimFailure } from './checks.ts'
 import type { RunResult } from './scenario.ts'
 
-/** For endless loops within one event. A seed takes about 0.2 s, the longest ones a minute on a busy machine. */
+/**
+ * For endless loops within one event. A seed takes about 0.2 s, the longest ones a minute. The process must have used this much
+ * processor time as well, so that seeds can run at a low priority.
+ */
 const SEED_MS_MAX = 300_000
 /** Most objects of a run are short-lived, so a larger young generation saves collections. */
 const RESOURCE_LIMITS = { maxYoungGenerationSizeMb: 192 }
@@ -101,7 +104,9 @@ function runUntilEnd(task: WorkerTask, { passed, failed, seedMsMax = SEED_MS_MAX
       clearTimeout(limit)
       if (message.kind === 'began') {
         current = message.seed
+        const before = process.cpuUsage()
         limit = setTimeout(() => {
+          if (process.cpuUsage(before).user / 1_000 < seedMsMax) return void limit?.refresh()
           lose(`still running after ${seedMsMax / 1_000} s`)
           void worker.terminate()
         }, seedMsMax)
