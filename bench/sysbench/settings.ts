@@ -8,7 +8,7 @@ import { someOf, whole } from '../options.ts'
 export const PARTS = ['bulk', 'oltp_write_only', 'oltp_read_only', 'oltp_point_select', 'failover'] as const
 export type Part = (typeof PARTS)[number]
 
-export const SIDES = ['ext4', 'volume', 'replicas'] as const
+export const SIDES = ['ext4', 'volume', 'replicas', 'unsynced-replicas'] as const
 export type SideName = (typeof SIDES)[number]
 
 export interface SysbenchSettings {

@@ -63,11 +63,13 @@ const WAIT_MS = 600_000
 /**
  * A commit is acknowledged when the source and both replicas have its binary log on their disks.
  * @param hosts of the source and the replicas; without them, all are on loopback
+ * @param syncsRelayLog false: the replicas only have it in their page cache, as usual, and lose it in a power cut
  */
 export async function withReplicas(
   folder: string,
   { memoryMib }: SysbenchSettings,
   hosts: readonly NetworkHost[] = [],
+  syncsRelayLog = true,
 ): Promise<MysqlSide> {
   const source = await diskServer(join(folder, 'source'), memoryMib, hosts[0], {
     'plugin-load-add': 'semisync_source.so',
@@ -84,7 +86,7 @@ export async function withReplicas(
     const replica = await diskServer(join(folder, name), memoryMib, hosts[i + 1], {
       'plugin-load-add': 'semisync_replica.so',
       'loose-rpl_semi_sync_replica_enabled': 'ON',
-      sync_relay_log: '1',
+      ...(syncsRelayLog && { sync_relay_log: '1' }),
     })
     replicas.push(replica)
     await replica.query(async (query) => {
@@ -100,7 +102,7 @@ export async function withReplicas(
   })
   const servers = [source, ...replicas]
   return {
-    name: 'replicas',
+    name: syncsRelayLog ? 'replicas' : 'unsynced-replicas',
     target: { socket: source.socket, user: ADMINISTRATOR },
     processes: { MySQL: servers.map(({ pid }) => pid) },
     query: (statement) => source.query((query) => query(statement)),
@@ -130,7 +132,12 @@ async function onVolume(folder: string, { memoryMib }: SysbenchSettings): Promis
   }
 }
 
-const START = { ext4: onDisk, volume: onVolume, replicas: withReplicas } as const
+const START = {
+  ext4: onDisk,
+  volume: onVolume,
+  replicas: withReplicas,
+  'unsynced-replicas': (folder: string, settings: SysbenchSettings) => withReplicas(folder, settings, [], false),
+} as const
 
 /** Starts the servers one after another, and always stops them. */
 export async function withSides<T>(

@@ -11,6 +11,7 @@ const SIDE_TEXT: Readonly<Record<SideName, string>> = {
   ext4: 'ext4, doublewrite buffer on, both logs synced',
   volume: 'six-copy volume',
   replicas: 'ext4 with two semi-synchronous replicas',
+  'unsynced-replicas': 'the same without syncs of the relay log, the default',
 }
 
 const shown = ({ tables, rows, memoryMib, seconds, rounds }: SysbenchSettings) => ({
