@@ -3,8 +3,9 @@
  * program. PostgreSQL 18 copies databases in this way, 1 MiB in each call (`file_copy_method`). The kernel does not support
  * FICLONE and FICLONERANGE for FUSE.
  */
-import type { Eventual } from '../filesystem/interface/eventual.ts'
+import { andThen, type Eventual } from '../filesystem/interface/eventual.ts'
 import type { FileOperations } from '../filesystem/interface/file-operations.ts'
+import type { HeldPages } from './held-pages.ts'
 import type { PageWrites } from './page-writes.ts'
 import type { Request } from './request.ts'
 
@@ -15,11 +16,20 @@ const COPY_BYTES_MAX = 2 ** 30
  * Copies a part of the range. Programs continue with the rest after a short copy, as after a short write.
  * @returns the number of copied bytes; 0 at the end of the source
  */
-export function copyRange(files: FileOperations, pageWrites: PageWrites, request: Request): Eventual<number> {
+export function copyRange(
+  files: FileOperations,
+  pageWrites: PageWrites,
+  request: Request,
+  held?: HeldPages,
+): Eventual<number> {
   const { node: source, offset, copyTarget: target, copyTargetOffset: targetOffset, copyLength } = request
-  const wanted = Math.min(copyLength, COPY_BYTES_MAX, files.getattr(source).size - offset)
-  if (wanted <= 0) return 0
-  const length = pageWrites.allowedBytes(target, targetOffset, wanted, false)
-  if (length === 0) throw pageWrites.refusal(target, targetOffset, wanted)
-  return files.copyRange(source, offset, target, targetOffset, length)
+  const copy = (): Eventual<number> => {
+    const wanted = Math.min(copyLength, COPY_BYTES_MAX, files.getattr(source).size - offset)
+    if (wanted <= 0) return 0
+    const length = pageWrites.allowedBytes(target, targetOffset, wanted, false)
+    if (length === 0) throw pageWrites.refusal(target, targetOffset, wanted)
+    return files.copyRange(source, offset, target, targetOffset, length)
+  }
+  // The kernel has written back both ranges.
+  return andThen(held?.complete(source), () => andThen(held?.complete(target), copy))
 }

@@ -42,8 +42,8 @@ export type Negotiation =
   | { readonly outcome: 'again'; readonly terms: NegotiatedTerms }
   | { readonly outcome: 'too-old'; readonly version: string }
 
-/** @param keepsWrites see `ServerOptions.keepsWrites` */
-export function negotiate(request: Request, keepsWrites = false): Negotiation {
+/** @param keepsWrites see `ServerOptions.keepsWrites` @param keepsPages see `ServerOptions.heldPages` */
+export function negotiate(request: Request, keepsWrites = false, keepsPages = false): Negotiation {
   const { major, minor, readAheadBytes, initFlags, initFlags2 } = request
   const pagesMax = keepsWrites ? KEPT_PAGES_MAX : PAGES_MAX
   const terms: NegotiatedTerms = {
@@ -51,7 +51,7 @@ export function negotiate(request: Request, keepsWrites = false): Negotiation {
     minor: Math.min(minor, MINOR),
     readAheadBytes: Math.min(readAheadBytes, WRITE_BYTES_MAX),
     // Unsigned, as in the protocol.
-    flags: (initFlags & (keepsWrites ? WANTED | InitFlag.WRITEBACK_CACHE : WANTED)) >>> 0,
+    flags: (initFlags & (keepsWrites || keepsPages ? WANTED | InitFlag.WRITEBACK_CACHE : WANTED)) >>> 0,
     flags2: (initFlags2 & WANTED_2) >>> 0,
     backgroundMax: BACKGROUND_MAX,
     congestionThreshold: CONGESTION_THRESHOLD,

@@ -21,6 +21,7 @@ import {
 import { FsError } from '../filesystem/interface/fs-error.ts'
 import { copyRange } from './copy-requests.ts'
 import { type FileOwners, SAME_OWNERS } from './file-owners.ts'
+import type { HeldPages } from './held-pages.ts'
 import { InheritedFiles } from './inherited-files.ts'
 import { negotiate } from './init.ts'
 import {
@@ -89,6 +90,8 @@ export interface ServerOptions {
    * @defaultValue false
    */
   readonly keepsWrites?: boolean
+  /** Lets the kernel keep the writes of `cachesPages`, which then go through this. All servers of a mount must agree. */
+  readonly heldPages?: HeldPages | undefined
   /** Called when a request that had to wait was answered. */
   readonly onReplied?: () => void
   /** Called when a request fails with EIO or an unexpected error. */
@@ -124,6 +127,7 @@ export class FuseServer {
   readonly #spareReplies: Reply[] = []
   readonly #generation: number
   readonly #inherited: InheritedFiles | undefined
+  readonly #held: HeldPages | undefined
   readonly #names: NameRequests
   readonly #owners: FileOwners
   readonly #privileges: WritePrivileges
@@ -145,6 +149,8 @@ export class FuseServer {
   readonly #written: Encode<number> = (low, high, value) => this.#reply.written(low, high, value)
   readonly #created: Encode<Attributes> = (low, high, value) => {
     this.#privileges.update(value)
+    // Inode numbers are reused.
+    if (value.size === 0) this.#held?.truncate(value.ino, 0)
     const valid = this.#validSeconds(value.ino)
     this.#reply.created(low, high, value, valid, this.#generation, this.#openFlags(value, true))
   }
@@ -154,6 +160,7 @@ export class FuseServer {
   constructor(options: ServerOptions) {
     this.#options = options
     this.#files = options.files
+    this.#held = options.heldPages
     this.#reply = options.newReply()
     this.#generation = options.generation ?? 0
     this.#replyWhen = options.replyWhen ?? 'done'
@@ -211,7 +218,7 @@ export class FuseServer {
     const release = (): void => {
       if (this.#spareReplies.length < SPARE_REPLIES_MAX) this.#spareReplies.push(reply)
     }
-    const count = this.#files.read(node, offset, reply.dataBuffer(size))
+    const count = (this.#held ?? this.#files).read(node, offset, reply.dataBuffer(size))
     this.#respond(Opcode.READ, low, high, count, (_low, _high, read) => reply.data(low, high, read), reply)
     if (count instanceof Promise) void count.then(release, release)
     else release()
@@ -220,6 +227,12 @@ export class FuseServer {
   #write(request: Request, low: number, high: number): Promise<void> | undefined {
     const { node, offset, data, writeFlags } = request
     const isSynchronous = request.isSynchronous || this.#replyWhen === 'durable'
+    const pageBytes = this.#held && (this.#files.pageBytesOf?.(node) ?? this.#held.pageBytesOf(node))
+    if (pageBytes !== undefined) {
+      const stored = andThen(this.#held?.write(node, offset, data, pageBytes), () => data.length)
+      this.#respond(Opcode.WRITE, low, high, isSynchronous ? this.#whenDurable(stored) : stored, this.#written)
+      return stored instanceof Promise ? stored.then(ignore, ignore) : undefined
+    }
     const count = this.pageWrites.allowedBytes(node, offset, data.length, (writeFlags & WRITE_CACHE) !== 0)
     if (count === 0 && data.length > 0) {
       throw this.pageWrites.refusal(node, offset, data.length)
@@ -279,6 +292,7 @@ export class FuseServer {
   #handlers(): Handler[] {
     const files = this.#files
     const names = this.#names
+    const held = this.#held
     const table: Handler[] = []
     table[Opcode.LOOKUP] = (request, low, high) => this.#lookup(request, low, high)
     table[Opcode.FORGET] = ({ node }) => this.#forget(node)
@@ -294,9 +308,9 @@ export class FuseServer {
     define(Opcode.GETATTR, ({ node }) => files.getattr(node), this.#attributes)
     define(Opcode.READLINK, ({ node }) => files.readlink(node), this.#target)
     define(Opcode.STATFS, () => files.statfs(), this.#space)
-    for (const opcode of [Opcode.FSYNC, Opcode.FSYNCDIR]) {
-      define(opcode, ({ node }) => (files.syncIsDurable?.(node) === false ? undefined : files.fsync()), this.#done)
-    }
+    const sync = (node: Ino) => (files.syncIsDurable?.(node) === false ? undefined : files.fsync())
+    define(Opcode.FSYNC, ({ node }) => andThen(held?.flush(node), () => sync(node)), this.#done)
+    define(Opcode.FSYNCDIR, ({ node }) => sync(node), this.#done)
     define(Opcode.SYNCFS, () => files.fsync(), this.#done)
     define(Opcode.OPENDIR, ({ node }) => this.#open(node, false), this.#opened)
     const truncates = (request: Request) => (request.openFlags & OpenFlag.TRUNC) !== 0
@@ -305,20 +319,21 @@ export class FuseServer {
       (request) => (truncates(request) ? this.#openTruncated(request) : this.#open(request.node, false)),
       this.#opened,
     )
-    for (const opcode of [Opcode.RELEASE, Opcode.RELEASEDIR]) {
-      // A handle of an earlier server is not open in this file system.
-      define(opcode, ({ node, handle }) => (handle === this.#generation ? files.release(node) : undefined), this.#done)
-    }
+    // A handle of an earlier server is not open in this file system.
+    const release = ({ node, handle }: Request): Eventual<void> =>
+      andThen(held?.complete(node), () => (handle === this.#generation ? files.release(node) : undefined))
+    for (const opcode of [Opcode.RELEASE, Opcode.RELEASEDIR]) define(opcode, release, this.#done)
     table[Opcode.READDIR] = ({ node, offset, size }, low, high) => {
       this.#reply.entries(low, high, files.readdir(node, offset, entriesMax(size)), size)
       this.#send()
     }
 
-    defineChange(
-      Opcode.SETATTR,
-      (request) => files.setattr(request.node, attributeChange(request, this.#owners)),
-      this.#attributes,
-    )
+    const setAttributes = (request: Request): Eventual<Attributes> => {
+      const change = attributeChange(request, this.#owners)
+      if (change.size !== undefined) held?.truncate(request.node, change.size)
+      return files.setattr(request.node, change)
+    }
+    defineChange(Opcode.SETATTR, setAttributes, this.#attributes)
     defineChange(Opcode.SYMLINK, (request) => names.symlink(request), this.#entry)
     defineChange(Opcode.MKNOD, (request) => names.mknod(request), this.#entry)
     defineChange(Opcode.MKDIR, (request) => names.mkdir(request), this.#entry)
@@ -328,14 +343,14 @@ export class FuseServer {
     defineChange(Opcode.RMDIR, (request) => names.rmdir(request), this.#done)
     defineChange(Opcode.RENAME, (request) => names.rename(request), this.#done)
     defineChange(Opcode.RENAME2, (request) => names.rename2(request), this.#done)
-    defineChange(
-      Opcode.FALLOCATE,
-      (request) =>
-        files.fallocate(request.node, allocateMode(request.allocateMode), request.offset, request.allocateLength),
-      this.#done,
-    )
+    const allocate = ({ node, allocateMode: flags, offset, allocateLength }: Request): Eventual<void> => {
+      const mode = allocateMode(flags)
+      const completed = mode.startsWith('allocate') ? undefined : held?.complete(node)
+      return andThen(completed, () => files.fallocate(node, mode, offset, allocateLength))
+    }
+    defineChange(Opcode.FALLOCATE, allocate, this.#done)
     const copy = (request: Request): Eventual<number> => {
-      const copied = copyRange(files, this.pageWrites, request)
+      const copied = copyRange(files, this.pageWrites, request, held)
       // The request does not say whether the target was opened for synchronous writes, so the rule for fsync decides.
       return files.syncIsDurable?.(request.copyTarget) === false ? this.#afterChange(copied) : this.#whenDurable(copied)
     }
@@ -353,6 +368,7 @@ export class FuseServer {
   }
 
   #openTruncated({ node, uid }: Request): Eventual<Attributes> {
+    this.#held?.truncate(node, 0)
     const dropped = uid === 0 ? undefined : this.#privileges.drop(node)
     return this.#afterChange(andThen(dropped, () => this.#open(node, true)))
   }
@@ -378,7 +394,7 @@ export class FuseServer {
   }
 
   #init(request: Request, low: number, high: number): void {
-    const negotiation = negotiate(request, this.#options.keepsWrites)
+    const negotiation = negotiate(request, this.#options.keepsWrites, this.#held !== undefined)
     if (negotiation.outcome === 'too-old') {
       this.#options.onFailure?.(
         'INIT',

@@ -26,6 +26,7 @@ import { messageOf } from '../system/user-error.ts'
 import { type Home, instanceFolder, instanceOfFolder, instanceSocket, logFile, mountFolder } from './home/home.ts'
 import type { MountingCommand } from './home/mount-check.ts'
 import { readerDiskMib } from './home/reader-disk.ts'
+import { allowsWriteBack } from './home/write-back.ts'
 import { ADDRESS_IN_USE, type StartRequest, type StopMode, type UpgradeRequest } from './interface/host-agent.ts'
 import { type ObservedInstance, updateObserved } from './interface/observed-instance.ts'
 import { becomesFree } from './machine/addresses.ts'
@@ -97,6 +98,7 @@ export class InstanceProcesses {
   readonly #changes: HostChanges
   readonly #largePages: LargePages
   readonly #overlayMib = readerDiskMib()
+  readonly #allowsWriteBack = allowsWriteBack()
   /** Instances of which `end` has left nothing that the next start would have to clear. */
   readonly #cleared = new Set<string>()
   /** Writers that are being started. Readers leave the spare to them, as clients and readers wait for a writer. */
@@ -291,6 +293,7 @@ export class InstanceProcesses {
       registry: this.#options.registryAddress(),
       memoryMib,
       ...(this.#overlayMib === undefined ? {} : { overlayMib: this.#overlayMib }),
+      ...(this.#allowsWriteBack && { allowsWriteBack: true }),
       ...(cgroup === undefined ? scaling : { cgroup }),
       ...(account === undefined ? {} : { account }),
       ...(dataFolder === undefined ? {} : { dataFolder }),

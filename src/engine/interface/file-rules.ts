@@ -17,6 +17,9 @@ export interface FileRule {
   readonly growthIsLimited: boolean
 }
 
+/** Whether bytes are a page that the engine has written at this offset, and no mixture of two. */
+export type PageCheck = (page: Uint8Array, offset: number) => boolean
+
 /** A file as the file server reads it: directly from the volume, because it must not use its own mount. */
 export interface DataFile {
   readonly bytes: number
@@ -65,6 +68,8 @@ export interface FileRules {
   readonly localFolders: readonly string[]
   /** Called when a file is looked up, created or renamed; the result is cached. */
   ruleOf(path: string, type: 'file' | 'folder' | 'other'): FileRule
+  /** Returns the check for a file with pages. Without it, the kernel cannot be allowed to write pages back by itself. */
+  readonly pageCheckOf?: (path: string) => PageCheck
   /** Whether the data directory contains a complete database. @param names the files in it */
   isDatabase(names: readonly string[]): boolean
   /**

@@ -6,7 +6,7 @@
  * needed. The rules of an open file without a name are unknown after a replacement: then every fsync waits, and partial pages
  * are accepted, since the file does not exist after a crash.
  */
-import type { FileRules } from '../../engine/interface/file-rules.ts'
+import type { FileRules, PageCheck } from '../../engine/interface/file-rules.ts'
 import { andThen, type Eventual } from '../../filesystem/interface/eventual.ts'
 import {
   type AllocateMode,
@@ -23,6 +23,7 @@ import {
   type Statistics,
 } from '../../filesystem/interface/file-operations.ts'
 import { FsError } from '../../filesystem/interface/fs-error.ts'
+import { HeldPages, type HeldPagesOptions } from '../../fuse/held-pages.ts'
 import { VolumeDataFiles } from '../files/data-files.ts'
 import { DATA_FOLDER } from '../resources/instance-folder.ts'
 
@@ -40,6 +41,7 @@ export class EngineFiles implements FileOperations {
   /** Paths of folders relative to the data directory, which is ''. Other folders are missing. */
   readonly #folders = new Map<Ino, string>()
   readonly #pageBytes = new Map<Ino, number>()
+  readonly #pageChecks = new Map<Ino, PageCheck>()
   /** Files and folders whose fsync need not wait for durability, only for the order of writes. */
   readonly #ordered = new Set<Ino>()
   /** Files that must not grow while the volume is short of space. */
@@ -62,6 +64,13 @@ export class EngineFiles implements FileOperations {
     return !this.#ordered.has(file)
   }
 
+  /** Creates the way for pages that the kernel writes back. It passes the limit of growth, as these writes have succeeded. */
+  createHeldPages(options: Pick<HeldPagesOptions, 'onLost' | 'saved'>): HeldPages {
+    if (this.#rules.pageCheckOf === undefined) throw new Error('the pages of this engine cannot be checked')
+    const isWhole = (file: Ino, page: Uint8Array, offset: number) => this.#pageChecks.get(file)?.(page, offset) ?? true
+    return new HeldPages({ ...options, files: this.#files, isWhole })
+  }
+
   /** Repeats the lookups that the kernel made in a previous file server, as it will not make them again. */
   lookUpAll(): void {
     this.#lookUpIn(ROOT_INO)
@@ -80,6 +89,7 @@ export class EngineFiles implements FileOperations {
     const { ino, mode } = attributes
     // Inode numbers are reused.
     this.#pageBytes.delete(ino)
+    this.#pageChecks.delete(ino)
     this.#ordered.delete(ino)
     this.#limited.delete(ino)
     this.#folders.delete(ino)
@@ -92,6 +102,8 @@ export class EngineFiles implements FileOperations {
     if (kind === 'folder') this.#folders.set(ino, path)
     const { pageBytes, syncIsDurable, growthIsLimited } = this.#rules.ruleOf(path, kind)
     if (pageBytes !== undefined) this.#pageBytes.set(ino, pageBytes)
+    const check = pageBytes === undefined ? undefined : this.#rules.pageCheckOf?.(path)
+    if (check !== undefined) this.#pageChecks.set(ino, check)
     if (!syncIsDurable) this.#ordered.add(ino)
     if (growthIsLimited) this.#limited.add(ino)
     return attributes

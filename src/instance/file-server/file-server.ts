@@ -8,6 +8,7 @@
 import { join } from 'node:path'
 import { engineNamed } from '../../engine/engines.ts'
 import { type FuseMount, serveFiles } from '../../fuse/fuse-mount.ts'
+import type { HeldPages } from '../../fuse/held-pages.ts'
 import { type GivenTurn, type KeptServer, STATUS_REPLACE_ME } from '../../fuse/kept-server.ts'
 import { unmount } from '../../fuse/real-mount.ts'
 import { VolumeError } from '../../protocol/errors.ts'
@@ -24,6 +25,7 @@ import {
   ENCRYPTED_FILES_LEFT_FORMAT,
   FILES_LEFT_FORMAT,
   type FilesLeft,
+  HELD_FILES_LEFT_FORMAT,
   parseFilesLeft,
 } from '../files/volume-files.ts'
 import type { StorageState } from '../messages/instance-state.ts'
@@ -123,8 +125,11 @@ export class FileServer {
       await this.#kept.serving()
       saveCompiledCode()
       this.#temporary?.serve()
+      const onLost = (error: unknown) => this.#endWithLoss(error)
+      const heldPages = settings.writesBack ? files.createHeldPages({ onLost, saved: before?.heldPages }) : undefined
       const mount = serveFiles({ path, fd, generation }, files, {
         cachesPages,
+        heldPages,
         inherited: before?.openOrphans ?? [],
         owners: engineOwners(settings.account),
         onFailure: this.#onError,
@@ -132,7 +137,7 @@ export class FileServer {
       const what = await Promise.race([asked.promise, mount.ended])
       switch (what) {
         case 'leave':
-          return await this.#leave(mount, cachesPages)
+          return await this.#leave(mount, cachesPages, heldPages)
         case 'stop':
           return await this.#stop(mount)
         case 'abandon':
@@ -274,10 +279,12 @@ export class FileServer {
 
   // -------------------------------------------------------------- ending
 
-  async #leave(mount: FuseMount, cachesPages: boolean): Promise<number> {
+  async #leave(mount: FuseMount, cachesPages: boolean, held: HeldPages | undefined): Promise<number> {
     const [temporary] = await Promise.all([this.#temporary?.leave(), mount.leave()])
     const left = this.#served!.leave()
-    if (temporary !== undefined) await this.#kept.left({ ...left, format: ENCRYPTED_FILES_LEFT_FORMAT, temporary })
+    if (held !== undefined)
+      await this.#kept.left({ ...left, format: HELD_FILES_LEFT_FORMAT, temporary, heldPages: held.save() })
+    else if (temporary !== undefined) await this.#kept.left({ ...left, format: ENCRYPTED_FILES_LEFT_FORMAT, temporary })
     else await this.#kept.left(cachesPages ? { ...left, format: CACHED_FILES_LEFT_FORMAT } : left)
     return STATUS_REPLACE_ME
   }
@@ -293,6 +300,12 @@ export class FileServer {
   #endFenced(): never {
     void this.#send({ fenced: true })
     process.exit(STATUS_FENCED)
+  }
+
+  /** Ends without another answer, so that the engine cannot read a page that is older than it knows. */
+  #endWithLoss(error: unknown): never {
+    this.#onError('a page that the kernel has written back cannot be stored', error)
+    process.exit(1)
   }
 
   async #fail(error: unknown): Promise<number> {

@@ -7,6 +7,7 @@ import type { BlockDevice } from '../../filesystem/interface/block-device.ts'
 import type { FileOperations, Ino, Timestamp } from '../../filesystem/interface/file-operations.ts'
 import { FsError } from '../../filesystem/interface/fs-error.ts'
 import { ScratchDirectories } from '../../filesystem/scratch-directories.ts'
+import type { SavedPage } from '../../fuse/held-pages.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import type { VolumeId } from '../../protocol/lsn.ts'
 import type { DiskFile } from '../../storage/disk/disk.ts'
@@ -79,8 +80,15 @@ export const FILES_LEFT_FORMAT = 1
 export const CACHED_FILES_LEFT_FORMAT = 2
 /** Local files are encrypted, and the supervisor decides whether pages are in the kernel's page cache. */
 export const ENCRYPTED_FILES_LEFT_FORMAT = 3
+/** The kernel writes pages back by itself, and parts of them may be held. */
+export const HELD_FILES_LEFT_FORMAT = 4
 
-const FORMATS: readonly unknown[] = [FILES_LEFT_FORMAT, CACHED_FILES_LEFT_FORMAT, ENCRYPTED_FILES_LEFT_FORMAT]
+const FORMATS = [
+  FILES_LEFT_FORMAT,
+  CACHED_FILES_LEFT_FORMAT,
+  ENCRYPTED_FILES_LEFT_FORMAT,
+  HELD_FILES_LEFT_FORMAT,
+] as const
 
 export interface TemporaryFilesLeft {
   /** Open files without a name. */
@@ -89,7 +97,7 @@ export interface TemporaryFilesLeft {
 
 /** The state that a file server hands over to the next one, which continues while programs have files open. */
 export interface FilesLeft {
-  readonly format: typeof FILES_LEFT_FORMAT | typeof CACHED_FILES_LEFT_FORMAT | typeof ENCRYPTED_FILES_LEFT_FORMAT
+  readonly format: (typeof FORMATS)[number]
   /** Open files without a name. */
   readonly openOrphans: readonly Ino[]
   /** The index of the scratch file. */
@@ -98,6 +106,8 @@ export interface FilesLeft {
   readonly readPoint?: number
   /** Missing in formats 1 and 2. */
   readonly temporary?: TemporaryFilesLeft
+  /** Only in format 4. */
+  readonly heldPages?: readonly SavedPage[]
 }
 
 /** @throws Error if it has an unknown format */

@@ -53,6 +53,8 @@ export interface FileServerSettings {
   readonly keys: LocalKeys | undefined
   /** Whether the engine's pages go through the kernel's page cache. It cannot change while the files are mounted. */
   readonly cachesPages: boolean
+  /** Whether the kernel writes these pages back by itself. It cannot change either. */
+  readonly writesBack: boolean
   /** Whether the instance was started with a storage lease. */
   readonly hasLease: boolean
 }
@@ -72,6 +74,19 @@ export const cachesPages = ({
 }: Pick<InstanceSettingsFile, 'engine' | 'version'>): boolean =>
   engineNamed(engine).files.writesAlignedPages(version) && cacheKeepsPagesWhole()
 
+/** Whether the kernel keeps the writes of pages, and sends them later in large pieces (`src/fuse/held-pages.ts`). */
+export const writesBack = (
+  settings: Pick<
+    InstanceSettingsFile,
+    'engine' | 'version' | 'role' | 'dataFolder' | 'upgradesFrom' | 'allowsWriteBack'
+  >,
+): boolean =>
+  settings.allowsWriteBack === true &&
+  settings.role === 'writer' &&
+  settings.dataFolder === undefined &&
+  settings.upgradesFrom === undefined &&
+  cachesPages(settings)
+
 export const fileServerSettings = (
   {
     role,
@@ -84,6 +99,7 @@ export const fileServerSettings = (
     engine = DEFAULT_ENGINE.name,
     version,
     lease,
+    ...rest
   }: InstanceSettingsFile,
   scratchBytesMax: number,
   keys: LocalKeys,
@@ -98,6 +114,7 @@ export const fileServerSettings = (
   keys,
   engine,
   cachesPages: cachesPages({ engine, version }),
+  writesBack: writesBack({ ...rest, role, engine, version }),
   hasLease: lease !== undefined,
   ...(account === undefined ? {} : { account }),
   ...(readPoint === undefined ? {} : { readPoint }),
@@ -132,6 +149,7 @@ export function parseFileServerSettings(raw: unknown): FileServerSettings {
     keys: given.keys === undefined ? undefined : keysField(given.keys),
     // Missing if the supervisor is of an earlier version. Then files may be open without the cache.
     cachesPages: given.cachesPages === true,
+    writesBack: given.writesBack === true,
     hasLease: given.hasLease === true,
   }
 }

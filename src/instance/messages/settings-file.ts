@@ -68,6 +68,8 @@ export interface InstanceSettingsFile {
   readonly cgroupProblem?: string
   /** The size limit of a reader's overlay; default: half of the free disk space. */
   readonly overlayMib?: number
+  /** Lets the kernel keep page writes, if the instance is a writer and its engine can use the page cache. */
+  readonly allowsWriteBack?: boolean
   /** PEM, like the next two. */
   readonly certificate: string
   readonly key: string
@@ -138,6 +140,7 @@ export function parseSettings(raw: unknown): InstanceSettingsFile {
       'engine',
       'readPoint',
       'overlayMib',
+      'allowsWriteBack',
       'database',
       'cgroup',
       'cgroupProblem',

@@ -11,6 +11,7 @@ import type { EngineKind } from '../../engine/interface/engine.ts'
 import { DEFAULT_NODE_OPTIONS } from '../../storage/context/node-options.ts'
 import { hostSize, minimumAcu } from '../capacity/capacity-bounds.ts'
 import type { InstanceCommand } from '../messages/instance-command.ts'
+import { writesBack } from '../messages/server-command.ts'
 import { accountOf, type InstanceSettingsFile } from '../messages/settings-file.ts'
 import { ACU_BYTES } from '../resources/capacity-units.ts'
 import { DATA_FOLDER, dataDirectoryOf, logFolder, runFolder, temporaryFolder } from '../resources/instance-folder.ts'
@@ -64,9 +65,14 @@ export async function openEngine(
   return DsqlEngine.open(kind, { ...settings, dsql }, engineInstance(settings), events)
 }
 
-/** Upgrades of data are not repeated, and a processor of DSQL gets a new view of its base. */
-export const restartsInPlace = ({ upgradesFrom, dsql, role }: InstanceSettingsFile): boolean =>
-  upgradesFrom === undefined && (dsql === undefined || role === 'writer')
+/**
+ * Upgrades of data are not repeated, and a processor of DSQL gets a new view of its base. A killed process can leave half of a page
+ * in a cache that writes back, which only a new mount discards.
+ */
+export const restartsInPlace = (settings: InstanceSettingsFile): boolean =>
+  settings.upgradesFrom === undefined &&
+  (settings.dsql === undefined || settings.role === 'writer') &&
+  !writesBack(settings)
 
 export function engineChanges(command: InstanceCommand & { readonly do: 'configure' }): Partial<EngineChanges> {
   const { certificate, key, authorityCertificate, readerCredentials, tokenPassword, parameters } = command

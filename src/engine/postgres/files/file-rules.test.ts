@@ -71,3 +71,25 @@ describe('growth while the volume is short of space', () => {
     assert.equal(await POSTGRES_FILES.mayGrow({ names: () => undefined, file: () => undefined }), true)
   })
 })
+
+describe('the check of a page', () => {
+  const passes = (path: string, page: Uint8Array) => POSTGRES_FILES.pageCheckOf?.(path)(page, 5 * PAGE_BYTES)
+  function pageWith(checksum: number): Buffer {
+    const page = Buffer.alloc(PAGE_BYTES, 'Borealis')
+    page.writeInt16LE(checksum, 8)
+    return page
+  }
+  // PostgreSQL's `page_checksum(repeat('Borealis', 1024)::bytea, BLOCK)`, for the blocks 5 and 2 * 131072 + 5.
+  const [first, third] = [pageWith(28296), pageWith(28300)]
+
+  it("accepts PostgreSQL's checksum for the place of the page in its table", () => {
+    assert.deepEqual([passes('base/5/16384', first), passes('base/5/16384', third)], [true, false])
+    assert.deepEqual([passes('base/5/16384.2', first), passes('base/5/16384.2', third)], [false, true])
+  })
+
+  it('accepts a new page, but no half of one', () => {
+    assert.equal(passes('base/5/16384', Buffer.alloc(PAGE_BYTES)), true)
+    assert.equal(passes('base/5/16384', Buffer.from(first).fill(0, 0, PAGE_BYTES / 2)), false)
+    assert.equal(passes('base/5/16384', Buffer.from(first).fill(0, PAGE_BYTES / 2)), false)
+  })
+})

@@ -7,9 +7,10 @@
  */
 
 import { UNFINISHED } from '../../files/database-copy.ts'
-import type { FileRules } from '../../interface/file-rules.ts'
+import type { FileRules, PageCheck } from '../../interface/file-rules.ts'
 import { VERSION_FILE } from './data-directory-names.ts'
 import { syncIsDurable } from './durable-syncs.ts'
+import { hasRightChecksum } from './page-checksum.ts'
 import { readAheadOfRecovery } from './redo-ahead.ts'
 import { SCRATCH_PATHS } from './scratch.ts'
 import { isUserTable, mayTablesGrow } from './table-growth.ts'
@@ -21,6 +22,14 @@ export const PAGE_BYTES = 8192
 const RELATION = /^(?:t\d+_)?\d+(?:_(?:fsm|vm|init))?(?:\.\d+)?$/
 /** Folders whose files are relations. */
 const RELATIONS = /^(?:global|base\/\d+)$/
+
+/** A relation continues in the next file after 1 GiB. */
+const FILE_PAGES = 131_072
+
+function pageCheckOf(path: string): PageCheck {
+  const firstBlock = Number(path.split('.')[1] ?? 0) * FILE_PAGES
+  return (page, offset) => hasRightChecksum(page, firstBlock + offset / PAGE_BYTES)
+}
 
 export const POSTGRES_FILES: FileRules = {
   localFolders: SCRATCH_PATHS.filter(({ kind }) => kind === 'folder').map(({ path }) => path),
@@ -36,6 +45,7 @@ export const POSTGRES_FILES: FileRules = {
     }
   },
 
+  pageCheckOf,
   isDatabase: (names) => names.includes(VERSION_FILE) && !names.includes(UNFINISHED),
   mayGrow: mayTablesGrow,
   readAheadOfRecovery,
