@@ -9,6 +9,7 @@ import type { Answer } from './connection/call-channel.ts'
 import { LinkServer } from './connection/link-server.ts'
 import { serveLinkSocket } from './connection/link-socket.ts'
 import { connectToRegion } from './connection/link-tls.ts'
+import { acceptTunnel, openTunnel } from './connection/tunnels.ts'
 import { LinkError, notPaired } from './interface/link-error.ts'
 import { addressText } from './interface/paired-region.ts'
 import { Shippers } from './shipping/real-shippers.ts'
@@ -29,7 +30,7 @@ class LinkWorker implements ThreadMethods {
   readonly #region: ThreadCalls<ThreadMethods, RegionMethods>
   readonly #registry: RegistryFile
   readonly #shippers: Shippers
-  /** Connections of followers, by the name of the region. */
+  /** Connections of followers and tunnels, by the name of the region. */
   readonly #outgoing = new Map<Socket, string>()
   #configuration: LinkConfiguration | undefined
   #listening: { readonly address: string; readonly server: LinkServer } | undefined
@@ -80,14 +81,18 @@ class LinkWorker implements ThreadMethods {
     // The region must not see a confirmation of an earlier term after this call.
     this.#report()
     for (const [socket, name] of this.#outgoing) if (!regions.some((each) => each.name === name)) socket.destroy()
-    this.#socket ??= await serveLinkSocket(this.#settings.home, (name) => this.#connect(name))
+    this.#socket ??= await serveLinkSocket(this.#settings.home, (name, tunnel) => this.#connect(name, tunnel))
     if (this.#listening?.address === addressText(listen)) {
       this.#listening.server.configure(credentials, regions)
       return null
     }
     this.#listening?.server.close()
     this.#listening = undefined
-    const server = new LinkServer(credentials, (region, name, argument) => this.#serve(region, name, argument))
+    const server = new LinkServer(
+      credentials,
+      (region, name, argument) => this.#serve(region, name, argument),
+      (region, client) => void acceptTunnel(this.#settings.home, region, client),
+    )
     server.configure(credentials, regions)
     try {
       await server.listen(listen)
@@ -98,11 +103,13 @@ class LinkWorker implements ThreadMethods {
     return null
   }
 
-  async #connect(name: string): Promise<Socket> {
+  async #connect(name: string, tunnel: string | undefined): Promise<Socket> {
     const { credentials, regions } = this.#configuration as LinkConfiguration
     const region = regions.find((each) => each.name === name)
     if (region === undefined) throw new LinkError('NoAnswer', 'this region is not paired with it')
-    const socket = await connectToRegion(credentials, region)
+    const socket = await (tunnel === undefined
+      ? connectToRegion(credentials, region)
+      : openTunnel(credentials, region, tunnel))
     this.#outgoing.set(socket, name)
     return socket.once('close', () => this.#outgoing.delete(socket))
   }

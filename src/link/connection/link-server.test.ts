@@ -1,14 +1,21 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { createServer } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { freePort } from '../../../test/process-fleet.ts'
 import type { PeerCredentials } from '../../host/peers/membership.ts'
+import { readFirstLine } from '../../host/peers/peer-protocol.ts'
 import { createAuthority, issuePeer } from '../../system/certificates.ts'
+import { listenLocally } from '../../system/local-stream.ts'
 import { SystemError } from '../../system/system-error.ts'
 import type { PairedRegion } from '../interface/paired-region.ts'
 import { KeptChannel } from './kept-channel.ts'
 import { LinkServer } from './link-server.ts'
 import { connectToRegion } from './link-tls.ts'
+import { acceptTunnel, openTunnel, tunnelSocket } from './tunnels.ts'
 
 const DAY_MS = 86_400_000
 const ATTACHMENT = randomBytes(300_000)
@@ -29,17 +36,46 @@ async function newRegion(name: string) {
 /** Starts the server of `east`, which is paired with `west`, and answers with the caller's region. */
 async function start() {
   const [east, west] = [await newRegion('east-1'), await newRegion('west-1')]
-  const server = new LinkServer(east.issue(), async (region, name) => {
-    if (name === 'fail') throw new SystemError('Unreachable', 'a \u001b[31mred message')
-    return name === 'wait' ? new Promise(() => {}) : { result: region, attachment: ATTACHMENT }
-  })
+  const home = { region: mkdtempSync(join(tmpdir(), 'borealis-links-')) }
+  const server = new LinkServer(
+    east.issue(),
+    async (region, name) => {
+      if (name === 'fail') throw new SystemError('Unreachable', 'a \u001b[31mred message')
+      return name === 'wait' ? new Promise(() => {}) : { result: region, attachment: ATTACHMENT }
+    },
+    (region, client) => void acceptTunnel(home, region, client),
+  )
   server.configure(east.issue(), [west.record])
   await server.listen(east.record.addresses[1]!)
   const channel = (own: PeerCredentials, to: PairedRegion = east.record) =>
     new KeptChannel(to.name, () => connectToRegion(own, to))
   const seenAs = async (own: PeerCredentials) => (await channel(own).call('who', null)).result
-  return { east, west, server, channel, seenAs, [Symbol.dispose]: () => server.close() }
+  const close = (): void => {
+    server.close()
+    rmSync(home.region, { recursive: true })
+  }
+  return { east, west, home, server, channel, seenAs, [Symbol.dispose]: close }
 }
+
+describe('a tunnel', () => {
+  it('leads only paired regions to the process that listens under its name, and tells it the region', async () => {
+    using port = await start()
+    const { east, west, home } = port
+    const name = 'a'.repeat(32)
+    await using echo = createServer((socket) => socket.on('error', () => {}).pipe(socket))
+    await listenLocally(echo, tunnelSocket(home, name))
+    const answerTo = async (own: PeerCredentials, wanted: string): Promise<string> => {
+      const socket = await openTunnel(own, east.record, wanted)
+      const answer = await readFirstLine(socket).catch(() => 'closed')
+      socket.destroy()
+      return answer
+    }
+    assert.equal(await answerTo(west.issue(), name), 'west-1')
+    assert.equal(await answerTo((await newRegion('west-1')).issue(), name), 'closed')
+    for (const other of ['b'.repeat(32), `x/../tunnel-${name}`])
+      assert.equal(await answerTo(west.issue(), other), 'closed')
+  })
+})
 
 describe('the port for other regions', () => {
   it('knows a caller only by a current certificate of a paired region', async () => {

@@ -9,9 +9,12 @@ import { notPaired } from '../interface/link-error.ts'
 import type { LinkAddress, PairedRegion } from '../interface/paired-region.ts'
 import { type Answer, CallChannel } from './call-channel.ts'
 import { isCurrent } from './link-tls.ts'
+import { TUNNEL_PROTOCOL } from './tunnels.ts'
 
 /** @param region null: the client has no certificate of a paired region, and may only present an invitation */
 export type RegionCallHandler = (region: string | null, name: string, argument: unknown) => Promise<Answer>
+
+export type TunnelHandler = (region: string, client: Socket) => void
 
 /** Limits of connections that are not from a paired region. Above the number, the oldest is closed. */
 const UNAUTHENTICATED = { countMax: 64, msMax: 30_000, callsMax: 4 }
@@ -22,15 +25,17 @@ const endpointOf = ({ remoteAddress, remotePort }: Socket): string => `${remoteA
 export class LinkServer {
   readonly #server: Server
   readonly #handler: RegionCallHandler
+  readonly #onTunnel: TunnelHandler
   readonly #unauthenticated = new Map<string, Socket>()
   readonly #authenticated = new Map<Socket, PairedRegion>()
   #regions: readonly PairedRegion[] = []
 
-  constructor(credentials: PeerCredentials, handler: RegionCallHandler) {
+  constructor(credentials: PeerCredentials, handler: RegionCallHandler, onTunnel: TunnelHandler) {
     this.#handler = handler
+    this.#onTunnel = onTunnel
     // Certificates are checked after the handshake, as a region that joins is not known yet.
     const options = { ...tlsOptions(credentials), requestCert: true, rejectUnauthorized: false, noDelay: true }
-    this.#server = createServer(options, (client) => this.#serve(client))
+    this.#server = createServer({ ...options, ALPNProtocols: [TUNNEL_PROTOCOL] }, (client) => this.#serve(client))
     this.#server.on('connection', (socket: Socket) => this.#accept(socket))
     this.#server.on('tlsClientError', (_, client) => client.destroy())
     // An error concerns only one connection that could not be accepted.
@@ -75,6 +80,11 @@ export class LinkServer {
       this.#unauthenticated.delete(endpointOf(client))
       this.#authenticated.set(client, region)
       client.once('close', () => this.#authenticated.delete(client))
+    }
+    if (client.alpnProtocol === TUNNEL_PROTOCOL) {
+      if (region === undefined) client.destroy()
+      else this.#onTunnel(region.name, client)
+      return
     }
     let calls = 0
     new CallChannel(client, (name, argument) => {

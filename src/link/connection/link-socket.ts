@@ -1,6 +1,7 @@
 /**
  * The socket through which threads and processes on this host reach paired regions, without having the region's key. The client
- * sends the name of a region as a line, and gets a line of JSON: `{}`, or `{"error"}`. Later bytes belong to that region.
+ * sends a line with the name of a region, and that of a tunnel if it wants one (`tunnels.ts`). It gets a line of JSON: `{}`, or
+ * `{"error"}`. Later bytes belong to that region.
  */
 import { createServer, type Server, type Socket } from 'node:net'
 import { join } from 'node:path'
@@ -13,15 +14,18 @@ import { describeError, parseError } from './call-channel.ts'
 
 type Place = Pick<Home, 'region'>
 
+type Connect = (region: string, tunnel: string | undefined) => Promise<Socket>
+
 const socketPath = ({ region }: Place): string => join(region, 'link.sock')
 
 /** Leaves room in the first line. */
 const MESSAGE_CHARS_MAX = 400
 
-async function passOn(client: Socket, connect: (region: string) => Promise<Socket>): Promise<void> {
+async function passOn(client: Socket, connect: Connect): Promise<void> {
   client.on('error', () => client.destroy())
   try {
-    const remote = await connect(await readFirstLine(client))
+    const [region = '', tunnel] = (await readFirstLine(client)).split(' ')
+    const remote = await connect(region, tunnel)
     if (client.destroyed) return void remote.destroy()
     client.write('{}\n')
     client.once('close', () => remote.destroy())
@@ -33,21 +37,21 @@ async function passOn(client: Socket, connect: (region: string) => Promise<Socke
   }
 }
 
-export async function serveLinkSocket(home: Place, connect: (region: string) => Promise<Socket>): Promise<Server> {
+export async function serveLinkSocket(home: Place, connect: Connect): Promise<Server> {
   const server = createServer((client) => void (isOurs(client) && passOn(client, connect)))
   await listenLocally(server, socketPath(home))
   return server
 }
 
 /** @throws LinkError */
-export async function connectThroughLink(home: Place, region: string): Promise<Socket> {
+export async function connectThroughLink(home: Place, region: string, tunnel?: string): Promise<Socket> {
   let socket: Socket
   try {
     socket = connectLocally(socketPath(home))
   } catch (cause) {
     throw new LinkError('NoAnswer', 'the links of this region are not running', { cause })
   }
-  socket.on('error', () => socket.destroy()).write(`${region}\n`)
+  socket.on('error', () => socket.destroy()).write(tunnel === undefined ? `${region}\n` : `${region} ${tunnel}\n`)
   const { error } = record(parseJson(await readFirstLine(socket), 'the answer'), 'the answer')
   if (error === undefined) return socket
   socket.destroy()

@@ -1,7 +1,7 @@
 /** TLS 1.3 between regions. Each has an authority of its own for this, and accepts only those of its paired regions. */
 import { X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
-import { connect, type TLSSocket } from 'node:tls'
+import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls'
 import { authorityHash, isSignedBy } from '../../host/peers/host-certificates.ts'
 import type { PeerCredentials } from '../../host/peers/membership.ts'
 import { tlsOptions } from '../../host/peers/peer-connection.ts'
@@ -24,9 +24,14 @@ function checkServer(socket: TLSSocket, hash: string): void {
   if (!isCurrent(new X509Certificate(raw))) throw new Error('its certificate is not valid now: compare the clocks')
 }
 
-async function connectTo(own: PeerCredentials, to: LinkAddress, hash: string, signal: AbortSignal): Promise<TLSSocket> {
+async function connectTo(
+  options: ConnectionOptions,
+  to: LinkAddress,
+  hash: string,
+  signal: AbortSignal,
+): Promise<TLSSocket> {
   // A region that joins knows only the hash of the authority. Nothing is sent before `checkServer`.
-  const socket = connect({ ...tlsOptions(own), host: to.address, port: to.port, rejectUnauthorized: false })
+  const socket = connect({ ...options, host: to.address, port: to.port, rejectUnauthorized: false })
   socket.on('error', () => socket.destroy())
   try {
     await once(socket, 'secureConnect', { signal })
@@ -39,15 +44,21 @@ async function connectTo(own: PeerCredentials, to: LinkAddress, hash: string, si
   }
 }
 
-/** Tries all addresses at once, as only the active manager listens. @throws LinkError `NoAnswer` */
+/**
+ * Tries all addresses at once, as only the active manager listens.
+ * @param protocol offered in the handshake; default: calls
+ * @throws LinkError `NoAnswer`
+ */
 export async function connectToAuthority(
   own: PeerCredentials,
   addresses: readonly LinkAddress[],
   hash: string,
+  protocol?: string,
 ): Promise<TLSSocket> {
+  const options = { ...tlsOptions(own), ...(protocol !== undefined && { ALPNProtocols: [protocol] }) }
   const ended = new AbortController()
   const late = setTimeout(() => ended.abort(), CONNECT_MS_MAX)
-  const attempts = addresses.map((address) => connectTo(own, address, hash, ended.signal))
+  const attempts = addresses.map((address) => connectTo(options, address, hash, ended.signal))
   try {
     const first = await Promise.any(attempts)
     for (const attempt of attempts) attempt.then((socket) => socket === first || socket.destroy()).catch(() => {})
@@ -61,5 +72,8 @@ export async function connectToAuthority(
 }
 
 /** @see connectToAuthority */
-export const connectToRegion = (own: PeerCredentials, { addresses, linkAuthority }: PairedRegion): Promise<TLSSocket> =>
-  connectToAuthority(own, addresses, authorityHash(linkAuthority))
+export const connectToRegion = (
+  own: PeerCredentials,
+  { addresses, linkAuthority }: PairedRegion,
+  protocol?: string,
+): Promise<TLSSocket> => connectToAuthority(own, addresses, authorityHash(linkAuthority), protocol)
