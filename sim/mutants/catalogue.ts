@@ -2,6 +2,7 @@
 import { BACKUP_MUTANTS } from './backup.ts'
 import { DAMAGE_MUTANTS } from './damage.ts'
 import { DSQL_MUTANTS } from './dsql.ts'
+import { DSQL_REGIONS_MUTANTS } from './dsql-regions.ts'
 import { GLOBAL_MUTANTS } from './global.ts'
 import type { Mutant } from './mutant.ts'
 import { PROTOCOL_MUTANTS } from './protocol.ts'
@@ -17,5 +18,6 @@ export const MUTANTS: readonly Mutant[] = [
   ...SEED_MUTANTS,
   ...BACKUP_MUTANTS,
   ...GLOBAL_MUTANTS,
+  ...DSQL_REGIONS_MUTANTS,
   ...DSQL_MUTANTS,
 ]

@@ -7,7 +7,12 @@ import { stripTypeScriptTypes } from 'node:module'
 /** What must detect a mutant. */
 export type Runner =
   /** One of these seeds of the simulator must fail. `scenario`: default, the volume. */
-  | { readonly kind: 'seeds'; readonly from: number; readonly seeds: number; readonly scenario?: 'global' | 'dsql' }
+  | {
+      readonly kind: 'seeds'
+      readonly from: number
+      readonly seeds: number
+      readonly scenario?: 'global' | 'dsql' | 'dsql-regions'
+    }
   /** The test file must fail. */
   | { readonly kind: 'test'; readonly file: string }
 
