@@ -1,9 +1,9 @@
 /** What the endpoint of a processor needs from the region, the commit path and the catalog. */
 import type { SecureContext } from 'node:tls'
-import type { Additions } from '../interface/catalog-hooks.ts'
-import type { TransactionConnection, TransactionProcessor } from '../interface/transaction.ts'
+import type { Node } from 'libpg-query'
+import type { Transaction, TransactionConnection, TransactionProcessor } from '../interface/transaction.ts'
 import type { Limits } from '../rules/limits.ts'
-import type { Definition } from '../rules/statement.ts'
+import type { ErrorFields } from './messages.ts'
 
 export interface Login {
   readonly user: string
@@ -15,24 +15,24 @@ export interface Login {
 /** The reason of a refusal is shown to the client. */
 export type LoginDecision = { readonly refusal: string } | { readonly principalArns: readonly string[] }
 
-export interface DefinitionResult {
-  /** Passed to the transaction's `commit`, unless a savepoint rolls the statement back. */
-  readonly additions?: Additions
+export type DdlRequest =
+  | { readonly sql: string; readonly tree: Node; readonly isAsync: boolean }
+  | { readonly iam: 'grant' | 'revoke'; readonly role: string; readonly arn: string }
+
+/** DDL that the catalog has tried, and that takes effect when it is committed. */
+export interface TriedDdl {
   /** The only row of a statement with `ASYNC`. */
-  readonly jobId?: string
+  readonly jobId?: string | undefined
+  readonly notices: readonly ErrorFields[]
+  /** Replaces the transaction's own `commit`. */
+  commit(transaction: Transaction): Promise<void>
 }
 
 export interface SessionCatalog {
   /** Whether a role other than `admin` is mapped to one of the principals. The processor has caught up before. */
   mayLogIn(role: string, principalArns: readonly string[]): Promise<boolean>
-  /**
-   * Runs DDL in the client's transaction, which has no other DDL or DML.
-   * @param connection the client's backend; each query is one statement, and its errors reach the client
-   */
-  define(
-    definition: Definition & { readonly text: string },
-    connection: TransactionConnection,
-  ): Promise<DefinitionResult>
+  /** @param connection the client's backend, in a transaction without other DDL or DML */
+  prepareDdl(statement: DdlRequest, connection: TransactionConnection): Promise<TriedDdl>
 }
 
 export interface EndpointOptions {

@@ -1,0 +1,29 @@
+/** Authenticates a client: the region checks its token, and the catalog whether its principal may use the role. */
+import { SqlStateError } from '../rules/errors.ts'
+import { ADMIN_ROLE } from '../rules/limits.ts'
+import type { ClientConnection } from './client-connection.ts'
+import type { EndpointOptions } from './endpoint-options.ts'
+import { FieldReader, PASSWORD_REQUEST, protocolViolation, typeOf } from './messages.ts'
+
+/** A token with the session token of a role has 2 to 4 KB. */
+export const TOKEN_BYTES_MAX = 16 * 1024
+
+const denied = (detail: string): SqlStateError => new SqlStateError('accessDenied', { detail })
+
+/** @throws SqlStateError if the login is refused */
+export async function logIn(
+  client: ClientConnection,
+  { user, serverName }: { readonly user: string; readonly serverName: string | undefined },
+  { checkLogin, processor, catalog }: Pick<EndpointOptions, 'checkLogin' | 'processor' | 'catalog'>,
+): Promise<void> {
+  client.write(PASSWORD_REQUEST)
+  client.flush()
+  const answer = await client.read()
+  if (typeOf(answer) !== 'p') throw protocolViolation(`expected password response, got message type ${answer[0]}`)
+  const decision = await checkLogin({ user, serverName, token: new FieldReader(answer).text() })
+  if ('refusal' in decision) throw denied(decision.refusal)
+  // The role, its mapping or its settings may have been changed through another endpoint just now.
+  await processor.catchUp()
+  if (user !== ADMIN_ROLE && !(await catalog.mayLogIn(user, decision.principalArns)))
+    throw denied(`The role "${user}" is not granted to ${decision.principalArns[0]}.`)
+}

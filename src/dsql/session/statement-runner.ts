@@ -1,0 +1,186 @@
+/**
+ * Runs the statements of a session, for both forms of the protocol. Queries are passed to the backend. Transaction control and
+ * DDL are *local*: the endpoint carries them out and writes their answers.
+ */
+import { SqlStateError } from '../rules/errors.ts'
+import { type Definition, errorOf, type Statement } from '../rules/statement.ts'
+import type { Answers, Backend } from './backend.ts'
+import type { ClientConnection } from './client-connection.ts'
+import { FatalError } from './client-errors.ts'
+import { commandTag } from './command-tag.ts'
+import type { DdlRequest, SessionCatalog } from './endpoint-options.ts'
+import {
+  commandComplete,
+  describeTextColumn,
+  EMPTY_QUERY,
+  FieldReader,
+  FLUSH,
+  nameKey,
+  report,
+  rowOfText,
+  typeOf,
+} from './messages.ts'
+import type { PreparedStatements } from './prepared-statements.ts'
+import { outsideOfBlock, type SessionTransaction } from './session-transaction.ts'
+
+export type QueryStatement = Extract<Statement, { kind: 'query' }>
+export type LocalStatement = Exclude<Statement, QueryStatement>
+
+/** The data of COPY that may wait for the backend. */
+const COPY_BUFFER_BYTES = 256 * 1024
+
+export interface RunnerDependencies {
+  readonly client: ClientConnection
+  readonly transaction: SessionTransaction
+  readonly prepared: PreparedStatements
+  readonly catalog: SessionCatalog
+  readonly rowsMax: number
+}
+
+/** Returns the RowDescription of a local statement, if it has rows. */
+export const describeLocal = (statement: LocalStatement, format: number): Buffer | undefined =>
+  statement.kind === 'ddl' && statement.isAsync ? describeTextColumn('job_id', format) : undefined
+
+const requestOf = (statement: Definition & Statement): DdlRequest =>
+  statement.kind === 'ddl'
+    ? { sql: statement.text, tree: statement.tree, isAsync: statement.isAsync }
+    : { iam: statement.action, role: statement.role, arn: statement.arn }
+
+export class StatementRunner {
+  readonly #dependencies: RunnerDependencies
+
+  constructor(dependencies: RunnerDependencies) {
+    this.#dependencies = dependencies
+  }
+
+  /** Passes the answers of a request on to the client, as fast as it reads them. */
+  relay(backend: Backend): Required<Pick<Answers, 'onAnswer'>> {
+    const { client } = this.#dependencies
+    return {
+      onAnswer: (answer) => {
+        client.write(answer)
+        if (client.isCongested) backend.pause()
+      },
+    }
+  }
+
+  /** Sends the Execute message of a query. It waits only for `COPY FROM STDIN`, which takes over the connection. */
+  async execute(backend: Backend, statement: QueryStatement, message: Buffer): Promise<void> {
+    const { transaction } = this.#dependencies
+    if (statement.effect === 'copy-in') await transaction.settle()
+    transaction.addQuery(statement)
+    const relay = this.relay(backend).onAnswer
+    const onAnswer = (answer: Buffer): void => {
+      const type = typeOf(answer)
+      if (type === 'C') this.#checkCompletion(backend, statement, new FieldReader(answer).text())
+      else if (type === 'G' && statement.effect !== 'copy-in') backend.close(new SqlStateError('unavailable'))
+      relay(answer)
+    }
+    if (statement.effect === 'copy-in') await this.#copyIn(backend, message, onAnswer)
+    else backend.request(message, { onAnswer })
+  }
+
+  async runLocal(statement: LocalStatement): Promise<void> {
+    const { client, transaction } = this.#dependencies
+    await transaction.settle()
+    transaction.checkAccepts(statement)
+    client.write(statement.kind === 'empty' ? EMPTY_QUERY : commandComplete(await this.#carryOut(statement)))
+    if (transaction.isIdle) client.confirmCompletions()
+  }
+
+  /** @returns the command tag */
+  async #carryOut(statement: Exclude<LocalStatement, { kind: 'empty' }>): Promise<string> {
+    const { transaction, prepared } = this.#dependencies
+    switch (statement.kind) {
+      case 'refused':
+        throw errorOf(statement.refusal)
+      case 'begin':
+        if (transaction.isExplicit) this.#warn('25001', 'there is already a transaction in progress')
+        await transaction.begin(statement.isReadOnly)
+        return statement.tag
+      case 'commit':
+      case 'rollback':
+        return this.#endTransaction(statement.kind, statement.isChained)
+      case 'savepoint':
+        await transaction.savepoint(statement.name, statement.text)
+        return 'SAVEPOINT'
+      case 'release':
+        await transaction.release(statement.name, statement.text)
+        return 'RELEASE'
+      case 'rollback-to':
+        await transaction.rollbackTo(statement.name, statement.text)
+        return 'ROLLBACK'
+      case 'deallocate':
+        if (statement.name === undefined) prepared.deleteAll()
+        else prepared.deallocate(nameKey(statement.name))
+        return statement.name === undefined ? 'DEALLOCATE ALL' : 'DEALLOCATE'
+      case 'ddl':
+      case 'role-mapping':
+        return this.#define(statement)
+    }
+  }
+
+  async #endTransaction(kind: 'commit' | 'rollback', isChained: boolean): Promise<string> {
+    const { transaction } = this.#dependencies
+    if (!transaction.isExplicit) {
+      if (isChained) throw outsideOfBlock(`${kind.toUpperCase()} AND CHAIN`)
+      this.#warn('25P01', 'there is no transaction in progress')
+    }
+    const tag = kind === 'rollback' || transaction.hasFailed ? 'ROLLBACK' : 'COMMIT'
+    await transaction[kind](isChained)
+    return tag
+  }
+
+  async #define(statement: Definition & Statement): Promise<string> {
+    const { client, transaction, catalog } = this.#dependencies
+    const { notices, jobId } = await transaction.addDdl((backend) => catalog.prepareDdl(requestOf(statement), backend))
+    for (const notice of notices) client.writeNotice(report('N', notice))
+    if (statement.kind === 'role-mapping') return statement.action.toUpperCase()
+    if (statement.isAsync && jobId !== undefined) client.write(rowOfText(jobId))
+    return commandTag(statement.tree)
+  }
+
+  #checkCompletion(backend: Backend, { effect }: QueryStatement, tag: string): void {
+    // The statements of a client must never end a block. Closing at once may still stop those that are behind it.
+    if (/^(?:COMMIT|ROLLBACK|PREPARE TRANSACTION)/.test(tag))
+      backend.close(new FatalError({ sqlState: 'XX000', message: `a query has ended with ${tag} on the processor` }))
+    // The commit counts the rows of all statements. One that is too large by itself fails at once, as at AWS.
+    const isChange = effect === 'copy-in' || /^(?:INSERT|UPDATE|DELETE) /.test(tag)
+    if (isChange && Number(tag.split(' ').at(-1)) > this.#dependencies.rowsMax)
+      throw new SqlStateError('transactionRows')
+  }
+
+  async #copyIn(backend: Backend, execute: Buffer, onAnswer: (answer: Buffer) => void): Promise<void> {
+    const { client, transaction } = this.#dependencies
+    const started = Promise.withResolvers<void>()
+    const failed = new AbortController()
+    backend.request(execute, {
+      onAnswer: (answer) => {
+        onAnswer(answer)
+        started.resolve()
+      },
+      onFailure: (error) => {
+        failed.abort(error)
+        started.reject(error)
+      },
+    })
+    backend.write(FLUSH)
+    await started.promise
+    client.flush()
+    for (let type = 'd'; type !== 'c' && type !== 'f'; ) {
+      const message = await client.read(failed.signal)
+      type = typeOf(message)
+      // Clients send Flush and Sync before they know that the statement is a COPY.
+      if (type === 'H' || type === 'S') continue
+      if (!'dcf'.includes(type))
+        throw new FatalError({ sqlState: '08P01', message: 'unexpected message during COPY from stdin' })
+      backend.write(message)
+      if (backend.unsentBytes > COPY_BUFFER_BYTES) await backend.drained()
+    }
+    await transaction.settle()
+  }
+
+  #warn(sqlState: string, message: string): void {
+    this.#dependencies.client.writeNotice(report('N', { S: 'WARNING', V: 'WARNING', C: sqlState, M: message }))
+  }
+}
