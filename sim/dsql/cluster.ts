@@ -36,6 +36,8 @@ export class DsqlCluster {
   durable: readonly Entry[] = []
   /** Called at the steps of a commit, with its processor if the step belongs to one. */
   reach: (step: Step, processor?: SimServer) => void = () => {}
+  /** Called after each commit in the PostgreSQL of a server. */
+  onCommit: (server: SimServer) => void = () => {}
 
   constructor(timeline: Timeline, faults: Faults) {
     const { random } = timeline

@@ -23,8 +23,9 @@ const KILLED = new DsqlError('Unavailable', 'the server was killed')
 export class SimServer {
   readonly #cluster: DsqlCluster
   readonly #order: ApplyOrder<Uint8Array>
-  /** The longest time of a statement. Slow servers lag behind the journal. */
+  /** The longest times of a statement and of a batch. Slow servers lag behind the journal. */
   readonly #workMsMax: number
+  readonly #applyMsMax: number
   #waiters: { readonly isDone: () => boolean; readonly resume: () => void }[] = []
   readonly name: string
   readonly postgres: ModelPostgres
@@ -44,6 +45,7 @@ export class SimServer {
     this.#cluster = cluster
     this.name = name
     this.#workMsMax = timeline.random.pick([1, 5, 30])
+    this.#applyMsMax = timeline.random.pick([1, 30, 150])
     this.postgres = new ModelPostgres(entries)
     const share = timeline.random.pick([0, 0.3, 1])
     this.#order = newApplyOrder(entries.length, { ...faults, shareOf: () => share })
@@ -80,9 +82,9 @@ export class SimServer {
     if (!this.isUp) throw KILLED
   }
 
-  #later(action: () => void): void {
+  #later(action: () => void, msMax = this.#workMsMax): void {
     const { timeline } = this.#cluster
-    timeline.after(timeline.random.fraction() * this.#workMsMax, action)
+    timeline.after(timeline.random.fraction() * msMax, action)
   }
 
   /** Takes the time of a statement. @throws DsqlError when the server is killed */
@@ -100,7 +102,7 @@ export class SimServer {
   step(event: ApplyEvent<Uint8Array>): void {
     if (!this.isUp) return
     for (const effect of orderApply(this.#order, event)) {
-      if (effect.type === 'apply') this.#later(() => this.#apply(effect))
+      if (effect.type === 'apply') this.#later(() => this.#apply(effect), this.#applyMsMax)
       else if (effect.type === 'commit-prepared') this.#commitPrepared(effect.entries)
       else if (effect.type === 'rollback-prepared') this.#later(() => this.postgres.unlock(effect.id))
       else {
@@ -126,6 +128,7 @@ export class SimServer {
     if (holders.length > 0) this.#later(() => this.#apply(batch))
     else {
       for (const entry of batch.entries) this.postgres.commit(entry)
+      this.#cluster.onCommit(this)
       this.#later(() => this.step({ type: 'done' }))
     }
   }
@@ -137,6 +140,7 @@ export class SimServer {
       if (!this.isUp) return
       this.postgres.commit(entry)
       this.postgres.unlock(entry.id)
+      this.#cluster.onCommit(this)
       this.#commitPrepared(rest)
     })
   }

@@ -15,6 +15,8 @@ import { Workload } from './workload.ts'
 export const KILLS_PER_SEED = 25
 /** The chance that a fault is followed by another at a random time, often during the recovery. */
 const SECOND_FAULT_CHANCE = 0.2
+/** The share of seeds in which every state of every server is read, which takes time. */
+const OBSERVED_CHANCE = 0.2
 /** Several times what the longest chain of timeouts takes. */
 const PROGRESS_MS_MAX = 120_000
 
@@ -96,6 +98,7 @@ class DsqlSimulation {
       steps++
       if (random.chance(faultChance)) this.#injectFault(step, processor)
     }
+    if (random.chance(OBSERVED_CHANCE)) cluster.onCommit = (server) => workload.observe(server)
     const clients = [...cluster.processors.keys()].flatMap((processor) =>
       Array.from({ length: random.between(1, 3) }, () => workload.runClient(processor).catch(this.#timeline.fail)),
     )

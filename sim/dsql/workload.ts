@@ -43,6 +43,16 @@ export class Workload {
     }
   }
 
+  /** Reads all lists at once, as a transaction does whose snapshot comes late. Clients rarely hit a short wrong state. */
+  observe({ postgres }: SimServer): void {
+    const read = (key: number): Operation => ({
+      kind: 'read',
+      key,
+      values: postgres.read(key, postgres.committed.length),
+    })
+    this.transactions.push({ id: this.#nextId++, outcome: 'committed', operations: this.#planner.keys.map(read) })
+  }
+
   async #allocate(server: SimServer): Promise<void> {
     const count = this.#cluster.timeline.random.between(1, 3)
     const request = { kind: 'allocation', id: `a${this.#nextId++}`, counter: 'numbers', count } as const

@@ -23,8 +23,13 @@ export class ListPlanner {
     this.#nextKey = lists
   }
 
+  /** The lists that are in use. */
+  get keys(): number[] {
+    return this.#lists.map(({ key }) => key)
+  }
+
   next(random: Random): PlannedOperation[] {
-    if (random.chance(READ_ALL_CHANCE)) return random.shuffled(this.#lists).map(({ key }) => ({ key }))
+    if (random.chance(READ_ALL_CHANCE)) return random.shuffled(this.keys).map((key) => ({ key }))
     return Array.from({ length: random.between(1, OPERATIONS_MAX) }, () => {
       const at = random.below(this.#lists.length)
       const list = this.#lists[at]!
