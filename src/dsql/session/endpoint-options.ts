@@ -1,8 +1,8 @@
 /** What the endpoint of a processor needs from the region, the commit path and the catalog. */
 import type { SecureContext } from 'node:tls'
-import type { Node } from 'libpg-query'
 import type { Transaction, TransactionConnection, TransactionProcessor } from '../interface/transaction.ts'
 import type { Limits } from '../rules/limits.ts'
+import type { Definition } from '../rules/statement.ts'
 import type { ErrorFields } from './messages.ts'
 
 export interface Login {
@@ -14,10 +14,6 @@ export interface Login {
 
 /** The reason of a refusal is shown to the client. */
 export type LoginDecision = { readonly refusal: string } | { readonly principalArns: readonly string[] }
-
-export type DdlRequest =
-  | { readonly sql: string; readonly tree: Node; readonly isAsync: boolean }
-  | { readonly iam: 'grant' | 'revoke'; readonly role: string; readonly arn: string }
 
 /** DDL that the catalog has tried, and that takes effect when it is committed. */
 export interface TriedDdl {
@@ -32,7 +28,7 @@ export interface SessionCatalog {
   /** Whether a role other than `admin` is mapped to one of the principals. The processor has caught up before. */
   mayLogIn(role: string, principalArns: readonly string[]): Promise<boolean>
   /** @param connection the client's backend, in a transaction without other DDL or DML */
-  prepareDdl(statement: DdlRequest, connection: TransactionConnection): Promise<TriedDdl>
+  define(definition: Definition & { readonly text: string }, connection: TransactionConnection): Promise<TriedDdl>
 }
 
 export interface EndpointOptions {

@@ -15,6 +15,7 @@ import {
   FieldReader,
   message,
   parseUnnamed,
+  readReport,
   readyForQuery,
   report,
   typeOf,
@@ -32,6 +33,7 @@ export interface SessionDependencies extends Pick<EndpointOptions, 'processor' |
 }
 
 const EXTENDED_MESSAGES = 'PBDECH'
+const NO_ACTIVE_TRANSACTION = '25P01'
 
 const tooOld = (): FatalError =>
   new FatalError({ sqlState: '57P01', message: 'terminating connection because it has reached its maximum duration' })
@@ -57,6 +59,8 @@ export class Session {
     this.#client = client
     this.#dependencies = dependencies
     const backends = new SessionBackend(socketPath, startup, (notice) => {
+      // The commit path may roll back a block that has ended already.
+      if (readReport(notice).C === NO_ACTIVE_TRANSACTION) return
       if (!client.isCongested || backends.current?.pause()) client.writeNotice(notice)
     })
     const onEnd = (): void => prepared.deletePortals()

@@ -8,7 +8,7 @@ import type { Answers, Backend } from './backend.ts'
 import type { ClientConnection } from './client-connection.ts'
 import { FatalError } from './client-errors.ts'
 import { commandTag } from './command-tag.ts'
-import type { DdlRequest, SessionCatalog } from './endpoint-options.ts'
+import type { SessionCatalog } from './endpoint-options.ts'
 import {
   commandComplete,
   describeTextColumn,
@@ -40,11 +40,6 @@ export interface RunnerDependencies {
 /** Returns the RowDescription of a local statement, if it has rows. */
 export const describeLocal = (statement: LocalStatement, format: number): Buffer | undefined =>
   statement.kind === 'ddl' && statement.isAsync ? describeTextColumn('job_id', format) : undefined
-
-const requestOf = (statement: Definition & Statement): DdlRequest =>
-  statement.kind === 'ddl'
-    ? { sql: statement.text, tree: statement.tree, isAsync: statement.isAsync }
-    : { iam: statement.action, role: statement.role, arn: statement.arn }
 
 export class StatementRunner {
   readonly #dependencies: RunnerDependencies
@@ -133,7 +128,7 @@ export class StatementRunner {
 
   async #define(statement: Definition & Statement): Promise<string> {
     const { client, transaction, catalog } = this.#dependencies
-    const { notices, jobId } = await transaction.addDdl((backend) => catalog.prepareDdl(requestOf(statement), backend))
+    const { notices, jobId } = await transaction.addDdl((backend) => catalog.define(statement, backend))
     for (const notice of notices) client.writeNotice(report('N', notice))
     if (statement.kind === 'role-mapping') return statement.action.toUpperCase()
     if (statement.isAsync && jobId !== undefined) client.write(rowOfText(jobId))
