@@ -28,8 +28,16 @@ const PROTOCOL_3 = 196_608
 /** Each prepared statement keeps a plan of some KiB in the backend. */
 const STATEMENTS_MAX = 1000
 
+function readFields(reader: MessageReader): Record<string, string> {
+  const fields: Record<string, string> = {}
+  for (let field = reader.text(); field !== ''; field = reader.text()) fields[field.charAt(0)] = field.slice(1)
+  return fields
+}
+
 export class BackendConnection implements SqlConnection {
   pid = 0
+  /** Receives the fields of each notice, by their letter. */
+  onNotice: ((fields: Record<string, string>) => void) | undefined
   readonly #socket = new ConfinedSocket()
   readonly #pending: Pending[] = []
   /** The names of prepared statements by their text. */
@@ -162,14 +170,16 @@ export class BackendConnection implements SqlConnection {
         pending?.counts.push(Number(/\d*$/.exec(reader.text())?.[0]))
         break
       case 'E': {
-        const fields: Record<string, string> = {}
-        for (let field = reader.text(); field !== ''; field = reader.text()) fields[field.charAt(0)] = field.slice(1)
+        const fields = readFields(reader)
         if (pending === undefined || fields.V !== 'ERROR') throw new BackendError(fields)
         pending.error ??= new BackendError(fields)
         break
       }
       case 'R':
         if (reader.int32() !== 0) throw new DsqlError('Broken', 'PostgreSQL must trust connections on its socket')
+        break
+      case 'N':
+        this.onNotice?.(readFields(reader))
         break
       case 'K':
         this.pid = reader.int32()
