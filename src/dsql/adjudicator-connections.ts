@@ -50,18 +50,31 @@ export async function connectToBase(
   return socket.setNoDelay()
 }
 
-/** Returns the function with which a processor connects. Its connection ends when the base has moved. */
-export function adjudicatorConnector(program: Program): () => Promise<Duplex> {
-  let latest: { readonly host: string; readonly stream: Duplex } | undefined
-  const endIfMoved = (): void => {
-    if (latest?.host !== program.settings.base?.host) latest?.stream.destroy(new Error('the adjudicator has moved'))
+/** Connects a processor to its adjudicator, and ends the connection when the base has moved. */
+export class AdjudicatorConnector {
+  readonly #program: Program
+  #latest: { readonly host: string; readonly stream: Duplex } | undefined
+
+  constructor(program: Program) {
+    this.#program = program
+    program.onChange(() => this.#endIfMoved())
   }
-  program.onChange(endIfMoved)
-  return async () => {
-    const { base, volume, clientCredentials } = program.settings
+
+  get isConnected(): boolean {
+    return this.#latest?.stream.destroyed === false
+  }
+
+  async connect(): Promise<Duplex> {
+    const { base, volume, clientCredentials } = this.#program.settings
     if (base === null) throw new Error('the cluster has no base')
-    latest = { host: base.host, stream: await connectToBase(base, volume, program.secureContext(clientCredentials)) }
-    setImmediate(endIfMoved)
-    return latest.stream
+    const stream = await connectToBase(base, volume, this.#program.secureContext(clientCredentials))
+    this.#latest = { host: base.host, stream }
+    setImmediate(() => this.#endIfMoved())
+    return stream
+  }
+
+  #endIfMoved(): void {
+    if (this.#latest?.host !== this.#program.settings.base?.host)
+      this.#latest?.stream.destroy(new Error('the adjudicator has moved'))
   }
 }
