@@ -153,7 +153,7 @@ function instanceSettings(configuration: Configuration, { run, logs }: InstanceF
     log_filename: logPipeSetting(run, logs),
     log_line_prefix: MARKED_PREFIX,
     // No server replicates from a standby, so it only keeps the WAL that it still has to replay.
-    ...(primary === undefined && !isPrivate ? {} : { wal_keep_size: '0' }),
+    ...(primary === undefined ? {} : { wal_keep_size: '0' }),
     // In an ordinary folder, a page can also be torn when its process is killed.
     ...((isDisposable && !isPrivate) || tearsPages ? { full_page_writes: 'on' } : {}),
     ...(isDisposable ? { fsync: 'off' } : {}),
