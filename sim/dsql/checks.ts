@@ -1,5 +1,5 @@
 /** The rules that must hold at the end of a run. */
-import type { CommitEntry, Entry } from '../../src/dsql/interface/entry.ts'
+import type { Entry } from '../../src/dsql/interface/entry.ts'
 import { decodeEntry } from '../../src/dsql/journal/entry-encoding.ts'
 import { type Anomaly, listAppendAnomalies } from '../../test/histories/list-append.ts'
 import { Violation } from '../oracle.ts'
@@ -12,7 +12,7 @@ export const anomaliesOf = (cluster: DsqlCluster, workload: Workload): Anomaly[]
 
 const overlap = (a: readonly string[], b: readonly string[]): boolean => a.some((key) => b.includes(key))
 
-const conflicts = (earlier: CommitEntry, { writeKeys, sharedKeys }: CommitEntry): boolean =>
+const conflicts = (earlier: Entry, { writeKeys, sharedKeys }: Entry): boolean =>
   earlier.changesSchema ||
   overlap(earlier.writeKeys, [...writeKeys, ...sharedKeys]) ||
   overlap(earlier.sharedKeys, writeKeys)
@@ -23,9 +23,8 @@ function checkJournal(journal: readonly Entry[], { commits }: Workload): void {
     const { id } = entry
     if (ids.has(id)) throw new Violation('a request takes effect at most once', id)
     ids.add(id)
-    if (entry.kind !== 'commit') continue
     const concurrent = journal.slice(commits.get(id)?.seen, at)
-    const other = concurrent.find((each) => each.kind === 'commit' && conflicts(each, entry))
+    const other = concurrent.find((each) => conflicts(each, entry))
     if (other !== undefined) throw new Violation('concurrent commits do not conflict', `${other.id} and ${id}`)
   }
   for (const [id, { outcome }] of commits)
@@ -33,20 +32,11 @@ function checkJournal(journal: readonly Entry[], { commits }: Workload): void {
       throw new Violation('the journal has the acknowledged commits, and no refused one', `${id} has ${outcome}`)
 }
 
-function checkAllocations({ allocations }: Workload): void {
-  let next = 0
-  for (const { first, count } of allocations.toSorted((a, b) => a.first - b.first)) {
-    if (first < next) throw new Violation('no number is handed out twice', `${first}`)
-    next = first + count
-  }
-}
-
 export function checkRun(cluster: DsqlCluster, workload: Workload): void {
   const [anomaly] = anomaliesOf(cluster, workload)
   if (anomaly !== undefined) throw new Violation('snapshot isolation', `${anomaly.name}: ${anomaly.text}`)
   const journal = cluster.journal.entries.map(decodeEntry)
   checkJournal(journal, workload)
-  checkAllocations(workload)
   for (const { name, postgres } of cluster.servers) {
     const wrong = postgres.committed.findIndex(({ id }, at) => id !== journal[at]?.id)
     if (wrong >= 0) throw new Violation('every server applies each entry once, in order', `${name} at ${wrong + 1}`)

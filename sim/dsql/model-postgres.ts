@@ -10,7 +10,6 @@ export const encodeRows = (rows: Rows): Uint8Array => Buffer.from(JSON.stringify
 const decoded = new WeakMap<Entry, Rows>()
 
 export function rowsOf(entry: Entry): Rows {
-  if (entry.kind !== 'commit') return []
   const rows = decoded.get(entry) ?? (JSON.parse(String(entry.body)) as Rows)
   decoded.set(entry, rows)
   return rows
@@ -22,8 +21,6 @@ export class ModelPostgres {
   readonly committed: Entry[] = []
   /** The transaction that holds the lock of each row. */
   readonly locks = new Map<number, string>()
-  /** The next number of the counter. */
-  counter = 0
 
   /** @param entries the content of the base from which this server is branched */
   constructor(entries: readonly Entry[]) {
@@ -32,7 +29,6 @@ export class ModelPostgres {
 
   commit(entry: Entry): void {
     const commit = this.committed.push(entry)
-    if (entry.kind === 'allocation') this.counter = entry.first + entry.count
     for (const [key, list] of rowsOf(entry)) {
       const versions = this.#versions.get(key)
       if (versions === undefined) this.#versions.set(key, [{ commit, list }])

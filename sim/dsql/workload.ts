@@ -1,6 +1,6 @@
 /** Clients that append to lists, lock them, change the schema and take numbers, and record what they were told. */
 import { DsqlError } from '../../src/dsql/interface/dsql-error.ts'
-import type { CommitRequest } from '../../src/dsql/interface/entry.ts'
+import type { Request } from '../../src/dsql/interface/entry.ts'
 import type { Operation, Transaction } from '../../test/histories/list-append.ts'
 import { ListPlanner } from '../../test/histories/list-planner.ts'
 import type { DsqlCluster } from './cluster.ts'
@@ -10,7 +10,7 @@ import type { SimServer } from './server.ts'
 type Outcome = Transaction['outcome']
 
 const RECONNECT_MS = 100
-const CHANCES = { allocation: 0.05, lock: 0.15, schemaChange: 0.02 } as const
+const CHANCES = { lock: 0.15, schemaChange: 0.02 } as const
 
 export interface SentCommit {
   /** The number of entries that the transaction really saw. */
@@ -25,7 +25,6 @@ export class Workload {
   isStopped = false
   readonly transactions: Transaction[] = []
   readonly commits = new Map<string, SentCommit>()
-  readonly allocations: { readonly first: number; readonly count: number }[] = []
 
   constructor(cluster: DsqlCluster) {
     this.#cluster = cluster
@@ -38,7 +37,6 @@ export class Workload {
     while (!this.isStopped) {
       const server = processors[processor]!
       if (!server.isUp) await new Promise<void>((resolve) => timeline.after(RECONNECT_MS, resolve))
-      else if (timeline.random.chance(CHANCES.allocation)) await this.#allocate(server).catch(ignoreDsqlError)
       else await this.transact(server)
     }
   }
@@ -51,17 +49,6 @@ export class Workload {
       values: postgres.read(key, postgres.committed.length),
     })
     this.transactions.push({ id: this.#nextId++, outcome: 'committed', operations: this.#planner.keys.map(read) })
-  }
-
-  async #allocate(server: SimServer): Promise<void> {
-    const count = this.#cluster.timeline.random.between(1, 3)
-    const request = { kind: 'allocation', id: `a${this.#nextId++}`, counter: 'numbers', count } as const
-    const verdict = await server.client.request({
-      ...request,
-      first: server.postgres.counter,
-      snapshot: server.position,
-    })
-    if (verdict.outcome === 'allocated') this.allocations.push({ first: verdict.first, count })
   }
 
   async transact(server: SimServer): Promise<Outcome> {
@@ -117,17 +104,16 @@ export class Workload {
     if (server.doomed.has(id)) return undefined
     if (written.size + sharedKeys.length === 0) postgres.unlock(id)
     return {
-      kind: 'commit',
       id,
       snapshot: server.snapshots.get(id)!,
       writeKeys: [...written.keys()].map(String),
       sharedKeys,
       changesSchema: random.chance(CHANCES.schemaChange),
       body: encodeRows([...written]),
-    } satisfies CommitRequest
+    } satisfies Request
   }
 
-  async #commit(server: SimServer, request: CommitRequest, sent: SentCommit): Promise<void> {
+  async #commit(server: SimServer, request: Request, sent: SentCommit): Promise<void> {
     const { id } = request
     this.commits.set(id, sent)
     server.step({ type: 'prepared', id })

@@ -5,7 +5,7 @@
  * 2. send `appended` when the entries of an `append` are durable, and stop for ever if that fails;
  * 3. pass a request only to the adjudicator to which it was sent, which a connection ensures.
  */
-import type { Entry, Request, Verdict } from '../interface/entry.ts'
+import type { Entry, Keys, Request, Verdict } from '../interface/entry.ts'
 import type { Position } from '../interface/journal.ts'
 import type { Faults } from '../interface/server-options.ts'
 
@@ -30,12 +30,8 @@ export interface AdjudicationOptions extends Pick<Faults, 'skipsConflictCheck'> 
 /** About 60 MB. */
 const KEYS_MAX = 500_000
 
-interface Remembered {
+interface Remembered extends Keys {
   readonly id: string
-  readonly verdict: Verdict
-  readonly writeKeys: readonly string[]
-  readonly sharedKeys: readonly string[]
-  readonly counter?: string
 }
 
 export interface Adjudication<Body> {
@@ -52,7 +48,6 @@ export interface Adjudication<Body> {
   readonly positions: Map<string, Position>
   readonly writtenAt: Map<string, Position>
   readonly sharedAt: Map<string, Position>
-  readonly counters: Map<string, { readonly next: number; readonly at: Position }>
   /** The entries of the append that is under way, and those that wait for the next one. */
   appending: readonly Entry<Body>[]
   waiting: Entry<Body>[]
@@ -77,7 +72,6 @@ export function recoverAdjudication<Body>(
     positions: new Map(),
     writtenAt: new Map(),
     sharedAt: new Map(),
-    counters: new Map(),
     appending: [],
     waiting: [],
     held: [],
@@ -89,25 +83,16 @@ export function recoverAdjudication<Body>(
 
 const weightOf = ({ writeKeys, sharedKeys }: Remembered): number => 1 + writeKeys.length + sharedKeys.length
 
-function remember<Body>(state: Adjudication<Body>, entry: Entry<Body>): Verdict {
+function remember<Body>(state: Adjudication<Body>, entry: Entry<Body>): Position {
   const position = ++state.accepted
-  const { id } = entry
-  let remembered: Remembered
-  if (entry.kind === 'allocation') {
-    const { counter, first, count } = entry
-    state.counters.set(counter, { next: first + count, at: position })
-    remembered = { id, verdict: { outcome: 'allocated', first }, writeKeys: [], sharedKeys: [], counter }
-  } else {
-    const { writeKeys, sharedKeys } = entry
-    for (const key of writeKeys) state.writtenAt.set(key, position)
-    for (const key of sharedKeys) state.sharedAt.set(key, position)
-    if (entry.changesSchema) state.schemaChangedAt = position
-    remembered = { id, verdict: { outcome: 'committed', position }, writeKeys, sharedKeys }
-  }
-  state.window.set(position, remembered)
+  const { id, writeKeys, sharedKeys } = entry
+  for (const key of writeKeys) state.writtenAt.set(key, position)
+  for (const key of sharedKeys) state.sharedAt.set(key, position)
+  if (entry.changesSchema) state.schemaChangedAt = position
+  state.window.set(position, { id, writeKeys, sharedKeys })
   state.positions.set(id, position)
-  state.keyCount += weightOf(remembered)
-  return remembered.verdict
+  state.keyCount += weightOf(entry)
+  return position
 }
 
 function forget<Body>(state: Adjudication<Body>, upTo: Position): void {
@@ -115,10 +100,9 @@ function forget<Body>(state: Adjudication<Body>, upTo: Position): void {
   while (state.horizon < state.durable && (state.horizon < upTo || state.keyCount > keysMax)) {
     const position = ++state.horizon
     const remembered = state.window.get(position) as Remembered
-    const { id, writeKeys, sharedKeys, counter } = remembered
+    const { id, writeKeys, sharedKeys } = remembered
     for (const key of writeKeys) if (state.writtenAt.get(key) === position) state.writtenAt.delete(key)
     for (const key of sharedKeys) if (state.sharedAt.get(key) === position) state.sharedAt.delete(key)
-    if (counter !== undefined && state.counters.get(counter)?.at === position) state.counters.delete(counter)
     state.window.delete(position)
     state.positions.delete(id)
     state.keyCount -= weightOf(remembered)
@@ -127,8 +111,7 @@ function forget<Body>(state: Adjudication<Body>, upTo: Position): void {
 
 function refusalOf<Body>(state: Adjudication<Body>, request: Request<Body>): Verdict | undefined {
   const { snapshot } = request
-  if (snapshot < state.horizon) return { outcome: 'expired', horizon: state.horizon }
-  if (request.kind === 'allocation') return undefined
+  if (snapshot < state.horizon) return { outcome: 'expired' }
   if (snapshot < state.schemaChangedAt) return { outcome: 'schema-changed' }
   if (state.options.skipsConflictCheck) return undefined
   const isWritten = (key: string): boolean => (state.writtenAt.get(key) ?? 0) > snapshot
@@ -140,16 +123,12 @@ function refusalOf<Body>(state: Adjudication<Body>, request: Request<Body>): Ver
 
 function decide<Body>(state: Adjudication<Body>, request: Request<Body>): Verdict {
   const earlier = state.positions.get(request.id)
-  if (earlier !== undefined) return (state.window.get(earlier) as Remembered).verdict
+  if (earlier !== undefined) return { outcome: 'committed', position: earlier }
   const refusal = refusalOf(state, request)
   if (refusal !== undefined) return refusal
-  const { snapshot: _, ...requested } = request
-  const entry =
-    requested.kind === 'commit'
-      ? requested
-      : { ...requested, first: Math.max(requested.first, state.counters.get(requested.counter)?.next ?? 0) }
+  const { snapshot: _, ...entry } = request
   state.waiting.push(entry)
-  return remember(state, entry)
+  return { outcome: 'committed', position: remember(state, entry) }
 }
 
 export function adjudicate<Body>(

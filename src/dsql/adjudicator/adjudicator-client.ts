@@ -36,6 +36,8 @@ const RECONNECT_MS = { first: 20, longest: 200 }
 const PROGRESS_MS = 1000
 /** A connection that owes an answer for this long may lead to a frozen adjudicator that has been replaced. */
 const SILENCE_MS_MAX = 4000
+/** An idle server asks after this time, because a dead connection and a replaced adjudicator are silent too. */
+const IDLE_MS_MAX = 10_000
 /** Long enough for a restart of the adjudicator, which clients then only see as a delay. */
 const ANSWER_MS_MAX = 10_000
 
@@ -203,6 +205,7 @@ export class AdjudicatorClient {
     this.#send({ type: 'progress', needed: this.#options.needed() })
     if (!this.#isPaused && this.#received < this.#announced && nowMs - this.#heardAtMs > SILENCE_MS_MAX)
       this.#stream?.destroy(new Error('it does not send its entries'))
+    if (this.#questions.size === 0 && nowMs - this.#heardAtMs > IDLE_MS_MAX) this.end().catch(() => {})
     for (const [id, { askedAtMs }] of this.#questions) {
       if (!this.#isPaused && nowMs - Math.max(askedAtMs, this.#heardAtMs) > SILENCE_MS_MAX)
         this.#stream?.destroy(new Error('it does not answer'))

@@ -11,8 +11,7 @@ export interface Keys {
 }
 
 /** A committed transaction. The adjudicator does not look into `body`. */
-export interface CommitEntry<Body = Uint8Array> extends Keys {
-  readonly kind: 'commit'
+export interface Entry<Body = Uint8Array> extends Keys {
   /** Unique for ever; also the name of the prepared transaction on its processor. */
   readonly id: string
   /** Whether all transactions with an earlier snapshot must fail with OC001. */
@@ -20,36 +19,14 @@ export interface CommitEntry<Body = Uint8Array> extends Keys {
   readonly body: Body
 }
 
-/** The numbers `first` to `first + count - 1` of a counter were handed out. */
-export interface AllocationEntry {
-  readonly kind: 'allocation'
-  readonly id: string
-  readonly counter: string
-  readonly first: number
-  readonly count: number
-}
-
-export type Entry<Body = Uint8Array> = CommitEntry<Body> | AllocationEntry
-
-export interface CommitRequest<Body = Uint8Array> extends CommitEntry<Body> {
+/** A request can be repeated, also to a later adjudicator: it takes effect at most once. */
+export interface Request<Body = Uint8Array> extends Entry<Body> {
   /** A position that the transaction's snapshot includes. */
   readonly snapshot: Position
 }
 
-export interface AllocationRequest extends AllocationEntry {
-  /** The position at which `first` was the counter's next number. The adjudicator knows the allocations since then. */
-  readonly snapshot: Position
-}
-
-/** A request can be repeated, also to a later adjudicator: it takes effect at most once. */
-export type Request<Body = Uint8Array> = CommitRequest<Body> | AllocationRequest
-
 export type Verdict =
   | { readonly outcome: 'committed'; readonly position: Position }
-  | { readonly outcome: 'allocated'; readonly first: number }
   | { readonly outcome: 'conflict' | 'schema-changed' }
-  /**
-   * The adjudicator has forgotten entries behind the snapshot. The request is refused, unless an earlier attempt is among
-   * the entries up to `horizon`.
-   */
-  | { readonly outcome: 'expired'; readonly horizon: Position }
+  /** The adjudicator has forgotten entries behind the snapshot. An earlier attempt may be among them. */
+  | { readonly outcome: 'expired' }

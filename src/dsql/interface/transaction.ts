@@ -57,9 +57,4 @@ export interface TransactionProcessor {
    * @param snapshot a result of `catchUp`, from before the caller has read what the entry relies on
    */
   submit(snapshot: Position, additions: Additions): Promise<void>
-  /**
-   * Takes `count` consecutive numbers from a counter, which begins at 0, and returns the first. No number is returned twice
-   * in a cluster. It costs one write to the journal, and does not wait for the applier.
-   */
-  allocate(counter: string, count: number): Promise<number>
 }

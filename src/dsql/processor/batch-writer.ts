@@ -5,7 +5,7 @@ import type { Entry } from '../interface/entry.ts'
 import type { Position } from '../interface/journal.ts'
 import type { Batch } from './apply-order.ts'
 import type { BackendConnection, Statement } from './backend-connection.ts'
-import { DECODE_WHOLE_ROWS, pruneProgress, storeCounter, storeProgress } from './commit-schema.ts'
+import { DECODE_WHOLE_ROWS, pruneProgress, storeProgress } from './commit-schema.ts'
 import { decodeBody, hasAction } from './entry-body.ts'
 import { type RowStatement, rowStatements } from './row-statements.ts'
 
@@ -24,9 +24,7 @@ const DEADLOCK = '40P01'
 /** The number of entries after which the old rows of the table of positions are deleted. */
 const PRUNE_ENTRIES = 1000
 
-export const isAction = (entry: Entry): boolean => entry.kind === 'commit' && hasAction(entry.body)
-
-export const changesSchema = (entry: Entry): boolean => entry.kind === 'commit' && entry.changesSchema
+export const isAction = (entry: Entry): boolean => hasAction(entry.body)
 
 export class BatchWriter {
   readonly #options: BatchWriterOptions
@@ -45,7 +43,7 @@ export class BatchWriter {
   async apply(batch: Batch<Uint8Array>): Promise<void> {
     const { superuser, rows } = this.#options
     const [first] = batch.entries
-    const action = first?.kind === 'commit' && isAction(first) ? decodeBody(first.body).action : undefined
+    const action = first !== undefined && isAction(first) ? decodeBody(first.body).action : undefined
     for (;;) {
       try {
         if (action === undefined) await this.#write(rows, [BEGIN], batch)
@@ -72,7 +70,7 @@ export class BatchWriter {
     await superuser.query('BEGIN')
     await catalog.apply(payload, superuser, batch.after + 1)
     await superuser.query('RESET SESSION AUTHORIZATION; RESET ROLE; RESET ALL')
-    if (batch.entries.some(changesSchema)) {
+    if (batch.entries.some((entry) => entry.changesSchema)) {
       await superuser.query(DECODE_WHOLE_ROWS)
       superuser.forgetStatements()
       rows.forgetStatements()
@@ -84,9 +82,7 @@ export class BatchWriter {
   async #write(connection: BackendConnection, start: readonly RowStatement[], batch: Batch<Uint8Array>): Promise<void> {
     const { isLenient } = this.#options
     const changes = batch.entries.flatMap((entry) =>
-      entry.kind === 'allocation'
-        ? { ...storeCounter(entry.counter, entry.first + entry.count), rowCount: 1 }
-        : decodeBody(entry.body).tables.flatMap((table) => rowStatements(table, isLenient)),
+      decodeBody(entry.body).tables.flatMap((table) => rowStatements(table, isLenient)),
     )
     const statements = [...start, ...changes]
     const counts = await connection.run([...statements, ...this.#progress(batch.after + batch.entries.length)])

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Additions, DecodedTransaction, SqlConnection } from '../interface/catalog-hooks.ts'
 import { BackendError, DsqlError } from '../interface/dsql-error.ts'
-import type { CommitRequest, Entry } from '../interface/entry.ts'
+import type { Entry, Request } from '../interface/entry.ts'
 import type { Position } from '../interface/journal.ts'
 import type { ProcessorOptions } from '../interface/server-options.ts'
 import { compactKeys, describeChanges, encodeBody, type TableChanges } from './entry-body.ts'
@@ -144,7 +144,7 @@ export class CommitPath {
   }
 
   /** Resolves when the entry is applied on this processor. */
-  async #adjudicate(request: CommitRequest, commit: Commit): Promise<void> {
+  async #adjudicate(request: Request, commit: Commit): Promise<void> {
     const { follower } = this.#dependencies
     const verdict = await follower.client.request(request).catch((error) => {
       if (!commit.isApplied) throw error
@@ -164,9 +164,9 @@ function requestOf(
   snapshot: Position,
   tables: readonly TableChanges[],
   parts: readonly Additions[],
-): CommitRequest {
+): Request {
   const [action, second] = parts.flatMap((part) => part.action ?? [])
   if (second !== undefined) throw new DsqlError('Unsupported', 'a transaction can change the schema only once')
   const body = encodeBody(action === undefined ? { tables } : { action: { payload: action.payload }, tables })
-  return { kind: 'commit', id, snapshot, changesSchema: action?.changesSchema ?? false, ...compactKeys(parts), body }
+  return { id, snapshot, changesSchema: action?.changesSchema ?? false, ...compactKeys(parts), body }
 }

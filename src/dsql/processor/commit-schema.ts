@@ -30,7 +30,6 @@ CREATE SCHEMA dsql_commit;
 GRANT USAGE ON SCHEMA dsql_commit TO PUBLIC;
 CREATE TABLE dsql_commit.journal (id text NOT NULL);
 CREATE TABLE dsql_commit.progress (position bigint NOT NULL, xids xid8[]);
-CREATE TABLE dsql_commit.counters (name text PRIMARY KEY, next bigint NOT NULL);
 INSERT INTO dsql_commit.journal VALUES ('');
 CREATE FUNCTION dsql_commit.mark(is_forced boolean) RETURNS xid8
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$ BEGIN
@@ -103,11 +102,6 @@ export async function recoverPosition(connection: SqlConnection, journalId: stri
   return position
 }
 
-export async function readCounters(connection: SqlConnection): Promise<Map<string, number>> {
-  const rows = await connection.query('SELECT name, next FROM dsql_commit.counters')
-  return new Map(rows.map(([name, next]) => [name as string, Number(next)]))
-}
-
 /** @param xids the prepared transactions of the entries behind `position`, which are committed next */
 export const storeProgress = (position: Position, xids?: readonly string[]): Statement => ({
   sql: 'INSERT INTO dsql_commit.progress VALUES ($1, $2)',
@@ -117,9 +111,4 @@ export const storeProgress = (position: Position, xids?: readonly string[]): Sta
 export const pruneProgress = (below: Position): Statement => ({
   sql: 'DELETE FROM dsql_commit.progress WHERE position < $1',
   parameters: [`${below}`],
-})
-
-export const storeCounter = (name: string, next: number): Statement => ({
-  sql: 'INSERT INTO dsql_commit.counters VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET next = excluded.next',
-  parameters: [name, `${next}`],
 })

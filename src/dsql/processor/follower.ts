@@ -27,7 +27,6 @@ export interface FollowerOptions {
   /** The callbacks of a processor. */
   readonly own?: {
     readonly oldestSnapshot: () => Position
-    readonly received: (after: Position, entries: readonly Entry[]) => void
     readonly commitPrepared: (batch: Batch<Uint8Array>) => Promise<void>
     readonly rollbackPrepared: (id: string) => void
     readonly applied: (entries: readonly Entry[]) => void
@@ -43,7 +42,7 @@ const ENTRY_BYTES = 512
 /** The time for which a client waits for a server that is behind. */
 const CATCH_UP_MS_MAX = 30_000
 
-const bytesOf = (entry: Entry): number => ENTRY_BYTES + (entry.kind === 'commit' ? entry.body.length : 0)
+const bytesOf = (entry: Entry): number => ENTRY_BYTES + entry.body.length
 const totalBytes = (entries: readonly Entry[]): number => entries.reduce((sum, entry) => sum + bytesOf(entry), 0)
 
 interface Waiter {
@@ -72,7 +71,7 @@ export class Follower {
       after: position,
       ...(base === undefined ? {} : { base }),
       needed: () => Math.min(this.position, own?.oldestSnapshot() ?? Number.POSITIVE_INFINITY),
-      onEntries: (after, entries) => this.#receive(after, entries),
+      onEntries: (_, entries) => this.#receive(entries),
       onRefused: (error) => life.end(error),
       log: server.log ?? (() => {}),
     })
@@ -133,9 +132,8 @@ export class Follower {
     for (const effect of orderApply(this.#order, event)) this.#carryOut(effect)
   }
 
-  #receive(after: Position, entries: readonly Entry[]): void {
-    const { own, lingerMs } = this.#options
-    own?.received(after, entries)
+  #receive(entries: readonly Entry[]): void {
+    const { lingerMs } = this.#options
     this.#changeBacklog(totalBytes(entries))
     for (const entry of entries) this.#lingering.push(entry)
     if (lingerMs === undefined || this.#waiters.size > 0 || this.#backlogBytes > BATCH_BYTES) this.#handOver()

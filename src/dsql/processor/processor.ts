@@ -1,8 +1,5 @@
 /** The commit path of a query processor: it gives sessions their transactions, and keeps its PostgreSQL at the journal's end. */
-import { randomUUID } from 'node:crypto'
 import type { Additions } from '../interface/catalog-hooks.ts'
-import { DsqlError } from '../interface/dsql-error.ts'
-import type { Entry } from '../interface/entry.ts'
 import type { Position } from '../interface/journal.ts'
 import type { ProcessorOptions } from '../interface/server-options.ts'
 import type {
@@ -12,10 +9,10 @@ import type {
   TransactionProcessor,
 } from '../interface/transaction.ts'
 import type { BackendConnection } from './backend-connection.ts'
-import { type BatchWriter, changesSchema } from './batch-writer.ts'
+import type { BatchWriter } from './batch-writer.ts'
 import { type BlockerDependencies, withoutBlockers } from './blocker-watch.ts'
 import { CommitPath } from './commit-path.ts'
-import { endEarlierBackends, readCounters, recoverPosition } from './commit-schema.ts'
+import { endEarlierBackends, recoverPosition } from './commit-schema.ts'
 import { STREAM_SETTINGS, startDecoding } from './decoding-stream.ts'
 import { Follower } from './follower.ts'
 import { OpenTransaction, type TransactionDependencies } from './open-transaction.ts'
@@ -26,14 +23,10 @@ import { TableKeys } from './table-keys.ts'
 interface Opened {
   readonly life: ServerLife
   readonly position: Position
-  readonly counters: Map<string, number>
   readonly maintenance: BackendConnection
   readonly inspection: BackendConnection
   readonly writer: BatchWriter
 }
-
-/** The name is a key of an index, whose entries are limited to about 2,700 bytes. */
-const COUNTER_NAME_BYTES_MAX = 1024
 
 export class Processor implements TransactionProcessor {
   readonly #life: ServerLife
@@ -42,17 +35,9 @@ export class Processor implements TransactionProcessor {
   /** The open transactions, oldest first. */
   readonly #transactions = new Set<OpenTransaction>()
   readonly #transactionDependencies: TransactionDependencies
-  /** The next number of each counter, at the position `#received`. */
-  readonly #counters: Map<string, number>
-  #received: Position
 
-  private constructor(
-    options: ProcessorOptions,
-    { life, position, counters, maintenance, inspection, writer }: Opened,
-  ) {
+  private constructor(options: ProcessorOptions, { life, position, maintenance, inspection, writer }: Opened) {
     this.#life = life
-    this.#counters = counters
-    this.#received = position
     const tableKeys = new TableKeys(maintenance)
     const blockers: BlockerDependencies = {
       connection: maintenance,
@@ -68,13 +53,12 @@ export class Processor implements TransactionProcessor {
       life,
       position,
       apply: async (batch) => {
-        const applier = { pid: writer.pidFor(batch), changesSchema: batch.entries.some(changesSchema) }
+        const applier = { pid: writer.pidFor(batch), changesSchema: batch.entries.some((entry) => entry.changesSchema) }
         await withoutBlockers(blockers, applier, writer.apply(batch))
         if (applier.changesSchema) tableKeys.forget()
       },
       own: {
         oldestSnapshot: () => this.#transactions.values().next().value?.snapshot ?? follower.position,
-        received: (after, entries) => this.#receive(after, entries),
         commitPrepared: async (batch) => {
           const xids = batch.entries.map(({ id }) => commitPath.xidOf(id))
           if (options.faults?.onStep !== undefined) await options.faults.onStep('journaled')
@@ -105,8 +89,7 @@ export class Processor implements TransactionProcessor {
       const maintenance = await life.connect()
       await endEarlierBackends(maintenance)
       const position = await recoverPosition(maintenance, options.journalId)
-      const [counters, inspection, stream, writer] = await Promise.all([
-        readCounters(maintenance),
+      const [inspection, stream, writer] = await Promise.all([
         life.connect(),
         life.connect(STREAM_SETTINGS),
         life.connectWriter('processor'),
@@ -114,7 +97,7 @@ export class Processor implements TransactionProcessor {
       // Nothing is prepared before the processor exists, and a slot is created fastest while nothing is applied.
       const reader = new PgoutputReader(options.limits, (id, decoded) => processor.#commitPath.decoded(id, decoded))
       life.atEnd(await startDecoding(stream, reader))
-      const processor: Processor = new Processor(options, { life, position, counters, maintenance, inspection, writer })
+      const processor: Processor = new Processor(options, { life, position, maintenance, inspection, writer })
       await processor.#follower.start()
       return processor
     })
@@ -150,29 +133,5 @@ export class Processor implements TransactionProcessor {
   submit(snapshot: Position, additions: Additions): Promise<void> {
     if (snapshot > this.position) return Promise.reject(new RangeError('the snapshot must be a result of catchUp'))
     return this.#commitPath.submit(snapshot, additions)
-  }
-
-  async allocate(counter: string, count: number): Promise<number> {
-    if (Buffer.byteLength(counter) > COUNTER_NAME_BYTES_MAX || counter.includes('\0') || !counter.isWellFormed())
-      throw new DsqlError(
-        'Unsupported',
-        `the name of a counter must be text of at most ${COUNTER_NAME_BYTES_MAX} bytes`,
-      )
-    for (;;) {
-      const first = this.#counters.get(counter) ?? 0
-      if (!Number.isInteger(count) || count < 1) throw new RangeError('the count must be a positive integer')
-      // The margin is for concurrent requests, which have the same `first`.
-      if (count > 2 ** 32 || first > 2 ** 52) throw new DsqlError('Unsupported', 'the counter has too few numbers left')
-      const request = { kind: 'allocation', id: randomUUID(), counter, first, count, snapshot: this.#received } as const
-      const verdict = await this.#follower.client.request(request)
-      if (verdict.outcome === 'allocated') return verdict.first
-      await this.catchUp()
-    }
-  }
-
-  #receive(after: Position, entries: readonly Entry[]): void {
-    for (const entry of entries)
-      if (entry.kind === 'allocation') this.#counters.set(entry.counter, entry.first + entry.count)
-    this.#received = after + entries.length
   }
 }

@@ -1,6 +1,7 @@
 /** Finds the columns by which other servers identify the rows of a table. */
 import type { DecodedTable, SqlConnection } from '../interface/catalog-hooks.ts'
 import { DsqlError } from '../interface/dsql-error.ts'
+import type { TextRow } from '../interface/transaction.ts'
 
 /** Indexes into the decoded columns of a table, in ascending order. */
 export interface TableKey {
@@ -26,7 +27,8 @@ WHERE pg_class.oid = $1 ORDER BY attnum`
 
 export class TableKeys {
   readonly #connection: SqlConnection
-  #known = new Map<number, TableKey>()
+  /** The results of `COLUMNS` by the table's OID. */
+  #known = new Map<number, readonly TextRow[]>()
 
   constructor(connection: SqlConnection) {
     this.#connection = connection
@@ -37,20 +39,19 @@ export class TableKeys {
     this.#known = new Map()
   }
 
-  /** @throws DsqlError `SchemaChanged` if the table is not, or no longer, in the committed schema */
-  async of(table: DecodedTable): Promise<TableKey> {
+  /**
+   * Returns the key in the present schema. If the transaction has seen another one, the adjudicator refuses it.
+   * @throws DsqlError `SchemaChanged` if the table is not, or no longer, in the committed schema
+   */
+  async of({ oid, columns }: DecodedTable): Promise<TableKey> {
     // An answer from before `forget` goes into the old map.
     const known = this.#known
-    let found = known.get(table.oid)
-    if (found !== undefined) return found
-    const rows = await this.#connection.query(COLUMNS, [`${table.oid}`])
+    const rows = known.get(oid) ?? (await this.#connection.query(COLUMNS, [`${oid}`]))
     if (rows.length === 0) throw new DsqlError('SchemaChanged', 'a table of the transaction does not exist')
+    known.set(oid, rows)
     const indexesOf = (flag: number): number[] =>
-      rows.filter((row) => row[flag] === 't').map(([name]) => table.columns.findIndex((column) => column.name === name))
+      rows.filter((row) => row[flag] === 't').map(([name]) => columns.findIndex((column) => column.name === name))
     const isUsable = rows.every(([, isKey, , isComparable]) => isKey !== 't' || isComparable === 't')
-    found = { key: isUsable ? indexesOf(1) : [], identities: indexesOf(2) }
-    // A transaction from before a change of the schema has other columns, and is refused by the adjudicator.
-    if (table.columns.every(({ name }) => rows.some(([present]) => present === name))) known.set(table.oid, found)
-    return found
+    return { key: isUsable ? indexesOf(1) : [], identities: indexesOf(2) }
   }
 }
