@@ -1,6 +1,12 @@
 /** DSQL clusters in the text of `borealis status`. */
 import { waitText } from '../cluster/reconcile/cluster-waits.ts'
-import type { DsqlClusterStatus, DsqlInstanceStatus } from '../region/dsql-messages.ts'
+import type {
+  DsqlClusterStatus,
+  DsqlCopyStatus,
+  DsqlInstanceStatus,
+  DsqlMultiRegionStatus,
+  DsqlWitnessStatus,
+} from '../region/dsql-messages.ts'
 import { formatTable } from './table.ts'
 
 const columnsOf = (role: string, each: DsqlInstanceStatus) => {
@@ -8,8 +14,24 @@ const columnsOf = (role: string, each: DsqlInstanceStatus) => {
   return [name, role, zone, state, applied, lag, pid, serverPid, enginePid, programPid]
 }
 
+function copyText({ leader, term, position, silent, pid, problem }: DsqlCopyStatus): string {
+  if (position === null)
+    return `this region's copy of the journal ${problem === null ? 'is starting' : `does not run: ${problem}`}`
+  const lead = leader === null ? 'no region that it reaches is the leader' : `${leader} leads in term ${term}`
+  const missing = silent.map((region) => `; ${region} does not answer, so the journal grows`).join('')
+  return `this region's copy of the journal (pid ${pid}) is at position ${position}; ${lead}${missing}`
+}
+
+const multiRegionLines = ({ witnessRegion, peer, waitingFor, copy }: DsqlMultiRegionStatus): string[] => [
+  `peer ${peer ?? '-'}, witness ${witnessRegion}${waitingFor === null ? '' : `; waiting for ${waitingFor}`}`,
+  ...(copy === null ? [] : [copyText(copy)]),
+]
+
+export const witnessText = ({ peers, copy }: DsqlWitnessStatus): string =>
+  `witness of the DSQL clusters ${peers.map(({ region, identifier }) => `${identifier} in ${region}`).join(' and ')}\n${copyText(copy)}`
+
 export function dsqlText(cluster: DsqlClusterStatus): string {
-  const { identifier, status, endpoint, journal, base, processors, keyProblem, waiting } = cluster
+  const { identifier, status, endpoint, journal, base, processors, keyProblem, waiting, multiRegion } = cluster
   const table = formatTable([
     [
       'INSTANCE',
@@ -30,6 +52,7 @@ export function dsqlText(cluster: DsqlClusterStatus): string {
   ])
   return [
     `DSQL cluster ${identifier}: ${status}, at ${endpoint.host}:${endpoint.port}; journal ${journal.volume} at position ${journal.position ?? '-'}`,
+    ...(multiRegion === null ? [] : multiRegionLines(multiRegion)),
     table,
     ...(keyProblem === null ? [] : [`${identifier} cannot be decrypted: ${keyProblem}`]),
     ...waiting.map((wait) => `${identifier}: waiting ${waitText(wait)}`),

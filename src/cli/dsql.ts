@@ -47,9 +47,10 @@ function waitUntilActive(home: Home, identifier: string): Promise<DsqlClusterSta
   return poll(home, async () => {
     const cluster = await statusOf(home, identifier)
     const { status, base, processors, keyProblem } = cluster
-    progress.print(`cluster ${identifier}`, status)
+    const wait = cluster.multiRegion?.waitingFor
+    progress.print(`cluster ${identifier}`, wait == null ? status : `${status}, waiting for ${wait}`)
     if (status === 'ACTIVE') return cluster
-    if (status === 'CREATING' || status === 'UPDATING') return undefined
+    if (['CREATING', 'UPDATING', 'PENDING_SETUP'].includes(status)) return undefined
     const reason = keyProblem ?? [base, ...processors].find((each) => each?.reason != null)?.reason
     throw new UserError(`the cluster ${identifier} is ${status}: ${reason ?? `see ${COMMAND} status`}`)
   })
@@ -72,14 +73,28 @@ async function printCreation(home: Home, identifier: string, name: string | unde
 
 async function create(home: Home, { values, positionals: [name] }: Input['create']): Promise<void> {
   const processors = parseProcessors(values.processors)
-  const { identifier = '' } = await withDsql(home, async (dsql) =>
+  const { witness, peer } = values
+  if (peer !== undefined && witness === undefined) throw new UsageError('--peer needs --witness')
+  const { identifier = '', arn } = await withDsql(home, async (dsql) =>
     dsql.createCluster({
+      ...(witness !== undefined && {
+        multiRegionProperties: { witnessRegion: witness, clusters: peer === undefined ? [] : [peer] },
+      }),
       tags: await newTags(dsql, name, processors),
       kmsEncryptionKey: values['kms-key'],
       deletionProtectionEnabled: values['deletion-protection'],
     }),
   )
-  await printCreation(home, identifier, name, !values['no-wait'])
+  if (witness === undefined) return printCreation(home, identifier, name, !values['no-wait'])
+  const next =
+    peer === undefined ? `create ${name ?? ''} --witness ${witness} --peer` : `peer ${peer.split('/').at(-1)}`
+  print(`DSQL cluster ${identifier} waits for its peer. In the other region: ${COMMAND} dsql ${next} ${arn}`)
+}
+
+async function peer(home: Home, { values, positionals: [typed, arn] }: Input['peer']): Promise<void> {
+  const { identifier } = await find(home, typed)
+  await withDsql(home, (dsql) => dsql.updateCluster({ identifier, multiRegionProperties: { clusters: [arn] } }))
+  await printCreation(home, identifier, typed, !values['no-wait'])
 }
 
 async function restore(home: Home, { values, positionals: [snapshot, name] }: Input['restore']): Promise<void> {
@@ -114,7 +129,8 @@ async function token(home: Home, { values, positionals: [typed] }: Input['token'
 
 async function psql(home: Home, { values: { processor, user }, positionals: [typed], passedOn }: Input['psql']) {
   const { status, endpoint, processors } = await statusOf(home, (await find(home, typed)).identifier)
-  if (status !== 'ACTIVE' && status !== 'UPDATING') throw new UserError(`the cluster ${typed} is ${status}`)
+  if (!['ACTIVE', 'UPDATING', 'PENDING_DELETE'].includes(status))
+    throw new UserError(`the cluster ${typed} is ${status}`)
   const chosen =
     processor === undefined ? undefined : processors[parseCount('--processor', processor, 1, processors.length) - 1]
   const { host, port } = chosen ?? endpoint
@@ -154,11 +170,13 @@ async function remove(home: Home, { values, positionals: [typed] }: Input['delet
     if (deletionProtectionEnabled && !values.force)
       throw new UserError(`the cluster ${typed} is protected from deletion: add --force to delete it anyway`)
     if (deletionProtectionEnabled) await dsql.updateCluster({ identifier, deletionProtectionEnabled: false })
-    await dsql.deleteCluster({ identifier })
+    const { status } = await dsql.deleteCluster({ identifier })
+    if (status === 'PENDING_DELETE')
+      return print(`DSQL cluster ${typed} will be deleted together with its peer, when that is deleted in its region`)
     if (values['no-wait']) return print(`DSQL cluster ${typed} is being deleted`)
     await poll(home, async () => ((await describeCluster(dsql, identifier)) === undefined ? true : undefined))
     print(`DSQL cluster ${typed} is deleted`)
   })
 }
 
-export const subcommands = { create, list, psql, token, scale, logs, snapshot, restore, delete: remove }
+export const subcommands = { create, peer, list, psql, token, scale, logs, snapshot, restore, delete: remove }

@@ -8,7 +8,7 @@ import { sizeText } from '../system/size-text.ts'
 import { remainingText } from './branches.ts'
 import { capacityTexts } from './capacity-text.ts'
 import { COMMAND } from './command-name.ts'
-import { dsqlText } from './dsql-text.ts'
+import { dsqlText, witnessText } from './dsql-text.ts'
 import { globalTexts } from './global-text.ts'
 import { hostsText } from './host-text.ts'
 import { pauseText } from './pause-text.ts'
@@ -45,6 +45,7 @@ export function statusText({
   // Missing in the status of a region that runs an earlier version.
   globalClusters = [],
   dsqlClusters = [],
+  dsqlWitnesses = [],
   external = null,
   networkProblems = [],
   hostChanges = [],
@@ -107,7 +108,7 @@ export function statusText({
       ]),
     ]),
   ]
-  tables.push(...globalTexts(globalClusters), ...dsqlClusters.map(dsqlText))
+  tables.push(...globalTexts(globalClusters), ...dsqlClusters.map(dsqlText), ...dsqlWitnesses.map(witnessText))
   if (machines.length > 0) tables.push(hostsText(machines))
   if (copies !== undefined) tables.push(copiesWarning ?? `storage keeps ${copies} copies of all data`)
   if (hostLossWarning !== null) tables.push(hostLossWarning)

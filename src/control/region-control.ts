@@ -23,6 +23,8 @@ import type { LogStore } from '../services/logs/log-store.ts'
 import type { SecurityServices } from '../services/security-services.ts'
 import { RegionAccounts, type RegionAccountsOptions } from './accounts/region-accounts.ts'
 import { createResourceTables } from './database/resource-tables.ts'
+import type { StartCopy } from './dsql/journal-copies.ts'
+import { PeeringService } from './dsql/peering-service.ts'
 import { serveGlobalRequests } from './global/global-server.ts'
 import { NO_LINKS } from './global/no-links.ts'
 import { RegionGlobals } from './global/region-globals.ts'
@@ -41,6 +43,8 @@ export interface RegionControlOptions
   readonly links?: RegionLinks
   /** Default: secondaries report that they cannot follow their source. */
   readonly startFollower?: StartFollower
+  /** Default: DSQL clusters with two regions report that their journal cannot be opened. */
+  readonly startCopy?: StartCopy
 }
 
 export class RegionControl extends ResourceCommands implements RegionPlane {
@@ -54,6 +58,7 @@ export class RegionControl extends ResourceCommands implements RegionPlane {
   readonly advisor: RegionAdvisor
   readonly secondaries: RegionSecondaries
   readonly globals: RegionGlobals
+  readonly dsqlPeering: PeeringService
   readonly security: SecurityServices
   readonly loops: ClusterLoops
   readonly regionInsights: RegionInsights
@@ -117,6 +122,12 @@ export class RegionControl extends ResourceCommands implements RegionPlane {
       isAvailable: (instance) => this.isAvailable(instance),
     })
     serveGlobalRequests(this.globals, (member) => this.accounts.of(member).plane)
+    this.dsqlPeering = new PeeringService({
+      ...{ ...context, storageKeys, loops: this.loops, links: this.globals.links },
+      startCopy: options.startCopy ?? (() => Promise.reject(new Error('this region starts no copies of journals'))),
+      provideKey: (cluster) => this.#keys.provide(cluster),
+      commandsOf: (member) => this.accounts.of(member).plane.dsql(),
+    })
     this.activityStreams.onChange((cluster, restarts) => {
       for (const { name } of restarts ? store.instancesOf(cluster) : []) this.restartInstance(name, 'rebooted')
       void this.reconfigureInstances(cluster)
@@ -135,6 +146,7 @@ export class RegionControl extends ResourceCommands implements RegionPlane {
     this.advisor.start()
     this.globals.start()
     this.secondaries.start()
+    this.dsqlPeering.start()
   }
 
   /** Resolves when all running steps have ended. Instances continue to run. */
@@ -143,6 +155,7 @@ export class RegionControl extends ResourceCommands implements RegionPlane {
     const parts = [
       this.loops,
       this.secondaries,
+      this.dsqlPeering,
       this.snapshots,
       this.archives,
       this.exports,

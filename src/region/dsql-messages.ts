@@ -35,6 +35,36 @@ export interface DsqlProcessorStatus extends DsqlInstanceStatus, DsqlEndpointSta
   readonly overlayBytes: number | null
 }
 
+/** The local copy of a journal that is in two regions and a witness. */
+export interface DsqlCopyStatus {
+  /** The region that decides on commits; null while this one knows of none. */
+  readonly leader: string | null
+  readonly term: number | null
+  /** The position of its last entry. */
+  readonly position: number | null
+  /** The regions that do not answer this one, if it is the leader. */
+  readonly silent: readonly string[]
+  readonly pid: number | null
+  /** Why its process does not run. */
+  readonly problem: string | null
+}
+
+export interface DsqlMultiRegionStatus {
+  readonly witnessRegion: string
+  /** The ARN of the cluster in the other region; null until a request names it. */
+  readonly peer: string | null
+  /** The condition that the setup or the deletion waits for. */
+  readonly waitingFor: string | null
+  /** null during the setup. */
+  readonly copy: DsqlCopyStatus | null
+}
+
+export interface DsqlWitnessStatus {
+  readonly peers: readonly { readonly region: string; readonly identifier: string }[]
+  readonly volume: string
+  readonly copy: DsqlCopyStatus
+}
+
 export interface DsqlClusterStatus {
   readonly identifier: string
   readonly arn: string
@@ -50,6 +80,8 @@ export interface DsqlClusterStatus {
   /** Why it cannot be decrypted; null when it can. */
   readonly keyProblem: string | null
   readonly waiting: readonly ClusterWait[]
+  /** null for a cluster in one region. */
+  readonly multiRegion: DsqlMultiRegionStatus | null
 }
 
 /** The commands of the control socket for DSQL clusters (`dsql-handlers.ts`). */

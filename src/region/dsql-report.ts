@@ -6,12 +6,43 @@ import type { EndpointNamespace } from '../gateway/endpoint-name.ts'
 import type { HostDescription } from '../host/interface/client-operations.ts'
 import { volumeName } from '../protocol/lsn.ts'
 import { ownerOf } from '../records/accounts/owner.ts'
-import { type DsqlCluster, type InstanceRecord, isDsql } from '../records/clusters/cluster-records.ts'
+import {
+  type ClusterRecord,
+  type DsqlCluster,
+  type InstanceRecord,
+  isDsql,
+} from '../records/clusters/cluster-records.ts'
 import { dsqlArnOf } from '../records/clusters/dsql-records.ts'
 import { instanceOf, type ReportSources } from './cluster-report.ts'
-import type { DsqlClusterStatus, DsqlEndpointStatus, DsqlInstanceStatus } from './dsql-messages.ts'
+import type {
+  DsqlClusterStatus,
+  DsqlCopyStatus,
+  DsqlEndpointStatus,
+  DsqlInstanceStatus,
+  DsqlMultiRegionStatus,
+  DsqlWitnessStatus,
+} from './dsql-messages.ts'
 
 type Sources = ReportSources & { readonly names: { readonly namespace: EndpointNamespace } }
+
+function copyOf({ control }: Sources, cluster: ClusterRecord): DsqlCopyStatus {
+  const report = control.dsqlPeering.loaded?.copies.reportOf(cluster)
+  const { leader = null, term = null, end = null, silent = [], pid = null, problem = null } = report ?? {}
+  return { leader, term, position: end, silent, pid, problem: cluster.keyProblem?.reason ?? problem }
+}
+
+function multiRegionOf(region: Sources, cluster: DsqlCluster): DsqlMultiRegionStatus | null {
+  if (cluster.dsql.multiRegion === undefined) return null
+  const { witnessRegion, peer, isPeered } = cluster.dsql.multiRegion
+  const waitingFor = region.control.dsqlPeering.loaded?.waitOf(cluster) ?? null
+  return { witnessRegion, peer: peer?.arn ?? null, waitingFor, copy: isPeered ? copyOf(region, cluster) : null }
+}
+
+export const dsqlWitnessesOf = (region: Sources): DsqlWitnessStatus[] =>
+  region.store.clusters().flatMap((each) => {
+    const peers = each.witnessOf?.peers
+    return peers === undefined ? [] : [{ peers, volume: volumeName(each.volume), copy: copyOf(region, each) }]
+  })
 
 function describe(region: Sources, cluster: DsqlCluster, resolved: HostDescription['resolved']): DsqlClusterStatus {
   const { store, control, hosts, names } = region
@@ -62,6 +93,7 @@ function describe(region: Sources, cluster: DsqlCluster, resolved: HostDescripti
     kmsKey: cluster.storageKey.kmsKey,
     keyProblem: cluster.keyProblem?.reason ?? null,
     waiting: control.loops.waits(cluster.name),
+    multiRegion: multiRegionOf(region, cluster),
   }
 }
 

@@ -8,7 +8,7 @@ import { forEachInSlices, nextSlice } from '../system/time-slices.ts'
 import { clusterOf, instanceOf } from './cluster-report.ts'
 import type { CommandOrigin } from './control-socket.ts'
 import { copiesWarning, FOLDER_WARNING } from './copies.ts'
-import { dsqlClustersOf } from './dsql-report.ts'
+import { dsqlClustersOf, dsqlWitnessesOf } from './dsql-report.ts'
 import { globalsOf } from './global-report.ts'
 import type { Region } from './region.ts'
 import type { ClusterStatus, EndpointStatus, InstanceStatus, RegionStatus } from './region-status.ts'
@@ -55,7 +55,7 @@ export async function buildStatus(region: Region, origin?: CommandOrigin): Promi
   const endpoints: EndpointStatus[] = []
   await forEachInSlices(store.clusters(), ({ resourceId }) => {
     const cluster = store.clusterById(resourceId)
-    if (cluster === undefined || cluster.dsql !== undefined) return
+    if (cluster === undefined || cluster.dsql !== undefined || cluster.witnessOf !== undefined) return
     clusters.push(clusterOf(region, cluster, pauses.get(resourceId) ?? null))
     instances.push(...store.instancesOf(cluster.name).map((each) => instanceOf(region, cluster, each)))
     endpoints.push(...endpointsOf(region, cluster, host?.resolved))
@@ -73,6 +73,7 @@ export async function buildStatus(region: Region, origin?: CommandOrigin): Promi
     clusters,
     globalClusters: globalsOf(region),
     dsqlClusters: dsqlClustersOf(region, host?.resolved),
+    dsqlWitnesses: dsqlWitnessesOf(region),
     instances,
     copies: region.storageNodes.copies,
     copiesWarning: region.databases === undefined ? copiesWarning(region.storageNodes.copies) : FOLDER_WARNING,

@@ -6,7 +6,7 @@ import type { SpaceLevel } from '../protocol/calls.ts'
 import type { CopyCount } from '../protocol/group.ts'
 import type { ServerlessCapacity } from '../records/clusters/descriptions.ts'
 import type { SecondaryProgress, SecondaryState } from '../records/clusters/secondary.ts'
-import type { DsqlClusterStatus } from './dsql-messages.ts'
+import type { DsqlClusterStatus, DsqlWitnessStatus } from './dsql-messages.ts'
 import type { HostStatus } from './host-messages.ts'
 import type { PauseStatus } from './region-pauses.ts'
 import type { StorageNodeStatus } from './storage-zones.ts'
@@ -176,6 +176,8 @@ export interface RegionStatus {
   readonly globalClusters?: readonly GlobalClusterStatus[]
   /** Missing as above. Their instances and endpoints are not in the other lists. */
   readonly dsqlClusters?: readonly DsqlClusterStatus[]
+  /** The DSQL clusters of other regions of which this one is the witness. */
+  readonly dsqlWitnesses?: readonly DsqlWitnessStatus[]
   readonly instances: readonly InstanceStatus[]
   readonly storageNodes: readonly (StorageNodeStatus & { readonly freeBytes: number | null })[]
   /** Room for data; null while no storage node has said anything. */

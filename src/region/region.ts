@@ -235,6 +235,11 @@ export class Region {
         return runExportProcess(home, run)
       },
       startFollower: followerStarter(home, barrier),
+      startCopy: async (copy) =>
+        (await import('./dsql-copies/copy-process.ts')).startCopyProcess(
+          { ...records, home, authority, barrier },
+          copy,
+        ),
       rootKey: secrets.rootKey,
       externalKey: secrets.externalKey,
       onDecision: describeDecisionsTo(say),

@@ -21,9 +21,24 @@ export const definition = {
     create: {
       summary: 'create a DSQL cluster',
       arguments: [NAME],
-      options: NEW_CLUSTER,
-      examples: ['dsql create shop', 'dsql create --processors 3'],
+      options: {
+        witness: {
+          value: 'REGION',
+          text: 'make it one of two clusters in paired regions, with a witness in this third one',
+        },
+        peer: { value: 'ARN', text: 'the other cluster, if that was created first' },
+        ...NEW_CLUSTER,
+      },
+      examples: ['dsql create shop', 'dsql create --processors 3', 'dsql create shop --witness local-3'],
       page,
+    },
+    peer: {
+      summary: 'name the peer of a cluster that was created with a witness',
+      details: 'Both clusters start when each has named the other.',
+      arguments: [CLUSTER, { name: 'ARN', text: 'the cluster in the other region', keepsCase: true }],
+      options: NO_WAIT,
+      examples: ['dsql peer shop arn:aws:dsql:local-2:123456789012:cluster/k3j9x0q2m4ztk3j9x0q2m4ztab'],
+      page: 'use/dsql.md#two-regions-and-a-witness',
     },
     list: { summary: 'list the DSQL clusters', examples: ['dsql list'], page },
     psql: {

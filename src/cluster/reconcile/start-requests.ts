@@ -198,7 +198,8 @@ export class StartRequests {
   ): Promise<Pick<StartRequest, 'dsql' | 'parameters'>> {
     const { instanceParameters } = await import('../../dsql/instance-parameters.ts')
     const logins = { port: await this.#options.iamLoginPort(), cluster: resourceId }
-    return { dsql: { journal: volumeName(dsql.journal), logins }, parameters: instanceParameters(isBase) }
+    const region = dsql.multiRegion && { region: this.#options.names.region }
+    return { dsql: { journal: volumeName(dsql.journal), logins, ...region }, parameters: instanceParameters(isBase) }
   }
 
   async #parameters(cluster: ClusterRecord, instance: InstanceRecord, capacity: InstanceCapacity) {

@@ -21,6 +21,7 @@ import type { ClusterChange } from '../../records/settings/cluster-settings.ts'
 import type { LogStore } from '../../services/logs/log-store.ts'
 import type { SecurityServices } from '../../services/security-services.ts'
 import type { DsqlCommands } from '../dsql/dsql-commands.ts'
+import type { PeeringService } from '../dsql/peering-service.ts'
 import { GlobalCommands } from '../global/global-commands.ts'
 import {
   checkMemberDeletion,
@@ -45,6 +46,7 @@ const NO_EXPORTS: Exports = {
 /** The parts of the region that its accounts use. Some are created after the plane of the first account. */
 export interface AccountRegion extends SharedParts, Pick<ControlPlane, 'region' | 'account' | 'exports' | 'checkKeys'> {
   readonly globals: RegionGlobals
+  readonly dsqlPeering: PeeringService
 }
 
 export interface AccountPlaneOptions extends ResourceCommandsOptions {

@@ -38,13 +38,15 @@ import { defaultClusterSettings, defaultInstanceSettings } from '../../records/s
 import type { ResourceCommandsOptions, SharedParts } from '../resources/resource-commands.ts'
 import { memoryProblem } from './dsql-memory.ts'
 import { type DsqlStatus, dsqlStatus } from './dsql-status.ts'
+import type { PeeringService } from './peering-service.ts'
+import type { RegionPeering } from './region-peering.ts'
 
 const IDENTIFIER_CHARS = 26
 const newIdentifier = (): string =>
   Array.from({ length: IDENTIFIER_CHARS }, (_, i) => randomInt(i === 0 ? 10 : 0, 36).toString(36)).join('')
 
 export interface DsqlCommandsOptions extends ResourceCommandsOptions {
-  readonly region: SharedParts & ArnScope
+  readonly region: SharedParts & ArnScope & { readonly dsqlPeering: Pick<PeeringService, 'load'> }
   /** undefined: the region's first account. */
   readonly member: string | undefined
 }
@@ -73,6 +75,15 @@ export class DsqlCommands {
 
   // -------------------------------------------------------------- reading
 
+  /** undefined: the region's first account. */
+  get member(): string | undefined {
+    return this.#options.member
+  }
+
+  peering(): Promise<RegionPeering> {
+    return this.#options.region.dsqlPeering.load()
+  }
+
   /** Sorted by identifier. */
   all(): DsqlCluster[] {
     const { store, member } = this.#options
@@ -98,9 +109,7 @@ export class DsqlCommands {
   /** @throws ControlPlaneError `ClusterNotFound`; `ClusterState` while it is being deleted */
   #changeable(identifier: string): DsqlCluster {
     const cluster = this.find(identifier) ?? refuse('ClusterNotFound', `The cluster ${identifier} does not exist.`)
-    return cluster.stage === 'deleting'
-      ? refuse('ClusterState', `The cluster ${identifier} is being deleted.`)
-      : cluster
+    return isEnding(cluster) ? refuse('ClusterState', `The cluster ${identifier} is being deleted.`) : cluster
   }
 
   // -------------------------------------------------------------- changing
@@ -196,22 +205,37 @@ export class DsqlCommands {
     return changed
   }
 
-  /** Does nothing to a cluster that is being deleted. @throws ControlPlaneError `ClusterNotFound`, `DeletionProtected` */
+  /**
+   * Does nothing to a cluster that is being deleted. One with a peer goes on until that is deleted too.
+   * @throws ControlPlaneError `ClusterNotFound`, `DeletionProtected`
+   */
   delete(identifier: string): DsqlCluster {
-    const { store, region } = this.#options
     const known = this.find(identifier)
-    if (known?.stage === 'deleting') return known
+    if (known !== undefined && isEnding(known)) return known
     const cluster = this.#changeable(identifier)
     if (cluster.settings.deletionProtection)
       refuse('DeletionProtected', `The cluster ${identifier} has deletion protection: disable it first.`)
+    const { multiRegion } = cluster.dsql
+    if (multiRegion?.peer === undefined) return this.remove(cluster)
+    const dsql = { ...cluster.dsql, multiRegion: { ...multiRegion, isLeaving: true } }
+    return this.update(identifier, (now) => ({ ...now, dsql }))
+  }
+
+  /** Begins the deletion, without any check. */
+  remove(cluster: DsqlCluster): DsqlCluster {
+    const { store, region } = this.#options
+    const deleting = { ...cluster, stage: 'deleting' as const }
     return store.transaction(() => {
-      for (const each of store.instancesOf(identifier)) store.putInstance({ ...each, stage: 'deleting' })
-      recordResourceEvent({ store, ...scopeOf(region) }, 'clusterDeleted', 'cluster', identifier)
-      region.loops.wake(identifier)
-      return this.update(identifier, (now) => ({ ...now, stage: 'deleting' }))
+      for (const each of store.instancesOf(cluster.name)) store.putInstance({ ...each, stage: 'deleting' })
+      recordResourceEvent({ store, ...scopeOf(region) }, 'clusterDeleted', 'cluster', cluster.name)
+      region.loops.wake(cluster.name)
+      store.putCluster(deleting)
+      return deleting
     })
   }
 }
+
+const isEnding = ({ stage, dsql }: DsqlCluster): boolean => stage === 'deleting' || dsql.multiRegion?.isLeaving === true
 
 const scopeOf = ({ region, account }: ArnScope): ArnScope => ({ region, account })
 

@@ -2,11 +2,21 @@
 import { failsToStart } from '../../cluster/decisions/start-failures.ts'
 import type { ClusterRecord, InstanceRecord } from '../../records/clusters/cluster-records.ts'
 
-export type DsqlStatus = 'CREATING' | 'ACTIVE' | 'UPDATING' | 'INACTIVE' | 'FAILED' | 'DELETING'
+export type DsqlStatus =
+  | 'CREATING'
+  | 'ACTIVE'
+  | 'UPDATING'
+  | 'INACTIVE'
+  | 'FAILED'
+  | 'DELETING'
+  | 'PENDING_SETUP'
+  | 'PENDING_DELETE'
 
 /** As on AWS, a cluster stays `ACTIVE` while its processes are replaced. `FAILED` lasts until a start succeeds. */
 export function dsqlStatus(cluster: ClusterRecord, instances: readonly InstanceRecord[]): DsqlStatus {
   if (cluster.stage === 'deleting') return 'DELETING'
+  if (cluster.dsql?.multiRegion?.isLeaving) return 'PENDING_DELETE'
+  if (cluster.dsql?.multiRegion?.isPeered === false) return 'PENDING_SETUP'
   if (cluster.keyProblem !== undefined) return 'INACTIVE'
   const isBase = ({ name }: InstanceRecord): boolean => name === cluster.writer
   const processors = instances.filter((each) => !isBase(each) && each.stage === 'live')

@@ -38,8 +38,8 @@ export type AdjudicatorMessage =
   /** The follower cannot follow this journal. */
   | { readonly type: 'refused'; readonly code: 'Trimmed' | 'Broken'; readonly reason: string }
 
-export function encodeMessage(
-  message: FollowerMessage | AdjudicatorMessage,
+export function encodeMessage<Message extends object = FollowerMessage | AdjudicatorMessage>(
+  message: NoInfer<Message>,
   attachments: readonly Uint8Array[] = [],
 ): Buffer {
   const parts = [Buffer.from(JSON.stringify(message)), ...attachments]

@@ -95,14 +95,14 @@ export type ReplicationEvent<Entry> =
   | { readonly kind: 'message'; readonly from: string; readonly message: Message<Entry> }
   /** A large message to or from that copy is on its way, and delays the others. */
   | { readonly kind: 'transfer'; readonly with: string }
-  /** Without entries, it only asks whether this copy still leads. */
+  /** An append without entries only asks whether this copy still leads. */
   | { readonly kind: 'append'; readonly entries: readonly Entry[] }
   | { readonly kind: 'release'; readonly upTo: Position }
 
 export type Effect<Entry> =
   /** Stores the terms and deletes the entries behind `end`, both or neither. */
   | { readonly do: 'save'; readonly terms: Terms; readonly end: Position }
-  /** After a failure, the copy has a prefix of them. */
+  /** Appends entries. After a failure, the copy has a prefix of them. */
   | { readonly do: 'store'; readonly entries: readonly Entry[] }
   | { readonly do: 'trim'; readonly upTo: Position }
   | { readonly do: 'send'; readonly to: string; readonly message: Message<Entry> }
@@ -110,7 +110,7 @@ export type Effect<Entry> =
   | { readonly do: 'resend'; readonly to: string; readonly shipment: Shipment }
   /** Two copies have everything up to `end`, and no later term had begun when the last `append` came. */
   | { readonly do: 'durable'; readonly end: Position }
-  /** This copy no longer leads. The outcome of its last append is unknown. */
+  /** Ends the adjudicator. The outcome of its last append is unknown. */
   | { readonly do: 'resign' }
 
 export interface Step<Entry> {

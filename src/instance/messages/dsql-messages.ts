@@ -9,6 +9,8 @@ import { integer, record, text } from '../../system/json-fields.ts'
 export interface DsqlSettings {
   /** The journal's volume: `vol-0a1b2c3d`. */
   readonly journal: string
+  /** Set in a cluster with two regions: the name of this one. The journal is then opened by the region's copy. */
+  readonly region?: string
   /** Where tokens are verified, and the resource id by which that server knows the cluster. */
   readonly logins: { readonly port: number; readonly cluster: string }
 }

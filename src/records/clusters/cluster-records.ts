@@ -10,6 +10,7 @@ import type { GroupKind } from '../resources/parameter-groups.ts'
 import type { KeyErrorCode } from '../sealing/key-error.ts'
 import type { ClusterPending, ClusterSettings, UpgradeGroups } from '../settings/cluster-settings.ts'
 import type { InstancePending, InstanceSettings } from '../settings/instance-settings.ts'
+import type { Witness } from './dsql-peering.ts'
 import type { DsqlRecord } from './dsql-records.ts'
 import type { Secondary } from './secondary.ts'
 
@@ -200,6 +201,8 @@ export interface ClusterRecord extends Owned {
   readonly isTemporary?: true
   /** Missing unless it is a DSQL cluster. */
   readonly dsql?: DsqlRecord
+  /** Missing unless it is the witness of a DSQL cluster, which is hidden like a temporary cluster. */
+  readonly witnessOf?: Witness
   /** `creating` until the volume can be used. */
   readonly stage: 'creating' | 'live' | 'deleting'
   /** A writer has been available at least once, so readers can start. */

@@ -5,6 +5,7 @@
 import type { VolumeId } from '../../protocol/lsn.ts'
 import type { ArnScope } from '../names/arn.ts'
 import { CLUSTER_READERS_MAX } from '../quotas.ts'
+import type { MultiRegion } from './dsql-peering.ts'
 
 export interface DsqlPolicy {
   readonly document: string
@@ -24,6 +25,8 @@ export interface DsqlRecord {
   readonly policyVersion: number
   /** The client token of the last change. */
   readonly policyToken?: string
+  /** Missing for a cluster in one region. */
+  readonly multiRegion?: MultiRegion
 }
 
 export const dsqlArnOf = ({ region, account }: ArnScope, identifier: string): string =>

@@ -23,7 +23,7 @@ import { checkLockout, parseClusterPolicy } from '../requests/cluster-policy.ts'
 import { requestedProcessors, requestedTags, tagMap } from '../requests/cluster-tags.ts'
 import { authorizedCluster, checkClientToken, type DsqlCall, type DsqlOperation } from '../requests/dsql-call.ts'
 import { conflict, invalid } from '../requests/dsql-errors.ts'
-import { refuseMultiRegion } from '../requests/multi-region.ts'
+import { multiRegionOf, requestedMultiRegion, withPeer } from '../requests/multi-region.ts'
 
 /** The value of `kmsEncryptionKey` for the default key. */
 const DEFAULT_KEY = 'AWS_OWNED_KMS_KEY'
@@ -46,11 +46,11 @@ const describe = (call: DsqlCall, cluster: DsqlCluster) => ({
   deletionProtectionEnabled: cluster.settings.deletionProtection,
   encryptionDetails: encryptionOf(cluster),
   endpoint: call.dsql.endpointOf(cluster),
+  multiRegionProperties: multiRegionOf(call, cluster),
 })
 
 function checkCommonMembers(input: CreateClusterInput | UpdateClusterInput): void {
   checkClientToken(input.clientToken)
-  refuseMultiRegion(input.multiRegionProperties)
   if ((input.metricGroups ?? []).length > 0)
     throw invalid('metricGroups is not supported: this region collects no statistics of statements in DSQL clusters.')
 }
@@ -88,9 +88,17 @@ export const createCluster: DsqlOperation<CreateClusterInput, CreateClusterOutpu
   if (earlier !== undefined) return describe(call, earlier)
 
   const key = await authorizedKey(call, input.kmsEncryptionKey)
+  const multiRegion = await requestedMultiRegion(call, input.multiRegionProperties)
   const preparation = await dsql.prepare()
   const storageKey = await plane.security.storageKeys.generate(key)
-  const spec = { processors, deletionProtection, storageKey, tags, hasOwnKey: key !== null }
+  const spec = {
+    processors,
+    deletionProtection,
+    storageKey,
+    tags,
+    hasOwnKey: key !== null,
+    ...(multiRegion && { multiRegion }),
+  }
   return plane.transaction(() => {
     // A repeated request may have overtaken this one.
     const overtaken = createdBefore(call, creation)
@@ -125,13 +133,19 @@ export const updateCluster: DsqlOperation<UpdateClusterInput, UpdateClusterOutpu
   const { kmsEncryptionKey, deletionProtectionEnabled } = input
   const before = authorizedCluster(call, input.identifier)
   checkCommonMembers(input)
+  const multiRegion = await requestedMultiRegion(call, input.multiRegionProperties, before)
   const key = kmsEncryptionKey === undefined ? undefined : await authorizedKey(call, kmsEncryptionKey)
   const storageKey = key === undefined ? undefined : await call.plane.security.storageKeys.reencrypt(before, key)
-  const cluster = call.dsql.update(before.name, (now) => ({
-    ...now,
-    settings: { ...now.settings, deletionProtection: deletionProtectionEnabled ?? now.settings.deletionProtection },
-    ...(storageKey && { storageKey, dsql: { ...now.dsql, hasOwnKey: key !== null } }),
-  }))
+  const cluster = call.dsql.update(before.name, (now) =>
+    withPeer(
+      {
+        ...now,
+        settings: { ...now.settings, deletionProtection: deletionProtectionEnabled ?? now.settings.deletionProtection },
+        ...(storageKey && { storageKey, dsql: { ...now.dsql, hasOwnKey: key !== null } }),
+      },
+      multiRegion,
+    ),
+  )
   return summaryOf(call, cluster)
 }
 

@@ -1,0 +1,21 @@
+/** The lines of JSON between the region and the process of a copy. The process answers with `CopyStatus`. */
+import type { CopyRequest } from '../../control/dsql/journal-copies.ts'
+import type { Certified } from '../../system/certificates.ts'
+
+/** The address and certificates with which a copy connects to the base of its cluster, as a processor does. */
+export interface BaseAccess {
+  readonly host: string
+  readonly port: number
+  /** The name of its volume, which the certificates of both ends contain. */
+  readonly volume: string
+  readonly credentials: Certified
+  readonly authorityCertificate: string
+}
+
+/** The region sends it at first, and again when `base` has changed. */
+export interface CopySettings extends CopyRequest {
+  readonly home: string
+  readonly region: string
+  /** null for a witness. */
+  readonly base: BaseAccess | null
+}

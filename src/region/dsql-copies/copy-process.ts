@@ -1,0 +1,118 @@
+/** Starts the process of a copy of a DSQL journal (`copy-main.ts`), which ends with this one. */
+import { type ChildProcessByStdio, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { closeSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import type { Readable, Writable } from 'node:stream'
+import type { CopyProcess, CopyRequest } from '../../control/dsql/journal-copies.ts'
+import { type Home, logFile } from '../../host/home/home.ts'
+import { tunnelSocket } from '../../link/connection/tunnels.ts'
+import { volumeName } from '../../protocol/lsn.ts'
+import type { ControlStore } from '../../records/clusters/control-store.ts'
+import { peeringId } from '../../records/clusters/dsql-peering.ts'
+import type { Authority } from '../../services/certificates/authority.ts'
+import type { Barrier } from '../../system/barrier.ts'
+import { openLog } from '../../system/process-log.ts'
+import { messageOf } from '../../system/user-error.ts'
+import type { BaseAccess, CopySettings } from './copy-messages.ts'
+
+export interface CopyProcessDependencies {
+  readonly home: Home
+  readonly region: string
+  readonly store: ControlStore
+  readonly authority: Authority
+  /** Waits until the decisions that lead to a start are durable. */
+  readonly barrier: Barrier | undefined
+}
+
+const PROGRAM = join(import.meta.dirname, 'copy-main.ts')
+const CHECK_MS = 1000
+/** Far below the time for which a certificate is valid. */
+const CERTIFICATE_MS = 3_600_000
+/** The process reports twice a second, once it has opened its volume. */
+const SILENT_CHECKS_MAX = 30
+
+/** Returns the same object until the base has moved, or needs another certificate. */
+function baseAccessOf({ store, authority }: CopyProcessDependencies, id: string): () => BaseAccess | null {
+  let known: { readonly key: string; readonly access: BaseAccess } | undefined
+  return () => {
+    const cluster = store.clusterById(id)
+    const base = store.instance(cluster?.writer ?? '')
+    if (cluster === undefined || base === undefined) return null
+    const [volume, authorityCertificate] = [volumeName(cluster.volume), authority.certificate]
+    const { caIdentifier } = base.settings
+    const key = [
+      base.address,
+      volume,
+      authorityCertificate,
+      caIdentifier,
+      Math.floor(Date.now() / CERTIFICATE_MS),
+    ].join()
+    if (known?.key !== key) {
+      const credentials = authority.issueReader(volume, caIdentifier)
+      known = {
+        key,
+        access: { host: base.address, port: cluster.settings.port, volume, credentials, authorityCertificate },
+      }
+    }
+    return known.access
+  }
+}
+
+export async function startCopyProcess(
+  dependencies: CopyProcessDependencies,
+  request: CopyRequest,
+): Promise<CopyProcess> {
+  const { home, region, barrier } = dependencies
+  await barrier?.()
+  const baseAccess = baseAccessOf(dependencies, request.id)
+  let base = baseAccess()
+  const path = logFile(home, 'dsql-journal')
+  const log = openLog(path)
+  const child = spawn(process.execPath, [PROGRAM], { stdio: ['pipe', 'pipe', log] }) as ChildProcessByStdio<
+    Writable,
+    Readable,
+    null
+  >
+  closeSync(log)
+  // Its exit status says more.
+  child.stdin.on('error', () => {})
+  // The settings contain a private key, so they are not an argument.
+  const sendSettings = () =>
+    child.stdin.write(`${JSON.stringify({ ...request, home: home.root, region, base } satisfies CopySettings)}\n`)
+  sendSettings()
+  let status: CopyProcess['status']
+  let silentChecks = 0
+  // Lines are short, so each is written as a whole.
+  createInterface({ input: child.stdout }).on('line', (line) => {
+    status = JSON.parse(line)
+    silentChecks = 0
+  })
+  const kill = (): void => void child.kill('SIGKILL')
+  const checks = setInterval(() => {
+    if (++silentChecks > SILENT_CHECKS_MAX) kill()
+    try {
+      const before = base
+      base = baseAccess()
+      if (base !== before) sendSettings()
+    } catch {
+      // While the keys of the authority are locked, the last certificate stays in use.
+    }
+  }, CHECK_MS).unref()
+  const ended = once(child, 'close')
+    .then(
+      ([code, signal]) => `its process has ended (${signal ?? `status ${code}`}): see ${path}`,
+      (error: unknown) => `its process cannot be started: ${messageOf(error)}`,
+    )
+    .finally(() => {
+      clearInterval(checks)
+      rmSync(tunnelSocket(home, peeringId(request.peering)), { force: true })
+    })
+  return {
+    ...{ pid: child.pid, ended, kill },
+    get status() {
+      return status
+    },
+  }
+}
