@@ -1,0 +1,120 @@
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { type Duplex, duplexPair } from 'node:stream'
+import { describe, it, type TestContext } from 'node:test'
+import { LocalFleet } from '../../../test/local-fleet.ts'
+import { until } from '../../../test/waiting.ts'
+import type { DsqlError } from '../interface/dsql-error.ts'
+import type { Request } from '../interface/entry.ts'
+import { VolumeJournal } from '../journal/volume-journal.ts'
+import { AdjudicatorClient, type ClientOptions } from './adjudicator-client.ts'
+import { AdjudicatorServer } from './adjudicator-server.ts'
+import { encodeMessage } from './messages.ts'
+
+const request = (id: string, snapshot: number, bytes = 10): Request => ({
+  id,
+  snapshot,
+  writeKeys: [id],
+  sharedKeys: [],
+  changesSchema: false,
+  body: Buffer.alloc(bytes, id),
+})
+
+function connectTo(server: AdjudicatorServer): Duplex {
+  const [near, far] = duplexPair()
+  near.on('close', () => far.destroy())
+  far.on('close', () => near.destroy())
+  server.accept(far)
+  return near
+}
+
+async function setUp(test: TestContext, blocksPerGroup = 4096) {
+  const fleet = await LocalFleet.start({ isPaced: true, copies: 1, zones: ['a'], nodesPerZone: 1 })
+  test.after(() => fleet.close())
+  const id = await fleet.client().volumes.create({ blockBytes: 8192, blocksPerGroup })
+  const start = async () => {
+    const journal = await VolumeJournal.open(fleet.client().volumes, id)
+    const server = await AdjudicatorServer.start({ journal, leaseMs: 20, retentionMs: 0 })
+    test.after(() => server.close())
+    return { journal, server }
+  }
+  const follow = (server: AdjudicatorServer, options: Partial<ClientOptions> = {}) => {
+    const ids: string[] = []
+    const refusal = Promise.withResolvers<DsqlError>()
+    const client = new AdjudicatorClient({
+      connect: () => connectTo(server),
+      after: 0,
+      needed: () => ids.length,
+      onEntries: (_, entries) => ids.push(...entries.map((entry) => entry.id)),
+      onRefused: refusal.resolve,
+      log: () => {},
+      ...options,
+    })
+    test.after(() => client.close())
+    return { client, ids, refusal: refusal.promise }
+  }
+  return { start, follow, ...(await start()) }
+}
+
+describe('the adjudicator', { concurrency: true }, () => {
+  it('gives no snapshot when a successor has fenced it', async (test) => {
+    const { server, start, follow } = await setUp(test)
+    const successor = (await start()).server
+    await follow(successor).client.request(request('a', 0))
+    const candidates = [server]
+    const { client } = follow(server, { connect: () => connectTo(candidates.pop() ?? successor) })
+    assert.equal(await client.end(), 1)
+    assert.match(String(await server.ended), /another writer/)
+  })
+
+  it('trims the journal behind the base and the processors, and refuses a server that is older', async (test) => {
+    const { server, journal, follow } = await setUp(test)
+    const needed = { processor: 0, base: 0 }
+    const { client } = follow(server, { needed: () => needed.processor })
+    const base = follow(server, { base: 'base', needed: () => needed.base })
+    for (const id of ['a', 'b', 'c']) await client.request(request(id, 0))
+    await until('the base has all entries', () => base.ids.length === 3)
+    Object.assign(needed, { processor: 3, base: 1 })
+    assert.equal(await until('the first trim', () => journal.trimmed > 0 && journal.trimmed), 1)
+    assert.equal((await follow(server).refusal).code, 'Trimmed')
+    assert.match((await follow(server, { after: 4 }).refusal).message, /the journal ends at 3/)
+  })
+
+  it('serves a slow follower from the journal, without delaying others', async (test) => {
+    const { server, follow } = await setUp(test)
+    const slow = follow(server)
+    await slow.client.end()
+    slow.client.setPaused(true)
+    const { client, ids } = follow(server)
+    for (let i = 0; i < 12; i++) await client.request(request(`t${i}`, 0, 300_000))
+    assert.deepEqual(slow.ids, [])
+    slow.client.setPaused(false)
+    await until('both have all entries', () => slow.ids.length === 12 && ids.length === 12)
+    assert.deepEqual(slow.ids, ids)
+  })
+
+  it('refuses commits while the journal is full, and still gives snapshots', async (test) => {
+    const { server, follow } = await setUp(test, 9)
+    const { client } = follow(server)
+    await client.request(request('a', 0, 55_000))
+    await assert.rejects(client.request(request('b', 1)), { code: 'Unavailable', message: /the journal is full/ })
+    assert.equal(await client.end(), 1)
+  })
+
+  it('ends a connection that sends something malformed, and goes on', async (test) => {
+    const { server, follow } = await setUp(test)
+    const hello = encodeMessage({ type: 'follow', version: 1, after: 0, needed: 0 })
+    const inputs = [
+      Buffer.from('GET / HTTP/1.1\r\n\r\n'),
+      encodeMessage({ type: 'end', id: 'first' }),
+      Buffer.concat([hello, encodeMessage({ type: 'request' }, [Buffer.from('\0\0\0\x02{}')])]),
+      Buffer.concat([hello, encodeMessage({ type: 'progress', needed: 5 })]),
+    ]
+    for (const input of inputs) {
+      const stream = connectTo(server).on('error', () => {})
+      stream.write(input)
+      await once(stream, 'close').catch(() => {})
+    }
+    assert.deepEqual(await follow(server).client.request(request('a', 0)), { outcome: 'committed', position: 1 })
+  })
+})
