@@ -1,0 +1,43 @@
+/** The catalog of one server: the hooks that its commit path calls. */
+import type { Additions, CatalogHooks, DecodedTransaction, SqlConnection } from '../interface/catalog-hooks.ts'
+import { DsqlError } from '../interface/dsql-error.ts'
+import type { TextRow } from '../interface/transaction.ts'
+import { type ActionPayload, type ActionResult, ActionResults } from './actions.ts'
+import { CatalogServices, type ServiceOptions } from './catalog-services.ts'
+import { installationSql } from './install.ts'
+import { keysOf } from './key-messages.ts'
+
+export class Catalog implements CatalogHooks {
+  readonly beginStatement = 'SELECT * FROM pg_catalog.dsql_begin()'
+  readonly #results = new ActionResults()
+  readonly #sequenceResets = new Map<string, number>()
+
+  async install(connection: SqlConnection): Promise<void> {
+    await connection.query(installationSql())
+  }
+
+  /** Deferred foreign keys take their locks first. */
+  sealStatements([walPosition, catalogWrites]: TextRow): readonly string[] {
+    if (!/^[0-9A-F]+\/[0-9A-F]+ \d+$/.test(`${walPosition} ${catalogWrites}`))
+      throw new DsqlError('Broken', 'the start of the transaction is unknown')
+    return ['SET CONSTRAINTS ALL IMMEDIATE', `SELECT pg_catalog.dsql_seal('${walPosition}', '${catalogWrites}')`]
+  }
+
+  inspect({ messages }: DecodedTransaction): Additions {
+    return keysOf(messages)
+  }
+
+  async apply(payload: unknown, connection: SqlConnection): Promise<void> {
+    const { id, kind } = payload as ActionPayload
+    const [[text] = []] = await connection.query('SELECT pg_dsql.apply_action($1)', [JSON.stringify(payload)])
+    const result: ActionResult = JSON.parse(text as string)
+    this.#results.record(id, result)
+    if (kind === 'set-value' && result.oid !== undefined)
+      this.#sequenceResets.set(result.oid, (this.#sequenceResets.get(result.oid) ?? 0) + 1)
+  }
+
+  /** Starts what the sessions of a processor need. Call it after `Processor.start`, and before the first session. */
+  startServices(options: ServiceOptions): Promise<CatalogServices> {
+    return CatalogServices.start(options, { results: this.#results, sequenceResets: this.#sequenceResets })
+  }
+}

@@ -1,0 +1,28 @@
+/** Runs an action of the journal (`actions.ts`), and returns its result. */
+CREATE FUNCTION pg_dsql.run_action(action jsonb) RETURNS jsonb LANGUAGE plpgsql SET search_path = pg_catalog AS $$
+BEGIN
+  CASE action ->> 'kind'
+    WHEN 'take-values' THEN RETURN pg_dsql.take_values(action);
+    WHEN 'set-value' THEN RETURN pg_dsql.set_value(action);
+    WHEN 'ddl' THEN RETURN pg_dsql.run_ddl(action);
+    WHEN 'create-index' THEN RETURN pg_dsql.create_index(action);
+    WHEN 'validate-constraint' THEN RETURN pg_dsql.validate_constraint(action);
+    WHEN 'run-job' THEN RETURN pg_dsql.run_job(action);
+    WHEN 'map-role' THEN RETURN pg_dsql.map_role(action);
+    ELSE RAISE internal_error USING MESSAGE = format('the journal has an action of the unknown kind %s', action ->> 'kind');
+  END CASE;
+END $$;
+
+/** Runs an action for the applier. An error that every server gets undoes the action, and becomes its result. */
+CREATE FUNCTION pg_dsql.apply_action(action jsonb) RETURNS jsonb LANGUAGE plpgsql AS $$
+DECLARE
+  detail text;
+  hint text;
+BEGIN
+  RETURN pg_dsql.run_action(action);
+EXCEPTION WHEN OTHERS THEN
+  IF pg_dsql.is_local_error(SQLSTATE) THEN RAISE; END IF;
+  GET STACKED DIAGNOSTICS detail = PG_EXCEPTION_DETAIL, hint = PG_EXCEPTION_HINT;
+  RETURN jsonb_build_object('error',
+    jsonb_strip_nulls(jsonb_build_object('C', SQLSTATE, 'M', SQLERRM, 'D', nullif(detail, ''), 'H', nullif(hint, ''))));
+END $$;

@@ -1,0 +1,122 @@
+/**
+ * Asynchronous jobs: building an index, and validating a constraint. One action submits a job, and a later one runs it on every
+ * server (`job-runner.ts`). A job on a small table runs when it is submitted, which spares clients a second OC001.
+ */
+CREATE TABLE pg_dsql.jobs (
+  job_id text PRIMARY KEY,
+  status text NOT NULL,
+  details text,
+  job_type text NOT NULL,
+  class_id oid NOT NULL,
+  object_id oid NOT NULL,
+  object_name text NOT NULL,
+  start_time timestamptz NOT NULL,
+  update_time timestamptz NOT NULL
+);
+CREATE VIEW sys.jobs AS SELECT * FROM pg_dsql.jobs;
+
+CREATE PROCEDURE sys.wait_for_job(job_id text, INOUT succeeded boolean DEFAULT NULL)
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog AS $$
+DECLARE
+  status text;
+BEGIN
+  IF job_id ~ '^[a-z2-7]{26}$' IS NOT TRUE THEN
+    RAISE invalid_text_representation USING MESSAGE = 'Unable to convert text to UUID';
+  END IF;
+  LOOP
+    status := pg_dsql.ask('job', job_id);
+    EXIT WHEN status <> 'submitted';
+    PERFORM pg_sleep(0.05);
+  END LOOP;
+  succeeded := status = 'completed';
+END $$;
+
+/** Applies the action `run-job`. Several processors may send it, and only the first has an effect. */
+CREATE FUNCTION pg_dsql.run_job(action jsonb) RETURNS jsonb LANGUAGE plpgsql AS $$
+DECLARE
+  job pg_dsql.jobs;
+  failure text;
+BEGIN
+  SELECT * INTO job FROM pg_dsql.jobs WHERE job_id = action ->> 'jobId' AND status = 'submitted';
+  IF NOT FOUND THEN RETURN '{}'; END IF;
+  BEGIN
+    IF job.job_type = 'INDEX_BUILD' THEN
+      EXECUTE format('REINDEX INDEX %s', job.object_id::regclass);
+      PERFORM pg_dsql.reconcile_tables();
+    ELSE
+      EXECUTE (SELECT format('ALTER TABLE %s VALIDATE CONSTRAINT %I', conrelid::regclass, conname) FROM pg_constraint WHERE oid = job.object_id);
+    END IF;
+  EXCEPTION WHEN OTHERS THEN
+    IF pg_dsql.is_local_error(SQLSTATE) THEN RAISE; END IF;
+    -- Other messages may quote a value, and all roles can read the jobs.
+    failure := CASE SQLSTATE WHEN '23505' THEN SQLERRM || ': found duplicate key'
+      WHEN '23503' THEN SQLERRM WHEN '23514' THEN SQLERRM ELSE 'a row has caused an error with SQLSTATE ' || SQLSTATE END;
+  END;
+  UPDATE pg_dsql.jobs SET status = CASE WHEN failure IS NULL THEN 'completed' ELSE 'failed' END, details = failure,
+    update_time = (action ->> 'time')::timestamptz WHERE job_id = job.job_id;
+  RETURN '{}';
+END $$;
+
+CREATE FUNCTION pg_dsql.submit_job(action jsonb, type text, target regclass, class regclass, object oid, name text)
+RETURNS jsonb LANGUAGE plpgsql AS $$
+DECLARE
+  submitted_at timestamptz := action ->> 'time';
+  is_large boolean;
+BEGIN
+  -- Aurora DSQL keeps finished jobs as long.
+  DELETE FROM pg_dsql.jobs WHERE status <> 'submitted' AND update_time < submitted_at - interval '30 minutes';
+  INSERT INTO pg_dsql.jobs VALUES (action ->> 'jobId', 'submitted', NULL, type, class, object, name, submitted_at, submitted_at);
+  EXECUTE format('SELECT EXISTS (SELECT FROM %s OFFSET {{immediateJobRowsMax}})', target) INTO is_large;
+  IF NOT is_large THEN PERFORM pg_dsql.run_job(action); END IF;
+  RETURN jsonb_build_object('hasEffect', true);
+END $$;
+
+/** Fails the jobs whose index or constraint was dropped. */
+CREATE FUNCTION pg_dsql.cancel_jobs(cancelled_at timestamptz) RETURNS void BEGIN ATOMIC
+  UPDATE pg_dsql.jobs SET status = 'failed', details = 'cancelled: the object was dropped', update_time = cancelled_at
+    WHERE status = 'submitted' AND NOT CASE job_type
+      WHEN 'INDEX_BUILD' THEN EXISTS (SELECT FROM pg_index WHERE indexrelid = object_id)
+      ELSE EXISTS (SELECT FROM pg_constraint WHERE oid = object_id) END;
+END;
+
+CREATE TABLE pg_dsql.no_rows ();
+
+/**
+ * Applies the action `create-index`, which leaves an empty, invalid index, as CREATE INDEX CONCURRENTLY does at first. PostgreSQL
+ * cannot do that in a transaction, so the table points to an empty file during the statement. No other session sees that.
+ */
+CREATE FUNCTION pg_dsql.create_index(action jsonb) RETURNS jsonb LANGUAGE plpgsql AS $$
+DECLARE
+  target oid := (pg_dsql.run_as_user(action -> 'session', NULL, action ->> 'relation')).relation;
+  stored record;
+  result record;
+  created regclass;
+BEGIN
+  SELECT * INTO stored FROM pg_dsql.user_relations WHERE oid = target AND relkind = 'r';
+  UPDATE pg_class SET relfilenode = pg_relation_filenode('pg_dsql.no_rows') WHERE oid = stored.oid;
+  result := pg_dsql.run_as_user(action -> 'session', action ->> 'sql', NULL);
+  UPDATE pg_class SET relfilenode = stored.relfilenode, relpages = stored.relpages, reltuples = stored.reltuples,
+    relallvisible = stored.relallvisible WHERE oid = stored.oid;
+  IF NOT result.has_effect THEN RETURN jsonb_build_object('hasEffect', false); END IF;
+  PERFORM pg_dsql.check_schema(result.ddl, action ->> 'sql');
+  UPDATE pg_index SET indisvalid = false, indisready = false WHERE indrelid = stored.oid AND xmin = result.ddl
+    RETURNING indexrelid INTO STRICT created;
+  RETURN pg_dsql.submit_job(action, 'INDEX_BUILD', target, 'pg_class', created, created::text);
+END $$;
+
+/** Applies the action `validate-constraint`. */
+CREATE FUNCTION pg_dsql.validate_constraint(action jsonb) RETURNS jsonb LANGUAGE plpgsql AS $$
+DECLARE
+  target oid := (pg_dsql.run_as_user(action -> 'session', NULL, action ->> 'relation')).relation;
+  found_id oid;
+BEGIN
+  SELECT k.oid INTO found_id FROM pg_constraint k JOIN pg_dsql.user_relations c ON c.oid = conrelid
+    WHERE conrelid = target AND conname = action ->> 'constraint' AND contype IN ('c', 'f')
+      AND pg_has_role(action -> 'session' ->> 'role', relowner, 'USAGE');
+  IF NOT FOUND THEN
+    -- PostgreSQL says what is wrong, or skips a table that does not exist.
+    RETURN pg_dsql.run_ddl(action);
+  END IF;
+  RETURN pg_dsql.submit_job(action, 'VALIDATE_CONSTRAINT', target, 'pg_constraint', found_id,
+    format('%s.%I', target::regclass, action ->> 'constraint'));
+END $$;
