@@ -27,7 +27,7 @@ export interface AdjudicationOptions extends Pick<Faults, 'skipsConflictCheck'> 
   readonly keysMax?: number
 }
 
-/** About 60 MB. */
+/** Bounds the adjudicator's memory. */
 const KEYS_MAX = 500_000
 
 interface Remembered extends Keys {

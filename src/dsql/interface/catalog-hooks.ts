@@ -1,7 +1,7 @@
 /** The interface between the commit path and the catalog, which knows what decoding does not show. */
 import type { Keys } from './entry.ts'
 import type { Position } from './journal.ts'
-import type { TextRow } from './transaction.ts'
+import type { TextRow } from './text-row.ts'
 
 /** A connection of the superuser. */
 export interface SqlConnection {

@@ -23,7 +23,7 @@ export interface ServerOptions {
 }
 
 export interface BaseOptions extends ServerOptions {
-  /** One of the adjudicator's `bases`; by default `base`. */
+  /** The name among the adjudicator's `bases`; by default `base`. */
   readonly name?: string
 }
 

@@ -2,9 +2,9 @@
 import type { Additions } from './catalog-hooks.ts'
 import type { DsqlError } from './dsql-error.ts'
 import type { Position } from './journal.ts'
+import type { TextRow } from './text-row.ts'
 
-/** A row in PostgreSQL's text format. */
-export type TextRow = readonly (string | null)[]
+export type { TextRow }
 
 /** The connection of a session to its backend. The client sees nothing of what `query` sends and receives. */
 export interface TransactionConnection {
