@@ -564,6 +564,10 @@ export class ClusterModel {
       if (this.cluster?.stage === 'creating') this.store.putCluster({ ...this.cluster, ...change })
     }
     switch (step.do) {
+      case 'order':
+      case 'branch-member':
+      case 'dispose-volume':
+        throw new Error('the model has one writer')
       case 'create-volume':
         return { endMs: soonMs, onHost: () => {}, afterwards: () => putCluster({ stage: 'live' }) }
       case 'branch-for-upgrade': {

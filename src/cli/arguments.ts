@@ -1,5 +1,6 @@
 /** Parses values that several commands take. Every error is a `UsageError`. */
 
+import { GROUP_MEMBERS_MAX } from '../engine/interface/writer-group.ts'
 import type { SocketAddress } from '../gateway/socket-address.ts'
 import { type CopyCount, isCopyCount } from '../protocol/group.ts'
 import { CLUSTER_NAME_RULE, isClusterName } from '../records/names/cluster-name.ts'
@@ -10,6 +11,13 @@ import { parseNumber } from './typed-values.ts'
 /** @throws UsageError */
 export function parseReaders(text: string): number {
   return parseNumber('--readers', text, { least: 0, most: CLUSTER_READERS_MAX })
+}
+
+/** @returns undefined for a cluster with one writer @throws UsageError */
+export function parseWriters(text: string | undefined, readers: number): number | undefined {
+  if (text === undefined) return undefined
+  if (readers > 0) throw new UsageError('use either --writers or --readers: a multi-master cluster has only writers')
+  return parseNumber('--writers', text, { least: 1, most: GROUP_MEMBERS_MAX })
 }
 
 /** The range of memory sizes, up to a tebibyte. */

@@ -8,8 +8,14 @@ import type { Home } from '../host/home/home.ts'
 import { defaultInstanceClass } from '../records/settings/defaults.ts'
 import { ask } from '../region/control-socket.ts'
 import { UserError } from '../system/user-error.ts'
-import { waitForClusterDeletion, waitForClusterStatus, waitForInstances, waitForUpgrade } from './api-progress.ts'
-import { parseNewClusterName, parseReaders } from './arguments.ts'
+import {
+  waitForClusterDeletion,
+  waitForClusterStatus,
+  waitForInstanceDeletion,
+  waitForInstances,
+  waitForUpgrade,
+} from './api-progress.ts'
+import { parseNewClusterName, parseReaders, parseWriters } from './arguments.ts'
 import { branchesText, parseTtl } from './branches.ts'
 import { chooseProxy, proxyTags, waitForProxy } from './cluster-proxy.ts'
 import { findWriter } from './cluster-writer.ts'
@@ -27,6 +33,7 @@ type Input = Inputs<typeof definition>
 async function create(home: Home, { values, positionals }: Input['create']): Promise<void> {
   const engine = engineNamed(values.engine)
   const readers = parseReaders(values.readers)
+  const writers = parseWriters(values.writers, readers)
   const { parseInstanceClass } = await import('./instance-class.ts')
   const { newScaling, scalingChange, SERVERLESS_CLASS } = await import('./capacity-options.ts')
   const scaling = scalingChange(values)
@@ -38,6 +45,7 @@ async function create(home: Home, { values, positionals }: Input['create']): Pro
       DBClusterIdentifier: name,
       Engine: engine.name,
       EngineVersion: values['engine-version'],
+      EngineMode: writers === undefined ? undefined : 'multimaster',
       MasterUsername: engine.logins.defaultMasterUser,
       MasterUserPassword: generatePassword(),
       EnablePerformanceInsights: wantsInsights(),
@@ -45,7 +53,7 @@ async function create(home: Home, { values, positionals }: Input['create']): Pro
         scaling || DBInstanceClass === SERVERLESS_CLASS ? newScaling(scaling) : undefined,
       Tags,
     })
-    const instances = Array.from({ length: 1 + readers }, (_, i) => `${name}-${i + 1}`)
+    const instances = Array.from({ length: writers ?? 1 + readers }, (_, i) => `${name}-${i + 1}`)
     for (const DBInstanceIdentifier of instances)
       await rds.createDBInstance({
         DBInstanceIdentifier,
@@ -215,6 +223,10 @@ async function remove(home: Home, { values, positionals }: Input['delete']): Pro
       // The writer last, so that no reader is promoted.
       for (const DBInstanceIdentifier of writerLast(cluster, names))
         deleting.push((await rds.deleteDBInstance({ DBInstanceIdentifier })).DBInstance ?? {})
+    // Its writers merge their last commits when they are deleted.
+    if (cluster.EngineMode === 'multimaster' && !cluster.DeletionProtection && (snapshot || values['keep-backups']))
+      for (const each of DBInstances)
+        await waitForInstanceDeletion(home, rds, each.DBInstanceIdentifier ?? '', undefined)
     await rds.deleteDBCluster({
       DBClusterIdentifier: name,
       SkipFinalSnapshot: snapshot === undefined,

@@ -11,6 +11,7 @@ import { COMMAND } from './command-name.ts'
 import { dsqlText, witnessText } from './dsql-text.ts'
 import { globalTexts } from './global-text.ts'
 import { hostsText } from './host-text.ts'
+import { memberTexts } from './member-text.ts'
 import { pauseText } from './pause-text.ts'
 import { secondaryText } from './secondary-text.ts'
 import { formatTable } from './table.ts'
@@ -94,6 +95,7 @@ export function statusText({
       ),
     ]),
     ...capacityTexts(instances),
+    ...memberTexts(clusters),
     formatTable([['ENDPOINT', 'TYPE', 'NAME'], ...endpoints.map(({ name, type, dnsName }) => [name, type, dnsName])]),
     formatTable([
       ['STORAGE NODE', 'ZONE', ...(showsHosts ? ['HOST'] : []), 'STATE', 'FREE', 'PID', 'ADDRESS'],

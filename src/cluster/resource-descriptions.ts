@@ -11,6 +11,7 @@ import type {
   Instance,
   InstanceStatus,
 } from '../records/clusters/descriptions.ts'
+import { roleOf } from '../records/clusters/writer-group.ts'
 import type { GroupKind } from '../records/resources/parameter-groups.ts'
 import { describeCapacity } from './capacity-description.ts'
 import { isAvailable, type Observation } from './decisions/availability.ts'
@@ -189,7 +190,7 @@ export function describeInstance(
     cluster: cluster.name,
     createdMs,
     status: instanceStatus(cluster, instance, observation),
-    role: name === cluster.writer ? 'writer' : 'reader',
+    role: roleOf(cluster, name),
     zone: names.region + zone,
     engine: cluster.engine,
     engineVersion: cluster.engineVersion,

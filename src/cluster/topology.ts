@@ -9,6 +9,7 @@ import type { ClusterMember } from '../engine/interface/database-engine.ts'
 import { type EndpointNamespace, endpointName } from '../gateway/endpoint-name.ts'
 import type { InstanceHosts } from '../host/interface/host-agent.ts'
 import type { ClusterRecord, InstanceRecord } from '../records/clusters/cluster-records.ts'
+import { isMultiMaster } from '../records/clusters/writer-group.ts'
 import { forEachInSlices } from '../system/time-slices.ts'
 import type { Observation } from './decisions/availability.ts'
 import { changedTargets } from './decisions/capacity-target.ts'
@@ -35,7 +36,7 @@ export const topologyOf = (
     const reportedAtMs = seen === undefined ? instance.createdMs : wallClockMs - (observation.nowMs - seen.reportedAtMs)
     return {
       name: instance.name,
-      role: instance.name === writer ? 'writer' : 'reader',
+      role: instance.name === writer || isMultiMaster(cluster) ? 'writer' : 'reader',
       state: instanceStatus(cluster, instance, observation),
       run: instance.run,
       lagMs: report?.lagMs ?? null,

@@ -1,9 +1,11 @@
 /** The control plane of a region: it runs the loops and jobs, and its commands act on the resources of all accounts. */
 
 import type { DatabaseSync } from 'node:sqlite'
+import { catchUpVolume } from '../cluster/multi-master/catch-up.ts'
 import type { ClusterLoopDependencies, FailingStep } from '../cluster/reconcile/cluster-loop.ts'
 import { ClusterLoops } from '../cluster/reconcile/cluster-loops.ts'
 import { KeySupply, type KeySupplyDependencies } from '../cluster/reconcile/key-supply.ts'
+import { recordDecision } from '../cluster/reconcile/record-decision.ts'
 import type { StartRequests } from '../cluster/reconcile/start-requests.ts'
 import { FIRST_MACHINE } from '../host/peers/machine.ts'
 import { ActivityStreams } from '../jobs/activity/activity-streams.ts'
@@ -15,6 +17,7 @@ import type { StartFollower } from '../jobs/secondaries/follower.ts'
 import { RegionSecondaries } from '../jobs/secondaries/region-secondaries.ts'
 import { RegionSnapshots } from '../jobs/snapshots/region-snapshots.ts'
 import type { RegionLinks } from '../link/interface/region-links.ts'
+import type { VolumeId } from '../protocol/lsn.ts'
 import { accountId, recordRegion } from '../records/accounts/account.ts'
 import type { InstanceRecord } from '../records/clusters/cluster-records.ts'
 import { recordResourceEvent } from '../records/events/resource-events.ts'
@@ -85,7 +88,11 @@ export class RegionControl extends ResourceCommands implements RegionPlane {
     const { store, volumes, databases, backups, runExport, logError } = options
     const backup = { scope: this, store, volumes, databases, stores: backups, logError }
     this.archives = new RegionArchives({ ...backup, onChange: () => this.snapshots.wake() })
-    this.snapshots = new RegionSnapshots({ ...backup, otherJobs: () => this.archives.slowJobs() })
+    this.snapshots = new RegionSnapshots({
+      ...backup,
+      otherJobs: () => this.archives.slowJobs(),
+      catchUp: (volume) => this.catchUp(volume),
+    })
     const { storageKeys } = this.security
     const machine = options.hosts.machines().find(({ isLocal }) => isLocal)?.name ?? FIRST_MACHINE
     this.exports = new RegionExports({
@@ -173,6 +180,14 @@ export class RegionControl extends ResourceCommands implements RegionPlane {
   /** The failing step that prevents the start of an instance; undefined if there is none. */
   failingStep({ cluster, name }: InstanceRecord): FailingStep | undefined {
     return this.loops.failingStep(cluster, name)
+  }
+
+  /** @see catchUpVolume */
+  catchUp(volume: VolumeId): Promise<void> {
+    return catchUpVolume(this.loopDependencies, volume, (cluster, decision) => {
+      recordDecision(this.loopDependencies, { cluster, instances: this.store.instancesOf(cluster.name) }, decision)
+      this.loops.wake(cluster.name)
+    })
   }
 
   /** @see KeySupply.check */

@@ -1,8 +1,10 @@
 /** Describes a cluster and its instances, for `borealis status` and the console. */
+
 import { describeCapacity } from '../cluster/capacity-description.ts'
 import { resumesOnDemand } from '../cluster/decisions/pause.ts'
 import { engineProxy } from '../cluster/endpoints/engine-proxy.ts'
 import { publishedAddress } from '../cluster/endpoints/instance-address.ts'
+import { memberStatuses } from '../cluster/multi-master/member-status.ts'
 import { clusterStatus } from '../cluster/resource-descriptions.ts'
 import type { StorageMaintenance } from '../cluster/volumes/storage-maintenance.ts'
 import { sourceOf } from '../control/branches.ts'
@@ -16,6 +18,7 @@ import { volumeName } from '../protocol/lsn.ts'
 import type { ClusterRecord, InstanceRecord } from '../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../records/clusters/control-store.ts'
 import { sourceText } from '../records/clusters/secondary.ts'
+import { isMultiMaster, roleOf } from '../records/clusters/writer-group.ts'
 import type { ClusterStatus, InstanceStatus } from './region-status.ts'
 
 /** The parts of the region that know the state of clusters. */
@@ -60,7 +63,8 @@ export function clusterOf(
   const instances = region.store.instancesOf(cluster.name)
   const seen = region.hosts.seen()
   const writer = instances.find(({ name }) => name === cluster.writer)
-  const status = clusterStatus(cluster, instances, region.control.observer.observe())
+  const observation = region.control.observer.observe()
+  const status = clusterStatus(cluster, instances, observation)
   const report = writer === undefined ? undefined : seen.get(writer.name)?.report
   const { epoch = null, vdl = null, bytesUsed = null, storage = 'ok' } = report ?? {}
   return {
@@ -82,6 +86,9 @@ export function clusterOf(
     backup: backupOf(region, cluster),
     branchOf: branchOf(region, cluster),
     ...secondaryOf(region, cluster),
+    ...(isMultiMaster(cluster) && {
+      members: memberStatuses({ ...observation, cluster, instances, machines: region.hosts.machines() }),
+    }),
     kmsKey: cluster.storageKey?.kmsKey ?? null,
     keyProblem: cluster.keyProblem?.reason ?? null,
     createdAt: new Date(cluster.createdMs).toISOString(),
@@ -128,7 +135,7 @@ function reasonOf(seen: ObservedInstance | undefined): string | null {
 export function instanceOf(region: ReportSources, cluster: ClusterRecord, instance: InstanceRecord): InstanceStatus {
   const seen = region.hosts.seen().get(instance.name)
   const report = seen?.phase === 'running' ? seen.report : null
-  const role = instance.name === cluster.writer ? 'writer' : 'reader'
+  const role = roleOf(cluster, instance.name)
   return {
     name: instance.name,
     cluster: cluster.name,

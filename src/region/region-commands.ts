@@ -195,6 +195,7 @@ export class RegionCommands {
     const { engine, engineVersion, masterUser, masterPassword, hasData, account } = cluster
     if (!hasData) throw new UserError(`cluster ${source} has no data yet: try again in a moment`)
     const storageKey = await this.#region.control.security.storageKeys.copy(cluster)
+    if (at == null) await this.#region.control.catchUp(cluster.volume)
     await withHistoryPoint(this.#region.fleet.volumes, cluster, at ?? undefined, (point) => {
       const version = point.engineVersion ?? engineVersion
       return this.#create(
@@ -264,6 +265,7 @@ export class RegionCommands {
     const { control, fleet, hosts, store } = this.#region
     if (!source.hasData) throw new UserError(`cluster ${source.name} has no data yet: try again in a moment`)
     const find = (id: string): Backtrack | undefined => store.cluster(name)?.backtracks?.find((each) => each.id === id)
+    if (to === undefined) await control.catchUp(source.volume)
     const id = await withHistoryPoint(fleet.volumes, source, to, async (point) => {
       const toMs = to !== undefined && 'timeMs' in to ? to.timeMs : null
       const { wanted, writer } = store.cluster(name) ?? {}

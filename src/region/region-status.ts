@@ -1,3 +1,4 @@
+import type { MemberStatus } from '../cluster/multi-master/member-status.ts'
 import type { ClusterWait } from '../cluster/reconcile/cluster-waits.ts'
 import type { EndpointType } from '../gateway/endpoint-name.ts'
 import type { NamesStatus } from '../gateway/published-names.ts'
@@ -47,6 +48,8 @@ export interface ClusterStatus {
     /** The problem that the comparison found; null if there was none. */
     readonly problem: string | null
   } | null
+  /** Missing unless it is a multi-master cluster. */
+  readonly members?: readonly MemberStatus[]
   /** Missing unless it is a secondary. */
   readonly secondary?: SecondaryStatus
   /** The cluster that it was branched from, which may have been deleted, and the point. */

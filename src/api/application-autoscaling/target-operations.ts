@@ -1,6 +1,8 @@
 /** Operations on scalable targets and their tags. */
+
 import { randomBytes } from 'node:crypto'
 import type * as aws from '@aws-sdk/client-application-auto-scaling'
+import { multiMasterProblem } from '../../records/clusters/multi-master-refusals.ts'
 import { arnOf } from '../../records/names/arn.ts'
 import { removeTags, replaceTags, type Tag, tagsOf } from '../../records/resources/tags.ts'
 import { deregisterTarget } from '../../services/auto-scaling/policy-alarms.ts'
@@ -67,6 +69,8 @@ export const registerScalableTarget: Operation<
   checkInstanceRights(call)
   const cluster = call.plane.cluster(name)
   if (cluster === undefined || cluster.status === 'deleting') invalid(`DB cluster ${name} does not exist.`)
+  const problem = multiMasterProblem(cluster, 'readers')
+  if (problem !== undefined) invalid(problem)
   if (before !== undefined && tags.length > 0)
     invalid('The scalable target already exists. To change its tags, use TagResource.')
   const { min, max } = { ...before?.limits, ...limitsFrom(input) }

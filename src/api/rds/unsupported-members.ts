@@ -44,7 +44,7 @@ const CLUSTER: Accepted<ClusterMember> = {
   ...none('ScalingConfiguration', 'WithExpressConfiguration'),
   ...none('AllowEngineModeChange'),
   ClusterScalabilityType: ['standard'],
-  EngineMode: ['provisioned'],
+  EngineMode: ['provisioned', 'multimaster'],
 }
 
 const INSTANCE: Accepted<InstanceMember> = {

@@ -33,6 +33,10 @@ export const definition = {
           defaultText: "the engine's default version",
         },
         readers: { value: 'N', text: `number of readers, 0 to ${CLUSTER_READERS_MAX}`, default: '0' },
+        writers: {
+          value: 'N',
+          text: 'MySQL: create a multi-master cluster with 1 to 4 writers (docs/use/multi-master.md)',
+        },
         ...INSTANCE_CLASS,
         ...CAPACITY,
         ...PROXY,
@@ -42,6 +46,7 @@ export const definition = {
         'cluster create shop --readers 1',
         'cluster create blog --engine-version 16 --class db.t4g.medium',
         'cluster create app --min-capacity 0.5 --max-capacity 8',
+        'cluster create orders --engine mysql --writers 3',
       ],
     },
     branch: {

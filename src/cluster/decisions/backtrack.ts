@@ -10,6 +10,7 @@
  * No instance starts on the new volume before the old one is retired: otherwise, a process that does not end could acknowledge
  * commits that no client will see.
  */
+
 import type {
   Backtrack,
   BacktrackState,
@@ -18,6 +19,7 @@ import type {
   FormerVolume,
   InstanceRecord,
 } from '../../records/clusters/cluster-records.ts'
+import { groupVolumes } from '../../records/clusters/writer-group.ts'
 import { isAvailable } from './availability.ts'
 import type { ClusterState, DesiredState } from './cluster-state.ts'
 import { decide, type Plan, waitFor } from './plan-steps.ts'
@@ -134,6 +136,7 @@ export function volumesOf(cluster: ClusterRecord): ClusterRecord['volume'][] {
     ...(cluster.dsql === undefined ? [] : [cluster.dsql.journal]),
     ...(cluster.formerVolumes ?? []).map(({ volume }) => volume),
     cluster.volume,
+    ...groupVolumes(cluster),
     ...(current?.is === 'branching' ? [current.volume] : []),
     ...(next === cluster.volume ? [] : [next]),
     ...(upgrade?.is === 'stopping' || upgrade?.is === 'converting' || upgrade?.is === 'returning'

@@ -112,7 +112,7 @@ function planFailover(state: ClusterState, why: string, inOrder = false): Cluste
 const waitForRestart = (name: string): ClusterPlan => waitFor(`the next attempt to start ${name}, which has ended`)
 
 /** Plans the next run of an instance whose desired run has ended. */
-function planRestart(instance: InstanceRecord, seen: ObservedInstance, state: ClusterState): ClusterPlan {
+export function planRestart(instance: InstanceRecord, seen: ObservedInstance, state: ClusterState): ClusterPlan {
   const { name, run, availableRun } = instance
   const { cluster, nowMs } = state
   // The instances of a DSQL cluster end for reasons that a new start removes, so only failed starts count.
@@ -240,7 +240,12 @@ function isHandingOver(state: ClusterState): boolean {
   return seen?.phase === 'running' && seen.run !== from?.run && silentMs(seen, state) <= SILENT_MS_MAX
 }
 
-function planRunning(instance: InstanceRecord, seen: ObservedInstance, state: ClusterState): ClusterPlan {
+/** Plans what a running instance needs whatever its role. @returns undefined for the desired run, if nothing is to be recorded */
+export function planRun(
+  instance: InstanceRecord,
+  seen: ObservedInstance,
+  state: ClusterState,
+): ClusterPlan | undefined {
   const { name, run, ending, wasAvailable, availableRun, refusedParameters = [] } = instance
   // It was adopted, and will report its run soon.
   if (seen.run === null && silentMs(seen, state) <= SILENT_MS_MAX) return waitFor(`${name} to report its state`)
@@ -250,8 +255,12 @@ function planRunning(instance: InstanceRecord, seen: ObservedInstance, state: Cl
     return decide({ kind: 'parameters-refused', instance: name, refused })
   if (seen.report?.state === 'available' && availableRun !== run)
     return decide({ kind: wasAvailable ? 'available-again' : 'first-available', instance: name })
-  return name === state.cluster.writer ? planWaiting(seen, state) : planRunningReader(instance, seen, state)
+  return undefined
 }
+
+const planRunning = (instance: InstanceRecord, seen: ObservedInstance, state: ClusterState): ClusterPlan =>
+  planRun(instance, seen, state) ??
+  (instance.name === state.cluster.writer ? planWaiting(seen, state) : planRunningReader(instance, seen, state))
 
 /** Interrupts an instance that has to move. It moves before its next start. */
 function planMove(state: ClusterState): ClusterPlan | undefined {

@@ -1,9 +1,12 @@
 /** Decisions about a cluster, and how each changes the desired state. Pure; `record-decision.ts` commits the result. */
+
 import type { RefusedParameter } from '../../engine/interface/parameter-definition.ts'
 import type { StopMode } from '../../host/interface/host-agent.ts'
 import type { InstanceRecord, KeyProblem, StartReason } from '../../records/clusters/cluster-records.ts'
+import { roleOf } from '../../records/clusters/writer-group.ts'
 import { afterBacktrackDecision, type BacktrackDecision } from './backtrack.ts'
 import type { DesiredState } from './cluster-state.ts'
+import { afterGroupDecision, type GroupDecision } from './group-decision.ts'
 import { afterPauseDecision, type PauseDecision } from './pause.ts'
 import { afterSecondaryDecision, type SecondaryDecision } from './secondary.ts'
 import { afterUpgradeDecision, type UpgradeDecision } from './upgrade.ts'
@@ -12,6 +15,7 @@ export type Decision =
   | BacktrackDecision
   | UpgradeDecision
   | PauseDecision
+  | GroupDecision
   | SecondaryDecision
   /** `inOrder`: the old writer stops cleanly before the new one opens the volume. */
   | {
@@ -125,7 +129,7 @@ function markAvailable(state: DesiredState, name: string, nowMs: number): Desire
     availableRun: each.run,
   }))
   const { dataSinceMs = nowMs, hasOldPassword: _, heldWriterAddress: __, ...rest } = cluster
-  return { cluster: name === cluster.writer ? { ...rest, hasData: true, dataSinceMs } : cluster, instances }
+  return { cluster: roleOf(cluster, name) === 'writer' ? { ...rest, hasData: true, dataSinceMs } : cluster, instances }
 }
 
 /** @param nowMs wall clock */
@@ -189,6 +193,8 @@ export function stateAfter(state: DesiredState, decision: Decision, nowMs: numbe
     case 'writing-stopped':
     case 'switchover-cancelled':
       return afterSecondaryDecision(state, decision, nowMs, nextRun)
+    case 'group':
+      return afterGroupDecision(state, decision, nowMs, (each) => nextRun(each, 'rebuilt', 'kill'))
     case 'no-writer':
       return { cluster: { ...cluster, writer: null, failover: null }, instances }
     case 'key-refused':

@@ -1,6 +1,9 @@
 /** The result of planning: actions, and the reason wherever there is no action. Pure. */
+import type { GroupCommand } from '../../engine/interface/writer-group.ts'
 import type { StopMode } from '../../host/interface/host-agent.ts'
 import type { Address } from '../../instance/messages/settings-file.ts'
+import type { VolumeId } from '../../protocol/lsn.ts'
+import type { UnusedVolume } from '../../records/clusters/writer-group.ts'
 
 /** Gives an instance without a known process another machine. The decision `moved` follows. */
 export interface Move {
@@ -13,8 +16,16 @@ export interface Move {
   readonly isLost: boolean
 }
 
+/** The actions of multi-master clusters (`../multi-master/`). */
+export type GroupAction =
+  | { readonly do: 'order'; readonly instance: string; readonly command: GroupCommand }
+  /** Gives a member a branch of another member's volume. */
+  | { readonly do: 'branch-member'; readonly instance: string; readonly source: VolumeId }
+  | ({ readonly do: 'dispose-volume' } & UnusedVolume)
+
 /** Work outside of the database, which takes time and may fail. */
 export type Action =
+  | GroupAction
   | { readonly do: 'start'; readonly instance: string }
   | { readonly do: 'end'; readonly instance: string; readonly how: StopMode }
   | { readonly do: 'follow'; readonly instance: string; readonly primary: Address | null }
@@ -71,6 +82,12 @@ export function resultOf(action: Action): string {
     case 'forget':
     case 'remove':
       return `the files of ${action.instance} to be removed`
+    case 'order':
+      return `${action.instance} to receive the order '${action.command.order.do}'`
+    case 'branch-member':
+      return `the volume of ${action.instance} to be created`
+    case 'dispose-volume':
+      return 'the volume of a former writer to be deleted'
     case 'create-volume':
       return 'its volume to be created'
     case 'branch-volume':

@@ -10,6 +10,7 @@ import { accountDatabase, accountId, recordedRegion } from '../../records/accoun
 import { ownerOf } from '../../records/accounts/owner.ts'
 import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
+import { isMultiMaster } from '../../records/clusters/writer-group.ts'
 import { arnOf } from '../../records/names/arn.ts'
 import { associatedRoles } from '../../records/resources/associated-roles.ts'
 import { replaceTags, tagsOf } from '../../records/resources/tags.ts'
@@ -33,13 +34,13 @@ export function engineProxy(store: ControlStore, cluster: ClusterRecord): Engine
   const { proxy } = engineNamed(cluster.engine)
   if (proxy === undefined) return undefined
   const roles = associatedRoles(accountDatabase(store.database, cluster.account), cluster.resourceId)
-  const isNeeded = cluster.settings.iamAuthentication || roles.length > 0
+  const isNeeded = cluster.settings.iamAuthentication || roles.length > 0 || isMultiMaster(cluster)
   return isNeeded || choosesProxy(store, cluster) ? proxy : undefined
 }
 
 /**
  * Where clients connect. While a server is starting, its proxy is, too. A running server whose proxy is not ready, or has failed, is
- * used directly.
+ * used directly, unless it is one of several writers: their changes of the schema need the proxy.
  */
 export function clientAddress(
   address: string,
@@ -48,5 +49,7 @@ export function clientAddress(
 ): string {
   if (proxy === undefined) return address
   const report = seen?.phase === 'running' ? seen.report : null
-  return report?.state === 'available' && report.proxy !== true ? address : proxy.address(address)
+  return report?.state === 'available' && report.proxy !== true && report.group === undefined
+    ? address
+    : proxy.address(address)
 }

@@ -5,6 +5,7 @@ import { customMembers, readerMembers } from '../../gateway/endpoint-members.ts'
 import { type EndpointNamespace, type EndpointType, endpointName } from '../../gateway/endpoint-name.ts'
 import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
+import { isMultiMaster, roleOf } from '../../records/clusters/writer-group.ts'
 import { isAvailable, type Observation } from '../decisions/availability.ts'
 import { resumesOnDemand } from '../decisions/pause.ts'
 import { drainingReader } from '../decisions/reader-renewal.ts'
@@ -33,7 +34,7 @@ export function clusterEndpoints(
   const draining = drainingReader({ ...observation, cluster, instances })
   const members = instances.map((each) => ({
     name: each.name,
-    role: each.name === cluster.writer ? ('writer' as const) : ('reader' as const),
+    role: roleOf(cluster, each.name),
     available: isAvailable(each, observation) || resumesOnDemand(cluster, each),
     draining: each.name === draining,
     address: publishedAddress(cluster, each, proxy, observation.seen.get(each.name)),
@@ -56,12 +57,14 @@ export function clusterEndpoints(
   const held = writer && heldAddress(cluster, writer, observation.seen)
   const writers =
     writer === undefined || held === undefined
-      ? placesOf(members.filter(({ role }) => role === 'writer'))
+      ? placesOf(members.filter(({ name }) => name === cluster.writer))
       : [publishedAddress(cluster, { ...writer, address: held }, proxy, undefined)]
+  const working = isMultiMaster(cluster) ? members.filter(({ available }) => available) : []
+  const balanced = working.length > 0 ? working : readerMembers(members)
   return [
     // Even when the writer is not available: clients that retry reach it as soon as possible.
     endpoint('writer', cluster.name, writers, null),
-    endpoint('reader', cluster.name, placesOf(readerMembers(members)), cluster.readerAddress),
+    endpoint('reader', cluster.name, placesOf(balanced), cluster.readerAddress),
     ...store
       .endpointsOf(cluster.name)
       .map((custom) => endpoint('custom', custom.name, placesOf(customMembers(custom, members)), custom.address)),

@@ -8,6 +8,7 @@ import {
 } from '../../records/clusters/cluster-records.ts'
 import type { EventKind } from '../../records/events/event-catalog.ts'
 import type { Decision } from '../decisions/decision.ts'
+import type { GroupDecision } from '../decisions/group-decision.ts'
 import { isKeyLost } from '../decisions/key-problem.ts'
 import { failedStatus, START_FAILURES_MAX } from '../decisions/start-failures.ts'
 import { refusalsText } from '../parameters/parameter-refusals.ts'
@@ -62,6 +63,19 @@ function backtrackTime({ backtracks = [] }: ClusterRecord): string {
 
 type FindInstance = (name: string | null) => InstanceRecord | undefined
 
+function groupEvents(
+  decision: GroupDecision,
+  { name }: ClusterRecord,
+  instances: readonly InstanceRecord[],
+): DecisionEvent[] {
+  if (decision.is === 'dissolved') return [{ kind: 'groupDissolved', of: 'cluster', name }]
+  if (decision.is === 'founder-chosen')
+    return [{ kind: 'groupFormed', of: 'cluster', name, details: { instance: decision.instance } }]
+  if (decision.is !== 'data-discarded') return []
+  const member = instances.filter(({ resourceId }) => resourceId === decision.member)
+  return member.map((each) => ({ kind: 'memberCopied', of: 'db', name: each.name, details: { reason: decision.why } }))
+}
+
 /** @param cluster after the decision @param instances before the decision */
 export function eventsOfDecision(
   decision: Decision,
@@ -78,6 +92,8 @@ export function eventsOfDecision(
         isLost && name !== undefined ? [{ kind: 'writerLost', of: 'db', name, details: { reason } } as const] : []
       return [...lost, ...failoverEvent(to, cluster, find)]
     }
+    case 'group':
+      return groupEvents(decision, cluster, instances)
     case 'moved': {
       const { instance: name, machine: to, why: reason } = decision
       return [{ kind: 'instanceMoved', of: 'db', name, details: { from: machineOf(find(name) ?? {}), to, reason } }]
@@ -196,6 +212,9 @@ export const describeDecisionsTo =
     if (decision.kind === 'resume') say(`cluster ${name}: it resumes, as ${decision.why}`)
     if (decision.kind === 'resume-late') say(`cluster ${name}: it has not resumed in time: ${decision.why}`)
     if (decision.kind === 'copy-needed') say(`cluster ${name}: it is copied anew: ${decision.why}`)
+    if (decision.kind === 'group' && decision.is === 'dissolved') say(`cluster ${name}: its writers form a new group`)
+    if (decision.kind === 'group' && decision.is === 'data-discarded')
+      say(`cluster ${name}: a writer gets a new copy of the data: ${decision.why}`)
     if (decision.kind === 'promoted') say(`cluster ${name}: it is promoted`)
     if (decision.kind === 'rejoined' && decision.unshipped !== null)
       say(`cluster ${name}: what the new primary has not received is in the cluster ${decision.unshipped}`)

@@ -10,13 +10,9 @@ import { ADDRESS_IN_USE, type InstanceHosts } from '../../host/interface/host-ag
 import { AgentUnreachable } from '../../host/remote/remote-agent.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { lsn, type VolumeId, volumeName } from '../../protocol/lsn.ts'
-import {
-  type ClusterRecord,
-  type InstanceRecord,
-  machineOf,
-  type RestoreSource,
-} from '../../records/clusters/cluster-records.ts'
+import { type ClusterRecord, type InstanceRecord, machineOf } from '../../records/clusters/cluster-records.ts'
 import { needsConversion } from '../../records/clusters/inherited.ts'
+import { isMultiMaster } from '../../records/clusters/writer-group.ts'
 import { recordResourceEvent } from '../../records/events/resource-events.ts'
 import { nextSlice } from '../../system/time-slices.ts'
 import { messageOf } from '../../system/user-error.ts'
@@ -28,7 +24,10 @@ import type { ClusterState, DesiredState } from '../decisions/cluster-state.ts'
 import { type Decision, decisionAfterRemoval } from '../decisions/decision.ts'
 import { type Action, isAction, resultOf } from '../decisions/plan-steps.ts'
 import { needsNewAddress } from '../endpoints/writer-addresses.ts'
+import { carryOutGroupStep } from '../multi-master/group-steps.ts'
+import { planMultiMaster } from '../multi-master/multi-master-plan.ts'
 import type { ReleasedVolumes } from '../volumes/released-volumes.ts'
+import { originOf, type RestoredVolume } from '../volumes/restored-volume.ts'
 import { createUpgradeBranch, discardUpgradeBranch, retireUpgradedVolume } from '../volumes/upgrade-branch.ts'
 import { removeVolume } from '../volumes/volume-removal.ts'
 import { sendMasterPassword } from './cluster-passwords.ts'
@@ -62,10 +61,7 @@ export interface ClusterLoopDependencies extends DecisionContext {
   logError(what: string, error: unknown): void
 }
 
-export interface RestoredVolume {
-  /** The volume that it is a branch of; undefined: its data is copied from the backup, while it is used. */
-  readonly parent?: VolumeId | undefined
-}
+export type { RestoredVolume }
 
 /** A step that fails repeatedly. */
 export interface FailingStep {
@@ -101,16 +97,6 @@ export async function configureInstance(dependencies: ClusterLoopDependencies, n
   } catch (error) {
     logError(`configuring instance ${name}`, error)
   }
-}
-
-function originOf(
-  { foreign: _, ...source }: RestoreSource,
-  { parent }: RestoredVolume,
-  nowMs: number,
-): Partial<ClusterRecord> {
-  const restoredFrom = { ...source, foreign: null }
-  if (parent === undefined) return { restoredFrom, isRestoring: true }
-  return { restoredFrom: { ...restoredFrom, parent }, isRestoring: false, pastSinceMs: nowMs }
 }
 
 const keyOf = (action: Action): string =>
@@ -245,7 +231,7 @@ export class ClusterLoop {
       if (state === undefined) return
       if (state.machines.length > 1 && state.hasLocalData !== true)
         this.#dependencies.hosts.provide(state.cluster.engine, state.cluster.engineVersion)
-      const steps = planCluster(state)
+      const steps = isMultiMaster(state.cluster) ? planMultiMaster(state) : planCluster(state)
       const decision = steps.find((step) => step.do === 'decide')
       if (decision === undefined) {
         const actions = steps.filter(isAction)
@@ -354,6 +340,10 @@ export class ClusterLoop {
         if (cluster.upgrade?.is === 'returning')
           await discardUpgradeBranch(volumes, cluster.volume, cluster.upgrade.volume)
         return this.#decideNow({ kind: 'upgrade-discarded' })
+      case 'order':
+      case 'branch-member':
+      case 'dispose-volume':
+        return carryOutGroupStep(this.#dependencies, step, (decision) => this.#decideNow(decision))
       case 'end':
         return hosts.end(step.instance, step.how)
       case 'remove':

@@ -29,6 +29,7 @@ import { isServerless } from '../decisions/pause.ts'
 import { dsqlHosts } from '../endpoints/dsql-endpoints.ts'
 import { engineProxy } from '../endpoints/engine-proxy.ts'
 import { globalNamesOf } from '../global-clusters/global-endpoint.ts'
+import { withMemberSettings } from '../multi-master/member-settings.ts'
 import type { EngineParameters, InstanceCapacity } from '../parameters/engine-parameters.ts'
 import { ServerKeys } from './server-keys.ts'
 import type { StorageLeases } from './storage-leases.ts'
@@ -161,7 +162,7 @@ export class StartRequests {
     const target = capacityTarget(cluster, instance, store.instancesOf(cluster.name))
     // A server of a past state has no record, and its data cannot become outdated.
     const lease = store.instance(name) && leases?.settingsFor(cluster)
-    return {
+    const request: StartRequest = {
       name,
       cluster: cluster.name,
       run,
@@ -189,6 +190,7 @@ export class StartRequests {
       primary: isWriter ? null : primaryAddress({ cluster, instances: store.instancesOf(cluster.name) }),
       ...own,
     }
+    return withMemberSettings(request, cluster, instance, authority)
   }
 
   /** The engine's settings are fixed: no parameter group applies. */

@@ -2,11 +2,12 @@
 
 import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
+import { refuseForMultiMaster } from '../../records/clusters/multi-master-refusals.ts'
 import { ControlPlaneError } from '../../records/control-plane-error.ts'
 import { volumesOf } from '../decisions/backtrack.ts'
 
-/** @throws ControlPlaneError `DeletionProtected`, `ClusterState` */
-export function checkDeletable(store: ControlStore, cluster: ClusterRecord): void {
+/** @param keepsData whether a snapshot or backup gets its last state @throws ControlPlaneError `DeletionProtected`, `ClusterState` */
+export function checkDeletable(store: ControlStore, cluster: ClusterRecord, keepsData = false): void {
   const { name, settings, stage } = cluster
   if (settings.deletionProtection)
     throw new ControlPlaneError(
@@ -19,6 +20,7 @@ export function checkDeletable(store: ControlStore, cluster: ClusterRecord): voi
       'ClusterState',
       'Cluster cannot be deleted, it still contains DB instances in non-deleting state.',
     )
+  if (keepsData && (cluster.group?.members.length ?? 0) > 1) refuseForMultiMaster(cluster, 'finalSnapshot')
   const volumes = volumesOf(cluster)
   const clones = store.clusters().filter(({ branchOf, restoredFrom }) => {
     const source = branchOf?.volume ?? restoredFrom?.parent

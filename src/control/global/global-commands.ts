@@ -21,6 +21,7 @@ import { counterpartIn } from '../../link/interface/paired-region.ts'
 import type { RequestType } from '../../link/interface/region-links.ts'
 import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
+import { refuseForMultiMaster } from '../../records/clusters/multi-master-refusals.ts'
 import { type ControlPlaneErrorCode, refuse } from '../../records/control-plane-error.ts'
 import type { AccountDatabase } from '../../records/database/account-database.ts'
 import {
@@ -169,6 +170,7 @@ export class GlobalCommands {
   }
 
   #add(record: GlobalRecord, cluster: ClusterRecord): GlobalRecord {
+    refuseForMultiMaster(cluster, 'global')
     const { region } = this.#globals
     const facts = this.#globals.factsOf(cluster)
     return this.#put(addMember(record, { id: cluster.resourceId, region, account: this.#account, facts }))

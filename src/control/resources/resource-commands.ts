@@ -49,6 +49,7 @@ import type {
   RestoreSpec,
 } from '../../records/clusters/descriptions.ts'
 import { inheritedFrom, refuseDsqlData, withVersion } from '../../records/clusters/inherited.ts'
+import * as multiMaster from '../../records/clusters/multi-master-refusals.ts'
 import {
   leastUsedZone,
   newBacktrack,
@@ -63,6 +64,7 @@ import {
   splitClusterChange,
   splitInstanceChange,
 } from '../../records/clusters/settings-change.ts'
+import { roleOf } from '../../records/clusters/writer-group.ts'
 import type { ControlPlaneErrorCode } from '../../records/control-plane-error.ts'
 import { refuse } from '../../records/control-plane-error.ts'
 import type { EventKind } from '../../records/events/event-catalog.ts'
@@ -93,6 +95,7 @@ export interface SharedParts {
   readonly loopDependencies: ClusterLoopDependencies
   readonly snapshots: RegionSnapshots
   readonly archives: RegionArchives
+  catchUp(volume: BranchPoint['volume']): Promise<void>
 }
 
 /** An instance that does not start may need another class, another parameter group or a reboot. */
@@ -180,6 +183,7 @@ export abstract class ResourceCommands extends VisibleResources {
     requireVolume(this.#options.databases, 'clones and earlier states')
     if (record.keyProblem !== undefined) refuse('KeyNotAccessible', record.keyProblem.reason)
     if (!record.hasData) refuse('NotRestorable', `DB cluster ${name} has no data yet.`)
+    if (timeMs === null) await this.shared.catchUp(record.volume)
     return new Promise((resolve, reject) => {
       withRestorePoint(this.#options.volumes, record, timeMs, async (point) => {
         resolve(body(point))
@@ -210,6 +214,7 @@ export abstract class ResourceCommands extends VisibleResources {
       volume: this.#options.volumes.newId(),
       readerAddress: this.#newAddress(),
     })
+    multiMaster.checkNewCluster(record, this.#options.hosts.machines().length, this.#options.databases)
     this.store.putCluster(restored === undefined ? record : withRestoredData(record, restored))
     this.#event('clusterCreated', 'cluster', name)
     this.shared.loops.wake(name)
@@ -219,6 +224,7 @@ export abstract class ResourceCommands extends VisibleResources {
   modifyCluster(name: string, change: ClusterChange, applyImmediately: boolean): Cluster {
     const { newName, masterPassword } = change
     checkSecondaryChange(this.findCluster(name), change)
+    multiMaster.checkSettings(this.findCluster(name), change)
     requireUpgradable(this.#options.databases, this.findCluster(name), change)
     const record = this.requireCluster(name, changeableStatuses(change))
     // Callers expect that the password is valid within moments, so the writer must be able to receive it.
@@ -275,7 +281,7 @@ export abstract class ResourceCommands extends VisibleResources {
 
   deleteCluster(name: string, finalSnapshot: string | null = null, keepsBackups = false): Cluster {
     const record = this.findCluster(name)
-    checkDeletable(this.store, record)
+    checkDeletable(this.store, record, finalSnapshot !== null || keepsBackups)
     return this.transaction(() => {
       if (finalSnapshot !== null) this.shared.snapshots.requestFinal(finalSnapshot, name)
       if (!keepsBackups) this.shared.archives.delete(record.resourceId)
@@ -323,6 +329,7 @@ export abstract class ResourceCommands extends VisibleResources {
   }
 
   backtrackCluster(name: string, to: BranchPoint, toMs: number | null): Backtrack {
+    multiMaster.refuseForMultiMaster(this.findCluster(name), 'backtrack')
     requirePrimary(this.findCluster(name), 'it cannot be backtracked: create a clone of an earlier time')
     const record = this.requireCluster(name, ['available', 'stopped'])
     requireVolume(this.#options.databases, 'earlier states')
@@ -358,6 +365,7 @@ export abstract class ResourceCommands extends VisibleResources {
     const record = this.requireCluster(cluster, ['available', 'creating', 'failing-over', ...upgrading])
     this.#checkNewInstance(name)
     const others = this.store.instancesOf(cluster)
+    multiMaster.checkNewMember(record, others)
     if (others.length > 0) requireVolume(this.#options.databases, 'readers')
     if (others.length >= CLUSTER_INSTANCES_MAX)
       refuse('InstanceQuota', `DB cluster ${cluster} has ${CLUSTER_INSTANCES_MAX} DB instances.`)
@@ -401,6 +409,7 @@ export abstract class ResourceCommands extends VisibleResources {
   deleteInstance(name: string): Instance {
     const instance = this.findInstance(name)
     if (instance.stage === 'deleting') refuse('InstanceState', `DB instance ${name} is being deleted already.`)
+    multiMaster.checkMemberDeletion(this.findCluster(instance.cluster))
     const now = this.store.putInstance({ ...instance, stage: 'deleting' })
     this.shared.loops.wake(instance.cluster)
     return this.describeInstance(now)
@@ -409,7 +418,7 @@ export abstract class ResourceCommands extends VisibleResources {
   rebootInstance(name: string, failover: boolean): Instance {
     const instance = this.requireInstance(name, CHANGEABLE)
     const cluster = this.findCluster(instance.cluster)
-    if (failover && cluster.writer === name) this.failoverCluster(cluster.name, null)
+    if (failover && roleOf(cluster, name) === 'writer') this.failoverCluster(cluster.name, null)
     else this.restartInstance(name, 'rebooted')
     return this.describeInstance(this.findInstance(name))
   }

@@ -14,6 +14,7 @@ import type { GlobalDatabaseSupport } from './global-database.ts'
 import type { HeadFiles } from './head-files.ts'
 import type { RefusedParameter } from './parameter-definition.ts'
 import type { SqlAnswer, SqlRequest } from './sql-request.ts'
+import type { GroupCommand, GroupReport } from './writer-group.ts'
 
 /** The address on which an engine listens. */
 export interface EngineAddress {
@@ -170,6 +171,8 @@ export interface EngineReport {
   readonly source: EngineAddress | null
   /** The requests of SQL that only the control plane can carry out. */
   readonly sqlRequests: readonly SqlRequest[]
+  /** Missing unless the server of a multi-master cluster runs. */
+  readonly group?: GroupReport | undefined
 }
 
 /** Limits for which users get an event. The texts are in the control plane's event catalog. */
@@ -210,6 +213,8 @@ export interface DatabaseEngine {
   /** Only used with `minMemoryBytes`. */
   readonly memory: EngineMemory
   readonly global: GlobalDatabaseSupport
+  /** Missing unless the instance belongs to a multi-master cluster. Then `start` resolves when it has joined the others. */
+  readonly group?: { obey(command: GroupCommand): void } | undefined
   /**
    * Resolves when the engine answers queries and has its users. May be called again after it ended.
    * @param writable a writer recovers at once, but accepts no writes of clients until this resolves

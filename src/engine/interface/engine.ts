@@ -8,6 +8,7 @@
  *
  * To add an engine: implement `EngineKind` in a folder of its own, and add it to the list in `engines.ts`.
  */
+
 import type { ActivityLog } from './activity-log.ts'
 import type { AddedServers } from './added-servers.ts'
 import type { DatabaseAdvisor } from './database-advisor.ts'
@@ -19,6 +20,7 @@ import type { SessionSampling } from './session-sampling.ts'
 import type { StateComparison, TableChange } from './table-changes.ts'
 import type { TableReader } from './table-reader.ts'
 import type { UserSessions } from './user-session.ts'
+import type { MultiMasterSupport } from './writer-group.ts'
 
 export interface EngineVersion {
   /** The name as users see it: `17.10`, `8.0.mysql_aurora.3.10.0`. */
@@ -236,6 +238,8 @@ export interface EngineKind {
   readonly logs: EngineLogs
   readonly files: DatabaseFiles
   readonly proxy?: EngineProxy
+  /** Default: its clusters have one writer. */
+  readonly multiMaster?: MultiMasterSupport
   /**
    * The features for which clusters can have IAM roles (`AddRoleToDBCluster`), if SQL can request services from the region
    * (`sql-request.ts`). An empty name: roles need no feature.

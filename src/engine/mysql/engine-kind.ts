@@ -1,8 +1,10 @@
 /** MySQL as an engine of clusters. What takes time to load is imported by the functions that need it. */
+
 import { statSync } from 'node:fs'
 import { homeOfAddedServers } from '../interface/added-servers.ts'
 import type { EngineKind, EngineVersion } from '../interface/engine.ts'
 import { MYSQL_CLIENT } from './client-program.ts'
+import { MYSQL_MULTI_MASTER } from './group/group-settings.ts'
 import { MYSQL_ACTIVITY } from './logs/activity-log.ts'
 import { MYSQL_LOG_EXPORTS } from './logs/log-exports.ts'
 import { logCategory } from './logs/log-files.ts'
@@ -123,6 +125,7 @@ export const MYSQL: EngineKind = {
   },
 
   proxy: MYSQL_PROXY,
+  multiMaster: MYSQL_MULTI_MASTER,
   roleFeatures: ['', 's3Import', 's3Export'],
 
   async preload() {

@@ -1,9 +1,6 @@
 /** The MySQL server of an instance: a writer's creates the database when there is none; a reader's replicates from the writer. */
 
-import { join } from 'node:path'
-import { below, listNames, removeEntry } from '../../system/confined-files.ts'
-import { makeOwnedFolder } from '../../system/owned-files.ts'
-import { copyDatabase, UNFINISHED } from '../files/database-copy.ts'
+import { below, listNames } from '../../system/confined-files.ts'
 import { TopologyFile } from '../files/topology-file.ts'
 import type {
   ClusterMember,
@@ -16,17 +13,18 @@ import type {
   EngineReport,
   EngineState,
 } from '../interface/database-engine.ts'
-import { EngineError } from '../interface/engine-error.ts'
 import type { ReplicationStall } from '../interface/fault-request.ts'
 import type { RefusedParameter } from '../interface/parameter-definition.ts'
 import type { SqlAnswer } from '../interface/sql-request.ts'
 import { stallReader } from '../supervision/replication-stall.ts'
 import { ensureTokenUsers } from './accounts/token-users.ts'
 import { ReaderReplication } from './binary-log/reader-replication.ts'
-import { DATABASE_FILE, IDENTITY_FILE, LOWER_CASE_FILE, LOWER_CASE_NAMES } from './files/data-directory.ts'
+import { prepareData } from './data-preparation.ts'
+import { LOWER_CASE_FILE, LOWER_CASE_NAMES } from './files/data-directory.ts'
+import type { GroupMember } from './group/group-member.ts'
+import { groupIdentity } from './group/group-settings.ts'
 import { auroraVariables } from './installation/aurora-variables.ts'
 import { installMysql, type MysqlInstallation } from './installation/installation.ts'
-import { ensureTemplate } from './installation/template.ts'
 import { AuditedGeneralLog } from './logs/general-log.ts'
 import { LogRotation } from './logs/log-rotation.ts'
 import { prepareTables, REOPEN_TABLES } from './logs/log-table.ts'
@@ -58,23 +56,6 @@ import { prepareWriter, restoreAccounts, setMasterLogin } from './surface/writer
 /** The time limit for statements that wait for the write quorum several times. */
 const CHANGE_DEADLINE_MS = 30_000
 
-async function createDatabase(
-  installation: MysqlInstallation,
-  { paths, account, parameters }: EngineInstance,
-): Promise<void> {
-  const template = await ensureTemplate(installation, parameters[LOWER_CASE_NAMES] === '1')
-  await copyDatabase({ template, directory: paths.data, account })
-}
-
-/** @throws EngineError `NotADataDirectory` */
-async function checkDataDirectory(data: string): Promise<void> {
-  const names = await listNames(below(data)).catch((cause: NodeJS.ErrnoException) => {
-    throw new EngineError('NotADataDirectory', `${data} cannot be read (${cause.code})`, { cause })
-  })
-  if (!names.includes(DATABASE_FILE) || names.includes(UNFINISHED))
-    throw new EngineError('NotADataDirectory', `${data} does not contain a MySQL database`)
-}
-
 /** While the server answers queries. */
 interface Watches {
   readonly server: ServerWatch
@@ -87,6 +68,7 @@ interface Watches {
 export class MysqlDatabase implements DatabaseEngine {
   readonly memory: BufferPool
   readonly global: CommitHold
+  group: GroupMember | undefined
   readonly #instance: EngineInstance
   readonly #events: EngineEvents
   readonly #installation: MysqlInstallation
@@ -131,21 +113,18 @@ export class MysqlDatabase implements DatabaseEngine {
   }
 
   static async open(instance: EngineInstance, events: EngineEvents): Promise<MysqlDatabase> {
-    const { home, version, account, paths, role } = instance
-    const installation = await installMysql(home, version, account)
-    try {
-      await checkDataDirectory(paths.data)
-    } catch (error) {
-      if (role === 'reader' || !(error instanceof EngineError) || error.code !== 'NotADataDirectory') throw error
-      await createDatabase(installation, instance)
-    }
-    // A writer's identity belongs to the volume.
-    if (role === 'reader') await removeEntry(below(paths.data, IDENTITY_FILE))
-    // 0.1.0 had temporary files and relay logs in the second folder, without encryption.
-    for (const folder of [temporaryFilesFolder(paths), join(paths.run, 'temporary')]) await removeEntry(below(folder))
-    // The members of the cluster are written there before the first start.
-    for (const folder of [paths.run, readableFolder(paths.run)]) await makeOwnedFolder(folder, account)
-    return new MysqlDatabase(instance, events, installation)
+    const installation = await installMysql(instance.home, instance.version, instance.account)
+    await prepareData(installation, instance)
+    const database = new MysqlDatabase(instance, events, installation)
+    const identity = groupIdentity(instance.parameters)
+    if (identity === undefined) return database
+    const { GroupMember } = await import('./group/group-member.ts')
+    database.group = new GroupMember(instance, identity, {
+      ...{ onReport: () => events.onReport(), onError: database.#onError, kill: () => database.kill() },
+      proxy: () => database.#proxy,
+      prepareWriter: (query) => database.#prepareWriter(query),
+    })
+    return database
   }
 
   get state(): EngineState {
@@ -157,6 +136,7 @@ export class MysqlDatabase implements DatabaseEngine {
   }
 
   #changedState(state: EngineState): void {
+    this.group?.changedState(state)
     if (state.name === 'starting') this.#events.onStarting()
     if (state.name !== 'failed' && state.name !== 'stopped') return
     for (const watch of Object.values(this.#running ?? {})) watch.stop()
@@ -167,7 +147,7 @@ export class MysqlDatabase implements DatabaseEngine {
     this.#figures = NO_FIGURES
     void this.#closeAuditedLog()
     if (this.#isRetryingStart) return
-    this.#events.onEnded(state.name === 'failed' ? state.reason : 'it was stopped')
+    this.#events.onEnded(state.name === 'failed' ? state.reason : (this.group?.killReason ?? 'it was stopped'))
   }
 
   get report(): EngineReport {
@@ -184,6 +164,7 @@ export class MysqlDatabase implements DatabaseEngine {
       refusedParameters: this.#refused,
       source: this.#source,
       sqlRequests: this.#proxy?.requests ?? [],
+      group: this.group?.report,
     }
   }
 
@@ -193,6 +174,7 @@ export class MysqlDatabase implements DatabaseEngine {
     this.#starting = new StartWatch(() => this.#server.processorTicks())
     try {
       await this.#startServer(writable)
+      await this.group?.untilOpen()
       await this.#change(() => this.#applyChanges()).catch((error: unknown) =>
         this.#events.onError('what has changed during the start', error),
       )
@@ -238,8 +220,9 @@ export class MysqlDatabase implements DatabaseEngine {
       const parameters = this.#parameters
       this.#current = this.#changes
       const changes = { ...this.#changes, parameters: serverParameters(parameters, this.#instance.paths) }
-      const isReadOnly = writable !== undefined || this.global.isHeld
-      const configure = () => writeConfiguration(this.#instance, changes, options, isReadOnly)
+      const isReadOnly = writable !== undefined || this.global.isHeld || this.group !== undefined
+      const allOptions = (await this.group?.prepareStart(options)) ?? options
+      const configure = () => writeConfiguration(this.#instance, changes, allOptions, isReadOnly)
       const tried = ownParameters(parameters)
       this.#isRetryingStart = Object.keys(tried).length > 0
       try {
@@ -276,14 +259,16 @@ export class MysqlDatabase implements DatabaseEngine {
       if (this.#instance.isPast) return this.#setPastPassword(query)
       return this.#replicate(query)
     }
+    if (this.group !== undefined) return this.group.begin(query)
     await writable
     await this.global.openWriter(query, (session) => this.#prepareWriter(session))
   }
 
   async #prepareWriter(query: Query): Promise<void> {
     const { master, database, volume } = this.#instance
-    await prepareWriter(query, { master, database, volume }, this.#onError)
+    await prepareWriter(query, { master, database, volume: this.group?.name ?? volume }, this.#onError)
     await this.#prepareProxyUsers(query)
+    if (this.group !== undefined) return
     await resumeReplication(query).catch((error: unknown) =>
       this.#events.onError('replication from the external source', error),
     )
@@ -291,9 +276,12 @@ export class MysqlDatabase implements DatabaseEngine {
 
   #watchAccounts(): AccountWatch {
     const { master, paths } = this.#instance
-    return new AccountWatch(paths.run, this.#onError, (query, options) =>
-      restoreAccounts(query, { ...options, master: master.name }, () => hasProxy(this.#changes.parameters)),
-    )
+    return new AccountWatch(paths.run, this.#onError, (query, options) => {
+      const restore = (session: Query) =>
+        restoreAccounts(session, { ...options, master: master.name }, () => hasProxy(this.#changes.parameters))
+      // A member may have missed a change of its settings, or of those in the data, while it was joining.
+      return this.group?.maintain(restore, (session) => this.#prepareProxyUsers(session)) ?? restore(query)
+    })
   }
 
   #replicate(query: Query): Promise<void> {
@@ -325,6 +313,7 @@ export class MysqlDatabase implements DatabaseEngine {
       reservedDiskBytes,
       tokens: tokenServer && tokenPassword ? { server: tokenServer, password: tokenPassword } : null,
       s3Role: parameters[S3_ROLE] || null,
+      isMember: this.group !== undefined,
     }
   }
 
@@ -348,6 +337,7 @@ export class MysqlDatabase implements DatabaseEngine {
         onChange: () => this.#events.onReport(),
         onError: (what, error) => this.#events.onError(what, error),
         onCrashRequest: (what) => this.#events.onCrashRequest(what),
+        group: this.group,
       })
     else this.#proxy.configure(this.#proxySettings)
   }
@@ -405,7 +395,8 @@ export class MysqlDatabase implements DatabaseEngine {
         for (const statement of REOPEN_TABLES)
           await query(statement).catch((error: unknown) => this.#events.onError(statement, error))
       }
-      if (!this.#isReader) await this.#prepareProxyUsers(query)
+      if (this.group?.access === 'open') await this.group.change((session) => this.#prepareProxyUsers(session))
+      else if (!this.#isReader && this.group === undefined) await this.#prepareProxyUsers(query)
       this.#configureProxy()
       this.#current = after
     })
@@ -453,7 +444,8 @@ export class MysqlDatabase implements DatabaseEngine {
   }
 
   async setPassword(login: EngineLogin): Promise<void> {
-    await this.#server.session((query) => setMasterLogin(query, login, this.#onError), CHANGE_DEADLINE_MS)
+    const set = (query: Query): Promise<void> => setMasterLogin(query, login, this.#onError)
+    await (this.group?.change(set) ?? this.#server.session(set, CHANGE_DEADLINE_MS))
   }
 
   setMembers(members: readonly ClusterMember[]): Promise<void> {

@@ -1,4 +1,5 @@
 /** The observed state of an instance, and how it follows from reports. Pure. */
+import { groupReportHasChanged } from '../../engine/interface/writer-group.ts'
 import type { InstanceReport } from '../../instance/messages/instance-report.ts'
 
 /** The observed state of a running instance, or of the run that ended last. */
@@ -50,6 +51,7 @@ function reportHasChanged(before: InstanceReport | null, now: InstanceReport | n
     (now.rebuild !== null && (before.rebuildWhen !== now.rebuildWhen || before.connections !== now.connections)) ||
     // Endpoints lead to the proxy while it accepts clients.
     before.proxy !== now.proxy ||
+    groupReportHasChanged(before.group, now.group) ||
     before.primary?.host !== now.primary?.host ||
     before.enginePid !== now.enginePid ||
     before.serverPid !== now.serverPid ||

@@ -3,6 +3,7 @@
 import type { ClusterMember, EngineCredentials } from '../../engine/interface/database-engine.ts'
 import { CRASHES, type Crash, type ReplicationStall } from '../../engine/interface/fault-request.ts'
 import type { SqlAnswer } from '../../engine/interface/sql-request.ts'
+import { type GroupCommand, groupCommandField } from '../../engine/interface/writer-group.ts'
 import { fields, integer, list, oneOf, record, text } from '../../system/json-fields.ts'
 import { type CapacityTarget, capacityField } from './capacity-messages.ts'
 import { type DsqlSettings, dsqlField } from './dsql-messages.ts'
@@ -50,6 +51,8 @@ export type InstanceCommand =
   | { readonly do: 'capacity'; readonly target: CapacityTarget }
   /** Lets the base of a DSQL cluster apply the journal up to its present end. The report contains `id` when it is done. */
   | { readonly do: 'catch-up'; readonly id: string }
+  /** Gives the server of a multi-master cluster an order. */
+  | { readonly do: 'group'; readonly command: GroupCommand }
   /** Fault injection. */
   | { readonly do: 'crash'; readonly what: Crash }
   /** Fault injection, for readers. */
@@ -69,6 +72,7 @@ const COMMANDS = [
   'topology',
   'lease',
   'capacity',
+  'group',
   'catch-up',
   'crash',
   'stall',
@@ -136,6 +140,8 @@ export function parseCommand(raw: unknown): InstanceCommand {
       return { do: what, target: capacityField(record(raw, path).target, `${path}.target`) }
     case 'catch-up':
       return { do: what, id: text(record(raw, path).id, `${path}.id`) }
+    case 'group':
+      return { do: what, command: groupCommandField(record(raw, path).command, `${path}.command`) }
     case 'crash':
       return { do: what, what: oneOf(record(raw, path).what, `${path}.what`, CRASHES) }
     case 'stall': {

@@ -5,6 +5,7 @@ import { type EngineActivity, readActivity } from '../../engine/interface/engine
 import { validSqlRequests } from '../../engine/interface/engine-messages.ts'
 import type { RefusedParameter } from '../../engine/interface/parameter-definition.ts'
 import type { SqlRequest } from '../../engine/interface/sql-request.ts'
+import { type GroupReport, readGroupReport } from '../../engine/interface/writer-group.ts'
 import { type CapacityReport, readCapacity } from './capacity-messages.ts'
 import { type DsqlReport, readDsqlReport } from './dsql-messages.ts'
 import { type InstanceState, type InstanceStateName, isInstanceState, type StorageState } from './instance-state.ts'
@@ -82,6 +83,8 @@ export interface InstanceReport {
   readonly holdsCommits?: boolean | null
   /** null for a provisioned instance. */
   readonly capacity?: CapacityReport | null
+  /** Missing unless it belongs to a multi-master cluster, and its server runs. */
+  readonly group?: GroupReport
   /** Missing unless it belongs to a DSQL cluster. */
   readonly dsql?: DsqlReport
 }
@@ -150,6 +153,7 @@ export function reportOf(state: InstanceState, status: InstanceStatus): Instance
     login,
     holdsCommits: status.holdsCommits ?? false,
     capacity: status.capacity ?? null,
+    ...(engine?.group && { group: engine.group }),
     ...(engine?.dsql && { dsql: engine.dsql }),
   }
 }
@@ -227,6 +231,7 @@ export function readReport(raw: unknown): InstanceReport | undefined {
     login: textOrNull(raw.login),
     holdsCommits: flagOrNull(raw.holdsCommits),
     capacity: readCapacity(raw.capacity),
+    ...(isRecord(raw.group) && { group: readGroupReport(raw.group) }),
     ...(isRecord(raw.dsql) && { dsql: readDsqlReport(raw.dsql) }),
   }
 }

@@ -185,8 +185,7 @@ export class Instance {
   async #run(): Promise<void> {
     await mkdir(this.#settings.folder, { recursive: true, mode: 0o755 })
     const kind = engineNamed(this.#settings.engine ?? DEFAULT_ENGINE.name)
-    // Not awaited: it runs while the volume is being opened.
-    kind.preload().catch(() => {})
+    kind.preload().catch(() => {}) // Not awaited: it runs while the volume is being opened.
     await this.#waitForLocalDisk()
     const { dataFolder } = this.#settings
     if (dataFolder === undefined) await this.#serveFiles()
@@ -409,6 +408,8 @@ export class Instance {
         return this.#capacity?.setTarget(command.target)
       case 'catch-up':
         return this.#engine?.catchUp?.(command.id)
+      case 'group':
+        return this.#engine?.group?.obey(command.command)
       case 'crash':
         return this.#crash(command.what)
       case 'stall':

@@ -1,4 +1,5 @@
 /** Analyses the clusters of a region, one at a time: every hour, and on request. */
+
 import { availableParallelism } from 'node:os'
 import type { InstanceHosts } from '../../host/interface/host-agent.ts'
 import { largestSize } from '../../instance/resources/instance-classes.ts'
@@ -10,6 +11,7 @@ import {
   machineOf,
 } from '../../records/clusters/cluster-records.ts'
 import type { Descriptions } from '../../records/clusters/descriptions.ts'
+import { isMultiMaster } from '../../records/clusters/writer-group.ts'
 import type { InstanceInsights } from '../../services/insights/instance-insights.ts'
 import { DAY_MS, type MetricHistory, MINUTE_MS, STATISTICS } from '../../services/metrics/metric-history.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
@@ -187,6 +189,7 @@ export class RegionAdvisor {
   }
 
   #examineReaders(cluster: ClusterRecord, writer: InstanceRecord, nowMs: number): void {
+    if (isMultiMaster(cluster)) return
     const { store, descriptions, metricsOf } = this.#options
     const [first] = store
       .instancesOf(cluster.name)

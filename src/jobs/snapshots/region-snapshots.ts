@@ -32,6 +32,8 @@ export interface RegionSnapshotsOptions {
   readonly scope: ArnScope
   readonly store: ControlStore
   readonly volumes: Volumes
+  /** Resolves when the volume of a multi-master cluster has the commits of all its writers. */
+  catchUp?(volume: VolumeId): Promise<void>
   /** The folder with the data of all databases; undefined: it is in volumes. */
   readonly databases?: string | undefined
   readonly stores: BackupStores
@@ -94,6 +96,7 @@ export class RegionSnapshots extends SnapshotControl {
       pin: async (volume, name) => {
         const existing = (await volumes.get(volume)).pins.find(({ id }) => id === name)
         if (existing !== undefined) return existing.lsn
+        await options.catchUp?.(volume)
         const cluster = store.clusters().find((each) => each.volume === volume)
         const hasWriter = cluster !== undefined && store.instancesOf(cluster.name).length > 0
         return hasWriter

@@ -13,6 +13,7 @@ import type { InstancePending, InstanceSettings } from '../settings/instance-set
 import type { Witness } from './dsql-peering.ts'
 import type { DsqlRecord } from './dsql-records.ts'
 import type { Secondary } from './secondary.ts'
+import type { WriterGroup } from './writer-group.ts'
 
 /** Where the data of a new cluster starts: the volume of another cluster, or an ancestor of that volume, at an LSN. */
 export interface BranchPoint {
@@ -188,6 +189,8 @@ export interface ClusterRecord extends Owned {
   readonly upgrade?: Upgrade
   /** Missing unless its volume follows that of another cluster. It has no writer then. */
   readonly secondary?: Secondary
+  /** Missing unless it is a multi-master cluster that has had an instance. Then `volume` is that of one member. */
+  readonly group?: WriterGroup
   /** The point of its source at which it was promoted; missing unless it was a secondary, and once it rejoins as one. */
   readonly takeover?: Takeover
   /** When a branch is deleted; undefined: never. */

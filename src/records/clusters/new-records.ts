@@ -1,10 +1,14 @@
 /** The records of new clusters and instances. */
+
 import { randomUUID } from 'node:crypto'
 import type { VolumeId } from '../../protocol/lsn.ts'
 import { ownedBy } from '../accounts/owner.ts'
 import { newResourceId } from '../names/resource-id.ts'
+import type { ClusterSettings } from '../settings/cluster-settings.ts'
 import type { Backtrack, BranchPoint, ClusterRecord, InstanceRecord, RestoredData } from './cluster-records.ts'
 import type { ClusterSpec, InstanceSpec } from './descriptions.ts'
+
+const withOneWriter = ({ engineMode: _, ...settings }: ClusterSettings): ClusterSettings => settings
 
 export const newCluster = (
   {
@@ -32,7 +36,8 @@ export const newCluster = (
   masterUser,
   masterPassword,
   databaseName,
-  settings,
+  // These only get the data of another cluster.
+  settings: isTemporary === true || follows !== undefined ? withOneWriter(settings) : settings,
   pending: {},
   ...(storageKey === null ? {} : { storageKey: storageKey.key }),
   branchOf,

@@ -46,6 +46,8 @@ export interface ClusterSettings extends VersionPolicy, MonitoringSettings {
   readonly logExports: readonly string[]
   readonly storageType: 'aurora' | 'aurora-iopt1'
   readonly caIdentifier: string
+  /** Fixed when the cluster is created; undefined: it has one writer. */
+  readonly engineMode?: 'multimaster'
   /** Undefined: the cluster cannot have instances of the class `db.serverless`. */
   readonly serverless?: ServerlessSettings
 }

@@ -10,6 +10,7 @@ import { peerFiles, readCredentials } from '../../host/peers/membership.ts'
 import { usesExternalEtcd } from '../../host/peers/open-etcd.ts'
 import { differingSettings } from '../../host/peers/shared-settings.ts'
 import { type ClusterRecord, machineOf as machineOfInstance } from '../../records/clusters/cluster-records.ts'
+import { refuseForMultiMaster } from '../../records/clusters/multi-master-refusals.ts'
 import { ControlPlaneError } from '../../records/control-plane-error.ts'
 import { addInvitation, isInvited, type MachineRecord, machineOf } from '../../records/machines/machine-records.ts'
 import { integer, oneOf, record, text } from '../../system/json-fields.ts'
@@ -104,6 +105,7 @@ export class HostCommands {
 
   #invite(through: string): string {
     const { home, store } = this.#region
+    for (const cluster of store.clusters()) refuseForMultiMaster(cluster, 'hosts')
     const { address, port } = this.#find(through)
     const secret = newSecret()
     addInvitation(store.database, secretHash(secret), Date.now() + INVITATION_MS, Date.now())
@@ -119,6 +121,7 @@ export class HostCommands {
   #checkNewcomer(request: JoinRequest): void {
     if (!isInvited(this.#region.store.database, secretHash(text(request.secret, 'secret')), Date.now()))
       throw new UserError('the token has expired: get another one with borealis host invite')
+    for (const cluster of this.#region.store.clusters()) refuseForMultiMaster(cluster, 'hosts')
     const differenceMs = Math.abs(integer(request.nowMs, 'nowMs') - Date.now())
     if (differenceMs > CLOCK_DIFFERENCE_MS_MAX)
       throw new UserError(`the clock of this machine differs from the region's by ${Math.round(differenceMs / 1000)} s`)

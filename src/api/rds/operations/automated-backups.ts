@@ -13,6 +13,7 @@ import type {
 import { engineNamed } from '../../../engine/engines.ts'
 import type { SnapshotCluster } from '../../../jobs/snapshots/snapshot.ts'
 import { vpcOf } from '../../../services/network/connection-rules.ts'
+import { engineModeOf } from '../requests/engine-mode.ts'
 import { fault } from '../requests/fault.ts'
 import { arn, type Call, type Operation, resourceName } from '../requests/operation.ts'
 import { applyFilters, paginate } from '../requests/pagination.ts'
@@ -52,7 +53,7 @@ function describeBackup(
     PreferredBackupWindow: settings.backupWindow,
     ClusterCreateTime: new Date(cluster.createdMs),
     Engine: cluster.engine,
-    EngineMode: 'provisioned',
+    EngineMode: engineModeOf(settings),
     EngineVersion: cluster.engineVersion,
     LicenseModel: engineNamed(cluster.engine).licenseModel,
     MasterUsername: cluster.masterUser,

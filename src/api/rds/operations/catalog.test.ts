@@ -181,7 +181,7 @@ describe('the API', () => {
       'several unsupported features, which the message names all',
       { EngineMode: 'serverless', EnableGlobalWriteForwarding: true, EnableHttpEndpoint: false },
       'InvalidParameterCombination',
-      /^EnableGlobalWriteForwarding, EngineMode other than provisioned are not supported in this region\. Readers do not/,
+      /^EnableGlobalWriteForwarding, EngineMode other than provisioned or multimaster are not supported in this region\. Readers do not/,
     ],
     [
       'a tag that AWS reserves',

@@ -24,6 +24,7 @@ import { CLUSTER_INSTANCES_MAX, CLUSTERS_MAX } from '../../../records/quotas.ts'
 import { parameterGroups } from '../../../records/resources/parameter-groups.ts'
 import { subnetGroups } from '../../../records/resources/subnet-groups.ts'
 import { exportableLogs } from '../../../services/logs/log-exports.ts'
+import { engineModesOf } from '../requests/engine-mode.ts'
 import { availableVersions, isDefault, majorVersions, type VersionOfEngine } from '../requests/engine-versions.ts'
 import { fault } from '../requests/fault.ts'
 import type { Call, Operation } from '../requests/operation.ts'
@@ -58,7 +59,7 @@ const describeVersion = ({ plane }: Call, { engine, version }: VersionOfEngine):
   ExportableLogTypes: [...exportableLogs(engine)],
   SupportsLogExportsToCloudwatchLogs: true,
   SupportsReadReplica: true,
-  SupportedEngineModes: ['provisioned'],
+  SupportedEngineModes: engineModesOf(engine.name),
   SupportedFeatureNames: [],
   Status: 'available',
   SupportsParallelQuery: false,
@@ -152,7 +153,7 @@ export const describeOrderableDBInstanceOptions: Operation<
         SupportsIAMDatabaseAuthentication: version.acceptsIamTokens === true,
         SupportsPerformanceInsights: true,
         AvailableProcessorFeatures: [],
-        SupportedEngineModes: ['provisioned'],
+        SupportedEngineModes: engineModesOf(engine.name),
         SupportsStorageAutoscaling: false,
         SupportsKerberosAuthentication: false,
         OutpostCapable: false,

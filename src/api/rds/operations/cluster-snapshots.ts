@@ -1,4 +1,5 @@
 /** Operations on snapshots of clusters. */
+
 import type {
   CopyDBClusterSnapshotMessage,
   CopyDBClusterSnapshotResult,
@@ -24,6 +25,7 @@ import { replaceTags, tagsOf } from '../../../records/resources/tags.ts'
 import { vpcOf } from '../../../services/network/connection-rules.ts'
 import { invalidCombination, invalidValue } from '../../errors/api-error.ts'
 import { placeInVpc } from '../requests/cluster-network.ts'
+import { engineModeOf } from '../requests/engine-mode.ts'
 import { parseEngine, parseUpgrade } from '../requests/engine-versions.ts'
 import { fault } from '../requests/fault.ts'
 import { parseIdentifier } from '../requests/identifiers.ts'
@@ -73,7 +75,7 @@ function describeSnapshot(call: Call, snapshot: Snapshot): DBClusterSnapshot {
     AvailabilityZones: [...call.plane.zones],
     AllocatedStorage: 1,
     Engine: cluster.engine,
-    EngineMode: 'provisioned',
+    EngineMode: engineModeOf(settings),
     EngineVersion: cluster.engineVersion,
     LicenseModel: engineNamed(cluster.engine).licenseModel,
     MasterUsername: cluster.masterUser,

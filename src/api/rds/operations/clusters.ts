@@ -1,4 +1,5 @@
 /** Operations on clusters. */
+
 import type {
   CreateDBClusterMessage,
   CreateDBClusterResult,
@@ -18,6 +19,7 @@ import type {
 import { engineNamed } from '../../../engine/engines.ts'
 import type { EngineKind } from '../../../engine/interface/engine.ts'
 import type { Cluster } from '../../../records/clusters/descriptions.ts'
+import { refuseForMultiMaster } from '../../../records/clusters/multi-master-refusals.ts'
 import { parameterFamily } from '../../../records/resources/parameter-family.ts'
 import { replaceTags } from '../../../records/resources/tags.ts'
 import type { ClusterChange, ClusterSettings } from '../../../records/settings/cluster-settings.ts'
@@ -26,6 +28,7 @@ import { vpcOf } from '../../../services/network/connection-rules.ts'
 import { invalidCombination } from '../../errors/api-error.ts'
 import { checkSecurityGroups, placeInVpc } from '../requests/cluster-network.ts'
 import { clusterSettingsFrom } from '../requests/cluster-settings.ts'
+import { engineModeFrom } from '../requests/engine-mode.ts'
 import { parseEngine, parseVersion } from '../requests/engine-versions.ts'
 import { fault } from '../requests/fault.ts'
 import { membershipFrom } from '../requests/global-membership.ts'
@@ -93,6 +96,7 @@ export const createDBCluster: Operation<CreateDBClusterMessage, CreateDBClusterR
     parameterGroup: parameterGroupFor(call, 'cluster', input.DBClusterParameterGroupName, version.family),
     subnetGroup: subnetGroupFor(call, input.DBSubnetGroupName),
     ...clusterSettingsFrom(input),
+    ...engineModeFrom(engine.name, input.EngineMode),
     ...serverlessFrom(input.ServerlessV2ScalingConfiguration),
     ...iamAuthenticationFrom(
       { engine: engine.name, engineVersion: version.name },
@@ -101,6 +105,7 @@ export const createDBCluster: Operation<CreateDBClusterMessage, CreateDBClusterR
     ...monitoringFrom(input),
     logExports: parseLogTypes({ engine: engine.name, engineVersion: version.name }, input.EnableCloudwatchLogsExports),
   }
+  if (global !== undefined || secondary !== undefined) refuseForMultiMaster({ name, settings }, 'global')
   checkWindows(settings.backupWindow, settings.maintenanceWindow)
   const masterUser = parseMasterUser(engine, input.MasterUsername)
   const databaseName = parseDatabaseName(engine, input.DatabaseName)
@@ -236,7 +241,8 @@ export const stopDBCluster: Operation<StopDBClusterMessage, StopDBClusterResult>
 }
 
 export const failoverDBCluster: Operation<FailoverDBClusterMessage, FailoverDBClusterResult> = (input, call) => {
-  const { name } = clusterNamed(call, input.DBClusterIdentifier)
+  const { name, settings } = clusterNamed(call, input.DBClusterIdentifier)
+  refuseForMultiMaster({ name, settings }, 'failover')
   const given = input.TargetDBInstanceIdentifier
   const target = given === undefined ? null : resourceName(call, 'db', given)
   if (target !== null) {

@@ -1,4 +1,5 @@
 /** Operations on instances. */
+
 import type {
   CreateDBInstanceMessage,
   CreateDBInstanceResult,
@@ -20,6 +21,7 @@ import { defaultInstanceSettings } from '../../../records/settings/defaults.ts'
 import type { InstanceChange, InstanceSettings } from '../../../records/settings/instance-settings.ts'
 import { invalidCombination, invalidValue } from '../../errors/api-error.ts'
 import { refuseLogExports } from '../requests/cluster-settings.ts'
+import { checkMemberMemory } from '../requests/engine-mode.ts'
 import { parseEngine, parseVersion } from '../requests/engine-versions.ts'
 import { fault } from '../requests/fault.ts'
 import { checkOptionGroup, parameterGroupFor } from '../requests/group-choice.ts'
@@ -151,6 +153,7 @@ export const createDBInstance: Operation<CreateDBInstanceMessage, CreateDBInstan
   if (call.plane.instance(name) !== undefined) throw fault('DBInstanceAlreadyExistsFault', 'DB instance already exists')
   await checkInsightsKey(call, input, cluster.storageKey?.kmsKey)
   await requireAuthority(call, input.CACertificateIdentifier)
+  await checkMemberMemory(call, cluster)
   return call.plane.transaction(() => {
     const instance = call.plane.createInstance(spec)
     replaceTags(call.plane.database, arn(call, 'db', name), tags)

@@ -2,6 +2,7 @@
  * Restores and clones clusters. Both create a branch of the source's volume. The data of a deleted cluster comes from its retained
  * backup.
  */
+
 import type {
   RestoreDBClusterFromSnapshotMessage,
   RestoreDBClusterToPointInTimeMessage,
@@ -17,6 +18,7 @@ import type { ClusterSettings } from '../../../records/settings/cluster-settings
 import { invalidCombination, invalidValue } from '../../errors/api-error.ts'
 import { placeInVpc } from '../requests/cluster-network.ts'
 import { clusterSettingsFrom } from '../requests/cluster-settings.ts'
+import { engineModeFrom } from '../requests/engine-mode.ts'
 import { fault } from '../requests/fault.ts'
 import { checkOptionGroup, parameterGroupFor, subnetGroupFor } from '../requests/group-choice.ts'
 import { iamAuthenticationFrom } from '../requests/iam-authentication.ts'
@@ -107,6 +109,7 @@ export function restoredSettings(
     parameterGroup: parameterGroupFor(call, 'cluster', input.DBClusterParameterGroupName, parameterFamily(source)),
     subnetGroup: subnetGroupFor(call, input.DBSubnetGroupName),
     ...clusterSettingsFrom(input),
+    ...engineModeFrom(source.engine, input.EngineMode, source.settings),
     ...serverlessFrom(input.ServerlessV2ScalingConfiguration, source.settings.serverless),
     ...iamAuthenticationFrom(source, input.EnableIAMDatabaseAuthentication),
     ...monitoringFrom(input),

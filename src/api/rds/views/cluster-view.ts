@@ -1,9 +1,11 @@
 /** Clusters in the format of `DescribeDBClusters`. */
+
 import type { DBCluster } from '@aws-sdk/client-rds'
 import type { Cluster } from '../../../records/clusters/descriptions.ts'
 import { associatedRoles } from '../../../records/resources/associated-roles.ts'
 import { tagsOf } from '../../../records/resources/tags.ts'
 import { showSecurityGroups } from '../requests/cluster-network.ts'
+import { engineModeOf } from '../requests/engine-mode.ts'
 import { showMonitoring } from '../requests/monitoring.ts'
 import { arn, awsTags, type Call } from '../requests/operation.ts'
 import { showServerless } from '../requests/serverless-scaling.ts'
@@ -69,7 +71,7 @@ export function showCluster(call: Call, cluster: Cluster): DBCluster {
     ClusterCreateTime: new Date(cluster.createdMs),
     EnabledCloudwatchLogsExports: settings.logExports.length > 0 ? [...settings.logExports] : undefined,
     PendingModifiedValues: showPending(pending),
-    EngineMode: 'provisioned',
+    EngineMode: engineModeOf(settings),
     ServerlessV2ScalingConfiguration: showServerless(settings),
     DeletionProtection: settings.deletionProtection,
     HttpEndpointEnabled: settings.httpEndpoint ?? false,

@@ -19,10 +19,14 @@ import { type AccountName, type AccountState, accountText, type Membership } fro
 import { masterRoleGrants } from './master-privileges.ts'
 
 const PROTECTION = 'SYSTEM_USER'
+/** The privileges that the account for replication gets in a multi-master cluster. */
+export const GROUP_PRIVILEGES = ['GROUP_REPLICATION_STREAM', 'SERVICE_CONNECTION_ADMIN']
 
 interface ServiceAccount extends AccountName {
   /** The account's global privileges, exactly. */
   readonly privileges: readonly string[]
+  /** Further global privileges that it may have. */
+  readonly optional?: readonly string[]
   /** The only role that it has. */
   readonly role?: string
   /** The part of the login that is set up elsewhere. Without this, the account is locked and has no password. */
@@ -39,6 +43,7 @@ const ACCOUNTS: readonly ServiceAccount[] = [
     user: REPLICATION_USER,
     host: '%',
     privileges: ['REPLICATION SLAVE', 'CONNECTION_ADMIN', PROTECTION],
+    optional: GROUP_PRIVILEGES,
     keeps: 'login',
   },
   { user: TOKEN_USER, host: 'localhost', privileges: [PROTECTION], keeps: 'password' },
@@ -83,7 +88,8 @@ function repairRole(state: AccountState, user: string): Repair {
 }
 
 function repairAccount(state: AccountState, account: ServiceAccount): Repair {
-  const { privileges, role, keeps } = account
+  const { privileges, optional = [], role, keeps } = account
+  const allowed = [...privileges, ...optional]
   const name = accountText(account)
   const found = state.accounts.get(name)
   const isProtected = privileges.includes(PROTECTION)
@@ -91,7 +97,7 @@ function repairAccount(state: AccountState, account: ServiceAccount): Repair {
   const otherRoles = state.memberships.filter((each) => each.member === name && each.role !== role)
   const hasMore =
     found !== undefined &&
-    (found.hasOthers || found.grantable.size > 0 || [...found.global].some((each) => !privileges.includes(each)))
+    (found.hasOthers || found.grantable.size > 0 || [...found.global].some((each) => !allowed.includes(each)))
   const hasLess = privileges.some((each) => found?.global.has(each) !== true)
   return [
     ...createOrLock(state, name, keeps),

@@ -2,6 +2,7 @@
  * One connection of a client, and the proxy's connection to the server for it. Both have TLS if the client wants it. The client logs in to
  * the server, whose greeting and questions are passed on. The server sees the address of the client.
  */
+
 import { connect, type Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { connect as connectTls, type SecureContext, TLSSocket } from 'node:tls'
@@ -20,6 +21,7 @@ import {
 import { ColumnRenamer } from './column-renamer.ts'
 import { CommandReader } from './command-reader.ts'
 import { scrambleOf } from './login-packet.ts'
+import type { MemberProxy } from './member-proxy.ts'
 import { readPacket } from './packet-stream.ts'
 import { SessionCommands } from './session-commands.ts'
 import { accountStatementProblem } from './statements/account-statement.ts'
@@ -41,6 +43,8 @@ export interface ProxyContext {
   injectFault(session: SessionCommands, fault: RequestedFault): Promise<Buffer>
   /** undefined: all users have passwords. */
   readonly tokens: TokenLogins | undefined
+  /** Missing unless the server is a member of a multi-master cluster. */
+  readonly member?: MemberProxy | undefined
 }
 
 /** Runs a statement of a client. @returns the packet with the answer */
@@ -124,6 +128,11 @@ export class ClientConnection {
   async #login(sessionId: number, scramble: Uint8Array): Promise<void> {
     let [client, server]: [Duplex, Duplex] = [this.#client, this.#server]
     let login = await readPacket(client)
+    const relay = (to: Duplex, isLoggedIn: boolean): void => {
+      const capabilities = capabilitiesOf(login.payload)
+      const session = this.#context.member?.session(to, { capabilities, sessionId, isLoggedIn })
+      this.#relay(client, session ?? to, capabilities, sessionId)
+    }
     if (isTlsRequest(login.payload)) {
       const request = packet(login.sequence, login.payload)
       client = this.#acceptTls()
@@ -136,12 +145,12 @@ export class ClientConnection {
       // Without TLS, no client is asked for a token, and the server refuses the login.
       if (await tokens?.concerns(login.payload)) {
         const loggedIn = await tokens?.logIn(client, login, scramble, connectServer)
-        if (loggedIn !== undefined) this.#relay(client, loggedIn, capabilitiesOf(login.payload), sessionId)
+        if (loggedIn !== undefined) relay(loggedIn, true)
         return
       }
       server = connectServer()
     }
-    this.#relay(client, server, capabilitiesOf(login.payload), sessionId)
+    relay(server, false)
     server.write(packet(login.sequence, login.payload))
   }
 

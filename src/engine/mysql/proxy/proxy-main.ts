@@ -2,12 +2,14 @@
  * The proxy of an instance, a child of its supervisor. It gets its settings with the first message, and ends when the channel to the
  * supervisor is closed.
  */
+
 import { createServer } from 'node:net'
 import { createSecureContext } from 'node:tls'
 import { messageOf } from '../../../system/user-error.ts'
 import { type Query, withSession } from '../sql/session.ts'
 import { ClientConnection, type ProxyContext } from './client-connection.ts'
 import { injectFault } from './fault-commands.ts'
+import { MemberProxy } from './member-proxy.ts'
 import type { FromProxy, ProxySettings, ToProxy } from './proxy-messages.ts'
 import { RegionCalls } from './region-calls.ts'
 import { runS3Statement } from './s3-commands.ts'
@@ -24,6 +26,7 @@ const logError = (what: string, error: unknown): void => send({ is: 'error', wha
 
 let regionCalls: RegionCalls | undefined
 let context: ProxyContext | undefined
+let member: MemberProxy | undefined
 
 function contextFrom(settings: ProxySettings, region: RegionCalls): ProxyContext {
   const { server, certificate, key, authority, runFolder, reservedDiskBytes, tokens, s3Role } = settings
@@ -39,6 +42,7 @@ function contextFrom(settings: ProxySettings, region: RegionCalls): ProxyContext
     tokens: tokens === null ? undefined : new TokenLogins({ ...tokens, authority: trusted, asAdministrator }),
     certificate: createSecureContext({ cert: certificate, key, minVersion: 'TLSv1.2' }),
     authority: trusted,
+    member,
     injectFault: (session, fault) => injectFault(session, fault, region),
     runS3Statement: (session, statement, sessionId) => runS3Statement(session, statement, sessionId, s3),
   }
@@ -70,8 +74,10 @@ function removeLeftFiles(calls: RegionCalls): void {
 
 process.on('message', (message: ToProxy) => {
   if (message.is === 'answer') return regionCalls?.answer(message.id, message.answer)
+  if (message.is !== 'settings') return member?.receive(message)
   const { settings } = message
   const isFirst = context === undefined
+  if (isFirst && settings.isMember) member = new MemberProxy(settings.runFolder, send, () => listen(settings))
   regionCalls ??= new RegionCalls(
     settings.transferFolder,
     (call) => send({ is: 'call', call }),
@@ -79,7 +85,7 @@ process.on('message', (message: ToProxy) => {
   )
   context = contextFrom(settings, regionCalls)
   if (isFirst) {
-    listen(settings)
+    if (member === undefined) listen(settings)
     removeLeftFiles(regionCalls)
   }
 })

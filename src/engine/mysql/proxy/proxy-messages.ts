@@ -19,13 +19,30 @@ export interface ProxySettings {
   readonly tokens: { readonly server: LoginServer; readonly password: string } | null
   /** The ARN of the IAM role for S3, if the cluster has several. */
   readonly s3Role: string | null
+  /** Whether the server is a member of a multi-master cluster. Then the proxy listens when its `Access` allows that. */
+  readonly isMember?: boolean
+}
+
+/** Whether clients of a member can connect, and write. It never returns to `closed`. */
+export type Access = 'closed' | 'open' | 'paused'
+
+export type ToGroupProxy =
+  | { readonly is: 'access'; readonly access: Access }
+  /** Answers either message of the proxy. */
+  | { readonly is: 'turn'; readonly id: number; readonly problem: string | null }
+
+export interface FromGroupProxy {
+  readonly is: 'begin-turn' | 'end-turn'
+  readonly id: number
 }
 
 export type ToProxy =
+  | ToGroupProxy
   | { readonly is: 'settings'; readonly settings: ProxySettings }
   | { readonly is: 'answer'; readonly id: string; readonly answer: SqlAnswer }
 
 export type FromProxy =
+  | FromGroupProxy
   | { readonly is: 'listening' }
   | { readonly is: 'call'; readonly call: ServiceCall | CausedFault }
   /** The proxy does not wait for the answer any more. */

@@ -6,7 +6,7 @@ import { messageOf } from '../../../system/user-error.ts'
 import { checkRoomFor, parseSqlRequest } from '../../interface/engine-messages.ts'
 import type { Crash } from '../../interface/fault-request.ts'
 import type { SqlAnswer, SqlRequest } from '../../interface/sql-request.ts'
-import type { FromProxy, ProxySettings, ToProxy } from './proxy-messages.ts'
+import type { Access, FromGroupProxy, FromProxy, ProxySettings, ToGroupProxy, ToProxy } from './proxy-messages.ts'
 import type { CausedFault, ServiceCall } from './region-calls.ts'
 
 const PROGRAM = join(import.meta.dirname, 'proxy-main.ts')
@@ -21,6 +21,8 @@ export interface ProxyEvents {
   onChange(): void
   onError(what: string, error: unknown): void
   onCrashRequest(what: Crash): void
+  /** Missing unless the server is a member of a multi-master cluster. */
+  readonly group?: { readonly access: Access; receive(message: FromGroupProxy): void; proxyEnded(): void } | undefined
 }
 
 const contentOf = (sent: ServiceCall | CausedFault): object =>
@@ -59,12 +61,14 @@ export class ProxyProcess {
     child.on('error', (error) => this.#events.onError('the proxy', error))
     child.once('exit', (status, signal) => this.#ended(child, signal ?? `status ${status}`))
     this.#send({ is: 'settings', settings: this.#settings })
+    if (this.#events.group !== undefined) this.tellGroup({ is: 'access', access: this.#events.group.access })
   }
 
   #ended(child: ChildProcess, how: string): void {
     if (this.#isStopped || child !== this.#child) return
     this.#isReady = false
     this.#requests.clear()
+    this.#events.group?.proxyEnded()
     this.#events.onError('the proxy ended, and is being restarted', how)
     this.#events.onChange()
     setTimeout(() => {
@@ -76,8 +80,16 @@ export class ProxyProcess {
     if (this.#child?.connected) this.#child.send(message, () => {})
   }
 
+  tellGroup(message: ToGroupProxy): void {
+    this.#send(message)
+  }
+
   #receive(message: FromProxy): void {
     switch (message.is) {
+      case 'begin-turn':
+      case 'end-turn':
+        if (!this.#isStopped) this.#events.group?.receive(message)
+        return
       case 'listening':
         this.#isReady = true
         this.#onReady()

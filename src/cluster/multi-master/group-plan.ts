@@ -1,0 +1,149 @@
+/**
+ * Plans how the members of a running multi-master cluster form their group, return to it and take turns: decisions, and the order for
+ * each server. Pure. docs/spec/multi-master.md has the reasons.
+ */
+import { type GroupOrder, isSameCommand, type MultiMasterSupport } from '../../engine/interface/writer-group.ts'
+import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
+import { volumeOfMember, type WriterGroup } from '../../records/clusters/writer-group.ts'
+import type { Decision } from '../decisions/decision.ts'
+import { groupDecision } from '../decisions/group-decision.ts'
+import type { Step } from '../decisions/plan-steps.ts'
+import {
+  countsEndedServer,
+  hasEnded,
+  hasMajority,
+  isReporting,
+  type ReportingWriter,
+  type Writer,
+  workingWriters,
+} from './writers.ts'
+
+export type Steps = readonly Step<Decision>[]
+
+export interface GroupState {
+  readonly cluster: ClusterRecord
+  readonly group: WriterGroup
+  readonly writers: readonly Writer[]
+  readonly includes: MultiMasterSupport['includes']
+}
+
+/** A member that fails to join this often has data that the group's changes do not fit. */
+export const FAILED_JOINS_MAX = 3
+
+export const decideGroup = (...change: Parameters<typeof groupDecision>): Steps => [
+  { do: 'decide', decision: groupDecision(...change) },
+]
+const waitFor = (what: string): Steps => [{ do: 'wait', for: what }]
+const namesOf = (writers: readonly Writer[]): string => writers.map(({ instance }) => instance.name).join(', ')
+
+/** Sends an order, unless the server has it. */
+function order({ instance, report, obeys }: ReportingWriter, { version }: WriterGroup, what: GroupOrder): Steps {
+  const command = { server: report.server, version, order: what }
+  return obeys && !isSameCommand(command, report.command) ? [{ do: 'order', instance: instance.name, command }] : []
+}
+
+// -------------------------------------------------------------- forming a group
+
+/**
+ * A commit is acknowledged when it is in the volume of its own member, so each may have some that no other has. A new group therefore
+ * needs all members that have ever joined: one of them fetches what it lacks from the others, and becomes the founder.
+ */
+function planGathering({ cluster, group, writers, includes }: GroupState): Steps {
+  const reporting = writers.filter(isReporting)
+  const standBy = (except?: Writer): Steps =>
+    reporting.flatMap((each) => (each === except ? [] : order(each, group, { do: 'stand-by' })))
+  const needed = writers.filter(({ member }) => member.data.is === 'joined')
+  // Such a server has promised to ignore all earlier orders, so it commits nothing more.
+  const gathered = needed
+    .filter(isReporting)
+    .filter(({ report, obeys }) => obeys && report.state === 'outside' && report.command?.version === group.version)
+  const missing = needed.filter((each) => !gathered.some((other) => other === each))
+  if (missing.length > 0) return [...standBy(), ...waitFor(`${namesOf(missing)} to start, as all writers are needed`)]
+
+  const lacking = ({ report }: ReportingWriter) =>
+    gathered.filter((other) => !includes(report.position, other.report.position))
+  const candidates = gathered
+    .filter((each) => lacking(each).every((other) => includes(each.report.position, other.report.purged)))
+    .toSorted((a, b) => lacking(a).length - lacking(b).length || Number(b.stays) - Number(a.stays))
+  const [founder] = candidates
+  if (founder === undefined)
+    return [...standBy(), ...waitFor(`one of ${namesOf(gathered)} to get commits of another, whose log is purged`)]
+  const [source] = lacking(founder)
+  const { name } = founder.instance
+  if (source === undefined) return decideGroup({ is: 'founder-chosen', server: founder.report.server, instance: name })
+  const from = { host: source.instance.address, port: cluster.settings.port, position: source.report.position }
+  return [
+    ...standBy(founder),
+    ...order(founder, group, { do: 'fetch', ...from }),
+    ...waitFor(`${name} to get the last commits of ${source.instance.name}`),
+  ]
+}
+
+// -------------------------------------------------------------- joining
+
+function planJoin(writer: ReportingWriter, working: readonly ReportingWriter[], state: GroupState): Steps {
+  const { group, writers, includes } = state
+  const { instance, member, report } = writer
+  const ahead = working.find((each) => includes(each.report.position, report.position))
+  const successor = ahead && volumeOfMember(ahead.member)
+  if (successor === undefined) return waitFor(`the other writers to apply the last commits of ${instance.name}`)
+  const why = working.every((each) => !includes(report.position, each.report.purged))
+    ? 'the others have purged log that it needs'
+    : report.failedJoins >= FAILED_JOINS_MAX
+      ? `it has failed to join ${report.failedJoins} times`
+      : undefined
+  if (why !== undefined) return decideGroup({ is: 'data-discarded', member: member.id, successor, why })
+  if (countsEndedServer(writers))
+    return waitFor(`the other writers to expel a lost server, before ${instance.name} joins`)
+  if (member.data.is === 'branched')
+    return decideGroup({ is: 'data-changed', member: member.id, data: { ...member.data, is: 'joined' } })
+  return order(writer, group, { do: 'join', seeds: working.map((each) => each.report.address) })
+}
+
+// -------------------------------------------------------------- writing
+
+function planWriting(working: readonly ReportingWriter[], { group, writers }: GroupState): Steps {
+  const { turn, version } = group
+  // A server that is not online can only accept clients after a further order.
+  const online = writers.filter(({ isKnown, report }) => !isKnown || report?.state === 'online')
+  const isComplete = online.length === working.length && !countsEndedServer(writers)
+  if (turn === null) {
+    const isSettled = working.every(({ report }) => report.caughtUpVersion === version)
+    const { server, turn: number = null } = working.find(({ report }) => report.turn !== null)?.report ?? {}
+    if (isSettled && isComplete && server !== undefined && number !== null)
+      return decideGroup({ is: 'turn-begun', server, number })
+    return working.flatMap((each) => order(each, group, { do: 'write', isSettled }))
+  }
+  const holder = writers.filter(isReporting).find(({ report }) => report.server === turn.server)
+  const isOver =
+    holder === undefined
+      ? hasEnded(turn.server, writers) && !countsEndedServer(writers)
+      : holder.report.turn !== turn.number
+  if (isOver) return decideGroup({ is: 'turn-ended' })
+  const others = working.filter((each) => each !== holder)
+  const pause = others.flatMap((each) => order(each, group, { do: 'pause' }))
+  const isPaused = isComplete && pause.length === 0 && others.every(({ report }) => report.isDone)
+  const alone = isPaused && holder !== undefined ? order(holder, group, { do: 'write-alone', turn: turn.number }) : []
+  return [...pause, ...alone, ...waitFor(`${holder?.instance.name ?? 'a lost writer'} to change the schema`)]
+}
+
+export function planGroup(state: GroupState): Steps {
+  const { group, writers } = state
+  if (group.members.length === 0) return []
+  if (group.founder === null) return planGathering(state)
+  const reporting = writers.filter(isReporting)
+  const founder = reporting.find(({ report }) => report.server === group.founder)
+  if (founder !== undefined && founder.report.state !== 'online') return order(founder, group, { do: 'found' })
+  const working = workingWriters(writers)
+  if (working.length === 0) {
+    const unclear = writers.filter((each) => !each.isKnown || hasMajority(each, writers))
+    return unclear.length === 0 ? decideGroup({ is: 'dissolved' }) : waitFor(`${namesOf(unclear)} to answer or end`)
+  }
+  const cutOff = reporting.filter((each) => each.report.state === 'online' && !hasMajority(each, writers))
+  const outside = reporting.filter(({ report, obeys }) => obeys && report.state === 'outside')
+  return [
+    ...planWriting(working, state),
+    ...cutOff.flatMap((each) => order(each, group, { do: 'stand-by' })),
+    ...outside.flatMap((each) => planJoin(each, working, state)),
+  ]
+}

@@ -1,0 +1,75 @@
+/** The part of a multi-master cluster's record that describes its writers (docs/spec/multi-master.md). */
+import type { VolumeId } from '../../protocol/lsn.ts'
+import type { ClusterSettings } from '../settings/cluster-settings.ts'
+
+export type MemberData =
+  /** It needs a volume. */
+  | { readonly is: 'missing' }
+  /** Its volume is being created. The point is recorded first, so that this can be repeated. */
+  | {
+      readonly is: 'branching'
+      readonly volume: VolumeId
+      readonly from: { readonly volume: VolumeId; readonly lsn: number }
+    }
+  /** Its volume has nothing that the others lack, as it has never been told to join. */
+  | { readonly is: 'branched'; readonly volume: VolumeId }
+  /** Its volume may have commits that no other has. */
+  | { readonly is: 'joined'; readonly volume: VolumeId }
+
+export interface GroupMember {
+  /** The `resourceId` of its instance, which stays when that is renamed. */
+  readonly id: string
+  /** From 1; no two members have the same. */
+  readonly slot: number
+  readonly data: MemberData
+  /** For a member that is being deleted: the version at which it was known to have ended. */
+  readonly leftAt?: number
+}
+
+/** A volume that no member uses any more. */
+export interface UnusedVolume {
+  readonly volume: VolumeId
+  /** Whether backups were made from it. Then it is one of `formerVolumes`, and is only retired. */
+  readonly isFormer: boolean
+}
+
+export interface WriterGroup {
+  /** Incremented by each decision. Orders and reports carry it. */
+  readonly version: number
+  /** The only server process that may begin the group; null while the members gather to form a new one. */
+  readonly founder: string | null
+  readonly members: readonly GroupMember[]
+  /** The server process that changes the schema, and its number for that request. */
+  readonly turn: { readonly server: string; readonly number: number } | null
+  readonly unused: readonly UnusedVolume[]
+}
+
+export const NEW_GROUP: WriterGroup = { version: 1, founder: null, members: [], turn: null, unused: [] }
+
+export const isMultiMaster = ({ settings }: { readonly settings: Pick<ClusterSettings, 'engineMode'> }): boolean =>
+  settings.engineMode === 'multimaster'
+
+interface WithGroup {
+  readonly group?: WriterGroup
+}
+
+export const memberOf = ({ group }: WithGroup, { resourceId }: { readonly resourceId: string }) =>
+  group?.members.find(({ id }) => id === resourceId)
+
+export const volumeOfMember = ({ data }: GroupMember): VolumeId | undefined =>
+  'volume' in data ? data.volume : undefined
+
+/** Returns the volumes of the members, and those that wait for their deletion, without `volume` and `formerVolumes` of the cluster. */
+export const groupVolumes = ({
+  group,
+  volume: own,
+}: WithGroup & { readonly volume: VolumeId }): readonly VolumeId[] => [
+  ...(group?.unused.flatMap(({ volume, isFormer }) => (isFormer ? [] : volume)) ?? []),
+  ...(group?.members.flatMap((member) => volumeOfMember(member) ?? []).filter((volume) => volume !== own) ?? []),
+]
+
+/** All instances of a multi-master cluster are writers. Its `writer` is the one that the cluster endpoint leads to. */
+export const roleOf = (
+  cluster: { readonly writer: string | null; readonly settings: Pick<ClusterSettings, 'engineMode'> },
+  instance: string,
+): 'writer' | 'reader' => (instance === cluster.writer || isMultiMaster(cluster) ? 'writer' : 'reader')
