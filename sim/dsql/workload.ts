@@ -1,6 +1,6 @@
-/** Clients that append to lists, lock them, change the schema and take numbers, and record what they were told. */
+/** Clients that append to lists, lock them and change the schema, and record what they were told. */
 import { DsqlError } from '../../src/dsql/interface/dsql-error.ts'
-import type { Request } from '../../src/dsql/interface/entry.ts'
+import type { CommitRequest } from '../../src/dsql/interface/entry.ts'
 import type { Operation, Transaction } from '../../test/histories/list-append.ts'
 import { ListPlanner } from '../../test/histories/list-planner.ts'
 import type { DsqlCluster } from './cluster.ts'
@@ -37,7 +37,7 @@ export class Workload {
     while (!this.isStopped) {
       const server = processors[processor]!
       if (!server.isUp) await new Promise<void>((resolve) => timeline.after(RECONNECT_MS, resolve))
-      else await this.transact(server)
+      else await this.#transact(server)
     }
   }
 
@@ -51,7 +51,7 @@ export class Workload {
     this.transactions.push({ id: this.#nextId++, outcome: 'committed', operations: this.#planner.keys.map(read) })
   }
 
-  async transact(server: SimServer): Promise<Outcome> {
+  async #transact(server: SimServer): Promise<void> {
     const { timeline } = this.#cluster
     const number = this.#nextId++
     const id = `t${number}`
@@ -69,7 +69,7 @@ export class Workload {
       else if (request.writeKeys.length + request.sharedKeys.length === 0) sent.outcome = 'committed'
       else await this.#commit(server, request, sent)
     } catch (error) {
-      ignoreDsqlError(error)
+      if (!(error instanceof DsqlError)) throw error
     }
     server.step({ type: 'release', id })
     server.snapshots.delete(id)
@@ -77,7 +77,6 @@ export class Workload {
     this.transactions.push({ id: number, outcome, operations, time: { begin, end: timeline.nowMs } })
     timeline.trace.line(server.name, `${id} ${outcome}, snapshot ${sent.seen}`)
     timeline.count(`transaction ${outcome}`)
-    return outcome
   }
 
   /** @returns undefined if the transaction fails on its processor */
@@ -104,16 +103,17 @@ export class Workload {
     if (server.doomed.has(id)) return undefined
     if (written.size + sharedKeys.length === 0) postgres.unlock(id)
     return {
+      kind: 'commit',
       id,
       snapshot: server.snapshots.get(id)!,
       writeKeys: [...written.keys()].map(String),
       sharedKeys,
       changesSchema: random.chance(CHANCES.schemaChange),
       body: encodeRows([...written]),
-    } satisfies Request
+    } satisfies CommitRequest
   }
 
-  async #commit(server: SimServer, request: Request, sent: SentCommit): Promise<void> {
+  async #commit(server: SimServer, request: CommitRequest, sent: SentCommit): Promise<void> {
     const { id } = request
     this.commits.set(id, sent)
     server.step({ type: 'prepared', id })
@@ -131,8 +131,4 @@ export class Workload {
     server.checkUp()
     sent.outcome = verdict.outcome === 'committed' ? 'committed' : 'failed'
   }
-}
-
-function ignoreDsqlError(error: unknown): void {
-  if (!(error instanceof DsqlError)) throw error
 }

@@ -4,7 +4,7 @@
  */
 import type { Random } from '../../sim/random.ts'
 import { pause, until } from '../waiting.ts'
-import type { Dialect, SqlSession, Writer } from './dialects.ts'
+import type { Dialect, Rows, SqlSession, Writer } from './dialects.ts'
 import { type Guarantees, type Lists, listAppendAnomalies, type Operation, type Transaction } from './list-append.ts'
 import { ListPlanner } from './list-planner.ts'
 import { ACCOUNT_BALANCE, type Bank, type Transfer, transferProblems } from './transfers.ts'
@@ -13,11 +13,10 @@ const ACCOUNTS = 12
 const RECONNECT_MS = 50
 const ROLLBACK_CHANCE = 0.05
 
-const SCHEMA = [
+export const LOAD_TABLES = [
   'CREATE TABLE accounts (id int PRIMARY KEY, balance int NOT NULL)',
   'CREATE TABLE ledger (id int PRIMARY KEY, amount int NOT NULL)',
   'CREATE TABLE lists (id int PRIMARY KEY, items text NOT NULL)',
-  `INSERT INTO accounts VALUES ${Array.from({ length: ACCOUNTS }, (_, id) => `(${id}, ${ACCOUNT_BALANCE})`).join(', ')}`,
 ]
 
 export interface LoadOptions {
@@ -65,7 +64,7 @@ export class WritersLoad {
   readonly #planner = new ListPlanner()
   readonly #totals: number[] = []
   #nextId = 0
-  #isStopped = false
+  #isStopped = true
   #running: Promise<unknown> = Promise.resolve()
   readonly transactions: Transaction[] = []
   readonly transfers: Transfer[] = []
@@ -77,9 +76,20 @@ export class WritersLoad {
   }
 
   /** Creates the tables `accounts`, `ledger` and `lists` through the first writer. */
-  createTables(): Promise<void> {
-    return withSession(this.#options.writers[0]!, async (session) => {
-      for (const statement of SCHEMA) await session.query(statement)
+  async createTables(): Promise<void> {
+    await withSession(this.#options.writers[0]!, async (session) => {
+      for (const statement of LOAD_TABLES) await session.query(statement)
+    })
+    await this.openAccounts()
+  }
+
+  /** Fills the empty table `accounts`. */
+  openAccounts(): Promise<void> {
+    const { writers, dialect } = this.#options
+    const rows = Array.from({ length: ACCOUNTS }, (_, id) => `(${id}, ${ACCOUNT_BALANCE})`)
+    return withSession(writers[0]!, async (session) => {
+      for (const statement of [dialect.begin, `INSERT INTO accounts VALUES ${rows.join(', ')}`, 'COMMIT'])
+        await session.query(statement)
     })
   }
 
@@ -113,6 +123,18 @@ export class WritersLoad {
       })
     })
     await Promise.all(waits)
+  }
+
+  get isRunning(): boolean {
+    return !this.#isStopped
+  }
+
+  /** Adds a transaction that has read these rows of `lists`, at an unknown time. */
+  addSnapshot(rows: Rows): void {
+    const operations = rows.map(
+      ({ id, items }): Operation => ({ kind: 'read', key: Number(id), values: itemsOf(items) }),
+    )
+    this.transactions.push({ id: this.#nextId++, outcome: 'committed', operations })
   }
 
   /** Checks the history after `stop`. Waits at most `equalMsMax` until all writers have the same content. */

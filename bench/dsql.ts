@@ -1,0 +1,134 @@
+/** A DSQL cluster against an ordinary one: commits with and without conflicts, and the effects of kills */
+import { parseArgs } from 'node:util'
+import type pg from 'pg'
+import { Random } from '../sim/random.ts'
+import { LoadedDsql, type Outage, type Victim } from '../test/dsql-kills/loaded-dsql.ts'
+import { RegionDsqlCluster } from '../test/dsql-region.ts'
+import { whyNoMount } from '../test/fuse-mounts.ts'
+import { succeeds } from '../test/paired-regions.ts'
+import { RegionHome } from '../test/region-home.ts'
+import { oneRow, ownRows, ROWS, runUpdates, SCHEMA } from './dsql/updates.ts'
+import { whole } from './options.ts'
+import type { Bench, BenchOptions, BenchTable } from './table.ts'
+import { median, medianRound, type Round } from './volume/samples.ts'
+
+const CLIENTS = 8
+const LOADS = {
+  'one client': { clients: 1, choose: ownRows },
+  [`${CLIENTS} clients, different rows`]: { clients: CLIENTS, choose: ownRows },
+  [`${CLIENTS} clients, one row`]: { clients: CLIENTS, choose: oneRow },
+}
+const KILLED: readonly Victim[] = ['adjudicator', "processor's PostgreSQL"]
+/** Clients that pause leave processor time for a restart, and still notice its end soon. */
+const PAUSE_MS_MAX = 60
+
+type Settings = ReturnType<typeof settingsOf>
+
+function settingsOf(args: readonly string[]) {
+  const text = { type: 'string' } as const
+  const options = { quick: { type: 'boolean' }, seconds: text, rounds: text, kills: text, copies: text } as const
+  const { values } = parseArgs({ args: [...args], options })
+  return {
+    seconds: whole('seconds', values.seconds, values.quick ? 1 : 4),
+    rounds: whole('rounds', values.rounds, values.quick ? 3 : 5),
+    kills: whole('kills', values.kills, values.quick ? 3 : 10),
+    copies: whole('copies', values.copies, 6),
+  }
+}
+
+async function compareCommits(
+  sides: Readonly<Record<'ordinary' | 'DSQL', readonly pg.Client[]>>,
+  { seconds, rounds, copies }: Settings,
+  log: BenchOptions['log'],
+): Promise<BenchTable[]> {
+  const results = new Map<string, Round[]>()
+  // The first round warms up.
+  for (let round = 0; round <= rounds; round++)
+    for (const [load, { clients, choose }] of Object.entries(LOADS))
+      for (const [side, all] of Object.entries(sides)) {
+        const result = await runUpdates(all.slice(0, clients), choose, seconds * 1000)
+        const name = `${side}, ${load}`
+        log(`${name}: ${Math.round(result.perSecond)} a second, COMMIT ${result.commitMs.toFixed(2)} ms`)
+        if (round > 0) results.set(name, [...(results.get(name) ?? []), result])
+      }
+  const of = (side: string, load: string, field: string) => medianRound(results.get(`${side}, ${load}`)!)[field] ?? null
+  const both = (load: string, field: string) => [of('ordinary', load, field), of('DSQL', load, field)]
+  const columns = (unit: string) => Object.keys(sides).map((name) => ({ name, unit }))
+  const common = {
+    compared: 'BEGIN, UPDATE of one row and COMMIT over TLS; clients of DSQL alternate between two processors',
+    settings: { PostgreSQL: 16, rows: ROWS, copies, seconds, rounds },
+  }
+  const ratio = { column: 'DSQL', divisor: 'ordinary' }
+  return [
+    {
+      ...common,
+      title: 'median latency with one client',
+      columns: columns('ms'),
+      ratio: { ...ratio, better: 'lower' },
+      rows: [
+        { name: 'COMMIT', values: both('one client', 'commitMs') },
+        { name: 'whole transaction', values: both('one client', 'transactionMs') },
+      ],
+    },
+    {
+      ...common,
+      title: 'commits',
+      columns: [...columns('1/s'), { name: 'conflicts in DSQL', unit: 'for each commit' }],
+      ratio: { ...ratio, better: 'higher' },
+      rows: Object.keys(LOADS).map((load) => ({
+        name: load,
+        values: [...both(load, 'perSecond'), of('DSQL', load, 'conflictsPerCommit')],
+      })),
+      notes: ['the ordinary cluster runs READ COMMITTED, so its clients wait for a row; those of DSQL retry at once'],
+    },
+  ]
+}
+
+async function measureKills(loaded: LoadedDsql, { kills, copies }: Settings): Promise<BenchTable> {
+  const outages = new Map<Victim, Outage[]>(KILLED.map((victim) => [victim, []]))
+  for (let kill = 0; kill < kills; kill++)
+    for (const [victim, all] of outages) all.push(await loaded.kill(victim, kill % loaded.processors))
+  const [problem] = await loaded.problems()
+  if (problem !== undefined) throw new Error(problem)
+  const columns = ['errors, longest', 'no commit, longest', 'all commit, median', 'all commit, longest']
+  return {
+    title: 'after a kill',
+    compared:
+      "the time with errors and without commits at the cluster's endpoint, and until all processors commit again",
+    settings: { processors: loaded.processors, copies, kills },
+    columns: columns.map((name) => ({ name, unit: 'ms' })),
+    ratio: { column: 'all commit, median', baseline: 'adjudicator', better: 'lower' },
+    rows: [...outages].map(([name, all]) => {
+      const times = (field: keyof Outage): number[] => all.map((outage) => outage[field])
+      const longest = (field: keyof Outage): number => Math.max(...times(field))
+      return {
+        name,
+        values: [longest('errorsMs'), longest('pauseMs'), median(times('slowestMs')), longest('slowestMs')],
+      }
+    }),
+    notes: ['a killed processor is replaced by a new one, so "all commit" is the time to a new processor'],
+  }
+}
+
+export const run: Bench = async ({ args, log }) => {
+  const why = whyNoMount()
+  if (why !== undefined) throw new Error(why)
+  const settings = settingsOf(args)
+  await using home = await RegionHome.make(['--no-demo', '--copies', `${settings.copies}`])
+  await home.up()
+  const [cluster] = await Promise.all([
+    RegionDsqlCluster.create(home),
+    succeeds(home, 'cluster', 'create', 'ordinary', '--engine-version', '16', '--readers', '0'),
+  ])
+  const connectAll = (connect: (index: number) => Promise<pg.Client>) =>
+    Promise.all(Array.from({ length: CLIENTS }, (_, index) => connect(index)))
+  const sides = {
+    ordinary: await connectAll(() => home.connect('ordinary')),
+    DSQL: await connectAll((index) => cluster.connect(index % 2)),
+  }
+  for (const [client] of Object.values(sides)) for (const statement of SCHEMA) await client!.query(statement)
+  const tables = await compareCommits(sides, settings, log)
+  await Promise.all(Object.values(sides).flatMap((clients) => clients.map((client) => client.end())))
+  const loaded = await LoadedDsql.start(home, cluster, new Random(1), PAUSE_MS_MAX)
+  return [...tables, await measureKills(loaded, settings).finally(() => loaded.load.stop())]
+}
