@@ -33,9 +33,12 @@ export class ListPlanner {
     return Array.from({ length: random.between(1, OPERATIONS_MAX) }, () => {
       const at = random.below(this.#lists.length)
       const list = this.#lists[at]!
-      if (random.chance(0.5)) return { key: list.key }
+      const read = { key: list.key }
+      if (random.chance(0.5)) return [read]
       if (list.next === LIST_LENGTH) this.#lists[at] = { key: this.#nextKey++, next: 1 }
-      return { key: list.key, value: list.next++ }
-    })
+      const append = { key: list.key, value: list.next++ }
+      // A lost update only shows as such if both transactions have read the list.
+      return random.chance(0.5) ? [read, append] : [append]
+    }).flat()
   }
 }

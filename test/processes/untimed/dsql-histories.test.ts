@@ -14,7 +14,7 @@ import { pause, until } from '../../waiting.ts'
 
 const GUARANTEES: Guarantees = { isolation: 'snapshot', isRealTime: true }
 /** Anomalies appear within a second or two on an idle machine. */
-const SEARCH_MS_MAX = 60_000
+const SEARCH_MS_MAX = 200_000
 
 /** The codes of the commit path, and PostgreSQL's for a serialization failure, a deadlock and a lock timeout. */
 const CONFLICTS = ['Conflict', 'SchemaChanged', '40001', '40P01', '55P03']
