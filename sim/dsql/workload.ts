@@ -1,6 +1,6 @@
 /** Clients that append to lists, lock them and change the schema, and record what they were told. */
 import { DsqlError } from '../../src/dsql/interface/dsql-error.ts'
-import type { CommitRequest } from '../../src/dsql/interface/entry.ts'
+import type { Request } from '../../src/dsql/interface/entry.ts'
 import type { Operation, Transaction } from '../../test/histories/list-append.ts'
 import { ListPlanner } from '../../test/histories/list-planner.ts'
 import type { DsqlCluster } from './cluster.ts'
@@ -110,10 +110,10 @@ export class Workload {
       sharedKeys,
       changesSchema: random.chance(CHANCES.schemaChange),
       body: encodeRows([...written]),
-    } satisfies CommitRequest
+    } satisfies Request
   }
 
-  async #commit(server: SimServer, request: CommitRequest, sent: SentCommit): Promise<void> {
+  async #commit(server: SimServer, request: Request, sent: SentCommit): Promise<void> {
     const { id } = request
     this.commits.set(id, sent)
     server.step({ type: 'prepared', id })
