@@ -1,0 +1,122 @@
+/** The API of three paired regions on fake hosts, where no journal is opened. Real ones are in `test/dsql-regions.ts`. */
+import assert from 'node:assert/strict'
+import { after, before, describe, it } from 'node:test'
+import { DSQL, type MultiRegionProperties } from '@aws-sdk/client-dsql'
+import { signingOf, userWithPolicy } from '../../../test/account-fixture.ts'
+import { startApi, type TestApi } from '../../../test/api-server.ts'
+import { NAMES } from '../../../test/cluster-records.ts'
+import { MemoryLinks } from '../../../test/memory-links.ts'
+import { until } from '../../../test/waiting.ts'
+import type { StartCopy } from '../../control/dsql/journal-copies.ts'
+
+const witnessRegion = 'local-3'
+
+interface Cluster {
+  readonly client: DSQL
+  readonly identifier: string
+  readonly arn: string
+}
+
+describe('DSQL clusters in two regions', () => {
+  const links = new MemoryLinks()
+  const cleanUp = new AsyncDisposableStack()
+  /** The regions in which a copy of a journal runs. */
+  const copies = new Set<string>()
+  let [eastApi, witnessApi] = [] as unknown as [TestApi, TestApi]
+  let [east, west] = [] as unknown as [DSQL, DSQL]
+
+  async function start(region: string): Promise<TestApi> {
+    const startCopy: StartCopy = async () => {
+      const { promise, resolve } = Promise.withResolvers<string>()
+      copies.add(region)
+      const ended = promise.finally(() => copies.delete(region))
+      return { pid: 1, status: undefined, ended, kill: () => resolve('killed') }
+    }
+    const control = { names: { ...NAMES, region }, links: links.linksOf(region), startCopy }
+    const api = cleanUp.use(await startApi({ writesData: false, hasBackupStore: false, control }))
+    links.add(api.plane)
+    return api
+  }
+  before(async () => {
+    ;[eastApi, witnessApi] = [await start('local-1'), await start(witnessRegion)]
+    const clientOf = (api: TestApi) => new DSQL({ ...signingOf(api), maxAttempts: 1 })
+    ;[east, west] = [clientOf(eastApi), clientOf(await start('local-2'))]
+  })
+  after(() => cleanUp.disposeAsync())
+
+  async function create(client: DSQL, multiRegionProperties?: MultiRegionProperties): Promise<Cluster> {
+    const input = { deletionProtectionEnabled: false, multiRegionProperties }
+    const { identifier = '', arn = '' } = await client.createCluster(input)
+    return { client, identifier, arn }
+  }
+  const statusOf = ({ client, identifier }: Cluster) =>
+    client.getCluster({ identifier }).then(
+      ({ status }) => status,
+      ({ name }: Error) => name,
+    )
+  const untilAll = (status: string, ...clusters: readonly Cluster[]) =>
+    until(status, async () => (await Promise.all(clusters.map(statusOf))).every((each) => each === status))
+  const update = ({ client, identifier }: Cluster, multiRegionProperties: MultiRegionProperties) =>
+    client.updateCluster({ identifier, multiRegionProperties })
+  const remove = async ({ client, identifier }: Cluster) => (await client.deleteCluster({ identifier })).status
+
+  it('start when each has named the other, and are deleted when both are', async () => {
+    const first = await create(east, { witnessRegion })
+    const second = await create(west, { witnessRegion, clusters: [first.arn] })
+    assert.deepEqual([await statusOf(first), await statusOf(second)], ['PENDING_SETUP', 'PENDING_SETUP'])
+    assert.deepEqual([...copies], [])
+    await update(first, { witnessRegion, clusters: [first.arn, second.arn] })
+    await untilAll('ACTIVE', first, second)
+    await until('three copies run', () => copies.size === 3)
+    const { multiRegionProperties } = await west.getCluster({ identifier: second.identifier })
+    assert.deepEqual(multiRegionProperties, { witnessRegion, clusters: [second.arn, first.arn] })
+    const { store } = witnessApi.fake
+    assert.deepEqual([store.clusters().map(({ storageKey }) => storageKey !== undefined), store.instances()], [[true], []])
+    assert.deepEqual((await new DSQL(signingOf(witnessApi)).listClusters({})).clusters, [])
+
+    await assert.rejects(create(west, { witnessRegion, clusters: [first.arn] }), /has another peer/)
+    await assert.rejects(update(first, { witnessRegion, clusters: [] }), { name: 'ConflictException' })
+    assert.equal(await remove(first), 'PENDING_DELETE')
+    assert.equal(await statusOf(second), 'ACTIVE')
+    links.isCut = true
+    assert.equal(await remove(second), 'PENDING_DELETE')
+    assert.equal(copies.size, 3)
+    links.isCut = false
+    await untilAll('ResourceNotFoundException', first, second)
+    await until('the witness is deleted', () => store.clusters().length + copies.size === 0)
+  })
+
+  it('are refused with the reason unless three paired regions agree', async () => {
+    const [plain, waiting] = [await create(west), await create(west, { witnessRegion: 'local-1' })]
+    const refusals: readonly (readonly [MultiRegionProperties, RegExp])[] = [
+      [{ clusters: [waiting.arn] }, /needs a witnessRegion/],
+      [{ witnessRegion: 'local-1' }, /need three Regions/],
+      [{ witnessRegion: 'local-9' }, /not paired with the Region local-9/],
+      [{ witnessRegion: 'local-2', clusters: [waiting.arn] }, /cannot be in the witness Region/],
+      [{ witnessRegion, clusters: ['shop'] }, /must contain ARNs/],
+      [{ witnessRegion, clusters: [plain.arn, waiting.arn] }, /one peer/],
+      [{ witnessRegion, clusters: [plain.arn] }, /created without a witness/],
+      [{ witnessRegion, clusters: [waiting.arn] }, /its witness Region is local-1/],
+      [{ witnessRegion, clusters: [plain.arn.replace(plain.identifier, 'a'.repeat(26))] }, /does not exist/],
+      [{ witnessRegion, clusters: [plain.arn.replace(/:\d{12}:/, ':000000000000:')] }, /same account/],
+    ]
+    for (const [properties, message] of refusals)
+      await assert.rejects(create(east, properties), { name: 'ValidationException', message })
+    await assert.rejects(update(plain, { witnessRegion }), /created without a witness/)
+    await assert.rejects(update(waiting, { witnessRegion }), /cannot be changed/)
+    const policy = { Effect: 'Allow', Action: ['dsql:CreateCluster', 'dsql:PutMultiRegionProperties'], Resource: '*' }
+    const user = new DSQL(await userWithPolicy(eastApi, 'creator', policy))
+    await assert.rejects(create(user, { witnessRegion }), /dsql:PutWitnessRegion/)
+    assert.deepEqual((await east.listClusters({})).clusters, [])
+    assert.equal(await remove(waiting), 'DELETING')
+  })
+
+  it('can be deleted alone while the other one has not named them', async () => {
+    const first = await create(east, { witnessRegion })
+    const second = await create(west, { witnessRegion, clusters: [first.arn] })
+    await remove(second)
+    await untilAll('ResourceNotFoundException', second)
+    await assert.rejects(update(first, { clusters: [second.arn] }), /does not exist/)
+    assert.equal(await statusOf(first), 'PENDING_SETUP')
+  })
+})
