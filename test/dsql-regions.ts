@@ -92,32 +92,35 @@ describe(`a DSQL cluster in two regions and a witness, with ${ROUND_TRIP_MS} ms 
     return ((performance.now() - sinceMs) / 1000).toFixed(1)
   }
 
-  step('has endpoints in both regions that see each other at once, and refuse one of two conflicting commits', async (note) => {
-    using east = await session(PEERS[0])
-    using west = await session(PEERS[1])
-    await west.query('CREATE TABLE names (id int PRIMARY KEY, name text UNIQUE)')
-    for (const [id, client] of [east, west].entries()) {
-      await client.query('BEGIN')
-      await client.query(`INSERT INTO names VALUES (${id}, 'same')`)
-    }
-    await east.query('COMMIT')
-    await assert.rejects(west.query('COMMIT'), { code: '40001' })
-    assert.deepEqual((await west.query('SELECT id FROM names')).rows, [{ id: 0 }])
-    const leading = await leader()
-    for (const [index, client] of [east, west].entries()) {
-      const timesMs: number[] = []
-      for (let i = 1; i <= TIMED_STATEMENTS; i++) {
-        const startedMs = performance.now()
-        await client.query(`INSERT INTO names VALUES (${100 * (index + 1) + i})`)
-        timesMs.push(performance.now() - startedMs)
+  step(
+    'has endpoints in both regions that see each other at once, and refuse one of two conflicting commits',
+    async (note) => {
+      using east = await session(PEERS[0])
+      using west = await session(PEERS[1])
+      await west.query('CREATE TABLE names (id int PRIMARY KEY, name text UNIQUE)')
+      for (const [id, client] of [east, west].entries()) {
+        await client.query('BEGIN')
+        await client.query(`INSERT INTO names VALUES (${id}, 'same')`)
       }
-      const median = Math.round(timesMs.sort((a, b) => a - b)[TIMED_STATEMENTS >> 1] ?? 0)
-      note(`an INSERT in the ${PEERS[index] === leading ? 'leading' : 'other'} region takes ${median} ms (median)`)
-    }
-    const { endpoints, dsqlClusters, dsqlWitnesses = [], instances } = await regions.home(WITNESS).status()
-    assert.deepEqual([endpoints, instances, dsqlClusters, dsqlWitnesses.length], [[], [], [], 1])
-    assert.match(await succeeds(regions.home(WITNESS), 'status'), /witness of the DSQL clusters .*\n.* leads in term/)
-  })
+      await east.query('COMMIT')
+      await assert.rejects(west.query('COMMIT'), { code: '40001' })
+      assert.deepEqual((await west.query('SELECT id FROM names')).rows, [{ id: 0 }])
+      const leading = await leader()
+      for (const [index, client] of [east, west].entries()) {
+        const timesMs: number[] = []
+        for (let i = 1; i <= TIMED_STATEMENTS; i++) {
+          const startedMs = performance.now()
+          await client.query(`INSERT INTO names VALUES (${100 * (index + 1) + i})`)
+          timesMs.push(performance.now() - startedMs)
+        }
+        const median = Math.round(timesMs.sort((a, b) => a - b)[TIMED_STATEMENTS >> 1] ?? 0)
+        note(`an INSERT in the ${PEERS[index] === leading ? 'leading' : 'other'} region takes ${median} ms (median)`)
+      }
+      const { endpoints, dsqlClusters, dsqlWitnesses = [], instances } = await regions.home(WITNESS).status()
+      assert.deepEqual([endpoints, instances, dsqlClusters, dsqlWitnesses.length], [[], [], [], 1])
+      assert.match(await succeeds(regions.home(WITNESS), 'status'), /witness of the DSQL clusters .*\n.* leads in term/)
+    },
+  )
 
   for (const [role, how] of [
     ['leading', 'silent'],
@@ -137,7 +140,10 @@ describe(`a DSQL cluster in two regions and a witness, with ${ROUND_TRIP_MS} ms 
         )
         note(`the remaining region committed again after ${await secondsUntilCommit([otherPeer(isolated)])} s`)
         await Promise.all([...refusals, load.progress(10, PATIENCE_MS, [otherPeer(isolated)])])
-        assert.deepEqual(load.records.get(isolated)?.commits.filter(({ begin }) => begin > isolatedMs), [])
+        assert.deepEqual(
+          load.records.get(isolated)?.commits.filter(({ begin }) => begin > isolatedMs),
+          [],
+        )
         regions.heal()
         note(`the region that returned committed after ${await secondsUntilCommit([isolated])} s`)
         await assert.rejects(reader.query('SELECT * FROM never'), { code: '42P01' })

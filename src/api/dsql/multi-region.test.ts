@@ -71,7 +71,10 @@ describe('DSQL clusters in two regions', () => {
     const { multiRegionProperties } = await west.getCluster({ identifier: second.identifier })
     assert.deepEqual(multiRegionProperties, { witnessRegion, clusters: [second.arn, first.arn] })
     const { store } = witnessApi.fake
-    assert.deepEqual([store.clusters().map(({ storageKey }) => storageKey !== undefined), store.instances()], [[true], []])
+    assert.deepEqual(
+      [store.clusters().map(({ storageKey }) => storageKey !== undefined), store.instances()],
+      [[true], []],
+    )
     assert.deepEqual((await new DSQL(signingOf(witnessApi)).listClusters({})).clusters, [])
 
     await assert.rejects(create(west, { witnessRegion, clusters: [first.arn] }), /has another peer/)
@@ -105,7 +108,7 @@ describe('DSQL clusters in two regions', () => {
     await assert.rejects(update(plain, { witnessRegion }), /created without a witness/)
     await assert.rejects(update(waiting, { witnessRegion }), /cannot be changed/)
     const policy = { Effect: 'Allow', Action: ['dsql:CreateCluster', 'dsql:PutMultiRegionProperties'], Resource: '*' }
-    const user = new DSQL(await userWithPolicy(eastApi, 'creator', policy))
+    const user = new DSQL(await userWithPolicy(eastApi, 'creator', [policy]))
     await assert.rejects(create(user, { witnessRegion }), /dsql:PutWitnessRegion/)
     assert.deepEqual((await east.listClusters({})).clusters, [])
     assert.equal(await remove(waiting), 'DELETING')

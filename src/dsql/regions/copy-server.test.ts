@@ -32,7 +32,10 @@ class Regions implements Disposable {
     for (const self of [...PEERS, 'witness']) {
       const connect = async (to: string, purpose: Purpose) =>
         this.#connect([self, to], (stream) => this.servers.get(to)?.acceptRegion(stream, self, purpose))
-      const [membership, store] = [{ self, peers: PEERS, witness: 'witness' }, await CopyStore.open(new MemoryJournal())]
+      const [membership, store] = [
+        { self, peers: PEERS, witness: 'witness' },
+        await CopyStore.open(new MemoryJournal()),
+      ]
       this.servers.set(self, new CopyServer({ membership, store, connect, log: () => {} }))
     }
     return this
@@ -51,7 +54,13 @@ class Regions implements Disposable {
       onEntries: (_, entries) => ids.push(...entries.map(({ id }) => id)),
     })
     this.#cleanUp.defer(() => client.close())
-    const request = { kind: 'commit', snapshot: 0, sharedKeys: [], changesSchema: false, body: new Uint8Array() } as const
+    const request = {
+      kind: 'commit',
+      snapshot: 0,
+      sharedKeys: [],
+      changesSchema: false,
+      body: new Uint8Array(),
+    } as const
     // A request can be repeated, and a slow machine may need longer than its client waits.
     const commit = (id: string, key: string) =>
       until(id, () => client.request({ ...request, id, writeKeys: [key] }).catch(() => undefined), 120_000)
@@ -77,7 +86,9 @@ describe('the copies of a journal', () => {
     assert.deepEqual(await west.commit('a', 'x'), { outcome: 'committed', position: 1 })
     assert.deepEqual(await east.commit('b', 'x'), { outcome: 'conflict' })
 
-    const leader = await until('a leader', () => PEERS.find((each) => regions.servers.get(each)?.status.leader === each))
+    const leader = await until('a leader', () =>
+      PEERS.find((each) => regions.servers.get(each)?.status.leader === each),
+    )
     const [isolated, remaining] = leader === 'east' ? [east, west] : [west, east]
     regions.isolate(leader)
     const answers: unknown[] = []
