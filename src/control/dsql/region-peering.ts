@@ -40,7 +40,7 @@ export interface RegionPeeringDependencies
 
 const TICK_MS = 500
 /** A witness only waits for the deletion of its peers. */
-const WITNESS_EVERY_MS = 5000
+const WITNESS_EVERY_MS = 2000
 /** Each costs a process and a volume. */
 const WITNESSES_MAX = 40
 
