@@ -66,6 +66,10 @@ export class ModelSocket extends EventEmitter {
     })
   }
 
+  cork(): void {}
+
+  uncork(): void {}
+
   resume(): void {}
 
   /** Loses everything that this end has sent and will send. */

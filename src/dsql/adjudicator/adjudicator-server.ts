@@ -233,8 +233,12 @@ export class AdjudicatorServer {
       .append(entries)
       .then(() => {
         this.#confirmedAtMs = startMs
+        // Entries and verdicts share a system call.
+        const streams = [...this.#streams]
+        for (const stream of streams) stream.cork()
         if (entries.length > 0) this.#step({ type: 'appended' })
         for (const answer of answers) answer()
+        for (const stream of streams) stream.uncork()
         this.#isWriting = false
         this.#write()
       })

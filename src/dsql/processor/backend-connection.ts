@@ -139,6 +139,11 @@ export class BackendConnection implements SqlConnection {
 
   #request(writer: MessageWriter): Promise<Pending> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure)
+    // The requests of one turn share a system call, and wake the backend once.
+    if (this.#socket.writableCorked === 0) {
+      this.#socket.cork()
+      process.nextTick(() => this.#socket.uncork())
+    }
     this.#socket.write(writer.finish())
     return new Promise((resolve, reject) => this.#pending.push({ rows: [], counts: [], resolve, reject }))
   }

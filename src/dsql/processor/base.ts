@@ -1,39 +1,63 @@
 /** The base: a PostgreSQL on a durable volume that only applies the journal. Processors start as branches of it. */
 import type { Position } from '../interface/journal.ts'
 import type { BaseOptions } from '../interface/server-options.ts'
-import { endEarlierBackends, prepareBase, recoverPosition } from './commit-schema.ts'
+import type { BackendConnection } from './backend-connection.ts'
+import type { BatchWriter } from './batch-writer.ts'
+import { endEarlierBackends, FLUSH_COMMITS, prepareBase, recoverPosition } from './commit-schema.ts'
 import { Follower } from './follower.ts'
 import { ServerLife } from './server-life.ts'
 
-/** No client waits for the base, and each of its commits costs a write to the volume. */
+/** No client waits for the base, and larger batches cost less. */
 const LINGER_MS = 200
+/** Batches commit without waiting for the volume, or the base would fall behind processors, which never wait. */
+const FLUSH_MS = 1000
+
+interface Opened {
+  readonly life: ServerLife
+  readonly position: Position
+  /** Commits synchronously. */
+  readonly connection: BackendConnection
+  readonly writer: BatchWriter
+}
 
 export class Base {
   readonly #life: ServerLife
+  readonly #connection: BackendConnection
   readonly #follower: Follower
+  /** The position that survives a crash. */
+  #durable: Position
 
-  private constructor(life: ServerLife, follower: Follower) {
+  private constructor(server: BaseOptions, { life, position, connection, writer }: Opened) {
     this.#life = life
-    this.#follower = follower
+    this.#connection = connection
+    this.#durable = position
+    this.#follower = new Follower({
+      server,
+      life,
+      position,
+      base: server.name ?? 'base',
+      lingerMs: LINGER_MS,
+      needed: () => this.#durable,
+      apply: (batch) => writer.apply(batch),
+    })
+    const timer = setInterval(() => this.#flush().catch((error) => life.end(error)), FLUSH_MS)
+    life.atEnd(() => clearInterval(timer))
   }
 
   /** Installs what a new database lacks, and begins to follow. It does not wait for the adjudicator. */
   static start(options: BaseOptions): Promise<Base> {
-    const { journalId, catalog, name = 'base' } = options
+    const { journalId, catalog } = options
     const life = new ServerLife(options)
     return life.start(async () => {
       const connection = await life.connect({ session_replication_role: 'replica', synchronous_commit: 'on' })
       await endEarlierBackends(connection)
       await prepareBase(connection, journalId, catalog)
       const position = await recoverPosition(connection, journalId)
-      connection.close()
-      const writer = await life.connectWriter('base')
-      const apply = writer.apply.bind(writer)
-      return new Base(life, new Follower({ server: options, life, position, base: name, lingerMs: LINGER_MS, apply }))
+      return new Base(options, { life, position, connection, writer: await life.connectWriter('base') })
     })
   }
 
-  /** All entries up to this position are durable in the base. */
+  /** All entries up to this position are applied. */
   get position(): Position {
     return this.#follower.position
   }
@@ -43,12 +67,21 @@ export class Base {
     return this.#life.ended
   }
 
-  /** Waits until the base has every commit that was acknowledged before the call. @throws DsqlError `Unavailable` */
-  catchUp(): Promise<Position> {
-    return this.#follower.catchUp()
+  /** Waits until the volume has every commit that was acknowledged before the call. @throws DsqlError `Unavailable` */
+  async catchUp(): Promise<Position> {
+    await this.#follower.catchUp()
+    await this.#flush()
+    return this.#durable
   }
 
   close(): void {
     this.#life.end()
+  }
+
+  async #flush(): Promise<void> {
+    const { position } = this
+    if (position === this.#durable) return
+    await this.#connection.query(FLUSH_COMMITS)
+    this.#durable = position
   }
 }

@@ -102,6 +102,9 @@ export async function recoverPosition(connection: SqlConnection, journalId: stri
   return position
 }
 
+/** Writes WAL. With `synchronous_commit`, its commit therefore makes all earlier ones durable. */
+export const FLUSH_COMMITS = 'UPDATE dsql_commit.journal SET id = id'
+
 /** @param xids the prepared transactions of the entries behind `position`, which are committed next */
 export const storeProgress = (position: Position, xids?: readonly string[]): Statement => ({
   sql: 'INSERT INTO dsql_commit.progress VALUES ($1, $2)',

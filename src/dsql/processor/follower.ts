@@ -23,10 +23,11 @@ export interface FollowerOptions {
   readonly base?: string
   /** The time for which entries are collected before they are applied, unless somebody waits for them. */
   readonly lingerMs?: number
+  /** Returns the position up to which the journal may be trimmed, as far as this server is concerned. */
+  readonly needed: () => Position
   readonly apply: BatchWriter['apply']
   /** The callbacks of a processor. */
   readonly own?: {
-    readonly oldestSnapshot: () => Position
     readonly commitPrepared: (batch: Batch<Uint8Array>) => Promise<void>
     readonly rollbackPrepared: (id: string) => void
     readonly applied: (entries: readonly Entry[]) => void
@@ -60,7 +61,7 @@ export class Follower {
   #backlogBytes = 0
 
   constructor(options: FollowerOptions) {
-    const { server, life, position, base, own } = options
+    const { server, life, position, base, needed } = options
     this.#options = options
     this.#order = newApplyOrder(position, {
       ...server.faults,
@@ -70,7 +71,7 @@ export class Follower {
       connect: server.connect,
       after: position,
       ...(base === undefined ? {} : { base }),
-      needed: () => Math.min(this.position, own?.oldestSnapshot() ?? Number.POSITIVE_INFINITY),
+      needed,
       onEntries: (_, entries) => this.#receive(entries),
       onRefused: (error) => life.end(error),
       log: server.log ?? (() => {}),

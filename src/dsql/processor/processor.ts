@@ -57,8 +57,8 @@ export class Processor implements TransactionProcessor {
         await withoutBlockers(blockers, applier, writer.apply(batch))
         if (applier.changesSchema) tableKeys.forget()
       },
+      needed: () => this.#transactions.values().next().value?.snapshot ?? this.position,
       own: {
-        oldestSnapshot: () => this.#transactions.values().next().value?.snapshot ?? follower.position,
         commitPrepared: async (batch) => {
           const xids = batch.entries.map(({ id }) => commitPath.xidOf(id))
           if (options.faults?.onStep !== undefined) await options.faults.onStep('journaled')

@@ -56,8 +56,7 @@ export class ServerLife {
   /** Opens the applier's connections. */
   async connectWriter(server: 'base' | 'processor'): Promise<BatchWriter> {
     const { catalog, faults } = this.#options
-    // The journal is trimmed behind the commits of the base.
-    const settings = { session_replication_role: 'replica', synchronous_commit: server === 'base' ? 'on' : 'off' }
+    const settings = { session_replication_role: 'replica', synchronous_commit: 'off' }
     const [superuser, rows] = await Promise.all([
       this.connect(settings),
       // A plan that was prepared for an empty table must not scan it when it has grown.
