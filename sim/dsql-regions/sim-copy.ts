@@ -48,6 +48,8 @@ export class SimCopy {
   trimmed = 0
   /** The disk does nothing until then. */
   stalledUntilMs = 0
+  /** The process does nothing until then. Its timers and messages wait, and then come in any order. */
+  frozenUntilMs = 0
   #terms: Terms = { term: 0, votedFor: null, history: FIRST_HISTORY }
   #process: Process | undefined
   readonly #run: SimCopyDependencies
@@ -69,7 +71,7 @@ export class SimCopy {
     const process: Process = { state, queue: [], isWorking: false, adjudicator: undefined }
     this.#process = process
     const tick = (): void => {
-      this.handle({ kind: 'tick' })
+      this.#handle({ kind: 'tick' })
       this.#later(process, TICK_MS * this.#run.clockRate(), tick)
     }
     this.#later(process, this.#run.random.below(TICK_MS), tick)
@@ -83,10 +85,20 @@ export class SimCopy {
   }
 
   #later(process: Process, ms: number, action: () => void): void {
-    this.#run.after(ms, () => this.#process === process && action())
+    this.#run.after(ms, () => {
+      if (this.#process !== process) return
+      const frozenMs = this.frozenUntilMs - this.#run.nowMs
+      if (frozenMs > 0) this.#later(process, frozenMs + this.#run.random.below(10), action)
+      else action()
+    })
   }
 
-  handle(event: ReplicationEvent<Entry>): void {
+  receive(from: string, message: Message<Entry>): void {
+    if (this.#process !== undefined)
+      this.#later(this.#process, 0, () => this.#handle({ kind: 'message', from, message }))
+  }
+
+  #handle(event: ReplicationEvent<Entry>): void {
     const process = this.#process
     if (process === undefined) return
     const { role } = process.state
@@ -144,9 +156,9 @@ export class SimCopy {
     process.adjudicator = adjudicator
     this.#later(process, run.thinkMs(), () => {
       if (process.adjudicator !== adjudicator) return
-      if (run.random.chance(0.1)) this.handle({ kind: 'release', upTo: run.random.between(0, end) })
+      if (run.random.chance(0.1)) this.#handle({ kind: 'release', upTo: run.random.between(0, end) })
       adjudicator.acknowledged = run.acknowledged.length
-      this.handle({ kind: 'append', entries: run.newEntries() })
+      this.#handle({ kind: 'append', entries: run.newEntries() })
     })
   }
 }

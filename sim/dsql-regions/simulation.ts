@@ -73,7 +73,7 @@ class RegionsSimulation implements SimCopyDependencies {
     const receiver = this.#copies.find(({ name }) => name === to) as SimCopy
     for (let copies = random.chance(repeat) ? 2 : 1; copies > 0; copies--) {
       const ms = random.chance(late) ? random.below(LATE_MS_MAX) : this.#delayMs * (1 + random.fraction())
-      this.after(ms, () => receiver.handle({ kind: 'message', from, message }))
+      this.after(ms, () => receiver.receive(from, message))
     }
   }
 
@@ -126,12 +126,13 @@ class RegionsSimulation implements SimCopyDependencies {
     const copy = leader !== undefined && random.chance(0.5) ? leader : random.pick(this.#copies)
     const others = othersOf({ self: copy.name, peers: PEERS, witness: WITNESS })
     const ms = random.below(FAULT_MS_MAX)
-    const what = random.pick(['crash', 'restart', 'isolation', 'partition', 'stalled disk'])
+    const what = random.pick(['crash', 'restart', 'isolation', 'partition', 'stalled disk', 'freeze'])
     this.#dependencies.trace.line(copy.name, `${what} for ${ms} ms`)
     this.count(what)
     if (what === 'isolation') this.#cut(copy.name, others, ms)
     else if (what === 'partition') this.#cut(copy.name, [random.pick(others)], 2 * ms, random.chance(0.5))
     else if (what === 'stalled disk') copy.stalledUntilMs = this.nowMs + ms
+    else if (what === 'freeze') copy.frozenUntilMs = this.nowMs + ms
     else {
       copy.crash()
       this.after(what === 'crash' ? ms : 0, () => copy.start())
