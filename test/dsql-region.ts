@@ -95,4 +95,14 @@ export class RegionDsqlCluster {
     await client.connect()
     return client
   }
+
+  /** Runs one statement in a session of its own. @see clientConfig */
+  async query(processor: number | undefined, text: string, values: readonly unknown[] = []): Promise<unknown[]> {
+    const client = await this.connect(processor)
+    try {
+      return (await client.query(text, [...values])).rows
+    } finally {
+      await client.end()
+    }
+  }
 }

@@ -8,6 +8,7 @@ import { createSecureContext, type SecureContext } from 'node:tls'
 import type { EngineCredentials } from '../engine/interface/database-engine.ts'
 import { SUPERUSER } from '../engine/postgres/sql/role-names.ts'
 import type { ProgramReport, ProgramSettings } from '../instance/messages/dsql-messages.ts'
+import { saveCompiledCode } from '../system/compile-cache.ts'
 import { onHeartbeat } from '../system/heartbeat.ts'
 import { writeLogLine } from '../system/log-line.ts'
 import { messageOf } from '../system/user-error.ts'
@@ -76,6 +77,7 @@ export class Program {
   /** Sets the source of the regular reports, and sends one. */
   setReport(report: () => Partial<ProgramReport>): void {
     this.#report = report
+    saveCompiledCode()
     this.sendReport()
   }
 

@@ -1,0 +1,105 @@
+/**
+ * The program of the base of a DSQL cluster: the adjudicator, and the applier of the base. Opening the journal fences an earlier
+ * adjudicator. Commits continue while PostgreSQL restarts.
+ */
+import { type Duplex, duplexPair } from 'node:stream'
+import { setTimeout as pause } from 'node:timers/promises'
+import { messageOf } from '../system/user-error.ts'
+import { volumeField } from '../volume/records/record-fields.ts'
+import { openRegistry } from '../volume/registry/real-registry.ts'
+import { openFleet } from '../volume/tcp-fleet.ts'
+import { AdjudicatorServer } from './adjudicator/adjudicator-server.ts'
+import { acceptProcessors } from './adjudicator-connections.ts'
+import { VolumeJournal } from './journal/volume-journal.ts'
+import type { Base } from './processor/base.ts'
+import { Program } from './program.ts'
+
+/** The pause after the applier has failed. The supervisor may not have noticed yet that PostgreSQL has ended. */
+const RETRY_MS = 250
+/** The longest pause, for an applier that fails again and again. */
+const RETRY_MS_MAX = 10_000
+
+type Adjudicator = Pick<AdjudicatorServer, 'accept' | 'ended'> & { readonly position: number | null }
+
+async function startAdjudicator({ settings, log }: Program): Promise<Adjudicator> {
+  if (settings.region !== undefined) {
+    // The journal spans regions, and has its adjudicator in a process of the region.
+    const port = new (await import('./regions/copy-port.ts')).CopyPort()
+    return { accept: (stream) => void port.accept(stream), position: null, ended: new Promise(() => {}) }
+  }
+  const { volumes } = openFleet(await openRegistry(settings.registry))
+  const journal = await VolumeJournal.open(volumes, volumeField(settings.journal, 'settings.journal'))
+  return AdjudicatorServer.start({ journal, log })
+}
+
+/** Keeps the base applying the journal, and carries out requests that it catch up. */
+class BaseApplier {
+  base: Base | undefined
+  /** @see ProgramReport.caughtUp */
+  caughtUp: string | undefined
+  readonly #program: Program
+  readonly #connect: () => Duplex
+
+  constructor(program: Program, connect: () => Duplex) {
+    this.#program = program
+    this.#connect = connect
+    program.onChange(() => void this.#catchUp())
+  }
+
+  async run(): Promise<never> {
+    const program = this.#program
+    // Not loaded before, as clients wait for the adjudicator.
+    const [{ Base }, { Catalog }] = await Promise.all([import('./processor/base.ts'), import('./catalog/catalog.ts')])
+    for (let pauseMs = RETRY_MS; ; pauseMs = Math.min(2 * pauseMs, RETRY_MS_MAX)) {
+      if (!program.settings.isDatabaseRunning) pauseMs = RETRY_MS
+      await program.untilDatabaseRuns()
+      const { postgres, log, settings } = program
+      try {
+        const names = { journalId: settings.journal, ...(settings.region !== undefined && { name: settings.region }) }
+        this.base = await Base.start({ postgres, connect: this.#connect, ...names, catalog: new Catalog(), log })
+        program.sendReport()
+        void this.#catchUp()
+        throw await this.base.ended
+      } catch (error) {
+        log(`the base has stopped applying the journal: ${messageOf(error)}`)
+      }
+      this.base = undefined
+      await pause(pauseMs)
+    }
+  }
+
+  async #catchUp(): Promise<void> {
+    const { base } = this
+    const isDue = (): boolean => this.base === base && this.#program.settings.catchUp !== this.caughtUp
+    while (base !== undefined && isDue()) {
+      const id = this.#program.settings.catchUp
+      try {
+        await base.catchUp()
+        if (id === this.#program.settings.catchUp) this.caughtUp = id
+        this.#program.sendReport()
+      } catch {
+        await pause(RETRY_MS)
+      }
+    }
+  }
+}
+
+Program.run('adjudicator', async (program) => {
+  const adjudicator = await startAdjudicator(program)
+  await acceptProcessors(program, (stream) => adjudicator.accept(stream))
+  const applier = new BaseApplier(program, () => {
+    const [own, other] = duplexPair()
+    // The ends of a pair are not destroyed together, unlike those of a socket.
+    own.once('close', () => other.destroy())
+    other.once('close', () => own.destroy())
+    adjudicator.accept(other)
+    return own
+  })
+  program.setReport(() => ({
+    isReady: applier.base !== undefined,
+    applied: applier.base?.position ?? null,
+    journalEnd: adjudicator.position,
+    caughtUp: applier.caughtUp,
+  }))
+  return Promise.race([adjudicator.ended, applier.run()])
+})

@@ -1,0 +1,56 @@
+/**
+ * The program of a query processor: its commit path, and the endpoint for clients. After any failure it ends, and the processor is
+ * started again on a new view of the base.
+ */
+import { checkToken } from '../engine/logins/token-check.ts'
+import { withSession } from '../engine/postgres/sql/session.ts'
+import { AdjudicatorConnector } from './adjudicator-connections.ts'
+import { Catalog } from './catalog/catalog.ts'
+import { Processor } from './processor/processor.ts'
+import { Program } from './program.ts'
+import { LIMITS } from './rules/limits.ts'
+import { Endpoint } from './session/endpoint.ts'
+import type { Login, LoginDecision } from './session/endpoint-options.ts'
+
+/** The connections of the commit path, the catalog and the supervisor. */
+const OWN_CONNECTIONS_MAX = 30
+const ANSWER_MS_MAX = 30_000
+
+async function sessionsMax({ settings }: Program): Promise<number> {
+  const [row] = await withSession(settings.database, ANSWER_MS_MAX, (query) => query('SHOW max_connections'))
+  return Number(row?.max_connections) - OWN_CONNECTIONS_MAX
+}
+
+async function checkLogin(program: Program, { user, token }: Login): Promise<LoginDecision> {
+  const answer = await checkToken(program.settings.logins, program.secureContext(), user, token)
+  if (answer === undefined) throw new Error('the region does not answer whether the token is valid')
+  return answer.isValid ? { principalArns: answer.message.split('\n') } : { refusal: answer.message }
+}
+
+Program.run('processor', async (program) => {
+  const { postgres, log } = program
+  const connector = new AdjudicatorConnector(program)
+  const catalog = new Catalog()
+  await program.untilDatabaseRuns()
+  const [processor, sessions] = await Promise.all([
+    Processor.start({
+      ...{ postgres, catalog, log, journalId: program.settings.journal, connect: () => connector.connect() },
+      limits: { rowsMax: LIMITS.transactionRows, bytesMax: LIMITS.transactionBytes },
+    }),
+    sessionsMax(program),
+  ])
+  const endpoint = await Endpoint.start({
+    ...{ processor, log, socketPath: postgres.socketPath, limits: { sessions } },
+    catalog: await catalog.startServices({ processor, postgres, log }),
+    secureContext: () => program.secureContext(program.settings.credentials),
+    checkLogin: (login) => checkLogin(program, login),
+  })
+  await endpoint.listen(program.settings.address)
+  program.setReport(() => ({
+    isReady: true,
+    applied: processor.position,
+    sessions: endpoint.sessionCount,
+    isConnected: connector.isConnected,
+  }))
+  return processor.ended
+})
