@@ -80,7 +80,7 @@ describe('a DSQL cluster in a region', () => {
     await cluster.untilAvailable(
       (now) => now.base?.programPid !== base?.programPid && now.base?.enginePid !== base?.enginePid,
     )
-    await until('commits continue', () => cluster.query(1, 'SELECT 1').catch(() => false))
+    await until('commits continue', () => cluster.query(1, 'SELECT 1').catch(() => undefined))
     await checkWrite(1, 0)
     const now = await cluster.untilAvailable(({ base, journal }) => base?.applied === journal.position)
     assert.equal(now.base?.pid, base?.pid)
@@ -117,12 +117,13 @@ describe('a DSQL cluster in a region', () => {
     assert.match(refused.output, /only borealis dsql restore/)
     cluster = clusterIn(await borealis('dsql', 'restore', 'monday'))
     // Processors restart once, when all data is copied.
-    const read = () => cluster.query(undefined, 'SELECT id FROM notes ORDER BY id').catch(() => false)
+    const read = () => cluster.query(undefined, 'SELECT id FROM notes ORDER BY id').catch(() => undefined)
     assert.deepEqual(
       await until('the restored cluster answers', read),
       rows.map((id) => ({ id })),
     )
-    const write = () => cluster.query(undefined, 'UPDATE notes SET note = $1 RETURNING id', ['new']).catch(() => false)
+    const write = () =>
+      cluster.query(undefined, 'UPDATE notes SET note = $1 RETURNING id', ['new']).catch(() => undefined)
     assert.equal((await until('the restored cluster commits', write)).length, rows.length)
   })
 })
