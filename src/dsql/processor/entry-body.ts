@@ -9,8 +9,8 @@ export type RowChange =
   | readonly [kind: 'insert', row: TextRow]
   | readonly [kind: 'update', key: TextRow, columns: readonly number[], values: TextRow]
   | readonly [kind: 'delete', key: TextRow]
-  /** Deletes rows of a table without a key: the JSON of each whole row, and the number of its copies. */
-  | readonly [kind: 'remove', copies: Readonly<Record<string, number>>]
+  /** Deletes rows of a table without a key: the JSON of each whole row with the number of its copies, and values that all have. */
+  | readonly [kind: 'remove', copies: Readonly<Record<string, number>>, columns: readonly number[], values: TextRow]
 
 /** The changes of one table, in their order. Tables are independent, because appliers do not check foreign keys. */
 export interface TableChanges {
@@ -57,8 +57,25 @@ function keyedChanges({ before, after }: DecodedChange, { key, identities }: Tab
   return changed.length === 0 ? [] : [['update', oldKey, changed, pick(after, changed)]]
 }
 
-/** Returns the net effect on a table without a key, so that an applier scans it once, not for each row. */
-function netChanges(changes: readonly DecodedChange[]): RowChange[] {
+/** The types bool, int8, int2, int4, text, varchar, date, timestamp, timestamptz, numeric and uuid, which `=` compares cheaply. */
+const COMPARABLE_TYPES = new Set([16, 20, 21, 23, 25, 1043, 1082, 1114, 1184, 1700, 2950])
+/** A scan with comparisons is about this many times faster than one that prints every row, and may use an index. */
+const SINGLE_REMOVALS_MAX = 10
+
+function removals(
+  { columns }: DecodedTable,
+  removed: readonly (readonly [image: string, copies: number])[],
+): RowChange[] {
+  if (removed.length > SINGLE_REMOVALS_MAX) return [['remove', Object.fromEntries(removed), [], []]]
+  return removed.map(([image, copies]) => {
+    const row: TextRow = JSON.parse(image)
+    const compared = columns.flatMap(({ typeOid }, i) => (COMPARABLE_TYPES.has(typeOid) && row[i] !== null ? i : []))
+    return ['remove', { [image]: copies }, compared, pick(row, compared)]
+  })
+}
+
+/** Returns the net effect on a table without a key, so that an applier need not scan it for each row. */
+function netChanges(table: DecodedTable, changes: readonly DecodedChange[]): RowChange[] {
   const counts = new Map<string, number>()
   const count = (row: TextRow | undefined, added: number): void => {
     if (row === undefined) return
@@ -69,21 +86,24 @@ function netChanges(changes: readonly DecodedChange[]): RowChange[] {
     count(before, -1)
     count(after, 1)
   }
-  const removed = [...counts].filter(([, added]) => added < 0).map(([image, added]) => [image, -added])
-  const net: RowChange[] = removed.length === 0 ? [] : [['remove', Object.fromEntries(removed)]]
+  const removed = [...counts].filter(([, added]) => added < 0).map(([image, added]) => [image, -added] as const)
+  const net = removals(table, removed)
   for (const [image, added] of counts) for (let i = 0; i < added; i++) net.push(['insert', JSON.parse(image)])
   return net
 }
 
 /** Returns what the entry says about the changes of one table, and their keys. */
 export function describeChanges(
-  { schema, name, columns }: DecodedTable,
+  table: DecodedTable,
   tableKeyColumns: TableKey,
   decoded: readonly DecodedChange[],
 ): Keys & { readonly table: TableChanges } {
+  const { schema, name, columns } = table
   const { key } = tableKeyColumns
   const hasKey = key.length > 0
-  const changes = hasKey ? decoded.flatMap((change) => keyedChanges(change, tableKeyColumns)) : netChanges(decoded)
+  const changes = hasKey
+    ? decoded.flatMap((change) => keyedChanges(change, tableKeyColumns))
+    : netChanges(table, decoded)
   // Equal rows may be inserted into a table without a key by any number of transactions.
   const rows = decoded.flatMap(({ before, after }) => (hasKey ? [before, after] : [before]))
   return {

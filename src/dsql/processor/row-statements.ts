@@ -10,12 +10,14 @@ export interface RowStatement extends Statement {
 const quoted = (name: string): string => `"${name.replaceAll('"', '""')}"`
 
 /** Deletes as many copies of each row as the parameter says. `concat` uses a type's output function, as decoding does. */
-function removeStatement(table: string, columns: readonly string[]): string {
+function removeStatement(table: string, columns: readonly string[], compared: readonly number[]): string {
+  const filter = ['true', ...compared.map((column, i) => `${columns[column]} = $${i + 2}`)].join(' AND ')
   const texts = columns.map((column) => `CASE WHEN num_nulls(${column}) = 0 THEN concat(${column}) END`)
   return `DELETE FROM ONLY ${table} WHERE ctid = ANY (ARRAY(
     SELECT place FROM (
       SELECT place, image, row_number() OVER (PARTITION BY image) AS copy
-      FROM (SELECT ctid AS place, to_json(ARRAY[${texts.join()}]::text[])::text COLLATE "C" AS image FROM ONLY ${table}) AS images
+      FROM (SELECT ctid AS place, to_json(ARRAY[${texts.join()}]::text[])::text COLLATE "C" AS image
+            FROM ONLY ${table} WHERE ${filter}) AS images
       WHERE $1::jsonb ? image) AS copies
     WHERE copy <= ($1::jsonb ->> image)::int))`
 }
@@ -35,8 +37,13 @@ export function rowStatements(changed: TableChanges, ignoresDuplicates: boolean)
     if (change[0] === 'insert') return { sql: insert, parameters: change[1], rowCount: 1 }
     if (change[0] === 'delete') return { sql: remove, parameters: change[1], rowCount: 1 }
     if (change[0] === 'remove') {
-      const rowCount = Object.values(change[1]).reduce((sum, copies) => sum + copies, 0)
-      return { sql: removeStatement(table, columns), parameters: [JSON.stringify(change[1])], rowCount }
+      const [, copies, compared, shared] = change
+      const rowCount = Object.values(copies).reduce((sum, count) => sum + count, 0)
+      return {
+        sql: removeStatement(table, columns, compared),
+        parameters: [JSON.stringify(copies), ...shared],
+        rowCount,
+      }
     }
     const [, key, updated, newValues] = change
     const set = updated.map((column, i) => `${columns[column]} = $${key.length + i + 1}`).join()

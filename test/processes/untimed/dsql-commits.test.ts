@@ -202,6 +202,10 @@ describe('the commits of a DSQL cluster', () => {
         for (let i = 0; i < 5; i++) await a.run(`INSERT INTO ${table} VALUES (${i}, ${row(i)}), (${i + 10}, ${row(i)})`)
         await b.run(`UPDATE ${table} SET (${types.map(([type]) => `"${type}"`)}) = (${row(1)}) WHERE id IN (0, 2)`)
         await a.run(`DELETE FROM ${table} WHERE id >= 10`)
+        await a.run(
+          `INSERT INTO ${table} SELECT 20 + n, ${types.map(([type]) => `"${type}"`)} FROM (SELECT *, row_number() OVER () AS n FROM ${table}, generate_series(1, 3)) AS tripled`,
+        )
+        await b.run(`DELETE FROM ${table} WHERE id > 20`)
         await cluster.ddl('ALTER DATABASE postgres RESET ALL')
         assert.equal((await rowsOf(table)).length, 5)
       })
