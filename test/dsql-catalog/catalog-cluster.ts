@@ -74,7 +74,12 @@ export class CatalogCluster {
   }
 
   async connect(index: number, settings: Readonly<Record<string, string>> = {}): Promise<CatalogSession> {
-    const session = await this.cluster.session(index, { user: ADMIN_ROLE, search_path: '"$user", public', ...settings })
+    const session = await this.cluster.session(index, {
+      user: ADMIN_ROLE,
+      lock_timeout: '0',
+      search_path: '"$user", public',
+      ...settings,
+    })
     return new CatalogSession(session, this.services[index]!)
   }
 

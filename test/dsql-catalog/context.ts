@@ -9,6 +9,9 @@ export interface Context {
   b: CatalogSession
 }
 
+/** The errors of a deferred foreign key that is checked after the other transaction was applied. */
+const DEFERRED_CONFLICTS = ['40001', '23503']
+
 /** Runs two transactions at the same time. @returns the code of the error of one, or `committed` if both commit */
 export async function race(
   [first, firstSql]: readonly [CatalogSession, string],
@@ -23,7 +26,7 @@ export async function race(
       [first, second].map(({ session }) =>
         session.commit().then(
           () => 'committed',
-          (error) => `${error.code}`,
+          (error) => (DEFERRED_CONFLICTS.includes(error.code) ? 'Conflict' : `${error.code}`),
         ),
       ),
     )

@@ -160,8 +160,8 @@ export function rowLockTests(c: Context): void {
     await c.b.session.query(lock(5))
     await c.b.session.commit()
     await c.b.run(update(4))
-    await neighbour.session.rollback()
     await c.a.session.commit()
+    await neighbour.session.rollback()
 
     await c.a.session.begin()
     await c.a.session.query(lock(4, 'KEY SHARE'))

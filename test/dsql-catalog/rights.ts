@@ -40,6 +40,7 @@ export function rightsTests(c: Context): void {
       `COMMENT ON ROLE app IS 'hidden'`,
       'EXPLAIN ANALYZE CREATE TABLE hidden AS SELECT 1',
       'TRUNCATE guarded',
+      'LOCK TABLE guarded',
     ])
       await assert.rejects(c.a.run(`DO $$ BEGIN EXECUTE $s$${statement}$s$; END $$`), { code: '0A000' }, statement)
     await c.a.run('INSERT INTO guarded VALUES (0, 0)')
@@ -71,6 +72,24 @@ export function rightsTests(c: Context): void {
     ])
       await assert.rejects(c.a.ddl(statement), { code: /^(42501|22023)$/ }, statement)
     await bothReturn(c, 'SELECT version()', ['PostgreSQL 16'])
+  })
+
+  it('appliers run no function of a user, also if the trial was skipped', async () => {
+    await c.a.ddl(
+      `CREATE FUNCTION fail() RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RAISE out_of_memory; END'`,
+      'REVOKE ALL ON FUNCTION own FROM PUBLIC',
+    )
+    const writer = await c.cluster.connect(0)
+    await writer.session.begin()
+    await writer.session.query('DELETE FROM guarded')
+    const prepared = await c.a.prepare('CREATE INDEX ASYNC ON guarded ((code + fail()))')
+    await assert.rejects(prepared.commit(), { code: '0A000', message: /function fail/ })
+    await writer.session.rollback()
+    await c.a.ddl('ALTER TABLE guarded ADD note text')
+    await bothReturn(c, `SELECT proacl FROM pg_proc WHERE proname IN ('fail', 'own') ORDER BY proname`, [
+      null,
+      '{admin=X/admin}',
+    ])
   })
 
   it('the owner of a table cannot switch off its keys, and its triggers fire once', async () => {

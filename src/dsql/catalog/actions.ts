@@ -14,6 +14,8 @@ export interface SessionState {
 interface DdlFields {
   readonly session: SessionState
   readonly sql: string
+  /** Whether PostgreSQL may evaluate expressions while it runs the statement. */
+  readonly mayEvaluate: boolean
   /** The clock of the processor that sends the action, so that all servers store the same time. */
   readonly time: string
 }

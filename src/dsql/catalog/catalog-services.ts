@@ -53,8 +53,10 @@ export class CatalogServices {
   }
 
   static async start(options: ServiceOptions, applied: AppliedState): Promise<CatalogServices> {
+    let services: CatalogServices | undefined
+    // The connection only ends with PostgreSQL, and then the processor ends too.
     const connection = await BackendConnection.open(options.postgres, SETTINGS, () => services?.close())
-    const services: CatalogServices | undefined = new CatalogServices(options, applied, connection)
+    services = new CatalogServices(options, applied, connection)
     try {
       const address = await services.#requests.listen()
       await connection.query('DELETE FROM pg_dsql.request_server')
@@ -83,6 +85,7 @@ export class CatalogServices {
 
   close(): void {
     this.#jobs.close()
+    this.#definitions.close()
     this.#requests.close()
     this.#connection.close()
   }

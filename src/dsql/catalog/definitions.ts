@@ -8,7 +8,7 @@ import { BackendConnection } from '../processor/backend-connection.ts'
 import { CONNECTION_SETTINGS } from '../processor/postgres-settings.ts'
 import { SqlStateError } from '../rules/errors.ts'
 import type { Definition } from '../rules/statement.ts'
-import { bodiesOf, bodyOf } from '../rules/syntax-tree.ts'
+import { bodiesOf, bodyOf, type NodeType, typeOf } from '../rules/syntax-tree.ts'
 import type { ActionResult, ActionResults, CatalogAction, SessionState } from './actions.ts'
 
 export type DdlRequest = Definition & { readonly text: string }
@@ -41,6 +41,15 @@ const TRIAL_SETTINGS = {
 /** A lock that is not free, a deadlock, and a backend that was terminated because it blocked the applier. */
 const BLOCKED = ['55P03', '40P01', '57P01']
 
+/** Statements that fold constants, compute a default or check rows. */
+const EVALUATING: readonly NodeType[] = [
+  'CreateStmt',
+  'AlterTableStmt',
+  'IndexStmt',
+  'AlterDomainStmt',
+  'CreateSchemaStmt',
+]
+
 const BASE32 = 'abcdefghijklmnopqrstuvwxyz234567'
 const JOB_ID_LENGTH = 26
 const newJobId = (): string => Array.from(randomBytes(JOB_ID_LENGTH), (byte) => BASE32[byte % BASE32.length]).join('')
@@ -53,7 +62,8 @@ function actionOf(request: DdlRequest, session: SessionState): CatalogAction {
     const { action, role, arn } = request
     return { kind: 'map-role', session, isGrant: action === 'grant', role, arn }
   }
-  const fields = { session, sql: request.text, time: new Date().toISOString() }
+  const mayEvaluate = EVALUATING.includes(typeOf(request.tree))
+  const fields = { session, sql: request.text, mayEvaluate, time: new Date().toISOString() }
   if (!request.isAsync) return { kind: 'ddl', ...fields }
   const index = bodyOf(request.tree, 'IndexStmt')
   if (index !== undefined)
@@ -80,6 +90,9 @@ export class Definitions {
   readonly #dependencies: DefinitionDependencies
   /** Trials run one after the other, because they would wait for each other's locks. */
   #lastTrial: Promise<unknown> = Promise.resolve()
+  /** Kept open, because the first trial of a backend plans all its queries. */
+  #connection: BackendConnection | undefined
+  #isClosed = false
 
   constructor(dependencies: DefinitionDependencies) {
     this.#dependencies = dependencies
@@ -92,15 +105,22 @@ export class Definitions {
     const trial = this.#lastTrial.then(() => this.#try(action, notices))
     this.#lastTrial = trial.catch(() => {})
     if ((await trial).hasEffect === false) return { notices, commit: (transaction) => transaction.commit() }
-    const isAnalyze = request.kind === 'ddl' && bodyOf(request.tree, 'VacuumStmt') !== undefined
+    // Neither ANALYZE nor AWS IAM GRANT changes what a running transaction relies on.
+    const changesSchema = request.kind === 'ddl' && typeOf(request.tree) !== 'VacuumStmt'
     return {
       ...('jobId' in action && { jobId: action.jobId }),
       notices,
       commit: async (transaction) => {
-        await results.run(action, !isAnalyze, (additions) => transaction.commit(additions))
+        await results.run(action, changesSchema, (additions) => transaction.commit(additions))
         if ('jobId' in action) onJobSubmitted()
       },
     }
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#connection?.close()
+    this.#connection = undefined
   }
 
   /**
@@ -108,7 +128,10 @@ export class Definitions {
    * does nothing. DDL never waits for other transactions: if one is in the way, only the appliers run the statement.
    */
   async #try(action: CatalogAction, notices: Notice[]): Promise<ActionResult> {
-    const connection = await BackendConnection.open(this.#dependencies.postgres, TRIAL_SETTINGS, () => {})
+    this.#connection ??= await BackendConnection.open(this.#dependencies.postgres, TRIAL_SETTINGS, () => {
+      this.#connection = undefined
+    })
+    const connection = this.#connection
     connection.onNotice = (notice) => notices.push(forClient(notice, action))
     try {
       await connection.query('BEGIN')
@@ -120,7 +143,7 @@ export class Definitions {
       return {}
     } finally {
       await connection.query('ROLLBACK').catch(() => {})
-      connection.close()
+      if (this.#isClosed) this.close()
     }
   }
 }

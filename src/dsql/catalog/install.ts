@@ -17,7 +17,6 @@ const SESSION_SETTINGS = [
 
 /** The settings under which keys are computed, whatever the session has set. */
 const FIXED_SETTINGS = {
-  search_path: 'pg_catalog',
   TimeZone: 'UTC',
   DateStyle: 'ISO, MDY',
   IntervalStyle: 'postgres',
@@ -36,15 +35,14 @@ const constant = (text: string): SqlValue => ({ sql: literal(text) })
 /** Returns the statements, in the order of their dependencies. They must run in one transaction. */
 export function installationSql(): string {
   const folder = join(import.meta.dirname, 'sql')
-  const fixed = Object.entries(FIXED_SETTINGS)
-    .map(([name, value]) => `SET ${name} = ${literal(value)}`)
-    .join(' ')
+  const clauses = Object.entries(FIXED_SETTINGS).map(([name, value]) => `SET ${name} = ${literal(value)}`)
+  const fixed = ['SET search_path = pg_catalog, pg_temp', ...clauses].join(' ')
   const fixedSettings = { sql: fixed }
   const sessionSettings = { sql: SESSION_SETTINGS.map(literal).join(', ') }
   const restoredSettings = { sql: SESSION_SETTINGS.map((name) => `SET ${name} FROM CURRENT`).join(' ') }
   const prefix = KEY_MESSAGE_PREFIX
   return [
-    'SET LOCAL allow_system_table_mods = on; SET LOCAL search_path = pg_catalog',
+    'SET LOCAL allow_system_table_mods = on; SET LOCAL search_path = pg_catalog, pg_temp',
     readSql(folder, 'schemas.sql', {
       admin: ADMIN_ROLE,
       limits: constant(JSON.stringify(LIMITS)),

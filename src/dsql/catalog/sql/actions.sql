@@ -1,5 +1,6 @@
-/** Runs an action of the journal (`actions.ts`), and returns its result. */
-CREATE FUNCTION pg_dsql.run_action(action jsonb) RETURNS jsonb LANGUAGE plpgsql SET search_path = pg_catalog AS $$
+/** Runs an action of the journal (`actions.ts`), and returns its result. Planning the queries of catalogs takes longer than running them. */
+CREATE FUNCTION pg_dsql.run_action(action jsonb) RETURNS jsonb LANGUAGE plpgsql
+SET search_path = pg_catalog, pg_temp SET plan_cache_mode = force_generic_plan AS $$
 BEGIN
   CASE action ->> 'kind'
     WHEN 'take-values' THEN RETURN pg_dsql.take_values(action);
@@ -11,6 +12,12 @@ BEGIN
     WHEN 'map-role' THEN RETURN pg_dsql.map_role(action);
     ELSE RAISE internal_error USING MESSAGE = format('the journal has an action of the unknown kind %s', action ->> 'kind');
   END CASE;
+EXCEPTION WHEN insufficient_privilege THEN
+  IF (action ->> 'mayEvaluate')::boolean AND SQLERRM LIKE 'permission denied for function %' THEN
+    PERFORM pg_dsql.refuse(format('this statement must not use the %s', substr(SQLERRM, length('permission denied for ') + 1)),
+      'Every query processor would run it, so only built-in, immutable functions are supported.');
+  END IF;
+  RAISE;
 END $$;
 
 /** Runs an action for the applier. An error that every server gets undoes the action, and becomes its result. */

@@ -6,7 +6,7 @@ CREATE FUNCTION pg_dsql.refuse_hidden_ddl() RETURNS void
   RETURN pg_dsql.refuse('ddl is not supported in functions, procedures, DO blocks and EXPLAIN',
     'It would change only one query processor. Send the statement by itself.');
 
-CREATE FUNCTION pg_dsql.guard_ddl() RETURNS event_trigger LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog AS $$
+CREATE FUNCTION pg_dsql.guard_ddl() RETURNS event_trigger LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
   IF (SELECT rolsuper FROM pg_authid WHERE rolname = session_user) THEN RETURN; END IF;
   -- Only the superuser can change this setting.
@@ -33,26 +33,39 @@ BEGIN
   RETURN pg_catalog.to_regclass(relation_name);
 END $$;
 
-/** Calls `run_as_owner` with the session of an action. `ddl` is the subtransaction. */
-CREATE FUNCTION pg_dsql.run_as_user(session jsonb, statement text, relation_name text, OUT ddl xid, OUT relation oid, OUT has_effect boolean)
+/**
+ * Calls `run_as_owner` with the session of an action. `ddl` is the subtransaction. While PostgreSQL may evaluate expressions of the
+ * statement, no role may execute functions of users: they could hang, or fail in a way that stops every applier.
+ */
+CREATE FUNCTION pg_dsql.run_as_user(action jsonb, statement text, relation_name text, OUT ddl xid, OUT relation oid, OUT has_effect boolean)
 LANGUAGE plpgsql AS $$
 DECLARE
+  session CONSTANT jsonb := action -> 'session';
   runner CONSTANT oid := 'pg_dsql.run_as_owner'::regproc;
   service CONSTANT name := session_user;
+  service_id CONSTANT oid := (SELECT oid FROM pg_authid WHERE rolname = service);
   catalogs regclass[] := ARRAY(SELECT oid FROM pg_class WHERE relnamespace = 'pg_catalog'::regnamespace AND relkind = 'r');
   written bigint;
+  functions oid[];
+  privileges text[];
 BEGIN
   IF (SELECT count(*) FROM unnest(ARRAY[session ->> 'user', session ->> 'role']) AS name JOIN pg_authid ON rolname = name WHERE NOT rolsuper) < 2 THEN
     RAISE invalid_authorization_specification USING MESSAGE = 'the role of the session does not exist, or belongs to the service';
   END IF;
   UPDATE pg_proc SET proowner = (SELECT oid FROM pg_authid WHERE rolname = session ->> 'role') WHERE oid = runner RETURNING xmin INTO ddl;
+  IF statement IS NOT NULL AND (action ->> 'mayEvaluate')::boolean THEN
+    SELECT array_agg(p.oid), array_agg(proacl::text) INTO functions, privileges FROM pg_proc p JOIN pg_authid owner ON owner.oid = proowner
+      WHERE p.oid >= 16384 AND p.oid <> runner AND NOT rolsuper AND prorettype <> 'trigger'::regtype;
+    UPDATE pg_proc SET proacl = ARRAY[makeaclitem(service_id, service_id, 'EXECUTE', false)] WHERE oid = ANY (functions);
+  END IF;
   written := pg_dsql.rows_written(catalogs);
   -- One statement, because the user cannot look up names in this schema. The filter runs first.
   SELECT pg_dsql.run_as_owner(statement, relation_name, session -> 'settings') INTO STRICT relation
     WHERE set_config('session_authorization', session ->> 'user', true) IS NOT NULL;
   PERFORM set_config('session_authorization', service, true);
   has_effect := pg_dsql.rows_written(catalogs) <> written;
-  UPDATE pg_proc SET proowner = (SELECT oid FROM pg_authid WHERE rolname = service) WHERE oid = runner;
+  UPDATE pg_proc SET proacl = saved.acl::aclitem[] FROM unnest(functions, privileges) AS saved (id, acl) WHERE oid = saved.id;
+  UPDATE pg_proc SET proowner = service_id WHERE oid = runner;
 END $$;
 
 CREATE FUNCTION pg_dsql.check_schema(ddl xid, statement text) RETURNS void LANGUAGE plpgsql AS $$
@@ -67,7 +80,7 @@ END $$;
 /** Applies the action `ddl`. */
 CREATE FUNCTION pg_dsql.run_ddl(action jsonb) RETURNS jsonb LANGUAGE plpgsql AS $$
 DECLARE
-  result record := pg_dsql.run_as_user(action -> 'session', action ->> 'sql', NULL);
+  result record := pg_dsql.run_as_user(action, action ->> 'sql', NULL);
 BEGIN
   IF result.has_effect THEN
     PERFORM pg_dsql.check_schema(result.ddl, action ->> 'sql');

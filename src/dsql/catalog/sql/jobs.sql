@@ -16,7 +16,7 @@ CREATE TABLE pg_dsql.jobs (
 CREATE VIEW sys.jobs AS SELECT * FROM pg_dsql.jobs;
 
 CREATE PROCEDURE sys.wait_for_job(job_id text, INOUT succeeded boolean DEFAULT NULL)
-LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog AS $$
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
   status text;
 BEGIN
@@ -87,14 +87,14 @@ CREATE TABLE pg_dsql.no_rows ();
  */
 CREATE FUNCTION pg_dsql.create_index(action jsonb) RETURNS jsonb LANGUAGE plpgsql AS $$
 DECLARE
-  target oid := (pg_dsql.run_as_user(action -> 'session', NULL, action ->> 'relation')).relation;
+  target oid := (pg_dsql.run_as_user(action, NULL, action ->> 'relation')).relation;
   stored record;
   result record;
   created regclass;
 BEGIN
   SELECT * INTO stored FROM pg_dsql.user_relations WHERE oid = target AND relkind = 'r';
   UPDATE pg_class SET relfilenode = pg_relation_filenode('pg_dsql.no_rows') WHERE oid = stored.oid;
-  result := pg_dsql.run_as_user(action -> 'session', action ->> 'sql', NULL);
+  result := pg_dsql.run_as_user(action, action ->> 'sql', NULL);
   UPDATE pg_class SET relfilenode = stored.relfilenode, relpages = stored.relpages, reltuples = stored.reltuples,
     relallvisible = stored.relallvisible WHERE oid = stored.oid;
   IF NOT result.has_effect THEN RETURN jsonb_build_object('hasEffect', false); END IF;
@@ -107,7 +107,7 @@ END $$;
 /** Applies the action `validate-constraint`. */
 CREATE FUNCTION pg_dsql.validate_constraint(action jsonb) RETURNS jsonb LANGUAGE plpgsql AS $$
 DECLARE
-  target oid := (pg_dsql.run_as_user(action -> 'session', NULL, action ->> 'relation')).relation;
+  target oid := (pg_dsql.run_as_user(action, NULL, action ->> 'relation')).relation;
   found_id oid;
 BEGIN
   SELECT k.oid INTO found_id FROM pg_constraint k JOIN pg_dsql.user_relations c ON c.oid = conrelid

@@ -68,8 +68,9 @@ CREATE VIEW pg_dsql.indexes AS
     WHERE indisready;
 
 /** Returns an expression that names the limit that a row exceeds, or is null. Values count as they are stored: compressed, with a header of 4 bytes. */
-CREATE FUNCTION pg_dsql.size_expression(target oid) RETURNS text STABLE BEGIN ATOMIC
-  SELECT concat('CASE WHEN false THEN NULL::text',
+CREATE FUNCTION pg_dsql.size_expression(target oid) RETURNS text STABLE LANGUAGE plpgsql AS $$
+BEGIN
+  RETURN concat('CASE WHEN false THEN NULL::text',
     (SELECT string_agg(format(' WHEN CASE WHEN %s THEN %s END > %s THEN ''keyBytes''', predicate, size, pg_dsql.limit_of('keyBytes')), '')
       FROM pg_dsql.indexes WHERE relation = target AND size IS NOT NULL),
     (SELECT format(' WHEN greatest(%s) > %s THEN ''columnBytes'' WHEN %s > %s THEN ''rowBytes''',
@@ -77,7 +78,7 @@ CREATE FUNCTION pg_dsql.size_expression(target oid) RETURNS text STABLE BEGIN AT
       FROM pg_attribute, format('coalesce(pg_column_size(%I), 0)', attname) AS size
       WHERE attrelid = target AND attnum > 0 AND NOT attisdropped AND attlen < 0 HAVING count(*) > 0),
     ' END');
-END;
+END $$;
 
 /** Creates a row trigger that tools do not show and ALTER TABLE cannot disable. Its name sorts before those of users. */
 CREATE FUNCTION pg_dsql.create_trigger(target regclass, purpose text, events text, settings text, body text)
@@ -118,7 +119,7 @@ BEGIN
       SELECT FROM pg_attribute WHERE attrelid = target AND pg_dsql.scalar_type(atttypid) = 'money'::regtype)
     INTO prints_values FROM pg_dsql.indexes WHERE relation = target;
   PERFORM pg_dsql.create_trigger(target, 'keys', 'AFTER INSERT OR UPDATE OR DELETE',
-    CASE WHEN prints_values THEN pg_dsql.fixed_settings() ELSE 'SET search_path = pg_catalog' END, format($body$
+    CASE WHEN prints_values THEN pg_dsql.fixed_settings() ELSE 'SET search_path = pg_catalog, pg_temp' END, format($body$
       #variable_conflict use_column
       DECLARE
         row_key text;
@@ -136,15 +137,16 @@ BEGIN
 END $create$;
 
 /** Creates the trigger that replaces the placeholders in identity columns (`sequences.sql`). */
-CREATE FUNCTION pg_dsql.create_identity_trigger(target regclass) RETURNS void BEGIN ATOMIC
-  SELECT pg_dsql.create_trigger(target, 'identity', 'BEFORE INSERT OR UPDATE', 'SET search_path = pg_catalog',
+CREATE FUNCTION pg_dsql.create_identity_trigger(target regclass) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+  PERFORM pg_dsql.create_trigger(target, 'identity', 'BEFORE INSERT OR UPDATE', 'SET search_path = pg_catalog, pg_temp',
       'BEGIN ' || string_agg(format($body$
         IF NEW.%1$I NOT BETWEEN -%3$s AND %3$s AND NEW.%1$I IS DISTINCT FROM OLD.%1$I THEN
           IF pg_dsql.is_placeholder(%2$s, NEW.%1$I) THEN NEW.%1$I := pg_dsql.take_value(%2$s); END IF;
         END IF;$body$, attname, pg_get_serial_sequence(target::text, attname)::regclass::oid, pg_dsql.placeholder_start()),
         '' ORDER BY attnum) || ' RETURN NEW; END')
     FROM pg_attribute WHERE attrelid = target AND attidentity <> '' AND NOT attisdropped HAVING count(*) > 0;
-END;
+END $$;
 
 /** Signatures of all tables, which change with each catalog row that their triggers depend on. */
 CREATE VIEW pg_dsql.table_signatures AS
@@ -158,7 +160,7 @@ CREATE VIEW pg_dsql.table_signatures AS
         JOIN pg_depend ON classid = 'pg_class'::regclass AND objid = indexrelid AND refclassid = 'pg_type'::regclass
         JOIN pg_type t ON t.oid = refobjid JOIN pg_namespace n ON n.oid = typnamespace
     ) AS catalog_rows (relation, xmin)
-    GROUP BY relation;
+    WHERE relation >= 16384 GROUP BY relation;
 
 /** Gives the tables that DDL has created or altered their triggers, and forgets those that it has dropped. */
 CREATE FUNCTION pg_dsql.reconcile_tables() RETURNS void LANGUAGE plpgsql {{fixedSettings}} AS $$

@@ -2,8 +2,9 @@
  * The rules that the schema must satisfy after each DDL statement. They are checked in the catalogs, so they hold however a
  * statement is written. `ddl` is the subtransaction of the statement, which identifies the catalog rows that it has written.
  */
-CREATE FUNCTION pg_dsql.check_limits(ddl xid) RETURNS void BEGIN ATOMIC
-  SELECT pg_dsql.raise_error(name) FROM (VALUES
+CREATE FUNCTION pg_dsql.check_limits(ddl xid) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+  PERFORM pg_dsql.raise_error(name) FROM (VALUES
     ('schemas', (SELECT count(*) FROM pg_namespace JOIN pg_authid owner ON owner.oid = nspowner WHERE NOT rolsuper)),
     ('tables', (SELECT count(*) FROM pg_dsql.user_relations WHERE relkind = 'r')),
     ('views', (SELECT count(*) FROM pg_dsql.user_relations WHERE relkind = 'v')),
@@ -13,11 +14,12 @@ CREATE FUNCTION pg_dsql.check_limits(ddl xid) RETURNS void BEGIN ATOMIC
     ('tableIndexes', (SELECT count(*) FROM pg_index GROUP BY indrelid ORDER BY 1 DESC LIMIT 1)),
     ('keyColumns', (SELECT max(indnkeyatts) FROM pg_index WHERE xmin = ddl))
   ) AS amounts (name, amount) WHERE amount > pg_dsql.limit_of(name);
-END;
+END $$;
 
 /** Refuses objects whose changes or conflicts the journal cannot carry. */
-CREATE FUNCTION pg_dsql.check_objects(ddl xid) RETURNS void BEGIN ATOMIC
-  SELECT pg_dsql.refuse(subject || ' not supported', reason) FROM (VALUES
+CREATE FUNCTION pg_dsql.check_objects(ddl xid) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+  PERFORM pg_dsql.refuse(subject || ' not supported', reason) FROM (VALUES
     ('unlogged tables and sequences are', 'Their changes would stay on one query processor.',
       EXISTS (SELECT FROM pg_dsql.user_relations WHERE relpersistence <> 'p')),
     ('partitions and inheritance are', 'Conflicts are found within one table.',
@@ -40,7 +42,7 @@ CREATE FUNCTION pg_dsql.check_objects(ddl xid) RETURNS void BEGIN ATOMIC
     ('names of roles that begin with rds or dsql_ are', 'They are reserved for the service.',
       EXISTS (SELECT FROM pg_authid WHERE xmin = ddl AND rolname ~ '^(rds|dsql_)'))
   ) AS rules (subject, reason, is_violated) WHERE is_violated;
-END;
+END $$;
 
 CREATE FUNCTION pg_dsql.numbers_in(tree text, field_pattern text) RETURNS SETOF oid IMMUTABLE BEGIN ATOMIC
   SELECT found[1]::oid FROM regexp_matches(tree, ':' || field_pattern || ' ([0-9]+)', 'g') AS found;
@@ -50,8 +52,9 @@ END;
  * Returns the part of an expression tree that can have another result on another server, or that is code of a user; or null.
  * Functions of users are never trusted to be immutable.
  */
-CREATE FUNCTION pg_dsql.unsafe_part(tree text) RETURNS text STABLE BEGIN ATOMIC
-  SELECT coalesce(
+CREATE FUNCTION pg_dsql.unsafe_part(tree text) RETURNS text STABLE LANGUAGE plpgsql AS $$
+BEGIN
+  RETURN coalesce(
     (SELECT 'the function ' || min(oid::regprocedure::text) FROM pg_proc
       WHERE (provolatile <> 'i' OR oid >= 16384) AND oid IN (SELECT pg_dsql.numbers_in(tree, '(?:op)?funcid'))),
     (SELECT CASE min(node[1]) WHEN 'SQLVALUEFUNCTION' THEN 'the current time or user' ELSE 'a node of the kind ' || min(node[1]) END
@@ -65,11 +68,12 @@ CREATE FUNCTION pg_dsql.unsafe_part(tree text) RETURNS text STABLE BEGIN ATOMIC
       FROM pg_dsql.numbers_in(tree, '(?:var|const|result|funcresult|opresult)?type(?:Id)?') AS type
       WHERE tree LIKE '%{COERCEVIAIO %' AND pg_dsql.scalar_type(type) <> ALL (
         '{bool,int2,int4,int8,numeric,text,varchar,bpchar,name,uuid,json,jsonb,inet,cidr}'::regtype[])));
-END;
+END $$;
 
 /** Refuses unsafe expressions among those that every server evaluates when it applies a row. */
-CREATE FUNCTION pg_dsql.check_expressions(ddl xid) RETURNS void BEGIN ATOMIC
-  SELECT pg_dsql.refuse(format('%s must not use %s', subject, part),
+CREATE FUNCTION pg_dsql.check_expressions(ddl xid) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+  PERFORM pg_dsql.refuse(format('%s must not use %s', subject, part),
       'Every query processor evaluates the expression again, so only built-in, immutable functions are supported. A trigger can use others.')
     FROM (
       SELECT 'a check constraint', conbin::text FROM pg_constraint WHERE xmin = ddl AND conbin IS NOT NULL
@@ -79,11 +83,12 @@ CREATE FUNCTION pg_dsql.check_expressions(ddl xid) RETURNS void BEGIN ATOMIC
         WHERE d.xmin = ddl AND attgenerated <> ''
     ) AS expressions (subject, tree), pg_dsql.unsafe_part(tree) AS part
     WHERE part IS NOT NULL;
-END;
+END $$;
 
 /** Refuses constants such as `'now'::timestamp`, which each server would replace with its own time. */
-CREATE FUNCTION pg_dsql.check_constants(ddl xid, statement text) RETURNS void BEGIN ATOMIC
-  SELECT pg_dsql.refuse('the date and time constants now, today, tomorrow and yesterday are not supported in ddl',
+CREATE FUNCTION pg_dsql.check_constants(ddl xid, statement text) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+  PERFORM pg_dsql.refuse('the date and time constants now, today, tomorrow and yesterday are not supported in ddl',
       'They would be evaluated once, and differently on each query processor. Use now() or current_date.')
     FROM (
       SELECT adbin::text FROM pg_attrdef WHERE xmin = ddl
@@ -98,5 +103,5 @@ CREATE FUNCTION pg_dsql.check_constants(ddl xid, statement text) RETURNS void BE
     WHERE CASE WHEN pg_dsql.scalar_type(constant[1]::oid)::text ~ '^(date|time|tsrange|tstz|tsmulti)' THEN
       -- The location is the offset of the literal in the statement, in bytes.
       encode(substr(convert_to(statement, 'UTF8'), constant[2]::integer + 1, 200), 'escape')
-        ~* '^(e?''|[$][a-z_0-9]*[$])[^''$]*(now|today|tomorrow|yesterday)' END;
-END;
+        ~* '^(e?''|[$][a-z_0-9]*[$])[^'']*(now|today|tomorrow|yesterday)' END;
+END $$;

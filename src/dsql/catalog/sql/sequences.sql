@@ -32,7 +32,7 @@ END $$;
 
 /** Runs one of the public functions with the privileges of `caller`. */
 CREATE FUNCTION pg_dsql.use_sequence(operation text, caller name, sequence regclass, value bigint, is_called boolean)
-RETURNS bigint LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog AS $$
+RETURNS bigint LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
   needed text := CASE operation WHEN 'nextval' THEN 'USAGE, UPDATE' WHEN 'setval' THEN 'UPDATE' ELSE 'USAGE, SELECT' END;
 BEGIN
