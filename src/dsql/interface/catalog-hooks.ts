@@ -43,7 +43,7 @@ export interface Action {
 
 /**
  * Additions to the entry of a transaction. With an action, the transaction is rolled back on its own processor, and all
- * servers alike run the action and then apply the changed rows.
+ * servers alike run the action. It is refused if it has changed rows.
  */
 export interface Additions extends Partial<Keys> {
   readonly action?: Action

@@ -10,6 +10,7 @@ import { compactKeys, describeChanges, encodeBody, type TableChanges } from './e
 import type { Follower } from './follower.ts'
 import { isEmpty, type OpenTransaction } from './open-transaction.ts'
 import type { Decoded } from './pgoutput.ts'
+import { checkReadable } from './readable-values.ts'
 import type { ServerLife } from './server-life.ts'
 import type { TableKeys } from './table-keys.ts'
 
@@ -20,7 +21,7 @@ export interface CommitPathDependencies {
   readonly tableKeys: TableKeys
   /** Rolls back prepared transactions. It never waits for a lock. */
   readonly maintenance: SqlConnection
-  /** Serves the catalog's `inspect`. */
+  /** Serves the catalog's `inspect`, and the check of values. */
   readonly inspection: SqlConnection
 }
 
@@ -135,6 +136,7 @@ export class CommitPath {
   async #describe(decoded: DecodedTransaction): Promise<[TableChanges[], ...Additions[]]> {
     const { tableKeys, options, inspection } = this.#dependencies
     const inspected = await options.catalog.inspect(decoded, inspection)
+    await checkReadable(decoded.changes, inspection)
     const described = []
     for (const changes of Map.groupBy(decoded.changes, ({ table }) => table.oid).values()) {
       const { table } = changes[0] as (typeof changes)[number]
@@ -167,6 +169,9 @@ function requestOf(
 ): Request {
   const [action, second] = parts.flatMap((part) => part.action ?? [])
   if (second !== undefined) throw new DsqlError('Unsupported', 'a transaction can change the schema only once')
+  // The action could take away what the rows need. A function can change rows in any statement.
+  if (action !== undefined && tables.length > 0)
+    throw new DsqlError('Unsupported', 'ddl and dml are not supported in the same transaction')
   const body = encodeBody(action === undefined ? { tables } : { action: { payload: action.payload }, tables })
   return { id, snapshot, changesSchema: action?.changesSchema ?? false, ...compactKeys(parts), body }
 }

@@ -8,6 +8,7 @@ import { ddlTests, jobTests } from '../../dsql-catalog/definitions.ts'
 import { foreignKeyTests, rowLockTests, uniqueKeyTests } from '../../dsql-catalog/keys.ts'
 import { rightsTests } from '../../dsql-catalog/rights.ts'
 import { sequenceTests } from '../../dsql-catalog/sequences.ts'
+import { unappliableTests } from '../../dsql-catalog/unappliable.ts'
 
 describe('the catalog of DSQL', () => {
   const c = {} as Context
@@ -24,6 +25,7 @@ describe('the catalog of DSQL', () => {
   describe('sequences', () => sequenceTests(c))
   describe('DDL', () => ddlTests(c))
   describe('jobs', () => jobTests(c))
+  describe('changes that other servers could not apply', () => unappliableTests(c))
   describe('rights', () => rightsTests(c))
 
   it('a processor from the base has the same schema and rows as one that ran all along', async () => {
