@@ -26,10 +26,11 @@ function statementsOf(text: string): Statement[] {
     })),
     ...mappings.map(({ start, end, definition }) => ({ start, end, meaning: definition })),
   ].sort((a, b) => a.start - b.start)
+  const original = mappings.length === 0 ? bytes : Buffer.from(text)
   let counted = 0
   let offset = 0
   return found.map(({ start, end, meaning }) => {
-    offset += countCharacters(bytes.subarray(counted, start))
+    offset += countCharacters(original.subarray(counted, start))
     counted = start
     return { ...meaning, text: bytes.toString('utf8', start, end), offset }
   })
