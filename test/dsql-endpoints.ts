@@ -54,10 +54,11 @@ export class DsqlEndpoints implements AsyncDisposable {
     writeFileSync(this.authorityFile, this.authority.certificate)
   }
 
-  static async start(): Promise<DsqlEndpoints> {
+  /** @param names further names and addresses for the certificate */
+  static async start(...names: readonly string[]): Promise<DsqlEndpoints> {
     const started = new DsqlEndpoints(await DsqlCluster.start({ catalog: () => new Catalog() }))
     try {
-      await started.#startServices()
+      await started.#startServices(names)
     } catch (error) {
       await started.stop()
       throw error
@@ -116,8 +117,11 @@ export class DsqlEndpoints implements AsyncDisposable {
     return this.stop()
   }
 
-  async #startServices(): Promise<void> {
-    const { certificate, key } = issueServer(this.authority, ['localhost', HOST], { nowMs: Date.now(), days: 1 })
+  async #startServices(names: readonly string[]): Promise<void> {
+    const { certificate, key } = issueServer(this.authority, ['localhost', HOST, ...names], {
+      nowMs: Date.now(),
+      days: 1,
+    })
     const context = createSecureContext({ cert: certificate, key })
     const log = (line: string): void => void this.logged.push(line)
     for (const [index, { processor, postgres, catalog }] of this.cluster.processors.entries()) {

@@ -69,7 +69,11 @@ export class WireClient {
   }
 
   /** @returns the answers up to ReadyForQuery, or up to the end of the connection */
-  logIn(parameters: Readonly<Record<string, string>>, password?: string, version = PROTOCOL_VERSION): Promise<string[]> {
+  logIn(
+    parameters: Readonly<Record<string, string>>,
+    password?: string,
+    version = PROTOCOL_VERSION,
+  ): Promise<string[]> {
     const startup = message('', int32(version), ...Object.entries({ database: 'postgres', ...parameters }).flat(), '')
     return this.exchange(startup, ...(password === undefined ? [] : [message('p', password)]))
   }

@@ -38,7 +38,8 @@ export function testClients(dsql: () => DsqlEndpoints): void {
 
   it("serves AWS's connector for node-postgres, which repeats a transaction after a conflict", async () => {
     const pools = [0, 1].map(
-      (index) => new AuroraDSQLPool({ ...dsql().address(index), region: REGION, customCredentialsProvider: CREDENTIALS }),
+      (index) =>
+        new AuroraDSQLPool({ ...dsql().address(index), region: REGION, customCredentialsProvider: CREDENTIALS }),
     )
     const [a, b] = pools as [AuroraDSQLPool, AuroraDSQLPool]
     try {
@@ -59,7 +60,10 @@ export function testClients(dsql: () => DsqlEndpoints): void {
 
   it('serves psql', { skip: isMissing('psql') }, async () => {
     const output = await run(0, PSQL_SCRIPT, 'psql', '--no-psqlrc', '--no-align', '--tuples-only')
-    assert.match(output, /^CREATE TABLE\nCOPY 1\nBEGIN\nINSERT 0 1\nCOMMIT\nid\|bigint.*\nbody\|text.*\n1\|first\n2\|second\n$/)
+    assert.match(
+      output,
+      /^CREATE TABLE\nCOPY 1\nBEGIN\nINSERT 0 1\nCOMMIT\nid\|bigint.*\nbody\|text.*\n1\|first\n2\|second\n$/,
+    )
   })
 
   it('serves pgbench in all its modes, at both endpoints at once', { skip: isMissing('pgbench') }, async () => {
@@ -68,7 +72,9 @@ export function testClients(dsql: () => DsqlEndpoints): void {
     await client.query('INSERT INTO hits SELECT generate_series(1, 3), 0')
     const options = ['--no-vacuum', '--file=-', '--client=2', '--transactions=5', '--max-tries=1000']
     await Promise.all(
-      ['simple', 'extended', 'prepared'].map((mode, i) => run(i % 2, PGBENCH_SCRIPT, 'pgbench', ...options, '-M', mode)),
+      ['simple', 'extended', 'prepared'].map((mode, i) =>
+        run(i % 2, PGBENCH_SCRIPT, 'pgbench', ...options, '-M', mode),
+      ),
     )
     assert.deepEqual((await client.query('SELECT sum(n)::int FROM hits')).rows, [{ sum: 30 }])
   })

@@ -7,7 +7,13 @@ import { WireClient, wire } from '../postgres-wire.ts'
 import { until } from '../waiting.ts'
 
 const TEXTS = [
-  ...['SELECT 1', 'SELECT generate_series(1, 3)', 'SELECT 1 / 0', 'SELECT 1 / generate_series(-1, 0)', 'SELECT missing'],
+  ...[
+    'SELECT 1',
+    'SELECT generate_series(1, 3)',
+    'SELECT 1 / 0',
+    'SELECT 1 / generate_series(-1, 0)',
+    'SELECT missing',
+  ],
   ...['BEGIN', 'BEGIN', 'COMMIT', 'ROLLBACK', 'COMMIT AND CHAIN', 'ROLLBACK AND CHAIN'],
   ...['SAVEPOINT s', 'ROLLBACK TO s', 'RELEASE s', 'COPY (SELECT 1) TO STDOUT', 'SELEC'],
 ]
@@ -22,7 +28,11 @@ const step = fc.oneof(
     return [['close', 'S', statement], ['parse', each, statement], ['describe', 'S', statement], ...run] as const
   }),
   fc.constant([['bind', 'n', ''], ['execute']] as const),
-  fc.constant([['parse', 'SELECT generate_series(1, 3)'], ['bind', '', 'p'], ['execute', 'p', 2]] as const),
+  fc.constant([
+    ['parse', 'SELECT generate_series(1, 3)'],
+    ['bind', '', 'p'],
+    ['execute', 'p', 2],
+  ] as const),
   fc.constant([['execute', 'p', 2]] as const),
   fc.constant([['close', 'P', 'p']] as const),
 )
@@ -76,7 +86,11 @@ export function testProtocol(dsql: () => DsqlEndpoints): void {
     assert.deepEqual(await client.exchange(run(copy), sync, copyData('3\n'), copyDone, sync), [
       ...['parsed', 'bound', 'copy in', 'COPY 1', 'ready I'],
     ])
-    assert.deepEqual(await client.exchange(query(copy), copyData('4\n'), copyFail), ['copy in', 'ERROR 57014', 'ready I'])
+    assert.deepEqual(await client.exchange(query(copy), copyData('4\n'), copyFail), [
+      'copy in',
+      'ERROR 57014',
+      'ready I',
+    ])
     // The error arrives while the client is still sending.
     assert.deepEqual(await client.exchange(query(copy), copyData('5\nx\n')), ['copy in', 'ERROR 22P02', 'ready I'])
     client.send(copyData('6\n'), copyDone)
@@ -103,9 +117,13 @@ export function testProtocol(dsql: () => DsqlEndpoints): void {
     const observer = await dsql().connect(0)
     // Far more than the memory of the process.
     client.send(wire.query("SELECT repeat('x', 100000), generate_series(1, 10000000)"))
-    const waits = "SELECT FROM pg_stat_activity WHERE pid = $1 AND wait_event = 'ClientWrite' AND now() - query_start > '0.3s'"
+    const waits =
+      "SELECT FROM pg_stat_activity WHERE pid = $1 AND wait_event = 'ClientWrite' AND now() - query_start > '0.3s'"
     const before = process.memoryUsage().arrayBuffers
-    await until('a blocked backend', async () => (await observer.query(waits, [client.key.readInt32BE()])).rowCount === 1)
+    await until(
+      'a blocked backend',
+      async () => (await observer.query(waits, [client.key.readInt32BE()])).rowCount === 1,
+    )
     assert.ok(process.memoryUsage().arrayBuffers - before < 50e6)
   })
 }

@@ -12,7 +12,7 @@ import { until } from '../waiting.ts'
 
 const CONFLICT = { code: '40001', message: /\(OC000\)$/ }
 
-const valueOf = async (client: pg.Client, text: string): Promise<unknown> =>
+const firstValue = async (client: pg.Client, text: string): Promise<unknown> =>
   (await client.query({ text, rowMode: 'array' })).rows[0]?.[0]
 
 export function testTransactions(dsql: () => DsqlEndpoints): void {
@@ -42,10 +42,10 @@ export function testTransactions(dsql: () => DsqlEndpoints): void {
     const [a, b] = await withTable('snapshots')
     await a.query('BEGIN READ ONLY')
     await b.query('UPDATE snapshots SET n = 1')
-    assert.equal(await valueOf(a, 'SELECT n FROM snapshots'), 0)
+    assert.equal(await firstValue(a, 'SELECT n FROM snapshots'), 0)
     await a.query('COMMIT AND CHAIN')
     await b.query('UPDATE snapshots SET n = 2')
-    assert.equal(await valueOf(a, 'SELECT n FROM snapshots'), 1)
+    assert.equal(await firstValue(a, 'SELECT n FROM snapshots'), 1)
     await assert.rejects(a.query('DELETE FROM snapshots'), { code: '25006' })
     await a.query('ROLLBACK')
   })
@@ -81,7 +81,7 @@ export function testTransactions(dsql: () => DsqlEndpoints): void {
     const unavailable = { code: 'XX000', message: 'server unavailable' }
     await assert.rejects(a.query('SELECT pg_terminate_backend(pg_backend_pid())'), unavailable)
     assert.equal((await a.query('COMMIT')).command, 'ROLLBACK')
-    assert.equal(await valueOf(a, 'SELECT n FROM lost'), 0)
+    assert.equal(await firstValue(a, 'SELECT n FROM lost'), 0)
   })
 
   it('confirms no statement of an implicit transaction before its commit', async () => {
@@ -108,7 +108,7 @@ export function testTransactions(dsql: () => DsqlEndpoints): void {
     assert.equal(await errorOf(wire.run(`DO 'BEGIN ${insert}; COMMIT; END'`), wire.sync), 'ERROR 2D000')
     assert.equal(await errorOf(wire.query(`${insert}; PREPARE TRANSACTION 'x'`)), 'ERROR 0A000')
     assert.equal(await errorOf(wire.run(`${insert}; COMMIT`), wire.sync), 'ERROR 42601')
-    const oid = Number(await valueOf(a, "SELECT 'writes'::regproc::oid"))
+    const oid = Number(await firstValue(a, "SELECT 'writes'::regproc::oid"))
     assert.equal(await errorOf(message('F', int32(oid), Buffer.alloc(6))), 'ERROR 0A000')
     // Planning runs the function.
     assert.equal(await errorOf(wire.parse('SELECT early()'), wire.bind(), wire.sync), undefined)
@@ -119,7 +119,7 @@ export function testTransactions(dsql: () => DsqlEndpoints): void {
     assert.equal(await errorOf(wire.run(insert), oldStrings, ambiguous, wire.sync), 'ERROR 42601')
     assert.equal(await errorOf(wire.query(set('client_encoding', 'SJIS'))), 'ERROR 0A000')
     assert.equal(await errorOf(wire.query(set('default_transaction_read_only', 'off'))), 'ERROR 0A000')
-    for (const each of [a, b]) assert.equal(await valueOf(each, 'SELECT count(*)::int FROM bypass'), 1)
+    for (const each of [a, b]) assert.equal(await firstValue(each, 'SELECT count(*)::int FROM bypass'), 1)
   })
 
   it('allows one DDL statement in a transaction, without DML, unless a savepoint has undone the other', async () => {
@@ -129,14 +129,14 @@ export function testTransactions(dsql: () => DsqlEndpoints): void {
     for (const text of [`${create}; ${update}`, `${update}; ${create}`])
       await assert.rejects(a.query(text), { code: '0A000', message: /^ddl and dml/ })
     await a.query(`BEGIN; SAVEPOINT s; ${create}; ROLLBACK TO s; ${update}; COMMIT`)
-    assert.equal(await valueOf(b, "SELECT n FROM mixed WHERE to_regclass('one') IS NULL"), 1)
+    assert.equal(await firstValue(b, "SELECT n FROM mixed WHERE to_regclass('one') IS NULL"), 1)
   })
 
   it('runs DDL with the settings of its transaction, and keeps them', async () => {
     const a = await dsql().connect(0)
     await a.query('CREATE SCHEMA shop')
     await a.query('SET search_path = shop; CREATE TABLE items (id int)')
-    assert.equal(await valueOf(a, "SELECT to_regclass('shop.items')::text"), 'items')
+    assert.equal(await firstValue(a, "SELECT to_regclass('shop.items')::text"), 'items')
   })
 
   it('reports a change of the schema to earlier transactions', async () => {
@@ -152,7 +152,7 @@ export function testTransactions(dsql: () => DsqlEndpoints): void {
       const { rows } = await a.query({ text: 'CREATE INDEX ASYNC ON indexed (n)', name })
       await a.query('CALL sys.wait_for_job($1)', [rows[0].job_id])
     }
-    assert.equal(await valueOf(a, "SELECT count(*)::int FROM pg_indexes WHERE tablename = 'indexed'"), 3)
+    assert.equal(await firstValue(a, "SELECT count(*)::int FROM pg_indexes WHERE tablename = 'indexed'"), 3)
   })
 
   it('limits the rows of a statement and of a transaction, and its age', async () => {
@@ -174,6 +174,6 @@ export function testTransactions(dsql: () => DsqlEndpoints): void {
     await client.readUntil('NOTICE')
     client.socket.destroy()
     await until('the release of the row', () => a.query('UPDATE abandoned SET n = n + 2').catch(() => false))
-    assert.equal(await valueOf(a, 'SELECT n FROM abandoned'), 2)
+    assert.equal(await firstValue(a, 'SELECT n FROM abandoned'), 2)
   })
 }
