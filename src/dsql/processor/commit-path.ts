@@ -6,6 +6,7 @@ import { BackendError, DsqlError } from '../interface/dsql-error.ts'
 import type { Entry, Request } from '../interface/entry.ts'
 import type { Position } from '../interface/journal.ts'
 import type { ProcessorOptions } from '../interface/server-options.ts'
+import type { DecodingStream } from './decoding-stream.ts'
 import { compactKeys, describeChanges, encodeBody, type TableChanges } from './entry-body.ts'
 import type { Follower } from './follower.ts'
 import { isEmpty, type OpenTransaction } from './open-transaction.ts'
@@ -18,6 +19,7 @@ export interface CommitPathDependencies {
   readonly options: ProcessorOptions
   readonly life: ServerLife
   readonly follower: Follower
+  readonly decoding: DecodingStream
   readonly tableKeys: TableKeys
   /** Rolls back prepared transactions. It never waits for a lock. */
   readonly maintenance: SqlConnection
@@ -35,6 +37,8 @@ interface Commit {
   rolledBack?: Promise<void>
 }
 
+/** Decoding usually takes less than a millisecond. */
+const WAKE_MS = 10
 /** The SQLSTATEs for a prepared transaction that its backend has not finished preparing: not there yet, and busy. */
 const NOT_READY = ['42704', '55000']
 const NOT_READY_TRIES = { count: 500, pauseMs: 10 }
@@ -55,10 +59,12 @@ export class CommitPath {
 
   /** Commits a transaction that has written or locked something. */
   commit(transaction: OpenTransaction, xid: string, additions: Additions): Promise<void> {
-    const { follower, options } = this.#dependencies
+    const { follower, options, decoding } = this.#dependencies
     return this.#track(xid, async (id, commit) => {
       await transaction.prepare(id)
+      const waking = setInterval(decoding.wake, WAKE_MS)
       const decoded = await commit.decoded.promise
+      clearInterval(waking)
       if (decoded instanceof DsqlError) throw decoded
       await options.faults?.onStep?.('prepared')
       const [tables, ...parts] = await this.#describe(decoded)

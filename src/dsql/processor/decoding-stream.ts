@@ -15,11 +15,14 @@ const CONFIRM_MS = 1000
 /** The start-up parameters of the stream's connection. */
 export const STREAM_SETTINGS = { replication: 'database', wal_sender_timeout: '0' }
 
-/**
- * Starts the stream. Its slot is temporary: nothing that was prepared before is of use to a later process.
- * @returns a function that stops the confirmations
- */
-export async function startDecoding(connection: BackendConnection, reader: PgoutputReader): Promise<() => void> {
+export interface DecodingStream {
+  /** Makes the sender look for new WAL. It checks before it subscribes to flushes, so it can sleep through one, for 10 s. */
+  wake(): void
+  stop(): void
+}
+
+/** Starts the stream. Its slot is temporary: nothing that was prepared before is of use to a later process. */
+export async function startDecoding(connection: BackendConnection, reader: PgoutputReader): Promise<DecodingStream> {
   await connection.query(`CREATE_REPLICATION_SLOT ${SLOT} TEMPORARY LOGICAL pgoutput (TWO_PHASE, SNAPSHOT 'nothing')`)
   const options = `proto_version '3', publication_names '${PUBLICATION}', two_phase 'on', messages 'on', origin 'none'`
   let [received, confirmed] = [0n, 0n]
@@ -39,5 +42,5 @@ export async function startDecoding(connection: BackendConnection, reader: Pgout
     confirmed = received
   }
   const timer = setInterval(() => received > confirmed && confirm(), CONFIRM_MS)
-  return () => clearInterval(timer)
+  return { wake: confirm, stop: () => clearInterval(timer) }
 }

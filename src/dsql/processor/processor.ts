@@ -13,7 +13,7 @@ import type { BatchWriter } from './batch-writer.ts'
 import { type BlockerDependencies, withoutBlockers } from './blocker-watch.ts'
 import { CommitPath } from './commit-path.ts'
 import { endEarlierBackends, recoverPosition } from './commit-schema.ts'
-import { STREAM_SETTINGS, startDecoding } from './decoding-stream.ts'
+import { type DecodingStream, STREAM_SETTINGS, startDecoding } from './decoding-stream.ts'
 import { Follower } from './follower.ts'
 import { OpenTransaction, type TransactionDependencies } from './open-transaction.ts'
 import { PgoutputReader } from './pgoutput.ts'
@@ -26,6 +26,7 @@ interface Opened {
   readonly maintenance: BackendConnection
   readonly inspection: BackendConnection
   readonly writer: BatchWriter
+  readonly decoding: DecodingStream
 }
 
 export class Processor implements TransactionProcessor {
@@ -36,7 +37,10 @@ export class Processor implements TransactionProcessor {
   readonly #transactions = new Set<OpenTransaction>()
   readonly #transactionDependencies: TransactionDependencies
 
-  private constructor(options: ProcessorOptions, { life, position, maintenance, inspection, writer }: Opened) {
+  private constructor(
+    options: ProcessorOptions,
+    { life, position, maintenance, inspection, writer, decoding }: Opened,
+  ) {
     this.#life = life
     const tableKeys = new TableKeys(maintenance)
     const blockers: BlockerDependencies = {
@@ -68,7 +72,7 @@ export class Processor implements TransactionProcessor {
         applied: (entries) => commitPath.applied(entries),
       },
     })
-    const commitPath = new CommitPath({ options, life, follower, tableKeys, maintenance, inspection })
+    const commitPath = new CommitPath({ options, life, follower, decoding, tableKeys, maintenance, inspection })
     this.#follower = follower
     this.#commitPath = commitPath
     this.#transactionDependencies = {
@@ -96,8 +100,9 @@ export class Processor implements TransactionProcessor {
       ])
       // Nothing is prepared before the processor exists, and a slot is created fastest while nothing is applied.
       const reader = new PgoutputReader(options.limits, (id, decoded) => processor.#commitPath.decoded(id, decoded))
-      life.atEnd(await startDecoding(stream, reader))
-      const processor: Processor = new Processor(options, { life, position, maintenance, inspection, writer })
+      const decoding = await startDecoding(stream, reader)
+      life.atEnd(decoding.stop)
+      const processor: Processor = new Processor(options, { life, position, maintenance, inspection, writer, decoding })
       await processor.#follower.start()
       return processor
     })
