@@ -1,13 +1,16 @@
 /** A multi-master cluster in a region of a test, used as clients and operators do. */
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { Random } from '../sim/random.ts'
+import { errorLog } from '../src/engine/mysql/logs/log-files.ts'
 import { MysqlError } from '../src/engine/mysql/sql/packets.ts'
 import { homeAt } from '../src/host/home/home.ts'
+import { logFolder } from '../src/instance/resources/instance-folder.ts'
 import type { InstanceStatus } from '../src/region/region-status.ts'
 import { MYSQL } from './histories/dialects.ts'
 import { WritersLoad } from './histories/writers-load.ts'
-import { MysqlClient } from './mysql-client.ts'
+import { MysqlClient, type MysqlLogin } from './mysql-client.ts'
 import type { RegionHome } from './region-home.ts'
 import { until } from './waiting.ts'
 
@@ -64,16 +67,34 @@ export class MultiMasterCluster {
     return until(`all writers of ${this.name} are online`, isOnline, RECOVERY_MS_MAX)
   }
 
-  async connect(instance: string, login: { user?: string; password?: string } = {}): Promise<MysqlClient> {
+  /** Returns what the region and the members have logged, and the errors of their servers. */
+  async logs(): Promise<string> {
+    const { root } = this.#home
+    const read = (path: string): string[] => (existsSync(path) ? readFileSync(path, 'utf8').split('\n') : [])
+    const ofInstances = (await this.instances()).flatMap(({ name }) => [
+      `${name}:`,
+      ...read(join(root, 'logs', `${name}.log`)),
+      ...read(errorLog(logFolder(join(root, 'instances', name)))).filter(
+        (line) => line.includes('[ERROR]') && !line.includes('Failed to establish'),
+      ),
+    ])
+    return [...read(join(root, 'logs', 'region.log')), ...ofInstances].join('\n')
+  }
+
+  async loginTo(instance: string): Promise<MysqlLogin> {
     if (!this.#known.has(instance)) await this.instances()
     const address = this.#known.get(instance)
     assert(address !== undefined, `there is no instance ${instance}`)
-    return MysqlClient.connect({
+    return {
       ...address,
-      ...{ user: 'admin', password: this.password ?? (await this.#home.passwordOf(this.name)), ...login },
+      ...{ user: 'admin', password: this.password ?? (await this.#home.passwordOf(this.name)) },
       ca: readFileSync(homeAt(this.#home.root).authorityCertificate, 'utf8'),
       ...{ connectMsMax: 30_000, answerMsMax: 120_000 },
-    })
+    }
+  }
+
+  async connect(instance: string): Promise<MysqlClient> {
+    return MysqlClient.connect(await this.loginTo(instance))
   }
 
   /** Runs statements in a new session, again after a conflict. @returns the values of the last one's rows */

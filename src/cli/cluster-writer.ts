@@ -29,7 +29,8 @@ export async function findCluster(home: Home, name: string): Promise<KnownCluste
   const { engine, engineVersion, master } = cluster
   const own = instances.filter((each) => each.cluster === name)
   const reader = cluster.secondary && (own.find(({ state }) => state === 'available') ?? own[0])
-  const writer = reader ?? own.find(({ role }) => role === 'writer')
+  const member = cluster.members?.find(({ hasClusterEndpoint }) => hasClusterEndpoint)?.instance
+  const writer = reader ?? own.find((each) => each.name === member) ?? own.find(({ role }) => role === 'writer')
   return { engine: engineNamed(engine), engineVersion, master, writer }
 }
 

@@ -7,7 +7,18 @@ import type { Inputs } from './usage/definition.ts'
 type Input = Inputs<typeof definition>
 
 async function check(home: Home, { positionals: [name] }: Input['check']): Promise<number> {
-  return (await import('./volume-check.ts')).checkCluster(home, name, print)
+  const [{ checkCluster }, { ask }] = await Promise.all([
+    import('./volume-check.ts'),
+    import('../region/control-socket.ts'),
+  ])
+  const { members = [] } = (await ask(home, 'status', {})).clusters.find((each) => each.name === name) ?? {}
+  let status = members.length === 0 ? await checkCluster(home, name, print) : 0
+  for (const { instance, volume, state } of members) {
+    if (volume === null || state === 'copying') continue
+    print(`${volume} of ${instance}:`)
+    status = Math.max(status, await checkCluster(home, volume, print))
+  }
+  return status
 }
 
 async function mount(home: Home, { values, positionals: [name, folder] }: Input['mount']): Promise<void> {

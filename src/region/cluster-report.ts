@@ -65,7 +65,10 @@ export function clusterOf(
   const writer = instances.find(({ name }) => name === cluster.writer)
   const observation = region.control.observer.observe()
   const status = clusterStatus(cluster, instances, observation)
-  const report = writer === undefined ? undefined : seen.get(writer.name)?.report
+  const machines = region.hosts.machines()
+  const members = isMultiMaster(cluster) ? memberStatuses({ ...observation, cluster, instances, machines }) : undefined
+  const volumeWriter = members?.find(({ isBackupSource }) => isBackupSource)?.instance ?? writer?.name
+  const report = volumeWriter === undefined ? undefined : seen.get(volumeWriter)?.report
   const { epoch = null, vdl = null, bytesUsed = null, storage = 'ok' } = report ?? {}
   return {
     name: cluster.name,
@@ -86,9 +89,7 @@ export function clusterOf(
     backup: backupOf(region, cluster),
     branchOf: branchOf(region, cluster),
     ...secondaryOf(region, cluster),
-    ...(isMultiMaster(cluster) && {
-      members: memberStatuses({ ...observation, cluster, instances, machines: region.hosts.machines() }),
-    }),
+    ...(members && { members }),
     kmsKey: cluster.storageKey?.kmsKey ?? null,
     keyProblem: cluster.keyProblem?.reason ?? null,
     createdAt: new Date(cluster.createdMs).toISOString(),

@@ -1,8 +1,10 @@
 /** The answer to `borealis top`: the load of one instance, by time, wait event and statement. */
+
 import type { RegionControl } from '../control/region-control.ts'
 import { floorTo, LOAD, SAMPLING_INTERVAL } from '../insights/history/load-block.ts'
 import type { HistoryExtent, StatementLoad } from '../insights/queries/query-types.ts'
 import type { InstanceRecord } from '../records/clusters/cluster-records.ts'
+import { roleOf } from '../records/clusters/writer-group.ts'
 import { UserError } from '../system/user-error.ts'
 
 /** More than a terminal shows. */
@@ -78,7 +80,11 @@ export async function reportLoad(control: RegionControl, { name: given, seconds 
   const [points = [], intervals = []] = series.map(([total]) => total?.points)
   const sampled = intervals.filter((each) => each !== null)
   return {
-    ...{ instance: name, cluster, role: control.store.cluster(cluster)?.writer === name ? 'writer' : 'reader' },
+    ...{
+      instance: name,
+      cluster,
+      role: roleOf(control.store.cluster(cluster) ?? { writer: null, settings: {} }, name),
+    },
     ...{ from, to, points, statements, history },
     load: sampled.length === 0 ? null : groups.reduce((sum, { load }) => sum + load, 0),
     samplingInterval: sampled.length === 0 ? null : Math.max(...sampled),

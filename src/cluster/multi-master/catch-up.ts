@@ -6,14 +6,12 @@ import type { ControlStore } from '../../records/clusters/control-store.ts'
 import { isMultiMaster, memberOf, volumeOfMember } from '../../records/clusters/writer-group.ts'
 import { refuse } from '../../records/control-plane-error.ts'
 import type { Observation } from '../decisions/availability.ts'
-import { volumesOf } from '../decisions/backtrack.ts'
 import { type GroupDecision, groupDecision } from '../decisions/group-decision.ts'
 import { shouldRun } from '../decisions/key-problem.ts'
 
 /** Covers the restart of the member. */
 const CATCH_UP_MS_MAX = 45_000
 const POLL_MS = 20
-const REPLACED = 'the writer whose volume was used is being replaced. Try again'
 
 export interface CatchUpDependencies {
   readonly store: ControlStore
@@ -30,18 +28,17 @@ export async function catchUpVolume(
   volume: VolumeId,
   decide: (cluster: ClusterRecord, decision: GroupDecision) => void,
 ): Promise<void> {
-  const found = store.clusters().find((each) => isMultiMaster(each) && volumesOf(each).includes(volume))
+  const found = store.clusters().find((each) => isMultiMaster(each) && each.stage === 'live' && each.volume === volume)
   if (found === undefined) return
   const { name, resourceId, group } = found
   const fail = (why: string): never =>
     refuse('ClusterState', `The last commits of the multi-master cluster ${name} cannot be collected: ${why}.`)
-  if (found.volume !== volume) fail(REPLACED)
   // The last member has the commits of all earlier ones.
   if (group === undefined || group.members.length <= 1) return
   decide(found, groupDecision({ is: 'catch-up' }))
   for (const endMs = performance.now() + CATCH_UP_MS_MAX; ; await pause(POLL_MS)) {
     const cluster = store.clusterById(resourceId)
-    if (cluster?.volume !== volume) return fail(REPLACED)
+    if (cluster?.volume !== volume) return fail('the writer whose volume was used is being replaced. Try again')
     if (!shouldRun(cluster)) fail('it does not run')
     const owner = store.instancesOf(cluster.name).find((each) => {
       const member = memberOf(cluster, each)

@@ -98,6 +98,7 @@ it('a user with rds_iam logs in with a token, and not with a password or a token
       assert.deepEqual(await unusedSocketRows(home), [
         'TCP 127.84.*.*:*',
         'TCP 127.21.0.2:*',
+        'TCP 127.0.0.1:2*',
         'TCP --listen',
         'TCP BOREALIS_EXTERNAL_RANGE',
         'TCP, UDP BOREALIS_EXTERNAL_DNS',

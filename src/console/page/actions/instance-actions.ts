@@ -108,20 +108,26 @@ export const enableInsights = ({ name }: Instance): Action =>
     track: () => undefined,
   })
 
-export const rebootInstance = (cluster: Cluster, { name, isWriter }: Instance): Action =>
+const isOnlyWriter = ({ instances }: Cluster, name: string): boolean =>
+  instances.every((each) => each.isWriter === (each.name === name))
+
+export const rebootInstance = (cluster: Cluster, { name }: Instance): Action =>
   defineAction({
     title: `Reboot ${name}`,
     submit: 'Reboot',
-    text: `Its connections end${isWriter ? ', and the cluster accepts no writes until it has started' : ''}.`,
+    text: `Its connections end${isOnlyWriter(cluster, name) ? ', and the cluster accepts no writes until it has started' : ''}.`,
     initial: {},
     fields: () => [],
     steps: () => [{ operation: 'RebootDBInstance', input: { DBInstanceIdentifier: name } }],
     track: () => trackCluster(`Reboot ${name}`, cluster.name, () => done(`${name} is available`)),
   })
 
-function deletionText({ instances }: Cluster, { isWriter }: Instance): string {
-  if (instances.length === 1) return 'The cluster keeps its data, but accepts no connections without an instance.'
-  return isWriter ? 'A reader becomes the writer. The data is kept.' : 'Its connections end. The data is kept.'
+function deletionText(cluster: Cluster, { name }: Instance): string {
+  if (cluster.instances.length === 1)
+    return 'The cluster keeps its data, but accepts no connections without an instance.'
+  return isOnlyWriter(cluster, name)
+    ? 'A reader becomes the writer. The data is kept.'
+    : 'Its connections end. The data is kept.'
 }
 
 export const deleteInstance = (cluster: Cluster, instance: Instance): Action =>

@@ -21,7 +21,11 @@ export const sourceLink = ({ SourceDBClusterIdentifier: name, SourceExists }: Br
 function instancesText(cluster: Cluster): View {
   const readers = cluster.instances.filter(({ isWriter }) => !isWriter).length
   const unwell = cluster.instances.filter(({ status }) => status !== cluster.status && toneOf(status) !== 'good')
-  const roles = [writerOf(cluster) && 'writer', readers > 0 && countText(readers, 'reader')].filter(Boolean)
+  const writers = cluster.instances.length - readers
+  const roles = [
+    writerOf(cluster) && (writers > 1 ? countText(writers, 'writer') : 'writer'),
+    readers > 0 && countText(readers, 'reader'),
+  ].filter(Boolean)
   return html`${roles.join(', ') || 'none'}${unwell.map(
     ({ name, status }) => html` ${badge(`${name} ${status}`, toneOf(status))}`,
   )}`

@@ -5,7 +5,7 @@ import { EngineError } from '../../interface/engine-error.ts'
 import { GROUP_HOST } from './group-settings.ts'
 
 /** Below the ports that Linux gives to connections, one of which could take it before the server listens. */
-const PORTS = [20_000, 32_768] as const
+const PORTS = [20_000, 30_000] as const
 const ATTEMPTS_MAX = 100
 
 const isFree = (port: number): Promise<boolean> =>

@@ -21,6 +21,8 @@ const fixedVariables = (slot: number): Settings => ({
   sql_require_primary_key: 'ON',
   // Events could change the schema without a turn.
   event_scheduler: 'OFF',
+  // After days without a start, the log may still have commits that the others lack. It is turned on in a group.
+  binlog_expire_logs_auto_purge: 'OFF',
   // Each commit of the applier waits for the write quorum; several workers share that wait.
   replica_parallel_workers: '4',
 })

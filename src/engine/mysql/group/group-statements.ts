@@ -120,6 +120,10 @@ export async function refuseWrites(query: Query): Promise<boolean> {
   return (await query('SET GLOBAL super_read_only = ON').catch(ignoring(LOCK_WAIT_TIMEOUT))) !== undefined
 }
 
+export async function allowPurging(query: Query): Promise<void> {
+  await query('SET GLOBAL binlog_expire_logs_auto_purge = ON')
+}
+
 export async function acceptWrites(query: Query): Promise<void> {
   // This turns `super_read_only` off, too.
   await query('SET GLOBAL read_only = OFF')

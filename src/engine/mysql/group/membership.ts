@@ -16,6 +16,7 @@ import type { Access } from '../proxy/proxy-messages.ts'
 import { KeptSession, type Query, withSession } from '../sql/session.ts'
 import {
   acceptWrites,
+  allowPurging,
   catchUp,
   endBlockingSessions,
   fetchTransactions,
@@ -241,6 +242,7 @@ export class Membership {
     try {
       await this.#inSession(async (query) => {
         await catchUp(query)
+        if (this.#access === 'closed') await allowPurging(query)
         await acceptWrites(query)
       })
     } finally {

@@ -92,6 +92,7 @@ function unsupportedIn(statement: readonly Token[]): string | undefined {
     return NO_EVENTS
   if (second !== 'TABLE') return undefined
   for (const [i, word] of words.entries()) {
+    if (word === 'SELECT') break
     const isAction = word === 'ON' && (words[i + 1] === 'DELETE' || words[i + 1] === 'UPDATE')
     if (isAction && (words[i + 2] === 'CASCADE' || words[i + 2] === 'SET')) return NO_CASCADE
     if (word === 'ENGINE' && OTHER_ENGINE.test(nameOf(statement[words[i + 1] === '=' ? i + 2 : i + 1])))

@@ -1,0 +1,78 @@
+/** A MySQL cluster with several writers. `test/multi-master-kills.ts` and `test/multi-master-features.ts` do more. */
+import assert from 'node:assert/strict'
+import { after, before, describe, it } from 'node:test'
+import { hasNumber, MultiMasterCluster, RECOVERY_MS_MAX } from '../../multi-master-cluster.ts'
+import { mysqlProblem } from '../../mysql-packages.ts'
+import { RegionHome } from '../../region-home.ts'
+import { printedSeed } from '../../waiting.ts'
+
+const [A, B] = ['shop-1', 'shop-2']
+
+describe('a multi-master cluster', { skip: (await mysqlProblem()) ?? false }, () => {
+  let home: RegionHome
+  let shop: MultiMasterCluster
+  before(async () => {
+    home = await RegionHome.make(['--no-demo', '--memory-mib', '256', '--copies', '1'])
+    await home.up()
+    shop = new MultiMasterCluster(home, 'shop')
+    await shop.borealis('cluster', 'create', 'shop', '--engine', 'mysql', '--writers', '2')
+    await shop.untilOnline()
+  })
+  after(() => home?.[Symbol.asyncDispose]())
+
+  it('has only writers, each with its own volume', async () => {
+    const { DBClusters: [cluster] = [] } = await home.api((rds) => rds.describeDBClusters({}))
+    assert.equal(cluster?.EngineMode, 'multimaster')
+    assert.deepEqual(
+      cluster.DBClusterMembers?.map(({ IsClusterWriter }) => IsClusterWriter),
+      [true, true],
+    )
+    assert.equal(new Set((await shop.members()).map(({ volume }) => volume)).size, 2)
+    assert.match(await shop.borealis('status'), /shop +shop-2 +online +vol-/)
+  })
+
+  it('lets all members write a table as soon as one has created it', async () => {
+    await shop.run(A, 'CREATE DATABASE shop', 'CREATE TABLE shop.orders (id int AUTO_INCREMENT PRIMARY KEY, n int)')
+    for (const instance of [B, A]) await shop.run(instance, 'INSERT INTO shop.orders (n) VALUES (0)')
+    for (const instance of [A, B])
+      assert.deepEqual(await shop.read(instance, 'SELECT count(*) FROM shop.orders'), ['2'])
+  })
+
+  it('answers the later of two changes of a row with a deadlock', async () => {
+    const [a, b] = [await shop.connect(A), await shop.connect(B)]
+    for (const client of [a, b])
+      for (const statement of ['BEGIN', 'UPDATE shop.orders SET n = n + 1']) await client.query(statement)
+    await a.query('COMMIT')
+    await assert.rejects(b.query('COMMIT'), hasNumber(1213))
+    for (const client of [a, b]) client.drop()
+    assert.deepEqual(await shop.read(B, 'SELECT sum(n) FROM shop.orders'), ['2'])
+  })
+
+  it('refuses what the group cannot keep consistent, with the reason', async () => {
+    const child = 'CREATE TABLE shop.items (id int PRIMARY KEY, o int, FOREIGN KEY (o) REFERENCES orders (id)'
+    await assert.rejects(shop.run(A, 'CREATE TABLE shop.notes (n int)'), /without a primary key/)
+    await assert.rejects(shop.run(B, `${child} ON DELETE CASCADE)`), /does not support foreign keys with CASCADE/)
+    await assert.rejects(
+      shop.run(B, 'SET TRANSACTION ISOLATION LEVEL SERIALIZABLE'),
+      /does not support .* SERIALIZABLE/,
+    )
+    assert.match((await home.borealis('failover', 'shop')).output, /all its instances are writers/)
+  })
+
+  it('loses nothing under load, when the schema changes and all servers are killed at once', async () => {
+    const load = await shop.newLoad([A, B], printedSeed('multi-master'), 40)
+    load.start()
+    try {
+      await load.progress(10, RECOVERY_MS_MAX)
+      await shop.run(B, 'ALTER TABLE bank.ledger ADD note int INVISIBLE, ALGORITHM = COPY')
+      await load.progress(10, RECOVERY_MS_MAX)
+      const killed = (await shop.untilOnline()).map(({ enginePid }) => enginePid!)
+      for (const pid of killed) process.kill(pid, 'SIGKILL')
+      await shop.untilOnline(killed)
+      await load.progress(10, RECOVERY_MS_MAX)
+    } finally {
+      await load.stop()
+    }
+    assert.deepEqual(await load.problems({ isolation: 'locking reads' }, RECOVERY_MS_MAX), [])
+  })
+})
