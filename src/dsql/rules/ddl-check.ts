@@ -63,20 +63,19 @@ function checkColumnType(type: TypeName | undefined): void {
     throw notSupported(`datatype ${displayName(type)} not supported`)
 }
 
-function checkBigint(subject: string, type: TypeName | undefined): void {
-  if (type !== undefined && builtInName(type.names) !== 'int8')
-    throw notSupported(`datatype ${displayName(type)} not supported, ${subject} type must be bigint`)
-}
+const isBigint = (type: TypeName | undefined): boolean => builtInName(type?.names) === 'int8'
+
+const invalidValue = (message: string): SqlStateError => new SqlStateError({ sqlState: '22023', message })
 
 function checkSequenceOptions(subject: string, options: readonly Node[] | undefined, isNew: boolean): void {
-  const advice = `please define CACHE greater than or equal to ${LIMITS.sequenceCacheMin} or equal to 1`
+  const sizes = `greater than or equal to ${LIMITS.sequenceCacheMin} or equal to 1`
   const cache = optionOf(options, 'cache')
   if (cache === undefined && isNew)
-    throw notSupported(`${subject} is not supported without an explicit cache size. ${advice}`)
+    throw notSupported(`${subject} is not supported without an explicit cache size. please define CACHE ${sizes}`)
   const size = cache === undefined ? 1 : numberOf(cache.arg)
-  if (size !== 1 && size < LIMITS.sequenceCacheMin)
-    throw notSupported(`${subject} is not supported with a cache size of ${size}. ${advice}`)
-  checkBigint('sequence', bodyOf(optionOf(options, 'as')?.arg, 'TypeName'))
+  if (size !== 1 && size < LIMITS.sequenceCacheMin) throw invalidValue(`CACHE (${size}) must be ${sizes}`)
+  const type = bodyOf(optionOf(options, 'as')?.arg, 'TypeName')
+  if (type !== undefined && !isBigint(type)) throw invalidValue('sequence type must be bigint')
   refuseClauses(subject, { UNLOGGED: optionOf(options, 'unlogged') })
 }
 
@@ -93,7 +92,8 @@ function checkColumn({ typeName, collClause, constraints }: ColumnDef): void {
   for (const { contype, options } of bodiesOf(constraints, 'Constraint')) {
     if (contype !== 'CONSTR_IDENTITY') continue
     checkSequenceOptions('identity column', options, true)
-    checkBigint('identity column', typeName)
+    if (!isBigint(typeName))
+      throw notSupported(`datatype ${displayName(typeName)} not supported, identity column type must be bigint`)
   }
 }
 

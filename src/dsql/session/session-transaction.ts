@@ -68,6 +68,7 @@ export class SessionTransaction {
   #state: State = IDLE
   /** Resolves when the backend has rolled the last transaction back. */
   #rolledBack: Promise<void> = Promise.resolve()
+  #abandonedBy: Error | undefined
 
   constructor(dependencies: TransactionDependencies) {
     this.#dependencies = dependencies
@@ -247,6 +248,12 @@ export class SessionTransaction {
     this.#state = { name: state.name === 'open' ? 'doomed' : 'aborted', mode: state.mode, reason }
   }
 
+  /** Rolls back the present transaction, and one that is about to begin, because the client has gone. */
+  abandon(reason: Error): void {
+    this.#abandonedBy = reason
+    this.doom(reason)
+  }
+
   /** Cancels a running statement of the client. */
   cancel(): void {
     if (this.#state.name === 'open' && !this.#state.block.backend.isIdle) this.#state.block.backend.cancel()
@@ -264,6 +271,7 @@ export class SessionTransaction {
     const work = { hasDml: false, ddl: undefined, setCount: 0 }
     const block = { backend, transaction, ageTimer, work, savepoints: [], setStatements: [], maySetParameters: false }
     this.#state = { name: 'open', mode, block }
+    if (this.#abandonedBy !== undefined) this.doom(this.#abandonedBy)
   }
 
   /** Begins the next transaction of a chain. An error must not look like one of the transaction that has ended. */

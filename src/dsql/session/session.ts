@@ -70,7 +70,7 @@ export class Session {
     this.#runner = new StatementRunner({ client, transaction, prepared, catalog, rowsMax: limits.transactionRows })
     this.#extended = new ExtendedProtocol({ client, transaction, prepared, parser, runner: this.#runner })
     client.on('drain', () => backends.current?.resume())
-    client.on('close', () => transaction.doom(new ConnectionClosed()))
+    client.on('close', () => transaction.abandon(new ConnectionClosed()))
   }
 
   /**
