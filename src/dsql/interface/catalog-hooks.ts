@@ -1,6 +1,5 @@
 /** The interface between the commit path and the catalog, which knows what decoding does not show. */
 import type { Keys } from './entry.ts'
-import type { Position } from './journal.ts'
 import type { TextRow } from './text-row.ts'
 
 /** A connection of the superuser. */
@@ -56,18 +55,13 @@ export interface CatalogHooks {
   readonly beginStatement?: string
   /** Returns the statements that begin each commit, from that row. An error refuses the commit. */
   sealStatements?(row: TextRow): readonly string[]
-  /**
-   * Returns the further keys of a prepared transaction, or throws to refuse it.
-   * @param connection shared and outside of the transaction: it must not wait for locks, or change logged tables
-   */
-  inspect(transaction: DecodedTransaction, connection: SqlConnection): Additions | Promise<Additions>
+  /** Returns the further keys of a prepared transaction, or throws to refuse it. */
+  inspect(transaction: DecodedTransaction): Additions
   /**
    * Runs an action in the applier's transaction, on the base and on every processor. It must have the same effect
-   * everywhere, and must not fail: an error stops the server. Settings must be changed with SET LOCAL.
+   * everywhere, and must not fail: an error stops the server. After a deadlock it is called again.
    */
-  apply(payload: unknown, connection: SqlConnection, position: Position): Promise<void>
-  /** Called when the transaction of `apply` has committed, before a snapshot includes its position. */
-  applied?(payload: unknown, connection: SqlConnection): void | Promise<void>
+  apply(payload: unknown, connection: SqlConnection): Promise<void>
 }
 
 /**

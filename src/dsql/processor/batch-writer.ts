@@ -1,4 +1,5 @@
 /** Writes batches of entries into PostgreSQL, each together with its position. */
+import { messageOf } from '../../system/user-error.ts'
 import type { CatalogHooks } from '../interface/catalog-hooks.ts'
 import { BackendError, DsqlError } from '../interface/dsql-error.ts'
 import type { Entry } from '../interface/entry.ts'
@@ -35,24 +36,27 @@ export class BatchWriter {
   }
 
   /** Returns the process id of the backend that applies a batch. */
-  pidFor({ entries }: Batch<Uint8Array>): number {
-    return entries.some(isAction) ? this.#options.superuser.pid : this.#options.rows.pid
+  pidFor(batch: Batch<Uint8Array>): number {
+    return this.#connectionFor(batch).pid
   }
 
-  /** Applies entries in one transaction. An entry with an action must be alone in its batch. */
+  /**
+   * Applies entries in one transaction. An entry with an action must be alone in its batch.
+   * @throws DsqlError `Broken`, after the entries before the one that fails are committed
+   */
   async apply(batch: Batch<Uint8Array>): Promise<void> {
-    const { superuser, rows } = this.#options
-    const [first] = batch.entries
-    const action = first !== undefined && isAction(first) ? decodeBody(first.body).action : undefined
-    for (;;) {
-      try {
-        if (action === undefined) await this.#write(rows, [BEGIN], batch)
-        else await this.#act(action.payload, batch)
-        return
-      } catch (error) {
-        if (!(error instanceof BackendError) || error.code !== DEADLOCK) throw error
-        await (action === undefined ? rows : superuser).query('ROLLBACK')
-      }
+    const { after, entries } = batch
+    const connection = this.#connectionFor(batch)
+    try {
+      await this.#write(connection, batch)
+    } catch (cause) {
+      await connection.query('ROLLBACK')
+      if (cause instanceof BackendError && cause.code === DEADLOCK) return this.apply(batch)
+      if (entries.length === 1)
+        throw new DsqlError('Broken', `entry ${after + 1} of the journal cannot be applied: ${messageOf(cause)}`, {
+          cause,
+        })
+      for (const [i, entry] of entries.entries()) await this.apply({ after: after + i, entries: [entry] })
     }
   }
 
@@ -65,26 +69,26 @@ export class BatchWriter {
     ])
   }
 
-  async #act(payload: unknown, batch: Batch<Uint8Array>): Promise<void> {
-    const { superuser, rows, catalog } = this.#options
-    await superuser.query('BEGIN')
-    await catalog.apply(payload, superuser, batch.after + 1)
-    await superuser.query('RESET SESSION AUTHORIZATION; RESET ROLE; RESET ALL')
-    if (batch.entries.some((entry) => entry.changesSchema)) {
-      await superuser.query(DECODE_WHOLE_ROWS)
-      superuser.forgetStatements()
-      rows.forgetStatements()
-    }
-    await this.#write(superuser, [], batch)
-    await catalog.applied?.(payload, superuser)
+  #connectionFor({ entries }: Batch<Uint8Array>): BackendConnection {
+    return entries.some(isAction) ? this.#options.superuser : this.#options.rows
   }
 
-  async #write(connection: BackendConnection, start: readonly RowStatement[], batch: Batch<Uint8Array>): Promise<void> {
+  async #act({ body, changesSchema }: Entry): Promise<void> {
+    const { superuser, rows, catalog } = this.#options
+    await catalog.apply(decodeBody(body).action?.payload, superuser)
+    await superuser.query('RESET SESSION AUTHORIZATION; RESET ROLE; RESET ALL')
+    if (!changesSchema) return
+    await superuser.query(DECODE_WHOLE_ROWS)
+    rows.forgetStatements()
+  }
+
+  async #write(connection: BackendConnection, batch: Batch<Uint8Array>): Promise<void> {
     const { isLenient } = this.#options
-    const changes = batch.entries.flatMap((entry) =>
-      decodeBody(entry.body).tables.flatMap((table) => rowStatements(table, isLenient)),
-    )
-    const statements = [...start, ...changes]
+    const action = batch.entries.find(isAction)
+    if (action !== undefined) await Promise.all([connection.query('BEGIN'), this.#act(action)])
+    const tables = batch.entries.flatMap((entry) => decodeBody(entry.body).tables)
+    const statements =
+      action === undefined ? [BEGIN, ...tables.flatMap((table) => rowStatements(table, isLenient))] : []
     const counts = await connection.run([...statements, ...this.#progress(batch.after + batch.entries.length)])
     const wrong = isLenient ? undefined : statements.find(({ rowCount }, i) => counts[i] !== rowCount)
     if (wrong !== undefined) throw new DsqlError('Broken', `the rows differ from those of other servers: ${wrong.sql}`)

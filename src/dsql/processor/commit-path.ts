@@ -23,7 +23,7 @@ export interface CommitPathDependencies {
   readonly tableKeys: TableKeys
   /** Rolls back prepared transactions. It never waits for a lock. */
   readonly maintenance: SqlConnection
-  /** Serves the catalog's `inspect`, and the check of values. */
+  /** Serves the check of values, which may be large. */
   readonly inspection: SqlConnection
 }
 
@@ -141,7 +141,7 @@ export class CommitPath {
 
   async #describe(decoded: DecodedTransaction): Promise<[TableChanges[], ...Additions[]]> {
     const { tableKeys, options, inspection } = this.#dependencies
-    const inspected = await options.catalog.inspect(decoded, inspection)
+    const inspected = options.catalog.inspect(decoded)
     await checkReadable(decoded.changes, inspection)
     const described = []
     for (const changes of Map.groupBy(decoded.changes, ({ table }) => table.oid).values()) {

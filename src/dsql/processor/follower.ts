@@ -162,14 +162,8 @@ export class Follower {
       own?.applied(effect.entries)
       for (const { position, finish } of this.#waiters) if (position <= this.position) finish()
     } else {
-      const { after, entries } = effect
       const done = effect.type === 'apply' || own === undefined ? apply(effect) : own.commitPrepared(effect)
-      done
-        .then(() => this.step({ type: 'done' }))
-        .catch((cause: Error) => {
-          const what = `entries ${after + 1} to ${after + entries.length} of the journal cannot be applied`
-          life.end(new DsqlError('Broken', `${what}: ${cause.message}`, { cause }))
-        })
+      done.then(() => this.step({ type: 'done' })).catch((error: Error) => life.end(error))
     }
   }
 }

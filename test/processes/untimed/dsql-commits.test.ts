@@ -299,17 +299,21 @@ describe('the commits of a DSQL cluster', () => {
     })
 
     it('stop a server whose rows differ, before it commits the entry', async () => {
-      const connection = await cluster.baseServer.connect()
-      await connection.query('DELETE FROM counts WHERE id = 16')
+      const onBase = async (sql: string) => (await cluster.baseServer.connect()).query(sql)
+      await onBase('DELETE FROM counts WHERE id = 16')
+      // The base gets both entries in one batch, and keeps the first.
+      cluster.base.close()
+      await b.run(increment(17))
       await b.run(`${increment(17)}; ${increment(16)}`)
-      assert.match(String(await cluster.base.ended), /the rows differ/)
-      assert.deepEqual(
-        await connection.query('INSERT INTO counts VALUES (16, 0); SELECT n FROM counts WHERE id = 17'),
-        [['0']],
+      await cluster.restartBase()
+      assert.match(
+        String(await cluster.base.ended),
+        new RegExp(`entry ${cluster.adjudicator.position} .* the rows differ`),
       )
+      assert.deepEqual(await onBase('INSERT INTO counts VALUES (16, 0); SELECT n FROM counts WHERE id = 17'), [['1']])
       await cluster.restartBase()
       assert.equal(cluster.failures.splice(0).length, 1)
-      assert.deepEqual([await countOf(16), await countOf(17)], [1, 1])
+      assert.deepEqual([await countOf(16), await countOf(17)], [1, 2])
     })
 
     it('continue from the base alone with a new journal', async () => {
