@@ -87,7 +87,7 @@ async function compareCommits(
 async function measureKills(loaded: LoadedDsql, { kills, copies }: Settings): Promise<BenchTable> {
   const outages = new Map<Victim, Outage[]>(KILLED.map((victim) => [victim, []]))
   for (let kill = 0; kill < kills; kill++)
-    for (const [victim, all] of outages) all.push(await loaded.kill(victim, kill % loaded.processors))
+    for (const [victim, all] of outages) all.push(await loaded.kill([victim], kill % loaded.processors))
   const [problem] = await loaded.problems()
   if (problem !== undefined) throw new Error(problem)
   const columns = ['errors, longest', 'no commit, longest', 'all commit, median', 'all commit, longest']

@@ -28,7 +28,9 @@ const MOMENTS: Readonly<Record<string, Step | undefined>> = {
   'before the answer': 'committed',
   'at random': undefined,
 }
-const KILLS_PER_CHECK = 25
+/** The chance that the adjudicator dies together with a processor, so that nobody knows the outcome of a commit. */
+const DOUBLE_CHANCE = 0.5
+const ROUNDS_PER_CHECK = 20
 /** The pauses of clients leave most of the processor time to the restarts. */
 const PAUSE_MS_MAX = 150
 const SHOWN_PROBLEMS = 20
@@ -40,26 +42,31 @@ const { values } = parseArgs({ options: { kills: text, seed: text, copies: text 
 const kills = whole('kills', values.kills, 20)
 const seed = whole('seed', values.seed, Date.now() % 0x7fff_ffff)
 const random = new Random(seed)
-const outages = new Map<Victim, Outage[]>()
+const outages = new Map<string, Outage[]>()
+let killed = 0
 const moments = new Map<string, number>()
 const seconds = (ms: number): string => (ms / 1000).toFixed(2)
 
 async function killRepeatedly(loaded: LoadedDsql): Promise<string[]> {
-  for (let kill = 1; kill <= kills; kill++) {
+  for (let round = 1; killed < kills; round++) {
     const victim = random.weighted(WEIGHTS)
+    const isDouble = victim.startsWith('processor') && killed + 1 < kills && random.chance(DOUBLE_CHANCE)
+    const victims: Victim[] = isDouble ? [victim, 'adjudicator'] : [victim]
+    const name = isDouble ? 'a processor and the adjudicator' : victim
     const moment = random.pick(Object.keys(MOMENTS))
     await pause(random.below(PAUSE_MS_MAX))
-    const outage = await loaded.kill(victim, random.below(loaded.processors), MOMENTS[moment])
-    outages.set(victim, [...(outages.get(victim) ?? []), outage])
-    moments.set(moment, (moments.get(moment) ?? 0) + 1)
-    console.error(`${seconds(performance.now())} s: kill ${kill}, ${victim}, ${moment}: ${seconds(outage.slowestMs)} s`)
-    if (kill % KILLS_PER_CHECK !== 0 && kill < kills) continue
+    const outage = await loaded.kill(victims, random.below(loaded.processors), MOMENTS[moment])
+    killed += victims.length
+    outages.set(name, [...(outages.get(name) ?? []), outage])
+    moments.set(moment, (moments.get(moment) ?? 0) + victims.length)
+    console.error(`${seconds(performance.now())} s: kill ${killed}, ${name}, ${moment}: ${seconds(outage.slowestMs)} s`)
+    if (round % ROUNDS_PER_CHECK !== 0 && killed < kills) continue
     const problems = await loaded.problems()
     if (problems.length > 0) return problems
     loaded.load.start()
   }
   // A new processor shows what the base contains.
-  await loaded.kill("processor's program", 0)
+  await loaded.kill(["processor's program"], 0)
   return loaded.problems()
 }
 
@@ -71,7 +78,7 @@ function report({ load }: LoadedDsql): void {
   console.log('Median / longest, in seconds:')
   const rows = [...outages].map(([victim, all]) => ({
     victim,
-    kills: all.length,
+    times: all.length,
     "errors at the cluster's endpoint": spread(all, 'errorsMs'),
     'no commit there': spread(all, 'pauseMs'),
     'until all endpoints commit': spread(all, 'slowestMs'),
@@ -97,5 +104,5 @@ problems.push(...(home.logs().match(BROKEN) ?? []))
 if (problems.length > 0) console.error(home.logs())
 report(loaded)
 for (const problem of problems.slice(0, SHOWN_PROBLEMS)) console.log(problem)
-console.log(`${[...outages.values()].flat().length} kills, ${problems.length} problems`)
+console.log(`${killed} kills, ${problems.length} problems`)
 process.exitCode = problems.length > 0 ? 1 : 0

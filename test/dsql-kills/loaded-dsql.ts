@@ -89,33 +89,32 @@ export class LoadedDsql {
   }
 
   /**
-   * Kills a process, and resolves when it is replaced and all endpoints commit again.
+   * Kills processes at once, and resolves when they are replaced and all endpoints commit again.
    * @param processor the index of the processor that is killed, or stopped at the step
-   * @param step stops that processor or the adjudicator there, until the victim is dead
+   * @param step stops that processor or the adjudicator there, until the victims are dead
    */
-  async kill(victim: Victim, processor: number, step?: Step): Promise<Outage> {
+  async kill(victims: readonly Victim[], processor: number, step?: Step): Promise<Outage> {
     const pidOf = (status: DsqlClusterStatus, [instance, field]: (typeof VICTIMS)[Victim]) =>
       (instance === 'base' ? status.base : status.processors[processor])?.[field] ?? undefined
     const stopping = step === 'written' ? VICTIMS.adjudicator : VICTIMS["processor's program"]
-    const status = await this.#cluster.untilAvailable((now) =>
-      [stopping, VICTIMS[victim]].every((it) => pidOf(now, it)),
-    )
-    const [pid, stopped] = [pidOf(status, VICTIMS[victim]), pidOf(status, stopping)]
-    assert(pid !== undefined && stopped !== undefined)
+    const killed = victims.map((victim) => VICTIMS[victim])
+    const status = await this.#cluster.untilAvailable((now) => [stopping, ...killed].every((each) => pidOf(now, each)))
+    const [stopped, ...pids] = [stopping, ...killed].map((each) => pidOf(status, each) ?? assert.fail())
+    assert(stopped !== undefined)
     if (step !== undefined) {
       writeFileSync(join(stepsFolder(this.#home), `${stopped}-${step}`), '')
       await until(`a commit reaches the step ${step}`, () => isStopped(stopped), RECOVERY_MS_MAX)
     }
     const killedMs = performance.now()
-    process.kill(pid, 'SIGKILL')
+    for (const pid of pids) process.kill(pid, 'SIGKILL')
     try {
-      if (step !== undefined && stopped !== pid) process.kill(stopped, 'SIGCONT')
+      if (step !== undefined && !pids.includes(stopped)) process.kill(stopped, 'SIGCONT')
     } catch {
       // It has ended with its supervisor.
     }
     // Asking for the status takes processor time, so it begins when the clients think that all is well.
     await this.load.progress(1, RECOVERY_MS_MAX)
-    await this.#cluster.untilAvailable((now) => (pidOf(now, VICTIMS[victim]) ?? pid) !== pid)
+    await this.#cluster.untilAvailable((now) => killed.every((each, i) => (pidOf(now, each) ?? pids[i]) !== pids[i]))
     await this.#renewLogins()
     await this.load.progress(1, RECOVERY_MS_MAX)
     const { records } = this.load
