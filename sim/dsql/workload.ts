@@ -103,7 +103,6 @@ export class Workload {
     if (server.doomed.has(id)) return undefined
     if (written.size + sharedKeys.length === 0) postgres.unlock(id)
     return {
-      kind: 'commit',
       id,
       snapshot: server.snapshots.get(id)!,
       writeKeys: [...written.keys()].map(String),
