@@ -10,6 +10,7 @@ const SIMULATED = [
   'src/jobs/archives/{volume-archiving,wanted-base}.ts',
   'src/{link/shipping,jobs/secondaries,cluster/global-clusters,control/global}/*.ts',
   'src/cluster/decisions/secondary.ts',
+  'src/dsql/{adjudicator/*,processor/apply-order,regions/replication,regions/term-history}.ts',
 ]
 const NOT_SIMULATED = ['**/*.test.ts', '**/test/**', 'sim/mutants/**', 'src/backup/s3/**']
 
