@@ -10,6 +10,7 @@ export function connectionText({
   api,
   home,
   clusters,
+  dsqlClusters = [],
   instances,
   endpoints,
   names,
@@ -48,6 +49,8 @@ export function connectionText({
         .join('\n'),
     )
   }
+  for (const { identifier, status, endpoint } of dsqlClusters)
+    parts.push(`DSQL cluster ${identifier}, ${status}, at ${endpoint.host}: ${COMMAND} dsql psql ${identifier}`)
   if (api !== null)
     parts.push(
       [
@@ -61,6 +64,7 @@ export function connectionText({
   if (external !== null) parts.push(externalText(external))
   parts.push(...networkProblems)
   if (hostChanges.length > 0) parts.push(hostChangesText(hostChanges))
-  if (clusters.length === 0) parts.push(`There is no cluster yet: create one with ${COMMAND} cluster create NAME`)
+  if (clusters.length + dsqlClusters.length === 0)
+    parts.push(`There is no cluster yet: create one with ${COMMAND} cluster create NAME`)
   return `\n${parts.join('\n\n')}\n`
 }

@@ -9,12 +9,18 @@ import { Catalog } from './catalog/catalog.ts'
 import { Processor } from './processor/processor.ts'
 import { Program } from './program.ts'
 import { LIMITS } from './rules/limits.ts'
+import { loadParser } from './rules/parse-text.ts'
 import { Endpoint } from './session/endpoint.ts'
 import type { Login, LoginDecision } from './session/endpoint-options.ts'
 
 /** The connections of the commit path, the catalog and the supervisor. */
 const OWN_CONNECTIONS_MAX = 30
 const ANSWER_MS_MAX = 30_000
+/**
+ * A processor that is due for renewal is restarted when it reports no sessions. A login counts as one for this time, so that the
+ * restart does not fall between the short sessions of clients that the cluster's endpoint still leads here.
+ */
+const RECENT_LOGIN_MS = 2000
 
 async function sessionsMax({ settings }: Program): Promise<number> {
   const [row] = await withSession(settings.database, ANSWER_MS_MAX, (query) => query('SHOW max_connections'))
@@ -31,7 +37,8 @@ Program.run('processor', async (program) => {
   const { postgres, log } = program
   const connector = new AdjudicatorConnector(program)
   const catalog = new Catalog()
-  await program.untilDatabaseRuns()
+  let loginMs = Number.NEGATIVE_INFINITY
+  await Promise.all([program.untilDatabaseRuns(), loadParser()])
   const [processor, sessions] = await Promise.all([
     Processor.start({
       ...{ postgres, catalog, log, journalId: program.settings.journal, connect: () => connector.connect() },
@@ -43,13 +50,17 @@ Program.run('processor', async (program) => {
     ...{ processor, log, socketPath: postgres.socketPath, limits: { sessions } },
     catalog: await catalog.startServices({ processor, postgres, log }),
     secureContext: () => program.secureContext(program.settings.credentials),
-    checkLogin: (login) => checkLogin(program, login),
+    checkLogin: async (login) => {
+      const decision = await checkLogin(program, login)
+      if ('principalArns' in decision) loginMs = performance.now()
+      return decision
+    },
   })
   await endpoint.listen(program.settings.address)
   program.setReport(() => ({
     isReady: true,
     applied: processor.position,
-    sessions: endpoint.sessionCount,
+    sessions: Math.max(endpoint.sessionCount, performance.now() - loginMs < RECENT_LOGIN_MS ? 1 : 0),
     isConnected: connector.isConnected,
   }))
   return processor.ended

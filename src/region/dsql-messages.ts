@@ -25,7 +25,7 @@ export interface DsqlInstanceStatus {
   readonly programPid: number | null
   /** The position in the journal up to which it has applied all transactions. */
   readonly applied: number | null
-  /** The entries of the journal that it has not applied yet. */
+  /** The entries of the journal that it had not applied at its last report, which can be a second old. */
   readonly lag: number | null
 }
 

@@ -67,8 +67,8 @@ function describe(region: Sources, cluster: DsqlCluster, resolved: HostDescripti
   }
   const instanceStatus = (instance: InstanceRecord): DsqlInstanceStatus => {
     const { name, state, reason, zone, machine, run, pid, serverPid, enginePid } = instanceOf(region, cluster, instance)
-    const { pid: programPid = null, applied = null, journalEnd = null } = reportOf(instance)?.dsql ?? {}
-    const lag = applied === null || journalEnd === null ? null : Math.max(journalEnd - applied, 0)
+    const { pid: programPid = null, applied = null } = reportOf(instance)?.dsql ?? {}
+    const lag = applied === null ? null : Math.max(...positions) - applied
     return { name, state, reason, zone, machine, run, pid, serverPid, enginePid, programPid, applied, lag }
   }
   const base = instances.find(({ name }) => name === cluster.writer)

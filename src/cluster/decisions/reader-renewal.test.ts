@@ -32,6 +32,12 @@ describe('readers that have nearly used up their local disk space', () => {
     assert.deepEqual(renewed(members({ ...all, 'demo-2': { ...NEARLY_FULL, connections: 0 } })), ['demo-2'])
   })
 
+  it('wait in a DSQL cluster while another processor is away for any reason', () => {
+    const given = members({ 'demo-2': { ...NEARLY_FULL, connections: 0 }, 'demo-3': { state: 'starting' } })
+    const dsql = { journal: given.cluster.volume, hasOwnKey: false, policyVersion: 0 }
+    assert.deepEqual([renewed(given), renewed({ ...given, cluster: { ...given.cluster, dsql } })], [['demo-2'], []])
+  })
+
   it('are not restarted while the number of their sessions is unknown', () => {
     assert.deepEqual(renewed(members({ 'demo-2': { ...NEARLY_FULL, connections: null } })), [])
   })

@@ -8,7 +8,7 @@ import type { ClusterRecord, InstanceRecord } from '../../records/clusters/clust
 import { isAvailable, type Observation } from './availability.ts'
 
 export interface ClusterMembers extends Observation {
-  readonly cluster: Pick<ClusterRecord, 'writer'>
+  readonly cluster: Pick<ClusterRecord, 'writer' | 'dsql'>
   readonly instances: readonly InstanceRecord[]
 }
 
@@ -16,7 +16,9 @@ export interface ClusterMembers extends Observation {
 export function drainingReader(members: ClusterMembers): string | undefined {
   const { cluster, instances, seen } = members
   const readers = instances.filter(({ name, stage }) => name !== cluster.writer && stage === 'live')
-  if (readers.some((each) => each.reason === 'rebuilt' && !isAvailable(each, members))) return undefined
+  // Unlike readers, the processors of a DSQL cluster have no writer that could take their clients.
+  const isAwaited = ({ reason }: InstanceRecord): boolean => reason === 'rebuilt' || cluster.dsql !== undefined
+  if (readers.some((each) => isAwaited(each) && !isAvailable(each, members))) return undefined
   const due = readers.flatMap((each) => {
     const report = isAvailable(each, members) ? seen.get(each.name)?.report : null
     return report == null || report.rebuild === null || report.rebuildWhen === 'at-once' ? [] : [report]

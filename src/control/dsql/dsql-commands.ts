@@ -33,7 +33,7 @@ import { refuse } from '../../records/control-plane-error.ts'
 import { recordResourceEvent } from '../../records/events/resource-events.ts'
 import type { ArnScope } from '../../records/names/arn.ts'
 import { DSQL_CLUSTERS_MAX } from '../../records/quotas.ts'
-import { replaceTags, type Tag } from '../../records/resources/tags.ts'
+import { removeOrphanedTags, replaceTags, type Tag } from '../../records/resources/tags.ts'
 import { defaultClusterSettings, defaultInstanceSettings } from '../../records/settings/defaults.ts'
 import type { ResourceCommandsOptions, SharedParts } from '../resources/resource-commands.ts'
 import { memoryProblem } from './dsql-memory.ts'
@@ -155,6 +155,9 @@ export class DsqlCommands {
     return store.transaction(() => {
       store.putCluster(cluster)
       const owner = ownerOf(region, store.database, cluster)
+      // Tags outlast the deletion of their cluster, as policies may refer to them until it is gone.
+      const prefix = dsqlArnOf(owner, '')
+      removeOrphanedTags(owner.database, prefix, (arn) => this.find(arn.slice(prefix.length)) !== undefined)
       replaceTags(owner.database, dsqlArnOf(owner, name), tags)
       this.#addInstances(cluster, [writer, ...processorNames(name, processors)], cluster.createdMs, headroom)
       recordResourceEvent({ store, ...scopeOf(region) }, 'clusterCreated', 'cluster', name)

@@ -55,7 +55,7 @@ export interface ProgramReport {
   readonly isReady: boolean
   /** The position in the journal up to which the instance has applied it. */
   readonly applied: number | null
-  /** The end of the journal, as far as the program knows. */
+  /** The end of the journal; null unless the program is its adjudicator. */
   readonly journalEnd: number | null
   /** Sessions of clients. */
   readonly sessions: number

@@ -37,6 +37,16 @@ export function replaceTags(database: AccountDatabase, arn: string, tags: Iterab
   putTags(database, arn, tags)
 }
 
+/** Deletes the tags of resources that no longer exist, for those whose names are never used again. */
+export function removeOrphanedTags(
+  database: AccountDatabase,
+  arnPrefix: string,
+  exists: (arn: string) => boolean,
+): void {
+  const rows = database.all('SELECT DISTINCT arn FROM tag WHERE account = :account AND instr(arn, ?) = 1', arnPrefix)
+  for (const arn of rows.map((row) => String(row.arn))) if (!exists(arn)) replaceTags(database, arn, [])
+}
+
 /** Moves the tags of a renamed resource. */
 export function moveTags(database: AccountDatabase, from: string, to: string): void {
   database.run('DELETE FROM tag WHERE account = :account AND arn = ?', to)
