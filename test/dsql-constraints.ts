@@ -90,7 +90,7 @@ const { values } = parseArgs({ options: { seconds: { type: 'string' }, seed: { t
 const seed = whole('seed', values.seed, Date.now() % 0x7fff_ffff)
 const outcomes: Record<string, number> = {}
 console.log(`seed ${seed}`)
-const started = await CatalogCluster.start(3000)
+const started = await CatalogCluster.start()
 try {
   await (await started.connect(0)).ddl(...SCHEMA)
   const endMs = performance.now() + 1000 * whole('seconds', values.seconds, 60)

@@ -1,4 +1,4 @@
-/** A DSQL cluster with the real catalog but without endpoints, so that tests also reach what the endpoint's dialect refuses. */
+/** A DSQL cluster with the real catalog. Its sessions bypass the endpoint, so that tests also reach what the dialect refuses. */
 import { loadModule, parseSync } from 'libpg-query'
 import { Catalog } from '../../src/dsql/catalog/catalog.ts'
 import type { CatalogServices } from '../../src/dsql/catalog/catalog-services.ts'
@@ -64,10 +64,8 @@ export class CatalogCluster {
     this.cluster = cluster
   }
 
-  /** @param rowsMax the limit of a transaction, which tests raise to fill tables */
-  static async start(rowsMax: number): Promise<CatalogCluster> {
-    const limits = { rowsMax, bytesMax: 64 * 2 ** 20 }
-    const [cluster] = await Promise.all([DsqlCluster.start({ catalog: () => new Catalog(), limits }), loadModule()])
+  static async start(): Promise<CatalogCluster> {
+    const [cluster] = await Promise.all([DsqlCluster.start({ catalog: () => new Catalog() }), loadModule()])
     const started = new CatalogCluster(cluster)
     await started.restartServices()
     return started

@@ -61,6 +61,8 @@ export function ddlTests(c: Context): void {
       'CREATE TABLE t (a date CHECK (a < current_date))': /current time/,
       'CREATE TABLE t (a float8 CHECK (length(a::text) < 5))': /cast through text/,
       'CREATE TABLE t (a int, b int GENERATED ALWAYS AS (own(a)) STORED)': /public.own/,
+      'CREATE TABLE t (a float8 CHECK (textin(float8out(a)) > $$1$$))': /float8out/,
+      'CREATE TABLE t (a int CHECK (a > $$stock$$::regclass::int))': /type regclass/,
       'CREATE DOMAIN d int CHECK (own(VALUE) > 0)': /public.own/,
       'CREATE INDEX ASYNC ON stock (own(n))': /public.own/,
       'CREATE TABLE "ü" (a timestamp DEFAULT \'now\')': /constants now/,
@@ -110,7 +112,11 @@ export function jobTests(c: Context): void {
 
   it('an index on a large table is built by a job, and then finds rows and conflicts', async () => {
     await c.a.ddl('CREATE TABLE large (id int PRIMARY KEY, code int, kind int)')
-    await c.a.run(`INSERT INTO large SELECT i, i, 1 FROM generate_series(0, ${IMMEDIATE_JOB_ROWS_MAX}) i`)
+    const fill = (first: number, count: number): string =>
+      `INSERT INTO large SELECT i, i, 1 FROM generate_series(${first}, ${first + count - 1}) i`
+    await assert.rejects(c.a.run(fill(0, LIMITS.transactionRows + 1)), { code: '54000', message: /row limit/ })
+    for (let first = 0; first <= IMMEDIATE_JOB_ROWS_MAX; first += LIMITS.transactionRows)
+      await c.a.run(fill(first, LIMITS.transactionRows))
     const jobId = await c.a.ddl('CREATE UNIQUE INDEX ASYNC by_code ON large (code)')
     assert.deepEqual(await wait(jobId), ['t'])
     await bothReturn(c, job(jobId), ['completed INDEX_BUILD public.by_code'])
@@ -127,6 +133,20 @@ export function jobTests(c: Context): void {
     assert.match(`${await c.a.values(job(jobId))}`, /^failed .* duplicate key/)
     await bothReturn(c, isValid('by_kind'), ['f'])
     await c.a.ddl('DROP INDEX by_kind')
+  })
+
+  it('a deleted row that only one server still has does not make an index fail there', async () => {
+    await c.a.ddl('CREATE TABLE "Divisors" (n int)')
+    await c.a.run('INSERT INTO "Divisors" VALUES (0), (1)')
+    const create = (name: string): string => `CREATE INDEX ASYNC ${name} ON "Divisors" ((100 / n))`
+    await bothReturn(c, job(await c.a.ddl(create('early'))), [
+      'failed INDEX_BUILD public.early a row has caused an error with SQLSTATE 22012',
+    ])
+    const reader = await c.cluster.connect(1)
+    await reader.session.begin()
+    await c.a.run('DELETE FROM "Divisors" WHERE n = 0')
+    await bothReturn(c, job(await c.a.ddl(create('late'))), ['completed INDEX_BUILD public.late'])
+    await assert.rejects(reader.session.query('SELECT'))
   })
 
   it('a constraint is validated by a job', async () => {

@@ -47,6 +47,8 @@ export type ActionPayload = CatalogAction & { readonly id: string }
 export interface ActionResult {
   /** The fields of an error that has undone the action. */
   readonly error?: Readonly<Record<string, string>>
+  /** The action was undone, and the sessions that were in its way are ending. */
+  readonly isBlocked?: boolean
   /** False for DDL such as `DROP TABLE IF EXISTS` without the table. */
   readonly hasEffect?: boolean
   /** The local OID of the sequence; missing if none has the name. */

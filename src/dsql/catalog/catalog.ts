@@ -7,6 +7,18 @@ import { CatalogServices, type ServiceOptions } from './catalog-services.ts'
 import { installationSql } from './install.ts'
 import { keysOf } from './key-messages.ts'
 
+const BLOCKED_PAUSE_SECONDS = 0.1
+
+async function applyAction(payload: unknown, connection: SqlConnection): Promise<ActionResult> {
+  for (;;) {
+    const [[text] = []] = await connection.query('SELECT pg_dsql.apply_action($1)', [JSON.stringify(payload)])
+    const result: ActionResult = JSON.parse(text as string)
+    if (!result.isBlocked) return result
+    // A simple query also closes the portal of the attempt, whose snapshot is as old as those that are in the way.
+    await connection.query(`SELECT pg_sleep(${BLOCKED_PAUSE_SECONDS})`)
+  }
+}
+
 export class Catalog implements CatalogHooks {
   readonly beginStatement = 'SELECT * FROM pg_catalog.dsql_begin()'
   readonly #results = new ActionResults()
@@ -29,8 +41,7 @@ export class Catalog implements CatalogHooks {
 
   async apply(payload: unknown, connection: SqlConnection): Promise<void> {
     const { id, kind } = payload as ActionPayload
-    const [[text] = []] = await connection.query('SELECT pg_dsql.apply_action($1)', [JSON.stringify(payload)])
-    const result: ActionResult = JSON.parse(text as string)
+    const result = await applyAction(payload, connection)
     this.#results.record(id, result)
     if (kind === 'set-value' && result.oid !== undefined)
       this.#sequenceResets.set(result.oid, (this.#sequenceResets.get(result.oid) ?? 0) + 1)

@@ -1,10 +1,10 @@
 /** The catalog of DSQL on two processors. The groups share one cluster, and later ones use the objects of earlier ones. */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
-import { IMMEDIATE_JOB_ROWS_MAX } from '../../../src/dsql/catalog/install.ts'
 import { CatalogCluster } from '../../dsql-catalog/catalog-cluster.ts'
 import type { Context } from '../../dsql-catalog/context.ts'
 import { ddlTests, jobTests } from '../../dsql-catalog/definitions.ts'
+import { endpointTests } from '../../dsql-catalog/endpoints.ts'
 import { foreignKeyTests, rowLockTests, uniqueKeyTests } from '../../dsql-catalog/keys.ts'
 import { rightsTests } from '../../dsql-catalog/rights.ts'
 import { sequenceTests } from '../../dsql-catalog/sequences.ts'
@@ -14,7 +14,7 @@ describe('the catalog of DSQL', () => {
   const c = {} as Context
 
   before(async () => {
-    c.cluster = await CatalogCluster.start(2 * IMMEDIATE_JOB_ROWS_MAX)
+    c.cluster = await CatalogCluster.start()
     ;[c.a, c.b] = await Promise.all([c.cluster.connect(0), c.cluster.connect(1)])
   })
   after(() => c.cluster?.stop())
@@ -44,3 +44,5 @@ describe('the catalog of DSQL', () => {
     assert.deepEqual(c.cluster.cluster.failures, [])
   })
 })
+
+describe('through two endpoints, one side gets 40001 when', endpointTests)

@@ -28,6 +28,13 @@ DECLARE
 BEGIN
   RETURN pg_dsql.run_action(action);
 EXCEPTION WHEN OTHERS THEN
+  -- Appliers wait for locks, so this is from build_index.
+  IF SQLSTATE = '55P03' THEN
+    PERFORM pg_stat_clear_snapshot();
+    PERFORM pg_terminate_backend(pid) FROM pg_stat_activity JOIN pg_authid ON pg_authid.oid = usesysid
+      WHERE backend_xmin IS NOT NULL AND NOT rolsuper AND rolname !~ '^dsql_';
+    RETURN '{"isBlocked": true}';
+  END IF;
   IF pg_dsql.is_local_error(SQLSTATE) THEN RAISE; END IF;
   GET STACKED DIAGNOSTICS detail = PG_EXCEPTION_DETAIL, hint = PG_EXCEPTION_HINT;
   RETURN jsonb_build_object('error',

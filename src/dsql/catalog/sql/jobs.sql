@@ -31,6 +31,31 @@ BEGIN
   succeeded := status = 'completed';
 END $$;
 
+/** Builds an index on a copy of the rows that exist, and raises the error of that, if any. */
+CREATE FUNCTION pg_dsql.try_index_on_live_rows(target regclass) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+  i record;
+BEGIN
+  SELECT indrelid::regclass AS relation, relname, CASE WHEN indisunique THEN 'UNIQUE INDEX' ELSE 'INDEX' END AS kind INTO STRICT i
+    FROM pg_index JOIN pg_class ON oid = indexrelid WHERE oid = target;
+  EXECUTE format('CREATE UNLOGGED TABLE pg_dsql.live_rows AS TABLE %s', i.relation);
+  EXECUTE format('CREATE %s ON pg_dsql.live_rows', i.kind)
+    || substr(pg_get_indexdef(target), length(format('CREATE %s %I ON %s', i.kind, i.relname, i.relation)) + 1);
+END $$;
+
+/**
+ * Builds an index. PostgreSQL also indexes deleted rows that an open snapshot can see, and these differ between servers. If only
+ * such a row makes the build fail, the error is that of a lock, so that the action is repeated without these snapshots.
+ */
+CREATE FUNCTION pg_dsql.build_index(target regclass) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+  EXECUTE format('REINDEX INDEX %s', target);
+EXCEPTION WHEN OTHERS THEN
+  IF SQLSTATE = '23505' OR pg_dsql.is_local_error(SQLSTATE) THEN RAISE; END IF;
+  PERFORM pg_dsql.try_index_on_live_rows(target);
+  RAISE lock_not_available USING MESSAGE = 'an open transaction can see a deleted row that does not fit the index';
+END $$;
+
 /** Applies the action `run-job`. Several processors may send it, and only the first has an effect. */
 CREATE FUNCTION pg_dsql.run_job(action jsonb) RETURNS jsonb LANGUAGE plpgsql AS $$
 DECLARE
@@ -41,7 +66,7 @@ BEGIN
   IF NOT FOUND THEN RETURN '{}'; END IF;
   BEGIN
     IF job.job_type = 'INDEX_BUILD' THEN
-      EXECUTE format('REINDEX INDEX %s', job.object_id::regclass);
+      PERFORM pg_dsql.build_index(job.object_id);
       PERFORM pg_dsql.reconcile_tables();
     ELSE
       EXECUTE (SELECT format('ALTER TABLE %s VALIDATE CONSTRAINT %I', conrelid::regclass, conname) FROM pg_constraint WHERE oid = job.object_id);
@@ -49,7 +74,7 @@ BEGIN
   EXCEPTION WHEN OTHERS THEN
     IF pg_dsql.is_local_error(SQLSTATE) THEN RAISE; END IF;
     -- Other messages may quote a value, and all roles can read the jobs.
-    failure := CASE SQLSTATE WHEN '23505' THEN SQLERRM || ': found duplicate key'
+    failure := CASE SQLSTATE WHEN '23505' THEN 'found a duplicate key while building the index'
       WHEN '23503' THEN SQLERRM WHEN '23514' THEN SQLERRM ELSE 'a row has caused an error with SQLSTATE ' || SQLSTATE END;
   END;
   UPDATE pg_dsql.jobs SET status = CASE WHEN failure IS NULL THEN 'completed' ELSE 'failed' END, details = failure,

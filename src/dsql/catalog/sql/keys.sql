@@ -126,14 +126,19 @@ BEGIN
         old_keys text[];
         new_keys text[];
         exceeded text;
+        changes integer := coalesce(nullif(current_setting('dsql.changed_rows', true), ''), '0')::integer + 1;
       BEGIN
+        -- The commit checks this limit too, because users can change the setting.
+        IF set_config('dsql.changed_rows', changes::text, true)::integer > %4$s THEN
+          PERFORM pg_dsql.raise_error('transactionRows');
+        END IF;
         IF TG_OP <> 'INSERT' THEN SELECT %1$s, %2$s INTO row_key, old_keys FROM (SELECT OLD.*) AS source; END IF;
         IF TG_OP <> 'DELETE' THEN SELECT %2$s, %3$s INTO new_keys, exceeded FROM (SELECT NEW.*) AS source; END IF;
         IF exceeded IS NOT NULL THEN PERFORM pg_dsql.raise_error(exceeded); END IF;
         exceeded := pg_logical_emit_message(true, '{{prefix}}',
           json_build_array('change', TG_RELID::text || OLD.ctid::text, row_key, old_keys, new_keys)::text);
         RETURN NULL;
-      END $body$, t.row_key, t.unique_keys, pg_dsql.size_expression(target)));
+      END $body$, t.row_key, t.unique_keys, pg_dsql.size_expression(target), pg_dsql.limit_of('transactionRows')));
 END $create$;
 
 /** Creates the trigger that replaces the placeholders in identity columns (`sequences.sql`). */

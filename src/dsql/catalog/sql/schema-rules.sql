@@ -56,13 +56,17 @@ CREATE FUNCTION pg_dsql.unsafe_part(tree text) RETURNS text STABLE LANGUAGE plpg
 BEGIN
   RETURN coalesce(
     (SELECT 'the function ' || min(oid::regprocedure::text) FROM pg_proc
-      WHERE (provolatile <> 'i' OR oid >= 16384) AND oid IN (SELECT pg_dsql.numbers_in(tree, '(?:op)?funcid'))),
+      -- Output functions and quote_ident are declared immutable, but depend on settings.
+      WHERE (provolatile <> 'i' OR oid >= 16384 OR prorettype = 'cstring'::regtype OR proname = 'quote_ident')
+        AND oid IN (SELECT pg_dsql.numbers_in(tree, '(?:op)?funcid'))),
     (SELECT CASE min(node[1]) WHEN 'SQLVALUEFUNCTION' THEN 'the current time or user' ELSE 'a node of the kind ' || min(node[1]) END
       FROM regexp_matches(tree, '[{]([A-Z]+) ', 'g') AS node WHERE node[1] <> ALL ('{VAR, CONST, FUNCEXPR, NAMEDARGEXPR, OPEXPR,
         DISTINCTEXPR, NULLIFEXPR, SCALARARRAYOPEXPR, BOOLEXPR, RELABELTYPE, COERCEVIAIO, ARRAYCOERCEEXPR, CASEEXPR, CASEWHEN,
         CASETESTEXPR, COLLATEEXPR, ARRAYEXPR, ROWEXPR, COALESCEEXPR, MINMAXEXPR, NULLTEST, BOOLEANTEST, COERCETODOMAIN,
         COERCETODOMAINVALUE, SUBSCRIPTINGREF, JSONISPREDICATE, JSONFORMAT}')),
     CASE WHEN tree ~ ':varattno [-0]' THEN 'a system column or the whole row' END,
+    (SELECT 'a value of the type ' || min(type::regtype::text) FROM pg_dsql.numbers_in(tree, 'consttype') AS type
+      WHERE pg_dsql.scalar_type(type)::text ~ '^reg(?!config)'),
     -- The text form of other types depends on settings such as TimeZone and extra_float_digits.
     (SELECT 'a cast through text together with the type ' || min(type::regtype::text)
       FROM pg_dsql.numbers_in(tree, '(?:var|const|result|funcresult|opresult)?type(?:Id)?') AS type
