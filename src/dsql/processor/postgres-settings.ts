@@ -8,6 +8,8 @@ export const BASE_SETTINGS: Settings = {
   checkpoint_timeout: '30s',
   max_wal_size: '128MB',
   checkpoint_warning: '0',
+  // DDL that fits the lock table of a processor, such as dropping a schema of 1,000 tables, must fit this one too.
+  max_locks_per_transaction: '256',
 }
 
 export const PROCESSOR_SETTINGS: Settings = {
