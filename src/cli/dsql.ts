@@ -158,7 +158,7 @@ async function logs(home: Home, { positionals: [typed] }: Input['logs']): Promis
 async function snapshot(home: Home, { values, positionals: [typed, name] }: Input['snapshot']): Promise<void> {
   if (!isClusterName(name)) throw new UsageError(`${name} is not a valid name for a snapshot: ${CLUSTER_NAME_RULE}`)
   const { identifier } = await find(home, typed)
-  await ask(home, 'dsqlSnapshot', { identifier, name })
+  await ask(home, 'dsqlSnapshot', { identifier, name, isAsIs: values['as-is'] })
   if (values['no-wait']) return print(`snapshot ${name} of ${typed} is being created`)
   await withApi(home, (rds) => waitForSnapshot(home, rds, name))
   print(`snapshot ${name} of ${typed} is available; keep the recovery key elsewhere: ${COMMAND} snapshot key`)

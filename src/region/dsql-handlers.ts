@@ -41,13 +41,18 @@ async function catchUp({ hosts }: Sources, base: string): Promise<void> {
   throw new UserError(`${base} has not applied the journal within ${CATCH_UP_MS_MAX / 1000} s: see borealis status`)
 }
 
-export async function createSnapshot(sources: Sources, { identifier, name }: Argument<'dsqlSnapshot'>): Promise<null> {
+export async function createSnapshot(
+  sources: Sources,
+  { identifier, name, isAsIs }: Argument<'dsqlSnapshot'>,
+): Promise<null> {
   const { writer, hasData, stage, keyProblem } = findCluster(sources, identifier)
   if (keyProblem !== undefined) throw new UserError(`${identifier} cannot be decrypted: ${keyProblem.reason}`)
   if (writer === null || !hasData || stage !== 'live') throw new UserError(`the cluster ${identifier} is not active`)
-  const own = Promise.allSettled([catchUps.get(writer)]).then(() => catchUp(sources, writer))
-  catchUps.set(writer, own)
-  await own.finally(() => catchUps.get(writer) === own && catchUps.delete(writer))
+  if (!isAsIs) {
+    const own = Promise.allSettled([catchUps.get(writer)]).then(() => catchUp(sources, writer))
+    catchUps.set(writer, own)
+    await own.finally(() => catchUps.get(writer) === own && catchUps.delete(writer))
+  }
   sources.control.snapshots.request(name, identifier)
   await sources.control.snapshots.fixed(name)
   return null

@@ -86,8 +86,11 @@ export interface DsqlClusterStatus {
 
 /** The commands of the control socket for DSQL clusters (`dsql-handlers.ts`). */
 export interface DsqlCommandTypes {
-  /** Answers when the snapshot is being created. It has all transactions that were committed before the command. */
-  dsqlSnapshot: { argument: { readonly identifier: string; readonly name: string }; result: null }
+  /** Answers when the snapshot is being created. Unless `isAsIs`, it has all transactions that were committed before the command. */
+  dsqlSnapshot: {
+    argument: { readonly identifier: string; readonly name: string; readonly isAsIs?: boolean }
+    result: null
+  }
   /** Answers with the identifier of the new cluster, which is being created. */
   dsqlRestore: {
     argument: {

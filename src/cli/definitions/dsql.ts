@@ -80,7 +80,10 @@ export const definition = {
       summary: 'create a snapshot of a DSQL cluster',
       details: 'The command `snapshot` lists, copies, checks and deletes it.',
       arguments: [CLUSTER, { name: 'SNAPSHOT', text: 'the name of the snapshot' }],
-      options: NO_WAIT,
+      options: {
+        'as-is': { text: 'take what the base has applied, without the commits that it is behind' },
+        ...NO_WAIT,
+      },
       examples: ['dsql snapshot shop monday'],
       page: 'use/dsql.md#snapshots',
     },
