@@ -6,15 +6,18 @@ import { errorPacket } from './client-protocol.ts'
 const REFUSED_COMMIT = 3101
 /** ER_ERROR_DURING_COMMIT, with HA_ERR_LOCK_DEADLOCK: the applier has taken a lock of the transaction. */
 const ERROR_DURING_COMMIT = 1180
+/** ER_RUN_HOOK_ERROR: the transaction is too large, or the server is leaving its group. */
+const FAILED_COMMIT = 3100
 /** ER_OPTION_PREVENTS_STATEMENT */
 const PREVENTED = 1290
 /** ER_BEFORE_DML_VALIDATION_ERROR, whose reason is only in the server's log. */
 const UNSUITABLE = 3098
 
 /** @returns undefined for errors that are passed on */
-export function groupErrorOf(payload: Buffer): 'conflict' | 'paused' | 'unsuitable' | undefined {
+export function groupErrorOf(payload: Buffer): 'conflict' | 'failed-commit' | 'paused' | 'unsuitable' | undefined {
   const { number, message } = errorIn(payload)
   if (number === REFUSED_COMMIT || (number === ERROR_DURING_COMMIT && /\b149\b/.test(message))) return 'conflict'
+  if (number === FAILED_COMMIT) return 'failed-commit'
   if (number === PREVENTED && message.includes('read-only')) return 'paused'
   return number === UNSUITABLE ? 'unsuitable' : undefined
 }

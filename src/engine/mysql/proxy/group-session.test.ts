@@ -56,8 +56,10 @@ describe('a session of a multi-master cluster', () => {
   })
 
   it('ends instead if the server has left its group, which may have the commit', async () => {
-    const run = sessionWith({ isOnline: async () => false })
-    assert.deepEqual(await run('COMMIT', refused), ['server: COMMIT', 'client: closed'])
+    for (const error of [refused, errorPacket(3100, 'HY000', 'Error on observer')]) {
+      const run = sessionWith({ isOnline: async () => false })
+      assert.deepEqual(await run('COMMIT', error), ['server: COMMIT', 'client: closed'])
+    }
   })
 
   it('rolls back a transaction that writes during a pause, and answers when a retry can succeed', async () => {

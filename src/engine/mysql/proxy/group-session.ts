@@ -263,12 +263,14 @@ export class GroupSession extends Duplex {
   /** @returns the error for the client @throws Error if the outcome of a commit is unknown, which ends the session */
   async #translate(error: Buffer): Promise<Buffer> {
     const { gate, capabilities } = this.#options
-    switch (groupErrorOf(error)) {
+    const kind = groupErrorOf(error)
+    switch (kind) {
       case 'conflict':
-        // A server that drops out of its group gives the same error for commits that the others may have.
+      case 'failed-commit':
+        // A server that drops out of its group gives the same errors for commits that the others may have.
         if (!(await gate.isOnline())) throw new Error('the server has left its group')
         this.#hasLocks = false
-        return CONFLICT
+        return kind === 'conflict' ? CONFLICT : error
       case 'paused': {
         const start = capabilities & CAPABILITY.queryAttributes ? [COMMAND.query, 0, 1] : [COMMAND.query]
         const rollback = Buffer.concat([Buffer.from(start), Buffer.from('ROLLBACK AND NO CHAIN NO RELEASE')])
