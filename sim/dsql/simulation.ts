@@ -12,7 +12,7 @@ import { DsqlCluster, type Step } from './cluster.ts'
 import type { SimServer } from './server.ts'
 import { Workload } from './workload.ts'
 
-export const KILLS_PER_SEED = 25
+const KILLS_PER_SEED = 25
 /** The chance that a fault is followed by another at a random time, often during the recovery. */
 const SECOND_FAULT_CHANCE = 0.2
 /** The share of seeds in which every state of every server is read, which takes time. */
@@ -110,10 +110,6 @@ class DsqlSimulation {
     await this.#expect('the journal grows again', () => cluster.journal.entries.length > before + 2)
     workload.isStopped = true
     await this.#timeline.complete('the load', Promise.all(clients), PROGRESS_MS_MAX)
-    // Only a question shows an idle server that its connection is dead, or leads to a fenced adjudicator.
-    setInterval(() => {
-      for (const { client } of [cluster.base, ...cluster.processors]) client.end().catch(() => {})
-    }, 500)
     await this.#expect('all servers apply the journal and end their transactions', () =>
       [cluster.base, ...cluster.processors].every(
         ({ isUp, position, postgres }) =>
