@@ -1,0 +1,43 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { clusterRecord } from '../../../test/cluster-records.ts'
+import { put, writeDurably } from '../../../test/features/blocks.ts'
+import { LocalFleet, SMALL } from '../../../test/local-fleet.ts'
+import { fenceVolume } from '../../backup/secondary/takeover.ts'
+import { RegionSecondaries, type RegionSecondariesOptions } from './region-secondaries.ts'
+
+describe('a primary that has stopped for a switchover', () => {
+  it('lets its end be shipped after its storage was restarted', async () => {
+    using fleet = await LocalFleet.start({ zones: ['a'], nodesPerZone: 1, copies: 1 })
+    const { volumes } = fleet.client()
+    const volume = await volumes.create(SMALL)
+    await writeDurably(await volumes.open(volume), put(1, 1))
+    const end = await fenceVolume(volumes, volume)
+    for (const node of fleet.zone('a')) {
+      node.kill()
+      node.start()
+    }
+    await fleet.announced()
+    assert((await volumes.head(volume)) < end.lsn)
+
+    const source = { kind: 'region', region: 'local-2', clusterId: 'other' } as const
+    const cluster = clusterRecord({
+      volume,
+      secondary: { source, term: 1, state: { is: 'stopped', writer: null, end } },
+    })
+    const store = { clusters: () => [cluster], cluster: () => cluster, clusterById: () => cluster }
+    // The other dependencies are for other states.
+    const options = { store, volumes, provideKey: async () => {}, logError: () => {} }
+    const secondaries = new RegionSecondaries(options as unknown as RegionSecondariesOptions)
+    secondaries.start()
+    try {
+      await fleet.until('the log is readable to its end', async () => {
+        const log = volumes.log(volume, (await volumes.get(volume)).base)
+        await log.read()
+        return log.position === end.lsn
+      })
+    } finally {
+      await secondaries.stop()
+    }
+  })
+})
