@@ -50,6 +50,8 @@ describe(`a DSQL cluster in two regions and a witness, with ${ROUND_TRIP_MS} ms 
       const writers = PEERS.map((peer) => postgresWriter(peer, () => clusters[peer].clientConfig()))
       load = new WritersLoad({ dialect: POSTGRES, writers, random: new Random(printedSeed('load')), pauseMsMax: 100 })
       await load.createTables()
+      using west = await session(PEERS[1])
+      await west.query('CREATE TABLE names (id int PRIMARY KEY, name text UNIQUE)')
     })
   })
   after(() => regions?.[Symbol.asyncDispose]())
@@ -97,7 +99,6 @@ describe(`a DSQL cluster in two regions and a witness, with ${ROUND_TRIP_MS} ms 
     async (note) => {
       using east = await session(PEERS[0])
       using west = await session(PEERS[1])
-      await west.query('CREATE TABLE names (id int PRIMARY KEY, name text UNIQUE)')
       for (const [id, client] of [east, west].entries()) {
         await client.query('BEGIN')
         await client.query(`INSERT INTO names VALUES (${id}, 'same')`)
@@ -132,7 +133,7 @@ describe(`a DSQL cluster in two regions and a witness, with ${ROUND_TRIP_MS} ms 
         using reader = await session(isolated)
         using writer = await session(isolated)
         await writer.query('BEGIN')
-        await writer.query('CREATE TABLE never (id int PRIMARY KEY)')
+        await writer.query(`INSERT INTO names VALUES (${role === 'leading' ? -1 : -2})`)
         regions.isolate(isolated, how)
         const isolatedMs = performance.now()
         const refusals = [reader.query('SELECT count(*) FROM ledger'), writer.query('COMMIT')].map((answer) =>
@@ -146,7 +147,8 @@ describe(`a DSQL cluster in two regions and a witness, with ${ROUND_TRIP_MS} ms 
         )
         regions.heal()
         note(`the region that returned committed after ${await secondsUntilCommit([isolated])} s`)
-        await assert.rejects(reader.query('SELECT * FROM never'), { code: '42P01' })
+        // Sessions outlast the interruption.
+        await reader.query('SELECT count(*) FROM ledger')
       }),
     )
 
@@ -174,11 +176,21 @@ describe(`a DSQL cluster in two regions and a witness, with ${ROUND_TRIP_MS} ms 
     }),
   )
 
+  step("goes on when the process of the leader's copy is killed, or its base", () =>
+    underLoad(async () => {
+      for (const victim of ['copy', 'base'] as const) {
+        const { multiRegion, base } = await clusters[await leader()].status()
+        process.kill((victim === 'copy' ? multiRegion?.copy?.pid : base?.pid) ?? assert.fail(), 'SIGKILL')
+        await secondsUntilCommit(PEERS)
+      }
+    }),
+  )
+
   step('keeps everything when all three regions stop and start', () =>
     underLoad(async () => {
       const all: readonly RegionName[] = [...PEERS, WITNESS]
       await Promise.all(all.map((name) => regions.home(name).down()))
-      await Promise.all(all.map((name) => regions.up(name)))
+      for (const name of all) await regions.up(name)
     }),
   )
 

@@ -122,6 +122,7 @@ export class ThreeRegions implements AsyncDisposable {
     try {
       return await step()
     } catch (error) {
+      console.log(error)
       for (const [name, home] of this.#homes)
         console.log(`${name}:\n${(await home.borealis('status')).output}\n${home.logs().slice(-12_000)}`)
       throw error

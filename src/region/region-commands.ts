@@ -163,7 +163,9 @@ export class RegionCommands {
     const { store } = this.#region
     const wanted = store.instances().filter(({ cluster: name, stage }) => {
       const cluster = store.cluster(name)
-      const isMeant = only === undefined ? cluster?.isTemporary !== true : only === name
+      // The processors of a DSQL cluster in two regions wait for another region, which may start after this one.
+      const isAwaited = cluster?.isTemporary !== true && cluster?.dsql?.multiRegion === undefined
+      const isMeant = only === undefined ? isAwaited : only === name
       return isMeant && stage !== 'deleting' && cluster?.wanted === 'running'
     })
     const problems = await Promise.all(wanted.map(({ name }) => this.#waitForInstance(name, only === undefined)))

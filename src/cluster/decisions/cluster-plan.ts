@@ -295,7 +295,6 @@ function planInstance(instance: InstanceRecord, state: ClusterState): ClusterPla
     return cluster.wanted === 'running' && cluster.keyProblem ? KEY_WAIT : doNothing('it is stopped')
   }
   if (isRetiring(cluster)) return waitFor(EARLIER_VOLUME_RETIRED)
-  if (cluster.dsql?.multiRegion?.isPeered === false) return doNothing('it is stopped')
   const wait = planSecondaryWait(instance, cluster) ?? planUpgradeWait(instance, state)
   if (wait !== undefined) return wait
   if (name === cluster.writer) {

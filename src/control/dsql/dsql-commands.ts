@@ -150,6 +150,8 @@ export class DsqlCommands {
     const writer = `${name}-base`
     const cluster = {
       ...{ ...record, writer, term: 1, storageKey: storageKey.key, ...(restoredFrom && { restoredFrom }) },
+      // It starts when it has a peer.
+      ...(dsql.multiRegion && { wanted: 'stopped' as const }),
       dsql: { ...dsql, journal: volumes.newId(), policyVersion: 0 },
     }
     return store.transaction(() => {

@@ -219,7 +219,12 @@ export class RegionPeering {
     const { cluster, own } = this.#findPeered(id) ?? {}
     if (cluster === undefined || own === undefined) return null
     if (step.do === 'delete') commands.remove(cluster)
-    else store.putCluster({ ...cluster, dsql: { ...cluster.dsql, multiRegion: { ...own, isPeered: true } } })
+    else
+      store.putCluster({
+        ...cluster,
+        wanted: 'running',
+        dsql: { ...cluster.dsql, multiRegion: { ...own, isPeered: true } },
+      })
     loops.wake(identifier)
     return null
   }
