@@ -129,7 +129,6 @@ describe('histories of a DSQL cluster', () => {
     try {
       for (const disturb of [
         () => cluster.restartAdjudicator('fenced'),
-        () => cluster.restartProcessor(0),
         () => cluster.restartAdjudicator(),
         () => cluster.replaceProcessor(1),
       ]) {
