@@ -1,5 +1,5 @@
 /**
- * `node test/dsql-kills.ts --kills N [--seed S] [--copies 1|3|6]` kills the processes of a DSQL cluster at the steps of commits
+ * `node test/dsql-kills.ts --kills N [--minutes M] [--seed S] [--copies 1|3|6]` kills the processes of a DSQL cluster at the steps of commits
  * and at random, under transfers and list-append transactions on all endpoints. The exit status is 1 if a commit was lost or
  * applied twice, the history breaks snapshot isolation, the processors differ, or the cluster does not recover.
  */
@@ -14,12 +14,12 @@ import { pause } from './waiting.ts'
 
 /** The adjudicator is the most frequent: processors survive it with commits in doubt, and it restarts fastest. */
 const WEIGHTS: Readonly<Record<Victim, number>> = {
-  adjudicator: 45,
+  adjudicator: 57,
   "base's PostgreSQL": 10,
-  "base's supervisor": 5,
-  "processor's program": 20,
-  "processor's PostgreSQL": 15,
-  "processor's supervisor": 5,
+  "base's supervisor": 3,
+  "processor's program": 14,
+  "processor's PostgreSQL": 12,
+  "processor's supervisor": 4,
 }
 const MOMENTS: Readonly<Record<string, Step | undefined>> = {
   'after prepare': 'prepared',
@@ -29,7 +29,7 @@ const MOMENTS: Readonly<Record<string, Step | undefined>> = {
   'at random': undefined,
 }
 /** The chance that the adjudicator dies together with a processor, so that nobody knows the outcome of a commit. */
-const DOUBLE_CHANCE = 0.5
+const DOUBLE_CHANCE = 0.6
 const ROUNDS_PER_CHECK = 20
 /** The pauses of clients leave most of the processor time to the restarts. */
 const PAUSE_MS_MAX = 150
@@ -38,8 +38,10 @@ const SHOWN_PROBLEMS = 20
 const BROKEN = /^.*(rows differ|without the journal|is damaged|the journal ends at).*$/gm
 
 const text = { type: 'string' } as const
-const { values } = parseArgs({ options: { kills: text, seed: text, copies: text } })
+const { values } = parseArgs({ options: { kills: text, minutes: text, seed: text, copies: text } })
 const kills = whole('kills', values.kills, 20)
+/** Ends the run early, with a complete check and report. */
+const endMs = 60_000 * whole('minutes', values.minutes, 1000)
 const seed = whole('seed', values.seed, Date.now() % 0x7fff_ffff)
 const random = new Random(seed)
 const outages = new Map<string, Outage[]>()
@@ -48,7 +50,7 @@ const moments = new Map<string, number>()
 const seconds = (ms: number): string => (ms / 1000).toFixed(2)
 
 async function killRepeatedly(loaded: LoadedDsql): Promise<string[]> {
-  for (let round = 1; killed < kills; round++) {
+  for (let round = 1; killed < kills && performance.now() < endMs; round++) {
     const victim = random.weighted(WEIGHTS)
     const isDouble = victim.startsWith('processor') && killed + 1 < kills && random.chance(DOUBLE_CHANCE)
     const victims: Victim[] = isDouble ? [victim, 'adjudicator'] : [victim]
