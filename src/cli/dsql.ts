@@ -49,6 +49,7 @@ function waitUntilActive(home: Home, identifier: string): Promise<DsqlClusterSta
     const { status, base, processors, keyProblem } = cluster
     const wait = cluster.multiRegion?.waitingFor
     progress.print(`cluster ${identifier}`, wait == null ? status : `${status}, waiting for ${wait}`)
+    if (base?.reason != null) progress.print(base.name, base.reason)
     if (status === 'ACTIVE') return cluster
     if (['CREATING', 'UPDATING', 'PENDING_SETUP'].includes(status)) return undefined
     const reason = keyProblem ?? [base, ...processors].find((each) => each?.reason != null)?.reason

@@ -37,6 +37,8 @@ class BaseApplier {
   base: Base | undefined
   /** @see ProgramReport.caughtUp */
   caughtUp: string | undefined
+  /** The last failure, and the position at which it happened; null: at the start. */
+  #failure: { readonly message: string; readonly position: number | null } | undefined
   readonly #program: Program
   readonly #connect: () => Duplex
 
@@ -46,12 +48,22 @@ class BaseApplier {
     program.onChange(() => void this.#catchUp())
   }
 
+  /** @see ProgramReport.problem */
+  get problem(): string | undefined {
+    const isOver = this.base !== undefined && this.base.position > (this.#failure?.position ?? -1)
+    return isOver ? undefined : this.#failure?.message
+  }
+
   async run(): Promise<never> {
     const program = this.#program
     // Not loaded before, as clients wait for the adjudicator.
     const [{ Base }, { Catalog }] = await Promise.all([import('./processor/base.ts'), import('./catalog/catalog.ts')])
     for (let pauseMs = RETRY_MS; ; pauseMs = Math.min(2 * pauseMs, RETRY_MS_MAX)) {
-      if (!program.settings.isDatabaseRunning) pauseMs = RETRY_MS
+      if (!program.settings.isDatabaseRunning) {
+        // The end of PostgreSQL explains the failure.
+        pauseMs = RETRY_MS
+        this.#failure = undefined
+      }
       await program.untilDatabaseRuns()
       const { postgres, log, settings } = program
       try {
@@ -61,7 +73,9 @@ class BaseApplier {
         void this.#catchUp()
         throw await this.base.ended
       } catch (error) {
-        log(`the base has stopped applying the journal: ${messageOf(error)}`)
+        const message = `it has stopped applying the journal: ${messageOf(error)}`
+        this.#failure = { message, position: this.base?.position ?? null }
+        log(`base: ${message}`)
       }
       this.base = undefined
       await pause(pauseMs)
@@ -100,6 +114,7 @@ Program.run('adjudicator', async (program) => {
     applied: applier.base?.position ?? null,
     journalEnd: adjudicator.position,
     caughtUp: applier.caughtUp,
+    problem: applier.problem,
   }))
   return Promise.race([adjudicator.ended, applier.run()])
 })

@@ -67,6 +67,7 @@ export function regionHandlers(region: Region, commands: RegionCommands) {
     usage: async ({ name }) => {
       const cluster = region.store.cluster(name)
       if (cluster === undefined) throw new UserError(`there is no cluster ${name}: see borealis cluster list`)
+      if (cluster.dsql !== undefined) throw new UserError('the use of DSQL clusters is not measured')
       return meterOf(region.control.accounts.of(cluster.account)).daysOf(cluster.resourceId)
     },
     recommendations: async ({ name, analyzes, earlierMs }, say) => {

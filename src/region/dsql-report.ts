@@ -67,9 +67,22 @@ function describe(region: Sources, cluster: DsqlCluster, resolved: HostDescripti
   }
   const instanceStatus = (instance: InstanceRecord): DsqlInstanceStatus => {
     const { name, state, reason, zone, machine, run, pid, serverPid, enginePid } = instanceOf(region, cluster, instance)
-    const { pid: programPid = null, applied = null } = reportOf(instance)?.dsql ?? {}
+    const { pid: programPid = null, applied = null, problem } = reportOf(instance)?.dsql ?? {}
     const lag = applied === null ? null : Math.max(...positions) - applied
-    return { name, state, reason, zone, machine, run, pid, serverPid, enginePid, programPid, applied, lag }
+    return {
+      name,
+      state,
+      reason: reason ?? problem ?? null,
+      zone,
+      machine,
+      run,
+      pid,
+      serverPid,
+      enginePid,
+      programPid,
+      applied,
+      lag,
+    }
   }
   const base = instances.find(({ name }) => name === cluster.writer)
   return {

@@ -50,6 +50,8 @@ function findInstance({ store }: RegionControl, name: string): InstanceRecord {
         ? `there is no cluster or instance ${name}: see borealis status`
         : `cluster ${name} has no instance`,
     )
+  if (store.cluster(instance.cluster)?.dsql !== undefined)
+    throw new UserError('DSQL clusters have no Performance Insights')
   if (!instance.settings.insightsRetentionDays)
     throw new UserError(
       `Performance Insights is off for ${instance.name}: turn it on with borealis cluster modify ${instance.cluster} --insights`,

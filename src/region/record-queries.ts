@@ -42,7 +42,10 @@ const QUERIES = {
   },
 
   /** @returns null when there is no such cluster */
-  masterPassword: (store: ControlStore, name: string | null) => store.cluster(name ?? '')?.masterPassword ?? null,
+  masterPassword: (store: ControlStore, name: string | null) => {
+    const cluster = store.cluster(name ?? '')
+    return cluster === undefined || cluster.dsql !== undefined ? null : cluster.masterPassword
+  },
 
   /** @returns null when there is no such cluster */
   history(store: ControlStore, name: string | null): HistorySource | null {

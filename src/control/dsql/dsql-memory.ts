@@ -2,7 +2,7 @@
 import type { HostHeadroom } from '../../host/interface/host-headroom.ts'
 import { sizeText } from '../../system/size-text.ts'
 
-/** The memory that supervisor, file server, program and database server occupy together under a light load. */
+/** Twice the memory that supervisor, file server, program and database server occupy together while they are idle. */
 export const INSTANCE_BYTES_MIN = 384 << 20
 
 /**

@@ -63,10 +63,12 @@ export interface ProgramReport {
   readonly isConnected: boolean | null
   /** The last `catchUp` that is complete and durable. */
   readonly caughtUp?: string | undefined
+  /** Why the base has stopped applying the journal, until it has applied more. */
+  readonly problem?: string | undefined
 }
 
 /** The part of `InstanceReport` that only instances of DSQL clusters have. */
-export interface DsqlReport extends Pick<ProgramReport, 'applied' | 'journalEnd' | 'caughtUp'> {
+export interface DsqlReport extends Pick<ProgramReport, 'applied' | 'journalEnd' | 'caughtUp' | 'problem'> {
   /** The process id of the program. */
   readonly pid: number | null
 }
@@ -76,6 +78,6 @@ export function readDsqlReport(raw: Readonly<Record<string, unknown>>): DsqlRepo
     const value = raw[name]
     return typeof value === 'number' ? value : null
   }
-  const caughtUp = typeof raw.caughtUp === 'string' ? raw.caughtUp : undefined
-  return { pid: numberAt('pid'), applied: numberAt('applied'), journalEnd: numberAt('journalEnd'), caughtUp }
+  const [caughtUp, problem] = [raw.caughtUp, raw.problem].map((each) => (typeof each === 'string' ? each : undefined))
+  return { pid: numberAt('pid'), applied: numberAt('applied'), journalEnd: numberAt('journalEnd'), caughtUp, problem }
 }
