@@ -39,13 +39,18 @@ class BaseApplier {
   caughtUp: string | undefined
   /** The last failure, and the position at which it happened; null: at the start. */
   #failure: { readonly message: string; readonly position: number | null } | undefined
+  /** Whether PostgreSQL has ended since the applier was last started, which explains a failure. */
+  #hasDatabaseEnded = false
   readonly #program: Program
   readonly #connect: () => Duplex
 
   constructor(program: Program, connect: () => Duplex) {
     this.#program = program
     this.#connect = connect
-    program.onChange(() => void this.#catchUp())
+    program.onChange(() => {
+      if (!program.settings.isDatabaseRunning) this.#hasDatabaseEnded = true
+      void this.#catchUp()
+    })
   }
 
   /** @see ProgramReport.problem */
@@ -59,12 +64,9 @@ class BaseApplier {
     // Not loaded before, as clients wait for the adjudicator.
     const [{ Base }, { Catalog }] = await Promise.all([import('./processor/base.ts'), import('./catalog/catalog.ts')])
     for (let pauseMs = RETRY_MS; ; pauseMs = Math.min(2 * pauseMs, RETRY_MS_MAX)) {
-      if (!program.settings.isDatabaseRunning) {
-        // The end of PostgreSQL explains the failure.
-        pauseMs = RETRY_MS
-        this.#failure = undefined
-      }
       await program.untilDatabaseRuns()
+      if (this.#hasDatabaseEnded) [pauseMs, this.#failure] = [RETRY_MS, undefined]
+      this.#hasDatabaseEnded = false
       const { postgres, log, settings } = program
       try {
         const names = { journalId: settings.journal, ...(settings.region !== undefined && { name: settings.region }) }
