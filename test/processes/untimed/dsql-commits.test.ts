@@ -316,6 +316,13 @@ describe('the commits of a DSQL cluster', () => {
       assert.deepEqual([await countOf(16), await countOf(17)], [1, 2])
     })
 
+    it('do not take from the base what it has reported as durable', async () => {
+      await b.run(increment(19))
+      const durable = await cluster.base.catchUp()
+      await cluster.restartBase()
+      assert.deepEqual([cluster.base.position, durable], [durable, cluster.adjudicator.position])
+    })
+
     it('continue from the base alone with a new journal', async () => {
       const rows = await rowsOf('counts')
       await cluster.restore()
