@@ -71,7 +71,13 @@ export function rightsTests(c: Context): void {
       `ALTER TABLE guarded ADD CHECK (set_config('session_authorization', 'default', true) <> '')`,
     ])
       await assert.rejects(c.a.ddl(statement), { code: /^(42501|22023)$/ }, statement)
-    await bothReturn(c, 'SELECT version()', ['PostgreSQL 16'])
+  })
+
+  it('clients can identify the service and their session', async () => {
+    await bothReturn(c, `SELECT concat(version(), ', DSQL ', sys.dsql_major_version())`, ['PostgreSQL 16, DSQL 1'])
+    const ids = []
+    for (const session of [c.a, c.a, c.b]) ids.push(...(await session.values('SELECT sys.current_session_id()')))
+    assert.ok(ids[0] === ids[1] && ids[0] !== ids[2], `${ids}`)
   })
 
   it('appliers run no function of a user, also if the trial was skipped', async () => {

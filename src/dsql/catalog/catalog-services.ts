@@ -6,6 +6,7 @@ import { CONNECTION_SETTINGS } from '../processor/postgres-settings.ts'
 import { SqlStateError } from '../rules/errors.ts'
 import type { ActionResults, Submitter } from './actions.ts'
 import { type DdlRequest, Definitions, type PreparedDdl } from './definitions.ts'
+import { newIdentifier } from './identifier.ts'
 import { JobRunner } from './job-runner.ts'
 import { type RequestHandler, RequestServer } from './request-server.ts'
 import { SequenceSession } from './sequence-session.ts'
@@ -91,18 +92,23 @@ export class CatalogServices {
   }
 
   #handler(sequences: SequenceSession): RequestHandler {
-    return ([kind, oid = '', name = '', third = '', fourth = '']) => {
+    const sessionId = newIdentifier()
+    return ([kind, ...values]) => {
+      const [first = '', name = '', third = '', fourth = ''] = values
+      const sequence = { oid: first, name }
       switch (kind) {
         case 'nextval':
-          return sequences.nextval({ oid, name }, third, fourth)
+          return sequences.nextval(sequence, third, fourth)
         case 'setval':
-          return sequences.setval({ oid, name }, third, fourth === 'true')
+          return sequences.setval(sequence, third, fourth === 'true')
         case 'currval':
-          return sequences.currval({ oid, name })
+          return sequences.currval(sequence)
         case 'lastval':
           return sequences.lastval()
         case 'job':
-          return this.#jobStatus(oid)
+          return this.#jobStatus(first)
+        case 'session':
+          return sessionId
         case 'flush':
           return this.#connection.query('SELECT FROM pg_dsql.wal_flush FOR KEY SHARE').then(() => 'flushed')
         default:

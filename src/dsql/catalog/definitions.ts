@@ -1,5 +1,4 @@
 /** Turns the DDL of a session into an action, which is tried at once and committed with the session's transaction. */
-import { randomBytes } from 'node:crypto'
 import type { RangeVar } from 'libpg-query'
 import { BackendError } from '../interface/dsql-error.ts'
 import type { PostgresAddress } from '../interface/server-options.ts'
@@ -10,6 +9,7 @@ import { SqlStateError } from '../rules/errors.ts'
 import type { Definition } from '../rules/statement.ts'
 import { bodiesOf, bodyOf, type NodeType, typeOf } from '../rules/syntax-tree.ts'
 import type { ActionResult, ActionResults, CatalogAction, SessionState } from './actions.ts'
+import { newIdentifier } from './identifier.ts'
 
 export type DdlRequest = Definition & { readonly text: string }
 
@@ -50,10 +50,6 @@ const EVALUATING: readonly NodeType[] = [
   'CreateSchemaStmt',
 ]
 
-const BASE32 = 'abcdefghijklmnopqrstuvwxyz234567'
-const JOB_ID_LENGTH = 26
-const newJobId = (): string => Array.from(randomBytes(JOB_ID_LENGTH), (byte) => BASE32[byte % BASE32.length]).join('')
-
 const nameOf = ({ catalogname, schemaname, relname }: RangeVar = {}): string =>
   [catalogname, schemaname, relname].flatMap((part) => (part ? `"${part.replaceAll('"', '""')}"` : [])).join('.')
 
@@ -67,10 +63,10 @@ function actionOf(request: DdlRequest, session: SessionState): CatalogAction {
   if (!request.isAsync) return { kind: 'ddl', ...fields }
   const index = bodyOf(request.tree, 'IndexStmt')
   if (index !== undefined)
-    return { kind: 'create-index', ...fields, jobId: newJobId(), relation: nameOf(index.relation) }
+    return { kind: 'create-index', ...fields, jobId: newIdentifier(), relation: nameOf(index.relation) }
   const { relation, cmds } = bodyOf(request.tree, 'AlterTableStmt') ?? {}
   const constraint = bodiesOf(cmds, 'AlterTableCmd')[0]?.name ?? ''
-  return { kind: 'validate-constraint', ...fields, jobId: newJobId(), relation: nameOf(relation), constraint }
+  return { kind: 'validate-constraint', ...fields, jobId: newIdentifier(), relation: nameOf(relation), constraint }
 }
 
 /** Removes what refers to the functions that have run the statement. Their internal position is the client's position. */

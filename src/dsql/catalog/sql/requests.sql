@@ -27,3 +27,6 @@ BEGIN
   END LOOP;
   RETURN answer;
 END $$;
+
+CREATE FUNCTION sys.current_session_id() RETURNS text SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+  RETURN pg_dsql.ask('session');

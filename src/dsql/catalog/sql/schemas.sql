@@ -51,3 +51,4 @@ END;
 
 CALL pg_dsql.replace_functions('version');
 CREATE FUNCTION pg_catalog.version() RETURNS text STABLE PARALLEL SAFE RETURN {{version}};
+CREATE FUNCTION sys.dsql_major_version() RETURNS integer IMMUTABLE PARALLEL SAFE RETURN 1;
