@@ -9,7 +9,9 @@ export const BASE_SETTINGS: Settings = {
   max_wal_size: '128MB',
   checkpoint_warning: '0',
   // DDL that fits the lock table of a processor, such as dropping a schema of 1,000 tables, must fit this one too.
-  max_locks_per_transaction: '256',
+  // Its size is the number of backends and prepared transactions, times this limit; processors have the default of 64.
+  max_locks_per_transaction: '80',
+  max_prepared_transactions: '1000',
 }
 
 export const PROCESSOR_SETTINGS: Settings = {
