@@ -22,18 +22,18 @@ export function testLogins(dsql: () => DsqlEndpoints): void {
   it('lets a principal use a role between AWS IAM GRANT and REVOKE, at every endpoint', async () => {
     const admin = await dsql().connect(0)
     await admin.query('CREATE ROLE app LOGIN')
-    await assert.rejects(dsql().connect(1, { user: 'app' }), { code: '08006' })
+    await assert.rejects(dsql().connect(1, { user: 'app' }), { code: '28000' })
     await admin.query(`AWS IAM GRANT app TO '${PRINCIPAL}'`)
     const app = await dsql().connect(1, { user: 'app' })
     assert.deepEqual((await app.query('SELECT session_user AS name')).rows, [{ name: 'app' }])
     await admin.query(`AWS IAM REVOKE app FROM '${PRINCIPAL}'`)
-    await assert.rejects(dsql().connect(1, { user: 'app' }), { code: '08006' })
+    await assert.rejects(dsql().connect(1, { user: 'app' }), { code: '28000' })
   })
 
   it('never serves the superuser, even if the catalog allows it', async () => {
     const catalog = { mayLogIn: async () => true, define: () => assert.fail() }
     const user = dsql().cluster.processor(0).postgres.superuser
-    await assert.rejects(dsql().connect(await dsql().add(0, { catalog }), { user }), { code: '08006' })
+    await assert.rejects(dsql().connect(await dsql().add(0, { catalog }), { user }), { code: '28000' })
   })
 
   it('accepts direct TLS and a newer protocol, and tells the region the name of the server', async () => {

@@ -2,6 +2,9 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import fc from 'fast-check'
+import { parseText } from '../../src/dsql/rules/parse-text.ts'
+import type { Statement } from '../../src/dsql/rules/statement.ts'
+import { commandTag } from '../../src/dsql/session/command-tag.ts'
 import type { DsqlEndpoints } from '../dsql-endpoints.ts'
 import { WireClient, wire } from '../postgres-wire.ts'
 import { until } from '../waiting.ts'
@@ -17,6 +20,13 @@ const TEXTS = [
   ...['BEGIN', 'BEGIN', 'COMMIT', 'ROLLBACK', 'COMMIT AND CHAIN', 'ROLLBACK AND CHAIN'],
   ...['SAVEPOINT s', 'ROLLBACK TO s', 'RELEASE s', 'COPY (SELECT 1) TO STDOUT', 'SELEC'],
 ]
+
+const DDL = `CREATE SCHEMA s; CREATE TABLE t (a int CONSTRAINT c CHECK (a > 0), b int); ALTER TABLE t ADD COLUMN d int;
+  ALTER TABLE t RENAME CONSTRAINT c TO e; CREATE VIEW v AS TABLE t; ALTER VIEW v RENAME COLUMN a TO f; ALTER VIEW v SET SCHEMA s;
+  CREATE SEQUENCE q CACHE 1; ALTER SEQUENCE q RESTART; ALTER SEQUENCE q OWNER TO CURRENT_USER; CREATE DOMAIN m int;
+  ALTER DOMAIN m DROP NOT NULL; ALTER DOMAIN m OWNER TO CURRENT_USER; CREATE STATISTICS x ON a, b FROM t; DROP STATISTICS x;
+  CREATE PROCEDURE p() BEGIN ATOMIC END; ALTER PROCEDURE p SECURITY INVOKER; DROP ROUTINE p; ANALYZE t; COMMENT ON TABLE t IS '';
+  CREATE USER u; ALTER ROLE u RENAME TO w; GRANT SELECT ON t TO w; GRANT w TO admin; REVOKE w FROM admin; DROP VIEW s.v`
 
 const text = fc.constantFrom(...TEXTS)
 const name = fc.constantFrom('', 'n')
@@ -59,6 +69,16 @@ export function testProtocol(dsql: () => DsqlEndpoints): void {
         assert.deepEqual(await endpoint.exchange(...encode(calls)), await plain.exchange(...encode(calls)))
     })
     await fc.assert(property, { numRuns: 60, seed: 1 })
+  })
+
+  it('completes DDL with the tags of PostgreSQL', async () => {
+    using plain = WireClient.overSocket(dsql().cluster.baseServer.address.socketPath)
+    // Another database has none of the cluster's event triggers.
+    await plain.logIn({ user: dsql().cluster.baseServer.address.superuser, database: 'template1' })
+    const tags = (parseText(DDL) as { statements: readonly Statement[] }).statements.map((statement) =>
+      statement.kind === 'ddl' ? commandTag(statement.tree) : statement.text,
+    )
+    assert.deepEqual(await plain.query(`BEGIN; ${DDL}; ROLLBACK`), ['BEGIN', ...tags, 'ROLLBACK', 'ready I'])
   })
 
   it('gives errors their position in the whole text', async () => {

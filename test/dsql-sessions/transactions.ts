@@ -50,6 +50,20 @@ export function testTransactions(dsql: () => DsqlEndpoints): void {
     await a.query('ROLLBACK')
   })
 
+  it('gives a statement a new snapshot, even if it was prepared without Sync', async () => {
+    const [, b] = await withTable('prepared')
+    using client = await dsql().wire(0)
+    client.send(wire.parse('SELECT n FROM prepared'), wire.describe('S'), wire.flush)
+    await client.readUntil('columns')
+    await b.query('UPDATE prepared SET n = 1')
+    assert.deepEqual(await client.exchange(wire.bind(), wire.execute(), wire.sync), [
+      'bound',
+      'row 1',
+      'SELECT 1',
+      'ready I',
+    ])
+  })
+
   it('reports a wait for a lock as a conflict', async () => {
     const [a] = await withTable('waits')
     await a.query('BEGIN; UPDATE waits SET n = 1')

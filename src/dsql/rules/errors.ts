@@ -36,6 +36,7 @@ export const DSQL_ERRORS = {
   sessions: rule('53300', 'unable to accept connection, too many open connections'),
   sessionRate: rule('53400', 'unable to accept connection, rate exceeded'),
   accessDenied: rule('08006', 'unable to accept connection, access denied'),
+  roleDenied: rule('28000', 'unable to accept connection, access denied'),
   messageBytes: rule('08P01', 'invalid message length'),
 } as const satisfies Record<string, ErrorRule>
 

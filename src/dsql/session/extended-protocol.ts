@@ -15,6 +15,7 @@ import {
   PARSE_COMPLETE,
   protocolViolation,
 } from './messages.ts'
+import type { Purpose } from './session-transaction.ts'
 import { describeLocal, type RunnerDependencies, type StatementRunner } from './statement-runner.ts'
 
 /** A pipeline waits for the backend when this many of its messages, or of their bytes, are under way. */
@@ -66,7 +67,7 @@ export class ExtendedProtocol {
       return this.#dependencies.client.write(PARSE_COMPLETE)
     }
     transaction.checkAccepts(statement)
-    const backend = await this.#backend()
+    const backend = await this.#backend('prepare')
     for (const deleted of prepared.takeDeleted()) backend.release(deleted)
     prepared.add(name, entry)
     backend.prepare(name, entry.parse, { ...runner.relay(backend), onFailure: () => prepared.delete(name, entry) })
@@ -82,7 +83,7 @@ export class ExtendedProtocol {
       prepared.addPortal(portalName, { statement, format: firstResultFormat(fields) })
       return client.write(BIND_COMPLETE)
     }
-    const backend = await this.#backend()
+    const backend = await this.#backend('run')
     const portal = { statement, format: 0 }
     prepared.addPortal(portalName, portal)
     backend.ensurePrepared(name, parse)
@@ -99,7 +100,7 @@ export class ExtendedProtocol {
       if (isStatement) client.write(NO_PARAMETERS)
       return client.write(describeLocal(statement, 'format' in target ? target.format : 0) ?? NO_DATA)
     }
-    const backend = await this.#backend()
+    const backend = await this.#backend('prepare')
     if ('parse' in target) backend.ensurePrepared(name, target.parse)
     backend.request(message, runner.relay(backend))
   }
@@ -109,7 +110,7 @@ export class ExtendedProtocol {
     const { prepared, runner, transaction } = this.#dependencies
     const name = new FieldReader(message).name()
     const { statement } = prepared.portal(name)
-    if (statement.kind === 'query') return runner.execute(await this.#backend(), statement, message)
+    if (statement.kind === 'query') return runner.execute(await this.#backend('run'), statement, message)
     await transaction.settle()
     prepared.deletePortal(name)
     onLocal(statement)
@@ -131,12 +132,12 @@ export class ExtendedProtocol {
   }
 
   /** Returns the backend in an open block: even Parse and Bind read the catalog, and can run functions. */
-  async #backend(): Promise<Backend> {
+  async #backend(purpose: Purpose): Promise<Backend> {
     const { transaction } = this.#dependencies
-    const backend = await transaction.backend()
+    const backend = await transaction.backend(purpose)
     if (backend.unansweredRequests <= PIPELINE_MESSAGES_MAX && backend.unsentBytes <= PIPELINE_BYTES_MAX) return backend
     await transaction.settle()
-    return transaction.backend()
+    return transaction.backend(purpose)
   }
 }
 

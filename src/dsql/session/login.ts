@@ -8,8 +8,6 @@ import { FieldReader, PASSWORD_REQUEST, protocolViolation, typeOf } from './mess
 /** A token with the session token of a role has 2 to 4 KB. */
 export const TOKEN_BYTES_MAX = 16 * 1024
 
-const denied = (detail: string): SqlStateError => new SqlStateError('accessDenied', { detail })
-
 /** @throws SqlStateError if the login is refused */
 export async function logIn(
   client: ClientConnection,
@@ -21,9 +19,11 @@ export async function logIn(
   const answer = await client.read()
   if (typeOf(answer) !== 'p') throw protocolViolation(`expected password response, got message type ${answer[0]}`)
   const decision = await checkLogin({ user, serverName, token: new FieldReader(answer).text() })
-  if ('refusal' in decision) throw denied(decision.refusal)
+  if ('refusal' in decision) throw new SqlStateError('accessDenied', { hint: decision.refusal })
   // The role, its mapping or its settings may have been changed through another endpoint just now.
   await processor.catchUp()
   if (user !== ADMIN_ROLE && !(await catalog.mayLogIn(user, decision.principalArns)))
-    throw denied(`The role "${user}" is not granted to ${decision.principalArns[0]}.`)
+    throw new SqlStateError('roleDenied', {
+      hint: `The role "${user}" is not granted to ${decision.principalArns[0]}.`,
+    })
 }

@@ -3,6 +3,7 @@
  * with a new one, which gets the parameters that the client has set.
  */
 import { escapeLiteral } from 'pg'
+import { BackendError } from '../interface/dsql-error.ts'
 import type { TextRow } from '../interface/transaction.ts'
 import { isClientEncoding, isSessionParameter } from '../rules/dialect.ts'
 import { notSupported, SqlStateError } from '../rules/errors.ts'
@@ -58,12 +59,13 @@ export class SessionBackend {
     if (settings === undefined) throw new FatalError('unavailable')
     const backend = await Backend.open(this.#socketPath, this.#startup)
     try {
-      if (backend.parameters.get('is_superuser') !== 'off') throw new SqlStateError('accessDenied')
+      if (backend.parameters.get('is_superuser') !== 'off') throw new SqlStateError('roleDenied')
       checkParameters(backend)
       await Promise.all(settings.map((setting) => backend.query(setStatement(setting))))
     } catch (error) {
       backend.close(error as Error)
-      throw error
+      // A parameter cannot be restored, such as a role that was revoked.
+      throw error instanceof BackendError ? new FatalError({ sqlState: error.code, message: error.message }) : error
     }
     backend.onNotice = this.#onNotice
     this.#current = backend

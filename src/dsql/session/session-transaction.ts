@@ -30,7 +30,11 @@ interface Block {
   readonly setStatements: string[]
   work: Work
   maySetParameters: boolean
+  /** Whether a statement has been bound or run. */
+  isUsed: boolean
 }
+
+export type Purpose = 'prepare' | 'run'
 
 interface Mode {
   /** Whether the client has sent `BEGIN`. Otherwise the transaction ends with the query, or at Sync. */
@@ -97,9 +101,22 @@ export class SessionTransaction {
   }
 
   /** Returns the backend, which is in an open block. Begins an implicit transaction if there is none. */
-  async backend(): Promise<Backend> {
+  async backend(purpose: Purpose = 'run'): Promise<Backend> {
     if (this.isIdle) await this.#begin({ isExplicit: false, isReadOnly: false })
-    return this.#openBlock().backend
+    const block = this.#openBlock()
+    block.isUsed ||= purpose === 'run'
+    return block.backend
+  }
+
+  /**
+   * Ends an implicit transaction that has only prepared statements. Some drivers send no Sync after that, and whatever they run
+   * much later must not get its snapshot.
+   */
+  endPreparation(): void {
+    const state = this.#state
+    if (state.name !== 'open' || state.mode.isExplicit || state.block.isUsed) return
+    this.#rollBack(state.block, new SqlStateError('unavailable'))
+    this.#state = IDLE
   }
 
   /** Records a statement that is about to run on the backend. */
@@ -153,6 +170,7 @@ export class SessionTransaction {
 
   /** Runs `BEGIN`. An implicit transaction becomes explicit. */
   async begin(isReadOnly: boolean): Promise<void> {
+    this.endPreparation()
     if (this.isIdle) return this.#begin({ isExplicit: true, isReadOnly })
     if (isReadOnly) await this.#openBlock().backend.query('SET TRANSACTION READ ONLY')
     const mode = { isExplicit: true, isReadOnly: isReadOnly || this.#mode().isReadOnly }
@@ -269,7 +287,16 @@ export class SessionTransaction {
     })
     const ageTimer = setTimeout(() => this.doom(new SqlStateError('transactionAge')), ageMsMax)
     const work = { hasDml: false, ddl: undefined, setCount: 0 }
-    const block = { backend, transaction, ageTimer, work, savepoints: [], setStatements: [], maySetParameters: false }
+    const block = {
+      backend,
+      transaction,
+      ageTimer,
+      work,
+      savepoints: [],
+      setStatements: [],
+      maySetParameters: false,
+      isUsed: false,
+    }
     this.#state = { name: 'open', mode, block }
     if (this.#abandonedBy !== undefined) this.doom(this.#abandonedBy)
   }

@@ -145,6 +145,7 @@ export class Session {
         return this.#extended.close(next)
       case 'H':
         await this.#transaction.settle()
+        this.#transaction.endPreparation()
         return this.#client.flush()
       case 'S':
         return
