@@ -6,8 +6,9 @@ import { promisify } from 'node:util'
 import { AuroraDSQLPool } from '@aws/aurora-dsql-node-postgres-connector'
 import { CREDENTIALS, type DsqlEndpoints, REGION } from '../dsql-endpoints.ts'
 
-const isMissing = (program: string): string | false =>
-  spawnSync(program, ['--version']).status !== 0 && `${program} is not installed`
+/** Returns the reason to skip a test, unless a program is installed and has an option. */
+const isMissing = (program: string, option: string): string | false =>
+  !`${spawnSync(program, ['--help']).stdout}`.includes(option) && `${program} with ${option} is not installed`
 
 const PSQL_SCRIPT = `CREATE TABLE notes (id bigint GENERATED ALWAYS AS IDENTITY (CACHE 1) PRIMARY KEY, body text);
 \\copy notes (body) from stdin
@@ -58,7 +59,7 @@ export function testClients(dsql: () => DsqlEndpoints): void {
     }
   })
 
-  it('serves psql', { skip: isMissing('psql') }, async () => {
+  it('serves psql', { skip: isMissing('psql', '--no-psqlrc') }, async () => {
     const output = await run(0, PSQL_SCRIPT, 'psql', '--no-psqlrc', '--no-align', '--tuples-only')
     assert.match(
       output,
@@ -66,7 +67,9 @@ export function testClients(dsql: () => DsqlEndpoints): void {
     )
   })
 
-  it('serves pgbench in all its modes, at both endpoints at once', { skip: isMissing('pgbench') }, async () => {
+  it('serves pgbench in all its modes, at both endpoints at once', {
+    skip: isMissing('pgbench', '--max-tries'),
+  }, async () => {
     const client = await dsql().connect(0)
     await client.query('CREATE TABLE hits (id int PRIMARY KEY, n int)')
     await client.query('INSERT INTO hits SELECT generate_series(1, 3), 0')

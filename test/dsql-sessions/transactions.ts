@@ -169,14 +169,15 @@ export function testTransactions(dsql: () => DsqlEndpoints): void {
     assert.equal(await firstValue(a, "SELECT count(*)::int FROM pg_indexes WHERE tablename = 'indexed'"), 3)
   })
 
-  it('limits the rows of a statement and of a transaction, and its age', async () => {
+  it('limits the rows of a transaction, and its age', async () => {
     const [a] = await withTable('limited')
     const insert = (first: number, last: number) => `INSERT INTO limited SELECT generate_series(${first}, ${last})`
-    const tooMany = { code: '54000', message: 'transaction row limit exceeded' }
+    const tooMany = { code: '54000', message: 'transaction row limit exceeded', where: undefined }
     await a.query('BEGIN; SAVEPOINT s')
     await assert.rejects(a.query(insert(2, 3002)), tooMany)
-    await a.query(`ROLLBACK TO s; ${insert(2, 3001)}; UPDATE limited SET n = 1 WHERE id = 1`)
-    await assert.rejects(a.query('COMMIT'), tooMany)
+    await a.query(`ROLLBACK TO s; ${insert(2, 3001)}`)
+    await assert.rejects(a.query('UPDATE limited SET n = 1 WHERE id = 1'), tooMany)
+    await a.query('ROLLBACK')
     const hurried = await dsql().connect(await dsql().add(0, { limits: { transactionAgeMs: 50 } }))
     await assert.rejects(hurried.query('SELECT pg_sleep(600)'), { code: '54000', message: /^transaction age limit/ })
   })

@@ -34,7 +34,7 @@ const START_MS = 30_000
 const LAST_ANSWERS: Readonly<Record<string, string>> = { P: '1', B: '2', C: '3', D: 'Tn', E: 'CIs', S: 'Z' }
 
 export interface Answers {
-  /** Receives each answer but errors. If it throws, the request fails as if the server had sent the error. */
+  /** Receives each answer but errors. */
   readonly onAnswer?: (answer: Buffer) => void
   /** Called when the request fails, or is skipped because an earlier one since the last Sync has failed. */
   readonly onFailure?: (error: Error) => void
@@ -234,7 +234,7 @@ export class Backend implements TransactionConnection {
     else if (type === 'E') this.#handleError(new BackendError(readReport(answer)))
     else if (type === 'Z') this.#handleReady(new FieldReader(answer).character() as TransactionStatus)
     else if (type === 'R' && new FieldReader(answer).int32() !== 0) throw new Error('the server asks for a password')
-    else if (type !== 'R' && type !== 'A' && this.#failure === undefined) this.#handleAnswer(type, answer)
+    else if (type !== 'R' && type !== 'A') this.#handleAnswer(type, answer)
   }
 
   #setParameter(fields: FieldReader): void {
@@ -244,12 +244,8 @@ export class Backend implements TransactionConnection {
   #handleAnswer(type: string, answer: Buffer): void {
     const request = this.#requests[0]
     if (request === undefined || request.type === 'S') throw new Error(`unexpected message ${type} from the server`)
-    try {
-      request.onAnswer?.(answer)
-      if (LAST_ANSWERS[request.type]?.includes(type)) this.#requests.shift()
-    } catch (error) {
-      this.#fail(error as Error)
-    }
+    if (LAST_ANSWERS[request.type]?.includes(type)) this.#requests.shift()
+    request.onAnswer?.(answer)
   }
 
   #handleError(error: BackendError): void {

@@ -19,6 +19,9 @@ const LOCK_NOT_AVAILABLE = '55P03'
 /** The errors of a transaction that has met another one on the same processor: a lock wait, a changed row, a deadlock. */
 const LOCAL_CONFLICTS = [LOCK_NOT_AVAILABLE, '40001', '40P01']
 
+/** A line of an error's context about the catalog's own functions, which mean nothing to a client. */
+const CATALOG_FRAME = /^(?:PL\/pgSQL function |SQL statement "SELECT )pg_dsql\./
+
 /** An error that ends the session. */
 export class FatalError extends SqlStateError {}
 
@@ -53,7 +56,8 @@ function fieldsOf({ code, message, details: { detail, hint, position } }: SqlSta
 /** @param statement the one that has failed, if the server has seen it without the rest of the client's text */
 export function errorFields(error: unknown, severity: 'ERROR' | 'FATAL', statement?: Statement): ErrorFields {
   const worded = wordedError(error, statement?.kind === 'ddl')
-  const { S: _, V: __, ...fields } = worded instanceof BackendError ? worded.fields : fieldsOf(worded)
+  const { S: _, V: __, W: where = '', ...fields } = worded instanceof BackendError ? worded.fields : fieldsOf(worded)
   const position = fields.P === undefined ? {} : { P: `${Number(fields.P) + (statement?.offset ?? 0)}` }
-  return { S: severity, V: severity, ...fields, ...position }
+  const context = where.split('\n').filter((line) => !CATALOG_FRAME.test(line))
+  return { S: severity, V: severity, ...fields, ...position, ...(context[0] && { W: context.join('\n') }) }
 }

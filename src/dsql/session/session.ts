@@ -67,7 +67,7 @@ export class Session {
     const transaction = new SessionTransaction({ processor, backends, ageMsMax: limits.transactionAgeMs, onEnd })
     this.#backends = backends
     this.#transaction = transaction
-    this.#runner = new StatementRunner({ client, transaction, prepared, catalog, rowsMax: limits.transactionRows })
+    this.#runner = new StatementRunner({ client, transaction, prepared, catalog })
     this.#extended = new ExtendedProtocol({ client, transaction, prepared, parser, runner: this.#runner })
     client.on('drain', () => backends.current?.resume())
     client.on('close', () => transaction.abandon(new ConnectionClosed()))

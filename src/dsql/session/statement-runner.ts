@@ -34,12 +34,17 @@ export interface RunnerDependencies {
   readonly transaction: SessionTransaction
   readonly prepared: PreparedStatements
   readonly catalog: SessionCatalog
-  readonly rowsMax: number
 }
 
 /** Returns the RowDescription of a local statement, if it has rows. */
 export const describeLocal = (statement: LocalStatement, format: number): Buffer | undefined =>
   statement.kind === 'ddl' && statement.isAsync ? describeTextColumn('job_id', format) : undefined
+
+/** Ends the session if a query has ended its block. Closing at once may still stop the statements behind it. */
+function checkStaysInBlock(backend: Backend, tag: string): void {
+  if (/^(?:COMMIT|ROLLBACK|PREPARE TRANSACTION)/.test(tag))
+    backend.close(new FatalError({ sqlState: 'XX000', message: `a query has ended with ${tag} on the processor` }))
+}
 
 export class StatementRunner {
   readonly #dependencies: RunnerDependencies
@@ -67,7 +72,7 @@ export class StatementRunner {
     const relay = this.relay(backend).onAnswer
     const onAnswer = (answer: Buffer): void => {
       const type = typeOf(answer)
-      if (type === 'C') this.#checkCompletion(backend, statement, new FieldReader(answer).text())
+      if (type === 'C') checkStaysInBlock(backend, new FieldReader(answer).text())
       else if (type === 'G' && statement.effect !== 'copy-in') backend.close(new SqlStateError('unavailable'))
       relay(answer)
     }
@@ -133,16 +138,6 @@ export class StatementRunner {
     if (statement.kind === 'role-mapping') return statement.action.toUpperCase()
     if (statement.isAsync && jobId !== undefined) client.write(rowOfText(jobId))
     return commandTag(statement.tree)
-  }
-
-  #checkCompletion(backend: Backend, { effect }: QueryStatement, tag: string): void {
-    // The statements of a client must never end a block. Closing at once may still stop those that are behind it.
-    if (/^(?:COMMIT|ROLLBACK|PREPARE TRANSACTION)/.test(tag))
-      backend.close(new FatalError({ sqlState: 'XX000', message: `a query has ended with ${tag} on the processor` }))
-    // The commit counts the rows of all statements. One that is too large by itself fails at once, as at AWS.
-    const isChange = effect === 'copy-in' || /^(?:INSERT|UPDATE|DELETE) /.test(tag)
-    if (isChange && Number(tag.split(' ').at(-1)) > this.#dependencies.rowsMax)
-      throw new SqlStateError('transactionRows')
   }
 
   async #copyIn(backend: Backend, execute: Buffer, onAnswer: (answer: Buffer) => void): Promise<void> {
