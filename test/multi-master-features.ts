@@ -4,18 +4,24 @@
  *     node_modules/.bin/node --test test/multi-master-features.ts
  */
 import assert from 'node:assert/strict'
+import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { after, afterEach, before, describe, it } from 'node:test'
+import { IAM } from '@aws-sdk/client-iam'
+import { RDSData } from '@aws-sdk/client-rds-data'
 import { createConnection } from 'mysql2/promise'
 import { readAccessKey } from '../src/cli/credentials.ts'
 import { withSession } from '../src/engine/mysql/sql/session.ts'
 import { homeAt } from '../src/host/home/home.ts'
 import { runFolder } from '../src/instance/resources/instance-folder.ts'
+import { clientOptions, signingOfHome } from './data-api.ts'
 import { loginToken } from './login-token.ts'
 import { hasNumber, MultiMasterCluster, RECOVERY_MS_MAX } from './multi-master-cluster.ts'
 import { findPlainText } from './plain-text.ts'
 import { RegionHome } from './region-home.ts'
+import { addBuckets } from './region-proxy.ts'
+import { socketProblems } from './security-page.ts'
 import { pause, until } from './waiting.ts'
 
 const [A, B, C] = ['shop-1', 'shop-2', 'shop-3']
@@ -29,6 +35,7 @@ let shop: MultiMasterCluster
 function withCluster(): void {
   before(async () => {
     home = await RegionHome.make(['--no-demo', '--memory-mib', '256', '--copies', '1'])
+    addBuckets(home)
     await home.up()
     shop = new MultiMasterCluster(home, 'shop')
     await shop.borealis('cluster', 'create', 'shop', '--engine', 'mysql', '--writers', '2')
@@ -180,6 +187,65 @@ describe('SQL', () => {
       rds.describeDBLogFiles({ DBInstanceIdentifier: B }),
     )
     assert(files.some(({ LogFileName }) => LogFileName === 'error/mysql-error.log'))
+  })
+})
+
+describe('services', () => {
+  withCluster()
+
+  it('run statements of the Data API, with a managed password', async () => {
+    const change = { ManageMasterUserPassword: true, EnableHttpEndpoint: true, ApplyImmediately: true }
+    const { DBCluster: cluster } = await home.api((rds) => rds.modifyDBCluster({ ...SHOP, ...change }))
+    const data = new RDSData(clientOptions(await signingOfHome(home)))
+    const target = { resourceArn: cluster?.DBClusterArn, secretArn: cluster?.MasterUserSecret?.SecretArn }
+    await eventually('the password is valid', () => data.executeStatement({ ...target, sql: COUNT }))
+    for (const sql of ['ALTER TABLE shop.orders ADD note text', INSERT]) await data.executeStatement({ ...target, sql })
+    shop.password = (await shop.borealis('cluster', 'password', 'shop')).trim()
+    assert.deepEqual(await shop.read(B, 'SELECT count(*), count(note) FROM shop.orders'), ['1 0'])
+  })
+
+  it('load files from S3', async () => {
+    const iam = new IAM(clientOptions(await signingOfHome(home)))
+    const policy = (statement: object) =>
+      JSON.stringify({ Version: '2012-10-17', Statement: [{ Effect: 'Allow', ...statement }] })
+    const trust = policy({ Principal: { Service: 'rds.amazonaws.com' }, Action: 'sts:AssumeRole' })
+    const { Role } = await iam.createRole({ RoleName: 's3', AssumeRolePolicyDocument: trust })
+    await iam.putRolePolicy({
+      RoleName: 's3',
+      PolicyName: 'all',
+      PolicyDocument: policy({ Action: 's3:*', Resource: '*' }),
+    })
+    await home.api((rds) => rds.addRoleToDBCluster({ ...SHOP, RoleArn: Role?.Arn }))
+    writeFileSync(join(home.root, 'buckets', 'files', 'in'), '7\n8\n')
+    await shop.run(B, "LOAD DATA FROM S3 's3://files/in' INTO TABLE shop.orders (n)")
+    assert.deepEqual(await shop.read(A, `SELECT (${COUNT}), count(*) FROM mysql.aurora_s3_load_history`), ['3 1'])
+  })
+
+  it('load a dump of the cluster', async () => {
+    const file = join(home.root, 'dump.sql')
+    await shop.borealis('mysqldump', 'shop', '--databases', 'shop', `--result-file=${file}`)
+    await shop.run(B, 'DROP DATABASE shop')
+    await shop.borealis('mysql', 'shop', '--commands=1', '-e', `source ${file}`)
+    assert.deepEqual(await shop.read(B, COUNT), ['3'])
+  })
+
+  it('show the load of each member, check all volumes, and list all sockets', async () => {
+    assert.match(await shop.borealis('top', B), /shop-2/)
+    assert.equal((await shop.borealis('volume', 'check', 'shop')).match(/0 differences/g)?.length, 2)
+    assert.deepEqual(await socketProblems(home, undefined), [])
+  })
+
+  it('export the tables', async () => {
+    const folder = join(home.root, 'exported')
+    await shop.borealis('export', 'shop', '--to', folder)
+    assert(readdirSync(folder, { recursive: true }).some((name) => /orders.*\.parquet$/.test(`${name}`)))
+  })
+
+  it('rename a member while the other one writes', async () => {
+    const renamed = shop.borealis('instance', 'modify', A, '--rename', 'first')
+    await shop.run(B, INSERT)
+    await renamed
+    assert.deepEqual(await shop.read('first', COUNT), ['4'])
   })
 })
 

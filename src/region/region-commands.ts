@@ -15,6 +15,7 @@ import { generatePassword } from '../engine/logins/generated-password.ts'
 import { NO_REPLACEMENTS } from '../instance/messages/instance-report.ts'
 import type { Backtrack, BranchPoint, ClusterRecord, InstanceRecord } from '../records/clusters/cluster-records.ts'
 import type { ClusterSpec } from '../records/clusters/descriptions.ts'
+import { roleOf } from '../records/clusters/writer-group.ts'
 import { CLUSTER_NAME_RULE, isClusterName } from '../records/names/cluster-name.ts'
 import { parameterFamily } from '../records/resources/parameter-family.ts'
 import { defaultClusterSettings, defaultInstanceSettings } from '../records/settings/defaults.ts'
@@ -147,9 +148,11 @@ export class RegionCommands {
         return { problem: undefined }
       const cluster = store.cluster(instance.cluster)
       if (isRegionStart && cluster && secondaryWait(instance, cluster)) return { problem: undefined }
-      // Readers start when the writer has created the database.
-      const writer = store.instance(store.cluster(instance.cluster)?.writer ?? name)
-      const found = this.#startProblem(instance) ?? (writer && this.#startProblem(writer))
+      // Readers start when the writer has created the database, and several writers may all be needed to form their group.
+      const needed = store
+        .instancesOf(instance.cluster)
+        .filter((each) => cluster && roleOf(cluster, each.name) === 'writer')
+      const found = [instance, ...needed].map((each) => this.#startProblem(each)).find((each) => each !== undefined)
       return found === undefined ? undefined : { problem: found }
     })
     return problem ?? this.#region.pauses.untilListening(name)
