@@ -50,7 +50,7 @@ export function connectionText({
     )
   }
   for (const { identifier, status, endpoint } of dsqlClusters)
-    parts.push(`DSQL cluster ${identifier}, ${status}, at ${endpoint.host}: ${COMMAND} dsql psql ${identifier}`)
+    parts.push(`DSQL cluster ${identifier}, ${status}, at ${endpoint.host}: see ${COMMAND} dsql --help`)
   if (api !== null)
     parts.push(
       [

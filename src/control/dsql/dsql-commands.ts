@@ -51,7 +51,7 @@ export interface DsqlCommandsOptions extends ResourceCommandsOptions {
   readonly member: string | undefined
 }
 
-/** What the hosts have answered. */
+/** The answers of the hosts. */
 export interface Preparation {
   readonly port: number
   readonly headroom: ReadonlyMap<string, HostHeadroom>

@@ -12,7 +12,7 @@ export type DsqlStatus =
   | 'PENDING_SETUP'
   | 'PENDING_DELETE'
 
-/** As on AWS, a cluster stays `ACTIVE` while its processes are replaced. `FAILED` lasts until a start succeeds. */
+/** A cluster stays `ACTIVE` while its processes are replaced, as on AWS. `FAILED` lasts until a start succeeds. */
 export function dsqlStatus(cluster: ClusterRecord, instances: readonly InstanceRecord[]): DsqlStatus {
   if (cluster.stage === 'deleting') return 'DELETING'
   if (cluster.dsql?.multiRegion?.isLeaving) return 'PENDING_DELETE'

@@ -44,6 +44,8 @@ export class DsqlEngine implements DatabaseEngine {
   #program: DsqlProgram
   /** Why the program of a processor has ended. */
   #failure: string | undefined
+  /** Checks in a row without a report. Only the second counts: this process may have been suspended, with reports unread. */
+  #silentChecks = 0
   #isStopped = false
   #wake = (): void => {}
 
@@ -97,9 +99,6 @@ export class DsqlEngine implements DatabaseEngine {
     if (this.#program.report?.isReady) restart()
     else setTimeout(restart, FAILED_START_PAUSE_MS)
   }
-
-  /** This process may have been suspended itself, with reports still unread: so only the second silent check counts. */
-  #silentChecks = 0
 
   #checkAdjudicator(): void {
     const { report, reportedAtMs } = this.#program

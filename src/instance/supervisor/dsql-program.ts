@@ -7,11 +7,14 @@ import type { Role } from '../messages/settings-file.ts'
 
 const PROGRAMS: Readonly<Record<Role, string>> = { writer: 'adjudicator-main.ts', reader: 'processor-main.ts' }
 
+/** Shortens the start of a program, for which clients wait. */
+const OWN_IMPORTS = new URL('../../system/own-imports.ts', import.meta.url).href
+
 /** The parts of a report that others wait for. */
 const NEWS = ['isReady', 'isConnected', 'caughtUp'] as const
 
 export interface ProgramEvents {
-  /** One of `NEWS` has changed. */
+  /** Called when one of `NEWS` has changed. */
   onChange(): void
   /** Not called after `kill`. */
   onEnded(reason: string): void
@@ -28,7 +31,7 @@ export class DsqlProgram {
   constructor(role: Role, settings: ProgramSettings, events: ProgramEvents) {
     const program = join(import.meta.dirname, '..', '..', 'dsql', PROGRAMS[role])
     // A program that hangs would not notice that its channel was closed, and would keep its port.
-    this.#child = spawn('setpriv', ['--pdeathsig', 'KILL', '--', process.execPath, program], {
+    this.#child = spawn('setpriv', ['--pdeathsig', 'KILL', '--', process.execPath, '--import', OWN_IMPORTS, program], {
       stdio: ['ignore', 2, 2, 'ipc'],
     })
     const end = (reason: string): void => {
@@ -58,7 +61,7 @@ export class DsqlProgram {
     if (this.#child.connected) this.#child.send(settings, () => {})
   }
 
-  /** Everything that a program has acknowledged is in the journal, so it needs no other way to end. */
+  /** Ends the program at once: everything that it has acknowledged is in the journal. */
   kill(): void {
     this.#isOver = true
     this.#child.kill('SIGKILL')

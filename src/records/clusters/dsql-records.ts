@@ -1,5 +1,5 @@
 /**
- * What the record of a DSQL cluster has besides that of other clusters. Its writer is the base, and its readers are the query
+ * The additional fields in the record of a DSQL cluster. Its writer is the base, and its readers are the query
  * processors. The API of RDS does not show it.
  */
 import type { VolumeId } from '../../protocol/lsn.ts'
@@ -38,7 +38,7 @@ export const ENGINE_MAJOR = '16'
 /** The master user in the records of DSQL clusters and of their snapshots. No other cluster can have this name. */
 export const NO_MASTER_USER = 'aws:dsql'
 
-/** With one, clients would have no endpoint while it is replaced. */
+/** A single processor would leave clients without an endpoint while it is replaced. */
 export const PROCESSORS_MIN = 2
 export const PROCESSORS_MAX = CLUSTER_READERS_MAX
 

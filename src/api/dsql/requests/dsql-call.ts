@@ -17,7 +17,7 @@ export type DsqlOperation<Input, Output> = (input: Input, call: DsqlCall) => Out
 export const resourcePolicy = (policy: DsqlPolicy | undefined): Access['policy'] =>
   policy && { ...policy, type: 'resource' }
 
-/** As on AWS, no policy takes these actions from the root user of the cluster's account. */
+/** The operations that no policy takes from the root user of the cluster's account, as on AWS. */
 const POLICY_OPERATIONS = /^(?:Get|Put|Delete)ClusterPolicy$/
 
 /** @returns the cluster that a request names @throws ApiError `AccessDenied`, `ResourceNotFoundException` */
