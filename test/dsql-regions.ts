@@ -123,6 +123,62 @@ describe(`a DSQL cluster in two regions and a witness, with ${ROUND_TRIP_MS} ms 
     },
   )
 
+  step('shares sequences, foreign keys, indexes and roles between the regions', async () => {
+    using east = await session(PEERS[0])
+    using west = await session(PEERS[1])
+    await east.query('CREATE TABLE parents (id bigint GENERATED ALWAYS AS IDENTITY (CACHE 1) PRIMARY KEY, name text)')
+    await west.query('CREATE TABLE children (id int PRIMARY KEY, parent bigint REFERENCES parents)')
+    const add = async (client: typeof east, name: string) =>
+      Number((await client.query('INSERT INTO parents (name) VALUES ($1) RETURNING id', [name])).rows[0].id)
+    assert.deepEqual((await Promise.all([add(east, 'a'), add(west, 'b')])).sort(), [1, 2])
+    const { rows } = await west.query('CREATE UNIQUE INDEX ASYNC ON parents (name)')
+    await east.query(`CALL sys.wait_for_job('${rows[0].job_id}')`)
+    await assert.rejects(add(east, 'b'), { code: '23505' })
+    await Promise.all([east, west].map((client) => client.query('BEGIN')))
+    await Promise.all([
+      east.query('DELETE FROM parents WHERE id = 1'),
+      west.query('INSERT INTO children VALUES (1, 1)'),
+    ])
+    await west.query('COMMIT')
+    await assert.rejects(east.query('COMMIT'), { code: '40001' })
+    await east.query('CREATE ROLE app LOGIN')
+    const account = (await clusters[PEERS[1]].status()).arn.split(':')[4]
+    await east.query(`AWS IAM GRANT app TO 'arn:aws:iam::${account}:root'`)
+    await (await clusters[PEERS[1]].connect(undefined, { user: 'app' })).end()
+    await assert.rejects(clusters[PEERS[0]].connect(undefined, { user: 'app' }))
+  })
+
+  step('commits a transaction that occupies a slow link for longer than an election takes', async () => {
+    const leading = await leader()
+    const termOf = async () => (await clusters[leading].status()).multiRegion?.copy?.term
+    const term = await termOf()
+    using writer = await session(leading)
+    using reader = await session(otherPeer(leading))
+    await writer.query('CREATE TABLE large (id int PRIMARY KEY, content text)')
+    regions.limit(1 << 20)
+    try {
+      await writer.query(`INSERT INTO large SELECT i, repeat('x', 100000) FROM generate_series(1, 33) i`)
+    } finally {
+      regions.limit(Number.POSITIVE_INFINITY)
+    }
+    assert.deepEqual((await reader.query('SELECT count(*)::int FROM large')).rows, [{ count: 33 }])
+    assert.equal(await termOf(), term)
+  })
+
+  step('restores the snapshot of one region as a cluster of its own, and trims all copies of the journal', async () => {
+    const [east, west] = [regions.home(PEERS[0]), regions.home(PEERS[1])]
+    await succeeds(east, 'dsql', 'psql', 'shop', '-c', 'INSERT INTO names VALUES (777)')
+    await succeeds(west, 'dsql', 'snapshot', 'shop', 'monday')
+    await succeeds(west, 'dsql', 'restore', 'monday', 'alone')
+    assert.match(await succeeds(west, 'dsql', 'psql', 'alone', '-c', 'DELETE FROM names WHERE id = 777'), /DELETE 1/)
+    await succeeds(west, 'dsql', 'delete', 'alone')
+    const isTrimmed = async (): Promise<boolean> => {
+      const { position = 0, entries = 0 } = (await regions.home(WITNESS).status()).dsqlWitnesses?.[0]?.copy ?? {}
+      return Number(entries) < Number(position)
+    }
+    await until('the witness has trimmed its copy', isTrimmed, PATIENCE_MS)
+  })
+
   for (const [role, how] of [
     ['leading', 'silent'],
     ['other', 'refusing'],

@@ -113,6 +113,11 @@ export class ThreeRegions implements AsyncDisposable {
     for (const other of REGION_NAMES) if (other !== name) this.#relayBetween(name, other).cut(how)
   }
 
+  /** Limits each direction of the connections to each region. */
+  limit(bytesPerSecond: number): void {
+    for (const relay of this.#relays.values()) relay.bytesPerSecond = bytesPerSecond
+  }
+
   heal(): void {
     for (const relay of this.#relays.values()) relay.heal()
   }

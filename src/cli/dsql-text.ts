@@ -14,12 +14,12 @@ const columnsOf = (role: string, each: DsqlInstanceStatus) => {
   return [name, role, zone, state, applied, lag, pid, serverPid, enginePid, programPid]
 }
 
-function copyText({ leader, term, position, silent, pid, problem }: DsqlCopyStatus): string {
+function copyText({ leader, term, position, entries, silent, pid, problem }: DsqlCopyStatus): string {
   if (position === null)
     return `this region's copy of the journal ${problem === null ? 'is starting' : `does not run: ${problem}`}`
   const lead = leader === null ? 'no region that it reaches is the leader' : `${leader} leads in term ${term}`
   const missing = silent.map((region) => `; ${region} does not answer, so the journal grows`).join('')
-  return `this region's copy of the journal (pid ${pid}) is at position ${position}; ${lead}${missing}`
+  return `this region's copy of the journal (pid ${pid}) keeps ${entries} entries up to position ${position}; ${lead}${missing}`
 }
 
 const multiRegionLines = ({ witnessRegion, peer, waitingFor, copy }: DsqlMultiRegionStatus): string[] => [

@@ -88,7 +88,9 @@ async function create(home: Home, { values, positionals: [name] }: Input['create
   )
   if (witness === undefined) return printCreation(home, identifier, name, !values['no-wait'])
   const next =
-    peer === undefined ? `create ${name ?? ''} --witness ${witness} --peer` : `peer ${peer.split('/').at(-1)}`
+    peer === undefined
+      ? `create ${name === undefined ? '' : `${name} `}--witness ${witness} --peer`
+      : `peer ${peer.split('/').at(-1)}`
   print(`DSQL cluster ${identifier} waits for its peer. In the other region: ${COMMAND} dsql ${next} ${arn}`)
 }
 

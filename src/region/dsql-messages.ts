@@ -42,6 +42,8 @@ export interface DsqlCopyStatus {
   readonly term: number | null
   /** The position of its last entry. */
   readonly position: number | null
+  /** The number of entries that it keeps. */
+  readonly entries: number | null
   /** The regions that do not answer this one, if it is the leader. */
   readonly silent: readonly string[]
   readonly pid: number | null

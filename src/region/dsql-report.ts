@@ -27,8 +27,9 @@ type Sources = ReportSources & { readonly names: { readonly namespace: EndpointN
 
 function copyOf({ control }: Sources, cluster: ClusterRecord): DsqlCopyStatus {
   const report = control.dsqlPeering.loaded?.copies.reportOf(cluster)
-  const { leader = null, term = null, end = null, silent = [], pid = null, problem = null } = report ?? {}
-  return { leader, term, position: end, silent, pid, problem: cluster.keyProblem?.reason ?? problem }
+  const { leader = null, term = null, trimmed = 0, end = null, silent = [], pid = null, problem = null } = report ?? {}
+  const entries = end === null ? null : end - trimmed
+  return { leader, term, position: end, entries, silent, pid, problem: cluster.keyProblem?.reason ?? problem }
 }
 
 function multiRegionOf(region: Sources, cluster: DsqlCluster): DsqlMultiRegionStatus | null {

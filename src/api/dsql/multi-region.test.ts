@@ -22,7 +22,7 @@ describe('DSQL clusters in two regions', () => {
   const cleanUp = new AsyncDisposableStack()
   /** The regions in which a copy of a journal runs. */
   const copies = new Set<string>()
-  let [eastApi, witnessApi] = [] as unknown as [TestApi, TestApi]
+  let [eastApi, westApi, witnessApi] = [] as unknown as [TestApi, TestApi, TestApi]
   let [east, west] = [] as unknown as [DSQL, DSQL]
 
   async function start(region: string): Promise<TestApi> {
@@ -38,9 +38,9 @@ describe('DSQL clusters in two regions', () => {
     return api
   }
   before(async () => {
-    ;[eastApi, witnessApi] = [await start('local-1'), await start(witnessRegion)]
+    ;[eastApi, westApi, witnessApi] = [await start('local-1'), await start('local-2'), await start(witnessRegion)]
     const clientOf = (api: TestApi) => new DSQL({ ...signingOf(api), maxAttempts: 1 })
-    ;[east, west] = [clientOf(eastApi), clientOf(await start('local-2'))]
+    ;[east, west] = [clientOf(eastApi), clientOf(westApi)]
   })
   after(() => cleanUp.disposeAsync())
 
@@ -112,6 +112,19 @@ describe('DSQL clusters in two regions', () => {
     await assert.rejects(create(user, { witnessRegion }), /dsql:PutWitnessRegion/)
     assert.deepEqual((await east.listClusters({})).clusters, [])
     assert.equal(await remove(waiting), 'DELETING')
+  })
+
+  it('belong to corresponding accounts, which the witness needs too', async () => {
+    const clientOf = (api: TestApi) => new DSQL(signingOf(api, api.plane.accounts.create('team', Date.now()).id))
+    const [eastTeam, westTeam] = [clientOf(eastApi), clientOf(westApi)]
+    await assert.rejects(create(eastTeam, { witnessRegion }), /local-3 has no account named team/)
+    clientOf(witnessApi)
+    const first = await create(eastTeam, { witnessRegion })
+    const disguised = first.arn.replace(/\d{12}/, eastApi.plane.account)
+    await assert.rejects(create(west, { witnessRegion, clusters: [disguised] }), /does not exist/)
+    const second = await create(westTeam, { witnessRegion, clusters: [first.arn] })
+    await update(first, { clusters: [second.arn] })
+    await untilAll('ACTIVE', first, second)
   })
 
   it('can be deleted alone while the other one has not named them', async () => {

@@ -157,7 +157,7 @@ export class RegionPeering {
       settings: { ...defaultClusterSettings(engine, DEFAULT_ENGINE.defaultPort), backupRetentionDays: 0 },
     }
     const chosen = { volume: volumes.newId(), readerAddress: hosts.newAddress(store.addresses()) }
-    store.putCluster({ ...newCluster(spec, null, chosen), witnessOf })
+    store.putCluster({ ...newCluster(spec, null, chosen), wanted: 'stopped', witnessOf })
     loops.wake(name)
     return null
   }

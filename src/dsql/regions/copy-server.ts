@@ -28,6 +28,7 @@ export interface CopyStatus {
   /** null during an election, and while this region reaches no other one. */
   readonly leader: string | null
   readonly term: number
+  readonly trimmed: Position
   readonly end: Position
   /** The regions that do not answer this one, if it leads. */
   readonly silent: readonly string[]
@@ -70,7 +71,8 @@ export class CopyServer {
 
   get status(): CopyStatus {
     const { state } = this.#copy
-    return { leader: leaderOf(state), term: state.term, end: state.end, silent: silentRegions(state) }
+    const { term, trimmed, end } = state
+    return { leader: leaderOf(state), term, trimmed, end, silent: silentRegions(state) }
   }
 
   /** Resolves after `close`, or with an error after which the process must start again. */
