@@ -31,7 +31,13 @@ export type CatalogAction =
   | ({ readonly kind: 'ddl' } & DdlFields)
   | ({ readonly kind: 'create-index' } & JobFields)
   | ({ readonly kind: 'validate-constraint'; readonly constraint: string } & JobFields)
-  | { readonly kind: 'run-job'; readonly jobId: string; readonly time: string }
+  | {
+      readonly kind: 'run-job'
+      readonly jobId: string
+      readonly time: string
+      /** The result of the sender's validation of a constraint. Without it, every server does the job's work. */
+      readonly validation?: { readonly failure: string | null }
+    }
   | {
       readonly kind: 'map-role'
       readonly session: SessionState

@@ -41,7 +41,7 @@ export class CatalogServices {
     const { processor, postgres, log = () => {} } = options
     const { results, sequenceResets } = applied
     this.#connection = connection
-    this.#jobs = new JobRunner({ processor, results, connection, log })
+    this.#jobs = new JobRunner({ processor, postgres, results, connection, log })
     this.#definitions = new Definitions({ postgres, results, onJobSubmitted: () => this.#jobs.wake() })
     this.#requests = new RequestServer(() =>
       this.#handler(

@@ -1,5 +1,5 @@
 /**
- * Asynchronous jobs: building an index, and validating a constraint. One action submits a job, and a later one runs it on every
+ * Asynchronous jobs: building an index, and validating a constraint. One action submits a job, and a later one ends it on every
  * server (`job-runner.ts`). A job on a small table runs when it is submitted, which spares clients a second OC001.
  */
 CREATE TABLE pg_dsql.jobs (
@@ -56,27 +56,44 @@ EXCEPTION WHEN OTHERS THEN
   RAISE lock_not_available USING MESSAGE = 'an open transaction can see a deleted row that does not fit the index';
 END $$;
 
-/** Applies the action `run-job`. Several processors may send it, and only the first has an effect. */
+/** Does the work of a submitted job. Returns why it has failed, or null. */
+CREATE FUNCTION pg_dsql.work_on_job(id text) RETURNS text LANGUAGE plpgsql AS $$
+DECLARE
+  job pg_dsql.jobs;
+BEGIN
+  SELECT * INTO STRICT job FROM pg_dsql.jobs WHERE job_id = id;
+  IF job.job_type = 'INDEX_BUILD' THEN
+    PERFORM pg_dsql.build_index(job.object_id);
+    PERFORM pg_dsql.reconcile_tables();
+  ELSE
+    EXECUTE (SELECT format('ALTER TABLE %s VALIDATE CONSTRAINT %I', conrelid::regclass, conname) FROM pg_constraint WHERE oid = job.object_id);
+  END IF;
+  RETURN NULL;
+EXCEPTION WHEN OTHERS THEN
+  IF pg_dsql.is_local_error(SQLSTATE) THEN RAISE; END IF;
+  -- Other messages may quote a value, and all roles can read the jobs.
+  RETURN CASE SQLSTATE WHEN '23505' THEN 'found a duplicate key while building the index'
+    WHEN '23503' THEN SQLERRM WHEN '23514' THEN SQLERRM ELSE 'a row has caused an error with SQLSTATE ' || SQLSTATE END;
+END $$;
+
+/**
+ * Applies the action `run-job`. Several processors may send it, and only the first has an effect. With `validation`, the sender has
+ * checked the rows of its snapshot; the constraint itself has checked all later ones.
+ */
 CREATE FUNCTION pg_dsql.run_job(action jsonb) RETURNS jsonb LANGUAGE plpgsql AS $$
 DECLARE
   job pg_dsql.jobs;
-  failure text;
+  failure text := action -> 'validation' ->> 'failure';
 BEGIN
   SELECT * INTO job FROM pg_dsql.jobs WHERE job_id = action ->> 'jobId' AND status = 'submitted';
   IF NOT FOUND THEN RETURN '{}'; END IF;
-  BEGIN
-    IF job.job_type = 'INDEX_BUILD' THEN
-      PERFORM pg_dsql.build_index(job.object_id);
-      PERFORM pg_dsql.reconcile_tables();
-    ELSE
-      EXECUTE (SELECT format('ALTER TABLE %s VALIDATE CONSTRAINT %I', conrelid::regclass, conname) FROM pg_constraint WHERE oid = job.object_id);
-    END IF;
-  EXCEPTION WHEN OTHERS THEN
-    IF pg_dsql.is_local_error(SQLSTATE) THEN RAISE; END IF;
-    -- Other messages may quote a value, and all roles can read the jobs.
-    failure := CASE SQLSTATE WHEN '23505' THEN 'found a duplicate key while building the index'
-      WHEN '23503' THEN SQLERRM WHEN '23514' THEN SQLERRM ELSE 'a row has caused an error with SQLSTATE ' || SQLSTATE END;
-  END;
+  IF NOT action ? 'validation' THEN
+    failure := pg_dsql.work_on_job(job.job_id);
+  ELSIF failure IS NULL THEN
+    -- This processor may be validating too, which locks the row of the constraint.
+    PERFORM pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = job.job_id AND usename = session_user;
+    UPDATE pg_constraint SET convalidated = true WHERE oid = job.object_id;
+  END IF;
   UPDATE pg_dsql.jobs SET status = CASE WHEN failure IS NULL THEN 'completed' ELSE 'failed' END, details = failure,
     update_time = (action ->> 'time')::timestamptz WHERE job_id = job.job_id;
   RETURN '{}';
