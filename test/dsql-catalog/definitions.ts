@@ -111,7 +111,8 @@ export function jobTests(c: Context): void {
   const isValid = (index: string): string => `SELECT indisvalid FROM pg_index WHERE indexrelid = '${index}'::regclass`
 
   it('an index on a large table is built by a job, and then finds rows and conflicts', async () => {
-    await c.a.ddl('CREATE TABLE large (id int PRIMARY KEY, code int, kind int)')
+    // Autovacuum could make a trial be skipped.
+    await c.a.ddl('CREATE TABLE large (id int PRIMARY KEY, code int, kind int) WITH (autovacuum_enabled = false)')
     const fill = (first: number, count: number): string =>
       `INSERT INTO large SELECT i, i, 1 FROM generate_series(${first}, ${first + count - 1}) i`
     await assert.rejects(c.a.run(fill(0, LIMITS.transactionRows + 1)), { code: '54000', message: /row limit/ })
