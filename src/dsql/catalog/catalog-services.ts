@@ -1,4 +1,4 @@
-/** What the catalog does for the sessions of a processor: logins, DDL, and the requests of their backends. */
+/** The services of the catalog for the sessions of a processor: logins, DDL, and the requests of their backends. */
 import type { PostgresAddress } from '../interface/server-options.ts'
 import type { TransactionConnection } from '../interface/transaction.ts'
 import { BackendConnection } from '../processor/backend-connection.ts'

@@ -1,4 +1,4 @@
-/** What one session knows about sequences: the values that it has taken from the journal, and those that it has returned. */
+/** The state of sequences in one session: the values that it has taken from the journal, and those that it has returned. */
 import { SqlStateError } from '../rules/errors.ts'
 import type { ActionResult, CatalogAction } from './actions.ts'
 
@@ -23,7 +23,7 @@ interface Block {
 }
 
 /**
- * With `CACHE 1` each value costs an entry in the journal. A transaction that has used many values takes a quarter as many at
+ * Each value of `CACHE 1` costs an entry in the journal. A transaction that has used many values takes a quarter as many at
  * once, so 3,000 rows need about 40 entries. The session uses the rest later, or it becomes a gap.
  */
 const BULK = { afterValues: 16, divisor: 4, countMax: 256 }
