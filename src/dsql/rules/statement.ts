@@ -1,4 +1,4 @@
-/** What the endpoint needs to know about a statement. Plain data, so that a worker thread can return it. */
+/** The classification of a statement. Plain data, so that a worker thread can return it. */
 import type { Node } from 'libpg-query'
 import { type ErrorDetails, type ErrorRule, SqlStateError } from './errors.ts'
 

@@ -1,4 +1,4 @@
-/** What the endpoint of a processor needs from the region, the commit path and the catalog. */
+/** The dependencies of an endpoint: the region, the commit path and the catalog. */
 import type { SecureContext } from 'node:tls'
 import type { Transaction, TransactionConnection, TransactionProcessor } from '../interface/transaction.ts'
 import type { Limits } from '../rules/limits.ts'

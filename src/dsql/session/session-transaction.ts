@@ -14,7 +14,7 @@ import { checkParameters, type SessionBackend } from './session-backend.ts'
 /** The savepoints and `SET` statements that a transaction may have at once. The endpoint keeps each in memory. */
 const ENTRIES_MAX = 10_000
 
-/** What a transaction has done, as far as a savepoint can undo it. */
+/** The effects of a transaction that a savepoint can undo. */
 interface Work {
   readonly hasDml: boolean
   readonly ddl: TriedDdl | undefined
