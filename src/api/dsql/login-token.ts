@@ -3,6 +3,7 @@
  * endpoint, without its protocol: `HOST/?Action=DbConnectAdmin&X-Amz-...`
  */
 import type { RegionAccounts } from '../../control/accounts/region-accounts.ts'
+import { LIMITS } from '../../dsql/rules/limits.ts'
 import type { DsqlCluster } from '../../records/clusters/cluster-records.ts'
 import { dsqlArnOf } from '../../records/clusters/dsql-records.ts'
 import { refusalOf } from '../calls/authorization.ts'
@@ -11,9 +12,6 @@ import type { LoginDecision } from '../rds-db/login-server.ts'
 import type { DatabaseLogin } from '../rds-db/login-token.ts'
 import { readSignature } from '../signature/credentials.ts'
 import { verifyRequest } from '../signature/verify.ts'
-
-/** AWS's limit: a week. */
-const VALID_SECONDS_MAX = 604_800
 
 /**
  * Identities of other accounts need the permission of the cluster's policy as well.
@@ -34,7 +32,8 @@ export async function decideDsqlLogin(
   try {
     const request = { method: 'GET', url: token.slice(host.length), headers: { host }, body: new Uint8Array() }
     const { expiresSeconds } = readSignature(request.headers, searchParams)
-    if (expiresSeconds === null || expiresSeconds > VALID_SECONDS_MAX) return 'the token is valid for too long'
+    if (expiresSeconds === null || expiresSeconds > LIMITS.tokenValiditySeconds)
+      return 'the token is valid for too long'
     const caller = await verifyRequest(request, {
       ...{ nowMs, region: owner.region, services: ['dsql'] },
       credential: (accessKey, session) => accounts.credential(accessKey, session, nowMs),
