@@ -1,11 +1,15 @@
 /**
- * Fills the overlays of a DSQL cluster's processors under load, changes their number, and kills all processes of the region.
+ * Fills the overlays of a DSQL cluster's processors under load, changes their number, freezes the adjudicator, disables the KMS
+ * key, and kills all processes of the region.
  *
  *   node_modules/.bin/node --test test/dsql-renewal.ts
  */
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, it } from 'node:test'
-import { signal } from '../src/system/processes.ts'
+import { KMS } from '@aws-sdk/client-kms'
+import { clientSettings } from '../src/cli/rds-api.ts'
+import { homeAt } from '../src/host/home/home.ts'
+import { isAlive, signal } from '../src/system/processes.ts'
 import { RegionDsqlCluster } from './dsql-region.ts'
 import { succeeds } from './paired-regions.ts'
 import { RegionHome } from './region-home.ts'
@@ -59,6 +63,27 @@ describe('the processors of a DSQL cluster', () => {
     rows += (await cluster.query(2, `${INSERT} RETURNING id`)).length
     await succeeds(home, 'dsql', 'scale', cluster.identifier, '2')
     assert.deepEqual([await count(), home.processes(`${cluster.identifier}-3`)], [{ count: rows }, []])
+  })
+
+  it('continue after the adjudicator has hung', async () => {
+    const frozen = (await cluster.status()).base?.programPid ?? assert.fail()
+    signal(frozen, 'SIGSTOP')
+    await cluster.untilAvailable(({ base }) => base?.programPid !== frozen)
+    assert.deepEqual(await until('an answer', () => count(0).catch(() => undefined)), { count: rows })
+    assert.equal(isAlive(frozen), false)
+  })
+
+  it('are stopped while the KMS key is disabled', async () => {
+    const kms = new KMS(await clientSettings(homeAt(home.root)))
+    const KeyId = (await kms.createKey({})).KeyMetadata?.Arn
+    await cluster.api((dsql) => dsql.updateCluster({ identifier: cluster.identifier, kmsEncryptionKey: KeyId }))
+    await kms.disableKey({ KeyId })
+    await until('its processes end', () => home.processes(cluster.identifier).length === 0, 120_000)
+    assert.equal((await cluster.status()).status, 'INACTIVE')
+    await kms.enableKey({ KeyId })
+    kms.destroy()
+    await cluster.untilAvailable()
+    assert.deepEqual(await count(), { count: rows })
   })
 
   it('have all commits after every process was killed', async () => {

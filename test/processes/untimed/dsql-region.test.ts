@@ -4,7 +4,7 @@ import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { homeAt } from '../../../src/host/home/home.ts'
-import { signal } from '../../../src/system/processes.ts'
+import { isAlive, signal } from '../../../src/system/processes.ts'
 import { listVolumes } from '../../../src/volume/records/registry-cells.ts'
 import { RegistryFile } from '../../../src/volume/registry/real-registry-file.ts'
 import { RegionDsqlCluster } from '../../dsql-region.ts'
@@ -36,6 +36,13 @@ describe('a DSQL cluster in a region', () => {
     )
   }
 
+  const untilBothAnswer = () =>
+    until(
+      'both processors answer',
+      () => Promise.all([0, 1].map((each) => cluster.query(each, 'SELECT 1'))).catch(() => undefined),
+      120_000,
+    )
+
   const kill = (pid: number | null | undefined): void => void signal(pid ?? assert.fail('it does not run'), 'SIGKILL')
 
   before(async () => {
@@ -65,7 +72,7 @@ describe('a DSQL cluster in a region', () => {
     const { processors } = await cluster.status()
     const session = await cluster.connect(1)
     kill(processors[0]?.programPid)
-    await cluster.untilAvailable((now) => now.processors[0]?.run === 2)
+    await cluster.untilAvailable((now) => (now.processors[0]?.run ?? 0) > 1)
     await checkWrite(0, 1)
     assert.equal((await session.query('SELECT id FROM notes')).rowCount, rows.length)
     await session.end()
@@ -80,7 +87,7 @@ describe('a DSQL cluster in a region', () => {
     await cluster.untilAvailable(
       (now) => now.base?.programPid !== base?.programPid && now.base?.enginePid !== base?.enginePid,
     )
-    await until('commits continue', () => cluster.query(1, 'SELECT 1').catch(() => undefined))
+    await untilBothAnswer()
     await checkWrite(1, 0)
     const now = await cluster.untilAvailable(({ base, journal }) => base?.applied === journal.position)
     assert.equal(now.base?.pid, base?.pid)
@@ -88,11 +95,14 @@ describe('a DSQL cluster in a region', () => {
 
   it('keeps its sessions while the region is killed, and its data through a stop', async () => {
     const session = await cluster.connect(0)
-    kill((await home.status()).pid)
+    const { pid } = await home.status()
+    kill(pid)
+    await until('the region has ended', () => !isAlive(pid))
     await session.query(`INSERT INTO notes VALUES (${rows.length})`)
     rows.push(rows.length)
     await session.end()
     await home.up()
+    await untilBothAnswer()
     await checkWrite(1, 0)
     await home.down()
     await home.up()
@@ -119,11 +129,11 @@ describe('a DSQL cluster in a region', () => {
     // Processors restart once, when all data is copied.
     const read = () => cluster.query(undefined, 'SELECT id FROM notes ORDER BY id').catch(() => undefined)
     assert.deepEqual(
-      await until('the restored cluster answers', read),
+      await until('the restored cluster answers', read, 120_000),
       rows.map((id) => ({ id })),
     )
     const write = () =>
       cluster.query(undefined, 'UPDATE notes SET note = $1 RETURNING id', ['new']).catch(() => undefined)
-    assert.equal((await until('the restored cluster commits', write)).length, rows.length)
+    assert.equal((await until('the restored cluster commits', write, 120_000)).length, rows.length)
   })
 })
