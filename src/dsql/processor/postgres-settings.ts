@@ -25,6 +25,8 @@ export const PROCESSOR_SETTINGS: Settings = {
   track_counts: 'on',
   // Each session has at most one. Commits beyond this number fail, and change nothing.
   max_prepared_transactions: '1000',
+  // No transaction is SERIALIZABLE, and the catalog reads this table with the other locks at each commit: 0.25 ms by default.
+  max_pred_locks_per_transaction: '10',
   max_wal_senders: '4',
   // One slot, and the states of two replication origins.
   max_replication_slots: '4',
