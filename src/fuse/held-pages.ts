@@ -96,7 +96,7 @@ export class HeldPages {
     return this.#orLost(file, () => andThen(this.#options.files.write(file, offset, pages), () => {}))
   }
 
-  /** Nothing is lost if the file has been removed meanwhile. */
+  /** Ends the process after an error, unless the file has been removed meanwhile. */
   #orLost(file: Ino, work: () => Eventual<void>): Eventual<void> {
     return orElse(work, (error) =>
       error instanceof FsError && error.code === 'ENOENT' ? this.truncate(file, 0) : this.#options.onLost(error),
