@@ -4,7 +4,7 @@
  *     node_modules/.bin/node --test test/multi-master-features.ts
  */
 import assert from 'node:assert/strict'
-import { readdirSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { after, afterEach, before, describe, it } from 'node:test'
@@ -80,7 +80,7 @@ describe('SQL', () => {
     assert.deepEqual((await client.execute('SELECT body FROM texts WHERE id = ?', [1]))[0], [{ body: 'one' }])
     const [results] = await client.query('SELECT 1 AS a; ALTER TABLE texts ADD c int INVISIBLE; SELECT 2 AS b')
     assert.deepEqual((results as unknown[]).at(-1), [{ b: 2 }])
-    const lines = Array.from({ length: 600 }, (_, i) => `${i + 2}\ttext\n`)
+    const lines = Array.from({ length: 600 }, (_, i) => Buffer.from(`${i + 2}\ttext\n`))
     await client.query({
       sql: "LOAD DATA LOCAL INFILE 'x' INTO TABLE texts",
       infileStreamFactory: () => Readable.from(lines),
@@ -230,13 +230,15 @@ describe('services', () => {
   })
 
   it('show the load of each member, check all volumes, and list all sockets', async () => {
-    assert.match(await shop.borealis('top', B), /shop-2/)
+    await shop.borealis('cluster', 'modify', 'shop', '--insights')
+    assert.match(await eventually('it has samples', () => shop.borealis('top', B)), /shop-2.*writer/)
     assert.equal((await shop.borealis('volume', 'check', 'shop')).match(/0 differences/g)?.length, 2)
     assert.deepEqual(await socketProblems(home, undefined), [])
   })
 
   it('export the tables', async () => {
     const folder = join(home.root, 'exported')
+    mkdirSync(folder)
     await shop.borealis('export', 'shop', '--to', folder)
     assert(readdirSync(folder, { recursive: true }).some((name) => /orders.*\.parquet$/.test(`${name}`)))
   })

@@ -60,6 +60,7 @@ describe('a multi-master cluster', { skip: (await mysqlProblem()) ?? false }, ()
   })
 
   it('loses nothing under load, when the schema changes and all servers are killed at once', async () => {
+    await shop.run(A, 'CREATE TABLE shop.of_a (id int PRIMARY KEY)', 'CREATE TABLE shop.of_b LIKE shop.of_a')
     const load = await shop.newLoad([A, B], printedSeed('multi-master'), 40)
     load.start()
     try {
@@ -67,12 +68,20 @@ describe('a multi-master cluster', { skip: (await mysqlProblem()) ?? false }, ()
       await shop.run(B, 'ALTER TABLE bank.ledger ADD note int INVISIBLE, ALGORITHM = COPY')
       await load.progress(10, RECOVERY_MS_MAX)
       const killed = (await shop.untilOnline()).map(({ enginePid }) => enginePid!)
+      // Each keeps its applier from a table, and so lacks a commit of the other.
+      const [a, b] = [await shop.connect(A), await shop.connect(B)]
+      await a.query('LOCK TABLES shop.of_b READ')
+      await b.query('LOCK TABLES shop.of_a READ')
+      await shop.run(A, 'INSERT INTO shop.of_a VALUES (1)')
+      await shop.run(B, 'INSERT INTO shop.of_b VALUES (1)')
       for (const pid of killed) process.kill(pid, 'SIGKILL')
       await shop.untilOnline(killed)
       await load.progress(10, RECOVERY_MS_MAX)
     } finally {
       await load.stop()
     }
+    for (const instance of [A, B])
+      assert.deepEqual(await shop.run(instance, 'SELECT count(*) FROM shop.of_a, shop.of_b'), ['1'])
     assert.deepEqual(await load.problems({ isolation: 'locking reads' }, RECOVERY_MS_MAX), [])
   })
 })
