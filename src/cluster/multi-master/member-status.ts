@@ -8,12 +8,12 @@ export interface MemberStatus {
   readonly instance: string
   readonly state:
     | 'online'
-    /** Its writes wait, as another member changes the schema. */
+    /** Writes wait, as another member changes the schema. */
     | 'paused'
     | 'changing-schema'
     | 'without-majority'
     | 'joining'
-    /** Its server runs, and waits for an order. */
+    /** The server runs, and waits for an order. */
     | 'waiting'
     | 'copying'
     | 'offline'

@@ -1,4 +1,4 @@
-/** What the control plane knows of the members of a multi-master cluster at one moment. Pure. */
+/** The control plane's knowledge of the members of a multi-master cluster at one moment. Pure. */
 import type { GroupReport } from '../../engine/interface/writer-group.ts'
 import type { InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import { type GroupMember, memberOf, volumeOfMember } from '../../records/clusters/writer-group.ts'

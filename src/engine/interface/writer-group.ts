@@ -3,12 +3,11 @@
  * The control plane decides, and sends each server an order. A server process belongs to at most one group in its life: it leaves
  * by ending.
  */
-import { fields, integer, list, oneOf, record, text } from '../../system/json-fields.ts'
 
 export type GroupOrder =
   /** Stay outside of any group. A server that is in one ends. */
   | { readonly do: 'stand-by' }
-  /** Outside of a group: get the transactions of `position` from the server of another member. */
+  /** Get the transactions of `position` from the server of another member, outside of a group. */
   | { readonly do: 'fetch'; readonly host: string; readonly port: number; readonly position: string }
   /** Begin a new group. */
   | { readonly do: 'found' }
@@ -51,7 +50,7 @@ export interface GroupReport {
   readonly command: GroupCommand | null
   /** Whether that order is carried out. */
   readonly isDone: boolean
-  /** It has everything that the group had committed when the record got this version. */
+  /** The server has everything that the group had committed when the record got this version. */
   readonly caughtUpVersion: number
   /** The number of the turn that it needs, or has, to change the schema. */
   readonly turn: number | null
@@ -72,62 +71,8 @@ export interface MultiMasterSupport {
   includes(position: string, other: string): boolean
 }
 
-/** As in Aurora. */
+/** Aurora's limit. */
 export const GROUP_MEMBERS_MAX = 4
-
-const ORDERS = ['stand-by', 'fetch', 'found', 'join', 'write', 'pause', 'write-alone'] as const
-const PORT_MAX = 65_535
-
-function orderField(raw: unknown, path: string): GroupOrder {
-  const given = record(raw, path)
-  const what = oneOf(given.do, `${path}.do`, ORDERS)
-  switch (what) {
-    case 'fetch':
-      return {
-        do: what,
-        host: text(given.host, `${path}.host`),
-        port: integer(given.port, `${path}.port`, 1, PORT_MAX),
-        position: text(given.position, `${path}.position`),
-      }
-    case 'join':
-      return { do: what, seeds: list(given.seeds, `${path}.seeds`, text) }
-    case 'write':
-      return { do: what, isSettled: given.isSettled === true }
-    case 'write-alone':
-      return { do: what, turn: integer(given.turn, `${path}.turn`, 0) }
-    default:
-      return { do: what }
-  }
-}
-
-/** @throws SystemError `InvalidField` */
-export function groupCommandField(raw: unknown, path: string): GroupCommand {
-  const { server, version, order } = fields(raw, path, ['server', 'version', 'order'])
-  return {
-    server: text(server, `${path}.server`),
-    version: integer(version, `${path}.version`, 0),
-    order: orderField(order, `${path}.order`),
-  }
-}
-
-/** Reads a part of an instance's report. */
-export function readGroupReport(raw: Readonly<Record<string, unknown>>): GroupReport {
-  const textOf = (value: unknown): string => (typeof value === 'string' ? value : '')
-  const numberOf = (value: unknown): number => (typeof value === 'number' ? value : 0)
-  const view: readonly (Partial<ViewMember> | null)[] = Array.isArray(raw.view) ? raw.view : []
-  return {
-    ...{ server: textOf(raw.server), address: textOf(raw.address) },
-    state: raw.state === 'outside' || raw.state === 'online' ? raw.state : 'joining',
-    view: view.map((each) => ({ server: textOf(each?.server), isReachable: each?.isReachable === true })),
-    ...{ position: textOf(raw.position), purged: textOf(raw.purged) },
-    // It is only compared with commands of the control plane.
-    command: (raw.command ?? null) as GroupCommand | null,
-    isDone: raw.isDone === true,
-    caughtUpVersion: numberOf(raw.caughtUpVersion),
-    turn: typeof raw.turn === 'number' ? raw.turn : null,
-    failedJoins: numberOf(raw.failedJoins),
-  }
-}
 
 /** Orders are compared as texts, so their fields must be in the order of the type. */
 export const isSameCommand = (a: GroupCommand | null, b: GroupCommand | null): boolean =>

@@ -3,11 +3,12 @@
 import type { ClusterMember, EngineCredentials } from '../../engine/interface/database-engine.ts'
 import { CRASHES, type Crash, type ReplicationStall } from '../../engine/interface/fault-request.ts'
 import type { SqlAnswer } from '../../engine/interface/sql-request.ts'
-import { type GroupCommand, groupCommandField } from '../../engine/interface/writer-group.ts'
+import type { GroupCommand } from '../../engine/interface/writer-group.ts'
 import { fields, integer, list, oneOf, record, text } from '../../system/json-fields.ts'
 import { type CapacityTarget, capacityField } from './capacity-messages.ts'
 import { type DsqlSettings, dsqlField } from './dsql-messages.ts'
 import { type GlobalUpdate, globalField } from './global-messages.ts'
+import { groupCommandField } from './group-messages.ts'
 import { type LeaseSettings, leaseField } from './lease-messages.ts'
 import { type Address, addressField, parametersField } from './settings-file.ts'
 

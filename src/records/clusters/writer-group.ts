@@ -3,26 +3,26 @@ import type { VolumeId } from '../../protocol/lsn.ts'
 import type { ClusterSettings } from '../settings/cluster-settings.ts'
 
 export type MemberData =
-  /** It needs a volume. */
+  /** The member needs a volume. */
   | { readonly is: 'missing' }
-  /** Its volume is being created. The point is recorded first, so that this can be repeated. */
+  /** The volume is being created. The point is recorded first, so that this can be repeated. */
   | {
       readonly is: 'branching'
       readonly volume: VolumeId
       readonly from: { readonly volume: VolumeId; readonly lsn: number }
     }
-  /** Its volume has nothing that the others lack, as it has never been told to join. */
+  /** The volume has nothing that the others lack, as the member has never been told to join. */
   | { readonly is: 'branched'; readonly volume: VolumeId }
-  /** Its volume may have commits that no other has. */
+  /** The volume may have commits that no other has. */
   | { readonly is: 'joined'; readonly volume: VolumeId }
 
 export interface GroupMember {
   /** The `resourceId` of its instance, which stays when that is renamed. */
   readonly id: string
-  /** From 1; no two members have the same. */
+  /** Counts from 1; no two members have the same. */
   readonly slot: number
   readonly data: MemberData
-  /** For a member that is being deleted: the version at which it was known to have ended. */
+  /** The version at which a member that is being deleted was known to have ended. */
   readonly leftAt?: number
 }
 

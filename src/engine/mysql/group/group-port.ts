@@ -4,7 +4,7 @@ import { createServer } from 'node:net'
 import { EngineError } from '../../interface/engine-error.ts'
 import { GROUP_HOST } from './group-settings.ts'
 
-/** Below the ports that Linux gives to connections, one of which could take it before the server listens. */
+/** The range is below the ports that Linux gives to connections, one of which could take it before the server listens. */
 const PORTS = [20_000, 30_000] as const
 const ATTEMPTS_MAX = 100
 

@@ -13,7 +13,7 @@ export interface ServerStatus extends Pick<GroupReport, 'server' | 'position' | 
   readonly state: string
 }
 
-/** This table exists without `performance_schema = ON`, too. */
+/** The table exists without `performance_schema = ON`, too. */
 const MEMBERS = 'SELECT member_id AS id, member_state AS state FROM performance_schema.replication_group_members'
 const POSITION = 'SELECT @@server_uuid AS server, @@GLOBAL.gtid_executed AS position, @@GLOBAL.gtid_purged AS purged'
 
