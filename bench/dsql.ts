@@ -130,5 +130,9 @@ export const run: Bench = async ({ args, log }) => {
   const tables = await compareCommits(sides, settings, log)
   await Promise.all(Object.values(sides).flatMap((clients) => clients.map((client) => client.end())))
   const loaded = await LoadedDsql.start(home, cluster, new Random(1), PAUSE_MS_MAX)
-  return [...tables, await measureKills(loaded, settings).finally(() => loaded.load.stop())]
+  try {
+    return [...tables, await measureKills(loaded, settings)]
+  } finally {
+    await loaded.load.stop()
+  }
 }

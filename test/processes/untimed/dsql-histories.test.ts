@@ -78,7 +78,11 @@ describe('histories of a DSQL cluster', () => {
     const missing = new Set(names)
     const search = async (): Promise<boolean> => {
       load.start()
-      await load.progress(20).finally(() => load.stop())
+      try {
+        await load.progress(20)
+      } finally {
+        await load.stop()
+      }
       for (const problem of await load.problems(guarantees, 0)) missing.delete(problem.split(':')[0]!)
       return missing.size === 0
     }
@@ -102,10 +106,12 @@ describe('histories of a DSQL cluster', () => {
       }
       connection.close()
     })
-    await work().finally(() => {
+    try {
+      await work()
+    } finally {
       isDone = true
-      return Promise.all(observers)
-    })
+      await Promise.all(observers)
+    }
   }
 
   it('have dirty reads and torn transactions if each statement commits by itself', async () => {
