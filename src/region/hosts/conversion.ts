@@ -2,6 +2,7 @@
  * Converts a single machine into the first host of a region with several, while its instances and zones keep running. The
  * conversion is decided when the membership is written. Every later start of the host continues it until it is complete.
  */
+
 import { existsSync, mkdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { foundEtcd } from '../../host/etcd/etcd-members.ts'
@@ -16,6 +17,7 @@ import { type Membership, peerFiles, writeCredentials, writeMembership } from '.
 import { withEtcd } from '../../host/peers/open-etcd.ts'
 import { ProcessList } from '../../host/processes/process-list.ts'
 import { ControlStore } from '../../records/clusters/control-store.ts'
+import { refuseForMultiMaster } from '../../records/clusters/multi-master-refusals.ts'
 import {
   createMachineTables,
   machineList,
@@ -41,6 +43,11 @@ export function checkProcesses(home: Pick<Home, 'state'>): void {
   throw new UserError(
     `an earlier version has left processes running (${names.join(', ')}), which cannot work with several hosts: use borealis down and borealis up first`,
   )
+}
+
+/** Refuses further hosts while a cluster cannot work with them. @throws ControlPlaneError `ClusterState` */
+export function checkClusters(store: ControlStore): void {
+  for (const cluster of store.clusters()) refuseForMultiMaster(cluster, 'hosts')
 }
 
 /** Does everything that may fail because of the machine, while the region runs as before. @throws UserError */

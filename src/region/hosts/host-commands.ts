@@ -10,7 +10,6 @@ import { peerFiles, readCredentials } from '../../host/peers/membership.ts'
 import { usesExternalEtcd } from '../../host/peers/open-etcd.ts'
 import { differingSettings } from '../../host/peers/shared-settings.ts'
 import { type ClusterRecord, machineOf as machineOfInstance } from '../../records/clusters/cluster-records.ts'
-import { refuseForMultiMaster } from '../../records/clusters/multi-master-refusals.ts'
 import { ControlPlaneError } from '../../records/control-plane-error.ts'
 import { addInvitation, isInvited, type MachineRecord, machineOf } from '../../records/machines/machine-records.ts'
 import { integer, oneOf, record, text } from '../../system/json-fields.ts'
@@ -20,6 +19,7 @@ import type { HostStatus, JoinAnswer, JoinRequest } from '../host-messages.ts'
 import type { Region } from '../region.ts'
 import { buildStatus } from '../region-report.ts'
 import { ZONES } from '../storage-layout.ts'
+import { checkClusters } from './conversion.ts'
 import { zoneForNewMachine } from './machine-plan.ts'
 import type { MembershipLoop } from './membership-loop.ts'
 import { parseHostAddress } from './own-address.ts'
@@ -105,7 +105,7 @@ export class HostCommands {
 
   #invite(through: string): string {
     const { home, store } = this.#region
-    for (const cluster of store.clusters()) refuseForMultiMaster(cluster, 'hosts')
+    checkClusters(store)
     const { address, port } = this.#find(through)
     const secret = newSecret()
     addInvitation(store.database, secretHash(secret), Date.now() + INVITATION_MS, Date.now())
@@ -121,7 +121,7 @@ export class HostCommands {
   #checkNewcomer(request: JoinRequest): void {
     if (!isInvited(this.#region.store.database, secretHash(text(request.secret, 'secret')), Date.now()))
       throw new UserError('the token has expired: get another one with borealis host invite')
-    for (const cluster of this.#region.store.clusters()) refuseForMultiMaster(cluster, 'hosts')
+    checkClusters(this.#region.store)
     const differenceMs = Math.abs(integer(request.nowMs, 'nowMs') - Date.now())
     if (differenceMs > CLOCK_DIFFERENCE_MS_MAX)
       throw new UserError(`the clock of this machine differs from the region's by ${Math.round(differenceMs / 1000)} s`)
