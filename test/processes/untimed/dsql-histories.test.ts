@@ -15,6 +15,8 @@ import { pause, until } from '../../waiting.ts'
 const GUARANTEES: Guarantees = { isolation: 'snapshot', isRealTime: true }
 /** Anomalies appear within a second or two on an idle machine. */
 const SEARCH_MS_MAX = 200_000
+/** Under a continuous load, a slow applier can fall so far behind that its own clients never commit. */
+const BURST_MS = 700
 
 /** The codes of the commit path, and PostgreSQL's for a serialization failure, a deadlock and a lock timeout. */
 const CONFLICTS = ['Conflict', 'SchemaChanged', '40001', '40P01', '55P03']
@@ -77,12 +79,10 @@ describe('histories of a DSQL cluster', () => {
   async function untilFound(load: WritersLoad, names: readonly string[], guarantees = GUARANTEES): Promise<void> {
     const missing = new Set(names)
     const search = async (): Promise<boolean> => {
+      await Promise.all(cluster.processors.map(({ processor }) => processor.catchUp()))
       load.start()
-      try {
-        await load.progress(20)
-      } finally {
-        await load.stop()
-      }
+      await pause(BURST_MS)
+      await load.stop()
       for (const problem of await load.problems(guarantees, 0)) missing.delete(problem.split(':')[0]!)
       return missing.size === 0
     }
