@@ -131,7 +131,12 @@ export async function withStandbys(
   }
 }
 
-const COPIES: { readonly [S in SideName]?: CopyCount } = { volume: 6, 'three-copies': 3, 'one-copy': 1 }
+const COPIES: { readonly [S in SideName]?: CopyCount } = {
+  volume: 6,
+  'write-back': 6,
+  'three-copies': 3,
+  'one-copy': 1,
+}
 
 async function onVolume(
   name: SideName,
@@ -154,6 +159,7 @@ async function onVolume(
     address: nextAddress(),
     port: PORT,
     delays,
+    allowsWriteBack: name === 'write-back',
   })
   const zones = server.zonePids
   return {

@@ -6,7 +6,6 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { engineNamed } from '../../src/engine/engines.ts'
 import { generatePassword } from '../../src/engine/logins/generated-password.ts'
-import { allowsWriteBack } from '../../src/host/home/write-back.ts'
 import { type InstanceReport, parseReport } from '../../src/instance/messages/instance-report.ts'
 import { SERVER_MEMORY_MIB, writeSettings } from '../../src/instance/messages/settings-file.ts'
 import type { CopyCount } from '../../src/protocol/group.ts'
@@ -40,6 +39,7 @@ export interface VolumePlace {
   readonly port: number
   /** Adds a delay between zones; undefined for direct connections. */
   readonly delays: Delays | undefined
+  readonly allowsWriteBack?: boolean
 }
 
 export class VolumeServer {
@@ -117,7 +117,7 @@ export class VolumeServer {
       ...issueServer(authority, [address], validity),
       authorityCertificate: authority.certificate,
       master: { name: engineNamed(engine.name).logins.defaultMasterUser, password: generatePassword() },
-      allowsWriteBack: allowsWriteBack(),
+      allowsWriteBack: this.#place.allowsWriteBack === true,
       primary: null,
       parameters: {},
       control: null,
