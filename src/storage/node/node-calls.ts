@@ -27,6 +27,7 @@ import type { SegmentTable } from '../segment/segment-table.ts'
 import type { BackgroundWork } from '../writing/background-work.ts'
 import { checkSignature } from './call-signature.ts'
 import type { SegmentChanges } from './segment-changes.ts'
+import type { VolumeLocks } from './volume-locks.ts'
 
 interface Answered<M extends Method> {
   readonly value: Calls[M]['value']
@@ -59,6 +60,7 @@ export interface CalledParts {
   readonly work: BackgroundWork
   readonly repairs: Repairs
   readonly changes: SegmentChanges
+  readonly locks: VolumeLocks
 }
 
 export class NodeCalls {
@@ -69,9 +71,10 @@ export class NodeCalls {
   readonly #work: BackgroundWork
   readonly #repairs: Repairs
   readonly #changes: SegmentChanges
+  readonly #locks: VolumeLocks
   readonly #holds: LayerHolds
 
-  constructor(node: NodeContext, { table, log, space, work, repairs, changes }: CalledParts) {
+  constructor(node: NodeContext, { table, log, space, work, repairs, changes, locks }: CalledParts) {
     this.#node = node
     this.#table = table
     this.#log = log
@@ -79,6 +82,7 @@ export class NodeCalls {
     this.#work = work
     this.#repairs = repairs
     this.#changes = changes
+    this.#locks = locks
     this.#holds = new LayerHolds(() => node.now())
   }
 
@@ -133,6 +137,16 @@ export class NodeCalls {
     return segment
   }
 
+  /** Logs cannot be cut without their key, which may be back before the next tick. Unlocking replays them without annulled records. */
+  #applySeal(volume: NodeVolume): void {
+    try {
+      this.#changes.applySeal(volume)
+    } catch (error) {
+      if (error instanceof VolumeError && error.code === 'KeyUnavailable') this.#locks.lock(volume)
+      throw error
+    }
+  }
+
   /** Answers from a segment's log. A segment whose log is damaged starts again from its layers. */
   #fromLog<T>(segment: Segment, answer: () => T): T {
     let answered: T | undefined
@@ -163,7 +177,7 @@ export class NodeCalls {
 
     seal: ({ state }) => {
       const volume = this.#volume(state.volume)
-      if (volume.seal(state, () => this.#changes.forgetLogs(state.volume))) this.#changes.applySeal(volume)
+      if (volume.seal(state, () => this.#changes.forgetLogs(state.volume))) this.#applySeal(volume)
       // A repeated call waits for records that only some members have. The round of gossip that began with the first call may
       // have ended before those members were sealed, and the next one is seconds away.
       else for (const segment of this.#table.of(state.volume)) this.#repairs.requestGossip(segment)
@@ -187,7 +201,7 @@ export class NodeCalls {
       }
       let volume = this.#table.volumes.get(state.volume)
       if (volume === undefined) volume = this.#table.addVolume(state)
-      else if (volume.adopt(state, () => this.#changes.forgetLogs(state.volume))) this.#changes.applySeal(volume)
+      else if (volume.adopt(state, () => this.#changes.forgetLogs(state.volume))) this.#applySeal(volume)
       let segment = this.#table.get(state.volume, config.group)
       const own = config.members.find((member) => member.incarnation === incarnation)
       // The node is no longer a member, or was removed and became a member of the other kind without being told in between.

@@ -79,7 +79,10 @@ export class SegmentChanges {
     this.#users.appends.dropStaged((segment) => segment.volume === volume && volume.fencedEpoch > volume.state.epoch)
   }
 
-  /** A new epoch is in force: every segment of the volume cuts its log. */
+  /**
+   * A new epoch is in force: every segment of the volume cuts its log.
+   * @throws VolumeError `KeyUnavailable`: the caller must lock the volume
+   */
   applySeal(volume: NodeVolume): void {
     this.#users.space.reserveForRecovery(volume.state.volume)
     this.#users.appends.dropStaged((segment) => segment.volume === volume)
@@ -94,7 +97,7 @@ export class SegmentChanges {
     try {
       this.withLog(segment, () => segment.truncate())
     } catch (cause) {
-      if (!(cause instanceof VolumeError) || cause.code !== 'DiskFull') throw cause
+      if (!(cause instanceof VolumeError) || cause.code === 'KeyUnavailable') throw cause
       throw new Error(`the log of a segment cannot be cut, so annulled records would count: ${cause.message}`, {
         cause,
       })

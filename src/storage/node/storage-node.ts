@@ -76,8 +76,8 @@ export class StorageNode implements NodePort {
     this.#log = log
     this.#appends = appends
     this.#reads = new Reads(node, table, repairs)
-    this.#calls = new NodeCalls(node, { table, log, space, work, repairs, changes })
     this.locks = new VolumeLocks(node, dependencies, { table, log, changes })
+    this.#calls = new NodeCalls(node, { table, log, space, work, repairs, changes, locks: this.locks })
     this.#recycling = new LogRecycling(node, log, this.#floor, { table, space, work, repairs, locks: this.locks })
     for (const segment of table.all()) changes.watch(segment)
   }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { createSecretKey, randomFillSync } from 'node:crypto'
 import { describe, it } from 'node:test'
 import { LoneNode, recordAfter, STATE } from '../../../test/single-node.ts'
-import { groupIndex, type Lsn, ZERO_LSN } from '../../protocol/lsn.ts'
+import { groupIndex, type Lsn, lsn, ZERO_LSN } from '../../protocol/lsn.ts'
 import { volumeKeyId } from '../../protocol/volume-key.ts'
 import type { VolumeKeys } from '../encryption/volume-keys.ts'
 
@@ -79,6 +79,23 @@ describe('an encrypted volume', () => {
     append(lone, ZERO_LSN, BLOCKS)
     assert.notDeepEqual(filesWithText(lone), [])
   })
+
+  for (const returns of ['before', 'after'] as const)
+    it(`loses exactly the annulled records if its key is missing at an opening, and returns ${returns} the next tick`, () => {
+      const { keys, lone, last } = begun()
+      const kept = recordAfter(last, 3, 1)
+      const annulled = recordAfter(kept.lsn, 3, 2)
+      lone.append({}, kept, annulled)
+      lone.commit()
+      const truncations = [{ epoch: 2, from: kept.lsn, to: lsn(annulled.lsn + 10_000) }]
+      const state = { ...STATE, keyId: KEY_ID, epoch: 2, truncations, grantVersion: 2 }
+      keys.set(false)
+      assert.throws(() => lone.call('seal', { state }), { code: 'KeyUnavailable' })
+      if (returns === 'after') lone.node.tick()
+      keys.set(true)
+      lone.node.tick()
+      assert.equal(lone.call('seal', { state }).segments[0]?.scl, kept.lsn)
+    })
 
   for (const how of ['is withdrawn', 'is missing at a start'] as const)
     it(`refuses everything while its key ${how}, and continues with all acknowledged records afterwards`, () => {

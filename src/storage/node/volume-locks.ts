@@ -44,11 +44,12 @@ export class VolumeLocks {
     this.#version = this.#encryption.version
     const { table } = this.#parts
     for (const volume of [...table.volumes.values()])
-      if (!this.#encryption.hasKey(volume.state.keyId)) this.#lock(volume)
+      if (!this.#encryption.hasKey(volume.state.keyId)) this.lock(volume)
     this.#unlock()
   }
 
-  #lock(volume: NodeVolume): void {
+  /** Locks a volume whose key is missing. The tick after the key's arrival unlocks it. */
+  lock(volume: NodeVolume): void {
     const { table, changes } = this.#parts
     const entries = new Map<string, LogPosition>()
     for (const segment of table.of(volume.state.volume)) {

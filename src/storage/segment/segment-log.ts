@@ -129,15 +129,15 @@ export class SegmentLog {
     return summaries
   }
 
-  /** Drops everything above `at`. @returns the new end of the chain */
+  /** Drops everything above `at`; nothing if `read` throws. @returns the new end of the chain */
   truncate(at: Lsn, read: (position: LogPosition) => Uint8Array): Lsn {
     const index = this.#firstAbove(at)
     const cut = this.#stretches[index]
     if (cut === undefined) return this.end
+    const records = cut.after >= at ? [] : recordsOfEntry(read(cut.position))
     this.#stretches.length = index
-    if (cut.after >= at) return cut.after
     let last = cut.after
-    for (const record of recordsOfEntry(read(cut.position))) {
+    for (const record of records) {
       if (record.lsn > cut.after && record.lsn <= at) last = record.lsn
     }
     if (last > cut.after) this.#stretches.push({ after: cut.after, last, position: cut.position })
