@@ -31,4 +31,5 @@ export const FAILED_SEEDS: Readonly<Record<string, readonly number[]>> = {
   'a node misses the last opening of a volume that has no writer': [179325517],
   'the last check of a backup begins while expired copies are deleted': [4005464484],
   'a key is withdrawn during an opening': [3990508738],
+  'many segments gossip while the registry is absent': [1500003483],
 }

@@ -20,7 +20,8 @@ export async function outlastRegistry(simulation: Simulation): Promise<void> {
   const readers = workload.readers.filter(({ isOpen, volume }) => isOpen && watch.records.get(volume)?.stage === 'live')
   if (readers.length === 0) return
   store.state = 'unavailable'
-  await pass(ABSENT_US)
+  // The regular gossip of a hundred segments would reach the limit of events in one wait.
+  for (let passedUs = 0; passedUs < ABSENT_US; passedUs += SETTLE_US) await pass(SETTLE_US)
   store.state = 'available'
   const admin = workload.adminClient
   for (const { volume } of readers) {

@@ -36,7 +36,7 @@ import type { Trace } from './trace.ts'
 import { KEY_ID, SimVolumeKeys } from './volume-keys.ts'
 import { Workload } from './workload.ts'
 
-/** A run has tens of thousands of events. One that exceeds this limit is in an endless loop. */
+/** A run has tens of thousands of events. One that exceeds this limit while it waits for one thing is in an endless loop. */
 const EVENTS_MAX = 3_000_000
 const BOOT_US_MAX = 5_000_000
 /** Seeds 12, 36, 60 and so on have a continuous backup. They take twice as long. */
@@ -85,7 +85,6 @@ export class Simulation {
   #mustDrainPromises = false
   #failure: { readonly error: unknown } | undefined
   #clientCount = 0
-  #events = 0
   readonly #groupEnds = new Map<string, GroupEnd[]>()
 
   constructor(dependencies: ScenarioDependencies, adjust: (swarm: Swarm) => Swarm) {
@@ -253,9 +252,9 @@ export class Simulation {
   async runUntil(condition: () => boolean, usMax: number): Promise<boolean> {
     const limitUs = this.events.nowUs + usMax
     await this.#settle()
-    while (!condition()) {
+    for (let events = 0; !condition(); events++) {
       if (this.events.nowUs > limitUs) return false
-      if (++this.#events > EVENTS_MAX) throw new Violation('a run comes to an end', `${EVENTS_MAX} events`)
+      if (events >= EVENTS_MAX) throw new Violation('a run comes to an end', `${EVENTS_MAX} events`)
       if (!this.events.step()) return false
       if (this.#mustDrainPromises) await this.#settle()
       else this.#throwFailure()
