@@ -11,13 +11,14 @@ import {
   writeSync,
 } from 'node:fs'
 import { invariant, VolumeError } from '../../protocol/errors.ts'
-import { isAligned } from './aligned.ts'
+import { alignedBuffer, DISK_ALIGNMENT, isAligned } from './aligned.ts'
 import type { DiskFile } from './disk.ts'
 import { FileBlocks, rangesToRewrite } from './real-file-blocks.ts'
 import type { SharedFlush, SharingFile } from './real-shared-flush.ts'
 
 /** Size of one write when a file is filled with zeros: large enough to be fast, small enough not to block other work. */
-const ZEROES = new Uint8Array(1 << 20)
+const ZEROES_BYTES = 1 << 20
+let zeroes: Uint8Array | undefined
 
 const codeOf = (error: unknown): string | undefined =>
   error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : undefined
@@ -139,9 +140,7 @@ export class RealFile implements DiskFile, SharingFile {
     this.#flush?.settle()
     const before = this.size()
     try {
-      for (let at = before; at < length; at += ZEROES.length) {
-        writeAll(this.#fd, at, ZEROES, Math.min(ZEROES.length, length - at))
-      }
+      if (!fillDirectly(this.#fd, before, length)) fill(this.#fd, before, length)
     } catch (error) {
       giveBack(this.#fd, before)
       throw diskFailure(this.path, error)
@@ -154,8 +153,8 @@ export class RealFile implements DiskFile, SharingFile {
     const ranges = onDisk(this.path, () => rangesToRewrite(this.#fd))
     if (ranges.length === 0) return
     for (const { from, end } of ranges) {
-      for (let at = from; at < end; at += ZEROES.length) {
-        this.write(at, this.read(at, Math.min(ZEROES.length, end - at)))
+      for (let at = from; at < end; at += ZEROES_BYTES) {
+        this.write(at, this.read(at, Math.min(ZEROES_BYTES, end - at)))
       }
     }
     this.sync()
@@ -214,6 +213,29 @@ export class RealFile implements DiskFile, SharingFile {
       ? new VolumeError('Corrupt', `${this.path}: writes before the failed sync are lost`, { cause: error })
       : error
     return this.#syncFailure
+  }
+}
+
+function fill(fd: number, from: number, end: number): void {
+  zeroes ??= alignedBuffer(ZEROES_BYTES)
+  for (let at = from; at < end; at += ZEROES_BYTES) writeAll(fd, at, zeroes, Math.min(ZEROES_BYTES, end - at))
+}
+
+/**
+ * Writes zeros past the kernel's cache. Filling the cache would take a third of a new node's time in a bulk load, and each
+ * durable write would have to remove its pages again. @returns false when that is not possible
+ */
+function fillDirectly(fd: number, from: number, end: number): boolean {
+  const direct = from % DISK_ALIGNMENT === 0 && end % DISK_ALIGNMENT === 0 ? openDirect(fd, 0) : 'none'
+  if (direct === 'none') return false
+  try {
+    fill(direct, from, end)
+    return true
+  } catch (error) {
+    if (codeOf(error) === 'EINVAL') return false
+    throw error
+  } finally {
+    closeSync(direct)
   }
 }
 
