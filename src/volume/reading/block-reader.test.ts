@@ -7,14 +7,14 @@ import { VolumeError } from '../../protocol/errors.ts'
 import { lsn, volumeId } from '../../protocol/lsn.ts'
 import { decodeRead, encodePage } from '../../protocol/message.ts'
 import { NodeClient } from '../nodes/node-client.ts'
-import { BlockReader } from './block-reader.ts'
+import { type BlockRead, BlockReader } from './block-reader.ts'
 
 function setUp() {
   const transport = new ScriptedTransport()
   const time = { ms: 0 }
   const client = new NodeClient(transport, { now: () => time.ms, wallClock: () => 0 })
   const blockReader = new BlockReader(client)
-  const read = (count = 1): string[] => {
+  const read = (count = 1, mayBeBehind?: BlockRead['mayBeBehind']): string[] => {
     const outcomes: string[] = []
     blockReader.read(
       {
@@ -25,6 +25,7 @@ function setUp() {
         volumeEpoch: 1,
         readPoint: lsn(100),
         minScl: null,
+        mayBeBehind,
       },
       (outcome) => {
         if (outcome instanceof VolumeError) outcomes.push(outcome.code)
@@ -61,6 +62,16 @@ describe('a read', () => {
     assert.equal(requests.length, 1)
     assert.ok(['a', 'c', 'e'].includes(requests[0]?.address ?? ''))
     answer(requests[0], 7)
+    assert.deepEqual(outcomes, ['byte 7'])
+  })
+
+  it('is sent to members that may be behind only when the others have failed', () => {
+    const { read, asked, answer } = setUp()
+    const outcomes = read(1, ({ address }) => address !== 'e')
+    const [first] = asked()
+    assert.equal(first?.address, 'e')
+    answer(first, 'Corrupt')
+    answer(asked()[0], 7)
     assert.deepEqual(outcomes, ['byte 7'])
   })
 

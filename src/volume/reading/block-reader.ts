@@ -21,6 +21,8 @@ export interface BlockRead {
   readonly volumeEpoch: number
   readonly readPoint: Lsn
   readonly minScl: Lsn | null
+  /** Whether a member is not known to have reached `minScl`. It is then asked last. */
+  readonly mayBeBehind?: (member: Member) => boolean
 }
 
 interface PendingRead {
@@ -69,7 +71,7 @@ export class BlockReader {
    * `StaleMembership` end the read at once, other errors only after all full members have failed.
    */
   read(read: BlockRead, done: (outcome: BlockRun | VolumeError) => void): void {
-    const candidates = this.#order(read.config.members.filter((m) => m.kind === 'full'))
+    const candidates = this.#order(read)
     const outstanding: PendingRead = {
       read,
       weight: 1 + (read.count - 1) / BLOCKS_PER_WEIGHT,
@@ -84,10 +86,11 @@ export class BlockReader {
     this.#ask(outstanding)
   }
 
-  #order(members: Member[]): Member[] {
+  #order({ config, mayBeBehind }: BlockRead): Member[] {
+    const members = config.members.filter(({ kind }) => kind === 'full')
     members.sort((a, b) => this.#cost(a.address) - this.#cost(b.address))
     if (++this.#reads % PROBE_EVERY === 0) members.push(members.shift() as Member)
-    return members
+    return mayBeBehind === undefined ? members : members.sort((a, b) => Number(mayBeBehind(a)) - Number(mayBeBehind(b)))
   }
 
   #cost(address: string): number {

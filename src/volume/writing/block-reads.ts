@@ -236,6 +236,7 @@ export class BlockReads {
     const group = this.#groupOf(first)
     const target = replication.groups.get(group)
     invariant(target !== undefined, 'a block was read from a group that does not exist')
+    const minScl = durability.groupPoint(group)
     blockReader.read(
       {
         volume: volume.volume,
@@ -244,7 +245,8 @@ export class BlockReads {
         count,
         volumeEpoch: volume.epoch,
         readPoint: durability.vdl,
-        minScl: durability.groupPoint(group),
+        minScl,
+        mayBeBehind: ({ address }) => (target.replicaAt(address)?.scl ?? 0) < minScl,
       },
       done,
     )

@@ -66,11 +66,11 @@ export class MiniTransaction {
     target: ReplicaGroup,
     offset: number,
     payloadBytes: number,
-    rest: Pick<PlacedRecord, 'kind' | 'flags' | 'block' | 'prevBlock'>,
+    { kind, flags, block, prevBlock }: Pick<PlacedRecord, 'kind' | 'flags' | 'block' | 'prevBlock'>,
   ): void {
     target.builder.length = offset + RECORD_HEADER_BYTES + payloadBytes
     this.#bytes += RECORD_HEADER_BYTES + payloadBytes
-    this.#placed.push({ target, offset, payloadBytes, lsn: ZERO_LSN, ...rest })
+    this.#placed.push({ target, offset, payloadBytes, kind, flags, block, prevBlock, lsn: ZERO_LSN })
   }
 
   /**

@@ -2,7 +2,7 @@
  * The writer's state of one protection group: its members with their progress, the next frame, and the frames that are
  * not durable.
  */
-import { copyRules, type GroupConfig, type Member, nextMembers, writeQuorum } from '../../protocol/group.ts'
+import { copyRules, type GroupConfig, isJoint, type Member, nextMembers, writeQuorum } from '../../protocol/group.ts'
 import { type GroupIndex, type Lsn, ZERO_LSN } from '../../protocol/lsn.ts'
 import type { Status } from '../../protocol/message.ts'
 import { type Quorum, quorumLsn } from '../../protocol/quorum.ts'
@@ -22,6 +22,8 @@ export interface Replica {
    * old one may be lost, so nothing is sent until it has acknowledged its SCL.
    */
   sending: 'streaming' | 'probing' | 'paused'
+  /** Whether its frames wait for the next tick, because others form a write quorum. */
+  isHeldBack: boolean
   /** When it last made progress, or was sent a frame after acknowledging everything. */
   progressAtMs: number
   /** A probe is sent after this time without progress. Doubles with each probe. */
@@ -40,6 +42,7 @@ export class ReplicaGroup {
   #config: GroupConfig
   #quorum: Quorum
   #replicas: Replica[]
+  #byZone: Replica[] = []
   readonly #byAddress = new Map<string, Replica>()
   /** Frames that are not durable, or not yet sent to a slow member; in LSN order. */
   #frames: Frame[] = []
@@ -84,9 +87,13 @@ export class ReplicaGroup {
           applyDelayMs: 0,
           sentLsn: ZERO_LSN,
           sending: 'streaming',
+          isHeldBack: false,
           progressAtMs: nowMs,
           probeAfterMs: PROBE_AFTER_MS_MIN,
         },
+    )
+    this.#byZone = this.#replicas.toSorted(
+      (a, b) => Number(a.member.zone > b.member.zone) - Number(a.member.zone < b.member.zone),
     )
     this.#byAddress.clear()
     for (const replica of this.#replicas) this.#byAddress.set(replica.member.address, replica)
@@ -108,6 +115,25 @@ export class ReplicaGroup {
     this.#frameBytes += frame.message.length
   }
 
+  /**
+   * Holds back all replicas but a write quorum in as few zones as possible, if so many have acknowledged everything up to `after`.
+   * Otherwise, and during a membership change, none is held back.
+   */
+  holdBackSurplus(after: Lsn): void {
+    let missing = isJoint(this.#config) ? Number.POSITIVE_INFINITY : copyRules(this.#replicas.length).writeCopies
+    for (const replica of this.#byZone) {
+      replica.isHeldBack =
+        missing === 0 || replica.scl < after || replica.status !== 'Ok' || replica.sending === 'paused'
+      if (!replica.isHeldBack) missing--
+    }
+    if (missing > 0) this.release()
+  }
+
+  /** Ends `holdBackSurplus`. */
+  release(): void {
+    for (const replica of this.#replicas) replica.isHeldBack = false
+  }
+
   /** Marks all frames as sent to a replica that is unreachable, so that none is kept for it. */
   skipFrames(replica: Replica): void {
     replica.sentLsn = this.#frames.at(-1)?.last ?? replica.sentLsn
@@ -115,7 +141,7 @@ export class ReplicaGroup {
 
   /** The next frame to send to a replica. */
   nextFrame(replica: Replica): Frame | undefined {
-    if (replica.sending === 'paused') return undefined
+    if (replica.sending === 'paused' || replica.isHeldBack) return undefined
     const frames = this.#frames
     let low = frames.length
     // Nearly always it is the last frame, or there is none.

@@ -2,13 +2,15 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { ScriptedTransport } from '../../../test/scripted-transport.ts'
 import { stateOf } from '../../../test/segment-table-on.ts'
-import { sixMembers } from '../../../test/six-member-group.ts'
+import { memberOf, sixMembers } from '../../../test/six-member-group.ts'
 import { Durability } from '../../protocol/durability.ts'
 import { VolumeError } from '../../protocol/errors.ts'
-import { groupIndex, lsn, ZERO_LSN } from '../../protocol/lsn.ts'
+import { beginChange } from '../../protocol/group.ts'
+import { groupIndex, lsn, nodeId, ZERO_LSN } from '../../protocol/lsn.ts'
 import type { Ack } from '../../protocol/message.ts'
 import { NodeClient } from '../nodes/node-client.ts'
 import { BlockReader } from '../reading/block-reader.ts'
+import { MiniTransaction } from './mini-transaction.ts'
 import { Replication } from './replication.ts'
 import type { WriterControl } from './writer-dependencies.ts'
 import { DEFAULT_WRITER_OPTIONS } from './writer-options.ts'
@@ -16,7 +18,7 @@ import { DEFAULT_WRITER_OPTIONS } from './writer-options.ts'
 const unexpected = () => Promise.reject(new Error('unexpected request'))
 
 /** The replication of a writer with epoch 2, of one group with a record that ends at 100. */
-function setUp(control: Partial<WriterControl> = {}) {
+function setUp(control: Partial<WriterControl> = {}, options = DEFAULT_WRITER_OPTIONS) {
   const transport = new ScriptedTransport()
   const client = new NodeClient(transport, { now: () => 0, wallClock: () => 0 })
   const state = stateOf(7, { epoch: 2 })
@@ -36,7 +38,7 @@ function setUp(control: Partial<WriterControl> = {}) {
     defer: () => {},
     pause: () => Promise.resolve(),
   }
-  const replication = new Replication(state, dependencies, durability, DEFAULT_WRITER_OPTIONS, {
+  const replication = new Replication(state, dependencies, durability, options, {
     durablePointMoved: () => events.durable++,
     fenced: () => events.fenced++,
   })
@@ -54,7 +56,7 @@ function setUp(control: Partial<WriterControl> = {}) {
     }
     replication.handleAck(address, answer)
   }
-  return { durability, events, ack }
+  return { transport, replication, durability, events, ack }
 }
 
 describe('an acknowledgement', () => {
@@ -88,5 +90,57 @@ describe('an acknowledgement', () => {
     ack('a', 2, 0)
     await new Promise(setImmediate)
     assert.deepEqual([asked, events.fenced], [1, 1])
+  })
+})
+
+describe('a frame that a sync waits for', () => {
+  function sending(holdsBackSurplus: boolean) {
+    const { transport, replication, ack } = setUp({}, { ...DEFAULT_WRITER_OPTIONS, holdsBackSurplus })
+    const group = replication.groups.get(groupIndex(0))
+    /** The receivers of the messages that `action` causes. */
+    const sentBy = (action: () => void): string => {
+      transport.take()
+      action()
+      return transport.take().reduce((all, { address }) => all + address, '')
+    }
+    const write = () =>
+      sentBy(() => {
+        const transaction = new MiniTransaction(16, 1024)
+        transaction.control(group, 1)
+        transaction.seal(group.lastLsn, group.lastLsn, 2, () => replication.markUnsent(group))
+        replication.flush()
+      })
+    const acknowledge = (addresses: string) =>
+      sentBy(() => {
+        for (const address of addresses) ack(address, 2, group.lastLsn)
+      })
+    return { group, write, acknowledge, tick: () => sentBy(() => replication.tick(0)) }
+  }
+
+  it('goes to all members at once on several hosts', () => {
+    assert.equal(sending(false).write(), 'abcdef')
+  })
+
+  it('goes to two zones at once, and to the third with the next tick', () => {
+    const { write, acknowledge, tick } = sending(true)
+    assert.deepEqual([write(), acknowledge('abcd'), write(), acknowledge('abcd')], ['abcd', '', 'abcd', ''])
+    assert.equal(tick(), 'eeff')
+  })
+
+  it('does not wait twice for a member that is silent', () => {
+    const { write, acknowledge, tick } = sending(true)
+    assert.deepEqual([write(), acknowledge('bcd'), tick(), acknowledge('ef')], ['abcd', '', 'ef', ''])
+    assert.deepEqual([write(), acknowledge('bcde'), tick()], ['bcde', '', 'af'])
+  })
+
+  it('goes to all members while no write quorum has the previous one', () => {
+    const { write, acknowledge } = sending(true)
+    assert.deepEqual([write(), acknowledge('abc'), write()], ['abcd', '', 'abcdeeff'])
+  })
+
+  it('goes to all members during a membership change', () => {
+    const { group, write } = sending(true)
+    group.adopt(beginChange(sixMembers(), new Map([[nodeId('a'), memberOf('g', 0, 'full')]])), 0)
+    assert.equal(write(), 'abcdefg')
   })
 })

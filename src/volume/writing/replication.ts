@@ -5,6 +5,9 @@
  * When a member refuses a frame, the writer corrects the cause if it can: it sends the current epoch, creates the
  * segment, or reads a newer membership. Slow members do not delay others. They get frames as fast as their connection
  * accepts them. Frames that are on a write quorum are kept for them up to a limit; they get older log from their peers.
+ *
+ * With `holdsBackSurplus`, a frame that a `sync` waits for goes to a write quorum at once, and to the others with the next tick.
+ * They then log many frames with one flush. If a member of that quorum is slow, the tick also ends the wait for it.
  */
 import type { VolumeState } from '../../protocol/calls.ts'
 import type { Durability } from '../../protocol/durability.ts'
@@ -119,7 +122,7 @@ export class Replication {
 
   /** Sends the next frame of all groups that have new records. */
   flush(): void {
-    for (const group of this.#unsent) this.#sendFrame(group)
+    for (const group of this.#unsent) this.#sendFrame(group, this.#options.holdsBackSurplus)
     this.#unsent.clear()
   }
 
@@ -127,12 +130,12 @@ export class Replication {
   flushFull(): void {
     for (const group of this.#unsent) {
       if (group.builder.length < this.#options.frameBytes) continue
-      this.#sendFrame(group)
+      this.#sendFrame(group, false)
       this.#unsent.delete(group)
     }
   }
 
-  #sendFrame(group: ReplicaGroup): void {
+  #sendFrame(group: ReplicaGroup, mayHoldBack: boolean): void {
     if (group.builder.empty) return
     const frame = group.builder.finish()
     group.addFrame(frame)
@@ -141,6 +144,8 @@ export class Replication {
     const now = this.#dependencies.client.clock.now()
     this.#sentAtMs = now
     this.#sentVdl = this.#durability.vdl
+    if (mayHoldBack) group.holdBackSurplus(frame.after)
+    else group.release()
     for (const replica of group.replicas) {
       if (replica.scl >= frame.after) replica.progressAtMs = now
       this.#sendPending(group, replica, frame)
@@ -320,6 +325,7 @@ export class Replication {
   tick(nowMs: number): void {
     if (nowMs - this.#sentAtMs >= IDLE_FLUSH_MS) this.flush()
     for (const group of this.groups.values()) {
+      group.release()
       for (const replica of group.replicas) {
         const queued = this.#dependencies.client.transport.bufferedBytes(replica.member.address)
         if (group.isProbeDue(replica, queued, nowMs)) this.#probe(group, replica)

@@ -9,6 +9,11 @@ export interface WriterOptions {
   /** A frame of this size is sent at once. */
   readonly frameBytes: number
   /**
+   * Whether members that a write quorum does not need get small frames some milliseconds later (`replication.ts`). On one machine,
+   * they would only take processor time and flushes of the disk from the others.
+   */
+  readonly holdsBackSurplus: boolean
+  /**
    * Changes of at least this size are compressed. Compressing smaller ones costs the writer more than the six copies
    * save: 2 to 3 us for 1 KiB, 8 to 30 us for a block.
    */
@@ -25,6 +30,7 @@ export const DEFAULT_WRITER_OPTIONS: WriterOptions = {
   unackedBytesMax: 32 * 1024 * 1024,
   // Large enough that the cost per frame is negligible, small enough that nodes can write while the next one is sent.
   frameBytes: 256 * 1024,
+  holdsBackSurplus: false,
   compressBytesMin: 1024,
   applyDelayMsMax: 1000,
   readTriesMax: 100,
