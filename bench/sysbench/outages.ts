@@ -28,14 +28,13 @@ export interface MysqlOutages {
 
 const runFolder = (home: RegionHome, instance: string): string => join(home.root, 'instances', instance, 'run')
 
-const targetOf = async (home: RegionHome): Promise<Target> => ({
-  socket: join(runFolder(home, (await home.writer(CLUSTER)).name), 'mysql.sock'),
+const targetOf = (home: RegionHome, instance: string): Target => ({
+  socket: join(runFolder(home, instance), 'mysql.sock'),
   user: ADMINISTRATOR,
 })
 
-/** A session with the current writer, for the probe. */
-async function connect(home: RegionHome): Promise<Probed> {
-  const { name } = await home.writer(CLUSTER)
+/** A session for the probe. */
+async function connect(home: RegionHome, name: string): Promise<Probed> {
   const ready = Promise.withResolvers<Query>()
   const ended = Promise.withResolvers<void>()
   withSession(runFolder(home, name), SESSION_MS_MAX, async (query) => {
@@ -70,22 +69,25 @@ export async function mysqlOutages(settings: SysbenchSettings): Promise<MysqlOut
   const sysbench = await findSysbench(log)
   await using home = await RegionHome.make(['--engine', 'mysql', '--memory-mib', `${memoryMib}`, '--readers', '1'])
   await home.up()
-  await withSession(runFolder(home, (await home.writer(CLUSTER)).name), SESSION_MS_MAX, async (query) => {
+  // Clients that ask the region for the writer, or start sysbench again and again, would take half of two cores from a recovery.
+  let { name } = await home.writer(CLUSTER)
+  let outage = Promise.resolve(0)
+  await withSession(runFolder(home, name), SESSION_MS_MAX, async (query) => {
     await query(`CREATE DATABASE ${DATABASE}`)
     await query(`CREATE TABLE ${DATABASE}.probe (client int, number int, PRIMARY KEY (client, number))`)
   })
-  await runSysbench(sysbench, await targetOf(home), 'prepare', { script: SCRIPT, clients: 2, tables, rows })
+  await runSysbench(sysbench, targetOf(home, name), 'prepare', { script: SCRIPT, clients: 2, tables, rows })
   log('loaded')
   const end = new AbortController()
   const load = (async () => {
     while (!end.signal.aborted) {
-      const target = await targetOf(home).catch(() => undefined)
+      await outage.catch(() => {})
       const options = { script: SCRIPT, clients, tables, rows, signal: end.signal }
-      if (target !== undefined) await runSysbench(sysbench, target, 'run', options).catch(() => {})
+      await runSysbench(sysbench, targetOf(home, name), 'run', options).catch(() => {})
       await pause(100)
     }
   })()
-  const probe = new WriteProbe(() => connect(home), PROBE_LOAD)
+  const probe = new WriteProbe(() => connect(home, name), PROBE_LOAD)
   const outagesMs: number[] = []
   const timelines: Timeline[] = []
   try {
@@ -100,18 +102,21 @@ export async function mysqlOutages(settings: SysbenchSettings): Promise<MysqlOut
       )
       await pause(LOADED_MS)
       const writer = await home.writer(CLUSTER)
+      const reader = (await home.status()).instances.find(({ role }) => role === 'reader')
       const watch = new FailoverWatch(home, CLUSTER, writer)
-      const outageMs = await probe.outage(() => signalAll(identities([writer.pid]), 'SIGKILL'), OUTAGE_MS_MAX)
+      name = reader?.name ?? name
+      outage = probe.outage(() => signalAll(identities([writer.pid]), 'SIGKILL'), OUTAGE_MS_MAX)
+      const outageMs = await outage
       outagesMs.push(outageMs)
       timelines.push(await watch.end(outageMs))
       log(`writer killed: ${Math.round(outageMs)} ms; ${JSON.stringify(timelines.at(-1))}`)
-      if (process.env.BOREALIS_DEBUG === '1') log(`  ${startPhases(home, (await home.writer(CLUSTER)).name)}`)
+      if (process.env.BOREALIS_DEBUG === '1') log(`  ${startPhases(home, name)}`)
     }
   } finally {
     end.abort()
     await Promise.all([probe.stop(), load])
   }
-  const last = await connect(home)
+  const last = await connect(home, name)
   try {
     return { outagesMs, timelines, ...(await probe.lost(last)) }
   } finally {
