@@ -32,4 +32,5 @@ export const FAILED_SEEDS: Readonly<Record<string, readonly number[]>> = {
   'the last check of a backup begins while expired copies are deleted': [4005464484],
   'a key is withdrawn during an opening': [3990508738],
   'many segments gossip while the registry is absent': [1500003483],
+  'a segment ends while it copies layers': [4118420278],
 }

@@ -116,6 +116,21 @@ describe('a rebuild because of missing log', () => {
     while (lone.answerPeers(allBehindLayers) > 0);
   }
 
+  it('ends with its segment, and leaves the next one in the same folder alone', () => {
+    const { lone, segment } = rebuilding()
+    lone.node.tick()
+    lone.node.changes.remove(segment)
+    lone.configure()
+    const grant = { cutoff: ZERO_LSN, pins: [], grantVersion: 0 }
+    const source = { grant, flushed: second.lsn, completeTo: second.lsn, below: null, layers: LayerSet.emptyManifest() }
+    assert.equal(
+      lone.answerPeers(() => source, 'layers'),
+      1,
+    )
+    lone.restart()
+    assert.equal(lone.node.table.need(STATE.volume, groupIndex(0)).scl, 0)
+  })
+
   it('ends if the log arrives after all, because peers may need this copy to repair their layers', () => {
     const { lone, segment } = rebuilding()
     take(lone, first)

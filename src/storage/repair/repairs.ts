@@ -38,6 +38,7 @@ export class Repairs {
 
   forget(segment: Segment): void {
     this.#gossip.delete(segment)
+    this.#copies.get(segment)?.end()
     this.#copies.delete(segment)
     this.#lackingLog.delete(segment)
     this.#endColumns(segment)
