@@ -21,6 +21,12 @@ const { EAGAIN, ECONNABORTED, EINTR, ENODEV, ENOENT, EPERM } = constants.errno
 /** The default of `DeviceOptions.requestsPerTurnMax`: about half a millisecond. */
 const REQUESTS_PER_TURN_MAX = 64
 
+/**
+ * The limit while a request waits for storage nodes, whose messages are sent and received between turns. A checkpoint has its
+ * next page ready at once, and would delay each commit by two whole turns.
+ */
+const REQUESTS_BESIDE_WAITING_MAX = 2
+
 /** No further requests are read while this many are waiting. */
 const WAITING_MAX = 512
 
@@ -129,6 +135,7 @@ export class FuseDevice {
         this.#state = 'full'
         this.#watch.stop()
       }
+      if (this.server.waiting > 0 && count + 1 >= REQUESTS_BESIDE_WAITING_MAX) return
     }
   }
 
