@@ -10,6 +10,8 @@ const MINUTE_MS = 60_000
 
 /** Without `--all`, no test file starts later, so that the run ends within ten minutes. The longest takes two. */
 const START_UNTIL_MS = 7.5 * MINUTE_MS
+/** The same for unit tests, as the smoke set of the later stages runs in any case. */
+const UNIT_START_UNTIL_MS = 3.5 * MINUTE_MS
 /** Test files up to this many imports from a change run before all that depend on it less directly. */
 const NEAR_STEPS_MAX = 2
 
@@ -95,7 +97,8 @@ async function runDue(groups: readonly TestFiles[], due: DueTests): Promise<Tall
     for (const files of groups.filter(({ isLong }) => !isLong)) {
       const all = findTestFiles(files, []).filter((path) => !ran.has(path))
       const paths = [...new Set([...SMOKE.filter((path) => all.includes(path)), ...due.among(all, stepsMax)])]
-      const mayStart = (path: string): boolean => SMOKE.includes(path) || performance.now() < START_UNTIL_MS
+      const { startUntilMs = START_UNTIL_MS } = files
+      const mayStart = (path: string): boolean => SMOKE.includes(path) || performance.now() < startUntilMs
       tally = addTallies(tally, await runTestFiles(paths, files, { mayStart, onResult }))
     }
   }
@@ -139,6 +142,7 @@ export const STAGES: readonly Stage[] = [
     atOnce: availableParallelism() + 1,
     testLimitMs: 2 * MINUTE_MS,
     stageLimitMs: 8 * MINUTE_MS,
+    startUntilMs: UNIT_START_UNTIL_MS,
   }),
   simulation,
   tests('mutants', 'deliberate faults, which the simulator must detect', {

@@ -20,6 +20,8 @@ export interface TestFiles {
   readonly testLimitMs: number
   /** After this time, all test files are stopped: one may be in an endless loop, or have left a timer. */
   readonly stageLimitMs: number
+  /** Without `--all`, only the smoke set starts later than this in a run. */
+  readonly startUntilMs?: number
 }
 
 /** The files of a stage, sorted; with `only`, those whose path contains one of the texts. */
