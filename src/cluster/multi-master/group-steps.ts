@@ -42,7 +42,7 @@ async function branchMember(
   try {
     await volumes.branch(data.from.volume, lsn(data.from.lsn), data.volume)
   } catch (error) {
-    // The point is no longer kept, and so has got no pin.
+    // The point is no longer kept, so it was not pinned.
     const isGone = error instanceof VolumeError && ['NotFound', 'ReadPointTooOld'].includes(error.code)
     if (isGone) change({ is: 'missing' })
     throw error

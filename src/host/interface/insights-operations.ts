@@ -11,7 +11,7 @@ export interface InsightsOperations {
    * @param version identifies the assignments
    */
   assignInsights: { takes: { readonly version: string; readonly assignments: readonly Assignment[] }; answers: null }
-  /** Answers with the figures of its instances, and the version of its assignments; null: it has got none since its start. */
+  /** Answers with the figures of its instances, and the version of its assignments; null: it has received none since its start. */
   readInsightsFigures: {
     takes: { readonly positions: Readonly<Record<string, FigurePosition>> }
     answers: { readonly version: string | null; readonly figures: readonly InstanceFigures[] }
