@@ -39,8 +39,8 @@ describe('default settings', () => {
   it('cause a checkpoint for each 4 MiB of WAL, or for each WAL file if those are larger', () => {
     const size = (shape: Partial<SettingsOptions>) =>
       engineSettings({ major: 17, memoryBytes: GIB, ...shape }).find(({ name }) => name === 'max_wal_size')?.value
-    assert.equal(size({}), '6MB')
-    assert.equal(size({ walFileBytes: 4 * 2 ** 20 }), '8MB')
+    assert.equal(size({ walFileBytes: 2 ** 20 }), '6MB')
+    assert.equal(size({}), '8MB')
     assert.equal(size({ walFileBytes: 16 * 2 ** 20 }), '32MB')
     assert.equal(size({ isStandby: true }), '2GB')
   })

@@ -66,7 +66,7 @@ export const connectionsMax = ({ memoryBytes }: SettingsOptions): number =>
   between(60, Math.floor(memoryBytes / 9_531_392), 5000)
 
 /** The size of WAL files in new databases (`template.ts`). */
-export const WAL_FILE_MIB = 1
+export const WAL_FILE_MIB = 4
 /** `max_wal_size` must be at least two files. */
 const FILES_MIN = 2
 /** The amount of WAL between two checkpoints. */
@@ -138,7 +138,7 @@ const storage = (options: SettingsOptions): Setting[] => [
   },
   {
     name: 'wal_buffers',
-    value: megabytes(between(WAL_FILE_MIB * MIB, Math.floor(sharedBuffersBytes(options) / 32), 16 * MIB)),
+    value: megabytes(between(MIB, Math.floor(sharedBuffersBytes(options) / 32), 16 * MIB)),
     reason:
       'PostgreSQL would use 1/32 of the buffers, but at most one WAL file, which is small here: bulk loads spent an eighth of their time waiting for full WAL buffers',
   },
@@ -155,7 +155,7 @@ const storage = (options: SettingsOptions): Setting[] => [
   },
   { name: 'min_wal_size', value: '80MB', reason: 'WAL files are not recycled, so none have to be kept' },
   ...checkpoints(options),
-  { name: 'checkpoint_flush_after', value: '0', reason: 'the kernel has no dirty pages of the volume' },
+  { name: 'checkpoint_flush_after', value: '0', reason: 'early write-back would only make requests smaller' },
   { name: 'backend_flush_after', value: '0', reason: 'as above' },
   { name: 'bgwriter_flush_after', value: '0', reason: 'as above' },
   {
