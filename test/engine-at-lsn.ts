@@ -1,8 +1,10 @@
 /** Runs PostgreSQL on a volume at an earlier LSN. Its changes are in a local overlay and are lost with it. */
+import { existsSync } from 'node:fs'
 import { mkdir, rm } from 'node:fs/promises'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import type pg from 'pg'
 import { POSTGRES_FILES } from '../src/engine/postgres/files/file-rules.ts'
+import { runProgram } from '../src/engine/process/program.ts'
 import { type FuseMount, mountFiles } from '../src/fuse/fuse-mount.ts'
 import { unmountHere } from '../src/fuse/real-mount.ts'
 import { EngineFiles } from '../src/instance/file-server/engine-files.ts'
@@ -16,6 +18,7 @@ import { whenWeEnd } from './child-processes.ts'
 import { installed, PostgresInstance } from './postgres-instance.ts'
 
 const OVERLAY_BYTES_MAX = 1 << 30
+const CHECK_MS_MAX = 120_000
 
 export class PastEngine implements AsyncDisposable {
   readonly #instance: PostgresInstance
@@ -62,6 +65,19 @@ export class PastEngine implements AsyncDisposable {
 
   superuser(): Promise<pg.Client> {
     return this.#instance.superuser()
+  }
+
+  /** Stops PostgreSQL and runs `pg_checksums`, which only Debian's builds have. @returns the problems */
+  async checkAllPages(): Promise<string[]> {
+    const { binaries, dataDirectory, account } = this.#instance.place
+    const program = join(dirname(binaries.postgres), 'pg_checksums')
+    if (!existsSync(program)) return []
+    await this.#instance.engine.stop('fast', CHECK_MS_MAX)
+    const { status, errors } = await runProgram(program, ['--check', dataDirectory], {
+      account,
+      deadlineMs: CHECK_MS_MAX,
+    })
+    return status === 0 ? [] : [errors]
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -2,23 +2,26 @@
  * Opens arbitrary LSNs of a history under load, and lets PostgreSQL recover:
  *
  *   node test/lsn-recovery.ts [--lsns 200] [--load-s 60] [--clients 8] [--seed S]
- *     [--engine-version 17]
+ *     [--engine-version 17.12] [--branch-every 2]
  *
- * A cluster is under load while parts of it are killed. Then random LSNs of its history are opened, alternately as a
- * view with a local overlay and as a branch. PostgreSQL must recover from each: every transfer that was durable at that
- * LSN exists, and none from later; indexes, tables, balances and the file system are intact. The last line is `N
- * passed, N failed`.
+ * A cluster is under load while parts of it are killed, and the kernel is made to write back halves of
+ * pages. Then random LSNs of its history are opened, as a view with a local overlay or as a branch. PostgreSQL must
+ * recover from each: every transfer that was durable at that LSN exists, and none from later; indexes, tables, balances,
+ * checksums and the file system are intact. The last line is `N passed, N failed`.
  */
 import { parseArgs } from 'node:util'
 import { Random } from '../sim/random.ts'
-import { homeAt } from '../src/host/home/home.ts'
+import { homeAt, instanceFolder } from '../src/host/home/home.ts'
+import { VolumeDataFiles } from '../src/instance/files/data-files.ts'
 import { attachHistory } from '../src/instance/files/history-files.ts'
+import { dataDirectoryOf } from '../src/instance/resources/instance-folder.ts'
 import { type Lsn, lsn, parseVolumeName } from '../src/protocol/lsn.ts'
 import { isAnnulled, type Truncation } from '../src/protocol/truncation.ts'
 import { ask } from '../src/region/control-socket.ts'
 import { checkDatabase } from './database-checks.ts'
 import { PastEngine } from './engine-at-lsn.ts'
 import { CLUSTER, LoadedCluster } from './loaded-cluster.ts'
+import { findTornPages, tearPages } from './page-tearing.ts'
 import { crash, VICTIMS } from './region-crashes.ts'
 import { presentTransfers } from './tpcb.ts'
 import { pause } from './waiting.ts'
@@ -60,11 +63,16 @@ export async function makeHistory(
   const random = new Random(seed).fork('crashes')
   const durablePoints = new Set<Lsn>()
   try {
+    const data = dataDirectoryOf(instanceFolder(homeAt(cluster.home.root), (await cluster.home.writer()).name))
     cluster.start()
     const end = performance.now() + loadMs
     while (performance.now() < end || cluster.load.acknowledged < TRANSFERS_MIN) {
       const next = performance.now() + random.between(CRASH_AFTER_MS / 2, CRASH_AFTER_MS)
-      for (; performance.now() < next; await pause(NOTE_MS)) durablePoints.add(cluster.load.durable)
+      while (performance.now() < next) {
+        durablePoints.add(cluster.load.durable)
+        using _ = tearPages(data)
+        await pause(NOTE_MS)
+      }
       if (performance.now() < end) await crash(cluster.home, random.pick(VICTIMS), random.pick(['a', 'b', 'c']))
     }
     await cluster.stop()
@@ -82,7 +90,7 @@ async function opened<T>(
   { home, fleet, volume, engineVersion }: LoadedCluster,
   at: Lsn,
   kind: Kind,
-  use: (place: { superuser(): ReturnType<PastEngine['superuser']> }) => Promise<T>,
+  use: (place: Pick<PastEngine, 'superuser' | 'checkAllPages'>) => Promise<T>,
 ): Promise<T> {
   if (kind === 'view') {
     await using engine = await PastEngine.start(fleet, volume, at, engineVersion)
@@ -92,7 +100,7 @@ async function opened<T>(
   const name = `at-${at}`
   try {
     await ask(region, 'branch', { source: CLUSTER, name, at: { lsn: at } })
-    return await use({ superuser: () => home.superuser(name) })
+    return await use({ superuser: () => home.superuser(name), checkAllPages: async () => [] })
   } finally {
     await home.borealis('cluster', 'delete', name)
   }
@@ -102,13 +110,20 @@ async function opened<T>(
 async function checkFiles({ fleet, volume }: LoadedCluster, at: Lsn): Promise<string[]> {
   const view = await fleet.volumes.view(volume, at)
   try {
-    return (await attachHistory(view)).check()
+    const files = await attachHistory(view)
+    return [...files.check(), ...(await findTornPages(new VolumeDataFiles(files)))]
   } finally {
     await view.close()
   }
 }
 
-export async function provePoint({ cluster }: History, at: Lsn, kind: Kind): Promise<PointReport> {
+/** @param checksAllPages runs `pg_checksums` on a view as well, which takes as long as all other checks */
+export async function provePoint(
+  { cluster }: History,
+  at: Lsn,
+  kind: Kind,
+  checksAllPages = true,
+): Promise<PointReport> {
   const { load, home } = cluster
   const problems: string[] = []
   let [openMs, checkMs, transfers] = [0, 0, 0]
@@ -125,6 +140,7 @@ export async function provePoint({ cluster }: History, at: Lsn, kind: Kind): Pro
       // The branch accepts changes and keeps them.
       await client.query('UPDATE accounts SET balance = balance; CHECKPOINT')
       await client.end()
+      if (checksAllPages) problems.push(...(await place.checkAllPages()))
       checkMs = performance.now() - startedMs - openMs
       if (kind === 'branch') problems.push(...(await checkBranchCopies(cluster, `at-${at}`)))
     })
@@ -154,6 +170,8 @@ export function pickPoint({ cluster, durablePoints, truncations }: History, rand
   }
 }
 
+const ALL_PAGES_EVERY = 10
+
 async function main(): Promise<boolean> {
   const { values } = parseArgs({
     options: {
@@ -162,6 +180,7 @@ async function main(): Promise<boolean> {
       clients: { type: 'string', default: '8' },
       seed: { type: 'string', default: `${Date.now() % 0x7fff_ffff}` },
       'engine-version': { type: 'string' },
+      'branch-every': { type: 'string', default: '2' },
     },
   })
   const seed = Number(values.seed)
@@ -182,7 +201,8 @@ async function main(): Promise<boolean> {
   const random = new Random(seed).fork('points')
   const reports: PointReport[] = []
   for (let i = 0; i < Number(values.lsns); i++) {
-    const report = await provePoint(history, pickPoint(history, random), i % 2 === 0 ? 'view' : 'branch')
+    const kind = (i + 1) % Number(values['branch-every']) === 0 ? 'branch' : 'view'
+    const report = await provePoint(history, pickPoint(history, random), kind, i % ALL_PAGES_EVERY === 0)
     reports.push(report)
     console.log(JSON.stringify({ i, ...report }))
   }
