@@ -46,12 +46,14 @@ export type Negotiation =
 export function negotiate(request: Request, keepsWrites = false, keepsPages = false): Negotiation {
   const { major, minor, readAheadBytes, initFlags, initFlags2 } = request
   const pagesMax = keepsWrites ? KEPT_PAGES_MAX : PAGES_MAX
+  const forWriteBack = keepsWrites || keepsPages ? InitFlag.WRITEBACK_CACHE : 0
+  const forWriteLimit = keepsPages ? InitFlag.HANDLE_KILLPRIV_V2 : 0
   const terms: NegotiatedTerms = {
     major: MAJOR,
     minor: Math.min(minor, MINOR),
     readAheadBytes: Math.min(readAheadBytes, WRITE_BYTES_MAX),
     // Unsigned, as in the protocol.
-    flags: (initFlags & (keepsWrites || keepsPages ? WANTED | InitFlag.WRITEBACK_CACHE : WANTED)) >>> 0,
+    flags: (initFlags & (WANTED | forWriteBack | forWriteLimit)) >>> 0,
     flags2: (initFlags2 & WANTED_2) >>> 0,
     backgroundMax: BACKGROUND_MAX,
     congestionThreshold: CONGESTION_THRESHOLD,

@@ -1,8 +1,8 @@
 /**
  * When files of pages may go through the kernel's page cache, so that an engine reads pages again without the file server.
  *
- * Writes are sent to the file server at once (write-through), so the cache never has the only copy of a page. But the kernel
- * copies a page into its cache first, with page faults disabled, and sends what it could copy (`fuse_fill_write_pages` in
+ * Without `held-pages.ts`, writes are sent to the file server at once, so the cache never has the only copy of a page. But the
+ * kernel copies a page into its cache first, with page faults disabled, and sends what it could copy (`fuse_fill_write_pages` in
  * fs/fuse/file.c). A page of the file is copied as a whole if each copy is from one page of memory to one page of the cache,
  * because a copy that is interrupted at its start is repeated. This requires:
  *

@@ -38,6 +38,7 @@ import { PageWrites } from './page-writes.ts'
 import { entriesMax, type Reply } from './reply.ts'
 import type { Request } from './request.ts'
 import { allocateMode, attributeChange, RequestRefused } from './request-values.ts'
+import { LIMITED_VALID_SECONDS, shownAttributes, type WriteLimit } from './write-limit.ts'
 import { WritePrivileges } from './write-privileges.ts'
 
 const { EIO, ENOSYS, EPROTO } = constants.errno
@@ -92,6 +93,8 @@ export interface ServerOptions {
   readonly keepsWrites?: boolean
   /** Lets the kernel keep the writes of `cachesPages`, which then go through this. All servers of a mount must agree. */
   readonly heldPages?: HeldPages | undefined
+  /** Only with `heldPages`, which writes past the limits of `files`. */
+  readonly writeLimit?: WriteLimit | undefined
   /** Called when a request that had to wait was answered. */
   readonly onReplied?: () => void
   /** Called when a request fails with EIO or an unexpected error. */
@@ -136,23 +139,18 @@ export class FuseServer {
   #waiting = 0
 
   readonly #done: Encode<unknown> = (low, high) => this.#reply.done(low, high)
-  readonly #entry: Encode<Attributes> = (low, high, value) => {
-    this.#privileges.update(value)
-    this.#reply.entry(low, high, value, this.#validSeconds(value.ino))
-  }
-  readonly #attributes: Encode<Attributes> = (low, high, value) => {
-    this.#privileges.update(value)
-    this.#reply.attributes(low, high, value, this.#validSeconds(value.ino))
-  }
+  readonly #entry: Encode<Attributes> = (low, high, value) =>
+    this.#reply.entry(low, high, this.#toKernel(value), this.#validSeconds(value.ino))
+  readonly #attributes: Encode<Attributes> = (low, high, value) =>
+    this.#reply.attributes(low, high, this.#toKernel(value), this.#validSeconds(value.ino))
   readonly #target: Encode<ByteName> = (low, high, value) => this.#reply.target(low, high, value)
   readonly #space: Encode<Statistics> = (low, high, value) => this.#reply.space(low, high, value)
   readonly #written: Encode<number> = (low, high, value) => this.#reply.written(low, high, value)
   readonly #created: Encode<Attributes> = (low, high, value) => {
-    this.#privileges.update(value)
     // Inode numbers are reused.
     if (value.size === 0) this.#held?.truncate(value.ino, 0)
     const valid = this.#validSeconds(value.ino)
-    this.#reply.created(low, high, value, valid, this.#generation, this.#openFlags(value, true))
+    this.#reply.created(low, high, this.#toKernel(value), valid, this.#generation, this.#openFlags(value, true))
   }
   readonly #opened: Encode<Attributes> = (low, high, value) =>
     this.#reply.opened(low, high, this.#generation, this.#openFlags(value))
@@ -229,7 +227,10 @@ export class FuseServer {
     const isSynchronous = request.isSynchronous || this.#replyWhen === 'durable'
     const pageBytes = this.#held && (this.#files.pageBytesOf?.(node) ?? this.#held.pageBytesOf(node))
     if (pageBytes !== undefined) {
-      const stored = andThen(this.#held?.write(node, offset, data, pageBytes), () => data.length)
+      const checked = writeFlags & WRITE_CACHE ? undefined : this.#options.writeLimit?.check(node, offset, data)
+      const stored = andThen(checked, () =>
+        andThen(this.#held?.write(node, offset, data, pageBytes), () => data.length),
+      )
       this.#respond(Opcode.WRITE, low, high, isSynchronous ? this.#whenDurable(stored) : stored, this.#written)
       return stored instanceof Promise ? stored.then(ignore, ignore) : undefined
     }
@@ -405,8 +406,14 @@ export class FuseServer {
     this.#send()
   }
 
+  #toKernel(attributes: Attributes): Attributes {
+    this.#privileges.update(attributes)
+    return shownAttributes(attributes, this.#options.writeLimit)
+  }
+
   #validSeconds(node: Ino): number {
-    return this.#options.isVolatile?.(node) === true ? 0 : VALID_SECONDS
+    if (this.#options.isVolatile?.(node) === true) return 0
+    return this.#options.writeLimit?.appliesTo(node) ? LIMITED_VALID_SECONDS : VALID_SECONDS
   }
 
   #openFlags({ ino, mode }: Attributes, isNew = false): number {

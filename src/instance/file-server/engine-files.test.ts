@@ -103,6 +103,21 @@ describe('while the volume is short of space', () => {
     await assert.rejects(allocate, { code: 'ENOSPC' })
   })
 
+  it('a mount that writes back refuses new pages, but none that the kernel may still have', async () => {
+    const files = await shortOfSpace()
+    files.isShortOfSpace = false
+    const older = await make(files, 'data/tables/a')
+    files.isShortOfSpace = true
+    const newer = await make(files, 'data/tables/b')
+    const limit = files.createWriteLimit()
+    const write = async (file: Ino, byte: number) => limit.check(file, 1 << 20, new Uint8Array(PAGE_BYTES).fill(byte))
+    await assert.rejects(write(older, 0), { code: 'ENOSPC' })
+    await assert.rejects(write(newer, 1), { code: 'ENOSPC' })
+    await write(older, 1)
+    files.isShortOfSpace = false
+    await write(newer, 0)
+  })
+
   it('their existing pages can be changed, and every file can have its first pages', async () => {
     const files = await shortOfSpace()
     files.isShortOfSpace = false

@@ -24,6 +24,7 @@ import {
 } from '../../filesystem/interface/file-operations.ts'
 import { FsError } from '../../filesystem/interface/fs-error.ts'
 import { HeldPages, type HeldPagesOptions } from '../../fuse/held-pages.ts'
+import type { WriteLimit } from '../../fuse/write-limit.ts'
 import { VolumeDataFiles } from '../files/data-files.ts'
 import { DATA_FOLDER } from '../resources/instance-folder.ts'
 
@@ -46,13 +47,22 @@ export class EngineFiles implements FileOperations {
   readonly #ordered = new Set<Ino>()
   /** Files that must not grow while the volume is short of space. */
   readonly #limited = new Set<Ino>()
-  isShortOfSpace = false
+  /** Files that were created during the present shortage of space; undefined while there is none. */
+  #createdInShortage: Set<Ino> | undefined
 
   constructor(files: FileOperations, rules: FileRules) {
     this.fsync = files.fsync
     this.#files = files
     this.#rules = rules
     this.#data = new VolumeDataFiles(files)
+  }
+
+  get isShortOfSpace(): boolean {
+    return this.#createdInShortage !== undefined
+  }
+
+  set isShortOfSpace(isShort: boolean) {
+    this.#createdInShortage = isShort ? (this.#createdInShortage ?? new Set()) : undefined
   }
 
   /** Hot path: called for each write. */
@@ -69,6 +79,21 @@ export class EngineFiles implements FileOperations {
     if (this.#rules.pageCheckOf === undefined) throw new Error('the pages of this engine cannot be checked')
     const isWhole = (file: Ino, page: Uint8Array, offset: number) => this.#pageChecks.get(file)?.(page, offset) ?? true
     return new HeldPages({ ...options, files: this.#files, isWhole })
+  }
+
+  /**
+   * Creates the limit of growth for a mount that writes back. The kernel may still have the last pages of an older file, so a write
+   * behind the stored end may be an overwrite. But an engine extends its tables with zeros, and never overwrites a page with them.
+   */
+  createWriteLimit(): WriteLimit {
+    const grows = (file: Ino, offset: number, data: Uint8Array): boolean =>
+      this.#isLimited(file, offset + data.length) &&
+      (this.#createdInShortage?.has(file) || data.every((byte) => byte === 0))
+    return {
+      appliesTo: (file) => this.#limited.has(file),
+      isActive: () => this.isShortOfSpace,
+      check: (file, offset, data) => (grows(file, offset, data) ? this.#checkGrowth() : undefined),
+    }
   }
 
   /** Repeats the lookups that the kernel made in a previous file server, as it will not make them again. */
@@ -130,7 +155,10 @@ export class EngineFiles implements FileOperations {
   }
 
   create(parent: Ino, name: ByteName, mode: number, owner: Owner): Eventual<Attributes> {
-    return andThen(this.#files.create(parent, name, mode, owner), (made) => this.#applyRules(parent, name, made))
+    return andThen(this.#files.create(parent, name, mode, owner), (made) => {
+      this.#createdInShortage?.add(made.ino)
+      return this.#applyRules(parent, name, made)
+    })
   }
 
   mkdir(parent: Ino, name: ByteName, mode: number, owner: Owner): Eventual<Attributes> {

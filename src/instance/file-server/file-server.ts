@@ -130,6 +130,7 @@ export class FileServer {
       const mount = serveFiles({ path, fd, generation }, files, {
         cachesPages,
         heldPages,
+        writeLimit: heldPages && files.createWriteLimit(),
         inherited: before?.openOrphans ?? [],
         owners: engineOwners(settings.account),
         onFailure: this.#onError,

@@ -78,13 +78,14 @@ export const cachesPages = ({
 export const writesBack = (
   settings: Pick<
     InstanceSettingsFile,
-    'engine' | 'version' | 'role' | 'dataFolder' | 'upgradesFrom' | 'allowsWriteBack'
+    'engine' | 'version' | 'role' | 'dataFolder' | 'upgradesFrom' | 'dsql' | 'allowsWriteBack'
   >,
 ): boolean =>
   settings.allowsWriteBack === true &&
   settings.role === 'writer' &&
   settings.dataFolder === undefined &&
   settings.upgradesFrom === undefined &&
+  settings.dsql === undefined &&
   cachesPages(settings)
 
 export const fileServerSettings = (

@@ -11,7 +11,6 @@ import type { EngineKind } from '../../engine/interface/engine.ts'
 import { DEFAULT_NODE_OPTIONS } from '../../storage/context/node-options.ts'
 import { hostSize, minimumAcu } from '../capacity/capacity-bounds.ts'
 import type { InstanceCommand } from '../messages/instance-command.ts'
-import { writesBack } from '../messages/server-command.ts'
 import { accountOf, type InstanceSettingsFile } from '../messages/settings-file.ts'
 import { ACU_BYTES } from '../resources/capacity-units.ts'
 import { DATA_FOLDER, dataDirectoryOf, logFolder, runFolder, temporaryFolder } from '../resources/instance-folder.ts'
@@ -64,15 +63,6 @@ export async function openEngine(
   const { DsqlEngine } = await import('./dsql-engine.ts')
   return DsqlEngine.open(kind, { ...settings, dsql }, engineInstance(settings), events)
 }
-
-/**
- * Upgrades of data are not repeated, and a processor of DSQL gets a new view of its base. A killed process can leave half of a page
- * in a cache that writes back, which only a new mount discards.
- */
-export const restartsInPlace = (settings: InstanceSettingsFile): boolean =>
-  settings.upgradesFrom === undefined &&
-  (settings.dsql === undefined || settings.role === 'writer') &&
-  !writesBack(settings)
 
 export function engineChanges(command: InstanceCommand & { readonly do: 'configure' }): Partial<EngineChanges> {
   const { certificate, key, authorityCertificate, readerCredentials, tokenPassword, parameters } = command

@@ -1,7 +1,6 @@
 /**
  * The supervisor of one DB instance: it controls the mount, the file server (`file-server.ts`) and the engine. The host agent
- * decides whether the instance is a writer or a reader, which never changes. The volume's epochs ensure that only one writer
- * writes.
+ * decides whether the instance is a writer or a reader, which never changes. The volume's epochs allow only one writer.
  *
  * The supervisor has no access to the volume. It keeps what the next file server needs: the descriptor of the mount, the
  * scratch file, and the engine, which is its child. A file server can be replaced while the engine waits. If it crashes,
@@ -47,7 +46,8 @@ import { lockInstance, syncFileSystem } from '../resources/instance-folder.ts'
 import { endProcessesBelow } from '../resources/leftover-processes.ts'
 import { newLocalKeys } from '../resources/temporary-mount.ts'
 import { CrashBudget } from './crash-budget.ts'
-import { engineChanges, openEngine, restartsInPlace } from './engine-instance.ts'
+import { engineChanges, openEngine } from './engine-instance.ts'
+import { checkCachedPages, restartsInPlace } from './engine-restart.ts'
 import { stopEngine } from './engine-stop.ts'
 import { EngineTopology } from './engine-topology.ts'
 import { HeadRequests } from './head-requests.ts'
@@ -276,7 +276,7 @@ export class Instance {
       const pauseMs = budget.recordCrash(performance.now())
       if (pauseMs === undefined)
         throw new Error(`the engine crashed too often within a minute, most recently: ${reason}`)
-      await pause(pauseMs)
+      await Promise.all([pause(pauseMs), checkCachedPages(this.#settings)])
     }
   }
 

@@ -99,6 +99,7 @@ describe('a region whose disk fills up', { skip }, () => {
       ),
     )
     assert.equal(refused.code, '53100')
+    await assert.rejects(client.query('CREATE INDEX ON t (x, id)'), { code: '53100' })
     assert.equal(await count(), 20_000)
     await client.query('CREATE TABLE other (id int PRIMARY KEY)')
     await client.query('DROP TABLE other')

@@ -1,8 +1,8 @@
 /**
  * Tests a writer whose pages the kernel writes back. These programs test many LSNs and crashes:
  *
- *   BOREALIS_WRITE_BACK=on node test/lsn-recovery.ts --lsns 1000
- *   BOREALIS_WRITE_BACK=on node test/crash-loops.ts --rounds 50
+ *   node test/lsn-recovery.ts --lsns 1000 --engine-version 17.12
+ *   node test/crash-loops.ts --rounds 50
  */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
@@ -18,6 +18,7 @@ import { signal } from '../../../src/system/processes.ts'
 import { crashOnce } from '../../crash-loops.ts'
 import { whyNoMount } from '../../fuse-mounts.ts'
 import { type History, makeHistory, pickPoint, provePoint } from '../../lsn-recovery.ts'
+import { crash } from '../../region-crashes.ts'
 import { printedSeed, until } from '../../waiting.ts'
 
 const skip = whyNoMount() ?? (process.getuid?.() !== 0 ? 'needs root' : !cacheKeepsPagesWhole() && 'no page cache')
@@ -41,7 +42,6 @@ describe('a writer whose pages the kernel writes back', { skip }, () => {
     )
 
   before(async () => {
-    process.env.BOREALIS_WRITE_BACK = 'on'
     history = await makeHistory(seed, 4, 8000, '17.12')
   })
   after(() => history?.cluster[Symbol.asyncDispose]())
@@ -59,6 +59,14 @@ describe('a writer whose pages the kernel writes back', { skip }, () => {
       await patch()
     }
     assert.deepEqual((await crashOnce(cluster, 'engine', random)).problems, [])
+  })
+
+  it('restarts an engine in place whose pages are whole', async () => {
+    const { home } = history.cluster
+    const { pid } = await home.writer()
+    await query('UPDATE branches SET balance = balance')
+    await crash(home, 'engine')
+    assert.equal((await home.writer()).pid, pid)
   })
 
   it('never stores the half of a page that a killed process has left in the cache', async () => {
