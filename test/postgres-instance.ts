@@ -35,7 +35,8 @@ export const authority = createAuthority('Borealis tests', validity)
 
 /** Each instance of this test process has its own loopback address, with the same port. */
 let addresses = 0
-const nextAddress = (): string => `127.${64 + (process.pid % 64)}.${(process.pid >> 6) % 256}.${++addresses}`
+const nextAddress = (): string =>
+  `127.${64 + (process.pid % 64)}.${(process.pid >> 6) % 256}.${(addresses++ % 254) + 1}`
 const PORT = 15_432
 
 export const MASTER = 'postgres'
