@@ -45,7 +45,7 @@ export async function findTornPages(files: DataFiles): Promise<string[]> {
     if (file === undefined || POSTGRES_FILES.ruleOf(path, 'file').pageBytes === undefined) continue
     const bytes = new Uint8Array(Math.ceil(file.bytes / PAGE_BYTES) * PAGE_BYTES)
     await file.read(0, bytes)
-    const isWhole = POSTGRES_FILES.pageCheckOf(path)
+    const isWhole = POSTGRES_FILES.pageCheckOf!(path)
     for (let at = 0; at < bytes.length; at += PAGE_BYTES)
       if (!isWhole(bytes.subarray(at, at + PAGE_BYTES), at)) problems.push(`${path}: the page at ${at} is torn`)
   }
