@@ -25,7 +25,7 @@ function setUp() {
         volumeEpoch: 1,
         readPoint: lsn(100),
         minScl: null,
-        mayBeBehind,
+        ...(mayBeBehind && { mayBeBehind }),
       },
       (outcome) => {
         if (outcome instanceof VolumeError) outcomes.push(outcome.code)

@@ -96,7 +96,7 @@ describe('an acknowledgement', () => {
 describe('a frame that a sync waits for', () => {
   function sending(holdsBackSurplus: boolean) {
     const { transport, replication, ack } = setUp({}, { ...DEFAULT_WRITER_OPTIONS, holdsBackSurplus })
-    const group = replication.groups.get(groupIndex(0))
+    const group = replication.groups.get(groupIndex(0))!
     /** The receivers of the messages that `action` causes. */
     const sentBy = (action: () => void): string => {
       transport.take()
