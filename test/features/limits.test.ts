@@ -52,7 +52,7 @@ describe('a node with too little memory', () => {
   it('fetches the log that an opening needs, as only the opening can make its memory free', async () => {
     using fleet = await LocalFleet.start({ copies: 3, node: { memoryBytesMax: 512 } })
     const client = fleet.client()
-    const writer = await openNew(fleet, client)
+    const writer = await client.volumes.open(await client.volumes.create(SMALL), { holdsBackSurplus: false })
     const [first = ''] = fullNodes(writer)
     const write = async (from: number): Promise<void> => {
       for (let block = from; block < from + 20; block++) await writer.write([put(block, 1)])
