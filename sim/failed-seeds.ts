@@ -33,4 +33,5 @@ export const FAILED_SEEDS: Readonly<Record<string, readonly number[]>> = {
   'a key is withdrawn during an opening': [3990508738],
   'many segments gossip while the registry is absent': [1500003483],
   'a segment ends while it copies layers': [4118420278],
+  'a membership changes between two rounds of an opening': [2617330290],
 }

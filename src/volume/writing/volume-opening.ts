@@ -152,8 +152,8 @@ export class VolumeOpening {
   }
 
   /**
-   * Sends a request to all members until `enough` of them have answered. Answers of earlier rounds count, and each
-   * round uses the current memberships.
+   * Sends a request to all members until `enough` of them have answered in one round. Each round uses the current
+   * memberships, so earlier answers must not count: a member that was behind then may be the only copy now.
    * @returns the answers by address, and the memberships for which they are enough
    */
   async #askUntil<V>(
@@ -162,16 +162,14 @@ export class VolumeOpening {
     first: readonly GroupConfig[],
     ask: (address: string, configs: readonly GroupConfig[]) => Promise<V>,
     enough: (answers: ReadonlyMap<string, V>, configs: readonly GroupConfig[]) => boolean,
-  ): Promise<{ readonly all: ReadonlyMap<string, V>; readonly configs: readonly GroupConfig[] }> {
-    const all = new Map<string, V>()
+  ): Promise<{ readonly answers: ReadonlyMap<string, V>; readonly configs: readonly GroupConfig[] }> {
     for (let configs = first; ; configs = await this.#renewMemberships(record, configs)) {
       const { answers, errors } = await gather(
         addressesOf(configs),
         (address) => ask(address, configs),
-        (some) => enough(new Map([...all, ...some]), configs),
+        (some) => enough(some, configs),
       )
-      for (const [address, value] of answers) all.set(address, value)
-      if (enough(all, configs)) return { all, configs }
+      if (enough(answers, configs)) return { answers, configs }
       const refused = errors.find(({ code }) => code === 'StaleVolumeEpoch')
       if (refused !== undefined)
         throw new VolumeError('Fenced', 'another process opened the volume', { cause: refused })
@@ -206,7 +204,7 @@ export class VolumeOpening {
     before: readonly GroupConfig[],
   ): Promise<{ configs: readonly GroupConfig[]; fenced: ReadonlyMap<string, FenceAnswer> }> {
     const { epoch } = record
-    const { all, configs } = await this.#askUntil<FenceAnswer>(
+    const { answers: fenced, configs } = await this.#askUntil<FenceAnswer>(
       'fencing',
       record,
       await this.#renewMemberships(record, before),
@@ -219,7 +217,7 @@ export class VolumeOpening {
         )
       },
     )
-    return { configs, fenced: all }
+    return { configs, fenced }
   }
 
   /** Finds the end of the log, and the last record of each group up to it. */
