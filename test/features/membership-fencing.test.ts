@@ -34,6 +34,29 @@ describe('a membership change while the volume is opened', () => {
     assert.equal(await valueIn(await fleet.client().volumes.open(id), 1), 1)
   })
 
+  it('keeps acknowledged log when a member that was behind at its first answer becomes the only copy', async () => {
+    using fleet = await LocalFleet.start({ copies: 3 })
+    const client = fleet.client()
+    const writer = await openNew(fleet, client)
+    const id = writer.volume.volume
+    await writeDurably(writer, put(1, 1))
+    await fleet.announced()
+    const [behind] = fullNodes(writer)
+    const opener = fleet.client()
+    fleet.drop = ({ from, to }) => (from === opener.name) !== (to === behind)
+    await writeDurably(writer, put(1, 2))
+    const opening = opener.volumes.open(id)
+    await fleet.pass(100)
+
+    fleet.drop = ({ from }) => from === opener.name
+    const place = { placement: id, group: groupIndex(0) }
+    await client.membership.rearrange(place, ({ members }) => members.filter(({ address }) => address === behind))
+    await client.membership.complete(place, 20_000)
+    await fleet.pass(5_000)
+    fleet.drop = undefined
+    assert.equal(await valueIn(await opening, 1), 2)
+  })
+
   it('gets a new epoch at most once from each branch that is opened at the same time', async () => {
     using fleet = await LocalFleet.start({ nodesPerZone: 3 })
     const client = fleet.client()
