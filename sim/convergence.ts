@@ -8,7 +8,7 @@ import { isSatisfied } from '../src/protocol/quorum.ts'
 import type { Segment } from '../src/storage/segment/segment.ts'
 import type { VolumeRecord } from '../src/volume/records/volume-record.ts'
 import { checkCopies, checkRead, checkSameScl, type FullCopy } from './checks.ts'
-import { blocksLost } from './disk-observer.ts'
+import { blocksLost, unlistedLayers } from './disk-observer.ts'
 import { calm } from './network.ts'
 import type { NodeHost } from './node-host.ts'
 import { Stall, Violation, type VolumeModel } from './oracle.ts'
@@ -180,9 +180,12 @@ function findIncompleteCopy(simulation: Simulation): string | undefined {
         if (segment.completeTo < durable) {
           return `${name} on ${host.name} is complete to ${segment.completeTo} of ${durable}`
         }
+        const manifest = segment.layers.toManifest()
+        const [unlisted] = unlistedLayers(host.options.disk, segment.folder, manifest)
+        if (unlisted !== undefined) return `${name} on ${host.name} keeps the unused file ${unlisted}`
         // The next scrub finds damage that was not read yet, and every block is intact on some copy.
         const identity = { volume: record.id, group: segment.group, blockBytes: record.blockBytes }
-        if (!segment.damage.isEmpty || !blocksLost(host.options.disk, identity, segment.layers.toManifest()).isEmpty) {
+        if (!segment.damage.isEmpty || !blocksLost(host.options.disk, identity, manifest).isEmpty) {
           return `${name} on ${host.name} has damaged blocks`
         }
       }

@@ -72,6 +72,13 @@ function observedLayers(disk: Disk): Disk {
 export const flushedOnDisk = (disk: SimDisk, { volume, group }: SegmentIdentity): Lsn =>
   readManifest(observed(disk), segmentFolder(volume, group))?.flushed ?? ZERO_LSN
 
+/** The files of layers in a segment's folder that its manifest does not list. */
+export function unlistedLayers(disk: SimDisk, folder: string, { refs }: LayerManifest): string[] {
+  const isUnlisted = (name: string): boolean =>
+    isLayerFile(`${folder}/${name}`) && refs.every(({ file }) => file !== name)
+  return observed(disk).list(folder).filter(isUnlisted)
+}
+
 /**
  * The blocks of a segment that cannot be read from its disk, whether or not the node has noticed.
  * @param known the layers of a running node; by default those of the stored manifest

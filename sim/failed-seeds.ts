@@ -34,4 +34,5 @@ export const FAILED_SEEDS: Readonly<Record<string, readonly number[]>> = {
   'many segments gossip while the registry is absent': [1500003483],
   'a segment ends while it copies layers': [4118420278],
   'a membership changes between two rounds of an opening': [2617330290],
+  'a full disk has space for a layer, but not for its manifest': [1395290106],
 }

@@ -103,16 +103,22 @@ function replace(disk: Disk, folder: string, name: string, bytes: Uint8Array, co
   try {
     for (const copy of copies) writeWhole(disk, pathOf(folder, name, temporary(copy)), bytes)
   } catch (error) {
-    if (error instanceof VolumeError && error.code === 'DiskFull') {
-      for (const copy of copies) disk.remove(pathOf(folder, name, temporary(copy)))
-    }
+    if (isDiskFull(error)) for (const copy of copies) disk.remove(pathOf(folder, name, temporary(copy)))
     throw error
   }
-  for (const copy of copies) {
-    disk.rename(pathOf(folder, name, temporary(copy)), pathOf(folder, name, copy))
-    disk.syncFolder(folder)
+  try {
+    for (const copy of copies) {
+      disk.rename(pathOf(folder, name, temporary(copy)), pathOf(folder, name, copy))
+      disk.syncFolder(folder)
+    }
+  } catch (cause) {
+    // `DiskFull` would promise that the state is as before.
+    if (isDiskFull(cause)) throw new VolumeError('Corrupt', `${folder}/${name}: no space to rename a copy`, { cause })
+    throw cause
   }
 }
+
+const isDiskFull = (error: unknown): boolean => error instanceof VolumeError && error.code === 'DiskFull'
 
 function writeWhole(disk: Disk, path: string, bytes: Uint8Array): void {
   const file = disk.create(path)

@@ -4,7 +4,7 @@
  * The layers that contain a block have LSN ranges that do not overlap, so they can be sorted from newest to oldest. The ends of all
  * layers divide the blocks into slices, and each slice has a stack of layers.
  */
-import { invariant } from '../../protocol/errors.ts'
+import { invariant, VolumeError } from '../../protocol/errors.ts'
 import type { Disk } from '../disk/disk.ts'
 import type { Chain } from './chain.ts'
 import type { LayerCache } from './layer-cache.ts'
@@ -156,7 +156,8 @@ export class LayerSet {
 
   /**
    * Applies an edit, makes it durable, and removes files without references.
-   * @param persist writes `toManifest()` to stable storage. If it throws, the edit is reverted.
+   * @param persist writes `toManifest()` to stable storage. If it throws, the edit is reverted. After `DiskFull`, its
+   *   files are removed; after other errors, the stored manifest may list them.
    */
   install(edit: LayerEdit, persist: () => void): void {
     let refs: readonly LayerRef[] = this.#refs
@@ -177,16 +178,17 @@ export class LayerSet {
     } catch (cause) {
       this.#json = before
       this.#buildSlices()
+      if (cause instanceof VolumeError && cause.code === 'DiskFull') this.#removeUnreferenced(edit.add)
       throw cause
     }
     this.#removeUnreferenced(before.refs)
   }
 
-  #removeUnreferenced(before: readonly LayerRef[]): void {
+  #removeUnreferenced(candidates: readonly LayerRef[]): void {
     const kept = new Set(this.#refs.map((ref) => ref.id))
     const { disk, folder } = this.setting
     let removed = false
-    for (const ref of before) {
+    for (const ref of candidates) {
       if (kept.has(ref.id)) continue
       kept.add(ref.id)
       this.#readers.get(ref.id)?.close()

@@ -61,6 +61,7 @@ export function* materialise(segment: Segment, ancestors: readonly Segment[]): G
   const { disk, folder, layerBytes } = layers.setting
   const end = endOfInherited(segment, ancestors)
   const add: LayerRef[] = []
+  const written: LayerWriter[] = []
   const begin = (): LayerWriter =>
     new LayerWriter(disk, folder, layers.setting, { id: layers.takeId(), kind: 'image', level: 0, lo: 0, hi: base })
   let writer = begin()
@@ -69,6 +70,7 @@ export function* materialise(segment: Segment, ancestors: readonly Segment[]): G
   const finish = function* (toBlock: number): Generator<void, void> {
     const ref = yield* writer.finish([], fromBlock, toBlock)
     add.push({ ...ref, collectedTo: base, liveBytes: ref.bytes })
+    written.push(writer)
   }
   try {
     for (let block = 0; block < end; block++) {
@@ -86,10 +88,12 @@ export function* materialise(segment: Segment, ancestors: readonly Segment[]): G
     if (writer.groups > 0) {
       writer.endBlock()
       yield* finish(blocksPerGroup)
-      done = true
+    } else {
+      writer.discard()
     }
+    done = true
   } finally {
-    if (!done) writer.discard()
+    if (!done) for (const each of [...written, writer]) each.discard()
   }
   segment.markDetached(add)
 }
