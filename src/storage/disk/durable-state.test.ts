@@ -70,6 +70,14 @@ describe('a state', () => {
     assert.deepEqual(read(disk), { status: 'present', value: 1, sequence: 1, repaired: false })
     assert.deepEqual(disk.list('node'), ['promise.a', 'promise.b'])
   })
+
+  it('does not report a full disk once it may have changed', (t) => {
+    const disk = written(1)
+    t.mock.method(disk, 'syncFolder', () => {
+      throw new VolumeError('DiskFull', 'the disk is full')
+    })
+    assert.throws(() => write(disk, 2), hasCode('Corrupt'))
+  })
 })
 
 describe('damage', () => {
