@@ -6,56 +6,38 @@
 
 import assert from 'node:assert/strict'
 import type { Random } from '../sim/random.ts'
-import { AWS_SERVICES } from '../src/api/aws-services.ts'
 import type { Observation } from '../src/cluster/decisions/availability.ts'
 import { currentBacktrack } from '../src/cluster/decisions/backtrack.ts'
 import { planCluster, primaryAddress, stalledReaders } from '../src/cluster/decisions/cluster-plan.ts'
 import type { ClusterState } from '../src/cluster/decisions/cluster-state.ts'
-import { type Decision, decisionAfterRemoval } from '../src/cluster/decisions/decision.ts'
-import { type Action, isAction, type Move } from '../src/cluster/decisions/plan-steps.ts'
-import { decisionToMove } from '../src/cluster/reconcile/instance-move.ts'
+import type { Decision } from '../src/cluster/decisions/decision.ts'
+import { isAction } from '../src/cluster/decisions/plan-steps.ts'
 import { type DecisionContext, recordDecision } from '../src/cluster/reconcile/record-decision.ts'
-import type { StartRequests } from '../src/cluster/reconcile/start-requests.ts'
 import { earlierVersion } from '../src/cluster/volumes/history-point.ts'
-import { RegionControl } from '../src/control/region-control.ts'
-import type { InstanceHosts, StopMode } from '../src/host/interface/host-agent.ts'
+import type { RegionControl } from '../src/control/region-control.ts'
 import type { ObservedInstance } from '../src/host/interface/observed-instance.ts'
 import { updateObserved } from '../src/host/interface/observed-instance.ts'
 import type { InstanceReport } from '../src/instance/messages/instance-report.ts'
-import type { BackupStores } from '../src/jobs/snapshots/backup-stores.ts'
 import type { VolumeId } from '../src/protocol/lsn.ts'
-import { type ClusterRecord, type InstanceRecord, machineOf } from '../src/records/clusters/cluster-records.ts'
+import type { ClusterRecord, InstanceRecord } from '../src/records/clusters/cluster-records.ts'
 import { ControlStore } from '../src/records/clusters/control-store.ts'
 import { defaultClusterSettings, defaultInstanceSettings } from '../src/records/settings/defaults.ts'
-import type { CertificateAuthorities } from '../src/services/certificates/authority.ts'
-import { LogStore } from '../src/services/logs/log-store.ts'
-import type { Volumes } from '../src/volume/volumes.ts'
-import { ENGINE, NAMES, PORT, reportOf } from './cluster-records.ts'
-import { MemoryRootKey } from './memory-root-key.ts'
-import { ModelInstance } from './model-instance.ts'
+import { ENGINE, PORT, reportOf } from './cluster-records.ts'
+import { modelControl } from './model-control.ts'
+import type { ModelInstance } from './model-instance.ts'
 import { ModelMachines } from './model-machines.ts'
+import { ModelSteps } from './model-steps.ts'
+import { ModelVolumes } from './model-volumes.ts'
 
 export const CLUSTER = 'demo'
 
 const TICK_MS = 100
 const REPORT_EVERY_MS = 500
-/** A host kills an instance that has not stopped after this time. */
-const STOP_MS_MAX = 100_000
 const STEADY_MS = 60_000
 /** A host kills an instance that does not stop after 100 s, and failed starts are repeated within 10 s. */
 export const SETTLED_MS_MAX = 150_000
 /** The maximum number of decisions at one time, because no decision may be repeated. */
 const DECISIONS_MAX = 6
-
-interface RunningStep {
-  readonly endMs: number
-  /** The machine whose agent carries it out. */
-  readonly machine?: string
-  /** The effect on the host, which also happens when the control plane has died meanwhile. */
-  readonly onHost: () => void
-  /** What the control plane does afterwards. */
-  readonly afterwards?: () => void
-}
 
 export class ClusterModel {
   readonly store = ControlStore.open(':memory:')
@@ -63,6 +45,9 @@ export class ClusterModel {
   /** Processes of instances that were moved or forgotten, by their machines. */
   readonly strays = new Map<ModelInstance, string>()
   readonly machines: ModelMachines
+  readonly volumes = new ModelVolumes()
+  /** What the control plane knows about instances. */
+  readonly seen = new Map<string, ObservedInstance>()
   readonly decisions: Decision[] = []
   readonly #decisionContext: DecisionContext = {
     region: 'local-1',
@@ -73,30 +58,11 @@ export class ClusterModel {
   }
   readonly #random: Random
   readonly #writerOfTerm = new Map<number, string>()
-  readonly #roleOfRun = new Map<string, string>()
-  readonly #seen = new Map<string, ObservedInstance>()
-  readonly #running = new Map<string, RunningStep>()
+  readonly #steps: ModelSteps
   readonly #failures = new Map<string, number>()
   #stalled: ClusterState['stalled'] = new Map()
-  /** Instances whose next start fails. */
-  readonly #failingStarts = new Set<string>()
   #control: RegionControl | undefined
   #nowMs = 0
-  /** The current epoch of each volume. */
-  readonly #epochs = new Map<VolumeId, number>()
-  /** No process can open them any more. */
-  readonly #retired = new Set<VolumeId>()
-  /** Writers that open them do not write (`write-hold.ts`). */
-  readonly #held = new Set<VolumeId>()
-  /** The major version of the data in each volume. */
-  readonly #formats = new Map<VolumeId, string>()
-  /** How many commits each volume contains, including those of the volume that it started from. */
-  readonly #commits = new Map<VolumeId, number>()
-  /** Volumes whose data is being upgraded. An interrupted upgrade cannot continue. */
-  readonly #converted = new Set<VolumeId>()
-  /** Releases that do not start. */
-  readonly #broken = new Set<string>()
-  #volumes = 0
   #storageUpSinceMs: number | null = 0
   /** The control plane does nothing until this time, like a stopped process. */
   #stalledUntilMs = 0
@@ -105,13 +71,13 @@ export class ClusterModel {
   /** When a killed control plane starts again. */
   #restartMs = Number.POSITIVE_INFINITY
   #names = 0
-  #addresses = 0
   #releases = 0
 
   /** @param zones those of the machines */
   constructor(random: Random, zones: readonly string[] = ['a']) {
     this.#random = random
     this.machines = new ModelMachines(random, zones)
+    this.#steps = new ModelSteps(this, random)
     this.startControl()
   }
 
@@ -131,18 +97,18 @@ export class ClusterModel {
     return [...this.processes.values(), ...this.strays.keys()]
   }
 
-  #machineOf(instance: string): string {
+  machineOf(instance: string): string {
     return this.store.machineOf(instance) ?? ''
   }
 
   #isReachable(instance: string): boolean {
-    return this.machines.isReachable(this.#machineOf(instance))
+    return this.machines.isReachable(this.machineOf(instance))
   }
 
   /** Instances that can acknowledge a commit now. */
   get acknowledging(): ModelInstance[] {
     return this.#allProcesses.filter(
-      ({ epoch, volume, converts }) => !converts && epoch === this.#epochOf(volume) && !this.#held.has(volume),
+      ({ epoch, volume, converts }) => !converts && this.volumes.acceptsCommits(volume, epoch),
     )
   }
 
@@ -230,7 +196,7 @@ export class ClusterModel {
 
   upgrade(): void {
     const engineVersion = `${this.#majorVersion}.${100 + ++this.#releases}`
-    if (this.#random.chance(0.2)) this.#broken.add(engineVersion)
+    if (this.#random.chance(0.2)) this.#steps.brokenReleases.add(engineVersion)
     this.command((control) => control.modifyCluster(CLUSTER, { engineVersion }, true))
   }
 
@@ -276,31 +242,24 @@ export class ClusterModel {
     this.machines.remove(machine)
     if (this.machines.find(machine) !== undefined) return
     this.loseHost(machine, 'power')
-    for (const { name } of this.store.instancesOn(machine)) this.#seen.delete(name)
+    for (const { name } of this.store.instancesOn(machine)) this.seen.delete(name)
   }
 
   #processesOn(machine: string): ModelInstance[] {
-    return this.#allProcesses.filter((each) => (this.strays.get(each) ?? this.#machineOf(each.name)) === machine)
+    return this.#allProcesses.filter((each) => (this.strays.get(each) ?? this.machineOf(each.name)) === machine)
   }
 
   failNextStart(name: string): void {
-    this.#failingStarts.add(name)
+    this.#steps.failingStarts.add(name)
   }
 
   /** An unknown process opens the volume. */
   fence(): void {
-    if (this.cluster !== undefined && !this.#retired.has(this.cluster.volume)) this.#nextEpoch(this.cluster.volume)
+    if (this.cluster !== undefined) this.volumes.open(this.cluster.volume)
   }
 
-  /** @returns 0 for a volume that was not opened yet */
-  #epochOf(volume: VolumeId): number {
-    return this.#epochs.get(volume) ?? 0
-  }
-
-  #nextEpoch(volume: VolumeId): number {
-    const epoch = this.#epochOf(volume) + 1
-    this.#epochs.set(volume, epoch)
-    return epoch
+  get storageIsUp(): boolean {
+    return this.#storageUpSinceMs !== null
   }
 
   set storageIsUp(isUp: boolean) {
@@ -312,11 +271,7 @@ export class ClusterModel {
     if (this.#control === undefined || this.cluster === undefined || this.cluster.stage === 'deleting') return
     if (isUsable === (this.cluster.keyProblem === undefined)) return
     const problem = { code: 'DisabledException', reason: 'It is disabled.', sinceMs: 0 } as const
-    this.#decide(isUsable ? { kind: 'key-usable' } : { kind: 'key-refused', problem })
-  }
-
-  get #storageIsUp(): boolean {
-    return this.#storageUpSinceMs !== null
+    this.decide(isUsable ? { kind: 'key-usable' } : { kind: 'key-refused', problem })
   }
 
   /** Like SIGSTOP, and later SIGCONT. */
@@ -328,9 +283,8 @@ export class ClusterModel {
   killControl(): void {
     if (this.#control === undefined) return
     this.#control = undefined
-    for (const { onHost } of this.#running.values()) if (this.#random.chance(0.5)) onHost()
-    this.#running.clear()
-    this.#seen.clear()
+    this.#steps.interrupt()
+    this.seen.clear()
     this.#failures.clear()
     this.#stalled = new Map()
     this.#restartMs = this.#nowMs + this.#random.between(0, 5000)
@@ -339,50 +293,19 @@ export class ClusterModel {
   /** It reads the database, and adopts running instances. */
   startControl(): void {
     if (this.#control !== undefined) return
-    const hosts: Partial<InstanceHosts> = {
-      machines: () => this.machines.observed,
-      newAddress: () => this.#newAddress(),
-      seen: () => this.#seen,
-      onChange: () => {},
-      tell: () => {},
-    }
-    this.#control = new RegionControl({
-      store: this.store,
-      hosts: hosts as InstanceHosts,
-      observer: { observe: () => this.#observe() },
-      names: NAMES,
-      zones: ['a', 'b', 'c'],
-      authorities: { list: () => [], resolve: (id: string) => ({ id }) } as unknown as CertificateAuthorities,
-      logGroups: new LogStore(':memory:'),
-      services: AWS_SERVICES,
-      newLogGroups: () => new LogStore(':memory:'),
-      rootKey: new MemoryRootKey(),
-      // The loops of the control plane do not run, as the model has its own.
-      volumes: { newId: () => ++this.#volumes } as unknown as Volumes,
-      startRequests: { certificateUntilMs: () => null } as unknown as StartRequests,
-      backups: {} as BackupStores,
-      giveKeys: async () => {},
-      runExport: () => new Promise(() => {}),
-      storage: () => ({ space: null, localFreeBytes: null }),
-      onDecision: () => {},
-      logError: () => {},
-    })
+    this.#control = modelControl(this, () => this.#observe())
     // The first control plane creates the cluster at once.
     if (this.#nowMs > 0) this.machines.forget(this.#nowMs)
-  }
-
-  #newAddress(): string {
-    return `127.20.0.${++this.#addresses}`
   }
 
   /** Ends all faults, except that hanging instances continue to hang. */
   heal(): void {
     this.storageIsUp = true
-    this.#failingStarts.clear()
+    this.#steps.failingStarts.clear()
     for (const { name } of this.machines.observed) this.restoreHost(name)
     // A cluster without instances has completed its upgrade without trying the release.
     if (this.cluster !== undefined && this.cluster.upgrade === undefined)
-      this.#broken.delete(this.cluster.engineVersion)
+      this.#steps.brokenReleases.delete(this.cluster.engineVersion)
     this.startControl()
     this.keyIsUsable = true
   }
@@ -396,7 +319,7 @@ export class ClusterModel {
     const { cluster, instances } = this
     const processes = [...this.processes.values()].map((each) => ({ ...each, state: each.state(this.#nowMs) }))
     return JSON.stringify(
-      { cluster, instances, processes, seen: [...this.#seen.values()], machines: this.machines.observed },
+      { cluster, instances, processes, seen: [...this.seen.values()], machines: this.machines.observed },
       undefined,
       1,
     )
@@ -405,11 +328,11 @@ export class ClusterModel {
   // -------------------------------------------------------------- observations
 
   #reportOf(process: ModelInstance): InstanceReport {
-    return reportOf(process.name, process.report(this.#nowMs, this.#storageIsUp))
+    return reportOf(process.name, process.report(this.#nowMs, this.storageIsUp))
   }
 
-  #observeInstance(name: string, now: Pick<ObservedInstance, 'run' | 'phase' | 'report' | 'reason'>): void {
-    this.#seen.set(name, updateObserved(this.#seen.get(name), { name, ...now }, this.#nowMs))
+  observeInstance(name: string, now: Pick<ObservedInstance, 'run' | 'phase' | 'report' | 'reason'>): void {
+    this.seen.set(name, updateObserved(this.seen.get(name), { name, ...now }, this.#nowMs))
   }
 
   /** A machine sends its state. */
@@ -417,7 +340,7 @@ export class ClusterModel {
     for (const process of this.#processesOn(machine)) {
       if (this.strays.delete(process)) continue
       const report = process.isSilent ? null : this.#reportOf(process)
-      this.#observeInstance(process.name, { run: report?.run ?? null, phase: 'running', report, reason: null })
+      this.observeInstance(process.name, { run: report?.run ?? null, phase: 'running', report, reason: null })
     }
   }
 
@@ -426,19 +349,19 @@ export class ClusterModel {
     for (const { name, contact } of this.machines.notice(this.#nowMs)) {
       if (contact === 'answers') this.#adopt(name)
       else if (this.machines.observed.length > 1)
-        for (const instance of this.store.instancesOn(name)) this.#seen.delete(instance.name)
+        for (const instance of this.store.instancesOn(name)) this.seen.delete(instance.name)
     }
-    for (const [name, before] of this.#seen) {
+    for (const [name, before] of this.seen) {
       if (before.phase === 'gone' || !this.#isReachable(name)) continue
       const process = this.processes.get(name)
       if (process === undefined) {
         if (this.#random.chance(0.5))
-          this.#observeInstance(name, { run: before.run, phase: 'gone', report: before.report, reason: 'it ended' })
+          this.observeInstance(name, { run: before.run, phase: 'gone', report: before.report, reason: 'it ended' })
         continue
       }
       const isDue = this.#nowMs - before.reportedAtMs >= REPORT_EVERY_MS || this.#random.chance(0.3)
       if (!process.isSilent && isDue)
-        this.#observeInstance(name, {
+        this.observeInstance(name, {
           run: process.run,
           phase: 'running',
           report: this.#reportOf(process),
@@ -452,7 +375,7 @@ export class ClusterModel {
   #observe(): Observation {
     return {
       nowMs: this.#nowMs,
-      seen: this.#seen,
+      seen: this.seen,
       watchingSinceMs: this.#watchingSinceMs,
       storageAnswersSinceMs: this.#storageUpSinceMs,
     }
@@ -461,7 +384,7 @@ export class ClusterModel {
   #state(): ClusterState | undefined {
     const { cluster, instances } = this
     for (const name of this.#failures.keys()) {
-      const sinceMs = this.#seen.get(name)?.availableSinceMs
+      const sinceMs = this.seen.get(name)?.availableSinceMs
       if (sinceMs != null && this.#nowMs - sinceMs > STEADY_MS) this.#failures.delete(name)
     }
     if (cluster === undefined) return undefined
@@ -484,11 +407,11 @@ export class ClusterModel {
       const steps = planCluster(state)
       const decision = steps.find((step) => step.do === 'decide')
       if (decision === undefined) {
-        for (const step of steps) if (isAction(step)) this.#begin(step, state)
+        for (const step of steps) if (isAction(step)) this.#steps.begin(step, state)
         return
       }
       assert(decisions < DECISIONS_MAX, `the plan does not settle: ${JSON.stringify(decision)}`)
-      this.#decide(decision.decision)
+      this.decide(decision.decision)
       // It dies after the decision was committed, and before any step.
       if (this.#random.chance(0.01)) {
         this.killControl()
@@ -497,12 +420,16 @@ export class ClusterModel {
     }
   }
 
-  #decide(decision: Decision): void {
+  decide(decision: Decision): void {
     const { cluster, instances } = this
     assert(cluster !== undefined)
     const { upgrade } = cluster
     if (decision.kind === 'data-upgraded' && upgrade?.is === 'converting')
-      assert.equal(this.#commitsIn(upgrade.volume), this.#commitsIn(cluster.volume), 'an upgrade loses commits')
+      assert.equal(
+        this.volumes.commitsIn(upgrade.volume),
+        this.volumes.commitsIn(cluster.volume),
+        'an upgrade loses commits',
+      )
     recordDecision(this.#decisionContext, { cluster, instances }, decision)
     this.decisions.push(decision)
     if (decision.kind === 'restart' && decision.reason !== 'moved')
@@ -519,230 +446,17 @@ export class ClusterModel {
     this.#writerOfTerm.set(term, writer)
   }
 
-  #begin(step: Action, state: ClusterState): void {
-    const key = 'instance' in step ? step.instance : step.do === 'install-engine' ? '#engine' : '#volume'
-    if (this.#running.has(key)) return
-    if (step.do === 'forget' || (step.do === 'move' && step.isLost)) this.#abandon(step)
-    else if ('instance' in step) this.#running.set(key, this.#request(step.instance, this.#carryOut(step, state)))
-    else this.#running.set(key, this.#carryOut(step, state))
-  }
-
-  /** Gives up an instance on a lost host, which takes no time. */
-  #abandon(step: Action & { readonly do: 'forget' | 'move' }): void {
-    const instance = this.store.instance(step.instance)
-    const process = this.processes.get(step.instance)
-    assert(instance !== undefined)
-    assert.notEqual(this.machines.find(machineOf(instance))?.contact, 'answers', 'an answering host counts as lost')
-    if (process !== undefined) this.strays.set(process, machineOf(instance))
-    this.processes.delete(step.instance)
-    this.#seen.delete(step.instance)
-    if (step.do === 'forget') this.#decide(decisionAfterRemoval(instance))
-    else this.#move(step)
-  }
-
-  #move(step: Move): void {
-    assert(!this.processes.has(step.instance), `${step.instance} moves while it runs`)
-    const decision = decisionToMove({ store: this.store, hosts: { newAddress: () => this.#newAddress() } }, step)
-    if (decision !== undefined) this.#decide(decision)
-  }
-
-  /** A request has no effect if the host cannot be reached, and fails when that has fallen silent. */
-  #request(instance: string, { endMs, onHost, afterwards }: RunningStep): RunningStep {
-    const machine = this.#machineOf(instance)
-    assert.equal(this.machines.find(machine)?.contact, 'answers', 'a step waits for a host that does not answer')
-    return {
-      endMs,
-      machine,
-      onHost: () => this.machines.isReachable(machine) && onHost(),
-      afterwards: () => this.machines.isReachable(machine) && afterwards?.(),
-    }
-  }
-
-  #carryOut(step: Action, state: ClusterState): RunningStep {
-    const soonMs = this.#nowMs + this.#random.between(0, 400)
-    const putCluster = (change: Partial<ClusterRecord>) => {
-      if (this.cluster?.stage === 'creating') this.store.putCluster({ ...this.cluster, ...change })
-    }
-    switch (step.do) {
-      case 'order':
-      case 'branch-member':
-      case 'dispose-volume':
-        throw new Error('the model has one writer')
-      case 'create-volume':
-        return { endMs: soonMs, onHost: () => {}, afterwards: () => putCluster({ stage: 'live' }) }
-      case 'branch-for-upgrade': {
-        const { volume, upgrade } = state.cluster
-        assert(upgrade?.is === 'stopping')
-        const isDone = this.#storageIsUp
-        return {
-          endMs: this.#nowMs + this.#random.between(0, 4000),
-          onHost: () => {
-            if (!isDone) return
-            this.#held.add(volume)
-            this.#nextEpoch(volume)
-            this.#copyData(volume, upgrade.volume)
-          },
-          afterwards: () =>
-            isDone &&
-            this.#decide(
-              this.#random.chance(0.9) ? { kind: 'upgrade-branched' } : { kind: 'upgrade-failed', why: 'refused' },
-            ),
-        }
-      }
-      case 'retire-earlier-volume': {
-        const { upgrade } = state.cluster
-        assert(upgrade?.is === 'retiring')
-        return this.#retire(upgrade.volume, { kind: 'earlier-volume-retired' })
-      }
-      case 'discard-branch': {
-        const { upgrade } = state.cluster
-        assert(upgrade?.is === 'returning')
-        this.#held.delete(state.cluster.volume)
-        return this.#retire(upgrade.volume, { kind: 'upgrade-discarded' })
-      }
-      case 'remove-volume':
-        return { endMs: soonMs, onHost: () => {}, afterwards: () => this.store.removeCluster(CLUSTER) }
-      case 'branch-volume': {
-        const backtrack = state.cluster.backtracks?.at(-1)?.state
-        assert(backtrack?.is === 'branching')
-        // Sometimes the point is no longer kept.
-        return {
-          endMs: soonMs,
-          onHost: () => this.#copyData(backtrack.from.volume, backtrack.volume),
-          afterwards: () =>
-            this.#decide(
-              this.#random.chance(0.8) ? { kind: 'backtrack' } : { kind: 'backtrack-failed', why: 'too old' },
-            ),
-        }
-      }
-      case 'install-engine':
-        return {
-          endMs: this.#nowMs + this.#random.between(0, 4000),
-          onHost: () => {},
-          // The cluster can be deleted meanwhile.
-          afterwards: () =>
-            this.cluster !== undefined &&
-            this.#decide(
-              this.#random.chance(0.8)
-                ? { kind: 'upgrade', volume: ++this.#volumes as VolumeId }
-                : { kind: 'upgrade-failed', why: 'no such package' },
-            ),
-        }
-      case 'retire-volume': {
-        const backtrack = state.cluster.backtracks?.at(-1)?.state
-        assert(backtrack?.is === 'retiring')
-        return this.#retire(backtrack.volume, { kind: 'volume-retired' })
-      }
-      case 'end':
-        return { endMs: this.#endMs(step.instance, step.how), onHost: () => this.#endProcess(step.instance) }
-      case 'forget':
-      case 'move':
-      case 'remove':
-        return {
-          endMs: this.#endMs(step.instance, 'stop'),
-          onHost: () => this.#endProcess(step.instance),
-          afterwards: () => {
-            this.#seen.delete(step.instance)
-            const instance = this.store.instance(step.instance)
-            if (step.do === 'move') this.#move(step)
-            else if (instance !== undefined) this.#decide(decisionAfterRemoval(instance))
-          },
-        }
-      case 'follow':
-        return { endMs: soonMs, onHost: () => this.processes.get(step.instance)?.follow(step.primary) }
-      case 'start':
-        return { endMs: soonMs, onHost: this.#startOf(step.instance, state) }
-    }
-  }
-
-  /** Much slower than a start, as that must not matter. */
-  #retire(volume: VolumeId, decision: Decision): RunningStep {
-    const isDone = this.#storageIsUp
-    return {
-      endMs: this.#nowMs + this.#random.between(0, 4000),
-      onHost: () => {
-        if (isDone) this.#nextEpoch(volume)
-        if (isDone) this.#retired.add(volume)
-      },
-      afterwards: () => isDone && this.cluster !== undefined && this.#decide(decision),
-    }
-  }
-
-  #commitsIn(volume: VolumeId): number {
-    return this.#commits.get(volume) ?? 0
-  }
-
-  /** Repeated, it changes nothing. */
-  #copyData(from: VolumeId, to: VolumeId): void {
-    if (this.#commits.has(to)) return
-    this.#commits.set(to, this.#commitsIn(from))
-    this.#formats.set(to, this.#formats.get(from) ?? '17')
-  }
-
-  #endMs(name: string, how: StopMode): number {
-    const process = this.processes.get(name)
-    if (process === undefined || how === 'kill') return this.#nowMs + this.#random.between(50, 300)
-    return this.#nowMs + (process.isSilent ? STOP_MS_MAX : this.#random.between(100, 3000))
-  }
-
-  #endProcess(name: string): void {
-    this.processes.delete(name)
-    const before = this.#seen.get(name)
-    if (before !== undefined)
-      this.#observeInstance(name, { run: before.run, phase: 'gone', report: before.report, reason: 'stopped' })
-  }
-
-  /** The role is chosen when the step begins. */
-  #startOf(name: string, { cluster, instances }: ClusterState): () => void {
-    const instance = instances.find((each) => each.name === name)
-    assert(instance !== undefined)
-    const { run } = instance
-    const { upgrade } = cluster
-    const converts = upgrade?.is === 'converting'
-    const { volume, version } = converts
-      ? { volume: upgrade.volume, version: upgrade.to }
-      : { volume: cluster.volume, version: cluster.engineVersion }
-    const role = cluster.writer === name ? 'writer' : 'reader'
-    const primary = role === 'writer' ? null : primaryAddress({ cluster, instances })
-    const key = `${name} ${run}`
-    assert.equal(role, this.#roleOfRun.get(key) ?? role, `run ${run} of ${name} has two roles`)
-    this.#roleOfRun.set(key, role)
-    return () => {
-      assert(!this.processes.has(name), `${name} is started twice`)
-      const isInterrupted = converts && this.#converted.has(volume)
-      if (this.#failingStarts.delete(name) || this.#broken.has(version) || isInterrupted) {
-        this.#observeInstance(name, { run, phase: 'gone', report: null, reason: 'the start failed' })
-        return
-      }
-      const [major = ''] = version.split('.')
-      const format = this.#formats.get(volume) ?? '17'
-      if (converts) {
-        assert.notEqual(format, major)
-        this.#converted.add(volume)
-        this.#formats.set(volume, major)
-      } else assert.equal(format, major, 'the data has another version than the engine')
-      const openMs = this.#nowMs + this.#random.between(50, 1500)
-      const readyMs = openMs + this.#random.between(50, 1500)
-      this.processes.set(
-        name,
-        new ModelInstance({ name, run, role, primary, volume, version, converts, openMs, readyMs }),
-      )
-      this.#observeInstance(name, { run, phase: 'running', report: null, reason: null })
-    }
-  }
-
   // -------------------------------------------------------------- time
 
   tick(): void {
     this.#nowMs += TICK_MS
     for (const process of this.#allProcesses) {
       const { volume } = process
-      if (process.opensNow(this.#nowMs, this.#storageIsUp))
-        process.epoch = this.#retired.has(volume) ? 0 : this.#nextEpoch(volume)
-      const isFenced = process.epoch !== null && process.epoch < this.#epochOf(volume)
+      if (process.opensNow(this.#nowMs, this.storageIsUp)) process.epoch = this.volumes.open(volume)
+      const isFenced = process.epoch !== null && process.epoch < this.volumes.epochOf(volume)
       if (process.noticeFencing(isFenced, this.#nowMs) === 'ended' && !this.strays.delete(process)) {
-        if (this.#control !== undefined && this.#seen.has(process.name) && this.#isReachable(process.name))
-          this.#observeInstance(process.name, {
+        if (this.#control !== undefined && this.seen.has(process.name) && this.#isReachable(process.name))
+          this.observeInstance(process.name, {
             run: process.run,
             phase: 'gone',
             report: this.#reportOf(process),
@@ -751,7 +465,7 @@ export class ClusterModel {
         this.processes.delete(process.name)
       }
     }
-    for (const { volume } of this.acknowledging) this.#commits.set(volume, this.#commitsIn(volume) + 1)
+    for (const { volume } of this.acknowledging) this.volumes.commit(volume)
     const written = new Set(this.acknowledging.map(({ volume }) => volume))
     assert(written.size <= 1, 'two volumes accept commits: those of the older one will be lost')
     if (this.#nowMs >= this.#restartMs) {
@@ -771,13 +485,7 @@ export class ClusterModel {
     }
     if (this.#control === undefined) return
     this.#hear()
-    for (const [key, { endMs, machine, onHost, afterwards }] of [...this.#running]) {
-      const hasFailed = machine !== undefined && this.machines.find(machine)?.contact !== 'answers'
-      if (endMs > this.#nowMs && !hasFailed) continue
-      this.#running.delete(key)
-      onHost()
-      afterwards?.()
-    }
+    this.#steps.endDue()
     this.#look()
   }
 

@@ -23,6 +23,7 @@ export class ModelMachines {
   observed: readonly ObservedMachine[] = []
   readonly #random: Random
   readonly #links = new Map<string, Link>()
+  #addresses = 0
 
   constructor(random: Random, zones: readonly string[]) {
     this.#random = random
@@ -41,6 +42,11 @@ export class ModelMachines {
 
   find(name: string): ObservedMachine | undefined {
     return this.observed.find((each) => each.name === name)
+  }
+
+  /** An address for an instance. */
+  newAddress(): string {
+    return `127.20.0.${++this.#addresses}`
   }
 
   /** Whether requests and reports get through. */
