@@ -10,7 +10,7 @@ export const PARTS = ['bulk', 'tpcb', 'select', 'delay', 'life'] as const
 export type Part = (typeof PARTS)[number]
 
 /** The servers that are compared, by name. */
-const SIDES = ['ext4', 'tmpfs', 'standbys', 'volume', 'write-back', 'three-copies', 'one-copy'] as const
+const SIDES = ['ext4', 'tmpfs', 'standbys', 'volume', 'write-through', 'three-copies', 'one-copy'] as const
 export type SideName = (typeof SIDES)[number]
 
 const DEFAULT_SIDES = 'ext4,tmpfs,standbys,volume'

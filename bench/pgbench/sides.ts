@@ -133,7 +133,7 @@ export async function withStandbys(
 
 const COPIES: { readonly [S in SideName]?: CopyCount } = {
   volume: 6,
-  'write-back': 6,
+  'write-through': 6,
   'three-copies': 3,
   'one-copy': 1,
 }
@@ -159,7 +159,7 @@ async function onVolume(
     address: nextAddress(),
     port: PORT,
     delays,
-    allowsWriteBack: name === 'write-back',
+    allowsWriteBack: name !== 'write-through',
   })
   const zones = server.zonePids
   return {

@@ -1,8 +1,8 @@
 /**
  * Tests a writer whose pages the kernel writes back. These programs test many LSNs and crashes:
  *
- *   BOREALIS_WRITE_BACK=on node test/lsn-recovery.ts --lsns 1000 --engine-version 17.12
- *   BOREALIS_WRITE_BACK=on node test/crash-loops.ts --rounds 50
+ *   node test/lsn-recovery.ts --lsns 1000 --engine-version 17.12
+ *   node test/crash-loops.ts --rounds 50
  */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
@@ -42,7 +42,6 @@ describe('a writer whose pages the kernel writes back', { skip }, () => {
     )
 
   before(async () => {
-    process.env.BOREALIS_WRITE_BACK = 'on'
     history = await makeHistory(seed, 4, 8000, '17.12')
   })
   after(() => history?.cluster[Symbol.asyncDispose]())
