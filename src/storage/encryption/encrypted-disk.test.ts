@@ -31,6 +31,13 @@ describe('an encrypted file', () => {
     file.close()
   })
 
+  it('does not remain if the disk has no space for its header', () => {
+    const { disk, encrypted } = setUp()
+    disk.capacityBytes = 10
+    assert.throws(() => encrypted.create('a'), { code: 'DiskFull' })
+    assert.equal(disk.exists('a'), false)
+  })
+
   it('returns what was written, in pieces of any size, before and after it was synced and opened again', () => {
     const lengths = fc.oneof(
       fc.integer({ min: 0, max: 300 }),

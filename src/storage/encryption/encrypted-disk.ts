@@ -47,12 +47,18 @@ export class EncryptedDisk implements Disk {
     this.#keyId = keyId
   }
 
-  /** @throws VolumeError `KeyUnavailable` */
+  /** @throws VolumeError `KeyUnavailable`, `DiskFull`: then the file does not exist */
   create(path: string): DiskFile {
     const cipher = new StreamCipher(needKey(this.#keys, this.#keyId), this.#keys.fillRandom)
     const file = this.#disk.create(path)
-    file.write(0, MAGIC)
-    file.write(MAGIC.length, cipher.salt)
+    try {
+      file.write(0, MAGIC)
+      file.write(MAGIC.length, cipher.salt)
+    } catch (error) {
+      file.close()
+      this.#disk.remove(path)
+      throw error
+    }
     return new EncryptedFile(file, cipher.key, this.#last, cipher)
   }
 
