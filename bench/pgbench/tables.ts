@@ -9,7 +9,7 @@ const SIDE_TEXT: Readonly<Record<SideName, string>> = {
   tmpfs: 'memory (tmpfs), same settings',
   standbys: 'ext4 with two synchronous standbys',
   volume: 'six-copy volume',
-  'write-back': 'volume with write-back',
+  'write-through': 'volume without write-back',
   'three-copies': 'volume with three copies',
   'one-copy': 'volume with one copy',
 }

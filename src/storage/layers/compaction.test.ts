@@ -264,7 +264,7 @@ describe('compaction', () => {
     )
     equal(JSON.stringify(w.layers.refs), refs)
     w.checkAll()
-    w.install(edit)
+    w.install(Workload.run(w.compaction.runJob())!)
     w.checkAll()
   })
 

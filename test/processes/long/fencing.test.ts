@@ -111,7 +111,7 @@ for (const [name, { skip, table, connect }] of Object.entries(ENGINES)) {
     it('gets its lease by a command, and keeps it while it is idle, loses a zone and replaces its file server', async () => {
       const session = await connect(writer)
       writer.ask({ do: 'lease', lease: {} })
-      await writer.until('leased', ({ hasLease }) => hasLease === true)
+      await writer.until('leased', ({ hasLease, storage }) => hasLease === true && storage === 'ok')
       writer.ask({ do: 'replace' })
       const { replacements } = await writer.until('patched', ({ replacements }) => replacements.count === 1)
       assert.equal(replacements.problem, null)
