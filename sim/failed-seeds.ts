@@ -35,4 +35,6 @@ export const FAILED_SEEDS: Readonly<Record<string, readonly number[]>> = {
   'a segment ends while it copies layers': [4118420278],
   'a membership changes between two rounds of an opening': [2617330290],
   'a full disk has space for a layer, but not for its manifest': [1395290106],
+  'a full disk has no space for the header of an encrypted layer': [259401088],
+  'a volume is deleted during its opening': [3791469406],
 }

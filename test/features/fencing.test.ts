@@ -68,6 +68,20 @@ describe('opening a volume that has a writer', () => {
     assert.deepEqual(await valuesIn(third, [1, 2]), [1, 2])
   })
 
+  it('reports that the volume was deleted meanwhile, instead of waiting for its nodes', async () => {
+    using fleet = await LocalFleet.start()
+    const { volume } = (await openNew(fleet)).volume
+    const opener = fleet.client()
+    fleet.drop = ({ from }) => from === opener.name
+    let failure: unknown
+    opener.volumes.open(volume).catch((error) => (failure = error))
+    await fleet.pass(100)
+    await fleet.client().volumes.delete(volume)
+    fleet.drop = undefined
+    await fleet.until('the opening has failed', () => failure !== undefined)
+    assert.ok(hasCode('NotFound')(failure), String(failure))
+  })
+
   it('prevents the fenced writer from creating groups and trimming', async () => {
     using fleet = await LocalFleet.start()
     const client = fleet.client()

@@ -32,8 +32,8 @@ import { configureNode } from '../fleet/volume-groups.ts'
 import { gather } from '../nodes/gather.ts'
 import type { VolumeDependencies } from '../reading/volume-dependencies.ts'
 import { inheritedGroups, readAncestors } from '../records/ancestors.ts'
-import { changeGroup, changeVolume, readGroup, type Versioned } from '../records/registry-cells.ts'
-import { claimEpoch, recordTruncation, withOrderKey } from '../records/volume-changes.ts'
+import { changeGroup, changeVolume, readGroup, readVolume, type Versioned } from '../records/registry-cells.ts'
+import { checkLive, claimEpoch, recordTruncation, withOrderKey } from '../records/volume-changes.ts'
 import { type VolumeRecord, volumeState } from '../records/volume-record.ts'
 import type { OpenedVolume } from './writer-dependencies.ts'
 
@@ -144,11 +144,15 @@ export class VolumeOpening {
     return [...answers.values()].sort((a, b) => a.group - b.group)
   }
 
-  #checkDeadline(what: string, cause: VolumeError | undefined): void {
-    if (this.#dependencies.clock.now() < this.#deadlineMs) return
-    throw new VolumeError('NoQuorum', `opening the volume failed while ${what}: too few nodes answered in time`, {
-      cause,
-    })
+  /** @throws VolumeError `NotFound` if the volume was deleted, `NoQuorum` after the deadline */
+  async #waitForRetry(what: string, cause: VolumeError | undefined): Promise<void> {
+    const { registry, clock } = this.#dependencies
+    checkLive((await readVolume(registry, this.#volume)).record)
+    if (clock.now() >= this.#deadlineMs) {
+      const message = `opening the volume failed while ${what}: too few nodes answered in time`
+      throw new VolumeError('NoQuorum', message, { cause })
+    }
+    await this.#dependencies.pause(RETRY_MS)
   }
 
   /**
@@ -173,8 +177,7 @@ export class VolumeOpening {
       const refused = errors.find(({ code }) => code === 'StaleVolumeEpoch')
       if (refused !== undefined)
         throw new VolumeError('Fenced', 'another process opened the volume', { cause: refused })
-      this.#checkDeadline(what, errors[0])
-      await this.#dependencies.pause(RETRY_MS)
+      await this.#waitForRetry(what, errors[0])
     }
   }
 
@@ -191,10 +194,9 @@ export class VolumeOpening {
         return { configs, ...(await this.#findEnd(record, configs, fenced)) }
       } catch (error) {
         if (!(error instanceof VolumeError && error.retryable)) throw error
-        this.#checkDeadline('finding the end of the log', error)
+        await this.#waitForRetry('finding the end of the log', error)
       }
       before = configs
-      await this.#dependencies.pause(RETRY_MS)
     }
   }
 
