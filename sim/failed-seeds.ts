@@ -37,4 +37,5 @@ export const FAILED_SEEDS: Readonly<Record<string, readonly number[]>> = {
   'a full disk has space for a layer, but not for its manifest': [1395290106],
   'a full disk has no space for the header of an encrypted layer': [259401088],
   'a volume is deleted during its opening': [3791469406],
+  'garbage is collected beyond the last record of a damaged group': [231346249],
 }

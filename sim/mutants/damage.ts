@@ -56,8 +56,8 @@ export const DAMAGE_MUTANTS: readonly Mutant[] = [
   source({
     name: 'history collected too far',
     rule: 'History that a peer has merged with newer records cannot replace older versions.',
-    find: 'if (layers.collectedTo > upTo)',
-    replace: 'if (layers.collectedTo < 0)',
+    find: 'if (layers.collectedTo > upTo &&',
+    replace: 'if (layers.collectedTo < 0 &&',
   }),
   source({
     name: 'history continued after a collection',

@@ -105,6 +105,24 @@ describe('full copies that are damaged in different blocks', () => {
     await checkAll(fleet, copies)
   })
 
+  it('are repaired in a group that nobody writes, after garbage was collected beyond its last record', async () => {
+    using fleet = await LocalFleet.start({ node: NO_SCRUB })
+    const copies = await withBlocks(fleet)
+    const { writer, full } = copies
+    await writeDurably(writer, put(SMALL.blocksPerGroup, 1))
+    await fleet.announced()
+    await fleet.client().volumes.collect(writer.volume.volume, writer.vdl)
+    await fleet.until('all have collected', () =>
+      full.map((node) => segmentOn(node, writer)).every(({ layers, scl }) => layers.collectedTo > scl),
+    )
+    // Its wall clock records would be in this group.
+    writer.close()
+    spoilBlock(full[0], writer, 5)
+    assert.equal(readOn(full[0], writer, 5), 'Corrupt')
+    await fleet.until('all are whole', () => isWhole(copies))
+    await checkAll(fleet, copies)
+  })
+
   it('can be the source of a new member, which reports damage that it finds in their layers', async () => {
     using fleet = await LocalFleet.start({ nodesPerZone: 3, node: NO_SCRUB })
     const copies = await withBlocks(fleet)

@@ -30,7 +30,8 @@ export function answerHistory(
   if (from >= to) throw new VolumeError('BadRequest', `no blocks from ${from} to ${to}`)
   if (segment.scl < upTo)
     throw new VolumeError('ReadPointAhead', `complete up to ${segment.scl}, but ${upTo} was requested`)
-  if (layers.collectedTo > upTo)
+  // The cutoff can be far above the last record of a group. Only records in layers have replaced older versions.
+  if (layers.collectedTo > upTo && layers.flushedTo > upTo)
     throw new VolumeError('Conflict', `garbage was collected up to ${layers.collectedTo}, but ${upTo} was requested`)
   const { cutoff, pins, grantVersion } = volume.state
   const answer = ({ next, bytes }: HistoryPage, isDamaged: boolean) => ({
