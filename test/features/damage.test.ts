@@ -105,7 +105,7 @@ describe('full copies that are damaged in different blocks', () => {
     await checkAll(fleet, copies)
   })
 
-  it('are repaired in a group that nobody writes, after garbage was collected beyond its last record', async () => {
+  it('are repaired in an idle group, after garbage was collected beyond its last record', async () => {
     using fleet = await LocalFleet.start({ node: NO_SCRUB })
     const copies = await withBlocks(fleet)
     const { writer, full } = copies
