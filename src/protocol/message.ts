@@ -11,9 +11,10 @@
  *   CALL    any -> node      all rare requests (`calls.ts`): a method, JSON and an attachment
  *   RESULT  node -> any      the result of a CALL
  */
-import { crc32 } from 'node:zlib'
+
 import { type ErrorCode, isErrorCode, VolumeError } from './errors.ts'
 import { type GroupIndex, groupIndex, type Lsn, lsn, readU64, type VolumeId, volumeId, writeU64 } from './lsn.ts'
+import { crc32 } from './real-crc32.ts'
 
 export const MessageType = { APPEND: 1, ACK: 2, READ: 3, PAGE: 4, VDL: 5, CALL: 6, RESULT: 7, PAGES: 8 } as const
 

@@ -10,12 +10,13 @@
  *      9 for each block: u64 version, u32 bits 0..23 length of the content, 24..31 flags as in a FULL record; the content.
  *        A block of zeros has no content.
  */
-import { crc32 } from 'node:zlib'
+
 import { decompress } from './compression.ts'
 import { applyRanges } from './delta.ts'
 import { VolumeError } from './errors.ts'
 import { type Lsn, lsn, readU64, writeU64 } from './lsn.ts'
 import { MessageType, type Page } from './message.ts'
+import { crc32 } from './real-crc32.ts'
 import { FLAG_COMPRESSED, FLAG_SPARSE, PAYLOAD_BYTES_MAX } from './record.ts'
 
 const HEADER_BYTES = 9

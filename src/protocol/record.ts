@@ -16,9 +16,10 @@
  * The three back links come from the Aurora paper (SIGMOD 2018, section 2.2): the first finds the end of the log after
  * a crash, the second finds gaps in one copy, the third identifies the version that a delta applies to.
  */
-import { crc32 } from 'node:zlib'
+
 import { VolumeError } from './errors.ts'
 import { type GroupIndex, groupIndex, type Lsn, lsn, readU64, writeU64 } from './lsn.ts'
+import { crc32 } from './real-crc32.ts'
 
 export const RECORD_HEADER_BYTES = 60
 

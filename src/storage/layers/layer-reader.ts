@@ -5,8 +5,9 @@
  * Data is only returned if it matches both of its checksums. Otherwise the error `Corrupt` names the layer, the block and the offset
  * in the file.
  */
-import { crc32 } from 'node:zlib'
+
 import { VolumeError } from '../../protocol/errors.ts'
+import { crc32 } from '../../protocol/real-crc32.ts'
 import { RecordKind } from '../../protocol/record.ts'
 import type { Disk, DiskFile } from '../disk/disk.ts'
 import type { Chain } from './chain.ts'

@@ -4,9 +4,10 @@
  *
  * The file has a temporary name until it is complete and on stable storage.
  */
-import { crc32 } from 'node:zlib'
+
 import { invariant } from '../../protocol/errors.ts'
 import { lsn } from '../../protocol/lsn.ts'
+import { crc32 } from '../../protocol/real-crc32.ts'
 import { controlWallClockMs, RecordKind } from '../../protocol/record.ts'
 import type { Disk, DiskFile } from '../disk/disk.ts'
 import {

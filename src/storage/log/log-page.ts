@@ -17,8 +17,9 @@
  * *Skipped* is the number of sequences directly before this batch that were abandoned when the log was opened, because they
  * belonged to torn batches: the batch with sequence s was begun when all up to s - skipped - 1 were complete.
  */
-import { crc32 } from 'node:zlib'
+
 import { VolumeError } from '../../protocol/errors.ts'
+import { crc32 } from '../../protocol/real-crc32.ts'
 
 export const PAGE_HEADER_BYTES = 32
 /** Raise it when the previous version could not read the entries. */
