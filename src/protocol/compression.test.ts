@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
+import { randomInt } from 'node:crypto'
 import { describe, it } from 'node:test'
 import { zstdDecompressSync } from 'node:zlib'
 import fc from '../../test/properties.ts'
-import { compress, decompress } from './compression.ts'
+import { Compressor, compress, decompress } from './compression.ts'
 import { applyRecord } from './delta.ts'
 import { VolumeError } from './errors.ts'
 import { openZstd, zlibZstd } from './real-zstd.ts'
@@ -70,7 +71,7 @@ describe('a compressed payload', () => {
     const page = tuples([0, 0x10_0001, 4_000_000, 0x9fe0_8010], [0, 0x1_0000, 1, -16], 512)
     const stored = compressed(page)
     assert.ok(stored.length < 100, `${stored.length} bytes`)
-    assert.ok(zlibZstd.compress(page, new Uint8Array(page.length)) > 2000, 'zstd alone saves little')
+    assert.ok(zlibZstd.compress(page, new Uint8Array(page.length), 'repetitions') > 2000, 'zstd alone saves little')
     assert.deepEqual(decompress(stored), page)
     const before = Uint8Array.from(
       Buffer.from(
@@ -121,6 +122,23 @@ describe('a compressed payload', () => {
   })
 })
 
+describe('a series of payloads', () => {
+  it('gets a Huffman code after the first one with few repetitions, until one has many', () => {
+    const compressor = new Compressor()
+    const stored = (payload: Uint8Array): number => {
+      const into = new Uint8Array(payload.length)
+      const length = compressor.compress(payload, into)
+      if (length >= 0) assert.deepEqual(decompress(into.subarray(0, length)), payload)
+      return length < 0 ? payload.length : length
+    }
+    const digits = Uint8Array.from({ length: 8192 }, () => 48 + randomInt(10))
+    assert.ok(stored(digits) > 6000)
+    assert.ok(stored(digits) < 3700)
+    stored(new Uint8Array(8192))
+    assert.ok(stored(digits) > 6000)
+  })
+})
+
 describe('the native library and node:zlib', () => {
   it('decompress each other’s output', () => {
     const own = openZstd(PAYLOAD_BYTES_MAX)
@@ -131,11 +149,11 @@ describe('the native library and node:zlib', () => {
       [zlibZstd, own],
     ] as const) {
       const frame = new Uint8Array(5000)
-      const length = writer.compress(payload, frame)
+      const length = writer.compress(payload, frame, 'frequencies')
       assert.deepEqual(Uint8Array.from(reader.decompress(frame.subarray(0, length), 5000) ?? []), payload)
       assert.equal(reader.decompress(frame.subarray(0, length), 4999), undefined, 'limits the length')
       assert.equal(reader.decompress(frame.subarray(0, length - 1), 5000), undefined)
-      assert.equal(writer.compress(payload, new Uint8Array(8)), -1)
+      assert.equal(writer.compress(payload, new Uint8Array(8), 'repetitions'), -1)
       assert.deepEqual(Uint8Array.from(zstdDecompressSync(frame.subarray(0, length))), payload)
     }
   })

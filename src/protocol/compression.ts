@@ -10,7 +10,7 @@
  *      4 a zstd frame, then the padding
  */
 import { VolumeError } from './errors.ts'
-import { openZstd } from './real-zstd.ts'
+import { type Effort, openZstd } from './real-zstd.ts'
 import { PAYLOAD_BYTES_MAX } from './record.ts'
 import { decodeSequences, encodeSequences, hasSequences } from './sequence-encoding.ts'
 
@@ -33,7 +33,7 @@ const bytes = new Uint8Array(words.buffer)
  * Writes the compressed payload to `into`, which may contain the payload itself.
  * @returns the compressed length, or -1 when compression saves too little; then nothing was written
  */
-export function compress(payload: Uint8Array, into: Uint8Array): number {
+export function compress(payload: Uint8Array, into: Uint8Array, effort: Effort = 'repetitions'): number {
   const frameBytesMax = Math.floor(payload.length * COMPRESSED_SHARE_MAX) - HEADER_BYTES
   if (frameBytesMax <= 0) return -1
   bytes.set(payload)
@@ -43,6 +43,7 @@ export function compress(payload: Uint8Array, into: Uint8Array): number {
   const frameBytes = zstd.compress(
     bytes.subarray(0, payload.length),
     into.subarray(HEADER_BYTES, HEADER_BYTES + frameBytesMax),
+    effort,
   )
   if (frameBytes < 0) return -1
   const length = (HEADER_BYTES + frameBytes + 3) & ~3
@@ -53,6 +54,21 @@ export function compress(payload: Uint8Array, into: Uint8Array): number {
   into[2] = payload.length >>> 16
   into[3] = padding | (isEncoded ? SEQUENCES_ENCODED : 0)
   return length
+}
+
+/** Above this share of a payload, a Huffman code saves the copies more than it costs the writer. */
+const CODED_SHARE_MIN = 0.125
+
+/** Compresses a series of payloads, each with the effort that suited the one before. */
+export class Compressor {
+  #effort: Effort = 'repetitions'
+
+  /** @see compress */
+  compress(payload: Uint8Array, into: Uint8Array): number {
+    const length = compress(payload, into, this.#effort)
+    this.#effort = length < 0 || length > payload.length * CODED_SHARE_MIN ? 'frequencies' : 'repetitions'
+    return length
+  }
 }
 
 /** @returns the payload, valid until the next call. @throws VolumeError `Corrupt` */

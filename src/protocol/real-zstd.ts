@@ -8,20 +8,28 @@
 import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib'
 import { loadFfi } from '../system/ffi.ts'
 
+/** What is removed: only repetitions, or also the difference between frequent and rare bytes, by a Huffman code. */
+export type Effort = 'repetitions' | 'frequencies'
+
 export interface Zstd {
   /** Writes a zstd frame. @returns its length, or -1 when it does not fit */
-  compress(bytes: Uint8Array, into: Uint8Array): number
+  compress(bytes: Uint8Array, into: Uint8Array, effort: Effort): number
   /**
    * @returns the content, valid until the next call; undefined when the frame is invalid or holds more than `lengthMax`
    */
   decompress(frame: Uint8Array, lengthMax: number): Uint8Array | undefined
 }
 
-/**
- * Leaves half of a block of text, and a sixteenth of a block of PostgreSQL's bulk loads. A block that cannot be
- * compressed costs 4 us. Level 1 compresses a seventh better and takes 14 us instead of 8.
- */
-const LEVEL = -1
+const { ZSTD_c_compressionLevel: LEVEL, ZSTD_c_hashLog: HASH_BITS, ZSTD_c_minMatch: MATCH_BYTES_MIN } = constants
+/** `ZSTD_c_literalCompressionMode`, which `node:zlib` does not offer. Negative levels have no Huffman code without it. */
+const CODES_LITERALS = 1002
+
+/** The measurements are in docs/spec/volume.md, "Compression". */
+const PARAMETERS: Readonly<Record<Effort, Readonly<Record<number, number>>>> = {
+  repetitions: { [LEVEL]: -1 },
+  // Short repetitions are mostly chance in such data, and take long to find.
+  frequencies: { [LEVEL]: -2, [CODES_LITERALS]: 1, [HASH_BITS]: 10, [MATCH_BYTES_MIN]: 7 },
+}
 
 /** Data is copied through buffers at fixed addresses: that is faster than passing typed arrays to a native function. */
 function nativeZstd(bytesMax: number): Zstd {
@@ -30,18 +38,26 @@ function nativeZstd(bytesMax: number): Zstd {
     ZSTD_createCCtx: { return: 'pointer', arguments: [] },
     ZSTD_createDCtx: { return: 'pointer', arguments: [] },
     // These return size_t. Lengths here need less than 31 bits, so errors are negative as i32.
-    ZSTD_compressCCtx: { return: 'i32', arguments: ['pointer', 'pointer', 'u64', 'pointer', 'u64', 'i32'] },
+    ZSTD_CCtx_setParameter: { return: 'i32', arguments: ['pointer', 'i32', 'i32'] },
+    ZSTD_compress2: { return: 'i32', arguments: ['pointer', 'pointer', 'u64', 'pointer', 'u64'] },
     ZSTD_decompressDCtx: { return: 'i32', arguments: ['pointer', 'pointer', 'u64', 'pointer', 'u64'] },
   })
   const [from, to] = [new ArrayBuffer(bytesMax), new ArrayBuffer(bytesMax)]
   const [fromBytes, toBytes] = [new Uint8Array(from), new Uint8Array(to)]
   const [fromAddress, toAddress] = [ffi.getRawPointer(from), ffi.getRawPointer(to)]
-  const [compression, decompression] = [functions.ZSTD_createCCtx(), functions.ZSTD_createDCtx()]
+  const createContext = (effort: Effort) => {
+    const context = functions.ZSTD_createCCtx()
+    for (const [name, value] of Object.entries(PARAMETERS[effort]))
+      functions.ZSTD_CCtx_setParameter(context, Number(name), value)
+    return context
+  }
+  const compression = { repetitions: createContext('repetitions'), frequencies: createContext('frequencies') }
+  const decompression = functions.ZSTD_createDCtx()
   return {
-    compress(bytes, into) {
+    compress(bytes, into, effort) {
       fromBytes.set(bytes)
       const [capacity, size] = [BigInt(into.length), BigInt(bytes.length)]
-      const length = functions.ZSTD_compressCCtx(compression, toAddress, capacity, fromAddress, size, LEVEL)
+      const length = functions.ZSTD_compress2(compression[effort], toAddress, capacity, fromAddress, size)
       if (length < 0) return -1
       into.set(toBytes.subarray(0, length))
       return length
@@ -57,8 +73,8 @@ function nativeZstd(bytesMax: number): Zstd {
 }
 
 export const zlibZstd: Zstd = {
-  compress(bytes, into) {
-    const frame = zstdCompressSync(bytes, { params: { [constants.ZSTD_c_compressionLevel]: LEVEL } })
+  compress(bytes, into, effort) {
+    const frame = zstdCompressSync(bytes, { params: { [LEVEL]: effort === 'repetitions' ? -1 : 1 } })
     if (frame.length > into.length) return -1
     into.set(frame)
     return frame.length

@@ -4,8 +4,7 @@
  * calculated.
  */
 
-import { compress } from '../../protocol/compression.ts'
-import { diff } from '../../protocol/delta.ts'
+import { diff, GRANULE_BYTES } from '../../protocol/delta.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { CONTROL_BLOCK, type Lsn, ZERO_LSN } from '../../protocol/lsn.ts'
 import {
@@ -38,6 +37,20 @@ const DELTA_PART_MAX = 0.75
 
 /** Blocks that were never written are zeros. */
 const ZEROS = new Uint8Array(PAYLOAD_BYTES_MAX)
+
+/** Places that `looksFull` inspects. */
+const SAMPLES = 8
+
+/** Whether a search for granules of zeros would probably be in vain. Compression removes those that this misses. */
+function looksFull(block: Uint8Array): boolean {
+  const step = block.length / SAMPLES
+  for (let at = step / 2; at < block.length; at += step) {
+    let bits = 0
+    for (let i = 0; i < GRANULE_BYTES; i++) bits |= block[at + i] ?? 0
+    if (bits === 0) return false
+  }
+  return true
+}
 
 export class MiniTransaction {
   readonly #blockBytes: number
@@ -89,12 +102,15 @@ export class MiniTransaction {
     const ranges = target.builder.bytes.subarray(from, from + Math.floor(this.#blockBytes * DELTA_PART_MAX))
     // Version 0 means that the block was never written: a sparse FULL record contains all of its content.
     const known = before !== undefined && before.lsn > ZERO_LSN ? before : undefined
-    const length = diff(known?.bytes ?? ZEROS, next, ranges)
+    const isWhole = known === undefined && next.length >= this.#compressBytesMin && looksFull(next)
+    const length = isWhole ? -1 : diff(known?.bytes ?? ZEROS, next, ranges)
     if (known !== undefined && length === 0) return -1
     const prevBlock = known?.lsn ?? ZERO_LSN
     const payload = length < 0 ? next : ranges.subarray(0, length)
     const compressedBytes =
-      payload.length < this.#compressBytesMin ? -1 : compress(payload, target.builder.bytes.subarray(from))
+      payload.length < this.#compressBytesMin
+        ? -1
+        : target.compressor.compress(payload, target.builder.bytes.subarray(from))
     const isCompressed = compressedBytes >= 0
     if (!isCompressed && length < 0) target.builder.bytes.set(next, from)
     const isDelta = known !== undefined && length >= 0

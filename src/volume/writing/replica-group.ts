@@ -2,6 +2,7 @@
  * The writer's state of one protection group: its members with their progress, the next frame, and the frames that are
  * not durable.
  */
+import { Compressor } from '../../protocol/compression.ts'
 import { copyRules, type GroupConfig, isJoint, type Member, nextMembers, writeQuorum } from '../../protocol/group.ts'
 import { type GroupIndex, type Lsn, ZERO_LSN } from '../../protocol/lsn.ts'
 import type { Status } from '../../protocol/message.ts'
@@ -37,6 +38,7 @@ const PROBE_AFTER_MS_MAX = 2000
 export class ReplicaGroup {
   readonly group: GroupIndex
   readonly builder: FrameBuilder
+  readonly compressor = new Compressor()
   /** The last record appended to this group. */
   lastLsn: Lsn
   #config: GroupConfig
