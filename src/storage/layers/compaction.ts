@@ -57,7 +57,7 @@ export class Compaction {
     this.#pins = [...grant.pins].sort((a, b) => a - b).join()
   }
 
-  /** The estimated number of bytes that have to be merged, including those of the current garbage collection. */
+  /** The estimated number of bytes that merges are behind, including those of the current garbage collection. */
   needed(): number {
     const { version } = this.#layers
     if (this.#debt?.version !== version) this.#debt = { version, bytes: mergeDebt(this.#layers) }

@@ -14,6 +14,9 @@ const FAN_IN_MIN = 4
 /** The maximum number of layers for a merge, which needs 256 KiB of memory for each. */
 export const FAN_IN_MAX = 8
 
+/** The number of layers of a level at which merges are so far behind that writers have to wait for them. */
+const BEHIND_LAYERS = 12
+
 /** The layers that one job merges: those with LSN ranges in (lo, hi], for the blocks [fromBlock, toBlock). */
 export interface MergePlan {
   /** All layers with these LSNs that are visible in these blocks, oldest first. */
@@ -27,13 +30,16 @@ export interface MergePlan {
 }
 
 /** The delta layers in a stack that should be merged first, if any. */
-function candidate(slice: LayerSlice): { readonly level: number; readonly run: readonly LayerRef[] } | undefined {
+function candidate(
+  slice: LayerSlice,
+  countMin = FAN_IN_MIN,
+): { readonly level: number; readonly run: readonly LayerRef[] } | undefined {
   const { stack } = slice
   for (let from = 0; from < stack.length; ) {
     const { kind, level } = stack[from]!
     let to = from + 1
     while (to < stack.length && stack[to]!.kind === kind && stack[to]!.level === level) to++
-    if (kind === 'delta' && to - from >= FAN_IN_MIN) return { level, run: stack.slice(from, to) }
+    if (kind === 'delta' && to - from >= countMin) return { level, run: stack.slice(from, to) }
     from = to
   }
   return undefined
@@ -97,9 +103,13 @@ function extend(
   }
 }
 
-/** The size of all layers that are due to be merged. */
+/** Whether a merge would gain nothing by waiting for more layers. */
+export const hasFullMerge = (layers: LayerSet): boolean =>
+  layers.slices().some((slice) => candidate(slice, FAN_IN_MAX) !== undefined)
+
+/** The size of the layers whose merge is far behind. One that is only due must not stop writers, however large it is. */
 export function mergeDebt(layers: LayerSet): number {
   const due = new Set<LayerRef>()
-  for (const slice of layers.slices()) for (const ref of candidate(slice)?.run ?? []) due.add(ref)
+  for (const slice of layers.slices()) for (const ref of candidate(slice, BEHIND_LAYERS)?.run ?? []) due.add(ref)
   return due.values().reduce((sum, ref) => sum + ref.bytes, 0)
 }

@@ -5,6 +5,7 @@ import { LoneNode, recordAfter, STATE } from '../../../test/single-node.ts'
 import { groupIndex, type Lsn, ZERO_LSN } from '../../protocol/lsn.ts'
 import { volumeKeyId } from '../../protocol/volume-key.ts'
 import type { VolumeKeys } from '../encryption/volume-keys.ts'
+import { mergeDebt } from '../layers/merge-plan.ts'
 
 const KEY = Buffer.alloc(32, 3)
 const KEYS: VolumeKeys = {
@@ -39,5 +40,64 @@ describe('a failed verification', () => {
     assert.equal(counters.failedCorrupt, 1)
     const second = appendAndFlush(first)
     assert.equal(segment.flushed, second)
+  })
+})
+
+describe('a merge', () => {
+  /** A node whose clock stands still, with `count` layers of the same block. */
+  function withLayers(count: number) {
+    const lone = new LoneNode()
+    lone.configure()
+    const { work, table, counters } = lone.node
+    const segment = table.need(STATE.volume, groupIndex(0))
+    let last = ZERO_LSN
+    const append = (): void => {
+      const record = recordAfter(last, 3, 9)
+      lone.append({ vdl: record.lsn, groupPoint: record.lsn }, record)
+      lone.commit()
+      last = record.lsn
+    }
+    const addLayer = (): void => {
+      append()
+      work.requestFlush(segment)
+      while (segment.flushed < last) work.slice()
+    }
+    /** Runs slices for as long as the node wants to. @returns the number of merges so far */
+    const runJobs = (): number => {
+      while (work.slice());
+      return counters.merges ?? 0
+    }
+    append()
+    runJobs()
+    for (let i = 0; i < count; i++) addLayer()
+    return { lone, segment, append, addLayer, runJobs }
+  }
+
+  it('waits for the end of a burst of writes', () => {
+    const { lone, runJobs } = withLayers(7)
+    assert.equal(runJobs(), 0)
+    lone.nowMs += 1
+    assert.equal(runJobs(), 1)
+  })
+
+  it('does not wait for more than eight layers', () => {
+    assert.equal(withLayers(8).runJobs(), 1)
+  })
+
+  it('only delays writers when it is far behind', () => {
+    const { segment, addLayer } = withLayers(11)
+    assert.equal(mergeDebt(segment.layers), 0)
+    addLayer()
+    assert.ok(mergeDebt(segment.layers) > 0)
+  })
+
+  it('pauses between its slices while appends arrive', () => {
+    const { lone, append, runJobs } = withLayers(4)
+    let nowMs = 1000
+    Object.defineProperty(lone, 'nowMs', { get: () => nowMs++ })
+    append()
+    assert.equal(runJobs(), 0)
+    nowMs += 1000
+    assert.equal(runJobs(), 1)
   })
 })

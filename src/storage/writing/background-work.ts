@@ -8,6 +8,7 @@ import type { NodeContext } from '../context/node-context.ts'
 import { coalesceOne } from '../layers/coalesce.ts'
 import { Compaction } from '../layers/compaction.ts'
 import { flush } from '../layers/flush.ts'
+import { hasFullMerge } from '../layers/merge-plan.ts'
 import { type ScrubReport, type ScrubStep, scrub } from '../layers/scrub.ts'
 import { materialise } from '../segment/materialise.ts'
 import type { Segment } from '../segment/segment.ts'
@@ -26,6 +27,18 @@ interface Job {
 }
 
 const COALESCE_PER_SLICE = 32
+/**
+ * Log that arrives faster is a burst: compaction waits for its end, or until a merge is full. It then takes no time from the burst,
+ * and writes each record less often.
+ */
+const BURST_BYTES_PER_MS = 6000
+/**
+ * The share of the time for a compaction that can wait, while appends arrive. At full speed it fills the disk's cache, and each
+ * commit waits for a flush of all that.
+ */
+const PACED_SHARE = 0.1
+/** Appends count as arriving for this long after the last one. */
+const APPENDING_MS = 50
 /** A failed job is retried after this time. */
 const RETRY_MS = 500
 /** Bytes per millisecond, assumed until a job has been measured. */
@@ -53,10 +66,15 @@ export class BackgroundWork {
   readonly #compacted = new Map<Segment, string>()
   /** When segments whose job failed may be tried again. */
   readonly #notBeforeMs = new Map<Segment, number>()
+  /** Segments whose compaction waits for the end of a burst of writes, and until when. */
+  readonly #delayedToMs = new Map<Segment, number>()
   readonly #flushRequests = new Set<Segment>()
   readonly #materialiseRequests = new Set<Segment>()
   #job: Job | undefined
   #jobMs = 0
+  /** A paced job continues at this time. */
+  #pausedToMs = 0
+  #appendedAtMs = Number.NEGATIVE_INFINITY
   #bytesPerMs = RATE_FIRST
   #memoryBytes = 0
   #applyDelayMs = 0
@@ -96,11 +114,17 @@ export class BackgroundWork {
     this.#scheduled.add(segment)
   }
 
+  /** Call it when appends were logged. */
+  noteAppend(): void {
+    this.#appendedAtMs = this.#node.now()
+  }
+
   forget(segment: Segment): void {
     this.#scheduled.delete(segment)
     this.#compactions.delete(segment)
     this.#compacted.delete(segment)
     this.#notBeforeMs.delete(segment)
+    this.#delayedToMs.delete(segment)
     this.#flushRequests.delete(segment)
     this.#materialiseRequests.delete(segment)
     this.#verifyRequests = this.#verifyRequests.filter((each) => each.segment !== segment)
@@ -195,15 +219,24 @@ export class BackgroundWork {
     const job = this.#job
     if (job === undefined) return this.#scrubSlice()
     const before = this.#node.now()
+    if (before < this.#pausedToMs && this.#isPaced(job, before)) return false
     try {
       const done = job.steps.next().done === true
-      this.#jobMs += this.#node.now() - before
+      const sliceMs = this.#node.now() - before
+      this.#jobMs += sliceMs
+      this.#pausedToMs = before + sliceMs / PACED_SHARE
       if (done) this.#finished(job)
     } catch (error) {
       this.#failed(job.segment, error)
       this.#job = undefined
     }
     return true
+  }
+
+  /** Not if flushes wait for the job with much memory, or if layers pile up. */
+  #isPaced({ kind, segment }: Job, nowMs: number): boolean {
+    if (kind !== 'compact' || nowMs - this.#appendedAtMs >= APPENDING_MS) return false
+    return this.#memoryBytes < this.#node.options.memoryBytesMax / 2 && !hasFullMerge(segment.layers)
   }
 
   #end(): void {
@@ -252,8 +285,9 @@ export class BackgroundWork {
         return jobOf('coalesce', segment, this.#coalesce(segment))
       const larger = flushable === undefined || segment.memory.bytes > flushable.memory.bytes
       if (this.#mustFlush(segment) && larger) flushable = segment
-      if (this.#mayCompact(segment)) compactable ??= segment
-      else if (!this.#isBusy(segment) && segment !== flushable) this.#scheduled.delete(segment)
+      if (this.#mayCompact(segment)) {
+        if (!this.#isDelayed(segment)) compactable ??= segment
+      } else if (!this.#isBusy(segment) && segment !== flushable) this.#scheduled.delete(segment)
     }
     if (flushable !== undefined)
       return jobOf('flush', flushable, this.#flush(flushable), flushable.memory.frozen?.bytes)
@@ -279,6 +313,10 @@ export class BackgroundWork {
   /** Whether there may be something to compact: layers are readable, and they or the grant have changed since the last check. */
   #mayCompact(segment: Segment): boolean {
     return segment.damage.isEmpty && this.#compacted.get(segment) !== stampOf(segment)
+  }
+
+  #isDelayed(segment: Segment): boolean {
+    return this.#node.now() < (this.#delayedToMs.get(segment) ?? 0)
   }
 
   #isBusy(segment: Segment): boolean {
@@ -326,7 +364,12 @@ export class BackgroundWork {
     if (frozen === undefined) return
     const unreadable = (error: VolumeError): void => this.#unreadable(segment, error)
     const edit = yield* flush({ memtable: frozen, layers, parentRead: segment.readBelow, unreadable })
+    const isCompacting = this.#mayCompact(segment) && !this.#isDelayed(segment)
+    const burstMs = frozen.bytes / BURST_BYTES_PER_MS
     segment.installFlush(edit)
+    // A compaction that has work continues, so that writes without an end do not keep garbage from being collected.
+    if (isCompacting || hasFullMerge(layers)) this.#delayedToMs.delete(segment)
+    else this.#delayedToMs.set(segment, this.#node.now() + burstMs)
     this.#flushRequests.delete(segment)
     this.#node.count('flushes')
   }
