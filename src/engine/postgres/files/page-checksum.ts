@@ -17,11 +17,27 @@ const PRIME = 16_777_619
 /** The lower half of this word is the checksum, which counts as 0 while it is computed. */
 const CHECKSUM_WORD = 2
 
-const hashes = new Int32Array(COLUMNS)
-
 function mix(hash: number, word: number): number {
   const mixed = hash ^ word
   return Math.imul(mixed, PRIME) ^ (mixed >>> 17)
+}
+
+const finish = (hash: number): number => mix(mix(hash, 0), 0)
+
+/** Hashes four columns, whose multiplications the processor can overlap. @param stored is removed from the first row */
+function hashColumns(words: Int32Array, first: number, stored: number): number {
+  const initial = (column: number): number => INITIAL[column]! ^ (column === CHECKSUM_WORD ? stored : 0)
+  let a = initial(first)
+  let b = initial(first + 1)
+  let c = initial(first + 2)
+  let d = initial(first + 3)
+  for (let at = first; at < words.length; at += COLUMNS) {
+    a = mix(a, words[at]!)
+    b = mix(b, words[at + 1]!)
+    c = mix(c, words[at + 2]!)
+    d = mix(d, words[at + 3]!)
+  }
+  return finish(a) ^ finish(b) ^ finish(c) ^ finish(d)
 }
 
 /** Whether a page has the right checksum, or is new and contains only zeros. @param block its number in the relation */
@@ -30,10 +46,7 @@ export function hasRightChecksum(page: Uint8Array, block: number): boolean {
   const words = new Int32Array(aligned.buffer, aligned.byteOffset, page.length / 4)
   const stored = words[CHECKSUM_WORD]! & 0xffff
   if (stored === 0) return words.every((word) => word === 0)
-  hashes.set(INITIAL)
-  // Removes the checksum from the first row.
-  hashes[CHECKSUM_WORD]! ^= stored
-  for (let at = 0; at < words.length; at++) hashes[at % COLUMNS] = mix(hashes[at % COLUMNS]!, words[at]!)
-  const hash = hashes.reduce((all, each) => all ^ mix(mix(each, 0), 0), 0)
-  return (((hash ^ block) >>> 0) % 0xffff) + 1 === stored
+  let hash = block
+  for (let column = 0; column < COLUMNS; column += 4) hash ^= hashColumns(words, column, stored)
+  return ((hash >>> 0) % 0xffff) + 1 === stored
 }
