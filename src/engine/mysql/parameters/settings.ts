@@ -80,6 +80,11 @@ export const serverSettings = ({
     reason: 'a recovery reads what has changed since the last checkpoint; a shorter log writes pages more often',
   },
   { name: 'innodb_log_buffer_size', value: `${4 * MIB}`, reason: 'a start fills it with zeros: 64 MiB take 0.2 s' },
+  {
+    name: 'innodb_log_write_ahead_size',
+    value: '16384',
+    reason: 'the maximum: InnoDB writes its log in pieces of this size, and each is a request to the file server',
+  },
   { name: 'max_binlog_size', value: `${8 * MIB}`, reason: 'each start reads the last binary log file' },
   { name: 'binlog_expire_logs_seconds', value: '86400', reason: 'readers that were away for a day are created anew' },
   { name: 'performance_schema', value: 'OFF', reason: "RDS's default: it takes 240 MB, and a start a second longer" },
