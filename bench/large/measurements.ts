@@ -1,5 +1,6 @@
 /** Runs an operation on one side after the other, and measures its time and the processor time of each process. */
 import { join } from 'node:path'
+import { waitForBackgroundWork } from '../background-work.ts'
 import { account, type Counters, difference, type Side } from '../pgbench/side.ts'
 import { ask } from '../pgbench/sides.ts'
 import { median } from '../volume/samples.ts'
@@ -27,7 +28,7 @@ interface Round {
   readonly counters: Counters
 }
 
-async function runOnce(side: Side, { statement, cleanup }: Operation): Promise<Round> {
+async function runOnce(side: Side, { statement, cleanup, isRepeatable }: Operation): Promise<Round> {
   const before = await account(side)
   const startedMs = performance.now()
   await ask(side.reach, statement)
@@ -36,6 +37,7 @@ async function runOnce(side: Side, { statement, cleanup }: Operation): Promise<R
   if (cleanup !== undefined) await ask(side.reach, cleanup)
   // Pages that are still to be written are not part of the next operation.
   await ask(side.reach, 'CHECKPOINT')
+  if (isRepeatable !== true) await waitForBackgroundWork()
   return { seconds, counters }
 }
 

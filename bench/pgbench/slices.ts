@@ -1,4 +1,5 @@
 /** Runs slices of load on one side after another, and sums up their cost. */
+import { waitForBackgroundWork } from '../background-work.ts'
 import { median } from '../volume/samples.ts'
 import { bulkLoad, runLoad, type Script } from './load.ts'
 import type { Settings } from './settings.ts'
@@ -60,6 +61,7 @@ export async function runBulkLoads(sides: readonly MeasuredSide[], settings: Set
     for (const sum of sums) {
       const before = await account(sum.side)
       const { seconds, runUs } = await bulkLoad(sum.side.reach, settings.bulkScale)
+      await waitForBackgroundWork()
       const cost = { ...difference(before, await account(sum.side)), 'pgbench us': runUs }
       settings.log(`bulk load, round ${round}, ${sum.side.name}: ${seconds.toFixed(1)} s`)
       sum.rates.push(rows / seconds)
@@ -82,4 +84,5 @@ export async function prepare(sides: readonly MeasuredSide[], settings: Settings
     await ask(reach, FILL_BUFFERS)
     settings.log(`scale ${settings.scale} on ${name}: ${seconds.toFixed(1)} s`)
   }
+  await waitForBackgroundWork()
 }

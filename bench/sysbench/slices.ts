@@ -1,4 +1,5 @@
 /** Runs sysbench on one side after another, so that other load on the machine affects all of them. */
+import { waitForBackgroundWork } from '../background-work.ts'
 import { processTimeUs } from '../pgbench/side.ts'
 import { median } from '../volume/samples.ts'
 import { DATABASE, runSysbench, type Sysbench } from './program.ts'
@@ -80,7 +81,9 @@ export function runBulkLoads(
     await recreateDatabase(side)
     const startedMs = performance.now()
     await runSysbench(sysbench, side.target, 'prepare', { script: SCRIPT_OF_TABLES, clients: tables, tables, rows })
-    return { operations: tables * rows, seconds: (performance.now() - startedMs) / 1000, latencyMs: null }
+    const seconds = (performance.now() - startedMs) / 1000
+    await waitForBackgroundWork()
+    return { operations: tables * rows, seconds, latencyMs: null }
   })
 }
 
