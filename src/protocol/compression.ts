@@ -56,7 +56,7 @@ export function compress(payload: Uint8Array, into: Uint8Array, effort: Effort =
   return length
 }
 
-/** Above this share of a payload, a Huffman code saves the copies more than it costs the writer. */
+/** A Huffman code saves the copies more than it costs the writer if more than this share of a payload remains. */
 const CODED_SHARE_MIN = 0.125
 
 /** Compresses a series of payloads, each with the effort that suited the one before. */

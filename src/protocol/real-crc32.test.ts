@@ -3,7 +3,8 @@ import { randomFillSync } from 'node:crypto'
 import { describe, it } from 'node:test'
 import { crc32 as zlibCrc32 } from 'node:zlib'
 import fc from 'fast-check'
-import { crc32, loadCrc32 } from './real-crc32.ts'
+import { loadCrc32 } from '../system/crc32-library.ts'
+import { crc32 } from './real-crc32.ts'
 
 const BYTES = 65_536
 

@@ -3,22 +3,11 @@
  *
  * This is allowed in the pure protocol module because the result depends on the input alone.
  */
-import { createRequire } from 'node:module'
 import { crc32 as zlibCrc32 } from 'node:zlib'
+import { type Crc32, loadCrc32 } from '../system/crc32-library.ts'
 
-type Crc32 = (bytes: Uint8Array) => number
-
-/** Below this size, the call takes longer than the calculation. */
+/** Shorter inputs gain nothing: the call takes longer than the calculation. */
 const LIBRARY_BYTES_MIN = 512
-
-/** @returns undefined where the library has no build for the machine */
-export function loadCrc32(): Crc32 | undefined {
-  try {
-    return createRequire(import.meta.url)('@node-rs/crc32').crc32
-  } catch {
-    return undefined
-  }
-}
 
 /** Loaded with the first use, which most programs never reach. */
 let ofLibrary: Crc32 | undefined

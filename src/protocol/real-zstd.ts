@@ -8,7 +8,7 @@
 import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib'
 import { loadFfi } from '../system/ffi.ts'
 
-/** What is removed: only repetitions, or also the difference between frequent and rare bytes, by a Huffman code. */
+/** Compression uses only repetitions, or also the frequencies of bytes, for a Huffman code. */
 export type Effort = 'repetitions' | 'frequencies'
 
 export interface Zstd {
