@@ -87,8 +87,8 @@ const importedBesides = (file: SourceFile, allowed: readonly string[]): string[]
     .filter((specifier) => !specifier.startsWith('.') && !allowed.includes(specifier))
     .map((specifier) => `${file.path} imports ${specifier}`)
 
-/** Pure files of `system`: the base class of errors, and FFI, through which `protocol` calls a compression library. */
-const PURE_SYSTEM_FILES = ['../system/coded-error.ts', '../system/ffi.ts']
+/** Pure files of `system`: the base class of errors, and the loaders of the libraries for compression and checksums. */
+const PURE_SYSTEM_FILES = ['../system/coded-error.ts', '../system/crc32-library.ts', '../system/ffi.ts']
 
 /** `src/protocol` is pure and synchronous: the same input always gives the same output. */
 export const pureProblems = (file: SourceFile): string[] => [
