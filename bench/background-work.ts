@@ -7,7 +7,7 @@ const DELAY_MS = 6000
 const STEP_MS = 500
 /** The machine may have other work. */
 const STEPS_MAX = 40
-/** Of one processor. */
+/** The machine counts as idle below this share of one processor. */
 const IDLE_SHARE_MAX = 0.2
 
 const busyMs = (): number => cpus().reduce((sum, { times }) => sum + times.user + times.sys, 0)
