@@ -39,6 +39,7 @@ export const libc = ffi.dlopen('libc.so.6', {
   close: { return: 'i32', arguments: ['i32'] },
   dup2: { return: 'i32', arguments: ['i32', 'i32'] },
   flock: { return: 'i32', arguments: ['i32', 'i32'] },
+  fallocate: { return: 'i32', arguments: ['i32', 'i32', 'i64', 'i64'] },
   ioctl: { return: 'i32', arguments: ['i32', 'u64', 'u64'] },
   mount: { return: 'i32', arguments: ['pointer', 'pointer', 'pointer', 'u64', 'pointer'] },
   umount2: { return: 'i32', arguments: ['pointer', 'i32'] },

@@ -3,7 +3,7 @@ import { VolumeError } from '../../protocol/errors.ts'
 import { parseBytes } from '../../system/size-text.ts'
 
 export interface NodeOptions {
-  /** Size of a file of the hot log. Large enough that allocating the next one (zero-filled, 20 ms) is rare. */
+  /** Size of a file of the hot log. Large enough that beginning the next one is rare. */
   readonly logFileBytes: number
   readonly logPageBytes: number
   /** Flushed log that is kept for peers that fell behind. A peer that needs more has to copy layers. */

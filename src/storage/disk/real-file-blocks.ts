@@ -4,7 +4,7 @@
  *
  * They do not when a write bypasses the kernel's cache and overwrites a block that the file already owns. Then only the disk's
  * own cache has to be flushed, which the sync of any other file does as well. Copied files are often different: on XFS `cp`
- * shares blocks with the original and leaves holes, and restored images have unwritten extents.
+ * shares blocks with the original and leaves holes. Blocks that are only reserved do not count either (`real-reserved-blocks.ts`).
  */
 import { fstatSync, statfsSync } from 'node:fs'
 import { ffi, libc, NativeBytes } from '../../system/libc.ts'
@@ -124,18 +124,22 @@ export class FileBlocks {
   }
 
   /**
-   * Undefined when durable writes need a sync of this file. The extents found here are durable after the next sync.
+   * Undefined when all durable writes need a sync of this file. The extents found here are durable after the next sync.
    * @param fd for direct writes
    */
   static of(fd: number): FileBlocks | undefined {
     if (!goesPastCache(directWritesOf(fd))) return undefined
     const extents = extentsOf(fd)
     if (extents === undefined || rangesWithout(extents, fstatSync(fd).size).length > 0) return undefined
-    return extents.every(({ flags }) => flags === 0) ? new FileBlocks(fd, extents) : undefined
+    if (extents.some(({ flags }) => (flags & ~FIEMAP_EXTENT_UNWRITTEN) !== 0)) return undefined
+    return new FileBlocks(
+      fd,
+      extents.filter(({ flags }) => flags === 0),
+    )
   }
 
   /**
-   * Whether bytes that were just written are still in the same blocks. Another program may have moved the file's blocks or
+   * Whether bytes that were just written are still in the same, written blocks. Another program may have moved the file's blocks or
    * shared them with a copy. Then the write went to new blocks, and only a sync of this file makes those durable. Hot path.
    */
   has(offset: number, length: number): boolean {
@@ -155,7 +159,7 @@ export class FileBlocks {
   }
 }
 
-interface Range {
+export interface Range {
   readonly from: number
   readonly end: number
 }
@@ -167,19 +171,24 @@ function rangesWithout(extents: readonly Range[], size: number): Range[] {
   return ends.map((from, i) => ({ from, end: starts[i] as number })).filter(({ from, end }) => from < end)
 }
 
-/**
- * Ranges of a file that have no blocks of their own. Writing the same bytes again allocates them. Empty on file systems that
- * never overwrite, and where extents are not supported.
- */
+/** Undefined on file systems that never overwrite, and where extents are not supported. */
+function overwrittenExtentsOf(fd: number): Extent[] | undefined {
+  return COPY_ON_WRITE.has(statfsSync(`/proc/self/fd/${fd}`).type) ? undefined : extentsOf(fd)
+}
+
+/** Ranges of a file that have no blocks of their own. Writing the same bytes again allocates them. */
 export function rangesToRewrite(fd: number): Range[] {
-  if (COPY_ON_WRITE.has(statfsSync(`/proc/self/fd/${fd}`).type)) return []
-  const extents = extentsOf(fd)
+  const extents = overwrittenExtentsOf(fd)
   if (extents === undefined) return []
   const { size } = fstatSync(fd)
   const isForeign = ({ flags }: Extent): boolean =>
-    (flags & (FIEMAP_EXTENT_SHARED | FIEMAP_EXTENT_UNWRITTEN)) !== 0 && (flags & FIEMAP_EXTENT_ENCODED) === 0
+    (flags & FIEMAP_EXTENT_SHARED) !== 0 && (flags & FIEMAP_EXTENT_ENCODED) === 0
   return [
     ...rangesWithout(extents, size),
     ...extents.filter(isForeign).map(({ from, end }) => ({ from, end: Math.min(end, size) })),
   ]
 }
+
+/** Ranges of a file whose blocks are its own, but were never written. */
+export const unwrittenRanges = (fd: number): Range[] =>
+  overwrittenExtentsOf(fd)?.filter(({ flags }) => flags === FIEMAP_EXTENT_UNWRITTEN) ?? []

@@ -14,6 +14,7 @@ import { invariant, VolumeError } from '../../protocol/errors.ts'
 import { alignedBuffer, DISK_ALIGNMENT, isAligned } from './aligned.ts'
 import type { DiskFile } from './disk.ts'
 import { FileBlocks, rangesToRewrite } from './real-file-blocks.ts'
+import { ReservedBlocks, reserve } from './real-reserved-blocks.ts'
 import type { SharedFlush, SharingFile } from './real-shared-flush.ts'
 
 /** Size of one write when a file is filled with zeros: large enough to be fast, small enough not to block other work. */
@@ -56,6 +57,8 @@ export class RealFile implements DiskFile, SharingFile {
   #direct: number | 'unopened' | 'none' = 'unopened'
   /** Undefined when a flush of another file does not make durable writes of this one durable. */
   #blocks: FileBlocks | undefined
+  /** Undefined without direct writes. */
+  #reserved: ReservedBlocks | undefined
   /**
    * The error of a failed sync, with which all later ones fail as well: an earlier write is lost, but the kernel reports that
    * only once, marks the pages clean, and lets the next sync succeed.
@@ -97,6 +100,7 @@ export class RealFile implements DiskFile, SharingFile {
     )
     if (this.#syncFailure !== undefined) throw this.#syncFailure
     if (this.#direct === 'unopened') this.#openDirect()
+    if (this.#reserved?.noteWrite(offset, bytes.length)) this.#fillReserved(this.#reserved, offset)
     if (this.#blocks !== undefined && this.#flush?.take(this, this.#direct as number, offset, bytes)) return
     this.#flush?.settle()
     this.writeAlone(offset, bytes)
@@ -107,12 +111,31 @@ export class RealFile implements DiskFile, SharingFile {
     const flags = this.#flush === undefined ? constants.O_DSYNC : 0
     const direct = onDisk(this.path, () => openDirect(this.#fd, flags))
     this.#direct = direct
-    if (this.#flush === undefined || direct === 'none') return
+    if (direct === 'none') return
+    this.#reserved = onDisk(this.path, () => new ReservedBlocks(direct))
+    this.#findBlocks(direct)
+  }
+
+  #fillReserved(reserved: ReservedBlocks, offset: number): void {
+    this.#flush?.settle()
+    try {
+      reserved.fill(offset)
+    } catch (error) {
+      if (codeOf(error) !== 'EINVAL') throw this.lost(error)
+      // The file system refuses direct writes.
+      this.#reserved = undefined
+    }
+    this.#findBlocks(this.#direct as number)
+  }
+
+  #findBlocks(direct: number): void {
+    if (this.#flush === undefined) return
     this.#blocks = onDisk(this.path, () => FileBlocks.of(direct))
     if (this.#blocks !== undefined) this.#syncWith(fdatasyncSync)
   }
 
   isCoveredByOthers(offset: number, length: number): boolean {
+    if (this.#reserved?.overlap(offset, length)) return false
     if (this.#blocks?.has(offset, length)) return true
     this.#blocks = undefined
     return false
@@ -131,6 +154,7 @@ export class RealFile implements DiskFile, SharingFile {
       }
       closeSync(this.#direct)
       this.#direct = 'none'
+      this.#reserved = undefined
     }
     this.write(offset, bytes)
     this.#syncWith(fdatasyncSync)
@@ -140,7 +164,7 @@ export class RealFile implements DiskFile, SharingFile {
     this.#flush?.settle()
     const before = this.size()
     try {
-      if (!fillDirectly(this.#fd, before, length)) fill(this.#fd, before, length)
+      if (!reserve(this.#fd, before, length) && !fillDirectly(this.#fd, before, length)) fill(this.#fd, before, length)
     } catch (error) {
       giveBack(this.#fd, before)
       throw diskFailure(this.path, error)

@@ -68,7 +68,7 @@ export interface LogEnd {
 export const LOG_PAGE_BYTES = 4096
 export const LOG_FILE_BYTES = 64 * 1024 * 1024
 const SPARES_MAX = 2
-/** A spare file is allocated in steps of this size, of a few milliseconds each. Allocating 64 MiB at once takes 0.1 to 0.3 s. */
+/** A spare file is allocated in steps of this size, of a few milliseconds each. Where that writes zeros, 64 MiB take 0.1 to 0.3 s. */
 const PREPARE_BYTES = 4 << 20
 /** Size of the write buffer. A larger batch takes several writes. */
 const WRITE_BYTES_MAX = 1 << 20

@@ -1,6 +1,6 @@
 /**
  * The files of the hot log. They have the same size, are allocated in advance, and are renamed instead of removed, so that a
- * durable write never changes metadata of the file system. Files that may still be written are allocated again when the log is
+ * durable write never needs new blocks. Files that may still be written are allocated again when the log is
  * opened and when they become spares, because a copied home may have holes or share blocks with the original.
  *
  *     log/00000007-0003-000000000041.pages   file 7, slot 3; all batches up to sequence 0x41 were complete when it began

@@ -9,7 +9,12 @@ import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { alignedBuffer, DISK_ALIGNMENT } from '../../../src/storage/disk/aligned.ts'
 import { RealDisk } from '../../../src/storage/disk/real-disk.ts'
-import { directWritesOf, FileBlocks, goesPastCache } from '../../../src/storage/disk/real-file-blocks.ts'
+import {
+  directWritesOf,
+  FileBlocks,
+  goesPastCache,
+  unwrittenRanges,
+} from '../../../src/storage/disk/real-file-blocks.ts'
 import { SharedFlush } from '../../../src/storage/disk/real-shared-flush.ts'
 import { HotLog } from '../../../src/storage/log/hot-log.ts'
 import { encrypt, unlock } from '../../encrypted-folder.ts'
@@ -17,6 +22,7 @@ import { type LoopDisk, type LoopDiskOptions, loopDiskFor } from '../../loop-dis
 
 const NODES = ['a1', 'a2'] as const
 const LOG_BYTES = 1 << 20
+const SMALL_WRITES = 8
 const AT = 2 * DISK_ALIGNMENT
 
 const page = (fill: number): Uint8Array => alignedBuffer(DISK_ALIGNMENT).fill(fill)
@@ -29,6 +35,8 @@ interface Case {
   readonly disk: LoopDiskOptions
   /** Whether one flush makes the writes of both nodes durable; undefined if that depends on the kernel. */
   readonly isShared: boolean | undefined
+  /** The small writes that the logs get first. Enough of them make the node fill its reserved blocks. Default: enough. */
+  readonly smallWrites?: number
   readonly prepare?: (mount: string, home: string) => void
   /** Shell commands in the folder of the second node, before its log is opened. */
   readonly replace?: string
@@ -71,12 +79,8 @@ const CASES: readonly Case[] = [
     recover: unlock,
   },
   { what: 'ext4, a copy with holes', disk: EXT4, isShared: false, replace: 'cp --sparse=always log copy; mv copy log' },
-  {
-    what: 'ext4, a log with unwritten extents',
-    disk: EXT4,
-    isShared: false,
-    replace: `rm log; fallocate -l ${LOG_BYTES} log`,
-  },
+  { what: 'ext4, blocks that are only reserved', disk: EXT4, isShared: false, smallWrites: 0 },
+  { what: 'XFS, blocks that are only reserved', disk: XFS, isShared: false, smallWrites: 0 },
   { what: 'XFS', disk: XFS, isShared: true },
   {
     what: 'XFS, a copy that shares blocks',
@@ -135,7 +139,7 @@ function usesOwnBlocks(path: string, isDataJournaled = false): boolean {
     if (goesPastCache({ ...known, alignment: undefined }) && !goesPastCache(known)) {
       assert(isDataJournaled, 'the flags and the alignment of direct writes agree')
     }
-    return FileBlocks.of(fd) !== undefined
+    return FileBlocks.of(fd)?.has(AT, DISK_ALIGNMENT) === true
   } finally {
     closeSync(fd)
   }
@@ -155,7 +159,8 @@ describe('durable writes of two nodes remain after a power cut', () => {
   }
 })
 
-function cutAfterWrite(disk: LoopDisk, { disk: options, isShared, prepare, replace, disturb, recover }: Case): void {
+function cutAfterWrite(disk: LoopDisk, each: Case): void {
+  const { disk: options, isShared, smallWrites = SMALL_WRITES, prepare, replace, disturb, recover } = each
   const root = join(disk.folder, 'home')
   mkdirSync(root)
   prepare?.(disk.folder, root)
@@ -165,6 +170,7 @@ function cutAfterWrite(disk: LoopDisk, { disk: options, isShared, prepare, repla
   for (const each of disks) {
     const log = each.create('log')
     log.allocate(LOG_BYTES)
+    for (let i = 0; i < smallWrites; i++) log.writeDurable(0, page(0))
     log.close()
   }
   const second = join(root, NODES[1])
@@ -194,6 +200,65 @@ function cutAfterWrite(disk: LoopDisk, { disk: options, isShared, prepare, repla
     ],
   )
 }
+
+describe('a log that is written for the first time survives a power cut', () => {
+  const kinds: Record<string, LoopDiskOptions> = {
+    ext4: EXT4,
+    'ext4 without a journal': { ...EXT4, make: [...EXT4_MAKE, '-O', '^has_journal'] },
+    XFS,
+  }
+  // Pages of each write. The last one is before, at and behind a filling, and leaves the filled blocks.
+  const small = (count: number) => new Array<number>(count).fill(1)
+  const series = [small(7), small(8), small(9), [...small(9), 120, 120, 32], [64, ...small(8), 250, ...small(12)]]
+  for (const [name, options] of Object.entries(kinds))
+    for (const writes of series) {
+      it(`${name}, ${writes.length} writes`, (test) => {
+        const disk = loopDiskFor(test, options)
+        if (disk === undefined) return
+        using closing = new DisposableStack()
+        closing.defer(() => disk.remove())
+        const expected = Buffer.alloc(4 * LOG_BYTES)
+        {
+          using open = new DisposableStack()
+          const flush = open.adopt(new SharedFlush(), (each) => each.close())
+          const logs = NODES.map((node) => {
+            const own = open.adopt(RealDisk.open(join(disk.folder, node), flush), (each) => each.close())
+            const log = open.adopt(own.create('log'), (each) => each.close())
+            log.allocate(expected.length)
+            return log
+          })
+          shell(disk.folder, 'sync -f .')
+          let at = 0
+          for (const [i, pages] of writes.entries()) {
+            const bytes = alignedBuffer(pages * DISK_ALIGNMENT).fill(i + 1)
+            flush.together(() => {
+              for (const log of logs) log.writeDurable(at, bytes)
+            })
+            expected.set(bytes, at)
+            at += bytes.length
+          }
+          disk.cutPower()
+        }
+        for (const node of NODES) assert(readFileSync(join(disk.folder, node, 'log')).equals(expected), node)
+      })
+    }
+
+  it('and has zeros written only ahead of small writes', (test) => {
+    const disk = loopDiskFor(test, EXT4)
+    if (disk === undefined) return
+    using closing = new DisposableStack()
+    closing.defer(() => disk.remove())
+    const own = closing.adopt(RealDisk.open(join(disk.folder, 'a1')), (each) => each.close())
+    const log = closing.adopt(own.create('log'), (each) => each.close())
+    log.allocate(4 * LOG_BYTES)
+    const fd = closing.adopt(openSync(join(own.folder, 'log'), 'r'), closeSync)
+    const writtenBytes = () => unwrittenRanges(fd)[0]?.from
+    log.writeDurable(0, alignedBuffer(LOG_BYTES))
+    assert.equal(writtenBytes(), LOG_BYTES)
+    for (let i = 0; i < SMALL_WRITES; i++) log.writeDurable(LOG_BYTES + i * DISK_ALIGNMENT, page(1))
+    assert.equal(writtenBytes(), 2 * LOG_BYTES + (SMALL_WRITES - 1) * DISK_ALIGNMENT)
+  })
+})
 
 describe('the log of a node whose folder was copied', () => {
   const OPTIONS = { nodeTag: 1, alignedBuffer, fileBytes: LOG_BYTES }
