@@ -10,13 +10,25 @@
  *   VDL     writer -> node   the durable point of the volume, and the last record up to it of each changed group
  *   CALL    any -> node      all rare requests (`calls.ts`): a method, JSON and an attachment
  *   RESULT  node -> any      the result of a CALL
+ *   SEAT, SHARED             let the nodes of a thread share a connection (`shared-connection.ts`)
  */
 
 import { type ErrorCode, isErrorCode, VolumeError } from './errors.ts'
 import { type GroupIndex, groupIndex, type Lsn, lsn, readU64, type VolumeId, volumeId, writeU64 } from './lsn.ts'
 import { crc32 } from './real-crc32.ts'
 
-export const MessageType = { APPEND: 1, ACK: 2, READ: 3, PAGE: 4, VDL: 5, CALL: 6, RESULT: 7, PAGES: 8 } as const
+export const MessageType = {
+  APPEND: 1,
+  ACK: 2,
+  READ: 3,
+  PAGE: 4,
+  VDL: 5,
+  CALL: 6,
+  RESULT: 7,
+  PAGES: 8,
+  SEAT: 9,
+  SHARED: 10,
+} as const
 
 const viewOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 

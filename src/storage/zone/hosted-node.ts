@@ -25,6 +25,8 @@ export class Listener {
 
 export class HostedNode {
   readonly name: string
+  /** The node's index in the thread. */
+  readonly seat: number
   readonly listeners: readonly Listener[]
   readonly log: (line: string) => void
   /** Undefined while the node starts. */
@@ -36,8 +38,9 @@ export class HostedNode {
   isCut = false
   readonly #isCutNow: () => boolean
 
-  constructor({ name, listeners, log, isCut = () => false }: HostedNodeOptions) {
+  constructor({ name, listeners, log, isCut = () => false }: HostedNodeOptions, seat: number) {
     this.name = name
+    this.seat = seat
     this.listeners = listeners.map((fd) => new Listener(fd, this))
     this.log = log
     this.#isCutNow = isCut

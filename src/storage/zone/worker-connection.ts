@@ -35,6 +35,8 @@ export class Connection {
   hasOutput = false
   /** Set when the connection has to be closed at the end of the step. */
   closeReason: string | undefined
+  /** The nodes that it may bring messages for: its owner, or all of the thread if the other end can share it. */
+  users: readonly HostedNode[]
 
   readonly #budget: BufferBudget
   #out = new NativeBytes(OUT_BYTES_MIN)
@@ -46,10 +48,16 @@ export class Connection {
     this.fd = fd
     this.address = address
     this.owner = owner
+    this.users = [owner]
     this.#budget = budget
     this.decoder = new FrameDecoder(FRAME_BYTES_MAX, budget)
     this.#out.bytes.set(preamble())
     this.#end = PREAMBLE_BYTES
+  }
+
+  /** Fault injection: while only some of its users are cut off, the connection works, and their messages are lost. */
+  get isCut(): boolean {
+    return this.owner.isCut && this.users.every(({ isCut }) => isCut)
   }
 
   /** Bytes that the kernel has not accepted yet. */

@@ -59,7 +59,7 @@ export class ConnectionWatch {
     const seen = new Map<Connection, Seen>()
     const useless: (readonly [Connection, string])[] = []
     for (const connection of connections) {
-      const before = wasSuspended || connection.owner.isCut ? undefined : this.#seen.get(connection)
+      const before = wasSuspended || connection.isCut ? undefined : this.#seen.get(connection)
       const { decoder, queuedBytes } = connection
       const { body } = decoder
       const now: Seen = {

@@ -4,17 +4,19 @@
  *
  *   wait -> receive all available messages -> commit -> send -> (no message: one background slice) -> wait
  *
- * Batches need no timer: messages collect in the sockets while the nodes sync. A writer sends each frame to all nodes within a
- * few microseconds, so both nodes of a zone get it in the same batch, and their logs share a flush.
+ * Batches need no timer: messages collect in the sockets while the nodes sync. A writer sends each frame once for both nodes
+ * of a zone (`protocol/shared-connection.ts`), so they get it in the same batch, and their logs share a flush.
  *
  * Hot path. Measured (`npm run bench -- wire`): a round to six nodes takes 430-530 us of their processor time with one round at
  * a time, and 130-160 us with eight in parallel, nearly all of it in the kernel. Framing takes 0.1 us per message.
  * See `docs/spec/storage-node.md`.
  */
 
+import { randomBytes } from 'node:crypto'
 import { BufferBudget } from '../../protocol/buffer-budget.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { MessageType } from '../../protocol/message.ts'
+import { decodeShared, encodeSeat, encodeShared, SEATS_MAX, THREAD_ID_BYTES } from '../../protocol/shared-connection.ts'
 import { PAUSED, POLL_IN, POLL_OUT, PollSet } from '../../system/epoll.ts'
 import { EAGAIN, errno, errorName, libc, NativeBytes } from '../../system/libc.ts'
 import { checkPeer } from '../../system/peer-identity.ts'
@@ -50,6 +52,11 @@ const REFUSALS_LOGGED_EVERY_MS = 1000
 
 const STOP_SLOT = 0
 
+interface Message {
+  readonly type: number
+  readonly body: Uint8Array
+}
+
 export interface LoopOptions {
   /** An eventfd of the caller, which becomes readable when the loop has to stop. */
   readonly stopFd: number
@@ -65,6 +72,7 @@ export class WorkerLoop {
   readonly #flushOfAll: SharedFlush | undefined
   readonly #replyQueueBytesMax: number
   readonly #sockets: string
+  readonly #threadId = randomBytes(THREAD_ID_BYTES)
   readonly #budget = new BufferBudget(BUFFERED_BYTES_MAX)
   readonly #watcher: ConnectionWatch
   readonly #polled = new PollSet<Connection | Listener | undefined>()
@@ -94,7 +102,7 @@ export class WorkerLoop {
 
   /** Adds a node. The loop closes its listeners. */
   add(options: HostedNodeOptions, create: (dependencies: NodeDependencies) => NodePort): NodePort {
-    const hosted = new HostedNode(options)
+    const hosted = new HostedNode(options, this.#nodes.length)
     const peers = new Peers({
       sockets: this.#sockets,
       connect: (address, fd) => this.#add(hosted, fd, address),
@@ -108,7 +116,7 @@ export class WorkerLoop {
       now,
       wallClock: Date.now,
       random: Math.random,
-      reply: (connection, message) => this.#reply(connection, message),
+      reply: (connection, message) => this.#reply(hosted, connection, message),
       sendTo: (address, message) => {
         const connection = peers.queue(address, message)
         if (connection !== undefined) this.#markDirty(connection)
@@ -146,7 +154,6 @@ export class WorkerLoop {
     let tickAt = now() + TICK_MS
     let sliceAt = now()
     let activeAt = now()
-    // A batch may create background work, so check after each.
     let busy = true
     for (;;) {
       this.#updateCuts()
@@ -155,21 +162,22 @@ export class WorkerLoop {
       // The wait may have been long.
       this.#updateCuts()
       const received = ready > 0 && this.#serve()
-      // The other node of the thread usually gets the same frames now: check again, so that one flush covers both.
-      if (received && this.#nodes.length > 1 && this.#polled.wait(0) > 0) this.#serve()
+      // A frame that is not shared may reach the other node now: check again, so that one flush covers both.
+      if (received && this.#nodes.some(({ hasReceived }) => !hasReceived) && this.#polled.wait(0) > 0) this.#serve()
       this.#flush()
       if (received) {
         this.#commit()
         this.#flush()
       }
-      if (!received || (busy && now() - sliceAt > BACKGROUND_WAIT_MS_MAX)) {
+      if (!received || now() - sliceAt > BACKGROUND_WAIT_MS_MAX) {
         busy = this.#background()
         sliceAt = now()
         this.#flush()
       }
       if (busy || this.#hasLog || (received && !this.#isResting)) activeAt = now()
+      // A call may create work that its caller waits for. Work that log creates can wait for a later batch or the next tick.
+      busy ||= received && !this.#hasLog
       this.#hasLog = false
-      busy ||= received
       if (now() >= tickAt) {
         this.#tick()
         this.#flush()
@@ -236,7 +244,8 @@ export class WorkerLoop {
     for (const hosted of this.#nodes) {
       if (!hosted.updateCut()) continue
       this.#watchListeners()
-      for (const connection of this.#connections.values()) if (connection.owner === hosted) this.#watch(connection)
+      for (const connection of this.#connections.values())
+        if (connection.users.includes(hosted)) this.#watch(connection)
     }
   }
 
@@ -249,10 +258,9 @@ export class WorkerLoop {
       const events = this.#polled.eventsOf(slot)
       const owner = this.#polled.owners[slot]
       if (events === 0 || owner === undefined) continue
-      if (owner.owner.isCut) continue
       if (owner instanceof Listener) {
-        if (this.#accepting) this.#accept(owner)
-      } else if (owner.closeReason !== undefined) continue
+        if (this.#accepting && !owner.owner.isCut) this.#accept(owner)
+      } else if (owner.closeReason !== undefined || owner.isCut) continue
       else {
         if ((events & POLL_OUT) !== 0) this.#markDirty(owner)
         if ((events & ~POLL_OUT) !== 0 && this.#receive(owner)) received = true
@@ -268,28 +276,45 @@ export class WorkerLoop {
       this.#closeLater(connection, count === 0 ? 'the other end closed it' : 'it broke')
       return false
     }
-    const { decoder, owner } = connection
-    decoder.push(this.#receiveBuffer.bytes.subarray(0, count))
-    this.#running = owner
-    while (connection.closeReason === undefined && this.#next(connection)) {
-      owner.hasReceived = true
-      if (decoder.type === MessageType.APPEND) this.#hasLog = true
-      owner.node?.receive(connection.id, decoder.type, decoder.body)
+    connection.decoder.push(this.#receiveBuffer.bytes.subarray(0, count))
+    for (let next = this.#next(connection); next !== undefined; next = this.#next(connection)) {
+      if ('seats' in next) {
+        for (const hosted of connection.users)
+          if ((next.seats & (1 << hosted.seat)) !== 0) this.#deliver(connection, hosted, next)
+      } else if (next.type !== MessageType.SEAT) this.#deliver(connection, connection.owner, next)
+      else this.#answerSeat(connection)
     }
-    this.#running = undefined
-    return owner.hasReceived
+    return connection.users.some(({ hasReceived }) => hasReceived)
   }
 
-  /** Errors of the decoder are caused by the other end: only the connection is closed. */
-  #next(connection: Connection): boolean {
+  /** The next message, if any. Errors of decoding are caused by the other end: only the connection is closed. */
+  #next(connection: Connection): Message | ReturnType<typeof decodeShared> | undefined {
+    const { decoder } = connection
     try {
-      return connection.decoder.next()
+      if (connection.closeReason !== undefined || !decoder.next()) return undefined
+      return decoder.type === MessageType.SHARED ? decodeShared(decoder.body) : decoder
     } catch (error) {
       if (!(error instanceof VolumeError)) throw error
       connection.owner.log(`connection ${connection.id} closed: ${error.code}: ${error.message}`)
       this.#closeLater(connection, error.code)
-      return false
+      return undefined
     }
+  }
+
+  #answerSeat(connection: Connection): void {
+    const { owner } = connection
+    if (this.#nodes.length === 1 || owner.seat >= SEATS_MAX) return
+    connection.users = this.#nodes.slice(0, SEATS_MAX)
+    this.#reply(owner, connection.id, [encodeSeat(this.#threadId, owner.seat)])
+  }
+
+  #deliver(connection: Connection, hosted: HostedNode, { type, body }: Message): void {
+    if (hosted.isCut) return
+    if (type === MessageType.APPEND) this.#hasLog = true
+    hosted.hasReceived = true
+    this.#running = hosted
+    hosted.node?.receive(connection.id, type, body)
+    this.#running = undefined
   }
 
   #closeUseless(): void {
@@ -342,7 +367,7 @@ export class WorkerLoop {
 
   #watch(connection: Connection): void {
     const events = connection.queuedBytes > 0 ? POLL_IN | POLL_OUT : POLL_IN
-    this.#polled.watch(connection.slot, connection.owner.isCut ? PAUSED : events)
+    this.#polled.watch(connection.slot, connection.isCut ? PAUSED : events)
   }
 
   #add(owner: HostedNode, fd: number, address: string | undefined): Connection {
@@ -353,10 +378,11 @@ export class WorkerLoop {
     return connection
   }
 
-  #reply(id: number, message: readonly Uint8Array[]): void {
+  #reply(hosted: HostedNode, id: number, message: readonly Uint8Array[]): void {
     const connection = this.#connections.get(id)
-    if (connection === undefined || connection.closeReason !== undefined) return
-    if (connection.queue(message, this.#replyQueueBytesMax)) this.#markDirty(connection)
+    if (connection === undefined || connection.closeReason !== undefined || (hosted.isCut && !connection.isCut)) return
+    const parts = hosted === connection.owner ? message : encodeShared(1 << hosted.seat, message)
+    if (connection.queue(parts, this.#replyQueueBytesMax)) this.#markDirty(connection)
     else this.#closeLater(connection, `${connection.queuedBytes} bytes wait for it`)
   }
 
@@ -373,7 +399,7 @@ export class WorkerLoop {
     for (const connection of dirty) {
       connection.hasOutput = false
       if (connection.closeReason !== undefined) continue
-      if (connection.owner.isCut) this.#markDirty(connection)
+      if (connection.isCut) this.#markDirty(connection)
       else if (!connection.flush()) this.#closeLater(connection, 'it broke')
       else this.#watch(connection)
     }
@@ -393,8 +419,10 @@ export class WorkerLoop {
       if (moved !== undefined) moved.slot = connection.slot
       this.#connections.delete(connection.id)
       connection.close()
-      this.#running = connection.owner
-      connection.owner.node?.connectionClosed(connection.id)
+      for (const hosted of connection.users) {
+        this.#running = hosted
+        hosted.node?.connectionClosed(connection.id)
+      }
       this.#running = undefined
     }
   }

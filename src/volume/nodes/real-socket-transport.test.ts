@@ -172,7 +172,7 @@ describe('the driver’s connections to storage nodes', () => {
       for (let count = 1; count > 0; ) {
         count = receiveInto(far, into, 65_536n)
         if (count > 0) decoder.push(into.bytes.subarray(0, count))
-        while (count > 0 && decoder.next()) bodies.push(Buffer.from(decoder.body))
+        while (count > 0 && decoder.next()) if (decoder.type === Echo.ECHO) bodies.push(Buffer.from(decoder.body))
       }
       return bodies.length > sizes.length
     })

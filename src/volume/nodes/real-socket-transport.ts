@@ -7,10 +7,16 @@
  * Hot path, measured by `npm run bench -- wire`: sending a message of 1 KiB takes 2 to 3 us, including the system call.
  * Small messages to a node in one turn of the event loop are sent with one system call, which wakes the node once. They
  * bypass Node's stream while its queue is empty. Large messages are not copied. All connections share a receive buffer.
+ *
+ * Nodes of one thread get their log through the connection of the first one, the carrier, and a frame for several of them is
+ * sent once (`protocol/shared-connection.ts`). Other messages use each node's own connection, so that reads do not queue up
+ * behind log, and each node's absence is noticed.
  */
 import { Socket } from 'node:net'
 import { VolumeError } from '../../protocol/errors.ts'
 import { FRAME_HEADER_BYTES, FrameDecoder, partsBytes, preamble, writeFrame } from '../../protocol/framing.ts'
+import { MessageType } from '../../protocol/message.ts'
+import { decodeSeat, decodeShared, encodeShared, SEAT_REQUEST, type Seat } from '../../protocol/shared-connection.ts'
 import { NativeBytes } from '../../system/libc.ts'
 import { defaultSockets, dial, parseAddress, sendFrom } from '../../system/socket.ts'
 import { SystemError } from '../../system/system-error.ts'
@@ -41,7 +47,23 @@ interface Link {
   timer: NodeJS.Timeout | undefined
   pauseMs: number
   usedAtMs: number
+  /** Known once the node has answered, if it shares its thread. */
+  seat: Seat | undefined
+  /** The connected links of the node's thread, by seat; the first is the carrier. Empty without a seat. */
+  neighbours: readonly Link[]
+  /** A frame that waits for the same frame to the other nodes of the thread, until the end of this turn at most. */
+  shared: { readonly parts: readonly Uint8Array[]; readonly bytes: number; seats: number } | undefined
 }
+
+const bitOf = ({ seat }: Link): number => (seat === undefined ? 0 : 1 << seat.index)
+
+const queuedBytesOf = ({ socket, batchBytes, shared }: Link): number =>
+  socket === undefined ? 0 : socket.writableLength + batchBytes + (shared?.bytes ?? 0)
+
+const nextMessage = (decoder: FrameDecoder): boolean => decoder.next()
+
+const isSameMessage = (a: readonly Uint8Array[], b: readonly Uint8Array[]): boolean =>
+  a.length === b.length && a.every((part, i) => part === b[i] || Buffer.compare(part, b[i] as Uint8Array) === 0)
 
 export interface SocketTransportOptions {
   /** Messages are dropped when more bytes than this are queued for their address. */
@@ -103,32 +125,62 @@ export class SocketTransport implements NodeTransport {
     this.#onSend()
     const link = this.#links.get(address) ?? this.#link(address)
     link.usedAtMs = performance.now()
-    const { socket } = link
-    if (socket === undefined) return false
+    const carrier = parts[0]?.[0] === MessageType.APPEND ? link.neighbours[0] : undefined
+    const used = carrier ?? link
     const bytes = partsBytes(parts)
-    const queuedBytes = socket.writableLength + link.batchBytes
-    if (queuedBytes + FRAME_HEADER_BYTES + bytes > this.#queuedBytesMax) return false
-    if (link.batchBytes + FRAME_HEADER_BYTES + bytes > BATCH_BYTES_MAX) this.#flush(link)
-    if (FRAME_HEADER_BYTES + bytes <= BATCH_BYTES_MAX) {
-      if (link.batchBytes === 0) this.#flushSoon(link)
-      link.batchBytes = writeFrame(link.batch.bytes, link.batchBytes, parts, bytes)
-      return true
+    if (used.socket === undefined || queuedBytesOf(used) + FRAME_HEADER_BYTES + bytes > this.#queuedBytesMax)
+      return false
+    if (carrier !== undefined) this.#share(carrier, bitOf(link), parts, bytes)
+    else {
+      this.#writeShared(link)
+      this.#write(link, parts)
     }
-    const header = Buffer.allocUnsafe(FRAME_HEADER_BYTES)
-    header.writeUInt32LE(bytes)
-    socket.cork()
-    socket.write(header)
-    for (const part of parts) socket.write(part)
-    socket.uncork()
     return true
   }
 
+  #share(carrier: Link, seat: number, parts: readonly Uint8Array[], bytes: number): void {
+    const { shared } = carrier
+    if (shared !== undefined && (shared.seats & seat) === 0 && isSameMessage(shared.parts, parts)) {
+      shared.seats |= seat
+      if (carrier.neighbours.every((link) => (shared.seats & bitOf(link)) !== 0)) this.#writeShared(carrier)
+      return
+    }
+    this.#writeShared(carrier)
+    carrier.shared = { parts, bytes, seats: seat }
+    this.#flushSoon(carrier)
+  }
+
+  #writeShared(link: Link): void {
+    const { shared } = link
+    link.shared = undefined
+    if (shared !== undefined) this.#write(link, encodeShared(shared.seats, shared.parts))
+  }
+
+  #write(link: Link, parts: readonly Uint8Array[]): void {
+    const { socket } = link
+    const bytes = partsBytes(parts)
+    if (link.batchBytes + FRAME_HEADER_BYTES + bytes > BATCH_BYTES_MAX) this.#flush(link)
+    if (FRAME_HEADER_BYTES + bytes <= BATCH_BYTES_MAX) {
+      this.#flushSoon(link)
+      link.batchBytes = writeFrame(link.batch.bytes, link.batchBytes, parts, bytes)
+      return
+    }
+    const header = Buffer.allocUnsafe(FRAME_HEADER_BYTES)
+    header.writeUInt32LE(bytes)
+    socket?.cork()
+    socket?.write(header)
+    for (const part of parts) socket?.write(part)
+    socket?.uncork()
+  }
+
   #flushSoon(link: Link): void {
-    if (this.#unsent.push(link) > 1) return
+    if (this.#unsent.includes(link) || this.#unsent.push(link) > 1) return
     process.nextTick(() => {
-      const unsent = this.#unsent
+      for (const each of this.#unsent) {
+        this.#writeShared(each)
+        this.#flush(each)
+      }
       this.#unsent = []
-      for (const each of unsent) this.#flush(each)
     })
   }
 
@@ -153,7 +205,7 @@ export class SocketTransport implements NodeTransport {
 
   bufferedBytes(address: string): number {
     const link = this.#links.get(address)
-    return link?.socket === undefined ? 0 : link.socket.writableLength + link.batchBytes
+    return link === undefined ? 0 : queuedBytesOf(link.neighbours[0] ?? link)
   }
 
   /** Closes all connections. No handler is called afterwards. */
@@ -178,6 +230,9 @@ export class SocketTransport implements NodeTransport {
       timer: undefined,
       pauseMs: PAUSE_MS_MIN,
       usedAtMs: 0,
+      seat: undefined,
+      neighbours: [],
+      shared: undefined,
     }
     this.#links.set(address, link)
     this.#connect(link)
@@ -209,24 +264,50 @@ export class SocketTransport implements NodeTransport {
     socket.on('error', (error) => this.#disconnected(link, socket, error.message))
     socket.on('close', () => this.#disconnected(link, socket, 'the node closed the connection'))
     socket.write(preamble())
+    this.#write(link, [SEAT_REQUEST])
   }
 
   #received(link: Link, socket: Socket, decoder: FrameDecoder, count: number): void {
     decoder.push(this.#receiveBuffer.subarray(0, count))
     while (link.socket === socket && this.#next(link, socket, decoder)) {
-      this.#onMessage(link.address, decoder.type, decoder.body)
+      const { type, body } = decoder
+      if (type === MessageType.SEAT) this.#setSeat(link, this.#decode(link, socket, decodeSeat, body))
+      else if (type === MessageType.SHARED) this.#receivedShared(link, socket, body)
+      else this.#onMessage(link.address, type, body)
+    }
+  }
+
+  #receivedShared(link: Link, socket: Socket, bytes: Uint8Array): void {
+    const message = this.#decode(link, socket, decodeShared, bytes)
+    const sender = link.neighbours.find((neighbour) => bitOf(neighbour) === message?.seats)
+    if (message !== undefined && sender !== undefined) this.#onMessage(sender.address, message.type, message.body)
+  }
+
+  /** Updates the neighbours of all links. A seat that another address has taken is not used: acknowledgements would be ambiguous. */
+  #setSeat(link: Link, seat: Seat | undefined): void {
+    link.seat = undefined
+    const links = [...this.#links.values()]
+    if (!links.some((other) => other.seat?.thread === seat?.thread && other.seat?.index === seat?.index))
+      link.seat = seat
+    for (const each of links) {
+      const neighbours = links.filter((other) => each.seat !== undefined && other.seat?.thread === each.seat.thread)
+      each.neighbours = neighbours.length > 1 ? neighbours.sort((a, b) => bitOf(a) - bitOf(b)) : []
+    }
+  }
+
+  /** Ends the connection if its bytes are malformed. */
+  #decode<From, To>(link: Link, socket: Socket, decode: (from: From) => To, from: From): To | undefined {
+    try {
+      return decode(from)
+    } catch (error) {
+      if (!(error instanceof VolumeError)) throw error
+      this.#disconnected(link, socket, `${error.code}: ${error.message}`)
+      return undefined
     }
   }
 
   #next(link: Link, socket: Socket, decoder: FrameDecoder): boolean {
-    let found: boolean
-    try {
-      found = decoder.next()
-    } catch (error) {
-      if (!(error instanceof VolumeError)) throw error
-      this.#disconnected(link, socket, `${error.code}: ${error.message}`)
-      return false
-    }
+    const found = this.#decode(link, socket, nextMessage, decoder) === true
     if (link.state === 'connecting' && decoder.opened) {
       clearTimeout(link.timer)
       link.state = 'up'
@@ -243,7 +324,9 @@ export class SocketTransport implements NodeTransport {
     if (link.state === 'up' || link.pauseMs === PAUSE_MS_MIN) this.#log(`storage node ${link.address}: ${why}`)
     link.socket = undefined
     link.batchBytes = 0
+    link.shared = undefined
     link.state = 'waiting'
+    if (link.seat !== undefined) this.#setSeat(link, undefined)
     socket?.destroy()
     link.timer = setTimeout(() => this.#reconnect(link), link.pauseMs)
     // A pending reconnection must not keep the program running.
