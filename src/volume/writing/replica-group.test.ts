@@ -29,7 +29,7 @@ const ack = (group: ReplicaGroup, name: string, scl: number, nowMs = 0): boolean
 function sendAll(group: ReplicaGroup, name: string): Lsn[] {
   const ends: Lsn[] = []
   const replica = at(group, name)
-  for (let next = group.nextFrame(replica); next !== undefined; next = group.nextFrame(replica)) {
+  for (let [next] = group.nextFrames(replica, 0); next !== undefined; [next] = group.nextFrames(replica, 0)) {
     replica.sentLsn = next.last
     ends.push(next.last)
   }
@@ -80,12 +80,19 @@ describe('frames', () => {
     assert.deepEqual(sendAll(group, 'b'), [100, 200, 300, 400, 500, 600])
   })
 
+  it('are sent together up to a size', () => {
+    const group = groupWith(5)
+    const bytes = group.frameBytes / 5
+    const counts = [1, 2 * bytes - 1, 2 * bytes, 9 * bytes].map((max) => group.nextFrames(at(group, 'a'), max).length)
+    assert.deepEqual(counts, [1, 1, 2, 5])
+  })
+
   it('are found for a member at any position', () => {
     for (let count = 0; count <= 20; count++) {
       for (let handed = 0; handed <= count; handed++) {
         const group = groupWith(count)
         at(group, 'a').sentLsn = lsn(handed * 100)
-        assert.equal(group.nextFrame(at(group, 'a'))?.last, handed === count ? undefined : (handed + 1) * 100)
+        assert.equal(group.nextFrames(at(group, 'a'), 0)[0]?.last, handed === count ? undefined : (handed + 1) * 100)
       }
     }
   })

@@ -23,7 +23,7 @@ export interface Replica {
    * old one may be lost, so nothing is sent until it has acknowledged its SCL.
    */
   sending: 'streaming' | 'probing' | 'paused'
-  /** Whether its frames wait for the next tick, because others form a write quorum. */
+  /** Whether its frames wait for a tick, because others form a write quorum. */
   isHeldBack: boolean
   /** When it last made progress, or was sent a frame after acknowledging everything. */
   progressAtMs: number
@@ -141,9 +141,9 @@ export class ReplicaGroup {
     replica.sentLsn = this.#frames.at(-1)?.last ?? replica.sentLsn
   }
 
-  /** The next frame to send to a replica. */
-  nextFrame(replica: Replica): Frame | undefined {
-    if (replica.sending === 'paused' || replica.isHeldBack) return undefined
+  /** The next frames to send to a replica: as many as fit into `bytesMax`, and at least one if there is any. */
+  nextFrames(replica: Replica, bytesMax: number): readonly Frame[] {
+    if (replica.sending === 'paused' || replica.isHeldBack) return []
     const frames = this.#frames
     let low = frames.length
     // Nearly always it is the last frame, or there is none.
@@ -157,7 +157,12 @@ export class ReplicaGroup {
         else low = middle + 1
       }
     }
-    return frames[low]
+    let end = low
+    for (let bytes = 0; end < frames.length; end++) {
+      bytes += (frames[end] as Frame).message.length
+      if (bytes > bytesMax && end > low) break
+    }
+    return frames.slice(low, end)
   }
 
   /**

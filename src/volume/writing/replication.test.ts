@@ -20,7 +20,8 @@ const unexpected = () => Promise.reject(new Error('unexpected request'))
 /** The replication of a writer with epoch 2, of one group with a record that ends at 100. */
 function setUp(control: Partial<WriterControl> = {}, options = DEFAULT_WRITER_OPTIONS) {
   const transport = new ScriptedTransport()
-  const client = new NodeClient(transport, { now: () => 0, wallClock: () => 0 })
+  const time = { nowMs: 0 }
+  const client = new NodeClient(transport, { now: () => time.nowMs, wallClock: () => 0 })
   const state = stateOf(7, { epoch: 2 })
   const durability = new Durability(ZERO_LSN, new Map())
   const events = { durable: 0, fenced: 0 }
@@ -56,7 +57,7 @@ function setUp(control: Partial<WriterControl> = {}, options = DEFAULT_WRITER_OP
     }
     replication.handleAck(address, answer)
   }
-  return { transport, replication, durability, events, ack }
+  return { time, transport, replication, durability, events, ack }
 }
 
 describe('an acknowledgement', () => {
@@ -95,7 +96,7 @@ describe('an acknowledgement', () => {
 
 describe('a frame that a sync waits for', () => {
   function sending(holdsBackSurplus: boolean) {
-    const { transport, replication, ack } = setUp({}, { ...DEFAULT_WRITER_OPTIONS, holdsBackSurplus })
+    const { time, transport, replication, ack } = setUp({}, { ...DEFAULT_WRITER_OPTIONS, holdsBackSurplus })
     const group = replication.groups.get(groupIndex(0))!
     /** The receivers of the messages that `action` causes. */
     const sentBy = (action: () => void): string => {
@@ -114,17 +115,33 @@ describe('a frame that a sync waits for', () => {
       sentBy(() => {
         for (const address of addresses) ack(address, 2, group.lastLsn)
       })
-    return { group, write, acknowledge, tick: () => sentBy(() => replication.tick(0)) }
+    const tick = (afterMs = 10) => {
+      time.nowMs += afterMs
+      return sentBy(() => replication.tick(time.nowMs))
+    }
+    return { group, write, acknowledge, tick }
   }
 
   it('goes to all members at once on several hosts', () => {
     assert.equal(sending(false).write(), 'abcdef')
   })
 
-  it('goes to two zones at once, and to the third with the next tick', () => {
+  it('goes to two zones at once, and to the third in one message when frames pause', () => {
     const { write, acknowledge, tick } = sending(true)
     assert.deepEqual([write(), acknowledge('abcd'), write(), acknowledge('abcd')], ['abcd', '', 'abcd', ''])
-    assert.equal(tick(), 'eeff')
+    assert.equal(tick(), 'ef')
+  })
+
+  it('goes to the third zone every 25 ms while frames stream, before its members are probed', () => {
+    const { write, acknowledge, tick } = sending(true)
+    const sent: string[] = []
+    for (let ms = 1; ms <= 100; ms++) {
+      assert.deepEqual([write(), acknowledge('abcd')], ['abcd', ''])
+      const addresses = tick(1)
+      if (addresses !== '') sent.push(`${addresses} at ${ms}`)
+      acknowledge(addresses)
+    }
+    assert.deepEqual(sent.slice(0, 3), ['ef at 25', 'ef at 50', 'ef at 75'])
   })
 
   it('does not wait twice for a member that is silent', () => {
@@ -135,7 +152,7 @@ describe('a frame that a sync waits for', () => {
 
   it('goes to all members while no write quorum has the previous one', () => {
     const { write, acknowledge } = sending(true)
-    assert.deepEqual([write(), acknowledge('abc'), write()], ['abcd', '', 'abcdeeff'])
+    assert.deepEqual([write(), acknowledge('abc'), write()], ['abcd', '', 'abcdef'])
   })
 
   it('goes to all members during a membership change', () => {

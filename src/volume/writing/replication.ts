@@ -6,8 +6,9 @@
  * segment, or reads a newer membership. Slow members do not delay others. They get frames as fast as their connection
  * accepts them. Frames that are on a write quorum are kept for them up to a limit; they get older log from their peers.
  *
- * With `holdsBackSurplus`, a frame that a `sync` waits for goes to a write quorum at once, and to the others with the next tick.
- * They then log many frames with one flush. If a member of that quorum is slow, the tick also ends the wait for it.
+ * With `holdsBackSurplus`, a frame that a `sync` waits for goes to a write quorum at once, and to the others with a later tick.
+ * They then log many frames as one, with one flush. If a member of that quorum is slow, frames pause, and the next tick ends the
+ * wait for it.
  */
 import type { VolumeState } from '../../protocol/calls.ts'
 import type { Durability } from '../../protocol/durability.ts'
@@ -41,6 +42,10 @@ const STALLED_MS = 1000
  * frame every 10 to 20 ms anyway, and additional frames would only wake the nodes more often.
  */
 const IDLE_FLUSH_MS = 20
+/** Another frame is expected soon if the last one is younger. Commits of a single client follow each other within this time. */
+const STREAMING_MS = 5
+/** How long members are held back while frames stream. Shorter than the time after which a silent member is probed. */
+const HOLD_BACK_MS = 25
 /** Bytes queued in one node's connection, at most. Further frames wait here, where all slow members share them. */
 const QUEUED_BYTES_MAX = 4 * 1024 * 1024
 
@@ -59,6 +64,7 @@ export class Replication {
   readonly #refreshes = new Map<ReplicaGroup, Promise<void>>()
   #frameBytes = 0
   #probeAtMs = 0
+  #releasedAtMs = 0
   /** When the last frame was sent, and the VDL in its header. */
   #sentAtMs = Number.NEGATIVE_INFINITY
   #sentVdl: Lsn = ZERO_LSN
@@ -104,6 +110,11 @@ export class Replication {
   /** The VDL that the last frame has sent to all nodes of the volume. 0 if the volume has more than one group. */
   get broadcastVdl(): Lsn {
     return this.groups.size === 1 ? this.#sentVdl : ZERO_LSN
+  }
+
+  /** Whether another frame will probably follow soon, and bring the newest VDL to all nodes. */
+  isStreaming(nowMs: number): boolean {
+    return this.groups.size === 1 && nowMs - this.#sentAtMs < STREAMING_MS
   }
 
   /** Sends a message to all nodes that have a segment of the volume. */
@@ -159,9 +170,11 @@ export class Replication {
    */
   #sendPending(group: ReplicaGroup, replica: Replica, fresh?: Frame): void {
     const { address } = replica.member
-    for (let frame = group.nextFrame(replica); frame !== undefined; frame = group.nextFrame(replica)) {
-      if (this.#dependencies.client.transport.bufferedBytes(address) > QUEUED_BYTES_MAX) return
-      const isAccepted = this.#send(replica, frame === fresh ? [frame.message] : this.#withNewHeader(group, frame))
+    for (;;) {
+      const frames = group.nextFrames(replica, this.#options.frameBytes)
+      const frame = frames.at(-1)
+      if (frame === undefined || this.#dependencies.client.transport.bufferedBytes(address) > QUEUED_BYTES_MAX) return
+      const isAccepted = this.#send(replica, frames[0] === fresh ? [frame.message] : this.#merge(group, frames))
       if (!isAccepted) {
         group.skipFrames(replica)
         return
@@ -171,12 +184,13 @@ export class Replication {
   }
 
   /**
-   * A frame with a new header. The original header must not change, as it may still be in another connection's queue.
+   * Frames as one message with a new header. The original headers must not change, as they may still be in another
+   * connection's queue.
    */
-  #withNewHeader(group: ReplicaGroup, frame: Frame): Uint8Array[] {
+  #merge(group: ReplicaGroup, frames: readonly Frame[]): Uint8Array[] {
     const header = new Uint8Array(APPEND_HEADER_BYTES)
     this.#writeHeader(group, header)
-    return [header, frame.message.subarray(APPEND_HEADER_BYTES)]
+    return [header, ...frames.map(({ message }) => message.subarray(APPEND_HEADER_BYTES))]
   }
 
   #writeHeader(group: ReplicaGroup, message: Uint8Array): void {
@@ -324,8 +338,10 @@ export class Replication {
 
   tick(nowMs: number): void {
     if (nowMs - this.#sentAtMs >= IDLE_FLUSH_MS) this.flush()
+    const releases = !this.isStreaming(nowMs) || nowMs - this.#releasedAtMs >= HOLD_BACK_MS
+    if (releases) this.#releasedAtMs = nowMs
     for (const group of this.groups.values()) {
-      group.release()
+      if (releases) group.release()
       for (const replica of group.replicas) {
         const queued = this.#dependencies.client.transport.bufferedBytes(replica.member.address)
         if (group.isProbeDue(replica, queued, nowMs)) this.#probe(group, replica)

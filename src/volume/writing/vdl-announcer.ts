@@ -1,7 +1,7 @@
 /**
  * Announces the durable point (VDL) to storage nodes, which need it to write layers and to answer readers. Frames
  * contain it for their own group. Announcements are for groups without writes, and for the end of a burst. None is sent
- * when the last frame contained the same VDL, as it would wake all nodes for nothing.
+ * when the last frame contained the same VDL, or the next one will, as it would wake all nodes for nothing.
  */
 import type { Durability } from '../../protocol/durability.ts'
 import type { GroupIndex, Lsn, VolumeId } from '../../protocol/lsn.ts'
@@ -47,7 +47,7 @@ export class VdlAnnouncer {
     return vdl === this.#announced || vdl <= sentVdl
   }
 
-  /** @param sentVdl the VDL that frames have sent to all nodes */
+  /** @param sentVdl the VDL that frames have sent to all nodes, or are about to send */
   tick(nowMs: number, sentVdl: Lsn = ZERO_LSN): void {
     const complete = nowMs - this.#allAtMs >= ANNOUNCE_ALL_INTERVAL_MS
     const { vdl } = this.#durability

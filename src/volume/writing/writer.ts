@@ -437,7 +437,7 @@ export class VolumeWriter implements AckListener {
     const now = this.#dependencies.client.clock.now()
     this.#replication.tick(now)
     this.#releaseCapacityWaiters()
-    this.#announcer.tick(now, this.#replication.broadcastVdl)
+    this.#announcer.tick(now, this.#replication.isStreaming(now) ? this.vdl : this.#replication.broadcastVdl)
     if (now - this.#controlAtMs >= CONTROL_RECORD_MS) {
       this.#controlAtMs = now
       this.#writeWallClock()
