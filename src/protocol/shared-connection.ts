@@ -7,7 +7,8 @@
  *   SHARED  client -> node   u8 a bit for each seat, then a message for the nodes at those seats
  *   SHARED  node -> client   u8 the bit of one seat, then a message from the node at that seat
  *
- * A node answers on the connection that has brought the request. The node that accepted it needs no SHARED for that.
+ * A client must ask for the seat before it sends SHARED. Answers return on the connection of their request, and those of the node
+ * that has accepted the connection are not wrapped.
  */
 import { VolumeError } from './errors.ts'
 import { MessageType } from './message.ts'
@@ -19,6 +20,13 @@ export const THREAD_ID_BYTES = 16
 export interface Seat {
   readonly thread: string
   readonly index: number
+}
+
+export interface SharedMessage {
+  /** A bit for each seat. */
+  readonly seats: number
+  readonly type: number
+  readonly body: Uint8Array
 }
 
 export const SEAT_REQUEST: Uint8Array = Uint8Array.of(MessageType.SEAT)
@@ -43,11 +51,7 @@ export const encodeShared = (seats: number, message: readonly Uint8Array[]): Uin
 ]
 
 /** The inner `body` is a view. @throws VolumeError `BadRequest` */
-export function decodeShared(body: Uint8Array): {
-  readonly seats: number
-  readonly type: number
-  readonly body: Uint8Array
-} {
+export function decodeShared(body: Uint8Array): SharedMessage {
   if (body.length < 2) throw new VolumeError('BadRequest', 'SHARED must contain a message')
   return { seats: body[0] as number, type: body[1] as number, body: body.subarray(2) }
 }

@@ -139,7 +139,7 @@ export class FileBlocks {
   }
 
   /**
-   * Whether bytes that were just written are still in the same, written blocks. Another program may have moved the file's blocks or
+   * Whether bytes that were just written are still in the same blocks. Another program may have moved the file's blocks or
    * shared them with a copy. Then the write went to new blocks, and only a sync of this file makes those durable. Hot path.
    */
   has(offset: number, length: number): boolean {

@@ -16,7 +16,14 @@ import { randomBytes } from 'node:crypto'
 import { BufferBudget } from '../../protocol/buffer-budget.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { MessageType } from '../../protocol/message.ts'
-import { decodeShared, encodeSeat, encodeShared, SEATS_MAX, THREAD_ID_BYTES } from '../../protocol/shared-connection.ts'
+import {
+  decodeShared,
+  encodeSeat,
+  encodeShared,
+  SEATS_MAX,
+  type SharedMessage,
+  THREAD_ID_BYTES,
+} from '../../protocol/shared-connection.ts'
 import { PAUSED, POLL_IN, POLL_OUT, PollSet } from '../../system/epoll.ts'
 import { EAGAIN, errno, errorName, libc, NativeBytes } from '../../system/libc.ts'
 import { checkPeer } from '../../system/peer-identity.ts'
@@ -52,10 +59,7 @@ const REFUSALS_LOGGED_EVERY_MS = 1000
 
 const STOP_SLOT = 0
 
-interface Message {
-  readonly type: number
-  readonly body: Uint8Array
-}
+type Message = Pick<SharedMessage, 'type' | 'body'>
 
 export interface LoopOptions {
   /** An eventfd of the caller, which becomes readable when the loop has to stop. */
@@ -288,7 +292,7 @@ export class WorkerLoop {
   }
 
   /** The next message, if any. Errors of decoding are caused by the other end: only the connection is closed. */
-  #next(connection: Connection): Message | ReturnType<typeof decodeShared> | undefined {
+  #next(connection: Connection): Message | SharedMessage | undefined {
     const { decoder } = connection
     try {
       if (connection.closeReason !== undefined || !decoder.next()) return undefined

@@ -52,13 +52,14 @@ interface Link {
   /** The connected links of the node's thread, by seat; the first is the carrier. Empty without a seat. */
   neighbours: readonly Link[]
   /** A frame that waits for the same frame to the other nodes of the thread, until the end of this turn at most. */
-  shared: { readonly parts: readonly Uint8Array[]; readonly bytes: number; seats: number } | undefined
+  shared: { readonly parts: readonly Uint8Array[]; seats: number } | undefined
 }
 
 const bitOf = ({ seat }: Link): number => (seat === undefined ? 0 : 1 << seat.index)
 
-const queuedBytesOf = ({ socket, batchBytes, shared }: Link): number =>
-  socket === undefined ? 0 : socket.writableLength + batchBytes + (shared?.bytes ?? 0)
+/** Excludes `shared`, so that a queue that had space for one node's copy of a frame also has it for the others. */
+const queuedBytesOf = ({ socket, batchBytes }: Link): number =>
+  socket === undefined ? 0 : socket.writableLength + batchBytes
 
 const nextMessage = (decoder: FrameDecoder): boolean => decoder.next()
 
@@ -130,7 +131,7 @@ export class SocketTransport implements NodeTransport {
     const bytes = partsBytes(parts)
     if (used.socket === undefined || queuedBytesOf(used) + FRAME_HEADER_BYTES + bytes > this.#queuedBytesMax)
       return false
-    if (carrier !== undefined) this.#share(carrier, bitOf(link), parts, bytes)
+    if (carrier !== undefined) this.#share(carrier, bitOf(link), parts)
     else {
       this.#writeShared(link)
       this.#write(link, parts)
@@ -138,7 +139,7 @@ export class SocketTransport implements NodeTransport {
     return true
   }
 
-  #share(carrier: Link, seat: number, parts: readonly Uint8Array[], bytes: number): void {
+  #share(carrier: Link, seat: number, parts: readonly Uint8Array[]): void {
     const { shared } = carrier
     if (shared !== undefined && (shared.seats & seat) === 0 && isSameMessage(shared.parts, parts)) {
       shared.seats |= seat
@@ -146,7 +147,7 @@ export class SocketTransport implements NodeTransport {
       return
     }
     this.#writeShared(carrier)
-    carrier.shared = { parts, bytes, seats: seat }
+    carrier.shared = { parts, seats: seat }
     this.#flushSoon(carrier)
   }
 

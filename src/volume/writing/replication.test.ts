@@ -95,8 +95,8 @@ describe('an acknowledgement', () => {
 })
 
 describe('a frame that a sync waits for', () => {
-  function sending(holdsBackSurplus: boolean) {
-    const { time, transport, replication, ack } = setUp({}, { ...DEFAULT_WRITER_OPTIONS, holdsBackSurplus })
+  function sending(holdsBackSurplus: boolean, frameBytes = DEFAULT_WRITER_OPTIONS.frameBytes) {
+    const { time, transport, replication, ack } = setUp({}, { ...DEFAULT_WRITER_OPTIONS, holdsBackSurplus, frameBytes })
     const group = replication.groups.get(groupIndex(0))!
     /** The receivers of the messages that `action` causes. */
     const sentBy = (action: () => void): string => {
@@ -130,6 +130,11 @@ describe('a frame that a sync waits for', () => {
     const { write, acknowledge, tick } = sending(true)
     assert.deepEqual([write(), acknowledge('abcd'), write(), acknowledge('abcd')], ['abcd', '', 'abcd', ''])
     assert.equal(tick(), 'ef')
+  })
+
+  it('goes to members that are behind in turns, if it needs a message of its own', () => {
+    const { write, acknowledge, tick } = sending(true, 1)
+    assert.deepEqual([write(), acknowledge('abcd'), write(), tick()], ['abcd', '', 'abcd', 'efef'])
   })
 
   it('goes to the third zone every 25 ms while frames stream, before its members are probed', () => {

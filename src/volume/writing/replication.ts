@@ -157,30 +157,33 @@ export class Replication {
     this.#sentVdl = this.#durability.vdl
     if (mayHoldBack) group.holdBackSurplus(frame.after)
     else group.release()
-    for (const replica of group.replicas) {
-      if (replica.scl >= frame.after) replica.progressAtMs = now
-      this.#sendPending(group, replica, frame)
-    }
+    for (const replica of group.replicas) if (replica.scl >= frame.after) replica.progressAtMs = now
+    this.#sendPending(group, frame)
     this.stats.framesSent++
   }
 
   /**
-   * Sends a replica its next frames, as far as its connection accepts them.
+   * Sends the replicas their next frames, as far as the connections accept them. They take turns, so that nodes that share a
+   * connection get each message together, and none of them fills it alone.
    * @param fresh a frame whose header is up to date
    */
-  #sendPending(group: ReplicaGroup, replica: Replica, fresh?: Frame): void {
-    const { address } = replica.member
-    for (;;) {
-      const frames = group.nextFrames(replica, this.#options.frameBytes)
-      const frame = frames.at(-1)
-      if (frame === undefined || this.#dependencies.client.transport.bufferedBytes(address) > QUEUED_BYTES_MAX) return
-      const isAccepted = this.#send(replica, frames[0] === fresh ? [frame.message] : this.#merge(group, frames))
-      if (!isAccepted) {
-        group.skipFrames(replica)
-        return
-      }
-      replica.sentLsn = frame.last
+  #sendPending(group: ReplicaGroup, fresh?: Frame): void {
+    for (let hasSent = true; hasSent; ) {
+      hasSent = false
+      for (const replica of group.replicas) if (this.#sendNext(group, replica, fresh)) hasSent = true
     }
+  }
+
+  /** @returns whether a message was sent */
+  #sendNext(group: ReplicaGroup, replica: Replica, fresh: Frame | undefined): boolean {
+    const frames = group.nextFrames(replica, this.#options.frameBytes)
+    const last = frames.at(-1)
+    if (last === undefined) return false
+    if (this.#dependencies.client.transport.bufferedBytes(replica.member.address) > QUEUED_BYTES_MAX) return false
+    const isAccepted = this.#send(replica, frames[0] === fresh ? [last.message] : this.#merge(group, frames))
+    if (isAccepted) replica.sentLsn = last.last
+    else group.skipFrames(replica)
+    return isAccepted
   }
 
   /**
@@ -237,7 +240,7 @@ export class Replication {
     const { sentLsn, scl } = replica
     if (group.handleAck(replica, ack.scl, status, ack.applyDelayMs, now)) this.#advance(group)
     if (replica.sentLsn < sentLsn) this.stats.resends++
-    this.#sendPending(group, replica)
+    if (replica.sentLsn < group.lastLsn) this.#sendPending(group)
     if (status !== 'Ok' || replica.scl < scl) this.#correctRefusal(group, replica, now)
     if (ack.applyDelayMs > this.#options.applyDelayMsMax || this.#throttled) this.#updateThrottle()
   }
@@ -345,8 +348,8 @@ export class Replication {
       for (const replica of group.replicas) {
         const queued = this.#dependencies.client.transport.bufferedBytes(replica.member.address)
         if (group.isProbeDue(replica, queued, nowMs)) this.#probe(group, replica)
-        this.#sendPending(group, replica)
       }
+      this.#sendPending(group)
     }
     if (nowMs - this.#probeAtMs < PROBE_MS) return
     this.#probeAtMs = nowMs
