@@ -7,7 +7,6 @@ import { STORAGE_MUTANTS } from './storage.ts'
 import { VOLUME_MUTANTS } from './volume.ts'
 
 /** A mutant of another file, to be detected by seeds. */
-
 function bySeeds(name: string, from: number, seeds: number): Mutant {
   const mutant = [...STORAGE_MUTANTS, ...VOLUME_MUTANTS].find((each) => each.name === name)
   if (mutant === undefined) throw new Error(`no mutant ${name}`)
@@ -18,7 +17,7 @@ export const SEED_MUTANTS: readonly Mutant[] = [
   bySeeds('acknowledged before it is durable', 2, 6),
   bySeeds('state not synced', 5, 8),
   bySeeds('fence not recorded', 1, 10),
-  bySeeds('log not truncated', 20, 6),
+  bySeeds('log not truncated', 8, 6),
   bySeeds('complete without a quorum', 1, 10),
   bySeeds('cutoff not checked', 1, 10),
   bySeeds('pins collected', 197, 5),

@@ -50,8 +50,8 @@ export const encodeShared = (seats: number, message: readonly Uint8Array[]): Uin
   ...message,
 ]
 
-/** The inner `body` is a view. @throws VolumeError `BadRequest` */
-export function decodeShared(body: Uint8Array): SharedMessage {
-  if (body.length < 2) throw new VolumeError('BadRequest', 'SHARED must contain a message')
+/** The inner `body` is a view. Undefined if there is no inner message: like all malformed messages, it counts as lost. */
+export function decodeShared(body: Uint8Array): SharedMessage | undefined {
+  if (body.length < 2) return undefined
   return { seats: body[0] as number, type: body[1] as number, body: body.subarray(2) }
 }

@@ -49,8 +49,11 @@ describe('a disk that is almost full', () => {
     await fleet.flushed()
     const logBytes = (): number[] => [...fleet.nodes.values()].map(({ node }) => node.logBytes)
     assert.ok(Math.min(...logBytes()) >= SMALL_NODE.logRetainBytes, `${logBytes()}`)
-    leaveFree(fleet, SMALL_NODE.scarceBytes - 1)
-    await fleet.until('the log is short', () => Math.max(...logBytes()) <= 3 * 64 * 1024)
+    await fleet.until('the log is short', () => {
+      // A node stops as soon as it has regained enough space.
+      leaveFree(fleet, SMALL_NODE.scarceBytes - 1)
+      return Math.max(...logBytes()) <= 3 * 64 * 1024
+    })
     await writeDurably(writer, put(1, 1))
     assert.equal(await valueIn(writer, 1), 1)
   })

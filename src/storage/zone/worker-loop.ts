@@ -280,28 +280,28 @@ export class WorkerLoop {
       this.#closeLater(connection, count === 0 ? 'the other end closed it' : 'it broke')
       return false
     }
-    connection.decoder.push(this.#receiveBuffer.bytes.subarray(0, count))
-    for (let next = this.#next(connection); next !== undefined; next = this.#next(connection)) {
-      if ('seats' in next) {
+    const { decoder } = connection
+    decoder.push(this.#receiveBuffer.bytes.subarray(0, count))
+    while (connection.closeReason === undefined && this.#next(connection)) {
+      const shared = decoder.type === MessageType.SHARED ? decodeShared(decoder.body) : undefined
+      if (shared !== undefined) {
         for (const hosted of connection.users)
-          if ((next.seats & (1 << hosted.seat)) !== 0) this.#deliver(connection, hosted, next)
-      } else if (next.type !== MessageType.SEAT) this.#deliver(connection, connection.owner, next)
-      else this.#answerSeat(connection)
+          if ((shared.seats & (1 << hosted.seat)) !== 0) this.#deliver(connection, hosted, shared)
+      } else if (decoder.type === MessageType.SEAT) this.#answerSeat(connection)
+      else this.#deliver(connection, connection.owner, decoder)
     }
     return connection.users.some(({ hasReceived }) => hasReceived)
   }
 
-  /** The next message, if any. Errors of decoding are caused by the other end: only the connection is closed. */
-  #next(connection: Connection): Message | SharedMessage | undefined {
-    const { decoder } = connection
+  /** Errors of the decoder are caused by the other end: only the connection is closed. */
+  #next(connection: Connection): boolean {
     try {
-      if (connection.closeReason !== undefined || !decoder.next()) return undefined
-      return decoder.type === MessageType.SHARED ? decodeShared(decoder.body) : decoder
+      return connection.decoder.next()
     } catch (error) {
       if (!(error instanceof VolumeError)) throw error
       connection.owner.log(`connection ${connection.id} closed: ${error.code}: ${error.message}`)
       this.#closeLater(connection, error.code)
-      return undefined
+      return false
     }
   }
 

@@ -273,13 +273,13 @@ export class SocketTransport implements NodeTransport {
     while (link.socket === socket && this.#next(link, socket, decoder)) {
       const { type, body } = decoder
       if (type === MessageType.SEAT) this.#setSeat(link, this.#decode(link, socket, decodeSeat, body))
-      else if (type === MessageType.SHARED) this.#receivedShared(link, socket, body)
+      else if (type === MessageType.SHARED) this.#receivedShared(link, body)
       else this.#onMessage(link.address, type, body)
     }
   }
 
-  #receivedShared(link: Link, socket: Socket, bytes: Uint8Array): void {
-    const message = this.#decode(link, socket, decodeShared, bytes)
+  #receivedShared(link: Link, bytes: Uint8Array): void {
+    const message = decodeShared(bytes)
     const sender = link.neighbours.find((neighbour) => bitOf(neighbour) === message?.seats)
     if (message !== undefined && sender !== undefined) this.#onMessage(sender.address, message.type, message.body)
   }

@@ -112,10 +112,17 @@ describe('nodes of one thread', () => {
     for (const address of addresses) assert.deepEqual((await heard(address, 1)).map(String), ['moved'])
   })
 
-  it('all learn that a shared connection was closed for a malformed message', async (test) => {
+  it('continue after a shared message without content', async (test) => {
+    const { transport, addresses, stateOf } = await connect(test, 2)
+    const [carrier] = addresses as [string]
+    transport.send(carrier, [Uint8Array.of(MessageType.SHARED, 3)])
+    assert.deepEqual((await stateOf(carrier)).closed, [])
+  })
+
+  it('all learn that a shared connection was closed for an empty message', async (test) => {
     const { transport, addresses, down, stateOf } = await connect(test, 2)
     const [carrier, other] = addresses as [string, string]
-    transport.send(carrier, [Uint8Array.of(MessageType.SHARED, 3)])
+    transport.send(carrier, [])
     await until('the connection to end', () => down.has(carrier))
     assert.equal((await stateOf(other)).closed.length, 1)
   })
