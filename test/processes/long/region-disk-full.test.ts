@@ -94,12 +94,14 @@ for (const writeBack of ['off', 'on'])
     it('first stops the growth of tables, and nothing else', async () => {
       leave(LIMITS.reserveBytes + 40)
       await until('tables stop growing', async () => (await level()) === 'no-growth')
-      const refused = await until('an insert is refused', () =>
-        insert(30_001, 40_000).then(
+      const refused = await until('an insert is refused', async () => {
+        // The refusal may take 3 s. Inserts at full speed would use up the 40 MiB in that time.
+        await pause(1500)
+        return insert(30_001, 40_000).then(
           () => client.query('DELETE FROM t WHERE id > 30000').then(() => undefined),
           (error: pg.DatabaseError) => error,
-        ),
-      )
+        )
+      })
       assert.equal(refused.code, '53100')
       await assert.rejects(client.query('CREATE INDEX ON t (x, id)'), { code: '53100' })
       assert.equal(await count(), 20_000)
