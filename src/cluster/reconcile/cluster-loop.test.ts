@@ -248,6 +248,19 @@ describe('the loop of a cluster', () => {
     assert.equal(region.store.cluster('demo')?.hasOldPassword, undefined)
   })
 
+  for (const isTemporary of [undefined, true] as const)
+    it(`sends ${isTemporary ? 'no' : 'the current'} password to a ${isTemporary ? 'temporary' : 'new'} clone`, async () => {
+      await using region = new Region({})
+      const report = reportOf('demo-1', { role: 'writer' })
+      region.seen.set('demo-1', seenInstance(report, { reportedAtMs: performance.now() }))
+      const branchOf = { cluster: 'source', volume: clusterRecord().volume, lsn: 1 }
+      region.store.putCluster(clusterRecord({ branchOf, ...(isTemporary && { isTemporary }) }))
+      region.store.putInstance(instanceRecord('demo-1', { availableRun: 0, wasAvailable: false }))
+      region.loops.start()
+      await until('the instance is recorded as available', () => region.store.instance('demo-1')?.availableRun === 1)
+      assert.equal(region.told.length, isTemporary ? 0 : 1)
+    })
+
   it('reports that the cluster was removed, and ends', async () => {
     let isReported = false
     await using region = new Region({

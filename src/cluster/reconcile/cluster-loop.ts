@@ -280,7 +280,9 @@ export class ClusterLoop {
       this.#failures.set(instance, (this.#failures.get(instance) ?? 0) + 1)
     }
     const hasOldData = cluster.branchOf !== null || cluster.restoredFrom !== undefined
-    if (decision.kind === 'first-available' && decision.instance === cluster.writer && hasOldData)
+    // The job of a temporary cluster sets its own passwords at the same time.
+    const needsPassword = hasOldData && cluster.isTemporary !== true
+    if (decision.kind === 'first-available' && decision.instance === cluster.writer && needsPassword)
       sendMasterPassword(this.#dependencies, cluster)
   }
 
