@@ -45,6 +45,11 @@ describe('default settings', () => {
     assert.equal(size({ isStandby: true }), '2GB')
   })
 
+  it('give small instances enough WAL buffers for bulk loads', () => {
+    assert.equal(values(17, GIB / 8).get('wal_buffers'), '8MB')
+    assert.equal(values(17, 10 * GIB).get('wal_buffers'), '16MB')
+  })
+
   it('use most of the memory for buffers, within limits', () => {
     assert.equal(values(17, 10 * GIB).get('shared_buffers'), '6144MB')
     assert.equal(sharedBuffersBytes({ major: 17, memoryBytes: 1 }), 32 * 2 ** 20)

@@ -138,9 +138,9 @@ const storage = (options: SettingsOptions): Setting[] => [
   },
   {
     name: 'wal_buffers',
-    value: megabytes(between(MIB, Math.floor(sharedBuffersBytes(options) / 32), 16 * MIB)),
+    value: megabytes(between(8 * MIB, Math.floor(sharedBuffersBytes(options) / 32), 16 * MIB)),
     reason:
-      'PostgreSQL would use 1/32 of the buffers, but at most one WAL file, which is small here: bulk loads spent an eighth of their time waiting for full WAL buffers',
+      'PostgreSQL would use 1/32 of the buffers and at most one WAL file, which is small here: with 1 MiB, a bulk load waits for WAL writes for two thirds of its time',
   },
   {
     name: 'wal_writer_delay',
