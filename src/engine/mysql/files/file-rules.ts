@@ -12,6 +12,7 @@
 import { UNFINISHED } from '../../files/database-copy.ts'
 import type { DataFiles, FileRules } from '../../interface/file-rules.ts'
 import { BINARY_LOG, DATABASE_FILE, PROCESS_FILE } from './data-directory.ts'
+import { readAheadOfRecovery } from './redo-ahead.ts'
 
 const BINARY_LOG_FILE = new RegExp(`^${BINARY_LOG}\\.\\d{6,}$`)
 /** `shop/orders.ibd`, `shop/orders#p#p0.ibd`; not those of MySQL's own schemas. */
@@ -32,6 +33,6 @@ export const MYSQL_FILES: FileRules = {
   /** A recovery repeats what has made tables larger. */
   mayGrow: (files: DataFiles) => files.file(PROCESS_FILE) === undefined,
 
-  readAheadOfRecovery: async () => {},
+  readAheadOfRecovery,
   copiedLog: undefined,
 }
