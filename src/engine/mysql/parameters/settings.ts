@@ -86,6 +86,11 @@ export const serverSettings = ({
     reason: 'the maximum: InnoDB writes its log in pieces of this size, and each is a request to the file server',
   },
   { name: 'max_binlog_size', value: `${8 * MIB}`, reason: 'each start reads the last binary log file' },
+  {
+    name: 'rpl_read_size',
+    value: `${128 * 1024}`,
+    reason: 'a start reads the last binary log file twice, and each piece of this size is a request to the file server',
+  },
   { name: 'binlog_expire_logs_seconds', value: '86400', reason: 'readers that were away for a day are created anew' },
   { name: 'performance_schema', value: 'OFF', reason: "RDS's default: it takes 240 MB, and a start a second longer" },
   {
