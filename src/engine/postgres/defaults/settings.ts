@@ -156,8 +156,12 @@ const storage = (options: SettingsOptions): Setting[] => [
   { name: 'min_wal_size', value: '80MB', reason: 'WAL files are not recycled, so none have to be kept' },
   ...checkpoints(options),
   { name: 'checkpoint_flush_after', value: '0', reason: 'early write-back would only make requests smaller' },
-  { name: 'backend_flush_after', value: '0', reason: 'as above' },
   { name: 'bgwriter_flush_after', value: '0', reason: 'as above' },
+  {
+    name: 'backend_flush_after',
+    value: '1MB',
+    reason: "the pages of a bulk write reach the file server while it runs, and not all at a checkpoint's sync",
+  },
   {
     name: 'recovery_init_sync_method',
     value: 'syncfs',
