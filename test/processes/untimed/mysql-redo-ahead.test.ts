@@ -39,7 +39,7 @@ describe('reading ahead of the recovery of MySQL', { skip: (await mysqlProblem()
         await until('the checkpoint has reached the end of the log', isWritten, 60_000)
         await query('SET GLOBAL innodb_max_dirty_pages_pct = 99, GLOBAL innodb_idle_flush_pct = 0')
         await query(`UPDATE shop.changed SET note = REPEAT('new', 80) WHERE id > 4000`)
-        dirty = (await query(DIRTY)).map(({ path, page }) => `${path.slice('./'.length)} ${page}`)
+        dirty = (await query(DIRTY)).map(({ path, page }) => `${path?.slice('./'.length)} ${page}`)
       })
     } finally {
       await server.stop()

@@ -6,7 +6,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import type { DataFile, DataFiles } from '../../interface/file-rules.ts'
 import { sampleLog } from './redo-log.ts'
 
-/** Before it reads its log, MySQL sends hundreds of small requests one after the other, and each would wait for a read. */
+/** The time until MySQL reads its log. It first sends hundreds of small requests, and each would wait for a read. */
 const START_MS = 350
 /** The share of the bytes that the log may take. */
 const LOG_SHARE = 0.5
@@ -16,7 +16,7 @@ const PAGE_BYTES = 16_384
 const TABLESPACE_FILE = /^(?:ibdata1|undo_\d+|.+\.ib[du])$/
 /** Offsets in the first page of a tablespace (`fsp0fsp.h`). */
 const HEADER = { space: 38, flags: 54, end: 58 } as const
-/** Their first pages are read to find their numbers. With more, the recovery's own search takes longer than its reads. */
+/** Limits the first pages that are read to find the numbers of tablespaces. */
 const TABLESPACES_MAX = 500
 
 /** Pages between two that are needed are read, too: they cost less than another request, and the sample may have missed them. */

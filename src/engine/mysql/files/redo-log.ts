@@ -15,7 +15,7 @@ export interface PageId {
 
 export interface LogPiece {
   readonly bytes: number
-  /** With repetitions. */
+  /** May contain a page several times. */
   readonly pages: readonly PageId[]
 }
 
