@@ -141,6 +141,14 @@ export class MemoryFiles implements FileOperations {
   lookup(parent: Ino, name: string): Attributes {
     return this.#attributes(this.#find(parent, name))
   }
+  find(parent: Ino, name: string): Attributes | undefined {
+    try {
+      return this.lookup(parent, name)
+    } catch (error) {
+      if ((error as FsError).code !== 'ENOENT') throw error
+      return undefined
+    }
+  }
   getattr(target: Ino): Attributes {
     return this.#attributes(this.#get(target))
   }

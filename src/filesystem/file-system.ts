@@ -20,7 +20,7 @@ import {
   type Statistics,
   type Timestamp,
 } from './interface/file-operations.ts'
-import { FsError } from './interface/fs-error.ts'
+import { FsError, throwMissing } from './interface/fs-error.ts'
 import { formatDevice, readMetadata } from './metadata/attach.ts'
 import { checkMetadata } from './metadata/check.ts'
 import type { Inode } from './metadata/inode.ts'
@@ -138,7 +138,12 @@ export class FileSystem implements FileOperations {
   // -------------------------------------------------------------- attributes
 
   lookup(parent: Ino, name: ByteName): Attributes {
-    return this.#attributes(this.#namespace.lookup(parent, name))
+    return this.find(parent, name) ?? throwMissing(name)
+  }
+
+  find(parent: Ino, name: ByteName): Attributes | undefined {
+    const inode = this.#namespace.find(parent, name)
+    return inode && this.#attributes(inode)
   }
 
   getattr(target: Ino): Attributes {

@@ -3,7 +3,7 @@
 import type { FileRemoval } from './content/file-removal.ts'
 import { andThen, type Eventual } from './interface/eventual.ts'
 import { type ByteName, FileType, LINKS_MAX, type Owner, type RenameMode } from './interface/file-operations.ts'
-import { FsError } from './interface/fs-error.ts'
+import { FsError, throwMissing } from './interface/fs-error.ts'
 import { checkName, checkTarget, isDots } from './interface/name-rules.ts'
 import { Directory, type Entry } from './metadata/directory.ts'
 import type { Inode } from './metadata/inode.ts'
@@ -45,18 +45,17 @@ export class Namespace {
     return { inode, directory }
   }
 
-  lookup(parent: number, name: ByteName): Inode {
+  find(parent: number, name: ByteName): Inode | undefined {
     const { inode, directory } = this.folder(parent)
     if (name === '.') return inode
     if (name === '..') return this.#metadata.inode(directory.parent)
     checkName(name)
-    return this.#metadata.inode(this.#entry(directory, name).child)
+    const entry = directory.get(name)
+    return entry && this.#metadata.inode(entry.child)
   }
 
   #entry(directory: Directory, name: ByteName): Entry {
-    const entry = directory.get(name)
-    if (entry === undefined) throw new FsError('ENOENT', `${name} does not exist`)
-    return entry
+    return directory.get(name) ?? throwMissing(name)
   }
 
   // -------------------------------------------------------------- entries

@@ -28,7 +28,7 @@ import {
   type Statistics,
   type Timestamp,
 } from './interface/file-operations.ts'
-import { FsError } from './interface/fs-error.ts'
+import { FsError, throwMissing } from './interface/fs-error.ts'
 
 /** Added to the inode numbers of the scratch file system; those of the main file system are below 2^32. */
 const SCRATCH_INO = 2 ** 40
@@ -105,8 +105,7 @@ export class ScratchDirectories implements FileOperations {
 
   #addScratchDirectory(directory: Ino): Eventual<void> {
     const name = String(directory)
-    const inner =
-      lookUpIfExists(this.#scratch, ROOT_INO, name) ?? this.#scratch.mkdir(ROOT_INO, name, 0o700, { uid: 0, gid: 0 })
+    const inner = this.#scratch.find(ROOT_INO, name) ?? this.#scratch.mkdir(ROOT_INO, name, 0o700, { uid: 0, gid: 0 })
     return andThen(inner, (attributes) => {
       this.#inner.set(directory, attributes.ino)
       this.#outer.set(attributes.ino, directory)
@@ -139,9 +138,14 @@ export class ScratchDirectories implements FileOperations {
   // -------------------------------------------------------------- attributes
 
   lookup(parent: Ino, name: ByteName): Attributes {
+    return this.find(parent, name) ?? throwMissing(name)
+  }
+
+  find(parent: Ino, name: ByteName): Attributes | undefined {
     if (this.#inner.has(parent) && (name === '.' || name === '..')) return this.#main.lookup(parent, name)
     const { system, ino: at } = this.#locateEntries(parent)
-    return this.#toOuter(system, system.lookup(at, name))
+    const found = system.find(at, name)
+    return found && this.#toOuter(system, found)
   }
 
   getattr(target: Ino): Attributes {
@@ -215,7 +219,7 @@ export class ScratchDirectories implements FileOperations {
       throw new FsError('EXDEV', 'files cannot be moved into or out of a scratch directory')
     if (from.system === this.#main) {
       const isFixed = (at: Ino, which: ByteName): boolean => {
-        const found = lookUpIfExists(this.#main, at, which)
+        const found = this.#main.find(at, which)
         return this.#isScratchPath(at, which) || (found !== undefined && this.#inner.has(found.ino))
       }
       if (isFixed(from.ino, name) || isFixed(to.ino, newName))
@@ -286,14 +290,5 @@ async function formatIfEmpty(device: BlockDevice, now: () => Timestamp): Promise
     await FileSystem.format(device, { now })
   } catch (error) {
     if (!(error instanceof FsError) || error.code !== 'EEXIST') throw error
-  }
-}
-
-function lookUpIfExists(system: FileSystem, parent: Ino, name: ByteName): Attributes | undefined {
-  try {
-    return system.lookup(parent, name)
-  } catch (error) {
-    if (error instanceof FsError && error.code === 'ENOENT') return undefined
-    throw error
   }
 }

@@ -379,13 +379,10 @@ export class FuseServer {
   }
 
   #lookup(request: Request, low: number, high: number): void {
-    try {
-      this.#entry(low, high, this.#files.lookup(request.node, request.name(0)))
-    } catch (error) {
-      if (!(error instanceof FsError) || error.code !== 'ENOENT') throw error
-      // The kernel may cache this as well: PostgreSQL often looks for files that do not exist.
-      this.#reply.entry(low, high, undefined, this.#validSeconds(request.node))
-    }
+    const found = this.#files.find(request.node, request.name(0))
+    // The kernel may cache a missing name as well: PostgreSQL often looks for files that do not exist.
+    if (found === undefined) this.#reply.entry(low, high, undefined, this.#validSeconds(request.node))
+    else this.#entry(low, high, found)
     this.#send()
   }
 

@@ -10,7 +10,7 @@ import {
   ROOT_INO,
   type Statistics,
 } from '../../src/filesystem/interface/file-operations.ts'
-import { FsError } from '../../src/filesystem/interface/fs-error.ts'
+import { FsError, throwMissing } from '../../src/filesystem/interface/fs-error.ts'
 import { SECTOR_BYTES, type SectorFile } from './disk-recording.ts'
 
 export const IMAGE_NAME = 'disk'
@@ -74,9 +74,13 @@ export class DiskImage implements FileOperations {
   }
 
   lookup(parent: Ino, name: string): Attributes {
+    return this.find(parent, name) ?? throwMissing(name)
+  }
+
+  find(parent: Ino, name: string): Attributes | undefined {
     if (parent === ROOT_INO && name === IMAGE_NAME) return this.getattr(IMAGE_INO)
     if (parent === ROOT_INO && (name === '.' || name === '..')) return this.getattr(ROOT_INO)
-    throw new FsError('ENOENT', name)
+    return undefined
   }
 
   read(_target: Ino, offset: number, into: Uint8Array): number {

@@ -117,6 +117,8 @@ export interface FileOperations {
 
   /** Also `.` and `..`. @throws FsError ENOENT, ENOTDIR, ENAMETOOLONG */
   lookup(parent: Ino, name: ByteName): Attributes
+  /** Returns undefined where `lookup` throws for a missing name. An engine looks twice for each file that it creates. */
+  find(parent: Ino, name: ByteName): Attributes | undefined
   /** @throws FsError ENOENT if the inode does not exist (any more); so does every operation */
   getattr(target: Ino): Attributes
   /**

@@ -31,11 +31,7 @@ export class FsError extends Error {
   readonly code: FsErrorCode
 
   constructor(code: FsErrorCode, message: string, options?: ErrorOptions) {
-    const { stackTraceLimit } = Error
-    // Not a failure, but the answer whenever an engine creates a file. Collecting the stack would take 15 us.
-    if (code === 'ENOENT') Error.stackTraceLimit = 0
     super(message, options)
-    Error.stackTraceLimit = stackTraceLimit
     this.name = 'FsError'
     this.code = code
   }
@@ -44,6 +40,11 @@ export class FsError extends Error {
   get errno(): number {
     return ERRNO[this.code]
   }
+}
+
+/** @throws FsError ENOENT */
+export function throwMissing(name: string): never {
+  throw new FsError('ENOENT', `${name} does not exist`)
 }
 
 /** Converts any error of a device or an operation; the original is its `cause`. */

@@ -22,7 +22,7 @@ import {
   ROOT_INO,
   type Statistics,
 } from '../../filesystem/interface/file-operations.ts'
-import { FsError } from '../../filesystem/interface/fs-error.ts'
+import { FsError, throwMissing } from '../../filesystem/interface/fs-error.ts'
 import { HeldPages, type HeldPagesOptions } from '../../fuse/held-pages.ts'
 import type { WriteLimit } from '../../fuse/write-limit.ts'
 import { VolumeDataFiles } from '../files/data-files.ts'
@@ -151,7 +151,12 @@ export class EngineFiles implements FileOperations {
   }
 
   lookup(parent: Ino, name: ByteName): Attributes {
-    return this.#applyRules(parent, name, this.#files.lookup(parent, name))
+    return this.find(parent, name) ?? throwMissing(name)
+  }
+
+  find(parent: Ino, name: ByteName): Attributes | undefined {
+    const found = this.#files.find(parent, name)
+    return found && this.#applyRules(parent, name, found)
   }
 
   create(parent: Ino, name: ByteName, mode: number, owner: Owner): Eventual<Attributes> {

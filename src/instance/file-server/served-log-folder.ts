@@ -11,7 +11,6 @@ import {
   ROOT_INO,
   WRITE_BYTES_MAX,
 } from '../../filesystem/interface/file-operations.ts'
-import { FsError } from '../../filesystem/interface/fs-error.ts'
 
 const FOLDER_MODE = 0o700
 const FILE_MODE = 0o600
@@ -36,13 +35,8 @@ export class ServedLogFolder implements LogFolder {
 
   /** Opens the folder in the root directory. Creates it before the kernel can look for it. */
   static async open(files: FileOperations, name: string, owner: Owner): Promise<ServedLogFolder> {
-    try {
-      return new ServedLogFolder(files, files.lookup(ROOT_INO, name).ino, owner)
-    } catch (error) {
-      if (!(error instanceof FsError) || error.code !== 'ENOENT') throw error
-      const { ino } = await files.mkdir(ROOT_INO, name, FOLDER_MODE, owner)
-      return new ServedLogFolder(files, ino, owner)
-    }
+    const { ino } = files.find(ROOT_INO, name) ?? (await files.mkdir(ROOT_INO, name, FOLDER_MODE, owner))
+    return new ServedLogFolder(files, ino, owner)
   }
 
   #entries() {
