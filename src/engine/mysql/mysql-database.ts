@@ -23,8 +23,8 @@ import { prepareData } from './data-preparation.ts'
 import { LOWER_CASE_FILE, LOWER_CASE_NAMES } from './files/data-directory.ts'
 import type { GroupMember } from './group/group-member.ts'
 import { groupIdentity } from './group/group-settings.ts'
-import { auroraVariables } from './installation/aurora-variables.ts'
 import { installMysql, type MysqlInstallation } from './installation/installation.ts'
+import { ownPluginOptions } from './installation/own-plugins.ts'
 import { AuditedGeneralLog } from './logs/general-log.ts'
 import { LogRotation } from './logs/log-rotation.ts'
 import { prepareTables, REOPEN_TABLES } from './logs/log-table.ts'
@@ -213,7 +213,7 @@ export class MysqlDatabase implements DatabaseEngine {
 
   /** Starts the server; without parameters if it does not start with them, so that a wrong one does not stop the database. */
   async #startServer(writable: Promise<void> | undefined): Promise<void> {
-    const variables = withCommitHold(await auroraVariables(this.#installation, this.#instance.name))
+    const variables = withCommitHold(await ownPluginOptions(this.#installation, this.#instance.name))
     const lowerCaseNames = (await listNames(below(this.#instance.paths.data))).includes(LOWER_CASE_FILE) ? '1' : '0'
     const options = { ...this.#installation.options, ...variables, [LOWER_CASE_NAMES]: lowerCaseNames }
     for (;;) {

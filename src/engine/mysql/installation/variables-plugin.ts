@@ -1,179 +1,33 @@
 /**
- * A plugin for the server that defines the variables `aurora_version` and `aurora_server_id`, by which clients recognise Aurora.
- *
- * MySQL only has variables of its own and of plugins. This one has no instructions: it is a shared object (ELF) of symbols, data
- * and relocations, which is written here for the release of the server. So no compiler is needed.
+ * Plugins for the server that only define variables. They have no instructions, and are written here for the release of the
+ * server, so no compiler is needed. The structures are those of `include/mysql/plugin.h`, from MySQL 8.0 to 9.7.
  */
-import { Buffer } from 'node:buffer'
+import type { Buffer } from 'node:buffer'
+import { type Member, ObjectData, sharedObject } from './shared-object.ts'
 
-interface Platform {
-  /** `e_machine` */
-  readonly machine: number
-  /** The type of a relocation that adds the address at which the object is loaded. */
-  readonly relative: number
-}
-
-/** Platforms by `process.arch`. */
-const PLATFORMS: Readonly<Record<string, Platform>> = {
-  x64: { machine: 62, relative: 8 },
-  arm64: { machine: 183, relative: 1027 },
-}
-
-const HEADER_BYTES = 64
-const SEGMENT_BYTES = 56
-const SYMBOL_BYTES = 24
-const RELOCATION_BYTES = 24
-const DYNAMIC_BYTES = 16
-const POINTER_BYTES = 8
-/** The largest page size of arm64. */
-const ALIGNMENT = 0x1_0000
-
-const READ_WRITE = 6
-const SEGMENT = { load: 1, dynamic: 2, stack: 0x6474_e551 } as const
-/** Entries of the dynamic section: `DT_HASH` and so on. */
-const DYNAMIC = {
-  ...{ end: 0, hash: 4, strings: 5, symbols: 6, relocations: 7, relocationsSize: 8, relocationSize: 9 },
-  ...{ stringsSize: 10, symbolSize: 11 },
-} as const
-/** A global symbol that is data. */
-const GLOBAL_OBJECT = 0x11
-
-/** Data with pointers. An address is an offset in the object, which is loaded as one segment. */
-class ObjectData {
-  readonly #chunks: Buffer[] = []
-  readonly relocations: { readonly at: number; readonly to: number }[] = []
-  #end: number
-
-  constructor(start: number) {
-    this.#end = start
-  }
-
-  get end(): number {
-    return this.#end
-  }
-
-  get bytes(): Buffer {
-    return Buffer.concat(this.#chunks)
-  }
-
-  /** @returns its address */
-  add(bytes: Buffer): number {
-    const address = this.#end
-    const padding = Buffer.alloc(-bytes.length & (POINTER_BYTES - 1))
-    this.#chunks.push(bytes, padding)
-    this.#end += bytes.length + padding.length
-    return address
-  }
-
-  text(value: string): number {
-    return this.add(Buffer.from(`${value}\0`))
-  }
-
-  integer(value: number): number {
-    const bytes = Buffer.alloc(POINTER_BYTES)
-    bytes.writeInt32LE(value)
-    return this.add(bytes)
-  }
-
-  /** A structure whose members take 8 bytes each: numbers, pointers, and null. */
-  structure(members: readonly (number | { readonly to: number } | null)[]): number {
-    const bytes = Buffer.alloc(members.length * POINTER_BYTES)
-    for (const [i, member] of members.entries()) {
-      if (typeof member === 'number') bytes.writeUInt32LE(member, i * POINTER_BYTES)
-      else if (member !== null) this.relocations.push({ at: this.#end + i * POINTER_BYTES, to: member.to })
-    }
-    return this.add(bytes)
-  }
-}
-
-function numbers(...values: readonly number[]): Buffer {
-  const bytes = Buffer.alloc(values.length * 8)
-  for (const [i, value] of values.entries()) bytes.writeBigUInt64LE(BigInt(value), i * 8)
-  return bytes
-}
-
-interface SharedObject {
-  readonly platform: Platform
-  /** Addresses by name. */
-  readonly symbols: Readonly<Record<string, number>>
-  readonly data: ObjectData
-}
-
-const SEGMENTS = 3
-const DATA_START = HEADER_BYTES + SEGMENTS * SEGMENT_BYTES
-
-/** ELF for 64-bit little-endian processors (System V ABI, chapters 4 and 5). */
-function sharedObject({ platform, symbols, data }: SharedObject): Buffer {
-  const names = Object.entries(symbols)
-  let strings = '\0'
-  // The first symbol is empty.
-  const table = [Buffer.alloc(SYMBOL_BYTES)]
-  for (const [name, address] of names) {
-    const symbol = Buffer.alloc(SYMBOL_BYTES)
-    symbol.writeUInt32LE(strings.length, 0)
-    symbol[4] = GLOBAL_OBJECT
-    // Any section: 0 would mean that the symbol is defined elsewhere.
-    symbol.writeUInt16LE(1, 6)
-    symbol.writeBigUInt64LE(BigInt(address), 8)
-    symbol.writeBigUInt64LE(8n, 16)
-    table.push(symbol)
-    strings += `${name}\0`
-  }
-  // A hash table with one bucket: each symbol leads to the next one.
-  const chain = names.map((_, i) => (i + 2) % (names.length + 1))
-  const hash = Buffer.from(Uint32Array.of(1, names.length + 1, 1, 0, ...chain).buffer)
-  const relocations = data.relocations.map(({ at, to }) => numbers(at, platform.relative, to))
-
-  const [hashAt, stringsAt, symbolsAt] = [data.add(hash), data.text(strings), data.add(Buffer.concat(table))]
-  const relocationsAt = data.add(Buffer.concat(relocations))
-  const dynamic = [
-    ...[DYNAMIC.hash, hashAt, DYNAMIC.strings, stringsAt, DYNAMIC.stringsSize, strings.length],
-    ...[DYNAMIC.symbols, symbolsAt, DYNAMIC.symbolSize, SYMBOL_BYTES],
-    ...[DYNAMIC.relocations, relocationsAt, DYNAMIC.relocationsSize, relocations.length * RELOCATION_BYTES],
-    ...[DYNAMIC.relocationSize, RELOCATION_BYTES, DYNAMIC.end, 0],
-  ]
-  const dynamicAt = data.add(numbers(...dynamic))
-  const dynamicBytes = (dynamic.length / 2) * DYNAMIC_BYTES
-
-  const segment = (type: number, at: number, bytes: number, alignment: number): Buffer => {
-    const entry = numbers(0, at, at, at, bytes, bytes, alignment)
-    entry.writeUInt32LE(type, 0)
-    entry.writeUInt32LE(READ_WRITE, 4)
-    return entry
-  }
-  const header = Buffer.alloc(HEADER_BYTES)
-  // 64 bits, little-endian, version 1.
-  header.set([0x7f, ...Buffer.from('ELF'), 2, 1, 1])
-  // A shared object.
-  header.writeUInt16LE(3, 16)
-  header.writeUInt16LE(platform.machine, 18)
-  header.writeUInt32LE(1, 20)
-  header.writeBigUInt64LE(BigInt(HEADER_BYTES), 32)
-  header.writeUInt16LE(HEADER_BYTES, 52)
-  header.writeUInt16LE(SEGMENT_BYTES, 54)
-  header.writeUInt16LE(SEGMENTS, 56)
-  return Buffer.concat([
-    header,
-    segment(SEGMENT.load, 0, data.end, ALIGNMENT),
-    segment(SEGMENT.dynamic, dynamicAt, dynamicBytes, POINTER_BYTES),
-    // Without it, the loader would make the stack executable.
-    segment(SEGMENT.stack, 0, 0, POINTER_BYTES),
-    data.bytes,
-  ])
-}
-
-/** `MYSQL_PLUGIN_INTERFACE_VERSION` of MySQL 8.0 to 9.7 (include/mysql/plugin.h). */
+/** `MYSQL_PLUGIN_INTERFACE_VERSION` */
 const INTERFACE_VERSION = 0x010b
 const DAEMON_PLUGIN = 3
 const GPL = 1
 /** `PLUGIN_VAR_STR | PLUGIN_VAR_READONLY` */
 const READ_ONLY_TEXT = 0x205
+/** `PLUGIN_VAR_LONG | PLUGIN_VAR_UNSIGNED | PLUGIN_VAR_READONLY | PLUGIN_VAR_NOSYSVAR` */
+const HIDDEN_NUMBER = 0x683
 const PLUGIN_MEMBERS = 14
+const MEMBER_BYTES = 8
 const PLUGIN_VERSION = 0x0100
 
-/** The name of the plugin, with which the names of its variables begin. */
-const PLUGIN = 'aurora'
-const VARIABLES = ['version', 'server_id']
+export type PluginVariable =
+  /** A text that an option sets, and that clients can read. */
+  | { readonly name: string }
+  /** An `unsigned long` of the server, which gets this value when the plugin is loaded. Clients do not see it. */
+  | { readonly name: string; readonly symbol: string; readonly value: number }
+
+export interface VariablesPlugin {
+  /** The names of its variables begin with it. */
+  readonly name: string
+  readonly variables: readonly PluginVariable[]
+}
 
 /** `9.7.4` is 90704. */
 export function releaseNumber(release: string): number {
@@ -181,34 +35,39 @@ export function releaseNumber(release: string): number {
   return major * 10_000 + minor * 100 + patch
 }
 
+/** Flags, name, comment, functions to check and to update, value, default; for a number also minimum, maximum and step. */
+function membersOf(variable: PluginVariable, data: ObjectData): Member[] {
+  const [name, empty] = [{ to: data.text(variable.name) }, { to: data.text('') }]
+  if (!('symbol' in variable)) return [READ_ONLY_TEXT, name, empty, null, null, { to: data.structure([null]) }, empty]
+  const { symbol, value } = variable
+  return [HIDDEN_NUMBER, name, empty, null, null, { to: symbol }, value, value, value, 0]
+}
+
 /**
  * @param release of the server, which only loads plugins for itself
  * @returns the shared object; undefined for another processor
  */
-export function variablesPlugin(release: string, architecture: string = process.arch): Buffer | undefined {
-  const platform = PLATFORMS[architecture]
-  if (platform === undefined) return undefined
-  const data = new ObjectData(DATA_START)
-  const empty = { to: data.text('') }
-  const variables = VARIABLES.map((name) => {
-    const value = { to: data.structure([null]) }
-    // Flags, name, comment, functions to check and to update, value, default.
-    return { to: data.structure([READ_ONLY_TEXT, { to: data.text(name) }, empty, null, null, value, empty]) }
-  })
+export function pluginObject(
+  plugin: VariablesPlugin,
+  release: string,
+  architecture: string = process.arch,
+): Buffer | undefined {
+  const data = new ObjectData()
+  const variables = plugin.variables.map((variable) => ({ to: data.structure(membersOf(variable, data)) }))
   const list = { to: data.structure([...variables, null]) }
   const info = { to: data.integer(releaseNumber(release) << 8) }
-  const [name, author] = [{ to: data.text(PLUGIN) }, { to: data.text('Borealis') }]
+  const texts = [plugin.name, 'Borealis', ''].map((text) => ({ to: data.text(text) }))
   const declarations = data.structure([
-    ...[DAEMON_PLUGIN, info, name, author, empty, GPL, null, null, null, PLUGIN_VERSION, null, list, null, 0],
+    ...[DAEMON_PLUGIN, info, ...texts, GPL, null, null, null, PLUGIN_VERSION, null, list, null, 0],
     // The list ends with an empty one.
     ...Array<null>(PLUGIN_MEMBERS).fill(null),
   ])
   return sharedObject({
-    platform,
+    architecture,
     data,
     symbols: {
       _mysql_plugin_interface_version_: data.integer(INTERFACE_VERSION),
-      _mysql_sizeof_struct_st_plugin_: data.integer(PLUGIN_MEMBERS * POINTER_BYTES),
+      _mysql_sizeof_struct_st_plugin_: data.integer(PLUGIN_MEMBERS * MEMBER_BYTES),
       _mysql_plugin_declarations_: declarations,
     },
   })

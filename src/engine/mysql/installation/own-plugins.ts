@@ -1,0 +1,67 @@
+/** The plugins that Borealis adds to an installation, and the options that load them. */
+import { existsSync, statSync } from 'node:fs'
+import { rename, rm, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { runProgram } from '../../process/program.ts'
+import { AURORA_RELEASE } from '../versions/versions.ts'
+import type { MysqlInstallation } from './installation.ts'
+import { pluginObject, type VariablesPlugin } from './variables-plugin.ts'
+
+/** Clients recognise Aurora by `aurora_version` and `aurora_server_id`. MySQL has no other way to add variables. */
+const AURORA: VariablesPlugin = { name: 'aurora', variables: [{ name: 'version' }, { name: 'server_id' }] }
+
+/**
+ * A recovery starts at the last checkpoint, which a busy server only notes after seven times this interval (`log_checkpointer` in
+ * `log0chkp.cc`). With the default of 1,000 ms, half of the log to recover is for pages that have been written. A checkpoint
+ * writes no pages. Only experimental builds have an option for this, `innodb_log_checkpoint_every`.
+ *
+ * This is a plugin of its own, so that a server without the symbol still loads the other one.
+ */
+const CHECKPOINTS: VariablesPlugin = {
+  name: 'aurora_checkpoints',
+  variables: [{ name: 'interval_ms', symbol: 'srv_log_checkpoint_every', value: 140 }],
+}
+
+const PLUGINS = [AURORA, CHECKPOINTS]
+const VERSION_DEADLINE_MS = 30_000
+
+const fileOf = ({ name }: VariablesPlugin): string => `${name}.so`
+
+/** @returns whether the plugins are in the folder, where they are created if necessary. Several processes may do so at once */
+async function ensurePlugins({ server }: MysqlInstallation, folder: string): Promise<boolean> {
+  const [program, ...first] = server
+  // A plugin is made for one release, and an installed server may have been updated.
+  const isCurrent = (path: string): boolean => existsSync(path) && statSync(path).mtimeMs >= statSync(program).ctimeMs
+  if (PLUGINS.every((plugin) => isCurrent(join(folder, fileOf(plugin))))) return true
+  const { output } = await runProgram(program, [...first, '--no-defaults', '--version'], {
+    deadlineMs: VERSION_DEADLINE_MS,
+  })
+  for (const plugin of PLUGINS) {
+    const object = pluginObject(plugin, /\bVer (\d+\.\d+\.\d+)/.exec(output)?.[1] ?? '')
+    if (object === undefined) return false
+    const path = join(folder, fileOf(plugin))
+    const temporary = `${path}.${process.pid}`
+    try {
+      await writeFile(temporary, object, { mode: 0o644 })
+      await rename(temporary, path)
+    } finally {
+      await rm(temporary, { force: true })
+    }
+  }
+  return true
+}
+
+/** Options for a server of the installation. A server that `BOREALIS_MYSQL` names gets none, since its plugin folder is not ours. */
+export async function ownPluginOptions(
+  installation: MysqlInstallation,
+  instance: string,
+): Promise<Readonly<Record<string, string>>> {
+  const folder = installation.options['plugin-dir']
+  if (folder === undefined || !(await ensurePlugins(installation, folder))) return {}
+  return {
+    // A server that cannot load a plugin starts without it.
+    'plugin-load-add': PLUGINS.map(fileOf).join(';'),
+    'loose-aurora-version': AURORA_RELEASE,
+    'loose-aurora-server-id': instance,
+  }
+}
