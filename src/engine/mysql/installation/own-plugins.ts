@@ -19,8 +19,10 @@ const AURORA: VariablesPlugin = { name: 'aurora', variables: [{ name: 'version' 
  */
 const CHECKPOINTS: VariablesPlugin = {
   name: 'aurora_checkpoints',
-  variables: [{ name: 'interval_ms', symbol: 'srv_log_checkpoint_every', value: 140 }],
+  variables: [{ name: 'interval_ms', symbol: 'srv_log_checkpoint_every', defaultValue: 1000 }],
 }
+/** A checkpoint each second, as often as InnoDB writes pages. */
+const CHECKPOINT_INTERVAL_MS = 140
 
 const PLUGINS = [AURORA, CHECKPOINTS]
 const VERSION_DEADLINE_MS = 30_000
@@ -63,5 +65,6 @@ export async function ownPluginOptions(
     'plugin-load-add': PLUGINS.map(fileOf).join(';'),
     'loose-aurora-version': AURORA_RELEASE,
     'loose-aurora-server-id': instance,
+    'loose-aurora-checkpoints-interval-ms': `${CHECKPOINT_INTERVAL_MS}`,
   }
 }

@@ -13,6 +13,7 @@ const GPL = 1
 const READ_ONLY_TEXT = 0x205
 /** `PLUGIN_VAR_LONG | PLUGIN_VAR_UNSIGNED | PLUGIN_VAR_READONLY | PLUGIN_VAR_NOSYSVAR` */
 const HIDDEN_NUMBER = 0x683
+const NUMBER_MAX = 2 ** 32 - 1
 const PLUGIN_MEMBERS = 14
 const MEMBER_BYTES = 8
 const PLUGIN_VERSION = 0x0100
@@ -20,8 +21,8 @@ const PLUGIN_VERSION = 0x0100
 export type PluginVariable =
   /** A text that an option sets, and that clients can read. */
   | { readonly name: string }
-  /** An `unsigned long` of the server, which gets this value when the plugin is loaded. Clients do not see it. */
-  | { readonly name: string; readonly symbol: string; readonly value: number }
+  /** An option for an `unsigned long` that the server has under this symbol. Clients do not see it. */
+  | { readonly name: string; readonly symbol: string; readonly defaultValue: number }
 
 export interface VariablesPlugin {
   /** The names of its variables begin with it. */
@@ -39,8 +40,7 @@ export function releaseNumber(release: string): number {
 function membersOf(variable: PluginVariable, data: ObjectData): Member[] {
   const [name, empty] = [{ to: data.text(variable.name) }, { to: data.text('') }]
   if (!('symbol' in variable)) return [READ_ONLY_TEXT, name, empty, null, null, { to: data.structure([null]) }, empty]
-  const { symbol, value } = variable
-  return [HIDDEN_NUMBER, name, empty, null, null, { to: symbol }, value, value, value, 0]
+  return [HIDDEN_NUMBER, name, empty, null, null, { to: variable.symbol }, variable.defaultValue, 1, NUMBER_MAX, 0]
 }
 
 /**
