@@ -97,7 +97,16 @@ describe('a merge', () => {
     Object.defineProperty(lone, 'nowMs', { get: () => nowMs++ })
     append()
     assert.equal(runJobs(), 0)
-    nowMs += 1000
+    nowMs += 5000
     assert.equal(runJobs(), 1)
+  })
+
+  it('keeps pausing during a failover, when no appends arrive for a second', () => {
+    const { lone, append, runJobs } = withLayers(4)
+    let nowMs = 1000
+    Object.defineProperty(lone, 'nowMs', { get: () => nowMs++ })
+    append()
+    nowMs += 1000
+    assert.equal(runJobs(), 0)
   })
 })

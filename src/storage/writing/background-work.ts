@@ -37,8 +37,10 @@ const BURST_BYTES_PER_MS = 6000
  * commit waits for a flush of all that.
  */
 const PACED_SHARE = 0.1
-/** Appends count as arriving for this long after the last one. */
-const APPENDING_MS = 50
+/** Appends count as arriving for this long after the last one. They pause during a failover, whose recovery needs the processors. */
+const APPENDING_MS = 3000
+/** The same while the node reports unapplied log: appends may have paused because their writer waits for the job. */
+const APPENDING_BEHIND_MS = 50
 /** A failed job is retried after this time. */
 const RETRY_MS = 500
 /** Bytes per millisecond, assumed until a job has been measured. */
@@ -235,7 +237,8 @@ export class BackgroundWork {
 
   /** Not if flushes wait for the job with much memory, or if layers pile up. */
   #isPaced({ kind, segment }: Job, nowMs: number): boolean {
-    if (kind !== 'compact' || nowMs - this.#appendedAtMs >= APPENDING_MS) return false
+    const appendingMs = this.#applyDelayMs > 0 ? APPENDING_BEHIND_MS : APPENDING_MS
+    if (kind !== 'compact' || nowMs - this.#appendedAtMs >= appendingMs) return false
     return this.#memoryBytes < this.#node.options.memoryBytesMax / 2 && !hasFullMerge(segment.layers)
   }
 
