@@ -11,7 +11,7 @@ const MINUTE_MS = 60_000
 /** Without `--all`, no test file starts later, so that the run ends within ten minutes. The longest takes two. */
 const START_UNTIL_MS = 7.5 * MINUTE_MS
 /** The same for unit tests, as the smoke set of the later stages runs in any case. */
-const UNIT_START_UNTIL_MS = 3.5 * MINUTE_MS
+const UNIT_START_UNTIL_MS = 2.5 * MINUTE_MS
 /** Test files up to this many imports from a change run before all that depend on it less directly. */
 const NEAR_STEPS_MAX = 2
 
