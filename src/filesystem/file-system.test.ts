@@ -5,8 +5,9 @@ import { applyStep, OPERATIONS, type Step, simulateRestart } from '../../test/fi
 import { describeTree, TreeModel } from '../../test/filesystem/tree-model.ts'
 import fc from '../../test/properties.ts'
 import type { BlockNumber } from '../protocol/lsn.ts'
+import { MergingDevice } from './devices/merging-device.ts'
 import { FileSystem } from './file-system.ts'
-import type { Change } from './interface/block-device.ts'
+import { type Change, readBlocks } from './interface/block-device.ts'
 import type { Timestamp } from './interface/file-operations.ts'
 
 let clock = 0
@@ -51,6 +52,22 @@ class HesitatingDevice extends MemoryDevice {
   override readInPlace<T>(block: BlockNumber, take: (bytes: Uint8Array) => T): T | Promise<T> {
     const answer = super.readInPlace(block, take)
     return this.#calls++ % 3 === 0 ? Promise.resolve(answer) : answer
+  }
+}
+
+/** What a `MergingDevice` needs of a writer. Every third change has to wait. */
+function asWriter(device: RememberingDevice) {
+  let calls = 0
+  const prepare = () => (calls++ % 3 === 0 ? Promise.resolve() : undefined)
+  return {
+    blockBytes: device.blockBytes,
+    readInPlace: device.readInPlace.bind(device),
+    readRun: async (first: BlockNumber, count: number, take: (bytes: Uint8Array, index: number) => void) =>
+      readBlocks(device, first, count, take),
+    prefetch: () => {},
+    prepare,
+    append: (changes: readonly Change[]) => prepare() ?? device.append(changes),
+    sync: () => device.sync(),
   }
 }
 
@@ -125,5 +142,36 @@ describe('a file system and its model are equal', () => {
       }),
       { numRuns: 50 },
     )
+  })
+
+  it('when changes are merged: the device gets some of its states, in their order, and the last one at a sync', async () => {
+    let [operations, states] = [0, 0]
+    await fc.assert(
+      fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 100, size: 'max' }), async (steps) => {
+        const device = await formatted(new RememberingDevice())
+        const never = () => new Promise<void>(() => {})
+        const system = await FileSystem.attach(new MergingDevice(asWriter(device), never), { now })
+        const model = new TreeModel()
+        const expected = [model.describe()]
+        for (const taken of steps) {
+          await applyStep(system, model, taken)
+          if (model.describe() !== expected.at(-1)) expected.push(model.describe())
+        }
+        assert.equal(await describeTree(system), model.describe())
+        await system.fsync()
+        operations += expected.length
+        states += device.states.length
+        let at = 0
+        for (const state of device.states) {
+          const then = await FileSystem.attach(new MemoryDevice(8192, state), { now })
+          assert.deepEqual(then.check(), [])
+          at = expected.indexOf(await describeTree(then), at)
+          assert.notEqual(at, -1)
+        }
+        assert.equal(expected[at], model.describe())
+      }),
+      { numRuns: 30 },
+    )
+    assert.ok(states < operations / 2, `${states} mini-transactions for ${operations} changes`)
   })
 })

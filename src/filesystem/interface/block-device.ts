@@ -38,6 +38,11 @@ export interface BlockDevice {
    * @returns its LSN; a promise when the device is not ready and nothing was appended: try again when it resolves
    */
   append(changes: readonly Change[], onAccepted?: () => void): Lsn | Promise<void>
+  /**
+   * Like `append`, for changes of metadata, which often follow each other in the same blocks. The device may merge several into
+   * one mini-transaction. @returns no LSN then
+   */
+  appendMergeable?(changes: readonly Change[], onAccepted?: () => void): Lsn | undefined | Promise<void>
   /** Resolves when everything appended before the call is durable. */
   sync(): Promise<Lsn>
 }

@@ -101,8 +101,7 @@ export class Metadata {
     let ready: Promise<void>
     try {
       const result = operation(transaction)
-      const changes = transaction.changes()
-      const appended = changes.length === 0 ? undefined : this.device.append(changes, onAccepted)
+      const appended = this.#append(transaction, onAccepted)
       if (!(appended instanceof Promise)) {
         transaction.commit()
         return result
@@ -119,6 +118,16 @@ export class Metadata {
         throw toFsError(error)
       },
     )
+  }
+
+  /** @returns a promise if the device is not ready */
+  #append(transaction: Transaction, onAccepted: (() => void) | undefined): unknown {
+    const { device } = this
+    const changes = transaction.changes()
+    if (changes.length === 0) return undefined
+    return transaction.changesMetadata && device.appendMergeable !== undefined
+      ? device.appendMergeable(changes, onAccepted)
+      : device.append(changes, onAccepted)
   }
 
   /** Resolves when everything that was changed before the call is durable. @throws FsError */

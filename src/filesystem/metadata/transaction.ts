@@ -72,6 +72,11 @@ export class Transaction {
     return changes
   }
 
+  /** Only known after `changes`. */
+  get changesMetadata(): boolean {
+    return this.#blocks.size > 0
+  }
+
   commit(): void {
     for (const action of this.#commitActions) action()
   }

@@ -2,6 +2,7 @@
 
 import { setTimeout as pause } from 'node:timers/promises'
 import type { RestoringVolume } from '../../backup/snapshots/restoring-volume.ts'
+import { MergingDevice } from '../../filesystem/devices/merging-device.ts'
 import { bootTimeMs } from '../../system/boot-clock.ts'
 import { untilAnswered } from '../../volume/registry/registry-absence.ts'
 import type { Fleet } from '../../volume/tcp-fleet.ts'
@@ -29,7 +30,8 @@ export async function openWriter(served: ServedVolume): Promise<ServedFiles> {
   const opening = { epoch: writer.volume.epoch, previousEpoch: previousEpoch(writer), endedAtMs: bootTimeMs() }
   writer.onFenced(onFenced)
   const restoring = await untilAnswered(() => resumeRestore(fleet, writer), pause, isWanted)
-  const attached = await attachFiles(restoring ?? writer, rules, scratch, left)
+  const device = restoring ?? new MergingDevice(writer, fleet.dependencies.pause)
+  const attached = await attachFiles(device, rules, scratch, left)
   void restoring?.run(onError)
   const files = new EngineFiles(attached.files, rules)
   const usedBytes = new UsedBytes(() => attached.usedBytes())
@@ -59,7 +61,7 @@ export async function openWriter(served: ServedVolume): Promise<ServedFiles> {
       return writer.cacheUse
     },
     limitCache: (bytesMax, addedBytes) => writer.limitCache(bytesMax + addedBytes),
-    sync: () => writer.sync(),
+    sync: () => device.sync(),
     close: async () => {
       restoring?.stop()
       space.stop()
