@@ -13,7 +13,7 @@ import { andThen, type Eventual, untilDone } from '../interface/eventual.ts'
 const CHANGES_MAX = 4
 /** A `sync` may have to compare and compress all of them. */
 const HELD_BLOCKS_MAX = 32
-/** As long as the writer keeps records that no `sync` waits for. */
+/** The time for which the writer keeps records that no `sync` waits for. */
 const HOLD_MS = 20
 
 type Writer = Pick<VolumeWriter, 'blockBytes' | 'readInPlace' | 'readRun' | 'prefetch' | 'prepare' | 'append' | 'sync'>

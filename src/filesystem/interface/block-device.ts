@@ -39,7 +39,7 @@ export interface BlockDevice {
    */
   append(changes: readonly Change[], onAccepted?: () => void): Lsn | Promise<void>
   /**
-   * Like `append`, for changes of metadata, which often follow each other in the same blocks. The device may merge several into
+   * Appends changes of metadata, which often follow each other in the same blocks. Unlike `append`, it may merge several into
    * one mini-transaction. @returns no LSN then
    */
   appendMergeable?(changes: readonly Change[], onAccepted?: () => void): Lsn | undefined | Promise<void>

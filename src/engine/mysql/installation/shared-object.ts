@@ -94,7 +94,7 @@ function numbers(...values: readonly number[]): Buffer {
 }
 
 interface SharedObject {
-  /** As `process.arch`. */
+  /** A value of `process.arch`. */
   readonly architecture: string
   /** Addresses by name. */
   readonly symbols: Readonly<Record<string, number>>
