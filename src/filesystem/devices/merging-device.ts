@@ -9,7 +9,7 @@ import type { VolumeWriter } from '../../volume/writing/writer.ts'
 import type { BlockDevice, Change } from '../interface/block-device.ts'
 import { andThen, type Eventual, untilDone } from '../interface/eventual.ts'
 
-/** A page that is added to a new file changes up to three blocks of metadata. Longer writes gain nothing. */
+/** A page that is added to a new file changes up to three blocks of metadata. Longer writes are not copied. */
 const CHANGES_MAX = 4
 /** A `sync` may have to compare and compress all of them. */
 const HELD_BLOCKS_MAX = 32
@@ -26,7 +26,7 @@ export class MergingDevice implements BlockDevice {
   readonly #writer: Writer
   readonly #pause: (ms: number) => Promise<void>
   readonly #buffers: readonly Uint8Array[]
-  /** Uses the first of the buffers. */
+  /** The content of held blocks, in as many of the buffers, from the first one on. */
   readonly #held = new Map<BlockNumber, Uint8Array>()
   #isPausing = false
 

@@ -11,9 +11,9 @@ import { pluginObject, type VariablesPlugin } from './variables-plugin.ts'
 const AURORA: VariablesPlugin = { name: 'aurora', variables: [{ name: 'version' }, { name: 'server_id' }] }
 
 /**
- * A recovery starts at the last checkpoint, which a busy server only notes after seven times this interval (`log_checkpointer` in
+ * A recovery starts at the last checkpoint, which a busy server only writes after seven times this interval (`log_checkpointer` in
  * `log0chkp.cc`). With the default of 1,000 ms, half of the log to recover is for pages that have been written. A checkpoint
- * writes no pages. Only experimental builds have an option for this, `innodb_log_checkpoint_every`.
+ * writes no pages. The server has no option for the interval.
  *
  * This is a plugin of its own, so that a server without the symbol still loads the other one.
  */
