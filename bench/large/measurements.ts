@@ -28,7 +28,8 @@ interface Round {
   readonly counters: Counters
 }
 
-async function runOnce(side: Side, { statement, cleanup, isRepeatable }: Operation): Promise<Round> {
+async function runOnce(side: Side, { preparation, statement, cleanup, isRepeatable }: Operation): Promise<Round> {
+  if (preparation !== undefined) await ask(side.reach, preparation)
   const before = await account(side)
   const startedMs = performance.now()
   await ask(side.reach, statement)

@@ -8,6 +8,8 @@ export interface Operation {
   readonly isRepeatable?: boolean
   /** Before it, the engine is restarted, and no storage of either side is in the page cache. */
   readonly isCold?: boolean
+  /** Runs before the operation, and is not measured. */
+  readonly preparation?: string
   /** Undoes the operation. */
   readonly cleanup?: string
 }
@@ -16,17 +18,21 @@ export interface Operation {
 const ROW_BYTES = 292
 const SCAN = 'SELECT count(*) FROM large WHERE kind = 7'
 
+/** Some virtual machines return their page cache to the host within seconds, which would slow down either side by chance. */
+const READ_INTO_PAGE_CACHE = "CREATE EXTENSION IF NOT EXISTS pg_prewarm; SELECT pg_prewarm('large', 'read')"
+
 export const rowsOf = (tableBytes: number): number => Math.ceil(tableBytes / ROW_BYTES)
 
 /** @param copyFile is written by `COPY` on one side, and read on both */
 export function tableOperations(tableBytes: number, copyFile: string): readonly Operation[] {
   const rows = rowsOf(tableBytes)
-  return [
-    {
-      name: 'CREATE TABLE AS',
-      statement: `CREATE TABLE large AS SELECT i AS id, i % 1000 AS kind, (i::bigint * 7919 % ${rows})::int AS customer,
-        now() AS at, repeat(md5(i::text), 7) AS note FROM generate_series(1, ${rows}) i`,
-    },
+  const creation: Operation = {
+    name: 'CREATE TABLE AS',
+    // A statement that meets autovacuum waits a second for its lock, and finds a part of its work done.
+    statement: `CREATE TABLE large WITH (autovacuum_enabled = false) AS SELECT i AS id, i % 1000 AS kind,
+      (i::bigint * 7919 % ${rows})::int AS customer, now() AS at, repeat(md5(i::text), 7) AS note FROM generate_series(1, ${rows}) i`,
+  }
+  const others: Operation[] = [
     { name: 'first scan', statement: 'SELECT count(*) FROM large' },
     { name: 'repeated scan', statement: SCAN, isRepeatable: true },
     { name: 'scan after a restart', statement: SCAN, isCold: true },
@@ -43,6 +49,7 @@ export function tableOperations(tableBytes: number, copyFile: string): readonly 
     { name: 'UPDATE of every tenth row', statement: 'UPDATE large SET kind = kind + 1 WHERE id % 10 = 0' },
     { name: 'VACUUM', statement: 'VACUUM large' },
   ]
+  return [creation, ...others.map((each) => (each.isCold ? each : { ...each, preparation: READ_INTO_PAGE_CACHE }))]
 }
 
 export const schemaOperations = ({ tables }: Pick<Settings, 'tables'>): readonly Operation[] => [
