@@ -15,8 +15,8 @@ export const RECEIVE_BYTES = WRITE_BYTES_MAX + 4096
 export const REPLY_BYTES = WRITE_BYTES_MAX + 4096
 
 /**
- * Background requests (read-ahead, write-back of mapped memory) that the kernel sends at the same time. libfuse uses 12;
- * databases with direct I/O have none.
+ * Background requests (read-ahead, write-back) that the kernel sends at the same time. libfuse uses 12. A commit queues up behind
+ * them during a checkpoint, but with 2 TPC-B is no faster.
  */
 const BACKGROUND_MAX = 64
 const CONGESTION_THRESHOLD = 48
