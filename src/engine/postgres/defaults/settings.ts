@@ -237,7 +237,7 @@ const memory = (options: SettingsOptions): Setting[] => [
           name: 'vacuum_buffer_usage_limit',
           value: megabytes(Math.min(sharedBuffersBytes(options) / 8, VACUUM_BUFFERS_MAX)),
           reason:
-            'an eighth of the buffers, which is the maximum: otherwise an index build after a load has to read the pages again, as the kernel does not cache them',
+            'an eighth of the buffers, which is the maximum: otherwise an index build after a load reads the pages again, as the kernel drops them when VACUUM truncates the table',
         },
       ]
     : []),

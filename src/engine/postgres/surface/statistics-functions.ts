@@ -87,8 +87,8 @@ function statementColumns(major: Major): readonly Column[] {
 }
 
 /**
- * Aurora's function needs the library, but not the extension `pg_stat_statements`. Every block that is not in the buffers comes
- * from the volume, as the kernel does not cache it.
+ * Aurora's function needs the library, but not the extension `pg_stat_statements`. Every block that is not in the buffers counts
+ * as read from storage: PostgreSQL cannot tell whether the kernel or the file server had it in memory.
  */
 function createStatementsFunction(major: Major): string {
   const own = statementColumns(major)
