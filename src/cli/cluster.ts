@@ -81,7 +81,7 @@ async function branch(home: Home, { values, positionals }: Input['branch']): Pro
   const connect = `borealis ${engine.client.name} ${name}`
   print(`branch ${name} of ${source} at LSN ${branchOf?.lsn} is available at ${host}:${port}: ${connect}`)
   const hint = at !== null && 'lsn' in at ? unixTimeHint(at.lsn) : ''
-  if (hint !== '') print(`LSN ${branchOf?.lsn} is no time${hint}`)
+  if (hint !== '') print(`${branchOf?.lsn} was read as an LSN${hint}`)
 }
 
 async function reset(home: Home, { positionals: [name] }: Input['reset']): Promise<void> {
