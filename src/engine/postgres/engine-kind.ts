@@ -9,7 +9,13 @@ import { FORCE_SSL } from './parameters/force-ssl.ts'
 import { IAM_LOGIN_SERVER } from './parameters/iam-logins.ts'
 import { planManagementSettings } from './plans/plan-management-settings.ts'
 import { masterNameProblem } from './sql/role-names.ts'
-import { availableVersions, type PostgresVersion, selectVersion, upgradeTargets } from './versions/versions.ts'
+import {
+  availableVersions,
+  FIRST_WITH_ALIGNED_PAGES,
+  type PostgresVersion,
+  selectVersion,
+  upgradeTargets,
+} from './versions/versions.ts'
 
 const NAME = 'aurora-postgresql'
 const CHECKPOINT_MS_MAX = 60_000
@@ -118,8 +124,7 @@ export const POSTGRES: EngineKind = {
   files: {
     logName: 'WAL',
     rules: async () => (await import('./files/file-rules.ts')).POSTGRES_FILES,
-    // PG_IO_ALIGN_SIZE, for buffers, new pages and index builds.
-    writesAlignedPages: (version) => selectVersion(version).major >= 16,
+    writesAlignedPages: (version) => selectVersion(version).major >= FIRST_WITH_ALIGNED_PAGES,
     async findTableChanges(comparison) {
       return (await import('./changes/find-table-changes.ts')).findTableChanges(comparison)
     },

@@ -236,6 +236,7 @@ export class PostgresDatabase implements DatabaseEngine {
       isDisposable = false,
       isPast = false,
       tearsPages = false,
+      cachesPages,
       master,
     } = this.#instance
     const slotWalBytes = this.#temporaryBytesMax * SLOT_WAL_SHARE
@@ -257,6 +258,7 @@ export class PostgresDatabase implements DatabaseEngine {
       captureSettings: this.#capture.settings,
       isDisposable,
       tearsPages,
+      cachesPages,
     }
     if (role === 'writer') return { ...configuration, holdsCommits: this.global.holdsCommits }
     return {

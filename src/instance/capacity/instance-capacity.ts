@@ -2,7 +2,7 @@
 import type { DatabaseEngine, EngineEvents, EngineReport } from '../../engine/interface/database-engine.ts'
 import { messageOf } from '../../system/user-error.ts'
 import type { CapacityReport, CapacityTarget } from '../messages/capacity-messages.ts'
-import { cachesPages } from '../messages/server-command.ts'
+import { usesPageCache } from '../messages/server-command.ts'
 import type { FileCacheReport, FileServerCommand } from '../messages/server-report.ts'
 import type { InstanceSettingsFile } from '../messages/settings-file.ts'
 import { ACU_BYTES } from '../resources/capacity-units.ts'
@@ -104,11 +104,11 @@ export class InstanceCapacity {
   /** Scales a running engine until `release` is called. */
   scale(engine: RunningEngine, pid: number): void {
     const { memory } = engine
-    const { cgroup, dataFolder } = this.#settings
+    const { cgroup } = this.#settings
     const { fileCache, tellServer } = this.#dependencies
     if (cgroup !== undefined && this.#cgroup !== undefined && !isInCgroup(cgroup, pid))
       this.#giveUpLimits('its engine may not enter its cgroup')
-    const usesKernel = dataFolder !== undefined || cachesPages(this.#settings)
+    const usesKernel = usesPageCache(this.#settings)
     const place: CachePlace = memory.cache !== undefined ? 'engine' : usesKernel ? 'kernel' : 'file-server'
     this.#scaler = new EngineScaler(
       {

@@ -74,6 +74,10 @@ export const cachesPages = ({
 }: Pick<InstanceSettingsFile, 'engine' | 'version'>): boolean =>
   engineNamed(engine).files.writesAlignedPages(version) && cacheKeepsPagesWhole()
 
+/** The same for an instance whose data may be in an ordinary folder. */
+export const usesPageCache = (settings: Pick<InstanceSettingsFile, 'engine' | 'version' | 'dataFolder'>): boolean =>
+  settings.dataFolder !== undefined || cachesPages(settings)
+
 /** Whether the kernel keeps the writes of pages, and sends them later in large pieces (`src/fuse/held-pages.ts`). */
 export const writesBack = (
   settings: Pick<

@@ -3,15 +3,17 @@
  * where endpoints lead, that a crash of the region interrupts nothing, and that no acknowledged row is missing at the end.
  */
 import assert from 'node:assert/strict'
-import { accessSync, constants, readFileSync, readlinkSync, writeFileSync } from 'node:fs'
+import { readFileSync, readlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { CreateDBClusterEndpointCommand, DeleteDBClusterEndpointCommand, RDSClient } from '@aws-sdk/client-rds'
 import pg from 'pg'
+import { cacheKeepsPagesWhole } from '../../../src/fuse/page-cache.ts'
 import { homeAt } from '../../../src/host/home/home.ts'
 import type { InstanceStatus, RegionStatus } from '../../../src/region/region-status.ts'
 import { someOf, TESTS_ALL } from '../../cases.ts'
 import { whyNoMount } from '../../fuse-mounts.ts'
+import { LARGE_PAGES_SETTING, smallPagesKib, whyNoLargePages } from '../../large-pages.ts'
 import { checkInserts, createLedger } from '../../ledger-inserts.ts'
 import { RegionHome } from '../../region-home.ts'
 import { SteadyInserts } from '../../steady-inserts.ts'
@@ -27,18 +29,6 @@ const FIRST_ROW = 1_000_000
 /** The content of the file in which the region records its processes. */
 interface Listed {
   readonly processes: readonly { readonly kind: string; readonly name: string; readonly pid: number }[]
-}
-
-const LARGE_PAGES_SETTING = '/sys/kernel/mm/transparent_hugepage/shmem_enabled'
-
-/** In a container, the setting belongs to the host and may not be changed. */
-function whyNoLargePages(): string | false {
-  try {
-    accessSync(LARGE_PAGES_SETTING, constants.W_OK)
-    return false
-  } catch {
-    return 'the setting cannot be changed'
-  }
 }
 
 describe('a cluster with readers', { skip }, () => {
@@ -214,9 +204,6 @@ describe('a cluster with readers', { skip }, () => {
   it('soon moves shared memory from small to large pages', { skip: whyNoLargePages() }, async () => {
     const client = await home.connect()
     const { rows } = await client.query<{ pid: number }>('SELECT pg_backend_pid() AS pid')
-    const kibOf = (file: string, name: string): number =>
-      Number(new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(readFileSync(`/proc/${rows[0]?.pid}/${file}`, 'utf8'))?.[1])
-    const smallKib = () => kibOf('status', 'RssShmem') - kibOf('smaps_rollup', 'ShmemPmdMapped')
     await client.query('CREATE TABLE wide (words text)')
     // Like on a machine with fragmented memory, 16 MiB are allocated in small pages. They may already be in large ones here.
     writeFileSync(LARGE_PAGES_SETTING, 'never')
@@ -227,7 +214,7 @@ describe('a cluster with readers', { skip }, () => {
     }
     await until('most of the memory is in large pages', async () => {
       await client.query('SELECT count(*) FROM wide')
-      return smallKib() < 6_000
+      return smallPagesKib(rows[0]?.pid) < 6_000
     })
     await client.query('DROP TABLE wide')
     await client.end()
@@ -299,6 +286,12 @@ describe('a cluster with readers', { skip }, () => {
   })
 
   it('has a new writer when the instance is killed', () => failsOver('killed', ({ pid }) => signal(pid, 'SIGKILL')))
+
+  it("has prefetched pages in that recovery, if the kernel's cache keeps them", async () => {
+    const client = await home.connect()
+    const found = client.query('SELECT prefetch + hit + skip_rep > 0 AS used FROM pg_stat_recovery_prefetch')
+    assert.deepEqual((await found.finally(() => client.end())).rows, [{ used: cacheKeepsPagesWhole() }])
+  })
 
   it('has a new writer when the engine is frozen', () =>
     failsOver('engine frozen', ({ enginePid }) => signal(enginePid, 'SIGSTOP')))

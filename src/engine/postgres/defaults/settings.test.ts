@@ -28,12 +28,23 @@ describe('default settings', () => {
     assert.equal(values(16).get('allow_alter_system'), undefined)
     assert.equal(values(17).get('allow_alter_system'), 'off')
     assert.equal(values(15).get('vacuum_buffer_usage_limit'), undefined)
-    assert.equal(values(17).get('effective_io_concurrency'), '0')
     assert.equal(values(18).get('effective_io_concurrency'), undefined)
     assert.equal(values(17).get('io_method'), undefined)
     assert.equal(values(18).get('io_method'), 'worker')
     assert.equal(values(17).get('file_copy_method'), undefined)
     assert.equal(values(18).get('file_copy_method'), 'clone')
+  })
+
+  it("prefetch pages where the kernel's cache keeps them, and for the replay of readers", () => {
+    const concurrency = (shape: Partial<SettingsOptions>) =>
+      engineSettings({ major: 17, memoryBytes: GIB, ...shape })
+        .filter(({ name }) => name.endsWith('_io_concurrency'))
+        .map(({ value }) => value)
+    assert.deepEqual(concurrency({}), ['16', '32'])
+    assert.deepEqual(concurrency({ cachesPages: false }), ['0', '0'])
+    assert.deepEqual(concurrency({ major: 15 }), ['0', '0'])
+    assert.deepEqual(concurrency({ major: 15, isStandby: true }), ['0', '32'])
+    assert.deepEqual(concurrency({ major: 15, cachesPages: true }), ['16', '32'])
   })
 
   it('cause a checkpoint for each 4 MiB of WAL, or for each WAL file if those are larger', () => {

@@ -8,7 +8,7 @@
 
 import type { Setting } from '../../parameters/setting.ts'
 import { LOG_LINE_PREFIX } from '../logs/logged-names.ts'
-import type { Major } from '../versions/versions.ts'
+import { FIRST_WITH_ALIGNED_PAGES, type Major } from '../versions/versions.ts'
 
 /** The memory of a serverless instance: at its minimum capacity, and at the present one. */
 export interface ServerlessMemory {
@@ -29,6 +29,8 @@ export interface SettingsOptions {
   /** The size of WAL files; default: that of new databases. */
   readonly walFileBytes?: number | undefined
   readonly isStandby?: boolean
+  /** `EngineInstance.cachesPages`; default: if the version allows it. */
+  readonly cachesPages?: boolean | undefined
   /** Extensions that users can create. */
   readonly extensions?: readonly string[]
   /** The parameters with which the running server was started; default: the present ones. */
@@ -176,41 +178,30 @@ const storage = (options: SettingsOptions): Setting[] => [
 ]
 
 /**
- * Prefetching. Up to 17, PostgreSQL prefetches into the kernel's page cache, which direct I/O does not use. But the prefetched
- * pages are then also in the file server's cache: recoveries of 10,000 blocks took 0.21 to 0.28 ms for each block with
- * prefetching on a busy machine, and 0.37 to 0.45 ms without it on an idle one.
+ * Prefetching. Up to 17, PostgreSQL prefetches into the kernel's page cache, so that many reads of the volume overlap.
+ *
+ * Direct I/O does not use that cache, and requests each page again. But it is then in the file server's cache: recoveries of
+ * 10,000 blocks took 0.21 to 0.28 ms for each block with prefetching on a busy machine, and 0.37 to 0.45 ms without it on an
+ * idle one.
  *
  * Since 18, PostgreSQL prefetches into its own buffers. Only reads are asynchronous, so all methods are equally safe for writes
  * (`test/processes/untimed/fuse-engines.test.ts`). With workers, cold scans on the volume were faster than without: 1.4 times
  * for sequential scans and twice for index scans (a busy machine with 2 cores, three rounds each).
  */
-const readAhead = ({ major, isStandby = false }: SettingsOptions): Setting[] =>
-  major >= 18
-    ? [
-        {
-          name: 'io_method',
-          value: 'worker',
-          reason: 'prefetches pages; io_uring is not in this build, and forbidden in most containers',
-        },
-      ]
-    : [
-        {
-          name: 'effective_io_concurrency',
-          value: '0',
-          reason: 'would only add a system call (posix_fadvise) for each block of a bitmap scan',
-        },
-        isStandby
-          ? {
-              name: 'maintenance_io_concurrency',
-              value: '32',
-              reason: 'replay requests blocks before it needs them, so that they are in the cache of the file server',
-            }
-          : {
-              name: 'maintenance_io_concurrency',
-              value: '0',
-              reason: 'the file server reads ahead by itself, and would read blocks twice because of posix_fadvise',
-            },
-      ]
+function readAhead(options: SettingsOptions): Setting[] {
+  const { major, isStandby = false, cachesPages = major >= FIRST_WITH_ALIGNED_PAGES } = options
+  if (major >= 18) {
+    const reason = 'prefetches pages; io_uring is not in this build, and forbidden in most containers'
+    return [{ name: 'io_method', value: 'worker', reason }]
+  }
+  const unused = { value: '0', reason: 'with direct I/O, each prefetched page would be requested twice' }
+  const forScans = { value: '16', reason: 'a bitmap scan requests pages before it needs them' }
+  const forMaintenance = { value: '32', reason: 'replay and ANALYZE request pages before they need them' }
+  return [
+    { name: 'effective_io_concurrency', ...(cachesPages ? forScans : unused) },
+    { name: 'maintenance_io_concurrency', ...(cachesPages || isStandby ? forMaintenance : unused) },
+  ]
+}
 
 const memory = (options: SettingsOptions): Setting[] => [
   {

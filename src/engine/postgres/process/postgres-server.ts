@@ -280,7 +280,7 @@ export class PostgresServer {
       cgroup,
       onPlan,
       capture,
-      settings: isPromoted ? promotionSettings(binaries.version.major) : {},
+      settings: isPromoted ? promotionSettings(binaries.version.major, configuration.cachesPages) : {},
     })
     return { postmaster, promotion: isPromoted ? new Promotion(dataDirectory, postmaster) : undefined }
   }
@@ -293,7 +293,7 @@ export class PostgresServer {
   }
 
   #settingsOptions(configuration: Configuration): SettingsOptions {
-    const { memoryBytes, serverless, sortBytesMax, slotWalBytesMax, primary } = configuration
+    const { memoryBytes, serverless, sortBytesMax, slotWalBytesMax, primary, cachesPages } = configuration
     const { major } = this.#options.binaries.version
     const limits = { sortBytesMax, slotWalBytesMax, walFileBytes: this.#walFileBytes }
     return {
@@ -302,6 +302,7 @@ export class PostgresServer {
       serverless,
       ...limits,
       isStandby: primary !== undefined,
+      cachesPages,
       extensions: this.#extensions,
       outputPlugins: this.#outputPlugins,
       startParameters: this.#startParameters,

@@ -33,13 +33,12 @@ const FIRST_WITH_PREFETCH: Major = 15
  * Settings for a start that ends by promotion.
  * - Without `hot_standby`, no client gets a read-only session, and the engine may have lower limits than the one that wrote the
  *   WAL.
- * - `recovery_prefetch` is off because the file server has already read these pages ahead. Requesting them again took half of
- *   the replay time (seven recoveries of 1,800 to 2,500 pages: 0.15 to 0.45 s without, 0.30 to 0.96 s with it), and delayed
- *   other reads.
+ * - With direct I/O, `recovery_prefetch` is off: the file server has already read these pages ahead, and requesting each of them
+ *   twice took half of the replay time (seven recoveries of 1,800 to 2,500 pages: 0.15 to 0.45 s without, 0.30 to 0.96 s with it).
  */
-export const promotionSettings = (major: Major): Readonly<Record<string, string>> => ({
+export const promotionSettings = (major: Major, cachesPages = false): Readonly<Record<string, string>> => ({
   hot_standby: 'off',
-  ...(major >= FIRST_WITH_PREFETCH ? { recovery_prefetch: 'off' } : {}),
+  ...(major >= FIRST_WITH_PREFETCH && !cachesPages ? { recovery_prefetch: 'off' } : {}),
 })
 
 export class Promotion {

@@ -10,6 +10,8 @@ import type { DebianSuite } from '../../packages/package-source.ts'
 export const MAJORS = [14, 15, 16, 17, 18] as const
 export type Major = (typeof MAJORS)[number]
 export const DEFAULT_MAJOR: Major = 17
+/** The first version that aligns buffers, new pages and index builds in memory (`PG_IO_ALIGN_SIZE`). */
+export const FIRST_WITH_ALIGNED_PAGES: Major = 16
 
 type Architecture = 'x64' | 'arm64'
 
