@@ -13,9 +13,10 @@ export function whyNoLargePages(): string | false {
   }
 }
 
-/** The shared memory of a process that is in small pages. */
-export function smallPagesKib(pid: number | undefined): number {
-  const kibOf = (file: string, name: string): number =>
-    Number(new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(readFileSync(`/proc/${pid}/${file}`, 'utf8'))?.[1])
-  return kibOf('status', 'RssShmem') - kibOf('smaps_rollup', 'ShmemPmdMapped')
-}
+const kibOf = (pid: number | null, file: string, name: string): number =>
+  Number(new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(readFileSync(`/proc/${pid}/${file}`, 'utf8'))?.[1])
+
+/** The shared memory of a process that is in large pages. */
+export const largePagesKib = (pid: number | null): number => kibOf(pid, 'smaps_rollup', 'ShmemPmdMapped')
+
+export const smallPagesKib = (pid: number): number => kibOf(pid, 'status', 'RssShmem') - largePagesKib(pid)

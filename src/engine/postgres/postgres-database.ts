@@ -384,7 +384,7 @@ export class PostgresDatabase implements DatabaseEngine {
     }
     await this.#tried.recordSuccess(accepted)
     // The configuration has changed since its files were written.
-    if (changeCount !== this.#changeCount) await this.#reconfigure()
+    if (changeCount !== this.#changeCount || this.#server.startsByPromotion) await this.#reconfigure()
   }
 
   async #completeUpgrade(carried: CarriedObjects): Promise<void> {

@@ -13,7 +13,7 @@ import { homeAt } from '../../../src/host/home/home.ts'
 import type { InstanceStatus, RegionStatus } from '../../../src/region/region-status.ts'
 import { someOf, TESTS_ALL } from '../../cases.ts'
 import { whyNoMount } from '../../fuse-mounts.ts'
-import { LARGE_PAGES_SETTING, smallPagesKib, whyNoLargePages } from '../../large-pages.ts'
+import { LARGE_PAGES_SETTING, largePagesKib, smallPagesKib, whyNoLargePages } from '../../large-pages.ts'
 import { checkInserts, createLedger } from '../../ledger-inserts.ts'
 import { RegionHome } from '../../region-home.ts'
 import { SteadyInserts } from '../../steady-inserts.ts'
@@ -155,11 +155,9 @@ describe('a cluster with readers', { skip }, () => {
     return rows[0].name
   }
 
-  const endpointOf = async (type: string, name = 'demo') => {
-    const found = (await home.status()).endpoints.find((each) => each.type === type && each.name === name)
-    assert(found !== undefined, `there is no endpoint ${name} of type ${type}`)
-    return found
-  }
+  const endpointOf = async (type: string, name = 'demo') =>
+    (await home.status()).endpoints.find((each) => each.type === type && each.name === name) ??
+    assert.fail(`there is no endpoint ${name} of type ${type}`)
 
   /** The instances to which several concurrent connections lead. */
   async function membersOf(type: string, name?: string): Promise<string[]> {
@@ -197,13 +195,12 @@ describe('a cluster with readers', { skip }, () => {
   })
 
   it('has its shared memory in large pages', { skip: whyNoLargePages() }, async () => {
-    const memory = `/proc/${(await home.writer()).enginePid}/smaps_rollup`
-    await until('there are large pages', async () => /^ShmemPmdMapped: +[1-9]/m.test(readFileSync(memory, 'utf8')))
+    await until('there are large pages', async () => largePagesKib((await home.writer()).enginePid) > 0)
   })
 
   it('soon moves shared memory from small to large pages', { skip: whyNoLargePages() }, async () => {
     const client = await home.connect()
-    const { rows } = await client.query<{ pid: number }>('SELECT pg_backend_pid() AS pid')
+    const { rows } = await client.query('SELECT pg_backend_pid() AS pid')
     await client.query('CREATE TABLE wide (words text)')
     // Like on a machine with fragmented memory, 16 MiB are allocated in small pages. They may already be in large ones here.
     writeFileSync(LARGE_PAGES_SETTING, 'never')
@@ -214,7 +211,7 @@ describe('a cluster with readers', { skip }, () => {
     }
     await until('most of the memory is in large pages', async () => {
       await client.query('SELECT count(*) FROM wide')
-      return smallPagesKib(rows[0]?.pid) < 6_000
+      return smallPagesKib(rows[0].pid) < 6_000
     })
     await client.query('DROP TABLE wide')
     await client.end()
@@ -289,8 +286,10 @@ describe('a cluster with readers', { skip }, () => {
 
   it("has prefetched pages in that recovery, if the kernel's cache keeps them", async () => {
     const client = await home.connect()
-    const found = client.query('SELECT prefetch + hit + skip_rep > 0 AS used FROM pg_stat_recovery_prefetch')
-    assert.deepEqual((await found.finally(() => client.end())).rows, [{ used: cacheKeepsPagesWhole() }])
+    const { rows } = await client.query(`SELECT prefetch + hit + skip_rep > 0 AS used,
+      current_setting('maintenance_io_concurrency') AS afterwards FROM pg_stat_recovery_prefetch`)
+    await client.end()
+    assert.deepEqual(rows, [{ used: cacheKeepsPagesWhole(), afterwards: '0' }])
   })
 
   it('has a new writer when the engine is frozen', () =>

@@ -40,11 +40,12 @@ describe('default settings', () => {
       engineSettings({ major: 17, memoryBytes: GIB, ...shape })
         .filter(({ name }) => name.endsWith('_io_concurrency'))
         .map(({ value }) => value)
-    assert.deepEqual(concurrency({}), ['16', '32'])
-    assert.deepEqual(concurrency({ cachesPages: false }), ['0', '0'])
-    assert.deepEqual(concurrency({ major: 15 }), ['0', '0'])
+    assert.deepEqual(concurrency({}), ['16', '0'])
+    assert.deepEqual(concurrency({ isRecovering: true }), ['16', '32'])
+    assert.deepEqual(concurrency({ isRecovering: true, cachesPages: false }), ['0', '0'])
+    assert.deepEqual(concurrency({ major: 15, isRecovering: true }), ['0', '0'])
     assert.deepEqual(concurrency({ major: 15, isStandby: true }), ['0', '32'])
-    assert.deepEqual(concurrency({ major: 15, cachesPages: true }), ['16', '32'])
+    assert.deepEqual(concurrency({ major: 15, cachesPages: true }), ['16', '0'])
   })
 
   it('cause a checkpoint for each 4 MiB of WAL, or for each WAL file if those are larger', () => {

@@ -29,6 +29,8 @@ export interface SettingsOptions {
   /** The size of WAL files; default: that of new databases. */
   readonly walFileBytes?: number | undefined
   readonly isStandby?: boolean
+  /** Whether the server starts with a recovery from a crash. */
+  readonly isRecovering?: boolean
   /** `EngineInstance.cachesPages`; default: if the version allows it. */
   readonly cachesPages?: boolean | undefined
   /** Extensions that users can create. */
@@ -189,17 +191,21 @@ const storage = (options: SettingsOptions): Setting[] => [
  * for sequential scans and twice for index scans (a busy machine with 2 cores, three rounds each).
  */
 function readAhead(options: SettingsOptions): Setting[] {
-  const { major, isStandby = false, cachesPages = major >= FIRST_WITH_ALIGNED_PAGES } = options
+  const { major, isStandby = false, isRecovering = false, cachesPages = major >= FIRST_WITH_ALIGNED_PAGES } = options
   if (major >= 18) {
     const reason = 'prefetches pages; io_uring is not in this build, and forbidden in most containers'
     return [{ name: 'io_method', value: 'worker', reason }]
   }
-  const unused = { value: '0', reason: 'with direct I/O, each prefetched page would be requested twice' }
-  const forScans = { value: '16', reason: 'a bitmap scan requests pages before it needs them' }
-  const forMaintenance = { value: '32', reason: 'replay and ANALYZE request pages before they need them' }
+  const scans = cachesPages
+    ? { value: '16', reason: 'a bitmap scan requests pages before it needs them' }
+    : { value: '0', reason: 'with direct I/O, each prefetched page would be requested twice' }
+  const maintenance =
+    isStandby || (isRecovering && cachesPages)
+      ? { value: '32', reason: 'replay requests pages before it needs them' }
+      : { value: '0', reason: "ANALYZE would leave gaps in the kernel's cache, which an index build fills one by one" }
   return [
-    { name: 'effective_io_concurrency', ...(cachesPages ? forScans : unused) },
-    { name: 'maintenance_io_concurrency', ...(cachesPages || isStandby ? forMaintenance : unused) },
+    { name: 'effective_io_concurrency', ...scans },
+    { name: 'maintenance_io_concurrency', ...maintenance },
   ]
 }
 

@@ -113,6 +113,7 @@ export class PostgresServer {
    * that a primary accepts.
    */
   #mayPromote = true
+  #startsByPromotion = false
   /** Clients cannot connect before indexes of text agree with these libraries; undefined: they do. */
   #newLibraries: string | undefined
   #avoidsIndexes = false
@@ -127,6 +128,11 @@ export class PostgresServer {
 
   get state(): EngineState {
     return this.#state
+  }
+
+  /** Whether the last start has settings for its recovery, which stay in effect until the next `reconfigure` of the running server. */
+  get startsByPromotion(): boolean {
+    return this.#startsByPromotion
   }
 
   /** The only place where the state changes. */
@@ -258,9 +264,10 @@ export class PostgresServer {
     await this.readExtensions()
     this.#startParameters = configuration.parameters
     this.#newLibraries = configuration.primary === undefined ? await this.#findNewLibraries() : undefined
-    await this.#writeConfiguration(configuration)
     const isStandby = configuration.primary !== undefined
     const isPromoted = !isStandby && this.#mayPromote && (await mayRecoverByPromotion(dataDirectory))
+    this.#startsByPromotion = isPromoted
+    await this.#writeConfiguration(configuration)
     await setStandby(dataDirectory, isStandby || isPromoted, account, folders.temporary)
     // `clearStalePid` has ensured that no engine uses these files.
     const socket = socketFile(folders, configuration.port)
@@ -302,6 +309,7 @@ export class PostgresServer {
       serverless,
       ...limits,
       isStandby: primary !== undefined,
+      isRecovering: this.#startsByPromotion && this.#state.name !== 'running',
       cachesPages,
       extensions: this.#extensions,
       outputPlugins: this.#outputPlugins,
