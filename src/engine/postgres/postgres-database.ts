@@ -383,7 +383,7 @@ export class PostgresDatabase implements DatabaseEngine {
       throw error
     }
     await this.#tried.recordSuccess(accepted)
-    // The configuration has changed since its files were written.
+    // The configuration has changed since its files were written, or they have settings for the recovery.
     if (changeCount !== this.#changeCount || this.#server.startsByPromotion) await this.#reconfigure()
   }
 
