@@ -16,7 +16,7 @@ export const REPLY_BYTES = WRITE_BYTES_MAX + 4096
 
 /**
  * Background requests (read-ahead, write-back) that the kernel sends at the same time. libfuse uses 12. A commit queues up behind
- * them during a checkpoint, but with 2 TPC-B is no faster.
+ * them during a checkpoint, but a limit of 2 does not make TPC-B faster.
  */
 const BACKGROUND_MAX = 64
 const CONGESTION_THRESHOLD = 48
