@@ -2,7 +2,7 @@
  * Serves a descriptor of /dev/fuse in the event loop: when it is readable, reads and handles requests.
  *
  * Hot path. The event loop waits in epoll for this descriptor and for the sockets to the storage nodes together, so that a
- * message from the network needs no switch of threads, and nothing polls. Measured against a blocking thread and a
+ * message from the network needs no switch of threads. Measured against a blocking thread and a
  * loop of short polls in `docs/decisions/0007-fuse-in-the-event-loop.md`.
  */
 import { closeSync } from 'node:fs'
@@ -14,11 +14,12 @@ import { RECEIVE_BYTES, REPLY_BYTES } from './init.ts'
 import { IN_HEADER_BYTES } from './kernel-abi.ts'
 import { Reply } from './reply.ts'
 import { Request } from './request.ts'
+import { RequestPolling } from './request-polling.ts'
 import { FuseServer, type ServerOptions } from './server.ts'
 
 const { EAGAIN, ECONNABORTED, EINTR, ENODEV, ENOENT, EPERM } = constants.errno
 
-/** The default of `DeviceOptions.requestsPerTurnMax`: about half a millisecond. */
+/** The default of `DeviceOptions.requestsPerTurnMax`: about half a millisecond, and some milliseconds with polling. */
 const REQUESTS_PER_TURN_MAX = 64
 
 /**
@@ -67,6 +68,11 @@ export class FuseDevice {
   readonly #fd: number
   readonly #files: FileOperations
   readonly #watch: ReadableWatch
+  readonly #polling = new RequestPolling({
+    now: () => performance.now(),
+    check: () => this.#watch.check(),
+    yieldProcessor: libc.sched_yield,
+  })
   readonly #waitingMax: number
   readonly #requestsPerTurnMax: number
   readonly #onFailure: (what: string, error: unknown) => void
@@ -145,7 +151,7 @@ export class FuseDevice {
 
   /** Handles a failed read. @returns whether to read again */
   #mayContinue(why: number): boolean {
-    if (why === EAGAIN) return false
+    if (why === EAGAIN) return this.server.waiting === 0 && this.#polling.poll()
     // The caller was interrupted while its request was being read.
     if (why === ENOENT || why === EINTR) return true
     if (why === ENODEV) this.#finish('unmounted')
@@ -164,6 +170,7 @@ export class FuseDevice {
       return
     }
     const released = this.server.handle(buffer.request)
+    this.#polling.noteRequest(buffer.request.opcode)
     if (released === undefined) return
     this.#buffer = this.#spare.pop() ?? receiveBuffer()
     this.#heldBytes += length

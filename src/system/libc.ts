@@ -25,6 +25,7 @@ export const libc = ffi.dlopen('libc.so.6', {
   epoll_create1: { return: 'i32', arguments: ['i32'] },
   epoll_ctl: { return: 'i32', arguments: ['i32', 'i32', 'i32', 'pointer'] },
   epoll_wait: { return: 'i32', arguments: ['i32', 'pointer', 'i32', 'i32'] },
+  poll: { return: 'i32', arguments: ['pointer', 'u64', 'i32'] },
   eventfd: { return: 'i32', arguments: ['u32', 'i32'] },
   // These return ssize_t. At most 31 bits are used here, and a number is cheaper than a bigint.
   recv: { return: 'i32', arguments: ['i32', 'pointer', 'u64', 'i32'] },
@@ -45,6 +46,7 @@ export const libc = ffi.dlopen('libc.so.6', {
   umount2: { return: 'i32', arguments: ['pointer', 'i32'] },
   getrandom: { return: 'i32', arguments: ['pointer', 'u64', 'u32'] },
   // Processes
+  sched_yield: { return: 'i32', arguments: [] },
   unshare: { return: 'i32', arguments: ['i32'] },
   prctl: { return: 'i32', arguments: ['i32', 'u64'] },
   waitpid: { return: 'i32', arguments: ['i32', 'pointer', 'i32'] },

@@ -1,11 +1,19 @@
 /** Watches any descriptor in Node's event loop, through libuv. */
-import { errorName, ffi, NativeBytes } from './libc.ts'
+import { POLL_IN } from './epoll.ts'
+import { errorName, ffi, libc, NativeBytes } from './libc.ts'
 
 const UV_POLL = 8
 const UV_READABLE = 1
 
+/** `struct pollfd` of poll(2). */
+const POLLED = { fd: 0, events: 4, results: 6, bytes: 8 }
+
+/** Whether the watched descriptor is readable, or else whether the event loop has events of other descriptors. */
+export type Readiness = 'readable' | 'other' | 'nothing'
+
 /** Symbols of the program itself: Node exports its libuv for addons, and the interface of uv_poll is public. */
 const node = ffi.dlopen(null, {
+  uv_backend_fd: { return: 'i32', arguments: ['pointer'] },
   uv_handle_size: { return: 'u64', arguments: ['i32'] },
   uv_poll_init: { return: 'i32', arguments: ['pointer', 'pointer', 'i32'] },
   uv_poll_start: { return: 'i32', arguments: ['pointer', 'i32', 'pointer'] },
@@ -28,6 +36,8 @@ export class ReadableWatch {
   readonly #handle: NativeBytes
   readonly #callback: bigint
   readonly #onReadable: () => void
+  /** The watched descriptor, and the event loop's epoll. */
+  readonly #polled = new NativeBytes(2 * POLLED.bytes)
   #state: 'stopped' | 'watching' | 'called' | 'closed' = 'stopped'
   readonly #run = () => {
     if (this.#state !== 'called') return
@@ -38,14 +48,26 @@ export class ReadableWatch {
   constructor(fd: number, onReadable: () => void) {
     this.#onReadable = onReadable
     this.#handle = new NativeBytes(Number(uv.uv_handle_size(UV_POLL)))
-    const failure = uv.uv_poll_init(ffi.getCurrentEventLoop(), this.#handle.address, fd)
+    const loop = ffi.getCurrentEventLoop()
+    const failure = uv.uv_poll_init(loop, this.#handle.address, fd)
     if (failure !== 0) throw new Error(`uv_poll_init: ${errorName(-failure)}`)
     handles.push(this.#handle)
+    for (const [i, polled] of [fd, uv.uv_backend_fd(loop)].entries()) {
+      this.#polled.view.setInt32(i * POLLED.bytes + POLLED.fd, polled, true)
+      this.#polled.view.setInt16(i * POLLED.bytes + POLLED.events, POLL_IN, true)
+    }
     this.#callback = node.lib.registerCallback({ return: 'void', arguments: ['pointer', 'i32', 'i32'] }, () => {
       if (this.#state !== 'watching') return
       this.#state = 'called'
       setImmediate(this.#run)
     })
+  }
+
+  /** Checks without waiting. Timers are not included. An error of the descriptor counts as readable, as a read reports it. */
+  check(): Readiness {
+    const count = libc.poll(this.#polled.address, 2n, 0)
+    if (count === 0) return 'nothing'
+    return count > 0 && this.#polled.view.getInt16(POLLED.results, true) !== 0 ? 'readable' : 'other'
   }
 
   start(): void {
