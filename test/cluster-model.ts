@@ -7,8 +7,7 @@
 import assert from 'node:assert/strict'
 import type { Random } from '../sim/random.ts'
 import type { Observation } from '../src/cluster/decisions/availability.ts'
-import { currentBacktrack } from '../src/cluster/decisions/backtrack.ts'
-import { planCluster, primaryAddress, stalledReaders } from '../src/cluster/decisions/cluster-plan.ts'
+import { planCluster, stalledReaders } from '../src/cluster/decisions/cluster-plan.ts'
 import type { ClusterState } from '../src/cluster/decisions/cluster-state.ts'
 import type { Decision } from '../src/cluster/decisions/decision.ts'
 import { isAction } from '../src/cluster/decisions/plan-steps.ts'
@@ -26,6 +25,7 @@ import { ENGINE, PORT, reportOf } from './cluster-records.ts'
 import { modelControl } from './model-control.ts'
 import type { ModelInstance } from './model-instance.ts'
 import { ModelMachines } from './model-machines.ts'
+import { isSettled } from './model-settled.ts'
 import { ModelSteps } from './model-steps.ts'
 import { ModelVolumes } from './model-volumes.ts'
 
@@ -112,37 +112,8 @@ export class ClusterModel {
     )
   }
 
-  /** Whether all of the cluster is in its desired state. */
   get isSettled(): boolean {
-    const { cluster, instances, processes, acknowledging } = this
-    if (cluster !== undefined && currentBacktrack(cluster) !== undefined) return false
-    if (cluster?.upgrade?.is === 'installing' || cluster?.upgrade?.is === 'returning') return false
-    // That the last instance is gone, and that an upgrade is complete, is recorded only while the cluster's key can be used.
-    if (cluster?.wanted === 'running' && instances.length === 0)
-      if (cluster.writer !== null || cluster.upgrade !== undefined) return false
-    if (cluster === undefined || cluster.wanted === 'stopped' || instances.length === 0)
-      return processes.size === 0 && instances.every(({ stage, renamingTo }) => stage === 'live' && !renamingTo)
-    const primary = primaryAddress({ cluster, instances })
-    return (
-      cluster.failover === null &&
-      cluster.upgrade === undefined &&
-      processes.size === instances.length &&
-      acknowledging.length === 1 &&
-      acknowledging[0]?.name === cluster.writer &&
-      instances.every(({ name, run, stage, availableRun }) => {
-        const process = processes.get(name)
-        const isReader = name !== cluster.writer
-        return (
-          stage === 'live' &&
-          availableRun === run &&
-          process?.run === run &&
-          process.version === cluster.engineVersion &&
-          process.role === (isReader ? 'reader' : 'writer') &&
-          process.isHealthy(this.#nowMs) &&
-          (!isReader || process.primary?.host === primary?.host)
-        )
-      })
-    )
+    return isSettled(this)
   }
 
   // -------------------------------------------------------------- commands
