@@ -19,20 +19,21 @@ async function setUp(fleet: LocalFleet) {
   const reportAway = (): void => {
     client.dependencies.client.isAway = (address) => zone.some((node) => !node.isUp && node.name === address)
   }
-  const open = () => new ReleasedVolumes(client, () => {})
+  const said: string[] = []
+  const open = () => new ReleasedVolumes(client, (line) => said.push(line))
   const deleted = (released: ReleasedVolumes) =>
     until('it is deleted', async () => {
       await released.continueRemovals()
       return (await released.list()).length === 0
     })
-  return { volumes, source, clone, zone, reportAway, open, deleted }
+  return { volumes, source, clone, zone, reportAway, open, deleted, said }
 }
 
 describe('a volume with a clone whose host is away', () => {
   for (const when of ['before', 'during'])
     it(`is released, and deleted when the host is back (silent ${when} the removal)`, async () => {
       using fleet = await LocalFleet.start({ isPaced: true })
-      const { volumes, source, clone, zone, reportAway, open, deleted } = await setUp(fleet)
+      const { volumes, source, clone, zone, reportAway, open, deleted, said } = await setUp(fleet)
       const first = open()
       if (when === 'before') reportAway()
       const removal = first.remove(source)
@@ -46,6 +47,7 @@ describe('a volume with a clone whose host is away', () => {
       await deleted(released)
       assert.deepEqual(await volumes.list(), [clone])
       assert.equal((await (await volumes.view(clone)).read(blockNumber(1)))[0], 7)
+      assert.match(said.join('\n'), /^volume \S+ is deleted when .*\nvolume \S+ was deleted, .*$/)
     })
 
   it('is deleted without that host when the clone is deleted too', async () => {

@@ -36,6 +36,9 @@ export class ReleasedVolumes {
     }
     await update(this.#fleet.dependencies.registry, PREFIX + volumeName(id), () => CELL)
     this.#say(`volume ${volumeName(id)} is deleted when all copies of its clones answer`)
+    // A removal that has begun continues when the host is back.
+    const running = this.#removals.get(id)
+    if (running !== undefined) this.#reportEnd(id, running)
   }
 
   async list(): Promise<VolumeId[]> {
@@ -50,11 +53,15 @@ export class ReleasedVolumes {
       if (this.#removals.has(id) || (await this.#isBlocked(id))) continue
       // A branch that is deleted first needs no copy of the data.
       if ((await this.#branchesOf(id)).some((branch) => released.includes(branch))) continue
-      this.#removalOf(id).then(
-        () => this.#say(`volume ${volumeName(id)} was deleted, as its clones no longer need it`),
-        (error: unknown) => this.#onFailure(id, messageOf(error)),
-      )
+      this.#reportEnd(id, this.#removalOf(id))
     }
+  }
+
+  #reportEnd(id: VolumeId, removal: Promise<void>): void {
+    removal.then(
+      () => this.#say(`volume ${volumeName(id)} was deleted, as its clones no longer need it`),
+      (error: unknown) => this.#onFailure(id, messageOf(error)),
+    )
   }
 
   #onFailure(id: VolumeId, problem: string): void {
