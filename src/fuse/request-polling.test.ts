@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import type { Readiness } from '../system/readable-watch.ts'
 import { Opcode } from './kernel-abi.ts'
 import { RequestPolling } from './request-polling.ts'
 
 /** Time passes only in yields, and where a test adds it. */
 function polling() {
-  const machine = { nowMs: 0, yieldMs: 0.01, yields: 0, readiness: () => 'nothing' }
+  const machine = { nowMs: 0, yieldMs: 0.01, yields: 0, readiness: (): Readiness => 'nothing' }
   const polled = new RequestPolling({
     now: () => machine.nowMs,
     check: () => machine.readiness(),
@@ -14,7 +15,7 @@ function polling() {
       machine.yields++
     },
   })
-  const request = (count, opcode = Opcode.LOOKUP, gapMs = 0.05) => {
+  const request = (count: number, opcode: number = Opcode.LOOKUP, gapMs = 0.05) => {
     for (let i = 0; i < count; i++) {
       machine.nowMs += gapMs
       polled.noteRequest(opcode)
@@ -57,7 +58,13 @@ describe('polling for requests', () => {
   })
 
   it('does not begin for reads, writes and syncs, nor for few or rare requests', () => {
-    const loads = [[1000, Opcode.READ], [1000, Opcode.WRITE], [1000, Opcode.FSYNC], [8], [1000, Opcode.LOOKUP, 10]]
+    const loads: [count: number, opcode?: number, gapMs?: number][] = [
+      [1000, Opcode.READ],
+      [1000, Opcode.WRITE],
+      [1000, Opcode.FSYNC],
+      [8],
+      [1000, Opcode.LOOKUP, 10],
+    ]
     for (const load of loads) {
       const { request, poll } = polling()
       request(...load)

@@ -8,7 +8,7 @@ import { ReadableWatch } from './readable-watch.ts'
 it('distinguishes its own descriptor from other work of the event loop, without waiting', {
   timeout: 30_000,
 }, async (t) => {
-  const [own, other] = [0, 1].map(() => {
+  const watched = () => {
     const fd = libc.eventfd(0, 0)
     const watch = new ReadableWatch(fd, () => {})
     watch.start()
@@ -17,7 +17,8 @@ it('distinguishes its own descriptor from other work of the event loop, without 
       closeSync(fd)
     })
     return { watch, signal: () => writeSync(fd, BigUint64Array.of(1n)), reset: () => readSync(fd, Buffer.alloc(8)) }
-  })
+  }
+  const [own, other] = [watched(), watched()]
   // The event loop adds the descriptors in its next turn, and the test runner has events of its own.
   await nextTurn()
   do await nextTurn()
