@@ -8,9 +8,9 @@ const LIMIT_MS = 90 * 60_000
 const npmTest = (...args: readonly string[]) => checkWithTally(['npm', 'test', '--silent', '--', ...args], LIMIT_MS)
 
 /** In a process of its own: the helpers of tests set environment variables, which `npm test` must not inherit. */
-async function packHome(file: string): Promise<void> {
-  const { failed } = await checkWithTool([process.execPath, 'test/release-home.ts', file], LIMIT_MS)
-  if (failed > 0) throw new UserError('the home of this version could not be packed')
+async function packHomes(version: string): Promise<void> {
+  const { failed } = await checkWithTool([process.execPath, 'test/released-homes/pack.ts', version], LIMIT_MS)
+  if (failed > 0) throw new UserError('the homes of this version could not be packed')
 }
 
 const [version, ...rest] = process.argv.slice(2)
@@ -22,8 +22,8 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal
 
 try {
   await prepareRelease(join(import.meta.dirname, '../..'), version, new Date().toISOString().slice(0, 10), {
-    testUpgrades: () => npmTest('--all', '--only', 'processes', '/released-'),
-    packHome,
+    testUpgrades: () => npmTest('--all', '--only', 'processes,hosts', '/released-'),
+    packHomes,
     testEverything: () => npmTest('--all', '--only', 'types,lint,unit,sim,mutants,processes,long'),
   })
   console.log(`\n${version} is prepared. Read its section of CHANGELOG.md, then:\n`)

@@ -28,7 +28,9 @@ function checkout(changes = CHANGES) {
     release: (version: string, steps: Partial<ReleaseSteps> = {}) =>
       prepareRelease(folder.path, version, '2027-01-02', {
         testUpgrades: async () => ONE_PASSED,
-        packHome: async (file) => writeFileSync(file, 'home'),
+        packHomes: async (packed) => {
+          for (const kind of ['home-and-store', 'dsql']) write(`test/fixtures/${kind}-${packed}.tar.zst`, 'home')
+        },
         testEverything: async () => ({ passed: 1, failed: 0, skipped: 1 }),
         ...steps,
       }),
@@ -36,7 +38,7 @@ function checkout(changes = CHANGES) {
 }
 
 describe('preparing a release', () => {
-  it('sets the version, begins its section of the change log, and packs a home', async () => {
+  it('sets the version, begins its section of the change log, and packs its homes', async () => {
     using project = checkout()
     await project.release('0.10.0')
     assert.equal(project.read('CHANGELOG.md'), CHANGES.replace('- New', '## 0.10.0 (2027-01-02)\n\n- New'))
@@ -51,7 +53,7 @@ describe('preparing a release', () => {
     ['a failed upgrade', '1.0.0', { testUpgrades: async () => ({ passed: 9, failed: 1, skipped: 0 }) }, /upgrades/],
     ['a skipped upgrade', '1.0.0', { testUpgrades: async () => ({ passed: 9, failed: 0, skipped: 1 }) }, /upgrades/],
     ['no upgrade at all', '1.0.0', { testUpgrades: async () => NOTHING }, /upgrades/],
-    ['a home that cannot be packed', '1.0.0', { packHome: () => Promise.reject(new Error('no engine')) }, /no engine/],
+    ['a home that cannot be packed', '1.0.0', { packHomes: () => Promise.reject(new Error('no engine')) }, /no engine/],
     ['a failed test', '1.0.0', { testEverything: async () => ONE_FAILED }, /all tests must pass: 0 passed, 1 failed/],
   ]
   for (const [what, version, steps, message] of refusals)

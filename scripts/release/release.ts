@@ -1,6 +1,6 @@
-/** Prepares a release in a checkout: its version, its section of the change log, and a home that later versions must open. */
+/** Prepares a release in a checkout: its version, its section of the change log, and the homes that later versions must open. */
 import { execFileSync } from 'node:child_process'
-import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { UserError } from '../../src/system/user-error.ts'
 import { type Tally, tallyLine } from '../checks/tally.ts'
@@ -8,15 +8,14 @@ import { type Tally, tallyLine } from '../checks/tally.ts'
 export interface ReleaseSteps {
   /** Opens the homes and backup stores of all earlier releases. */
   testUpgrades(): Promise<Tally>
-  packHome(file: string): Promise<void>
+  /** Writes `KIND-VERSION.tar.zst` into `test/fixtures` for each kind of home. */
+  packHomes(version: string): Promise<void>
   testEverything(): Promise<Tally>
 }
 
 const VERSION = /^(?:0|[1-9]\d{0,5})(?:\.(?:0|[1-9]\d{0,5})){2}$/
 const UNRELEASED = /^## Unreleased\n(.*?)(?=^## |$(?!\n))/ms
 const CHANGED_FILES = ['package.json', 'package-lock.json', 'CHANGELOG.md']
-
-const fixtureOf = (version: string): string => `test/fixtures/home-and-store-${version}.tar.zst`
 
 /** @returns the new content of `CHANGED_FILES` */
 function releasedTexts(root: string, version: string, date: string): string[] {
@@ -46,15 +45,14 @@ export async function prepareRelease(root: string, version: string, date: string
   if (upgrades.passed === 0 || upgrades.failed + upgrades.skipped > 0)
     throw new UserError(`all tests of upgrades must run and pass: ${tallyLine(upgrades)}`)
 
-  const fixture = join(root, fixtureOf(version))
   const undo = (): void => {
     git('checkout', '--quiet', '--', ...CHANGED_FILES)
-    rmSync(fixture, { force: true })
+    git('clean', '--quiet', '--force', '--', `test/fixtures/*-${version}.tar.zst`)
   }
   process.once('exit', undo)
   try {
     for (const [i, name] of CHANGED_FILES.entries()) writeFileSync(join(root, name), texts[i] ?? '')
-    await steps.packHome(fixture)
+    await steps.packHomes(version)
     const tests = await steps.testEverything()
     if (tests.passed === 0 || tests.failed > 0) throw new UserError(`all tests must pass: ${tallyLine(tests)}`)
   } catch (error) {

@@ -9,7 +9,7 @@ import { until } from '../waiting.ts'
 import { type AddressFamily, Network, type NetworkHost } from './network.ts'
 
 const BOREALIS = join(import.meta.dirname, '../../bin/borealis')
-const SKEWED_CLOCK = pathToFileURL(join(import.meta.dirname, 'skewed-clock.ts'))
+export const SKEWED_CLOCK = pathToFileURL(join(import.meta.dirname, 'skewed-clock.ts'))
 /** The clocks of the hosts differ, but less than `host join` allows. */
 const SKEWS_MS = [0, 10_000, -10_000]
 /** Covers a takeover, a failover and a repair on a busy machine. */

@@ -1,27 +1,22 @@
-/** The home of 0.2.0 (`test/release-home.ts`) grows to three hosts, and survives the loss of the machine that it was on. */
+/** The home of 0.2.0 (`test/released-homes`) grows to three hosts, and survives the loss of the machine that it was on. */
 import assert from 'node:assert/strict'
-import { spawnSync } from 'node:child_process'
-import { mkdtempDisposableSync, readFileSync } from 'node:fs'
+import { mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { it } from 'node:test'
-import { constants, zstdDecompressSync } from 'node:zlib'
 import { HostsLedger } from '../../hosts/hosts-ledger.ts'
 import { HostsRegion, isComplete } from '../../hosts/hosts-region.ts'
 import { hostsProblem } from '../../hosts/loaded-hosts.ts'
 import { mysqlProblem } from '../../mysql-packages.ts'
-import { SMALL_LOG } from '../../release-home.ts'
+import { SMALL_LOG, unpack } from '../../released-homes/archive.ts'
 
-const HOME = join(import.meta.dirname, '../../fixtures/home-and-store-0.2.0.tar.zst')
 const skip = (await hostsProblem()) || ((await mysqlProblem()) ?? false)
 
 it('a released home with one copy, both engines and no readers grows to three hosts', { skip }, async () => {
   using store = mkdtempDisposableSync(join(tmpdir(), 'borealis-released-'))
   await using region = await HostsRegion.create(3)
   const [first, second, third] = [region.host(1), region.host(2), region.host(3)]
-  const input = zstdDecompressSync(readFileSync(HOME), { params: { [constants.ZSTD_d_windowLogMax]: 30 } })
-  for (const [folder, to] of Object.entries({ borealis: first.home.root, backups: store.path }))
-    assert.equal(spawnSync('tar', ['-x', '--strip-components=1', '-C', to, folder], { input }).status, 0)
+  unpack('home-and-store', '0.2.0', { borealis: first.home.root, backups: store.path })
   for (const { home } of region.hosts) home.environment.BOREALIS_BACKUP_STORE = store.path
   await first.up('--no-demo', ...SMALL_LOG)
   const ledgers = [await HostsLedger.start(first, 'shop'), await HostsLedger.start(first, 'my')]

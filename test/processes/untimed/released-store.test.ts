@@ -1,14 +1,12 @@
 /**
- * The home and the backup store of each release must open with all their content (`test/release-home.ts`). Both were written at
+ * The home and the backup store of each release must open with all their content (`test/released-homes`). Both were written at
  * other paths, so the store has moved together with its home.
  */
 import assert from 'node:assert/strict'
-import { spawnSync } from 'node:child_process'
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { cpSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
-import { constants, zstdDecompressSync } from 'node:zlib'
 import { IAM } from '@aws-sdk/client-iam'
 import { KMS } from '@aws-sdk/client-kms'
 import { RDS } from '@aws-sdk/client-rds'
@@ -16,11 +14,11 @@ import { SecretsManager } from '@aws-sdk/client-secrets-manager'
 import { whyNoMount } from '../../fuse-mounts.ts'
 import { mysqlProblem } from '../../mysql-packages.ts'
 import { RegionHome } from '../../region-home.ts'
-import { clientConfig, SMALL_LOG } from '../../release-home.ts'
+import { releasesOf, SMALL_LOG, unpack } from '../../released-homes/archive.ts'
+import { clientConfig } from '../../released-homes/home-and-store.ts'
 import { until } from '../../waiting.ts'
 
-const FIXTURES = join(import.meta.dirname, '../../fixtures')
-const RELEASES = readdirSync(FIXTURES).flatMap((name) => /^home-and-store-(.+)\.tar\.zst$/.exec(name)?.[1] ?? [])
+const RELEASES = releasesOf('home-and-store')
 const LEDGER = 'SELECT count(*)::int, min(id), bool_and(id = 0 OR v = md5(id::text)) FROM ledger'
 const noMysql = await mysqlProblem()
 
@@ -39,13 +37,7 @@ function openHome(release: string): void {
     stores = mkdtempSync(join(tmpdir(), 'borealis-released-'))
     const store = join(stores, 'moved')
     mkdirSync(store)
-    const input = zstdDecompressSync(readFileSync(join(FIXTURES, `home-and-store-${release}.tar.zst`)), {
-      params: { [constants.ZSTD_d_windowLogMax]: 30 },
-    })
-    for (const [folder, to] of Object.entries({ borealis: home.root, backups: store })) {
-      const tar = spawnSync('tar', ['-x', '--strip-components=1', '-C', to, folder], { input })
-      assert.equal(tar.status, 0, `${tar.stderr}`)
-    }
+    unpack('home-and-store', release, { borealis: home.root, backups: store })
     // The region adds to its store, and deletes what has expired since.
     cpSync(store, join(stores, 'unchanged'), { recursive: true })
     home.environment.BOREALIS_BACKUP_STORE = store

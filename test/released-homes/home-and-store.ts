@@ -1,31 +1,18 @@
-/**
- * Writes a small home with each kind of resource, and packs it with its backup store. Each release keeps one in `fixtures`,
- * and `processes/untimed/released-store.test.ts` opens them all.
- */
+/** A home with each kind of ordinary resource, and its backup store. */
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
-import { mkdirSync, mkdtempDisposableSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { basename, dirname, join } from 'node:path'
-import { constants, zstdCompressSync } from 'node:zlib'
+import { join } from 'node:path'
 import { IAM } from '@aws-sdk/client-iam'
 import { KMS } from '@aws-sdk/client-kms'
 import { RDS } from '@aws-sdk/client-rds'
 import { SecretsManager } from '@aws-sdk/client-secrets-manager'
-import { RegionHome } from './region-home.ts'
-import { until } from './waiting.ts'
+import { RegionHome } from '../region-home.ts'
+import { until } from '../waiting.ts'
+import { pack, SMALL_REGION } from './archive.ts'
 
 const POSTGRES = { Engine: 'aurora-postgresql', EngineVersion: '17', MasterUsername: 'postgres' }
 const PASSWORD = { MasterUserPassword: 'Master-Secret-1' }
-
-/**
- * Moves most data into layers, so that the home has both those and a hot log, and keeps the archive small. A home must be
- * started with the size of log files that it was written with.
- */
-export const SMALL_LOG = ['logFileBytes', 'logRetainBytes', 'logReplayBytes', 'flushBytes'].flatMap((name) => [
-  '--set',
-  `${name}=${2 << 20}`,
-])
 
 const POSTGRES_OBJECTS = [
   'CREATE TABLE ledger AS SELECT id, md5(id::text) AS v FROM generate_series(1, 1000) AS id',
@@ -113,25 +100,14 @@ async function writeData(home: RegionHome): Promise<void> {
 }
 
 /** The archive contains the folders `borealis` and `backups`. */
-async function packReleaseHome(file: string): Promise<void> {
+export async function packHomeAndStore(file: string): Promise<void> {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'borealis-release-'))
-  await using home = await RegionHome.make(['--no-demo', '--copies', '1', '--memory-mib', '256', ...SMALL_LOG])
+  await using home = await RegionHome.make(SMALL_REGION)
   home.environment.BOREALIS_BACKUP_STORE = join(folder.path, 'backups')
   mkdirSync(home.environment.BOREALIS_BACKUP_STORE)
   await home.up()
   await createResources(home)
   await writeData(home)
   await home.down()
-  const name = basename(home.root)
-  const excluded = ['engines', 'logs', 'instances/*/*'].map((path) => `--exclude=${name}/${path}`)
-  const contents = [`--transform=s,^${name},borealis,`, '-C', dirname(home.root), name, '-C', folder.path, 'backups']
-  const archive = execFileSync('tar', ['-c', '--numeric-owner', ...excluded, ...contents], { maxBuffer: 1 << 30 })
-  const params = {
-    [constants.ZSTD_c_compressionLevel]: 12,
-    [constants.ZSTD_c_enableLongDistanceMatching]: 1,
-    [constants.ZSTD_c_windowLog]: 28,
-  }
-  writeFileSync(file, zstdCompressSync(archive, { params }))
+  pack(file, { borealis: home.root, backups: home.environment.BOREALIS_BACKUP_STORE })
 }
-
-if (import.meta.main) await packReleaseHome(process.argv[2] ?? assert.fail('usage: release-home.ts FILE'))
