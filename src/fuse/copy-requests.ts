@@ -31,5 +31,5 @@ export function copyRange(
     return files.copyRange(source, offset, target, targetOffset, length)
   }
   // The kernel has written back both ranges.
-  return andThen(held?.complete(source), () => andThen(held?.complete(target), copy))
+  return andThen(held?.store(source), () => andThen(held?.store(target), copy))
 }

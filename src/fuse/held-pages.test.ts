@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict'
-import { describe, it } from 'node:test'
+import { after, before, describe, it, mock } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
 import fc from '../../test/properties.ts'
 import { ino } from '../filesystem/interface/file-operations.ts'
 import { FsError } from '../filesystem/interface/fs-error.ts'
 import { HeldPages, type SavedPage } from './held-pages.ts'
+import { STALLED_AFTER_MS } from './write-backlog.ts'
+import { LIMITED_VALID_SECONDS } from './write-limit.ts'
 
 const FILE = ino(7)
 const PAGES = 3
@@ -89,7 +91,9 @@ class Kernel {
     const data = this.cache.slice(first * HALF_BYTES, (first + halves.length) * HALF_BYTES)
     for (const half of halves) this.#dirty.delete(half)
     const done = this.held.write(FILE, first * HALF_BYTES, data, PAGE_BYTES)
-    if (done === undefined) return
+    // The server then receives another request in the same buffer.
+    if (done === undefined) return void data.fill(0xee)
+    void Promise.all([done, this.held.backlog.whenStored(FILE)]).then(() => data.fill(0xee))
     for (const half of halves) this.#sent.add(half)
     this.#requests.push(done.then(() => halves.map((half) => this.#sent.delete(half))))
   }
@@ -100,6 +104,12 @@ class Kernel {
     const into = new Uint8Array(HALF_BYTES)
     const count = await this.#finish(this.held.read(FILE, half * HALF_BYTES, into))
     assert.deepEqual(into.fill(0, count), this.cache.slice(half * HALF_BYTES, (half + 1) * HALF_BYTES))
+  }
+
+  /** Lets time pass until waiting writes are answered from the backlog. */
+  async stall(): Promise<void> {
+    for (const ms of [STALLED_AFTER_MS, LIMITED_VALID_SECONDS * 1000]) mock.timers.tick(ms)
+    await turn()
   }
 
   close(): void {
@@ -143,10 +153,13 @@ const step = (weight: number, name: string, ...maxima: number[]) => ({
 const STEPS = fc.oneof(
   ...[step(4, 'beginWrite', PAGES - 1, 2, 1), step(2, 'endWrite'), step(10, 'writeBack', HALVES - 1, 3)],
   ...[step(3, 'reread', HALVES - 1), step(2, 'continueFile'), step(2, 'waits', 1)],
-  ...[step(1, 'close'), step(1, 'sync'), step(1, 'replaceServer')],
+  ...[step(2, 'stall'), step(1, 'close'), step(1, 'sync'), step(1, 'replaceServer')],
 )
 
 describe('pages that the kernel writes back', () => {
+  before(() => mock.timers.enable({ apis: ['setTimeout'] }))
+  after(() => mock.timers.reset())
+
   it('are only stored as a whole, are read as they were sent, and are all stored by a sync', async () => {
     const property = fc.asyncProperty(fc.array(STEPS, { maxLength: 80, size: 'max' }), async (steps) => {
       const kernel = new Kernel()

@@ -10,6 +10,7 @@
 import { andThen, type Eventual, orElse, whenSettled } from '../filesystem/interface/eventual.ts'
 import type { FileOperations, Ino } from '../filesystem/interface/file-operations.ts'
 import { FsError } from '../filesystem/interface/fs-error.ts'
+import { WriteBacklog } from './write-backlog.ts'
 
 /** A held page for the next file server. `bytes` and `received` are in base64. */
 export interface SavedPage {
@@ -46,12 +47,19 @@ function overlay({ bytes, received }: Omit<HeldPage, 'version'>, into: Uint8Arra
 }
 
 export class HeldPages {
+  /** Whole pages that wait to be stored. */
+  readonly backlog: WriteBacklog
   readonly #options: HeldPagesOptions
   /** Pages by file and offset. A file without any has no entry. */
   readonly #held = new Map<Ino, Map<number, HeldPage>>()
 
   constructor(options: HeldPagesOptions) {
     this.#options = options
+    const { files } = options
+    this.backlog = new WriteBacklog({
+      read: (file, offset, into) => files.read(file, offset, into),
+      write: (file, offset, pages) => this.#orLost(file, () => andThen(files.write(file, offset, pages), () => {})),
+    })
     for (const { file, offset, bytes, received } of options.saved ?? [])
       this.#pagesOf(file).set(offset, { bytes: fromBase64(bytes), received: fromBase64(received), version: 0 })
   }
@@ -76,7 +84,8 @@ export class HeldPages {
     const stored: Eventual<void>[] = []
     let wholeFrom = offset
     const storeUpTo = (upTo: number): void => {
-      if (upTo > wholeFrom) stored.push(this.#store(file, wholeFrom, data.subarray(wholeFrom - offset, upTo - offset)))
+      if (upTo > wholeFrom)
+        stored.push(this.backlog.write(file, wholeFrom, data.subarray(wholeFrom - offset, upTo - offset)))
     }
     for (let page = offset - (offset % pageBytes); page < end; page += pageBytes) {
       const from = Math.max(page, offset)
@@ -90,10 +99,6 @@ export class HeldPages {
     }
     storeUpTo(end)
     return whenSettled(stored.filter(isPromise))
-  }
-
-  #store(file: Ino, offset: number, pages: Uint8Array): Eventual<void> {
-    return this.#orLost(file, () => andThen(this.#options.files.write(file, offset, pages), () => {}))
   }
 
   /** Ends the process after an error, unless the file has been removed meanwhile. */
@@ -119,7 +124,7 @@ export class HeldPages {
     page.bytes.set(bytes)
     page.received.fill(1)
     const { version } = page
-    return andThen(this.#store(file, offset, bytes), () => {
+    return andThen(this.backlog.write(file, offset, bytes), () => {
       if (this.#held.get(file)?.get(offset) === page && page.version === version) this.#drop(file, offset)
     })
   }
@@ -128,7 +133,7 @@ export class HeldPages {
   read(file: Ino, offset: number, into: Uint8Array): Eventual<number> {
     const held = this.#held.get(file)
     const pages = held && [...held].filter(([at, { bytes }]) => at < offset + into.length && at + bytes.length > offset)
-    const count = this.#options.files.read(file, offset, into)
+    const count = this.backlog.read(file, offset, into)
     if (!pages?.length) return count
     return andThen(count, (stored) => {
       into.fill(0, stored)
@@ -145,7 +150,7 @@ export class HeldPages {
   complete(file: Ino): Eventual<void> {
     const completeOne = (offset: number, page: HeldPage): Eventual<void> => {
       const [bytes, { version }] = [new Uint8Array(page.bytes.length), page]
-      return andThen(this.#options.files.read(file, offset, bytes), (count) => {
+      return andThen(this.backlog.read(file, offset, bytes), (count) => {
         if (this.#held.get(file)?.get(offset) !== page) return undefined
         if (page.version !== version) return completeOne(offset, page)
         overlay(page, bytes.fill(0, count), 0)
@@ -156,9 +161,15 @@ export class HeldPages {
     return whenSettled(pages.map((each) => this.#orLost(file, () => completeOne(...each))).filter(isPromise))
   }
 
+  /** Completes the held pages of a file, and waits until its whole pages are in the file system. */
+  store(file: Ino): Eventual<void> {
+    const stored = () => this.backlog.whenStored(file)
+    return andThen(stored(), () => andThen(this.complete(file), stored))
+  }
+
   /** Stores all pages of a file. The kernel must have sent all that it has, and must not accept writes meanwhile. */
   flush(file: Ino): Eventual<void> {
-    return andThen(this.complete(file), () => {
+    return andThen(this.store(file), () => {
       const [torn] = this.#held.get(file)?.keys() ?? []
       if (torn !== undefined) this.#options.onLost(new Error(`inode ${file}: the page at ${torn} has a wrong checksum`))
     })
@@ -167,6 +178,12 @@ export class HeldPages {
   /** Forgets the pages that do not fit into a file of this size. */
   truncate(file: Ino, size: number): void {
     for (const [at, { bytes }] of this.#held.get(file) ?? []) if (at + bytes.length > size) this.#drop(file, at)
+  }
+
+  /** Forgets a removed file whose inode number is used again. */
+  forget(file: Ino): void {
+    this.#held.delete(file)
+    this.backlog.forget(file)
   }
 
   save(): SavedPage[] {

@@ -18,7 +18,7 @@ export const REPLY_BYTES = WRITE_BYTES_MAX + 4096
  * Background requests (read-ahead, write-back) that the kernel sends at the same time. libfuse uses 12. A commit queues up behind
  * them during a checkpoint, but a limit of 2 does not make TPC-B faster.
  */
-const BACKGROUND_MAX = 64
+export const BACKGROUND_MAX = 64
 const CONGESTION_THRESHOLD = 48
 
 const WANTED =
@@ -46,8 +46,10 @@ export type Negotiation =
 export function negotiate(request: Request, keepsWrites = false, keepsPages = false): Negotiation {
   const { major, minor, readAheadBytes, initFlags, initFlags2 } = request
   const pagesMax = keepsWrites ? KEPT_PAGES_MAX : PAGES_MAX
-  const forWriteBack = keepsWrites || keepsPages ? InitFlag.WRITEBACK_CACHE : 0
-  const forWriteLimit = keepsPages ? InitFlag.HANDLE_KILLPRIV_V2 : 0
+  // Without `HANDLE_KILLPRIV_V2` (Linux 5.11), no write to a full disk could be refused, so pages are written through.
+  const mayKeepPages = keepsPages && (initFlags & InitFlag.HANDLE_KILLPRIV_V2) !== 0
+  const forWriteBack = keepsWrites || mayKeepPages ? InitFlag.WRITEBACK_CACHE : 0
+  const forWriteLimit = mayKeepPages ? InitFlag.HANDLE_KILLPRIV_V2 : 0
   const terms: NegotiatedTerms = {
     major: MAJOR,
     minor: Math.min(minor, MINOR),

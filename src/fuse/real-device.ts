@@ -7,10 +7,9 @@
  */
 import { closeSync } from 'node:fs'
 import { constants } from 'node:os'
-import type { FileOperations } from '../filesystem/interface/file-operations.ts'
 import { errno, errorName, libc, NativeBytes } from '../system/libc.ts'
 import { ReadableWatch } from '../system/readable-watch.ts'
-import { RECEIVE_BYTES, REPLY_BYTES } from './init.ts'
+import { BACKGROUND_MAX, RECEIVE_BYTES, REPLY_BYTES } from './init.ts'
 import { IN_HEADER_BYTES } from './kernel-abi.ts'
 import { Reply } from './reply.ts'
 import { Request } from './request.ts'
@@ -33,6 +32,8 @@ const WAITING_MAX = 512
 
 /** The same limit for the bytes of waiting writes: without a quorum, writes of 1 MiB each would fill the memory. */
 const HELD_BYTES_MAX = 64 << 20
+/** Added on a mount that writes back, so that waiting write-backs alone never keep reads out. */
+const WRITE_BACK_BYTES_MAX = BACKGROUND_MAX * RECEIVE_BYTES
 
 /** Receive buffers that are kept for later requests. */
 const SPARE_BUFFERS_MAX = 32
@@ -66,7 +67,7 @@ export class FuseDevice {
   /** Resolves when no more requests will come. Keeps the process alive until then. */
   readonly ended: Promise<EndReason>
   readonly #fd: number
-  readonly #files: FileOperations
+  readonly #heldBytesMax: number
   readonly #watch: ReadableWatch
   readonly #polling = new RequestPolling({
     now: () => performance.now(),
@@ -93,7 +94,7 @@ export class FuseDevice {
     this.ended = promise
     this.#end = resolve
     this.#fd = fd
-    this.#files = options.files
+    this.#heldBytesMax = HELD_BYTES_MAX + (options.heldPages === undefined ? 0 : WRITE_BACK_BYTES_MAX)
     this.#waitingMax = waitingMax
     this.#requestsPerTurnMax = requestsPerTurnMax
     this.#onFailure = options.onFailure ?? (() => {})
@@ -127,7 +128,7 @@ export class FuseDevice {
     this.#watch.stop()
     this.#state = 'leaving'
     if (this.server.waiting > 0) await new Promise<void>((resolve) => (this.#onLeft = resolve))
-    await this.#files.fsync()
+    await this.server.sync()
     this.#finish('closed')
   }
 
@@ -146,7 +147,7 @@ export class FuseDevice {
   }
 
   get #isFull(): boolean {
-    return this.server.waiting >= this.#waitingMax || this.#heldBytes >= HELD_BYTES_MAX
+    return this.server.waiting >= this.#waitingMax || this.#heldBytes >= this.#heldBytesMax
   }
 
   /** Handles a failed read. @returns whether to read again */

@@ -38,7 +38,8 @@ import { PageWrites } from './page-writes.ts'
 import { entriesMax, type Reply } from './reply.ts'
 import type { Request } from './request.ts'
 import { allocateMode, attributeChange, RequestRefused } from './request-values.ts'
-import { LIMITED_VALID_SECONDS, shownAttributes, type WriteLimit } from './write-limit.ts'
+import { setPageAttributes, shownAttributes, writePages } from './write-back-requests.ts'
+import { LIMITED_VALID_SECONDS, type WriteLimit } from './write-limit.ts'
 import { WritePrivileges } from './write-privileges.ts'
 
 const { EIO, ENOSYS, EPROTO } = constants.errno
@@ -148,7 +149,7 @@ export class FuseServer {
   readonly #written: Encode<number> = (low, high, value) => this.#reply.written(low, high, value)
   readonly #created: Encode<Attributes> = (low, high, value) => {
     // Inode numbers are reused.
-    if (value.size === 0) this.#held?.truncate(value.ino, 0)
+    if (value.size === 0) this.#held?.forget(value.ino)
     const valid = this.#validSeconds(value.ino)
     this.#reply.created(low, high, this.#toKernel(value), valid, this.#generation, this.#openFlags(value, true))
   }
@@ -205,6 +206,12 @@ export class FuseServer {
     return undefined
   }
 
+  /** Resolves when everything that was answered is durable. */
+  async sync(): Promise<void> {
+    await this.#held?.backlog.whenAllStored()
+    await this.#files.fsync()
+  }
+
   /** Answers a malformed request. */
   refuse(request: Request, error: unknown): void {
     this.#fail(request.opcode, request.uniqueLow, request.uniqueHigh, error)
@@ -226,13 +233,11 @@ export class FuseServer {
     const { node, offset, data, writeFlags } = request
     const isSynchronous = request.isSynchronous || this.#replyWhen === 'durable'
     const pageBytes = this.#held && (this.#files.pageBytesOf?.(node) ?? this.#held.pageBytesOf(node))
-    if (pageBytes !== undefined) {
-      const checked = writeFlags & WRITE_CACHE ? undefined : this.#options.writeLimit?.check(node, offset, data)
-      const stored = andThen(checked, () =>
-        andThen(this.#held?.write(node, offset, data, pageBytes), () => data.length),
-      )
-      this.#respond(Opcode.WRITE, low, high, isSynchronous ? this.#whenDurable(stored) : stored, this.#written)
-      return stored instanceof Promise ? stored.then(ignore, ignore) : undefined
+    if (this.#held !== undefined && pageBytes !== undefined) {
+      const { answer, stored } = writePages(this.#held, this.#options.writeLimit, request, pageBytes)
+      const written = andThen(isSynchronous ? this.#whenDurable(stored) : answer, () => data.length)
+      this.#respond(Opcode.WRITE, low, high, written, this.#written)
+      return answer instanceof Promise ? Promise.allSettled([answer, stored]).then(ignore) : undefined
     }
     const count = this.pageWrites.allowedBytes(node, offset, data.length, (writeFlags & WRITE_CACHE) !== 0)
     if (count === 0 && data.length > 0) {
@@ -312,7 +317,7 @@ export class FuseServer {
     const sync = (node: Ino) => (files.syncIsDurable?.(node) === false ? undefined : files.fsync())
     define(Opcode.FSYNC, ({ node }) => andThen(held?.flush(node), () => sync(node)), this.#done)
     define(Opcode.FSYNCDIR, ({ node }) => sync(node), this.#done)
-    define(Opcode.SYNCFS, () => files.fsync(), this.#done)
+    define(Opcode.SYNCFS, () => this.sync(), this.#done)
     define(Opcode.OPENDIR, ({ node }) => this.#open(node, false), this.#opened)
     const truncates = (request: Request) => (request.openFlags & OpenFlag.TRUNC) !== 0
     define(
@@ -331,8 +336,9 @@ export class FuseServer {
 
     const setAttributes = (request: Request): Eventual<Attributes> => {
       const change = attributeChange(request, this.#owners)
-      if (change.size !== undefined) held?.truncate(request.node, change.size)
-      return files.setattr(request.node, change)
+      return held === undefined
+        ? files.setattr(request.node, change)
+        : setPageAttributes(held, files, request.node, change)
     }
     defineChange(Opcode.SETATTR, setAttributes, this.#attributes)
     defineChange(Opcode.SYMLINK, (request) => names.symlink(request), this.#entry)
@@ -346,7 +352,7 @@ export class FuseServer {
     defineChange(Opcode.RENAME2, (request) => names.rename2(request), this.#done)
     const allocate = ({ node, allocateMode: flags, offset, allocateLength }: Request): Eventual<void> => {
       const mode = allocateMode(flags)
-      const completed = mode.startsWith('allocate') ? undefined : held?.complete(node)
+      const completed = mode.startsWith('allocate') ? undefined : held?.store(node)
       return andThen(completed, () => files.fallocate(node, mode, offset, allocateLength))
     }
     defineChange(Opcode.FALLOCATE, allocate, this.#done)
@@ -369,8 +375,10 @@ export class FuseServer {
   }
 
   #openTruncated({ node, uid }: Request): Eventual<Attributes> {
-    this.#held?.truncate(node, 0)
-    const dropped = uid === 0 ? undefined : this.#privileges.drop(node)
+    const dropped = andThen(this.#held?.backlog.whenStored(node), () => {
+      this.#held?.truncate(node, 0)
+      return uid === 0 ? undefined : this.#privileges.drop(node)
+    })
     return this.#afterChange(andThen(dropped, () => this.#open(node, true)))
   }
 
@@ -405,7 +413,7 @@ export class FuseServer {
 
   #toKernel(attributes: Attributes): Attributes {
     this.#privileges.update(attributes)
-    return shownAttributes(attributes, this.#options.writeLimit)
+    return this.#held === undefined ? attributes : shownAttributes(this.#held, this.#options.writeLimit, attributes)
   }
 
   #validSeconds(node: Ino): number {

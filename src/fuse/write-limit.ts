@@ -1,8 +1,8 @@
 /**
- * Refuses writes on a mount that writes back, where write(2) usually succeeds before the server knows about it.
+ * Refuses or blocks writes on a mount that writes back, where write(2) usually succeeds before the server knows about it.
  *
  * With `HANDLE_KILLPRIV_V2`, the kernel sends writes to a set-user-ID file at once, so that the server can clear the bit
- * (`fuse_cache_write_iter` in fs/fuse/file.c). So the server shows that bit while it may have to refuse writes. The mount is
+ * (`fuse_cache_write_iter` in fs/fuse/file.c). So the server shows that bit while it may have to refuse writes, or cannot store them. The mount is
  * `nosuid`, and the bit is not stored.
  */
 import type { Eventual } from '../filesystem/interface/eventual.ts'
@@ -24,6 +24,8 @@ export interface WriteLimit {
  */
 export const LIMITED_VALID_SECONDS = 3
 
-/** The attributes for the kernel. */
-export const shownAttributes = (attributes: Attributes, limit: WriteLimit | undefined): Attributes =>
-  limit?.isActive() && limit.appliesTo(attributes.ino) ? { ...attributes, mode: attributes.mode | S_ISUID } : attributes
+/** Returns attributes with which the kernel writes through. */
+export const writingThrough = (attributes: Attributes): Attributes => ({
+  ...attributes,
+  mode: attributes.mode | S_ISUID,
+})

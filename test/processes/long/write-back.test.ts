@@ -6,6 +6,7 @@
  */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
+import { once } from 'node:events'
 import { closeSync, constants, openSync, readFileSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
@@ -19,7 +20,7 @@ import { crashOnce } from '../../crash-loops.ts'
 import { whyNoMount } from '../../fuse-mounts.ts'
 import { type History, makeHistory, pickPoint, provePoint } from '../../lsn-recovery.ts'
 import { crash } from '../../region-crashes.ts'
-import { printedSeed, until } from '../../waiting.ts'
+import { pause, printedSeed, until } from '../../waiting.ts'
 
 const skip = whyNoMount() ?? (process.getuid?.() !== 0 ? 'needs root' : !cacheKeepsPagesWhole() && 'no page cache')
 
@@ -67,6 +68,53 @@ describe('a writer whose pages the kernel writes back', { skip }, () => {
     await query('UPDATE branches SET balance = balance')
     await crash(home, 'engine')
     assert.equal((await home.writer()).pid, pid)
+  })
+
+  it('serves uncached reads while the write quorum is lost under a bulk load', async () => {
+    const { home } = history.cluster
+    await query(`CREATE TABLE cold AS SELECT g, md5(g::text) FROM generate_series(1, 100000) g`)
+    await query('VACUUM FREEZE cold')
+    // The new engine does not have the table in its buffers.
+    await query('CHECKPOINT')
+    await crash(home, 'engine')
+    const [loader, reader] = [await home.superuser(), await home.superuser()]
+    const [{ path }] = (await reader.query(`SELECT pg_relation_filepath('cold') AS path FROM cold LIMIT 1`)).rows
+    const [{ pid }] = (await loader.query('SELECT pg_backend_pid() AS pid')).rows
+    const file = join(instanceFolder(homeAt(home.root), (await home.writer()).name), 'mount', 'data', path)
+    execFileSync('dd', [`if=${file}`, 'iflag=nocache', 'count=0', 'status=none'])
+    const zones = [await home.zonePid('a'), await home.zonePid('b')]
+    // Without WAL, nothing but the file server holds the load back. Its rows do not compress.
+    const noise = `(SELECT string_agg(uuid_send(gen_random_uuid()), '') FROM generate_series(g, g + 99))`
+    const loading = loader.query(
+      `CREATE UNLOGGED TABLE bulk AS SELECT g, ${noise} AS x FROM generate_series(1, 80000) g`,
+    )
+    const writtenBytes = () => Number(/^wchar: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1])
+    await until('the load has begun', () => writtenBytes() > 1 << 20)
+    for (const zone of zones) signal(zone, 'SIGSTOP')
+    try {
+      let before = 0
+      await until(
+        'the load waits',
+        async () => {
+          await pause(1000)
+          const [last, now] = [before, writtenBytes()]
+          before = now
+          return now === last && now > 32 << 20
+        },
+        30_000,
+      )
+      const sum = reader.query('SELECT sum(g)::text FROM cold').then(({ rows }) => rows[0].sum)
+      assert.equal(await Promise.race([sum, once(AbortSignal.timeout(20_000), 'abort')]), '5000050000')
+    } finally {
+      for (const zone of zones) signal(zone, 'SIGCONT')
+      await loading
+      await Promise.all([loader.end(), reader.end()])
+    }
+    await query('CHECKPOINT')
+    assert.deepEqual(await query('SELECT count(*)::int, sum(length(x))::int FROM bulk'), [
+      { count: 80_000, sum: 128_000_000 },
+    ])
+    await query('DROP TABLE bulk, cold')
   })
 
   it('never stores the half of a page that a killed process has left in the cache', async () => {
