@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict'
+import { randomBytes } from 'node:crypto'
 import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
+import { NetworkRelay } from '../../test/network-relay.ts'
 import { S3_CREDENTIALS, S3_REGION, S3Server } from '../../test/s3-server.ts'
 import { openStore } from './repository/store-location.ts'
 import { parseS3Location } from './s3/s3-location.ts'
@@ -158,6 +160,21 @@ describe('requests to an S3 service', () => {
       await assert.rejects(store.read('a'), hasCode('Unavailable'))
       await assert.rejects(listed(store, ''), hasCode('Unavailable'))
     })
+
+  it('transfer objects once over a link that is slower than their time limits', async () => {
+    await using far = await S3Server.start()
+    using link = new NetworkRelay()
+    Object.assign(link, { bytesPerSecond: 125_000, roundTripMs: 300 })
+    const { port } = new URL(far.endpoint)
+    const location = far.location.replace(`:${port}`, `:${await link.forward(Number(port))}`)
+    const timing = { silentMsMax: 4000, requestMsMax: 4000, triesMax: 2 }
+    const store = new S3Store(parseS3Location(location, {}), S3_CREDENTIALS, timing)
+    const content = randomBytes(600_000)
+    far.objects.set('some/prefix/down', content)
+    const [read] = await Promise.all([store.read('down'), store.replace('up', content)])
+    assert(content.equals(read) && content.equals(far.objects.get('some/prefix/up')!))
+    assert(link.bytes < 1.3 * 2 * content.length, `${link.bytes} bytes were transferred`)
+  })
 
   for (const service of ['Backblaze B2', 'a bucket with Object Lock'] as const)
     it(`are accepted by ${service}`, async () => {

@@ -7,6 +7,7 @@ import { createHash } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import { type GetObjectCommandInput, type PutObjectCommandInput, S3 } from '@aws-sdk/client-s3'
 import { type AwsCredentials, credentialOptions } from '../../system/aws-credentials.ts'
+import { TransferDeadline } from '../../system/transfer-deadline.ts'
 import { messageOf } from '../../system/user-error.ts'
 import { StoreError, type StoreErrorCode } from '../stores/store-error.ts'
 import type { S3Location } from './s3-location.ts'
@@ -17,12 +18,19 @@ export interface S3Timing {
   readonly pauseMs: number
   /** A request fails after this time without any byte from the service. */
   readonly silentMsMax: number
-  /** The whole request, as a service may answer a byte at a time. */
+  /** The whole request, as a service may respond a byte at a time. The time to transfer its content is added. */
   readonly requestMsMax: number
 }
 
 /** Together 13 s of pauses. The caller continues later, and a long wait here would only delay its message. */
 const TIMING: S3Timing = { triesMax: 8, pauseMs: 100, silentMsMax: 30_000, requestMsMax: 300_000 }
+/** The log uploads of 32 clusters, and the chunks of snapshots and restores. */
+const CONCURRENT_REQUESTS = 40
+/**
+ * The end of a larger upload can take long to leave the kernel's buffers, while the socket looks silent. Such uploads get four
+ * times `silentMsMax`, in which a link of 1 Mbit/s carries 15 MB.
+ */
+const LARGE_UPLOAD = { bytes: 64 << 10, silenceFactor: 4 }
 /** Larger than any object of a backup, or part of another object. */
 const ANSWER_BYTES_MAX = 64 << 20
 
@@ -92,35 +100,45 @@ export class S3Connection {
   readonly #place: S3Location
   readonly #timing: S3Timing
   readonly #client: S3
+  readonly #largeUploads: S3
 
   constructor(place: S3Location, credentials: AwsCredentials, timing: Partial<S3Timing> = {}) {
     this.location = `s3://${place.bucket}/${place.prefix}`
     this.#place = place
     this.#timing = { ...TIMING, ...timing }
     const { silentMsMax } = this.#timing
-    this.#client = new S3({
-      ...{ endpoint: place.endpoint, region: place.region, forcePathStyle: true },
-      ...credentialOptions(credentials),
-      // The user's AWS configuration may turn these on, and the client then refuses an endpoint.
-      ...{ useFipsEndpoint: false, useDualstackEndpoint: false },
-      // Backblaze B2 and Cloudflare R2 refuse the default checksums.
-      ...{ requestChecksumCalculation: 'WHEN_REQUIRED', responseChecksumValidation: 'WHEN_REQUIRED' },
-      expectContinueHeader: false,
-      // The client would repeat neither a 404 nor a body that ends early.
-      maxAttempts: 1,
-      requestHandler: { connectionTimeout: silentMsMax, socketTimeout: silentMsMax },
-    })
+    const newClient = (socketTimeout: number) =>
+      new S3({
+        ...{ endpoint: place.endpoint, region: place.region, forcePathStyle: true },
+        ...credentialOptions(credentials),
+        // The user's AWS configuration may turn these on, and the client then refuses an endpoint.
+        ...{ useFipsEndpoint: false, useDualstackEndpoint: false },
+        // Backblaze B2 and Cloudflare R2 refuse the default checksums.
+        ...{ requestChecksumCalculation: 'WHEN_REQUIRED', responseChecksumValidation: 'WHEN_REQUIRED' },
+        expectContinueHeader: false,
+        // The client would repeat neither a 404 nor a body that ends early.
+        maxAttempts: 1,
+        requestHandler: { connectionTimeout: silentMsMax, socketTimeout },
+      })
+    this.#client = newClient(silentMsMax)
+    this.#largeUploads = newClient(silentMsMax * LARGE_UPLOAD.silenceFactor)
+  }
+
+  #uploader(body: Uint8Array, deadline: TransferDeadline): S3 {
+    deadline.allow(body.length)
+    return body.length > LARGE_UPLOAD.bytes ? this.#largeUploads : this.#client
   }
 
   /** @param what completes "refuses to" */
   async #send<T>(
     what: string,
-    request: (Bucket: string, options: { abortSignal: AbortSignal }) => Promise<T>,
+    request: (Bucket: string, options: { abortSignal: AbortSignal }, deadline: TransferDeadline) => Promise<T>,
   ): Promise<T> {
     const { triesMax, pauseMs, requestMsMax } = this.#timing
     for (let tries = 1; ; tries++) {
       try {
-        return await request(this.#place.bucket, { abortSignal: AbortSignal.timeout(requestMsMax) })
+        using deadline = new TransferDeadline(requestMsMax, CONCURRENT_REQUESTS)
+        return await request(this.#place.bucket, { abortSignal: deadline.signal }, deadline)
       } catch (cause) {
         const error = this.#failure(what, cause)
         if (tries >= triesMax || (error instanceof S3Error && !error.isTemporary)) throw error
@@ -146,12 +164,13 @@ export class S3Connection {
   // -------------------------------------------------------------- objects
 
   get(Key: string, headers: Pick<GetObjectCommandInput, 'Range' | 'IfMatch'> = {}): Promise<ObjectPart> {
-    return this.#send(`return ${JSON.stringify(Key)}`, async (Bucket, options) => {
+    return this.#send(`return ${JSON.stringify(Key)}`, async (Bucket, options, deadline) => {
       const { Body, ETag, ContentType, $metadata } = await this.#client.getObject({ Bucket, Key, ...headers }, options)
       const chunks: Uint8Array[] = []
       let bytes = 0
       for await (const chunk of Body as AsyncIterable<Uint8Array>) {
         bytes += chunk.length
+        deadline.allow(chunk.length)
         if (bytes > ANSWER_BYTES_MAX) throw new Error('the answer is too long')
         chunks.push(chunk)
       }
@@ -162,8 +181,8 @@ export class S3Connection {
 
   async put(Key: string, body: Uint8Array, headers: WriteHeaders & { IfNoneMatch?: '*' } = {}): Promise<void> {
     const input = { Key, ...withChecksum(body), ...headers }
-    await this.#send(`store ${JSON.stringify(Key)}`, async (Bucket, options) =>
-      required((await this.#client.putObject({ Bucket, ...input }, options)).ETag),
+    await this.#send(`store ${JSON.stringify(Key)}`, async (Bucket, options, deadline) =>
+      required((await this.#uploader(body, deadline).putObject({ Bucket, ...input }, options)).ETag),
     )
   }
 
@@ -215,8 +234,8 @@ export class S3Connection {
   /** @param PartNumber from 1 @returns the tag of the part */
   uploadPart(upload: MultipartUpload, PartNumber: number, body: Uint8Array): Promise<string> {
     const input = { ...upload, PartNumber, ...withChecksum(body) }
-    return this.#send(`store ${JSON.stringify(upload.Key)}`, async (Bucket, options) =>
-      required((await this.#client.uploadPart({ Bucket, ...input }, options)).ETag),
+    return this.#send(`store ${JSON.stringify(upload.Key)}`, async (Bucket, options, deadline) =>
+      required((await this.#uploader(body, deadline).uploadPart({ Bucket, ...input }, options)).ETag),
     )
   }
 

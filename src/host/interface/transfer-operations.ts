@@ -19,8 +19,8 @@ export interface Transfer {
   write(content: AsyncIterable<Uint8Array>): Promise<number>
 }
 
-/** The most that one request reads or writes. It is a third longer in base64. */
-export const TRANSFER_PART_BYTES = 1 << 20
+/** The most that one request reads or writes. Heartbeats queue behind it: for 0.7 s at 1 Mbit/s, as it is sent in base64. */
+export const TRANSFER_PART_BYTES = 64 << 10
 /** An agent ends a transfer that was not renewed for three times as long: its manager has ended. */
 export const TRANSFER_RENEWAL_MS = 5000
 

@@ -40,7 +40,8 @@ export class RemoteTransfer implements Transfer {
   async #readRange(start: number, end: number): Promise<Uint8Array> {
     const parts: Buffer[] = []
     for (let offset = start; offset < end; ) {
-      const { data } = await this.#agent.request('readTransfer', { token: this.#token, offset, length: end - offset })
+      const length = Math.min(end - offset, TRANSFER_PART_BYTES)
+      const { data } = await this.#agent.request('readTransfer', { token: this.#token, offset, length })
       const part = Buffer.from(data, 'base64')
       if (part.length === 0) throw new Error('the data of the request has become shorter')
       parts.push(part)

@@ -12,6 +12,7 @@ import {
 } from '@aws-sdk/client-kinesis'
 import { NodeHttpHandler } from '@smithy/node-http-handler'
 import { type AwsCredentials, credentialOptions } from '../../system/aws-credentials.ts'
+import { TransferDeadline } from '../../system/transfer-deadline.ts'
 import type { ActivityTarget } from './activity-target.ts'
 
 export interface KinesisSettings {
@@ -24,6 +25,8 @@ export interface KinesisSettings {
 const RECORDS_MAX = 500
 const CHARS_MAX = 4_500_000
 const REQUEST_MS_MAX = 15_000
+/** Streams that may share a slow link. */
+const CONCURRENT_REQUESTS = 4
 /** A new stream is usually active after some seconds. */
 const CREATION_CHECKS_MAX = 30
 const CREATION_PAUSE_MS = 1000
@@ -82,12 +85,17 @@ export class KinesisTarget implements ActivityTarget {
   }
 
   async #putRecords(StreamName: string, Records: PutRecordsRequestEntry[]) {
+    const put = async () => {
+      using deadline = new TransferDeadline(REQUEST_MS_MAX, CONCURRENT_REQUESTS)
+      for (const { Data } of Records) deadline.allow(Data?.length ?? 0)
+      return await this.#client.putRecords({ StreamName, Records }, { abortSignal: deadline.signal })
+    }
     try {
-      return await this.#client.putRecords({ StreamName, Records }, timeLimit())
+      return await put()
     } catch (error) {
       if (!(error instanceof ResourceNotFoundException)) throw error
       await this.#create(StreamName)
-      return this.#client.putRecords({ StreamName, Records }, timeLimit())
+      return put()
     }
   }
 

@@ -4,8 +4,8 @@ import type { VolumeId } from '../../protocol/lsn.ts'
 import type { Follower, FollowerReport, FollowerRequest, StartFollower } from './follower.ts'
 
 const RESTART_MS = 1000
-/** A follower reports at least every few seconds, unless its store or the storage does not answer. */
-const SILENT_MS_MAX = 600_000
+/** A follower reports after each piece. One can take minutes at 1 Mbit/s, and several followers may share the link. */
+const SILENT_MS_MAX = 3_600_000
 
 /** The reports of the present process, or of the last one. */
 export interface FollowerRun {

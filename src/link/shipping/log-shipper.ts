@@ -72,8 +72,11 @@ const FULL_READ_BYTES = 512 << 10
 const EMPTY_ANSWER_MS = 200
 /** A secondary that has not called for this time is `waiting`. */
 const SILENT_MS = 5000
-/** The view of an interrupted copy keeps history. It is opened again when the copy continues. */
-const COPY_VIEW_MS = 60_000
+/**
+ * The view of a copy keeps history for this long after a call: a part takes over a minute at 1 Mbit/s, and several secondaries may
+ * share the link. It is opened again when an interrupted copy continues.
+ */
+const COPY_VIEW_MS = 20 * 60_000
 const SAVE_EVERY_MS = 5000
 /** Storage is away for a moment whenever a region starts. */
 const PROBLEM_AFTER_MS = 10_000

@@ -1,11 +1,11 @@
-/** Shipping between real regions, through interruptions, kills and the limit of the kept log. Run it with `node --test`. */
+/** Shipping between real regions, through interruptions, kills and the limit of the kept log. */
 import assert from 'node:assert/strict'
 import { existsSync, readdirSync } from 'node:fs'
 import { after, before, describe, it } from 'node:test'
-import { homeAt, keptLogFolder } from '../src/host/home/home.ts'
-import { GlobalDatabase, PATIENCE_MS, POSTGRES, type Side } from './global-database.ts'
-import { findPlainText } from './plain-text.ts'
-import { until } from './waiting.ts'
+import { homeAt, keptLogFolder } from '../../../src/host/home/home.ts'
+import { GlobalDatabase, PATIENCE_MS, POSTGRES, type Side } from '../../global-database.ts'
+import { findPlainText } from '../../plain-text.ts'
+import { until } from '../../waiting.ts'
 
 const KEPT_LOG_MIB = 8
 const SECRET = 'only-in-memory'
@@ -78,6 +78,27 @@ describe('a secondary in another region', () => {
       regions.relay.bytesPerSecond = Number.POSITIVE_INFINITY
       await until('the spool is empty', () => spoolFiles().length === 0, PATIENCE_MS)
       assert.deepEqual([await copies(primary), await copies(secondary)], [[], []])
+    }))
+
+  it('catches up at 1 Mbit/s and 300 ms, with about the bytes that it needs on a fast link', (t) =>
+    database.explaining(async () => {
+      const { relay } = database.regions
+      const shippedBytes = async (): Promise<number> => {
+        const { bytes } = relay
+        await write(10_000)
+        await onPrimary('CHECKPOINT')
+        await write(1)
+        await untilEqual()
+        return relay.bytes - bytes
+      }
+      const fast = await shippedBytes()
+      Object.assign(relay, { bytesPerSecond: 125_000, roundTripMs: 300 })
+      const slow = await shippedBytes().finally(() =>
+        Object.assign(relay, { bytesPerSecond: Number.POSITIVE_INFINITY, roundTripMs: 80 }),
+      )
+      t.diagnostic(`${slow} bytes instead of ${fast}`)
+      assert(slow < 1.3 * fast, `${slow} bytes instead of ${fast}`)
+      assert.deepEqual(await copies(database.secondary), [])
     }))
 
   it('continues after a kill of its own region', () =>
