@@ -1,7 +1,7 @@
 // Installs the dependencies of a fresh clone, and finds the pinned Node. Must run on any Node >= 20, so it is plain
 // JavaScript without dependencies. An installed package is already complete: JavaScript in dist/, and its dependencies.
 import { spawn, spawnSync } from 'node:child_process'
-import { existsSync, readFileSync, realpathSync } from 'node:fs'
+import { closeSync, existsSync, openSync, readFileSync, realpathSync } from 'node:fs'
 import * as module from 'node:module'
 import { constants, homedir } from 'node:os'
 import { delimiter, join } from 'node:path'
@@ -59,20 +59,43 @@ export function setUp() {
     if (problem !== undefined) fail(`${problem}: install borealis again, with its optional dependencies`)
     return installedNode(root)
   }
+  if (whatIsMissing() === undefined) return installedNode(root)
+  const lock = lockClone()
+  // Another command may have installed them meanwhile.
   const reason = whatIsMissing()
-  if (reason === undefined) return installedNode(root)
+  if (reason !== undefined) install(reason, lock)
+  closeSync(lock)
+  return installedNode(root)
+}
+
+/**
+ * Waits until no other command installs into this clone. Node has no flock(2), so util-linux locks our descriptor. Where that
+ * fails, as on some network file systems, the installation goes ahead without a lock.
+ * @returns the descriptor, whose closing releases the lock
+ */
+function lockClone() {
+  const lock = openSync(root, 'r')
+  const flock = (...options) => spawnSync('flock', [...options, '3'], { stdio: ['ignore', 'ignore', 'ignore', lock] })
+  if (flock('-n').status === 1) {
+    console.error('setting up: waiting for another command that installs the dependencies')
+    flock()
+  }
+  return lock
+}
+
+function install(reason, lock) {
   console.error(`setting up: ${reason}; npm ci`)
   const npm = spawnSync('npm', ['ci', '--include=dev', '--include=optional', '--no-audit', '--no-fund'], {
     cwd: root,
     env: hostEnvironment(),
     // npm prints to stderr, because stdout belongs to the program that is started next.
-    stdio: ['ignore', 2, 2],
+    // It inherits the lock, as it outlives this process if that is killed.
+    stdio: ['ignore', 2, 2, lock],
   })
   if (npm.error) fail(`npm could not be started (${npm.error.message}): install Node 20 or newer with npm`)
   if (npm.status !== 0) fail('npm ci failed: see its messages above, then start this again')
   const problem = nodeProblem()
   if (problem !== undefined) fail(`after npm ci, ${problem}`)
-  return installedNode(root)
 }
 
 function fail(message) {
