@@ -39,6 +39,7 @@ describe('modules that a command loads', () => {
     const loaded = loadedBy('help')
     assert.ok(loaded.includes('src/cli/usage/help-text.ts'))
     assert.deepEqual(loaded.filter((path) => !/^src\/(cli|engine)\//.test(path)).sort(), [
+      'src/host/home/environment.ts',
       'src/host/home/home.ts',
       'src/records/quotas.ts',
       'src/system/coded-error.ts',

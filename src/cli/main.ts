@@ -1,5 +1,6 @@
 /** `borealis COMMAND`: runs the command, or prints one line on stderr that says what went wrong and what to do. */
 import '../system/own-imports.ts'
+import { trimCarriageReturns } from '../host/home/environment.ts'
 import { currentHome } from '../host/home/home.ts'
 import { ignoreClosedPipe } from '../system/log-line.ts'
 import { messageOf, UsageError } from '../system/user-error.ts'
@@ -56,6 +57,7 @@ async function runCommand(name: string, words: readonly string[]): Promise<numbe
 
 /** @param name undefined: the user probably does not know the commands yet @returns the exit status */
 async function run([name, ...args]: readonly string[]): Promise<number> {
+  trimCarriageReturns(process.env)
   if (name === undefined) return (await import('./next-step.ts')).run(currentHome())
   if (name !== '__complete')
     return runCommand(isHelpOption(name) ? 'help' : name === '--version' ? 'version' : name, args)

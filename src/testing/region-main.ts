@@ -3,6 +3,7 @@
  * when that ends, the region is stopped and its data deleted, whatever has ended the test.
  */
 import { createInterface } from 'node:readline'
+import { trimCarriageReturns } from '../host/home/environment.ts'
 import { reapOrphans } from '../host/processes/orphans.ts'
 import { messageOf, UserError } from '../system/user-error.ts'
 import type { Message, Operations, Request } from './messages.ts'
@@ -63,6 +64,7 @@ async function end(): Promise<void> {
 // Nothing reads its output when the test has ended.
 for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {})
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => void end())
+trimCarriageReturns(process.env)
 reapOrphans()
 createInterface({ input: process.stdin })
   .on('line', (line) => void answer(JSON.parse(line) as Request))
