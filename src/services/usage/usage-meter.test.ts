@@ -62,24 +62,32 @@ describe('the meter of usage', () => {
     assert.deepEqual([totalOf(meter).volumeByteMs, ...Object.values(totalOf(meter).instanceMs)], [610_000_000, 20_000])
   })
 
-  it('adds up the capacity of serverless instances, which is 0 during a pause', async (context) => {
-    const { region, account, clock, run, totalOf } = await start(context)
+  it('adds up the capacity of serverless instances from the start, and their minimum while it is unknown', async (context) => {
+    const { region, account, run, totalOf } = await start(context)
     region.control.modifyCluster('shop', { serverless: { minAcu: 0.5, maxAcu: 8 } }, true)
     region.control.modifyInstance('shop-2', { instanceClass: 'db.serverless' }, true)
     await region.settled()
     const meter = new UsageMeter(account)
-    const series = {
-      metric: 'ServerlessDatabaseCapacity',
-      unit: 'Count',
-      dimensions: { DBInstanceIdentifier: 'shop-2' },
-    } as const
-    for (const [acu, seconds] of [
-      [0, 130],
-      [6, 100],
-      [0, 130],
-    ] as const)
-      await run(meter, seconds, () => account.metrics.record(clock.nowMs, series, acu))
-    assert.equal(Math.round(totalOf(meter).acuMs), 6 * 100_000)
+    await run(meter, 30)
+    const reader = region.instance('shop-2')!
+    reader.report = { ...reader.report, capacity: { acu: 6, problem: null } }
+    await until('the capacity is reported', () => account.plane.instancesOf('shop')[1]?.capacity?.acu === 6)
+    await run(meter, 100)
+    assert.equal(totalOf(meter).acuMs, 0.5 * 30_000 + 6 * 100_000)
+  })
+
+  it('leaves the creation of a cluster out of the time from which a month is projected', async (context) => {
+    const { region, account, run } = await start(context)
+    const meter = new UsageMeter(account)
+    {
+      using _ = region.hold()
+      region.createCluster('new', 1)
+      await run(meter, 120)
+    }
+    await region.settled()
+    await run(meter, 300)
+    const total = meter.daysOf(account.plane.cluster('new')!.resourceId).reduce(addUsage, NO_USAGE)
+    assert.deepEqual([total.measuredMs, ...Object.values(total.instanceMs)], [300_000, 300_000])
   })
 
   it('forgets a deleted cluster', async (context) => {

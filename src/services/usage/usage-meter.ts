@@ -1,10 +1,9 @@
 /** Measures what the clusters of an account use, and stores it by day. */
 import type { EngineActivity } from '../../engine/interface/engine-activity.ts'
-import { SERVERLESS_CLASS } from '../../instance/resources/capacity-units.ts'
 import type { Cluster, Descriptions, Instance } from '../../records/clusters/descriptions.ts'
 import type { AccountDatabase } from '../../records/database/account-database.ts'
 import { forEachInSlices } from '../../system/time-slices.ts'
-import { DAY_MS, type MetricHistory, MINUTE_MS, STATISTICS } from '../metrics/metric-history.ts'
+import { DAY_MS } from '../metrics/metric-history.ts'
 import { addUsage, type DailyUsage, dayOf, extendDay, NO_USAGE, type Usage } from './daily-usage.ts'
 import { deleteUsage, meteredClusters, storedUsage, storeUsage, usageUpTo } from './usage-records.ts'
 
@@ -21,7 +20,6 @@ interface MeteredAccount {
     readonly snapshots: { all(): readonly MeteredSnapshot[] }
     transaction(body: () => void): void
   }
-  readonly metrics: MetricHistory
 }
 
 /** Engines report their counters at this interval. */
@@ -36,6 +34,11 @@ const BATCH_SIZE = 50
 /** AWS bills an instance from when it is available until it is stopped, deleted or has failed. */
 const isBilled = ({ status }: Instance): boolean =>
   !/^(creating|starting|stopp|deleting|failed|inaccessible)/.test(status)
+
+/** A month that is projected from such a time would be too cheap: the instances will soon be billed. */
+const isStarting = ({ status }: Cluster, instances: readonly Instance[]): boolean =>
+  !instances.some(isBilled) &&
+  [status, ...instances.map((each) => each.status)].some((each) => each === 'creating' || each === 'starting')
 
 /** Counters begin anew when an engine restarts, or when a user resets them. */
 function growthOf(name: 'blocksRead' | 'logBytes', before: EngineActivity | undefined, now: EngineActivity | null) {
@@ -68,7 +71,8 @@ export class UsageMeter {
     this.#sampledMs = nowMs
     await forEachInSlices(plane.clustersFrom(''), (cluster) => {
       const instances = plane.instancesOf(cluster.name)
-      if (isContinuous) this.#count(cluster, instances, snapshots.get(cluster.resourceId) ?? [], fromMs, nowMs)
+      if (isContinuous && !isStarting(cluster, instances))
+        this.#count(cluster, instances, snapshots.get(cluster.resourceId) ?? [], fromMs, nowMs)
       for (const { resourceId, activity } of instances) {
         const latest = activity ?? this.#activities.get(resourceId)
         if (latest !== undefined) activities.set(resourceId, latest)
@@ -97,7 +101,7 @@ export class UsageMeter {
     const ofStorage = { measuredMs, volumeByteMs: volumeBytes * measuredMs, snapshotByteMs: snapshotBytes * measuredMs }
     const usage = instances
       .filter(isBilled)
-      .map((instance) => this.#usageOf(instance, measuredMs, toMs))
+      .map((instance) => this.#usageOf(instance, measuredMs))
       .reduce(addUsage, { ...NO_USAGE, ...ofStorage })
     this.#unstored.set(
       resourceId,
@@ -105,30 +109,17 @@ export class UsageMeter {
     )
   }
 
-  #usageOf({ name, resourceId, role, settings, activity }: Instance, ms: number, nowMs: number): Usage {
+  #usageOf({ resourceId, role, settings, activity, capacity }: Instance, ms: number): Usage {
     const before = this.#activities.get(resourceId)
-    const { instanceClass } = settings
     return {
       ...NO_USAGE,
-      ...(instanceClass === SERVERLESS_CLASS
-        ? { acuMs: this.#capacityOf(name, nowMs) * ms }
-        : { instanceMs: { [instanceClass]: ms } }),
+      // An instance that restarts reports no capacity, and is billed at its minimum.
+      ...(capacity
+        ? { acuMs: (capacity.acu ?? capacity.minAcu) * ms }
+        : { instanceMs: { [settings.instanceClass]: ms } }),
       pageReads: growthOf('blocksRead', before, activity),
       logBytes: role === 'writer' ? growthOf('logBytes', before, activity) : 0,
     }
-  }
-
-  /** Returns the average of the last whole minute, or of the running one for a new instance. */
-  #capacityOf(instance: string, nowMs: number): number {
-    const { metrics } = this.#account
-    const series = metrics.find({
-      metric: 'ServerlessDatabaseCapacity',
-      dimensions: { DBInstanceIdentifier: instance },
-    })
-    const [minute] = series
-      ? metrics.statistics(series, nowMs - (nowMs % MINUTE_MS) - MINUTE_MS, nowMs + 1, MINUTE_MS)
-      : []
-    return minute === undefined ? 0 : STATISTICS.Average(minute)
   }
 
   /** Stores the use of the clusters that exist, and deletes that of the others. */
