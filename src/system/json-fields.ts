@@ -2,14 +2,15 @@
  * Strict reading of JSON that other processes or users write: settings files, commands on a control socket, records. Each
  * function takes a value and its path, which names the value in messages, such as `settings.port`.
  */
+import { invalidJsonText } from './json-error.ts'
 import { SystemError } from './system-error.ts'
 
-/** @throws SystemError `InvalidField` without the parser's message, which quotes the text: it may contain secrets */
+/** @throws SystemError `InvalidField` with the position, but without the parser's message, which quotes the text: it may contain secrets */
 export function parseJson(text: string, what: string): unknown {
   try {
     return JSON.parse(text)
   } catch {
-    throw new SystemError('InvalidField', `${what} is not valid JSON`)
+    throw new SystemError('InvalidField', `${what} ${invalidJsonText(text)}`)
   }
 }
 

@@ -6,6 +6,7 @@
  */
 import { readFile } from 'node:fs/promises'
 import { isAbsolute } from 'node:path'
+import { parseJson } from '../../system/json-fields.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
 import { decodeUserText } from '../../system/user-text.ts'
 
@@ -40,7 +41,7 @@ export async function findFunction(name: string, path = process.env.BOREALIS_FUN
   if (path === undefined || path === '') throw new UserError(missing)
   let functions: unknown
   try {
-    functions = JSON.parse(decodeUserText(await readFile(path)))
+    functions = parseJson(decodeUserText(await readFile(path)), 'it')
   } catch (cause) {
     throw new UserError(`the file of BOREALIS_FUNCTIONS cannot be read: ${messageOf(cause)}`, { cause })
   }

@@ -1,4 +1,5 @@
 /** Parses policies in AWS's policy language. Pure. */
+import { invalidJsonText } from '../../system/json-error.ts'
 import { CONDITION_OPERATORS, parseOperator } from './condition-operators.ts'
 import { hasWildcardMarks } from './policy-matching.ts'
 
@@ -128,7 +129,7 @@ export function parsePolicy(text: string, type: PolicyType): Policy {
   try {
     document = JSON.parse(text)
   } catch {
-    return fail('Syntax errors in policy: it is not valid JSON.')
+    return fail(`Syntax errors in policy: it ${invalidJsonText(text)}.`)
   }
   if (!isObject(document)) return fail('Syntax errors in policy: it must be an object.')
   const { Version: version = '2008-10-17', Statement: given, Id: _, ...others } = document
