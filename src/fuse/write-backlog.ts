@@ -15,7 +15,7 @@ import { LIMITED_VALID_SECONDS } from './write-limit.ts'
 
 /** A volume that only throttles its writer completes writes far more often. */
 export const STALLED_AFTER_MS = 1000
-/** By default, a FUSE mount may have 1 % of the kernel's dirty limit, which is 20 % of the memory. This is twice as much. */
+/** Twice the dirty pages that a FUSE mount may have by default: 1 % of the kernel's limit, which is 20 % of the memory. */
 const BUFFERED_BYTES_MAX = Math.max(256 << 20, totalmem() / 250)
 
 interface WaitingWrite {
