@@ -70,7 +70,10 @@ describe('the meter of usage', () => {
     const meter = new UsageMeter(account)
     await run(meter, 30)
     const reader = region.instance('shop-2')!
-    reader.report = { ...reader.report, capacity: { acu: 6, problem: null } }
+    reader.report = {
+      ...reader.report,
+      capacity: { acu: 6, problem: null, target: { minAcu: 0.5, maxAcu: 8, writerAcu: 0 } },
+    }
     await until('the capacity is reported', () => account.plane.instancesOf('shop')[1]?.capacity?.acu === 6)
     await run(meter, 100)
     assert.equal(totalOf(meter).acuMs, 0.5 * 30_000 + 6 * 100_000)
