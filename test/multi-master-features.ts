@@ -144,6 +144,27 @@ describe('SQL', () => {
     await assert.rejects(idle.query('COMMIT'), /ended|reset/i)
   })
 
+  const READ_LOCK = 'LOCK TABLES shop.orders READ'
+  for (const [i, [lock, holder, before]] of [
+    ['FLUSH TABLES WITH READ LOCK', B],
+    ['LOCK TABLES shop.orders WRITE', B],
+    [READ_LOCK, B, INSERT],
+    [READ_LOCK, B, 'FLUSH TABLES'],
+    [READ_LOCK, A],
+    ['FLUSH TABLES WITH READ LOCK', A],
+  ].entries())
+    it(`kills a blocking session with ${lock} on ${holder === A ? 'the same' : 'another'} member${before ? `, after ${before}` : ''}`, async () => {
+      const idle = await shop.connect(holder!)
+      await idle.query(lock!)
+      await shop.run(A, ...(before ? [before] : []), `ALTER TABLE shop.orders ADD locked${i} int`)
+      await shop.run(B, INSERT, `ALTER TABLE shop.orders DROP locked${i}`)
+      await assert.rejects(idle.query('SELECT 1'), /ended|reset/i)
+    })
+
+  it('has no blocking backup locks, as no user may take one', async () => {
+    await assert.rejects(shop.run(A, 'LOCK INSTANCE FOR BACKUP'), /BACKUP_ADMIN/)
+  })
+
   it('explains a write that the server refuses', async () => {
     const statements = ["SET @level = 'SERIALIZABLE'", 'SET transaction_isolation = @level', INSERT]
     await assert.rejects(shop.run(B, ...statements), /must not be SERIALIZABLE/)

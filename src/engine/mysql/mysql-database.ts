@@ -221,7 +221,7 @@ export class MysqlDatabase implements DatabaseEngine {
       this.#current = this.#changes
       const changes = { ...this.#changes, parameters: serverParameters(parameters, this.#instance.paths) }
       const isReadOnly = writable !== undefined || this.global.isHeld || this.group !== undefined
-      const allOptions = (await this.group?.prepareStart(options)) ?? options
+      const allOptions = (await this.group?.prepareStart(options, parameters)) ?? options
       const configure = () => writeConfiguration(this.#instance, changes, allOptions, isReadOnly)
       const tried = ownParameters(parameters)
       this.#isRetryingStart = Object.keys(tried).length > 0

@@ -48,6 +48,43 @@ describe('a multi-master cluster', { skip: (await mysqlProblem()) ?? false }, ()
     assert.deepEqual(await shop.read(B, 'SELECT sum(n) FROM shop.orders'), ['2'])
   })
 
+  it('rolls back a transaction that has only locked a row, if another writer changes that row', async () => {
+    await shop.run(A, 'CREATE TABLE shop.seats (id int PRIMARY KEY, n int)', 'INSERT INTO shop.seats VALUES (1, 0)')
+    for (const lock of ['FOR UPDATE', 'FOR SHARE']) {
+      await shop.read(B, 'SELECT n FROM shop.seats')
+      const a = await shop.connect(A)
+      for (const statement of ['BEGIN', `SELECT n FROM shop.seats ${lock}`]) await a.query(statement)
+      await shop.run(B, 'UPDATE shop.seats SET n = n + 1')
+      await shop.read(A, 'SELECT n FROM shop.seats')
+      await assert.rejects(a.query('COMMIT'), hasNumber(1213))
+      a.drop()
+    }
+  })
+
+  it('kills the sessions whose metadata locks block a schema change, and no others', async () => {
+    const sessionAfter = async (...statements: readonly string[]) => {
+      const client = await shop.connect(A)
+      for (const statement of statements) await client.query(statement)
+      return client
+    }
+    const holders = [
+      await sessionAfter('FLUSH TABLES shop.seats WITH READ LOCK'),
+      await sessionAfter('LOCK TABLES shop.seats READ'),
+      await sessionAfter('HANDLER shop.seats OPEN'),
+      await sessionAfter('BEGIN', 'SELECT n FROM shop.seats'),
+      // InnoDB does not know this transaction.
+      await sessionAfter('BEGIN', 'SELECT n FROM shop.seats WHERE FALSE'),
+    ]
+    const others = [
+      await sessionAfter('LOCK TABLES shop.orders READ'),
+      await sessionAfter('BEGIN', 'SELECT n FROM shop.orders'),
+    ]
+    await shop.run(B, 'ALTER TABLE shop.seats ADD note int')
+    await shop.run(A, 'INSERT INTO shop.seats VALUES (2, 0, 0)')
+    for (const client of holders) await assert.rejects(client.query('SELECT 1'), /ended|reset/i)
+    for (const client of others) await client.query('SELECT n FROM shop.orders').finally(() => client.drop())
+  })
+
   it('refuses what the group cannot keep consistent, with the reason', async () => {
     const child = 'CREATE TABLE shop.items (id int PRIMARY KEY, o int, FOREIGN KEY (o) REFERENCES orders (id)'
     await assert.rejects(shop.run(A, 'CREATE TABLE shop.notes (n int)'), /without a primary key/)

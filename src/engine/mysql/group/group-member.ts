@@ -5,13 +5,14 @@ import type { EngineEvents, EngineInstance, EngineState } from '../../interface/
 import { EngineError } from '../../interface/engine-error.ts'
 import type { GroupCommand, GroupReport } from '../../interface/writer-group.ts'
 import { IDENTITY_FILE } from '../files/data-directory.ts'
+import { isOn } from '../parameters/audit-parameters.ts'
 import { replicationTls } from '../parameters/configuration.ts'
 import type { Access, FromGroupProxy } from '../proxy/proxy-messages.ts'
 import type { ProxyProcess } from '../proxy/proxy-process.ts'
 import { type Query, withSession } from '../sql/session.ts'
 import { applyRetention } from '../surface/binary-log-retention.ts'
 import { chooseGroupPort } from './group-port.ts'
-import { GROUP_HOST, type GroupIdentity, withGroupOptions } from './group-settings.ts'
+import { GROUP_HOST, type GroupIdentity, LOCKS_ONLY, type Settings, withGroupOptions } from './group-settings.ts'
 import { Membership } from './membership.ts'
 import type { EndTurn } from './schema-turns.ts'
 
@@ -67,12 +68,13 @@ export class GroupMember {
   }
 
   /** Prepares the next process, and returns its options. @param options those of an ordinary server */
-  async prepareStart(options: Readonly<Record<string, string>>): Promise<Readonly<Record<string, string>>> {
+  async prepareStart(options: Settings, parameters: Settings): Promise<Settings> {
     // Each process gets a new identity, by which orders and the views of the group name it.
     await removeEntry(below(this.#dataFolder, IDENTITY_FILE))
     this.#port = await chooseGroupPort()
     this.killReason = undefined
-    return withGroupOptions(options, this.#identity, this.#port, replicationTls(this.#runFolder))
+    const all = isOn(parameters.performance_schema) ? options : { ...options, ...LOCKS_ONLY }
+    return withGroupOptions(all, this.#identity, this.#port, replicationTls(this.#runFolder))
   }
 
   /** @param query the first session of a new process */

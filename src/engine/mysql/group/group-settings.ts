@@ -2,7 +2,7 @@
 import { GROUP_MEMBERS_MAX, type MultiMasterSupport } from '../../interface/writer-group.ts'
 import { includesAll, parseGtidSet } from '../replication/gtid-set.ts'
 
-type Settings = Readonly<Record<string, string>>
+export type Settings = Readonly<Record<string, string>>
 
 /** A parameter that the server does not know, like those of the proxy. */
 const MEMBERSHIP = 'borealis.group'
@@ -25,6 +25,9 @@ const fixedVariables = (slot: number): Settings => ({
   binlog_expire_logs_auto_purge: 'OFF',
   // Each commit of the applier waits for the write quorum; several workers share that wait.
   replica_parallel_workers: '4',
+  // Only `performance_schema` shows which sessions block a schema change. -1 sets no limit.
+  performance_schema_max_metadata_locks: '-1',
+  performance_schema_max_thread_instances: '-1',
 })
 
 export const MYSQL_MULTI_MASTER: MultiMasterSupport = {
@@ -49,6 +52,20 @@ export const GROUP_HOST = '127.0.0.1'
 
 /** MySQL's least. It holds the messages that a member misses while it is suspected, for five seconds. */
 const MESSAGE_CACHE_BYTES = 128 << 20
+
+const UNUSED_SIZES = [
+  ...['digests', 'error', 'accounts', 'hosts', 'users', 'events_statements_history'].map((name) => `${name}_size`),
+  ...['statements', 'stages', 'waits', 'transactions'].map((name) => `events_${name}_history_long_size`),
+  ...['statement', 'memory', 'mutex', 'rwlock', 'cond', 'file', 'stage'].map((name) => `max_${name}_classes`),
+  ...['table', 'program', 'prepared_statements'].map((name) => `max_${name}_instances`),
+  ...['max_table_handles', 'max_digest_length', 'max_sql_text_length'],
+]
+
+/** Replaces `performance_schema = OFF`. With only threads and metadata locks, it takes 9 MB instead of 240. */
+export const LOCKS_ONLY: Settings = {
+  performance_schema: 'ON',
+  ...Object.fromEntries(UNUSED_SIZES.map((name) => [`performance_schema_${name}`, '0'])),
+}
 
 /** @param tls the member's client certificate @param options those of an ordinary server */
 export const withGroupOptions = (

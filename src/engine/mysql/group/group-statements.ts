@@ -5,8 +5,10 @@ import { EngineError } from '../../interface/engine-error.ts'
 import type { GroupReport } from '../../interface/writer-group.ts'
 import { GROUP_PRIVILEGES } from '../accounts/service-accounts.ts'
 import { replicateFromWriter } from '../replication/source.ts'
+import { listClients } from '../sql/process-list.ts'
 import { literal, MysqlError, type Query } from '../sql/session.ts'
 import { REPLICATION_USER } from '../sql/user-names.ts'
+import type { LockState } from './blocking-sessions.ts'
 
 export interface ServerStatus extends Pick<GroupReport, 'server' | 'position' | 'purged' | 'view'> {
   /** `ONLINE`, `RECOVERING`, `OFFLINE` or `ERROR`. */
@@ -129,17 +131,23 @@ export async function acceptWrites(query: Query): Promise<void> {
   await query('SET GLOBAL read_only = OFF')
 }
 
-/**
- * Ends the sessions that may keep the applier from changing a table, which it has waited for `secondsMin`. Without `performance_schema`, MySQL does
- * not say which session has the lock: these are all with a transaction that is older than the wait.
- */
-export async function endBlockingSessions(query: Query, secondsMin: number): Promise<void> {
+const LOCKS = `SELECT processlist_id AS id, processlist_command AS command, object_type AS scope, lock_type AS type,
+    lock_status AS status, JSON_ARRAY(object_schema, object_name) AS object
+  FROM performance_schema.metadata_locks JOIN performance_schema.threads ON thread_id = owner_thread_id`
+
+export async function readLocks(query: Query): Promise<LockState> {
+  const rows = await query(LOCKS)
+  const clients = new Set((await listClients(query)).map(({ id }) => id))
   const sessions = await query('SHOW PROCESSLIST')
-  const applier = sessions.find(({ User, State }) => User === 'system user' && State?.includes('metadata lock'))
-  if (applier === undefined) return
-  const transactions = await query(`SELECT trx_mysql_thread_id AS id FROM information_schema.innodb_trx
-    WHERE trx_started <= NOW() - INTERVAL ${secondsMin} SECOND`)
-  for (const { Id: id, User: user } of sessions)
-    if (user !== 'system user' && transactions.some((each) => each.id === id))
-      await query(`KILL CONNECTION ${id}`).catch(ignoring(NO_SUCH_SESSION))
+  return {
+    locks: rows.map(({ id, command, scope, object, type, status }) => ({
+      ...{ session: Number(id), isClient: clients.has(Number(id)), isIdle: command === 'Sleep' },
+      ...{ scope: scope ?? '', object: object ?? '', type: type ?? '', isGranted: status === 'GRANTED' },
+    })),
+    isFlushing: sessions.some(({ User, State }) => User === 'system user' && State === 'Waiting for table flush'),
+  }
+}
+
+export async function endSession(query: Query, id: number): Promise<void> {
+  await query(`KILL CONNECTION ${id}`).catch(ignoring(NO_SUCH_SESSION))
 }

@@ -14,17 +14,19 @@ import {
 import { repeat } from '../../supervision/repeat.ts'
 import type { Access } from '../proxy/proxy-messages.ts'
 import { KeptSession, type Query, withSession } from '../sql/session.ts'
+import { blockingSessions } from './blocking-sessions.ts'
 import {
   acceptWrites,
   allowPurging,
   catchUp,
-  endBlockingSessions,
+  endSession,
   fetchTransactions,
   forgetChannels,
   foundGroup,
   hasGroupLogin,
   joinGroup,
   prepareForGroup,
+  readLocks,
   readStatus,
   refuseWrites,
   type ServerStatus,
@@ -38,8 +40,11 @@ const ORDER_MS_MAX = 86_400_000
 /** Group Replication gives up after a minute. */
 const ENTER_MS_MAX = 120_000
 const RETRY_MS = 1000
-/** The writes of a member wait while its applier does. Open transactions get this long to end. */
-const BLOCKED_SECONDS_MAX = 10
+/** Writers are paused while a schema change waits for a lock. Its holder gets this long to release it. */
+const BLOCKING_MS_MAX = 10_000
+const LOCK_WATCH_MS = 1000
+/** A dump can lock thousands of tables, and the server may be busy. */
+const LOCKS_MS_MAX = 60_000
 
 export interface MembershipDependencies {
   readonly runFolder: string
@@ -71,6 +76,8 @@ export class Membership {
   #caughtUpVersion = 0
   #isWorking = false
   #announced: GroupReport | null = null
+  /** The sessions that block a schema change, each with the time at which that was first seen. */
+  #blockingSinceMs = new Map<number, number>()
 
   private constructor(dependencies: MembershipDependencies, status: ServerStatus) {
     this.#dependencies = dependencies
@@ -78,6 +85,9 @@ export class Membership {
     this.#session = new KeptSession(dependencies.runFolder)
     // A server that does not answer is noticed by the watch that all servers have.
     void repeat(this.#end.signal, WATCH_MS, () => this.#refresh())
+    const onError = (error: unknown): void =>
+      dependencies.onError('looking for sessions that block a schema change', error)
+    void repeat(this.#end.signal, LOCK_WATCH_MS, () => this.#endBlockingSessions(), onError)
   }
 
   /** @param query the first session of the server */
@@ -131,6 +141,29 @@ export class Membership {
     }
     this.#reading = this.#reading.then(read, read)
     return this.#reading
+  }
+
+  /** Whether writes wait for a schema change, here or on another member. */
+  get #isInSchemaChange(): boolean {
+    const order = this.#command?.order.do
+    return this.#access === 'paused' || order === 'pause' || (order === 'write-alone' && this.#status.view.length > 1)
+  }
+
+  async #endBlockingSessions(): Promise<void> {
+    const before = this.#blockingSinceMs
+    this.#blockingSinceMs = new Map()
+    if (!this.#isInSchemaChange) return
+    const isPausing = this.#command?.order.do === 'pause'
+    await this.#inSession(async (query) => {
+      const nowMs = performance.now()
+      for (const id of blockingSessions(await readLocks(query), isPausing)) {
+        const sinceMs = before.get(id) ?? nowMs
+        this.#blockingSinceMs.set(id, sinceMs)
+        if (nowMs - sinceMs < BLOCKING_MS_MAX) continue
+        await endSession(query, id)
+        this.#dependencies.onError(`session ${id} was killed`, 'its metadata lock has blocked a schema change')
+      }
+    }, LOCKS_MS_MAX)
   }
 
   // -------------------------------------------------------------- orders
@@ -237,17 +270,11 @@ export class Membership {
 
   async #open(version: number): Promise<void> {
     if (this.#caughtUpVersion === version && this.#access === 'open') return
-    const unblock = () => this.#inSession((query) => endBlockingSessions(query, BLOCKED_SECONDS_MAX), ANSWER_MS_MAX)
-    const timer = setInterval(() => void unblock().catch(() => {}), BLOCKED_SECONDS_MAX * 1000)
-    try {
-      await this.#inSession(async (query) => {
-        await catchUp(query)
-        if (this.#access === 'closed') await allowPurging(query)
-        await acceptWrites(query)
-      })
-    } finally {
-      clearInterval(timer)
-    }
+    await this.#inSession(async (query) => {
+      await catchUp(query)
+      if (this.#access === 'closed') await allowPurging(query)
+      await acceptWrites(query)
+    })
     this.#caughtUpVersion = version
     this.#setAccess('open')
   }

@@ -44,7 +44,7 @@ export const AUDIT_PARAMETERS: readonly ParameterDefinition[] = PARAMETERS.map((
 
 type Parameters = Readonly<Record<string, string>>
 
-const isOn = (value = ''): boolean => /^(?:ON|1|YES|TRUE)$/i.test(value)
+export const isOn = (value = ''): boolean => /^(?:ON|1|YES|TRUE)$/i.test(value)
 
 const isAuroraParameter = (name: string): boolean =>
   name.startsWith(PREFIX) || isProxyParameter(name) || name === GLOBAL_RPO

@@ -68,6 +68,15 @@ describe('a session of a multi-master cluster', () => {
     assert.deepEqual(await sessionWith()('COMMIT', error, OK), expected)
   })
 
+  it('holds writes during a pause, except those under LOCK TABLES, which the pause waits for', async () => {
+    const statements = ['LOCK TABLES t WRITE', 'DELETE FROM t', 'UNLOCK TABLES', 'DELETE FROM u']
+    const log = await sessionWith({ isPaused: true })(...statements.flatMap((each) => [each, OK]))
+    assert.deepEqual(
+      log.filter((line) => line !== 'client: OK'),
+      ['open', ...statements.slice(0, 3).map((each) => `server: ${each}`), 'open', 'server: DELETE FROM u'],
+    )
+  })
+
   it('acknowledges a change of the schema after its turn, and sends the next command then', async () => {
     const expected = ['turn', 'server: DROP TABLE t', 'end of turn', 'client: OK', 'server: SELECT 1']
     assert.deepEqual(await sessionWith()('DROP TABLE t', 'SELECT 1', OK), expected)

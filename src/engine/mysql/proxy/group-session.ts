@@ -14,6 +14,7 @@ import {
   effectOf,
   isBegin,
   isLikelyWrite,
+  leavesTablesLocked,
   type StatementEffect,
   translateConsistency,
 } from './statements/group-statement.ts'
@@ -37,6 +38,7 @@ const ANSWERS: Readonly<Record<number, AnswerKind | null>> = {
 
 interface Statement extends StatementEffect {
   readonly isBegin: boolean
+  readonly leavesTablesLocked?: boolean | undefined
   isLikelyWrite(): boolean
 }
 
@@ -46,6 +48,7 @@ const UNKNOWN: Statement = { changesSchema: true, calls: [], isBegin: false, isL
 const statementOf = (text: string): Statement => ({
   ...effectOf(text),
   isBegin: isBegin(text),
+  leavesTablesLocked: leavesTablesLocked(text),
   isLikelyWrite: () => isLikelyWrite(text),
 })
 
@@ -77,6 +80,8 @@ export class GroupSession extends Duplex {
   #heldAnswer: Buffer[] | undefined
   /** Whether the session may have locks, which the applier would wait for. */
   #hasLocks = false
+  /** Whether it has run `LOCK TABLES`. The pause waits for its `UNLOCK TABLES`, so its writes must not wait for the pause. */
+  #hasTableLocks = false
 
   constructor(server: Duplex, options: GroupSessionOptions) {
     super()
@@ -171,7 +176,10 @@ export class GroupSession extends Duplex {
     const [command] = payload
     if (command === EXECUTE) return { sent: whole, statement: this.#prepared.get(payload.readUInt32LE(1)) }
     if (command === COMMAND.closeStatement) this.#prepared.delete(payload.readUInt32LE(1))
-    if (command === CHANGE_USER || command === RESET_CONNECTION) this.#prepared.clear()
+    if (command === CHANGE_USER || command === RESET_CONNECTION) {
+      this.#prepared.clear()
+      this.#hasTableLocks = false
+    }
     if (command !== COMMAND.query && command !== COMMAND.prepare) return { sent: whole }
     const hasAttributes = command === COMMAND.query && (this.#options.capabilities & CAPABILITY.queryAttributes) !== 0
     const offset = hasAttributes ? queryTextOffset(payload) : 1
@@ -192,11 +200,13 @@ export class GroupSession extends Duplex {
     if (statement !== undefined && kind === 'results') {
       if (statement.changesSchema || (statement.calls.length > 0 && (await gate.changesSchema(statement.calls))))
         return this.#runInTurn(sent)
-      if (gate.isPaused && !this.#hasLocks && statement.isLikelyWrite()) await gate.untilOpen()
+      const mayWait = !this.#hasLocks && !this.#hasTableLocks
+      if (gate.isPaused && mayWait && statement.isLikelyWrite()) await gate.untilOpen()
     }
     const end = await this.#answer(kind, sent)
     if (end?.is === 'error') return this.#toClient(packet(end.sequence, await this.#translate(end.payload)))
     if (end?.statement !== undefined && statement !== undefined) this.#prepared.set(end.statement, statement)
+    if (kind === 'results') this.#hasTableLocks = statement?.leavesTablesLocked ?? this.#hasTableLocks
     if (end?.inTransaction !== undefined) this.#hasLocks = end.inTransaction && statement?.isBegin !== true
   }
 

@@ -18,7 +18,9 @@ import { statisticsQuery } from './statement-statistics.ts'
 /** A server that is overloaded is worth waiting for. */
 const ANSWER_MS_MAX = 10_000
 
-const SERVER = 'SELECT @@performance_schema AS detailed, @@max_connections AS connections'
+/** Members of a multi-master cluster always have `performance_schema`, but without statements unless the parameter is on. */
+const SERVER = `SELECT @@performance_schema AND @@performance_schema_max_statement_classes > 0 AS detailed,
+  @@max_connections AS connections`
 const RECORD_WAITS = `UPDATE performance_schema.setup_consumers SET enabled = 'YES' WHERE name = 'events_waits_current'`
 
 const rate = (group: string, variable: string, unit: string, description: string): CounterDefinition => ({

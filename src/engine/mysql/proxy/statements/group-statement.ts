@@ -133,6 +133,12 @@ const firstWord = (text: string): string => tokensOf(text).next().value?.source 
 
 export const isBegin = (text: string): boolean => /^\s*(?:BEGIN|START\s+TRANSACTION)\b[^;]*;?\s*$/i.test(text)
 
+/** Returns whether a session has table locks after a statement; undefined if the statement does not change that. */
+export function leavesTablesLocked(text: string): boolean | undefined {
+  if (/^\s*LOCK\s+TABLES?\b/i.test(text)) return true
+  return /^\s*UNLOCK\s+TABLES?\b/i.test(text) || isBegin(text) ? false : undefined
+}
+
 /** Whether a statement is likely to write. The server refuses those that this misses. */
 export const isLikelyWrite = (text: string): boolean =>
   /^(?:INSERT|UPDATE|DELETE|REPLACE|LOAD|LOCK|CALL)$/.test(firstWord(text)) || /\bFOR\s+UPDATE\b/i.test(text)
