@@ -253,14 +253,14 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   rounds({
     name: 'another membership counted',
     rule: 'Only reports of the same membership count for completeness.',
-    find: 'report.membershipEpoch !== this.#epoch || report.suspect ||',
+    find: 'report.membershipEpoch !== epoch || report.suspect ||',
     replace: 'report.suspect ||',
   }),
   rounds({
     name: 'report of another disk counted',
     rule: 'A member is its incarnation.',
-    find: ' || report.incarnation !== peer.incarnation) return',
-    replace: ') return',
+    find: ' || report.incarnation !== peer.incarnation',
+    replace: '',
   }),
   suspects({
     name: 'complete without a quorum',
@@ -277,8 +277,8 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   suspects({
     name: 'suspect copies count each other',
     rule: 'A segment that may have lost something counts in no quorum.',
-    find: 'report.membershipEpoch !== this.#epoch || report.suspect ||',
-    replace: 'report.membershipEpoch !== this.#epoch ||',
+    find: 'report.membershipEpoch !== epoch || report.suspect ||',
+    replace: 'report.membershipEpoch !== epoch ||',
   }),
   rounds({
     name: 'complete while others are ahead',
@@ -322,7 +322,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   ended({
     name: 'answer accepted after a copy was cancelled',
     rule: 'A cancelled copy does not replace layers.',
-    find: `        if (this.#state === 'done') return
+    find: `        if (this.#attempt !== attempt) return
         if ('error' in answer) this.#failed()`,
     replace: "        if ('error' in answer) this.#failed()",
   }),

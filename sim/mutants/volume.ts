@@ -86,15 +86,15 @@ export const VOLUME_MUTANTS: readonly Mutant[] = [
   group({
     name: 'no probes',
     rule: 'Frames are sent again to a member that makes no progress.',
-    find: `    this.expectProbeAnswer(replica)
+    find: `PROBE_AFTER_MS_MAX)
     return true`,
-    replace: '    return false',
+    replace: 'PROBE_AFTER_MS_MAX)\n    return false',
   }),
   group({
     name: 'answer to a probe ignored',
     rule: 'Frames are sent again to a member that makes no progress.',
-    find: "if (replica.sending === 'paused' || isStuck || at > replica.sentLsn) replica.sentLsn = at",
-    replace: "if (replica.sending === 'paused' || at > replica.sentLsn) replica.sentLsn = at",
+    find: ' || isStuck',
+    replace: '',
   }),
   group({
     name: 'suspect copy counted by the writer',

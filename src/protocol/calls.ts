@@ -115,7 +115,8 @@ export interface Calls {
       from: Lsn
       bytesMax: number
     }
-    value: { report: SegmentReport; vdl: Lsn; logFrom: Lsn }
+    /** `isFetching`: the segment is fetching a long stretch of log from another zone. Missing in earlier versions. */
+    value: { report: SegmentReport; vdl: Lsn; logFrom: Lsn; isFetching?: boolean }
   }
   /**
    * Returns the layers of a full segment and keeps them for copying. `Conflict` until it has flushed up to `atLeast`.
@@ -202,6 +203,8 @@ export interface NodeStatus {
   readonly state: 'ready' | 'full'
   /** Missing in reports from nodes of the first release. */
   readonly space?: SpaceLevel
+  /** Whether appends are refused because too much log is not in layers yet. Missing in earlier versions. */
+  readonly isOverloaded?: boolean
   readonly applyDelayMs: number
   readonly freeBytes: number
   readonly logBytes: number

@@ -5,7 +5,7 @@
  * arrive early wait for their predecessor (SIGMOD 2018, section 2.3).
  */
 import { invariant } from './errors.ts'
-import { type Lsn, maxLsn } from './lsn.ts'
+import { type Lsn, maxLsn, minLsn } from './lsn.ts'
 
 export interface Linked {
   readonly lsn: Lsn
@@ -36,6 +36,11 @@ export class Chain<T extends Linked> {
 
   get waiting(): number {
     return this.#waiting.size
+  }
+
+  /** The last missing record before the first one that waits; undefined without a gap. */
+  get gapEnd(): Lsn | undefined {
+    return this.#waiting.size === 0 ? undefined : this.#waiting.keys().reduce((a, b) => minLsn(a, b))
   }
 
   waitingRecords(): Iterable<T> {

@@ -29,3 +29,14 @@ export function cutBack(truncations: readonly Truncation[], at: Lsn): Lsn {
 /** The end of all ranges: new LSNs start above it. */
 export const annulledTo = (truncations: readonly Truncation[], floor: Lsn): Lsn =>
   truncations.reduce((end, t) => maxLsn(end, t.to), floor)
+
+/** The bytes of log in (from, to]: LSNs count bytes, except in annulled ranges, which may overlap. */
+export function bytesBetween(truncations: readonly Truncation[], from: Lsn, to: Lsn): number {
+  let bytes = 0
+  let at = from
+  for (const cut of truncations.toSorted((a, b) => a.from - b.from)) {
+    bytes += Math.max(0, Math.min(cut.from, to) - at)
+    at = maxLsn(at, cut.to)
+  }
+  return bytes + Math.max(0, to - at)
+}

@@ -7,7 +7,7 @@ import { MessageType } from '../../src/protocol/message.ts'
 import { changeVolume } from '../../src/volume/records/registry-cells.ts'
 import { claimEpoch, recordTruncation } from '../../src/volume/records/volume-changes.ts'
 import type { VolumeWriter } from '../../src/volume/writing/writer.ts'
-import { type LocalClient, LocalFleet } from '../local-fleet.ts'
+import { isAppend, type LocalClient, LocalFleet } from '../local-fleet.ts'
 import { fullNodes, hasCode, openNew, put, trim, valueIn, writeDurably } from './blocks.ts'
 
 /** Writes versions 1, 2, 3 ... of a block. @returns their LSNs */
@@ -180,6 +180,8 @@ describe('a pin', () => {
     const { volume: id } = writer.volume
     await writeDurably(writer, put(1, 1))
     const end = await writeDurably(writer, put(1, 2))
+    // A later frame would store the VDL in a log.
+    fleet.drop = ({ type }) => isAppend(type)
     const { volumes } = fleet.client()
     await volumes.pin(id, 'between', lsn(end - 1))
     await volumes.collect(id, lsn(0))

@@ -59,7 +59,7 @@ export class VolumeSpaceWatch {
     // A node that does not answer keeps its last level.
     const { answers } = await gather(
       [...addresses],
-      async (address) => (await this.#volume.client.call(address, 'space', {})).value.level,
+      async (address) => (await this.#volume.client.call(address, 'space', {}, CHECK_MS)).value.level,
       () => false,
     )
     this.#isAsking = false

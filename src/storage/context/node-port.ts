@@ -15,6 +15,8 @@ export interface NodePort {
   readonly incarnation: string
   /** Receives one complete message. Invalid requests are answered with an error; nothing is thrown for them. */
   receive(connection: number, type: number, body: Uint8Array): void
+  /** Tells that a part of a message has arrived, so the other end is alive. */
+  receiving?(connection: number): void
   /** Connection numbers are never reused, so the node can forget this one. */
   connectionClosed(connection: number): void
   /** Called after a batch of messages: makes the appended log durable, then sends the acknowledgements. */

@@ -18,7 +18,7 @@ import type { BlockSource } from './read-block.ts'
 import { visibleTrims } from './rewrite.ts'
 
 /** A page ends after the block or record with which it reaches this size. This takes about a millisecond. */
-const PAGE_BYTES = 256 << 10
+export const HISTORY_PAGE_BYTES = 256 << 10
 /** The maximum number of blocks in a page, including those without entries. */
 const BLOCKS_PER_PAGE = 4096
 /** The length of the header before the entries of a block. */
@@ -164,7 +164,7 @@ export function historyPage(
     for (const { bytes: from, view, at } of entriesOf(source, block, after, upTo)) {
       const own = lsn(entryLsn(view, at))
       // An image must be in the same page as the record with the same LSN.
-      if (page.bytes + bytes >= PAGE_BYTES && own > last) {
+      if (page.bytes + bytes >= HISTORY_PAGE_BYTES && own > last) {
         if (!page.isEmpty) return done(block, ZERO_LSN)
         page.addBlock(block, entries)
         return done(block, last)

@@ -231,7 +231,12 @@ export class NodeCalls {
           from >= segment.log.from && bytesMax > 0 ? segment.records(from, Math.min(bytesMax, PULL_BYTES_MAX)) : []
         return {
           attachment: Buffer.concat(Array.from(records, ({ encoded }) => encoded)),
-          value: { report: segment.report(), vdl: segment.volume.vdl, logFrom: segment.log.from },
+          value: {
+            report: segment.report(),
+            vdl: segment.volume.vdl,
+            logFrom: segment.log.from,
+            isFetching: this.#repairs.isFetching(segment),
+          },
         }
       })
     },
@@ -365,6 +370,7 @@ export class NodeCalls {
         zone: node.identity.zone,
         state: this.#space.level === 'full' ? 'full' : 'ready',
         space: this.#space.level,
+        isOverloaded: this.#work.isOverloaded,
         applyDelayMs: this.#work.applyDelayMs,
         freeBytes: this.#node.disk.freeBytes(),
         logBytes: this.#log.bytes,

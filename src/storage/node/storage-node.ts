@@ -185,7 +185,7 @@ export class StorageNode implements NodePort {
           this.#call(connection, body)
           break
         case MessageType.RESULT:
-          this.#node.peers.receiveResult(body)
+          this.#node.peers.receiveResult(connection, body)
           break
         default:
           this.#node.count('unknownMessages')
@@ -197,7 +197,12 @@ export class StorageNode implements NodePort {
     }
   }
 
+  receiving(connection: number): void {
+    this.#node.peers.receiving(connection)
+  }
+
   connectionClosed(connection: number): void {
+    this.#node.peers.connectionClosed(connection)
     for (const volume of this.table.volumes.values()) if (volume.writer === connection) volume.writer = undefined
   }
 
@@ -232,7 +237,7 @@ export class StorageNode implements NodePort {
   // -------------------------------------------------------------- time
 
   tick(): void {
-    this.#node.peers.expire()
+    this.#node.peers.tick()
     this.locks.tick()
     this.repairs.tick()
     this.#calls.tick()

@@ -13,12 +13,13 @@ import { ZERO_LSN } from '../../protocol/lsn.ts'
 import type { NodeContext } from '../context/node-context.ts'
 import { type BlockRange, BlockRanges } from '../layers/block-ranges.ts'
 import { ColumnWriter } from '../layers/column.ts'
-import { type HistoryCursor, readHistoryPage } from '../layers/history.ts'
+import { HISTORY_PAGE_BYTES, type HistoryCursor, readHistoryPage } from '../layers/history.ts'
 import { LAYER_TARGET_BYTES } from '../layers/layer-writer.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { SegmentTable } from '../segment/segment-table.ts'
 import type { BackgroundWork } from '../writing/background-work.ts'
 import { awaitDetached } from './detached-source.ts'
+import { SourcePatience } from './source-patience.ts'
 
 export type ColumnRepairState = 'waiting' | 'asking' | 'done'
 
@@ -57,6 +58,7 @@ export class ColumnRepair {
   #column: Column | undefined
   /** Consecutive sources that could not help. */
   #failures = 0
+  readonly #patience = new SourcePatience()
 
   /** @param rebuild called when only a copy of all layers can help */
   constructor(segment: Segment, node: NodeContext, table: SegmentTable, work: BackgroundWork, rebuild: () => void) {
@@ -73,6 +75,7 @@ export class ColumnRepair {
 
   tick(): void {
     if (this.#state === 'waiting' && this.#node.now() >= this.#notBeforeMs) this.#begin()
+    if (this.#state === 'asking' && this.#patience.isOver(this.#node.now())) this.#tryNextSource()
   }
 
   /** Gives up: the segment gets all of its layers from a peer, or is removed. */
@@ -116,6 +119,7 @@ export class ColumnRepair {
     else if (sources.length > 0) {
       this.#source = sources[this.#next++ % sources.length]
       this.#refused = new BlockRanges()
+      this.#patience.begin(this.#node.now())
       this.#guard(() => this.#continue())
     }
   }
@@ -169,12 +173,22 @@ export class ColumnRepair {
       basis: column.basis,
     }
     const { address } = this.#source as Member
-    this.#node.peers.call(address, 'history', argument, (answer) => {
-      if (this.#column !== column) return
-      this.#guard(() => {
-        if ('error' in answer) throw this.#refusedBy(answer.error)
-        this.#answered(column, answer.value, answer.attachment)
-      })
+    this.#node.peers.transfer(address, {
+      method: 'history',
+      bytesWanted: HISTORY_PAGE_BYTES,
+      isExact: true,
+      argument: () => (this.#column === column ? argument : undefined),
+      overdue: () => {
+        if (this.#column === column) this.#patience.noteStall(this.#node.now())
+      },
+      done: (answer) => {
+        if (this.#column !== column) return
+        this.#patience.noteProgress(this.#node.now())
+        this.#guard(() => {
+          if ('error' in answer) throw this.#refusedBy(answer.error)
+          this.#answered(column, answer.value, answer.attachment)
+        })
+      },
     })
   }
 

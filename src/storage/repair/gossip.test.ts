@@ -74,6 +74,7 @@ describe('a round of gossip', () => {
     const withLogFrom = (logFrom: Lsn) => (address: string) => ({ ...pulled(address, second.lsn), logFrom })
     assert.equal(lone.answerPeers(withLogFrom(first.lsn)), 1)
     lone.append({}, first)
+    lone.append({ groupPoint: second.lsn })
     lone.commit()
     while (lone.answerPeers(withLogFrom(first.lsn)) > 0);
     assert.equal(lone.node.counters.rebuilds, undefined, 'peers still have the missing log')
@@ -111,7 +112,7 @@ describe('a rebuild because of missing log', () => {
   function take(lone: LoneNode, ...records: readonly { readonly bytes: Uint8Array }[]): void {
     lone.append({}, ...records)
     lone.commit()
-    lone.nowMs += 200
+    lone.nowMs += 400
     lone.node.tick()
     while (lone.answerPeers(allBehindLayers) > 0);
   }

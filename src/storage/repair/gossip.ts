@@ -1,17 +1,21 @@
 /**
  * Fetches missing log from peers, and proves that nothing is missing.
  *
- * A round asks the members of the group, one at a time, for the log above this segment's SCL, and notes their SCLs. It ends
+ * A round asks the members of the group, one at a time, for their SCLs, and fetches log from those that are ahead. It ends
  * when members that form a read quorum have answered and none of them is ahead: then every record that was durable when the
  * round began is here. The same proof heals a suspect segment, which does not count itself: every such quorum of other
  * members holds each record that the segment ever acknowledged (docs/spec/volume.md).
+ *
+ * Log should cross a slow link only once. So a segment does not fetch what it already has behind a gap, what the writer is
+ * about to deliver, or what its neighbour in the same zone is fetching.
  */
-import type { Calls } from '../../protocol/calls.ts'
+import type { Calls, SegmentReport } from '../../protocol/calls.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { type Member, readQuorum } from '../../protocol/group.ts'
 import { type Lsn, maxLsn, minLsn, ZERO_LSN } from '../../protocol/lsn.ts'
 import { isSatisfied } from '../../protocol/quorum.ts'
 import type { NodeContext } from '../context/node-context.ts'
+import type { PeerAnswer } from '../context/peer-calls.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { Appends } from '../writing/appends.ts'
 
@@ -21,6 +25,9 @@ const PULL_BYTES_MAX = 1024 * 1024
 /** Members that have not answered are asked again after this time. */
 const RETRY_MS = 200
 
+/** A neighbour waits only for a fetch that has lasted this long, so that small gaps close as fast as they can. */
+const LONG_FETCH_MS = 250
+
 /**
  * The result of a round. `complete`: no record is missing. `layersNeeded`: no reachable member has the missing log any more,
  * so the blocks have to be copied.
@@ -28,7 +35,18 @@ const RETRY_MS = 200
 export type GossipResult = 'complete' | 'layersNeeded'
 
 /** `logging`: records have arrived and are not durable here yet. */
-type RoundState = 'idle' | 'asking' | 'logging' | 'pausing'
+type RoundState = 'idle' | 'asking' | 'logging' | 'pausing' | 'ended'
+
+/** A request to a member. It stays pending when it is overdue, and the round continues with other members. */
+interface Pull {
+  readonly member: number
+  readonly peer: Member
+  /** False: it only asks for the SCL. */
+  readonly wantsLog: boolean
+  readonly round: number
+  readonly generation: number
+  readonly epoch: number
+}
 
 export class Gossip {
   readonly #segment: Segment
@@ -50,6 +68,17 @@ export class Gossip {
   #logFrom: Lsn | undefined
   readonly #flushedAt = new Map<string, Lsn>()
   #isRequested = false
+  #round = 0
+  /** The pending requests, at most one for each address. */
+  readonly #pending = new Map<string, Pull>()
+  /** The request that the round waits for in the state `asking`. */
+  #awaited: Pull | undefined
+  /** The time since which log is fetched from other zones without an interruption. */
+  #fetchingSinceMs: number | undefined
+  /** Whether the next log is requested from the neighbour, which may be fetching the same. */
+  #followsNeighbour = false
+  /** The pause after the next round that finds no log. It doubles, as a copy of layers needs the link. */
+  #noLogPauseMs = RETRY_MS
 
   constructor(segment: Segment, node: NodeContext, appends: Appends, onResult: (result: GossipResult) => void) {
     this.#segment = segment
@@ -70,6 +99,20 @@ export class Gossip {
     this.#isRequested = true
   }
 
+  /** Whether a neighbour that lacks the same log should wait and take it from here. */
+  get isFetching(): boolean {
+    return this.#fetchingSinceMs !== undefined && this.#node.now() - this.#fetchingSinceMs >= LONG_FETCH_MS
+  }
+
+  /** The segment is gone: ignores later answers. */
+  end(): void {
+    this.#state = 'ended'
+  }
+
+  get #isFed(): boolean {
+    return this.#appends.streams.isDelivering(this.#segment, this.#node.now())
+  }
+
   tick(): void {
     const { gapMs, gossipMs } = this.#node.options
     const now = this.#node.now()
@@ -78,10 +121,10 @@ export class Gossip {
     else this.#behindSinceMs ??= now
     if (this.#state === 'asking' || this.#state === 'logging') return
     if (this.#state === 'pausing') {
-      if (now >= this.#pausedUntilMs) this.#ask()
+      if (now >= this.#pausedUntilMs || !this.#isCurrent) this.#ask()
       return
     }
-    const gap = this.#behindSinceMs !== undefined && now - this.#behindSinceMs >= gapMs
+    const gap = this.#behindSinceMs !== undefined && now - this.#behindSinceMs >= gapMs && !this.#isFed
     const due = now - this.#lastRoundMs >= gossipMs
     if (gap || due || this.#isRequested || segment.state === 'suspect') this.#begin()
   }
@@ -97,36 +140,65 @@ export class Gossip {
     this.#startedVdl = this.#segment.volume.durable
     this.#generation = this.#segment.generation
     this.#epoch = this.#segment.config.epoch
+    this.#round++
+    this.#followsNeighbour = false
+    this.#noLogPauseMs = RETRY_MS
     this.#answers.clear()
     this.#asked.clear()
     this.#logFrom = undefined
     this.#ask()
   }
 
-  #pause(): void {
+  /** Whether the segment still has the log and the members with which the round began. */
+  get #isCurrent(): boolean {
+    return this.#epoch === this.#segment.config.epoch && this.#generation === this.#segment.generation
+  }
+
+  #pause(ms = RETRY_MS): void {
     this.#state = 'pausing'
-    this.#pausedUntilMs = this.#node.now() + RETRY_MS
+    this.#pausedUntilMs = this.#node.now() + ms
+    this.#fetchingSinceMs = undefined
     this.#asked.clear()
     // Peers drop old log meanwhile, so where their logs began before the pause may be outdated.
     this.#logFrom = undefined
   }
 
-  /** The member to ask next: the one that is furthest ahead, or else one that has not been asked. */
+  #mayAsk(member: number): boolean {
+    return !this.#asked.has(member) && !this.#pending.has((this.#segment.config.members[member] as Member).address)
+  }
+
+  #isInZone({ zone }: Member): boolean {
+    return zone === this.#node.identity.zone
+  }
+
+  /** The member of this zone that fetches log for both. Only the later one waits, so two never wait for each other. */
+  #neighbour(): number | undefined {
+    const { config, ownIndex } = this.#segment
+    const first = config.members.findIndex((member) => this.#isInZone(member))
+    return first >= 0 && first < ownIndex && !this.#pending.has((config.members[first] as Member).address)
+      ? first
+      : undefined
+  }
+
+  /** The member to ask next: the one that is furthest ahead, or else one that has not been asked, in this zone first. */
   #next(): number | undefined {
     const { config, scl, ownIndex: self } = this.#segment
     let ahead: number | undefined
     for (const [member, at] of this.#answers) {
-      if (at > scl && !this.#asked.has(member) && (ahead === undefined || at > (this.#answers.get(ahead) as Lsn)))
+      if (at > scl && this.#mayAsk(member) && (ahead === undefined || at > (this.#answers.get(ahead) as Lsn)))
         ahead = member
     }
     if (ahead !== undefined) return ahead
     // Each node starts at a different peer, so that not all six copies ask the same one.
     const count = config.members.length
+    let unasked: number | undefined
     for (let i = 1; i < count; i++) {
       const member = (Math.max(self, 0) + i) % count
-      if (!this.#asked.has(member) && !this.#answers.has(member)) return member
+      if (!this.#mayAsk(member) || this.#answers.has(member)) continue
+      if (this.#isInZone(config.members[member] as Member)) return member
+      unasked ??= member
     }
-    return undefined
+    return unasked
   }
 
   #ask(): void {
@@ -140,9 +212,9 @@ export class Gossip {
   }
 
   #continue(): void {
-    const segment = this.#segment
-    if (this.#epoch !== segment.config.epoch || this.#generation !== segment.generation) {
+    if (!this.#isCurrent) {
       this.#state = 'idle'
+      this.#fetchingSinceMs = undefined
       this.#isRequested = true
       return
     }
@@ -153,12 +225,20 @@ export class Gossip {
       else this.#allAsked()
       return
     }
-    this.#askMember(member)
+    const bytes = this.#bytesToFetch(member)
+    const neighbour = this.#followsNeighbour ? this.#neighbour() : undefined
+    if (bytes === 0) this.#askMember(member, 0)
+    else if (this.#isFed) this.#pause(this.#node.options.gapMs)
+    else this.#askMember(neighbour ?? member, bytes)
   }
 
-  /** An answer becomes one entry of the hot log. */
-  get #pullBytesMax(): number {
-    return Math.min(PULL_BYTES_MAX, this.#node.options.logFileBytes / 2)
+  /** An upper bound of the log to fetch from a member: LSNs count the bytes of all groups. 0 if it is only asked for its SCL. */
+  #bytesToFetch(member: number): number {
+    const { scl, chain } = this.#segment
+    const at = this.#answers.get(member) ?? ZERO_LSN
+    if (at <= scl || !this.#acceptsLog) return 0
+    // An answer becomes one entry of the hot log.
+    return Math.min(minLsn(at, chain.gapEnd ?? at) - scl, PULL_BYTES_MAX, this.#node.options.logFileBytes / 2)
   }
 
   /** Memory may be full of log that can only be written to layers after a recovery, so that must not wait for memory. */
@@ -167,54 +247,107 @@ export class Gossip {
     return refusal === undefined || (refusal === 'Overloaded' && this.#segment.volume.isRecovering)
   }
 
-  #askMember(member: number): void {
-    const segment = this.#segment
+  #askMember(member: number, bytesWanted: number): void {
+    const { config, generation, volume } = this.#segment
+    const peer = config.members[member] as Member
+    const wantsLog = bytesWanted > 0
+    const pull: Pull = { member, peer, wantsLog, round: this.#round, generation, epoch: config.epoch }
     this.#state = 'asking'
+    this.#awaited = pull
     this.#asked.add(member)
-    const { volume } = segment
-    const argument: Calls['pull']['argument'] = {
-      volume: volume.state.volume,
-      group: segment.group,
-      volumeEpoch: volume.state.epoch,
-      membershipEpoch: segment.config.epoch,
-      from: segment.scl,
-      // When the node accepts no log, it only asks how far its peers are.
-      bytesMax: this.#acceptsLog ? this.#pullBytesMax : 0,
+    this.#pending.set(peer.address, pull)
+    const done = (answer: PeerAnswer<'pull'>): void => this.#ended(pull, answer)
+    const overdue = (): void => this.#giveUp(pull)
+    if (!wantsLog) {
+      this.#node.peers.call(peer.address, 'pull', this.#argument(0), done, overdue)
+      return
     }
-    const peer = segment.config.members[member] as Member
-    this.#node.peers.call(peer.address, 'pull', argument, (answer) => {
-      if ('value' in answer) this.#answered(member, peer, answer.value, answer.attachment)
-      if (this.#state === 'asking') this.#ask()
-    })
+    this.#followsNeighbour = false
+    if (!this.#isInZone(peer)) this.#fetchingSinceMs ??= this.#node.now()
+    const argument = (bytesMax: number): Calls['pull']['argument'] | undefined => {
+      if (this.#isAwaited(pull) && this.#isCurrent) return this.#argument(bytesMax)
+      this.#pending.delete(peer.address)
+      if (this.#isAwaited(pull)) this.#pause(0)
+      return undefined
+    }
+    const isUrgent = volume.isRecovering
+    this.#node.peers.transfer(peer.address, { method: 'pull', bytesWanted, isUrgent, argument, done, overdue })
   }
 
-  #answered(member: number, peer: Member, value: Calls['pull']['value'], records: Uint8Array): void {
+  #argument(bytesMax: number): Calls['pull']['argument'] {
+    const { volume, group, config, scl } = this.#segment
+    const { state } = volume
+    return { volume: state.volume, group, volumeEpoch: state.epoch, membershipEpoch: config.epoch, from: scl, bytesMax }
+  }
+
+  #isAwaited(pull: Pull): boolean {
+    return this.#state === 'asking' && this.#awaited === pull
+  }
+
+  /** Continues the round with another member. */
+  #giveUp(pull: Pull): void {
+    if (!this.#isAwaited(pull)) return
+    this.#fetchingSinceMs = undefined
+    this.#ask()
+  }
+
+  /** The member counts as if it had not answered in this round. */
+  #failed(pull: Pull): void {
+    if (pull.round === this.#round) this.#answers.delete(pull.member)
+    this.#giveUp(pull)
+  }
+
+  #ended(pull: Pull, answer: PeerAnswer<'pull'>): void {
+    this.#pending.delete(pull.peer.address)
+    if (this.#state === 'ended') return
+    if ('error' in answer || !this.#isValid(pull, answer.value.report)) {
+      this.#failed(pull)
+      return
+    }
+    const { value, attachment: records } = answer
     const segment = this.#segment
-    if (this.#epoch !== segment.config.epoch || this.#generation !== segment.generation) return
-    const { report, vdl, logFrom } = value
-    if (report.membershipEpoch !== this.#epoch || report.suspect || report.incarnation !== peer.incarnation) return
-    segment.volume.learnVdl(vdl)
+    segment.volume.learnVdl(value.vdl)
+    const hasLog = value.logFrom <= segment.scl
+    const isLogging = hasLog && records.length > 0
+    if (isLogging && !this.#receive(records)) {
+      this.#failed(pull)
+      return
+    }
+    // The records of a late answer are as good as any. Its SCL proves nothing about a round that began after the request.
+    if (pull.round !== this.#round || this.#state === 'idle') return
+    this.#answered(pull, value, isLogging)
+    if (!this.#isAwaited(pull) && this.#state !== 'pausing') return
+    const isNeighbour = pull.member === this.#neighbour()
+    const waits = isNeighbour && hasLog && value.isFetching === true
+    if (pull.wantsLog) this.#followsNeighbour = isNeighbour ? waits : isLogging && !this.#isInZone(pull.peer)
+    if (isLogging) this.#state = 'logging'
+    else if (waits && pull.wantsLog) this.#pause()
+    else this.#ask()
+  }
+
+  #isValid({ peer, generation, epoch }: Pull, report: SegmentReport): boolean {
+    if (epoch !== this.#segment.config.epoch || generation !== this.#segment.generation) return false
+    return !(report.membershipEpoch !== epoch || report.suspect || report.incarnation !== peer.incarnation)
+  }
+
+  #answered({ member, peer, wantsLog }: Pull, { report, logFrom }: Calls['pull']['value'], hasRecords: boolean): void {
+    const { scl } = this.#segment
     this.#answers.set(member, report.scl)
     if (report.kind === 'full') this.#flushedAt.set(peer.incarnation, report.flushed)
-    if (logFrom > segment.scl) {
-      this.#logFrom = this.#logFrom === undefined ? logFrom : minLsn(this.#logFrom, logFrom)
-    } else if (records.length > 0) {
-      // The same member may have more log.
-      this.#asked.delete(member)
-      this.#state = 'logging'
-      this.#receive(member, records)
-    }
+    if (logFrom > scl) this.#logFrom = this.#logFrom === undefined ? logFrom : minLsn(this.#logFrom, logFrom)
+    // The member is asked again if it has more log.
+    else if (hasRecords || (!wantsLog && this.#acceptsLog)) this.#asked.delete(member)
   }
 
-  /** Invalid records count as no answer. */
-  #receive(member: number, records: Uint8Array): void {
+  /** @returns false for invalid records, which count as no answer */
+  #receive(records: Uint8Array): boolean {
     try {
       this.#appends.receiveFromPeer(this.#segment, records)
+      this.#node.count('pulledBytes', records.length)
+      return true
     } catch (error) {
       if (!(error instanceof VolumeError) || error.family === 'invariant') throw error
-      this.#answers.delete(member)
-      this.#asked.add(member)
-      this.#state = 'asking'
+      return false
     }
   }
 
@@ -247,26 +380,31 @@ export class Gossip {
   #unaskedFull(): number | undefined {
     const { config, kind } = this.#segment
     if (kind !== 'tail') return undefined
-    const isUnasked = (m: Member, i: number): boolean =>
-      m.kind === 'full' && !this.#answers.has(i) && !this.#asked.has(i)
+    const isUnasked = (m: Member, i: number): boolean => m.kind === 'full' && !this.#answers.has(i) && this.#mayAsk(i)
     const found = config.members.findIndex(isUnasked)
     return found < 0 ? undefined : found
   }
 
   #conclude(): void {
     this.#state = 'idle'
+    this.#fetchingSinceMs = undefined
     this.#onResult('complete')
     this.#dropFlushed()
   }
 
   #allAsked(): void {
     const { kind, scl } = this.#segment
-    if (this.#logFrom !== undefined && this.#logFrom > scl) {
+    const isLogComing = this.#pending.values().some(({ wantsLog }) => wantsLog)
+    let pauseMs = RETRY_MS
+    if (this.#logFrom !== undefined && this.#logFrom > scl && !isLogComing) {
       const quorum = isSatisfied(readQuorum(this.#segment.config), (m) => this.#answers.has(m))
-      if (kind === 'full') this.#onResult('layersNeeded')
-      else if (quorum) this.#segment.restartLog(this.#logFrom)
+      if (kind === 'full') {
+        this.#onResult('layersNeeded')
+        pauseMs = this.#noLogPauseMs
+        this.#noLogPauseMs = Math.min(2 * pauseMs, Math.max(RETRY_MS, this.#node.options.gossipMs))
+      } else if (quorum) this.#segment.restartLog(this.#logFrom)
     }
-    this.#pause()
+    this.#pause(pauseMs)
   }
 
   /** A tail drops the log that every full member of every set has in layers. */

@@ -4,11 +4,12 @@
  * The source keeps its files open meanwhile. Each copied file is verified; if one is damaged, the source is told to verify
  * its own. When a source fails, the copy starts again with another one. Gossip fetches the log above the layers.
  */
-import type { LayerSource } from '../../protocol/calls.ts'
+import type { Calls, LayerSource } from '../../protocol/calls.ts'
 import { invariant, VolumeError } from '../../protocol/errors.ts'
 import type { Member } from '../../protocol/group.ts'
 import { type Lsn, maxLsn } from '../../protocol/lsn.ts'
 import type { NodeContext } from '../context/node-context.ts'
+import type { PeerAnswer } from '../context/peer-calls.ts'
 import type { DiskFile } from '../disk/disk.ts'
 import { type LayerManifest, type LayerRef, parseLayerManifest } from '../layers/layer-ref.ts'
 import { LayerSet } from '../layers/layer-set.ts'
@@ -16,12 +17,15 @@ import { scrub } from '../layers/scrub.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { BackgroundWork } from '../writing/background-work.ts'
 import { awaitDetached } from './detached-source.ts'
+import { SourcePatience } from './source-patience.ts'
 
 export type LayerCopyState = 'waiting' | 'asking' | 'copying' | 'done'
 
 /** Small enough that the source is never busy long with one piece. */
 const PIECE_BYTES = 512 * 1024
 const RETRY_MS = 200
+/** A third of the time after which the source closes files that are not read (`layer-holds.ts`). */
+const RENEW_HOLD_MS = 10_000
 
 export class LayerCopy {
   readonly #segment: Segment
@@ -43,6 +47,10 @@ export class LayerCopy {
   #offset = 0
   /** Names of the copied files, by the source's. */
   readonly #names = new Map<string, string>()
+  /** Counts the attempts that have failed: their answers are ignored. */
+  #attempt = 0
+  readonly #patience = new SourcePatience()
+  #requestedAtMs = 0
 
   /** @param atLeast the LSN that the layers of a source must reach */
   constructor(segment: Segment, node: NodeContext, work: BackgroundWork, atLeast: Lsn) {
@@ -57,7 +65,15 @@ export class LayerCopy {
   }
 
   tick(): void {
-    if (this.#state === 'waiting' && this.#node.now() >= this.#notBeforeMs) this.#ask()
+    const now = this.#node.now()
+    if (this.#state === 'waiting' && now >= this.#notBeforeMs) this.#ask()
+    if (this.#state !== 'copying') return
+    if (this.#patience.isOver(now)) this.#failed()
+    else if (now - this.#requestedAtMs >= RENEW_HOLD_MS) {
+      // The next piece waits for those of many other segments.
+      const argument = this.#piece(this.#queue[0] as LayerRef, 0)
+      this.#node.peers.call((this.#source as Member).address, 'layerBytes', argument, () => {})
+    }
   }
 
   /** The layers are no longer needed: removes the copied files, and ignores later answers. */
@@ -67,6 +83,7 @@ export class LayerCopy {
   }
 
   #failed(): void {
+    this.#attempt++
     this.#file?.close()
     this.#file = undefined
     this.#listing = undefined
@@ -95,6 +112,8 @@ export class LayerCopy {
     const source = sources[this.#next++ % sources.length] as Member
     this.#source = source
     this.#state = 'asking'
+    this.#patience.begin(this.#node.now())
+    const attempt = this.#attempt
     const { volume, group, config } = segment
     this.#node.peers.call(
       source.address,
@@ -108,9 +127,12 @@ export class LayerCopy {
         atLeast: maxLsn(this.#atLeast, segment.log.from),
       },
       (answer) => {
-        if (this.#state === 'done') return
+        if (this.#attempt !== attempt) return
         if ('error' in answer) this.#failed()
         else this.#guard(() => this.#begin(answer.value))
+      },
+      () => {
+        if (this.#attempt === attempt) this.#failed()
       },
     )
   }
@@ -129,6 +151,7 @@ export class LayerCopy {
       this.#queue.push(ref)
     }
     this.#state = 'copying'
+    this.#requestedAtMs = this.#node.now()
     this.#nextFile()
   }
 
@@ -153,25 +176,44 @@ export class LayerCopy {
       this.#nextFile()
       return
     }
-    const length = Math.min(PIECE_BYTES, ref.fileBytes - this.#offset)
-    const { volume, group } = this.#segment
-    this.#node.peers.call(
-      (this.#source as Member).address,
-      'layerBytes',
-      { volume: volume.state.volume, group, layer: ref.id, offset: this.#offset, length },
-      (answer) => {
-        if (this.#state === 'done') return
-        if ('error' in answer || answer.attachment.length !== length) {
-          this.#failed()
-          return
-        }
-        this.#guard(() => {
-          this.#file?.write(this.#offset, answer.attachment)
-          this.#offset += length
-          this.#nextPiece(ref)
-        })
+    const attempt = this.#attempt
+    let length = Math.min(PIECE_BYTES, ref.fileBytes - this.#offset)
+    this.#node.peers.transfer((this.#source as Member).address, {
+      method: 'layerBytes',
+      bytesWanted: length,
+      argument: (bytesMax) => {
+        length = bytesMax
+        return this.#attempt === attempt ? this.#piece(ref, length) : undefined
       },
-    )
+      overdue: () => {
+        if (this.#attempt === attempt) this.#patience.noteStall(this.#node.now())
+      },
+      done: (answer) => {
+        if (this.#attempt === attempt) this.#guard(() => this.#received(ref, length, answer))
+      },
+    })
+  }
+
+  #piece({ id: layer }: LayerRef, length: number): Calls['layerBytes']['argument'] {
+    this.#requestedAtMs = this.#node.now()
+    const { volume, group } = this.#segment
+    return { volume: volume.state.volume, group, layer, offset: this.#offset, length }
+  }
+
+  #received(ref: LayerRef, length: number, answer: PeerAnswer<'layerBytes'>): void {
+    if ('error' in answer) {
+      const { code, message } = answer.error
+      if (code !== 'TimedOut' && code !== 'Unreachable') throw new VolumeError('Conflict', message)
+      // The source may still hold its files, so only this piece is requested again.
+      this.#patience.noteStall(this.#node.now())
+    } else {
+      if (answer.attachment.length !== length) throw new VolumeError('Corrupt', `layer ${ref.id} is too short`)
+      this.#file?.write(this.#offset, answer.attachment)
+      this.#node.count('copiedBytes', length)
+      this.#offset += length
+      this.#patience.noteProgress(this.#node.now())
+    }
+    this.#nextPiece(ref)
   }
 
   /** Verifies a copied file, about 30 ms for 64 MiB: the source may have damage that it has not found. */

@@ -37,6 +37,7 @@ export class Repairs {
   }
 
   forget(segment: Segment): void {
+    this.#gossip.get(segment)?.end()
     this.#gossip.delete(segment)
     this.#copies.get(segment)?.end()
     this.#copies.delete(segment)
@@ -47,6 +48,11 @@ export class Repairs {
   /** Starts a round of gossip soon: a caller needs proof that the segment is complete. */
   requestGossip(segment: Segment): void {
     this.#gossip.get(segment)?.requestRound()
+  }
+
+  /** @see Gossip.isFetching */
+  isFetching(segment: Segment): boolean {
+    return this.#gossip.get(segment)?.isFetching === true
   }
 
   /** Records that a peer sent are in the log, or could not be written to it. */

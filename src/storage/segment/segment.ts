@@ -223,8 +223,8 @@ export class Segment {
 
   // -------------------------------------------------------------- log
 
-  hasRecord(record: RedoRecord): boolean {
-    return this.#chain.has(record)
+  get chain(): Pick<Chain<LoggedRecord>, 'has' | 'gapEnd'> {
+    return this.#chain
   }
 
   /** Whether the entry of the hot log no longer belongs to this segment's history. */

@@ -22,6 +22,7 @@ import { recordsOfEntry } from '../segment/segment-log.ts'
 import type { SegmentTable } from '../segment/segment-table.ts'
 import type { BackgroundWork } from './background-work.ts'
 import { Staging } from './staging.ts'
+import { WriterStreams } from './writer-streams.ts'
 
 /** An append that is not in the log yet. */
 interface Staged {
@@ -44,13 +45,11 @@ export interface AppendPath {
   readonly onLogged: (segment: Segment) => void
 }
 
-/** Appends are refused when memtables take this many times `memoryBytesMax`. */
-const REFUSE_FACTOR = 2
-
 /** Out-of-order records that a segment keeps. Gossip fetches the others again. */
 const WAITING_MAX = 4096
 
 export class Appends {
+  readonly streams = new WriterStreams()
   readonly #node: NodeContext
   readonly #path: AppendPath
   #staged: Staged[] = []
@@ -78,7 +77,7 @@ export class Appends {
   refusal(segment: Segment, bytes: number): 'DiskFull' | 'Overloaded' | undefined {
     const { space, work } = this.#path
     if (space.refuses(segment.volume.state.volume, bytes)) return 'DiskFull'
-    return work.memoryBytes > this.#node.options.memoryBytesMax * REFUSE_FACTOR ? 'Overloaded' : undefined
+    return work.isOverloaded ? 'Overloaded' : undefined
   }
 
   /** Receives the body of an APPEND. @throws VolumeError `BadRequest`, `Corrupt` when it is malformed */
@@ -101,10 +100,11 @@ export class Appends {
     const entry = this.#staging.copy(body)
     const records = recordsOfEntry(entry)
     checkRecords(segment, records)
-    const fresh = records.some((record) => !segment.hasRecord(record))
+    const fresh = records.some((record) => !segment.chain.has(record))
     const first = records[0]
     const gap = first !== undefined && first.prevGroup > segment.scl && segment.waiting > WAITING_MAX
     const { vdl, groupPoint } = append
+    this.streams.noteAppend(segment, first === undefined ? groupPoint : undefined, this.#node.now())
     if (fresh && !gap) {
       this.#staged.push({ segment, records, entry, vdl, groupPoint, connection })
       return

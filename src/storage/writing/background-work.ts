@@ -41,6 +41,8 @@ const PACED_SHARE = 0.1
 const APPENDING_MS = 3000
 /** The same while the node reports unapplied log: appends may have paused because their writer waits for the job. */
 const APPENDING_BEHIND_MS = 50
+/** Appends are refused when memtables take this many times `memoryBytesMax`. */
+const REFUSE_FACTOR = 2
 /** A failed job is retried after this time. */
 const RETRY_MS = 500
 /** Bytes per millisecond, assumed until a job has been measured. */
@@ -105,6 +107,11 @@ export class BackgroundWork {
   /** Memory of all memtables, in bytes. */
   get memoryBytes(): number {
     return this.#memoryBytes
+  }
+
+  /** Whether memtables are so large that appends must be refused. */
+  get isOverloaded(): boolean {
+    return this.#memoryBytes > this.#node.options.memoryBytesMax * REFUSE_FACTOR
   }
 
   /** How long it would take to apply the log that exceeds the target size of memory. */

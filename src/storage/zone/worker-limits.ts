@@ -16,7 +16,7 @@ export const IDLE = 'it was idle'
 export interface IdleLimits {
   /** The time until the preamble, which clients send immediately. */
   readonly helloMsMax: number
-  /** The time for the rest of a message that has begun, normally milliseconds. */
+  /** The time without further bytes of a message that has begun. */
   readonly messageMsMax: number
   /** The time without progress while replies wait to be read. A process that is only paused continues earlier. */
   readonly unreadMsMax: number
@@ -33,6 +33,7 @@ const IDLE_LIMITS: IdleLimits = {
 
 interface Seen {
   readonly body: Uint8Array
+  readonly heldBytes: number
   readonly sinceMs: number
   readonly queuedBytes: number
   readonly queuedSinceMs: number
@@ -61,10 +62,11 @@ export class ConnectionWatch {
     for (const connection of connections) {
       const before = wasSuspended || connection.isCut ? undefined : this.#seen.get(connection)
       const { decoder, queuedBytes } = connection
-      const { body } = decoder
+      const { body, heldBytes } = decoder
       const now: Seen = {
         body,
-        sinceMs: before?.body === body ? before.sinceMs : nowMs,
+        heldBytes,
+        sinceMs: before?.body === body && before.heldBytes === heldBytes ? before.sinceMs : nowMs,
         queuedBytes,
         queuedSinceMs: queuedBytes > 0 && before?.queuedBytes === queuedBytes ? before.queuedSinceMs : nowMs,
       }

@@ -290,6 +290,7 @@ export class WorkerLoop {
       } else if (decoder.type === MessageType.SEAT) this.#answerSeat(connection)
       else this.#deliver(connection, connection.owner, decoder)
     }
+    if (decoder.heldBytes > 0) connection.owner.node?.receiving?.(connection.id)
     return connection.users.some(({ hasReceived }) => hasReceived)
   }
 

@@ -2,6 +2,7 @@
 import type { SegmentReport } from '../../protocol/calls.ts'
 import type { Member } from '../../protocol/group.ts'
 import { gather } from '../nodes/gather.ts'
+import { pollPauseMs } from '../nodes/poll-pause.ts'
 import type { VolumeDependencies } from '../reading/volume-dependencies.ts'
 import type { Membership } from './membership.ts'
 
@@ -14,7 +15,7 @@ export async function waitUntilCaughtUp(
   nodes: ReadonlySet<string>,
   msMax: number,
 ): Promise<boolean> {
-  const deadlineMs = clock.now() + msMax
+  const beganAtMs = clock.now()
   for (const { volume, groupId, config } of await membership.listGroups()) {
     const waitedFor = config.members.filter(({ node }) => nodes.has(node))
     const reportsOf = async (members: readonly Member[]): Promise<readonly SegmentReport[]> => {
@@ -30,8 +31,8 @@ export async function waitUntilCaughtUp(
     const haveCaughtUp = async (): Promise<boolean> =>
       (await reportsOf(waitedFor)).filter(({ scl, suspect }) => !suspect && scl >= end).length === waitedFor.length
     while (!(await haveCaughtUp())) {
-      if (clock.now() >= deadlineMs) return false
-      await pause(POLL_MS)
+      if (clock.now() - beganAtMs >= msMax) return false
+      await pause(pollPauseMs(POLL_MS, clock.now() - beganAtMs))
     }
   }
   return true

@@ -28,6 +28,7 @@ import {
 import type { NodeId } from '../../protocol/lsn.ts'
 import { isSatisfied } from '../../protocol/quorum.ts'
 import { gather } from '../nodes/gather.ts'
+import { pollPauseMs } from '../nodes/poll-pause.ts'
 import type { VolumeDependencies } from '../reading/volume-dependencies.ts'
 import { ancestorOf, readAncestors } from '../records/ancestors.ts'
 import { changeGroup, readGroup, type Versioned } from '../records/registry-cells.ts'
@@ -181,7 +182,8 @@ export class Membership {
     timeoutMs = CHANGE_MS_MAX,
     isBlocked: (config: GroupConfig) => boolean = () => false,
   ): Promise<GroupConfig> {
-    const deadlineMs = this.#dependencies.clock.now() + timeoutMs
+    const { clock, pause } = this.#dependencies
+    const beganAtMs = clock.now()
     const bounds = new Map<string, number>()
     for (;;) {
       const { record: config } = await readGroup(this.#dependencies.registry, groupId.placement, groupId.group)
@@ -191,10 +193,10 @@ export class Membership {
         const ended = await this.#end(groupId, config, 'forward')
         if (!isJoint(ended)) return ended
       }
-      if (this.#dependencies.clock.now() >= deadlineMs || isBlocked(config)) {
+      if (clock.now() - beganAtMs >= timeoutMs || isBlocked(config)) {
         throw new VolumeError('TimedOut', `the new members of group ${groupId.group} have not caught up`)
       }
-      await this.#dependencies.pause(POLL_MS)
+      await pause(pollPauseMs(POLL_MS, clock.now() - beganAtMs))
     }
   }
 

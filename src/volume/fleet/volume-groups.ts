@@ -14,6 +14,9 @@ import { readCopyCount } from './copy-count.ts'
 import { listNodes } from './fleet-nodes.ts'
 import { chooseMembers } from './placement.ts'
 
+/** Writes wait for a new group, so members behind a slow link are not waited for longer. */
+const ALL_MEMBERS_MS_MAX = 1000
+
 /** Reads the membership of a group, or creates it. A branch uses the memberships of the volume that it comes from. */
 async function readOrCreateMembership(
   dependencies: VolumeDependencies,
@@ -94,11 +97,16 @@ export async function createVolumeGroup(
   const below = ancestorOf(await readAncestors(registry, volume.record), group)
   const quorum = writeQuorum(config)
   const indexes = config.members.map((_, index) => index)
+  let isLate = false
+  const late = dependencies.pause(ALL_MEMBERS_MS_MAX).then(() => {
+    isLate = true
+  })
   const { answers, errors } = await gather(
     indexes,
     (index) => configureMember(dependencies, volume, config, config.members[index] as Member, below, true),
     // All if possible: others start as suspect later, and must prove that they are complete.
-    (all) => all.size === indexes.length,
+    (some) => isLate && isSatisfied(quorum, (member) => some.has(member)),
+    late,
   )
   if (!isSatisfied(quorum, (member) => answers.has(member))) {
     throw new VolumeError(

@@ -72,7 +72,8 @@ describe('a call', () => {
     }
     assert.deepEqual([await timeOut('slow'), await timeOut('slow')], [1000, 1000])
     assert.deepEqual([await timeOut('away'), await timeOut('away')], [1000, 20])
-    transport.arrive('away', encodeResult(1, {}))
+    transport.arrive('away', encodeResult(999, {}))
+    client.tick()
     assert.equal(await timeOut('away'), 1000)
   })
 
@@ -106,8 +107,7 @@ describe('a call', () => {
     call.catch(() => undefined)
     await Promise.resolve()
     assert.equal(state, 'waiting')
-    time.ms = 1_000
-    client.tick()
+    for (; time.ms < 1_000; client.tick()) time.ms += 100
     await assert.rejects(call, hasCode('TimedOut'))
   })
 })
@@ -157,15 +157,37 @@ describe('a read', () => {
     assert.deepEqual([codes(lost.outcomes), codes(other.outcomes)], [['Unreachable'], []])
   })
 
-  it('that was cancelled does not call back', () => {
+  it('waits while the node is sending, unless it has answered a later request', () => {
     const { transport, client, time, read } = setUp()
-    const cancelled = read('a')
-    client.cancelRead(cancelled.number)
-    transport.arrive('a', page(cancelled.number))
-    transport.down('a')
-    time.ms = 10_000
+    const slow = read('a')
+    for (; time.ms < 10_000; time.ms += 100) {
+      transport.acknowledge('a', volumeId(1), {})
+      client.tick()
+    }
+    assert.deepEqual(slow.outcomes, [])
+    transport.arrive('a', page(read('a').number))
     client.tick()
-    assert.deepEqual(cancelled.outcomes, [])
+    assert.deepEqual(codes(slow.outcomes), ['TimedOut'])
+  })
+
+  it('waits longer after a late response', () => {
+    const { transport, client, time, read } = setUp()
+    const codesAfter2s = (): string[] => {
+      const { number, outcomes } = read('a')
+      for (const endMs = time.ms + 2000; time.ms < endMs; client.tick()) time.ms += 100
+      transport.arrive('a', page(number))
+      return codes(outcomes)
+    }
+    assert.deepEqual([codesAfter2s(), codesAfter2s()], [['TimedOut'], ['page']])
+  })
+
+  it('gets a response that arrived while this process was stalled', () => {
+    const { transport, client, time, read } = setUp()
+    const { number, outcomes } = read('a')
+    time.ms = 5000
+    client.tick()
+    transport.arrive('a', page(number))
+    assert.deepEqual(codes(outcomes), ['page'])
   })
 
   it('has a timeout', () => {
@@ -193,9 +215,9 @@ describe('a damaged message', () => {
       transport.arrive('a', new Uint8Array(40).fill(0xff).fill(type, 0, 1))
     }
     transport.arrive('a', damaged)
-    assert.deepEqual(each.outcomes, [])
-    time.ms = 1_000
     client.tick()
+    assert.deepEqual(each.outcomes, [])
+    for (; time.ms < 1_000; client.tick()) time.ms += 100
     assert.deepEqual(codes(each.outcomes), ['TimedOut'])
   })
 })

@@ -1,6 +1,8 @@
 /**
  * Sends requests to storage nodes, matches answers to them, and applies timeouts. Acknowledgements go to the writer of
  * their volume. One client serves all volumes of a program.
+ *
+ * A timeout measures silence: it starts again whenever bytes arrive from the node, and is longer for a node that has been slow.
  */
 import type { Calls, Method, SignedCall } from '../../protocol/calls.ts'
 import { VolumeError } from '../../protocol/errors.ts'
@@ -16,6 +18,7 @@ import {
   type ReadRequest,
 } from '../../protocol/message.ts'
 import { type BlockRun, decodePages, runOfPage } from '../../protocol/pages.ts'
+import { OwnStalls, ResponseTime } from '../../protocol/response-time.ts'
 import { signCall } from '../../storage/node/call-signature.ts'
 import type { Clock } from './clock.ts'
 import type { NodeTransport } from './transport.ts'
@@ -33,16 +36,29 @@ export interface AckListener {
   handleReconnect(address: string): void
 }
 
-interface PendingCall {
+/** The recent speed of a node. */
+interface NodeActivity {
+  readonly responseTime: ResponseTime
+  /** Whether bytes have arrived since the last tick, which saves reading the clock for each message. */
+  isHeard: boolean
+  heardAtMs: number
+  /** When the newest request that it has answered was sent. */
+  answeredSentAtMs: number
+}
+
+interface PendingRequest {
   readonly address: string
-  readonly deadlineMs: number
+  readonly sentAtMs: number
+  /** Undefined: the request waits while the node makes progress. */
+  readonly timeoutMs: number | undefined
+}
+
+interface PendingCall extends PendingRequest {
   readonly resolve: (answer: Answer<Method>) => void
   readonly reject: (error: VolumeError) => void
 }
 
-interface PendingRead {
-  readonly address: string
-  readonly deadlineMs: number
+interface PendingRead extends PendingRequest {
   readonly done: (answer: BlockRun | VolumeError) => void
 }
 
@@ -56,12 +72,12 @@ function tryDecode<T>(read: (body: Uint8Array) => T, body: Uint8Array): T | unde
   }
 }
 
-/** Callers retry after this timeout, perhaps with another node. */
-const CALL_MS_MAX = 1000
+/** Callers retry after this much silence, perhaps with another node. Reads ask a second one long before (`block-reader.ts`). */
+const SILENT_MS_MAX = 1000
+/** The limit for a request to a node that keeps sending. 4 MiB of frames may be ahead of it, which take 34 s at 1 Mbit/s. */
+const REQUEST_MS_MAX = 60_000
 /** The timeout for a node that is away and has left a call unanswered. A later answer ends this treatment. */
 const AWAY_CALL_MS_MAX = 20
-/** A second node is asked long before this timeout (`block-reader.ts`). */
-const READ_MS_MAX = 1000
 
 export class NodeClient {
   readonly transport: NodeTransport
@@ -72,6 +88,10 @@ export class NodeClient {
   readonly #unanswered = new Set<string>()
   readonly #calls = new Map<number, PendingCall>()
   readonly #reads = new Map<number, PendingRead>()
+  /** Requests that have timed out, oldest first. Their responses still tell how slow the node is. */
+  readonly #expired = new Map<number, PendingRequest>()
+  readonly #activity = new Map<string, NodeActivity>()
+  readonly #stalls: OwnStalls
   /** The pending calls that are probes. */
   #probes = 0
   /** A volume has two listeners for a moment when a program opens it again. */
@@ -82,6 +102,8 @@ export class NodeClient {
     this.transport = transport
     this.clock = clock
     transport.onMessage((address, type, body) => this.#message(address, type, body))
+    this.#stalls = new OwnStalls(clock.now())
+    transport.onReceiving?.((address) => this.#heard(address))
     transport.onDown((address) => this.#down(address))
     transport.onUp((address) => {
       for (const listeners of this.#listeners.values())
@@ -100,12 +122,20 @@ export class NodeClient {
     return number
   }
 
-  /** @throws VolumeError the node's error, `Unreachable` or `TimedOut` */
+  /** The time of the last tick before which bytes arrived from a node. */
+  heardAtMs(address: string): number {
+    return this.#activityOf(address).heardAtMs
+  }
+
+  /**
+   * @param timeoutMs a fixed limit, for callers that have no use for a later response
+   * @throws VolumeError the node's error, `Unreachable` or `TimedOut`
+   */
   call<M extends Method>(
     address: string,
     method: M,
     argument: Calls[M]['argument'],
-    timeoutMs: number = CALL_MS_MAX,
+    timeoutMs?: number,
     proof?: string,
   ): Promise<Answer<M>> {
     return new Promise((resolve, reject) => {
@@ -113,7 +143,8 @@ export class NodeClient {
       const isFutile = this.#unanswered.has(address) && this.isAway(address)
       const pending: PendingCall = {
         address,
-        deadlineMs: this.clock.now() + (isFutile ? Math.min(timeoutMs, AWAY_CALL_MS_MAX) : timeoutMs),
+        sentAtMs: this.clock.now(),
+        timeoutMs: isFutile ? Math.min(timeoutMs ?? AWAY_CALL_MS_MAX, AWAY_CALL_MS_MAX) : timeoutMs,
         resolve: resolve as PendingCall['resolve'],
         reject,
       }
@@ -137,26 +168,21 @@ export class NodeClient {
     argument: Calls[M]['argument'],
   ): Promise<Answer<M>> {
     const proof = orderKey === undefined ? undefined : signCall(orderKey, method, argument)
-    return this.call(address, method, argument, CALL_MS_MAX, proof)
+    return this.call(address, method, argument, undefined, proof)
   }
 
   /**
    * `done` is called once, with an error or the first blocks of the request, which are valid during the call only.
-   * @returns the number of the request, for `cancelRead`
+   * @returns the number of the request
    */
   read(address: string, read: Omit<ReadRequest, 'request'>, done: (answer: BlockRun | VolumeError) => void): number {
     const request = this.#number()
-    this.#reads.set(request, { address, deadlineMs: this.clock.now() + READ_MS_MAX, done })
+    this.#reads.set(request, { address, sentAtMs: this.clock.now(), timeoutMs: undefined, done })
     if (!this.transport.send(address, [encodeRead({ ...read, request })])) {
       this.#reads.delete(request)
       done(new VolumeError('Unreachable', `${address} is unreachable`))
     }
     return request
-  }
-
-  /** Ignores the answer to a read. */
-  cancelRead(request: number): void {
-    this.#reads.delete(request)
   }
 
   listen(volume: VolumeId, listener: AckListener): void {
@@ -170,8 +196,32 @@ export class NodeClient {
     if (listeners?.size === 0) this.#listeners.delete(volume)
   }
 
-  #message(address: string, type: number, body: Uint8Array): void {
+  #activityOf(address: string): NodeActivity {
+    let activity = this.#activity.get(address)
+    if (activity === undefined) {
+      const never = Number.NEGATIVE_INFINITY
+      activity = { responseTime: new ResponseTime(), isHeard: false, heardAtMs: never, answeredSentAtMs: never }
+      this.#activity.set(address, activity)
+    }
+    return activity
+  }
+
+  #heard(address: string): void {
     if (this.#unanswered.size > 0) this.#unanswered.delete(address)
+    this.#activityOf(address).isHeard = true
+  }
+
+  /** Records the response time of a request that is pending or has expired. */
+  #measure(request: number, pending: PendingRequest | undefined = this.#expired.get(request)): void {
+    if (pending === undefined) return
+    this.#expired.delete(request)
+    const activity = this.#activityOf(pending.address)
+    activity.responseTime.measure(pending.sentAtMs, this.clock.now())
+    activity.answeredSentAtMs = Math.max(activity.answeredSentAtMs, pending.sentAtMs)
+  }
+
+  #message(address: string, type: number, body: Uint8Array): void {
+    this.#heard(address)
     switch (type) {
       case MessageType.ACK: {
         const ack = tryDecode(decodeAck, body)
@@ -206,6 +256,7 @@ export class NodeClient {
 
   #endRead(request: number, answerOf: (address: string) => BlockRun | VolumeError): void {
     const pending = this.#reads.get(request)
+    this.#measure(request, pending)
     if (pending === undefined) return
     this.#reads.delete(request)
     pending.done(answerOf(pending.address))
@@ -215,6 +266,7 @@ export class NodeClient {
     const result = tryDecode(decodeResult, body)
     if (result === undefined) return
     const pending = this.#calls.get(result.request)
+    this.#measure(result.request, pending)
     if (pending === undefined) return
     this.#calls.delete(result.request)
     const { outcome, attachment } = result
@@ -236,16 +288,39 @@ export class NodeClient {
     }
   }
 
+  #isExpired({ address, sentAtMs, timeoutMs }: PendingRequest, now: number): boolean {
+    const waitedMs = now - sentAtMs
+    if (waitedMs < (timeoutMs ?? SILENT_MS_MAX)) return false
+    const { responseTime, heardAtMs, answeredSentAtMs } = this.#activityOf(address)
+    // A node answers in order, so a request that a later one has overtaken is lost.
+    if (timeoutMs !== undefined || answeredSentAtMs > sentAtMs || waitedMs >= REQUEST_MS_MAX) return true
+    return now - Math.max(sentAtMs, heardAtMs) >= responseTime.timeoutMs(SILENT_MS_MAX, now)
+  }
+
   tick(): void {
     const now = this.clock.now()
+    for (const activity of this.#activity.values()) {
+      if (activity.isHeard) activity.heardAtMs = now
+      activity.isHeard = false
+    }
+    if (!this.#stalls.skipsTick(now)) this.#expire(now)
+  }
+
+  #expire(now: number): void {
+    for (const [request, { sentAtMs }] of this.#expired) {
+      if (now - sentAtMs < REQUEST_MS_MAX) break
+      this.#expired.delete(request)
+    }
     for (const [request, pending] of this.#reads) {
-      if (pending.deadlineMs > now) continue
+      if (!this.#isExpired(pending, now)) continue
       this.#reads.delete(request)
+      this.#expired.set(request, pending)
       pending.done(new VolumeError('TimedOut', `${pending.address} did not answer a read`))
     }
     for (const [request, pending] of this.#calls) {
-      if (pending.deadlineMs > now) continue
+      if (!this.#isExpired(pending, now)) continue
       this.#calls.delete(request)
+      this.#expired.set(request, pending)
       if (this.isAway(pending.address)) this.#unanswered.add(pending.address)
       pending.reject(new VolumeError('TimedOut', `${pending.address} did not answer in time`))
     }

@@ -26,8 +26,12 @@ import type { NodeTransport } from './transport.ts'
 const QUEUED_BYTES_MAX = 32 << 20
 const PAUSE_MS_MIN = 50
 const PAUSE_MS_MAX = 1000
-/** A suspended process accepts connections but does not answer. */
-const CONNECT_MS_MAX = 2000
+/**
+ * A suspended process accepts connections but does not answer. The timeout doubles each time it expires, as a connection
+ * through the relay takes four round trips.
+ */
+const CONNECT_MS_MIN = 2000
+const CONNECT_MS_MAX = 8000
 /** A lost connection is not established again if nothing was sent to the address for this long. */
 const UNUSED_MS_MAX = 10_000
 /** Messages up to this size are copied and sent together. */
@@ -46,6 +50,7 @@ interface Link {
   /** The timeout while connecting, the pause while waiting. */
   timer: NodeJS.Timeout | undefined
   pauseMs: number
+  connectMs: number
   usedAtMs: number
   /** Known once the node has answered, if it shares its thread. */
   seat: Seat | undefined
@@ -93,6 +98,7 @@ export class SocketTransport implements NodeTransport {
   /** Links with a batch to send. */
   #unsent: Link[] = []
   #onMessage: (address: string, type: number, body: Uint8Array) => void = () => {}
+  #onReceiving: (address: string) => void = () => {}
   #onDown: (address: string) => void = () => {}
   #onUp: (address: string) => void = () => {}
   #onSend: () => void = () => {}
@@ -106,6 +112,10 @@ export class SocketTransport implements NodeTransport {
 
   onMessage(handler: (address: string, type: number, body: Uint8Array) => void): void {
     this.#onMessage = handler
+  }
+
+  onReceiving(handler: (address: string) => void): void {
+    this.#onReceiving = handler
   }
 
   onDown(handler: (address: string) => void): void {
@@ -230,6 +240,7 @@ export class SocketTransport implements NodeTransport {
       batchBytes: 0,
       timer: undefined,
       pauseMs: PAUSE_MS_MIN,
+      connectMs: CONNECT_MS_MIN,
       usedAtMs: 0,
       seat: undefined,
       neighbours: [],
@@ -261,7 +272,10 @@ export class SocketTransport implements NodeTransport {
     }
     const socket: Socket = new Socket({ fd: link.fd, onread })
     link.socket = socket
-    link.timer = setTimeout(() => this.#disconnected(link, socket, 'no answer'), CONNECT_MS_MAX)
+    link.timer = setTimeout(() => {
+      link.connectMs = Math.min(2 * link.connectMs, CONNECT_MS_MAX)
+      this.#disconnected(link, socket, 'no answer')
+    }, link.connectMs)
     socket.on('error', (error) => this.#disconnected(link, socket, error.message))
     socket.on('close', () => this.#disconnected(link, socket, 'the node closed the connection'))
     socket.write(preamble())
@@ -276,6 +290,7 @@ export class SocketTransport implements NodeTransport {
       else if (type === MessageType.SHARED) this.#receivedShared(link, body)
       else this.#onMessage(link.address, type, body)
     }
+    if (decoder.heldBytes > 0) this.#onReceiving(link.address)
   }
 
   #receivedShared(link: Link, bytes: Uint8Array): void {
@@ -313,6 +328,7 @@ export class SocketTransport implements NodeTransport {
       clearTimeout(link.timer)
       link.state = 'up'
       link.pauseMs = PAUSE_MS_MIN
+      link.connectMs = CONNECT_MS_MIN
       this.#onUp(link.address)
     }
     return found

@@ -15,6 +15,8 @@ export interface NodeTransport {
   send(address: string, parts: readonly Uint8Array[]): boolean
   /** Sets the only handler. `body` excludes the type byte and is valid during the call only. */
   onMessage(handler: (address: string, type: number, body: Uint8Array) => void): void
+  /** A part of a message has arrived, so the node is alive. Transports that deliver messages at once need not tell. */
+  onReceiving?(handler: (address: string) => void): void
   /** A connection was lost or could not be established: pending requests may be lost. Calls may repeat. */
   onDown(handler: (address: string) => void): void
   /** A connection was established. */

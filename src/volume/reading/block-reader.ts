@@ -4,7 +4,8 @@
  *
  * A request goes to the member with the lowest latency, weighted by its pending requests, as a scan reads dozens of
  * blocks at once. One request in 64 goes to another member, to update its latency. When an answer takes several times
- * the usual latency, a second member is asked, and the first answer counts (a hedged request).
+ * the usual latency, a second member is asked, and the first answer counts (a hedged request). A request that has lost stays
+ * pending, as it still occupies its member's link.
  */
 import { VolumeError } from '../../protocol/errors.ts'
 import type { GroupConfig, Member } from '../../protocol/group.ts'
@@ -30,11 +31,12 @@ interface PendingRead {
   /** How much longer than a read of one block it takes. */
   readonly weight: number
   readonly candidates: Member[]
-  readonly started: Map<string, number>
-  /** Addresses by request number. */
-  readonly requests: Map<number, string>
+  /** The addresses that have not answered yet, and when they were asked. */
+  readonly asked: Map<string, number>
   readonly done: (outcome: BlockRun | VolumeError) => void
   hedgeAtMs: number
+  /** The time from the last request to `hedgeAtMs`. */
+  hedgeAfterMs: number
   last: VolumeError | undefined
 }
 
@@ -42,6 +44,10 @@ interface PendingRead {
 const PROBE_EVERY = 64
 const HEDGE_MS_MIN = 1
 const HEDGE_FACTOR = 4
+/** Members with a higher latency may be behind the same slow link, where a second request only delays the first. */
+const FAST_MS_MAX = 50
+/** The latency that a member counts with until it has answered: less than any other, so that it is tried. */
+const UNKNOWN_MS = 0.001
 /** Weight of the newest measurement in a member's average latency. */
 const LATENCY_WEIGHT = 0.1
 /** The number of pending requests at which a member's latency counts twice. */
@@ -76,10 +82,10 @@ export class BlockReader {
       read,
       weight: 1 + (read.count - 1) / BLOCKS_PER_WEIGHT,
       candidates,
-      started: new Map(),
-      requests: new Map(),
+      asked: new Map(),
       done,
       hedgeAtMs: 0,
+      hedgeAfterMs: 0,
       last: undefined,
     }
     this.#outstanding.add(outstanding)
@@ -89,22 +95,25 @@ export class BlockReader {
   #order({ config, mayBeBehind }: BlockRead): Member[] {
     const members = config.members.filter(({ kind }) => kind === 'full')
     members.sort((a, b) => this.#cost(a.address) - this.#cost(b.address))
-    if (++this.#reads % PROBE_EVERY === 0) members.push(members.shift() as Member)
+    // Requests must not pile up at a slow member.
+    const isProbe = ++this.#reads % PROBE_EVERY === 0 && !this.#busy.get(members[1]?.address ?? '')
+    if (isProbe) members.push(members.shift() as Member)
     return mayBeBehind === undefined ? members : members.sort((a, b) => Number(mayBeBehind(a)) - Number(mayBeBehind(b)))
   }
 
   #cost(address: string): number {
-    return (this.#latencyMs.get(address) ?? 0) * (1 + (this.#busy.get(address) ?? 0) / BUSY_REQUESTS)
+    return (this.#latencyMs.get(address) ?? UNKNOWN_MS) * (1 + (this.#busy.get(address) ?? 0) / BUSY_REQUESTS)
   }
 
   #count(address: string, more: number): void {
+    // Weights are multiples of 1/16, so the sums are exact.
     this.#busy.set(address, (this.#busy.get(address) ?? 0) + more)
   }
 
   #ask(outstanding: PendingRead): void {
     const member = outstanding.candidates.shift()
     if (member === undefined) {
-      if (outstanding.requests.size === 0) {
+      if (outstanding.asked.size === 0) {
         this.#finish(
           outstanding,
           outstanding.last ?? new VolumeError('Unreachable', 'all full members are unreachable'),
@@ -118,34 +127,29 @@ export class BlockReader {
     const { address } = member
     const { weight, read } = outstanding
     const { volume, config, block, count, volumeEpoch, readPoint, minScl } = read
-    outstanding.started.set(address, now)
     const usualMs = (this.#latencyMs.get(address) ?? HEDGE_MS_MIN) * weight
-    outstanding.hedgeAtMs = now + Math.max(HEDGE_MS_MIN, usualMs * HEDGE_FACTOR)
-    let request = 0
-    let answered = false
-    request = this.#client.read(
+    outstanding.hedgeAfterMs = Math.max(HEDGE_MS_MIN, usualMs * HEDGE_FACTOR)
+    outstanding.hedgeAtMs = now + outstanding.hedgeAfterMs
+    outstanding.asked.set(address, now)
+    this.#count(address, weight)
+    this.#client.read(
       address,
       { volume, group: config.group, block, count, volumeEpoch, membershipEpoch: config.epoch, readPoint, minScl },
       (outcome) => {
-        answered = true
-        if (outstanding.requests.delete(request)) this.#count(address, -weight)
-        this.#answered(outstanding, address, outcome)
+        outstanding.asked.delete(address)
+        this.#count(address, -weight)
+        if (!(outcome instanceof VolumeError)) this.#measure(address, (this.#client.clock.now() - now) / weight)
+        else if (outcome.code === 'TimedOut' || outcome.code === 'Unreachable') this.#measure(address, 1000)
+        if (this.#outstanding.has(outstanding)) this.#answered(outstanding, outcome)
       },
     )
-    if (answered) return
-    outstanding.requests.set(request, address)
-    this.#count(address, weight)
   }
 
-  #answered(outstanding: PendingRead, address: string, outcome: BlockRun | VolumeError): void {
-    if (!this.#outstanding.has(outstanding)) return
+  #answered(outstanding: PendingRead, outcome: BlockRun | VolumeError): void {
     if (!(outcome instanceof VolumeError)) {
-      const ms = this.#client.clock.now() - (outstanding.started.get(address) as number)
-      this.#measure(address, ms / outstanding.weight)
       this.#finish(outstanding, outcome)
       return
     }
-    if (outcome.code === 'TimedOut' || outcome.code === 'Unreachable') this.#measure(address, 1000)
     const { code } = outcome
     if (code === 'ReadPointTooOld' || code === 'StaleVolumeEpoch' || code === 'StaleMembership') {
       this.#finish(outstanding, outcome)
@@ -163,18 +167,25 @@ export class BlockReader {
 
   #finish(outstanding: PendingRead, outcome: BlockRun | VolumeError): void {
     this.#outstanding.delete(outstanding)
-    for (const [request, address] of outstanding.requests) {
-      this.#client.cancelRead(request)
-      this.#count(address, -outstanding.weight)
+    // Members that have lost are at least this slow. They must not get the next requests before they have answered.
+    for (const [address, askedAtMs] of outstanding.asked) {
+      const ms = (this.#client.clock.now() - askedAtMs) / outstanding.weight
+      if (ms > (this.#latencyMs.get(address) ?? 0)) this.#measure(address, ms)
     }
     outstanding.done(outcome)
+  }
+
+  /** Whether the next member is known to be fast, or those that were asked are silent. */
+  #mayHedge({ candidates: [next], asked, hedgeAfterMs }: PendingRead, now: number): boolean {
+    if (next === undefined || (this.#latencyMs.get(next.address) ?? FAST_MS_MAX) < FAST_MS_MAX) return true
+    return asked.keys().every((address) => now - this.#client.heardAtMs(address) >= hedgeAfterMs)
   }
 
   /** Sends hedged requests for slow reads. Call it every few milliseconds. */
   tick(): void {
     const now = this.#client.clock.now()
     for (const outstanding of this.#outstanding) {
-      if (now < outstanding.hedgeAtMs) continue
+      if (now < outstanding.hedgeAtMs || !this.#mayHedge(outstanding, now)) continue
       this.hedged++
       this.#ask(outstanding)
     }

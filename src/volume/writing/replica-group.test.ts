@@ -30,7 +30,7 @@ function sendAll(group: ReplicaGroup, name: string): Lsn[] {
   const ends: Lsn[] = []
   const replica = at(group, name)
   for (let [next] = group.nextFrames(replica, 0); next !== undefined; [next] = group.nextFrames(replica, 0)) {
-    replica.sentLsn = next.last
+    group.markSent(replica, [next])
     ends.push(next.last)
   }
   return ends
@@ -141,22 +141,53 @@ describe('probes', () => {
   })
 })
 
-describe('after a probe', () => {
-  it('frames are sent again to a member without progress', () => {
-    const group = groupWith(4)
-    sendAll(group, 'a')
-    ack(group, 'a', 100)
-    group.expectProbeAnswer(at(group, 'a'))
-    ack(group, 'a', 100)
+describe('a member with a gap', () => {
+  it('gets only as many frames as it can keep, and the others when its peers have filled the gap', () => {
+    const group = groupWith(0)
+    for (let i = 1; i <= 5; i++) group.addFrame(frame(i * 100, (i + 1) * 100, 100_000))
     assert.deepEqual(sendAll(group, 'a'), [200, 300, 400])
+    ack(group, 'a', 400)
+    assert.deepEqual(sendAll(group, 'a'), [500, 600])
+  })
+})
+
+describe('after a probe', () => {
+  /** Member a was sent four frames and marker 7, and then a fifth frame. */
+  function checking() {
+    const group = groupWith(4)
+    const a = at(group, 'a')
+    sendAll(group, 'a')
+    a.check = { marker: 7, sentLsn: a.sentLsn, isAnswered: false }
+    group.addFrame(frame(400, 500))
+    sendAll(group, 'a')
+    return { group, a }
+  }
+
+  it('frames are sent again only when the member has answered the marker behind them', () => {
+    const { group, a } = checking()
+    for (const marker of [6, 7]) {
+      ack(group, 'a', 100)
+      assert.deepEqual(sendAll(group, 'a'), [])
+      group.handleMarker(a, marker)
+    }
+    ack(group, 'a', 100)
+    assert.deepEqual(sendAll(group, 'a'), [200, 300, 400, 500])
   })
 
-  it('no frame is sent twice to a member with progress', () => {
-    const group = groupWith(4)
-    sendAll(group, 'a')
-    group.expectProbeAnswer(at(group, 'a'))
-    ack(group, 'a', 200)
+  it('no frame is sent twice to a member that has all frames before the marker', () => {
+    const { group, a } = checking()
+    group.handleMarker(a, 7)
+    ack(group, 'a', 400)
     assert.deepEqual(sendAll(group, 'a'), [])
+  })
+
+  it('frames that a member has refused are sent again when it accepts log', () => {
+    const { group, a } = checking()
+    group.handleMarker(a, 7)
+    group.handleAck(a, lsn(300), 'DiskFull', 0, 0)
+    assert.deepEqual(sendAll(group, 'a'), [])
+    ack(group, 'a', 300)
+    assert.deepEqual(sendAll(group, 'a'), [400, 500])
   })
 
   it('a new connection carries no frames until the member has answered', () => {

@@ -7,7 +7,16 @@ import { copyRules, type GroupConfig, isJoint, type Member, nextMembers, writeQu
 import { type GroupIndex, type Lsn, ZERO_LSN } from '../../protocol/lsn.ts'
 import type { Status } from '../../protocol/message.ts'
 import { type Quorum, quorumLsn } from '../../protocol/quorum.ts'
+import { RECORD_HEADER_BYTES } from '../../protocol/record.ts'
 import { type Frame, FrameBuilder, FrameMemory } from './frame.ts'
+
+/** A marker was sent behind the frames up to `sentLsn` (`replication.ts`). */
+interface LossCheck {
+  readonly marker: number
+  readonly sentLsn: Lsn
+  /** Whether the node has answered the marker: all later acknowledgements cover these frames, unless they are lost. */
+  isAnswered: boolean
+}
 
 /** A copy of the group, as the writer knows it. */
 export interface Replica {
@@ -18,22 +27,29 @@ export interface Replica {
   applyDelayMs: number
   /** Frames up to this LSN were given to its connection. */
   sentLsn: Lsn
-  /**
-   * `probing`: it made no progress, and a probe requests its SCL. `paused`: its connection is new, and frames in the
-   * old one may be lost, so nothing is sent until it has acknowledged its SCL.
-   */
-  sending: 'streaming' | 'probing' | 'paused'
+  /** `paused`: its connection is new, and frames in the old one may be lost, so nothing is sent until it has acknowledged its SCL. */
+  sending: 'streaming' | 'paused'
+  /** Set while the writer finds out whether frames that it has not acknowledged are lost, or only slow. */
+  check: LossCheck | undefined
+  /** Frames up to this LSN were not sent to it. Until it has them from its peers, later ones wait in its memory. */
+  gapLsn: Lsn
+  /** The bytes that were sent to it above `gapLsn`. */
+  bytesAboveGap: number
   /** Whether its frames wait for a tick, because others form a write quorum. */
   isHeldBack: boolean
   /** When it last made progress, or was sent a frame after acknowledging everything. */
   progressAtMs: number
   /** A probe is sent after this time without progress. Doubles with each probe. */
   probeAfterMs: number
+  /** The time since which it lacks durable log, and when it is next told so; undefined while it has everything. */
+  lag: { readonly sinceMs: number; probeAtMs: number } | undefined
 }
 
 /** A node is silent for about this long during a large write. A probe costs little. */
 const PROBE_AFTER_MS_MIN = 50
 const PROBE_AFTER_MS_MAX = 2000
+/** A node keeps 4,096 records behind a gap (`storage/writing/appends.ts`), and would discard more. Each has at least 60 bytes. */
+const BYTES_ABOVE_GAP_MAX = 4096 * RECORD_HEADER_BYTES
 
 export class ReplicaGroup {
   readonly group: GroupIndex
@@ -89,9 +105,13 @@ export class ReplicaGroup {
           applyDelayMs: 0,
           sentLsn: ZERO_LSN,
           sending: 'streaming',
+          check: undefined,
+          gapLsn: ZERO_LSN,
+          bytesAboveGap: 0,
           isHeldBack: false,
           progressAtMs: nowMs,
           probeAfterMs: PROBE_AFTER_MS_MIN,
+          lag: undefined,
         },
     )
     this.#byZone = this.#replicas.toSorted(
@@ -139,11 +159,26 @@ export class ReplicaGroup {
   /** Marks all frames as sent to a replica that is unreachable, so that none is kept for it. */
   skipFrames(replica: Replica): void {
     replica.sentLsn = this.#frames.at(-1)?.last ?? replica.sentLsn
+    replica.gapLsn = replica.sentLsn
+    replica.bytesAboveGap = 0
+  }
+
+  /** Records that the result of `nextFrames` was given to a replica's connection. */
+  markSent(replica: Replica, frames: readonly Frame[]): void {
+    for (const { after, last, message } of frames) {
+      if (after > replica.sentLsn) {
+        replica.gapLsn = after
+        replica.bytesAboveGap = 0
+      }
+      replica.sentLsn = last
+      replica.bytesAboveGap += message.length
+    }
   }
 
   /** The next frames to send to a replica: as many as fit into `bytesMax`, and at least one if there is any. */
   nextFrames(replica: Replica, bytesMax: number): readonly Frame[] {
     if (replica.sending === 'paused' || replica.isHeldBack) return []
+    if (replica.scl < replica.gapLsn && replica.bytesAboveGap >= BYTES_ABOVE_GAP_MAX) return []
     const frames = this.#frames
     let low = frames.length
     // Nearly always it is the last frame, or there is none.
@@ -184,17 +219,23 @@ export class ReplicaGroup {
   }
 
   /**
-   * Updates a replica. Connections preserve the order of messages: when the answer to a probe does not cover frames
-   * that were sent before the probe, they were refused or lost, and are sent again.
+   * Updates a replica. Connections preserve the order of messages: when an acknowledgement behind a marker does not
+   * cover the frames before the marker, they were refused or lost, and are sent again.
    * @returns whether its SCL changed
    */
   handleAck(replica: Replica, scl: Lsn, status: Status, applyDelayMs: number, nowMs: number): boolean {
     replica.status = status
     replica.applyDelayMs = applyDelayMs
     const at = status === 'Ok' || status === 'DiskFull' || status === 'Overloaded' ? scl : ZERO_LSN
-    const isStuck = replica.sending === 'probing' && at <= replica.scl
+    const { check } = replica
+    // Frames are of no use to a member that refuses them, or lacks earlier ones.
+    const canUseFrames = status === 'Ok' && at >= (this.#frames[0]?.after ?? at)
+    const isStuck = check?.isAnswered === true && at < check.sentLsn && canUseFrames
+    const rewinds = replica.sending === 'paused' || isStuck
+    if (rewinds) replica.gapLsn = ZERO_LSN
+    if (check !== undefined && (rewinds || at >= check.sentLsn)) replica.check = undefined
     // It may have got later records from its peers already.
-    if (replica.sending === 'paused' || isStuck || at > replica.sentLsn) replica.sentLsn = at
+    if (rewinds || at > replica.sentLsn) replica.sentLsn = at
     replica.sending = 'streaming'
     if (at === replica.scl) return false
     // The SCL decreases only when a node has lost log.
@@ -221,12 +262,29 @@ export class ReplicaGroup {
     replica.progressAtMs = nowMs
     if (queuedBytes > 0) return false
     replica.probeAfterMs = Math.min(replica.probeAfterMs * 2, PROBE_AFTER_MS_MAX)
-    this.expectProbeAnswer(replica)
     return true
   }
 
-  expectProbeAnswer(replica: Replica): void {
-    if (replica.sending === 'streaming') replica.sending = 'probing'
+  /**
+   * Whether a regular probe should be skipped. Those to a replica that is catching up become rare, as they use its link.
+   * @param point the group's last durable record
+   */
+  skipsProbe(replica: Replica, point: Lsn, nowMs: number): boolean {
+    if (replica.scl >= point) {
+      replica.lag = undefined
+      return false
+    }
+    replica.lag ??= { sinceMs: nowMs, probeAtMs: nowMs }
+    const { lag } = replica
+    // A probe tells the node to fetch what it lacks from its peers, so it must not overtake frames that wait here.
+    if (nowMs < lag.probeAtMs || this.nextFrames(replica, 0).length > 0) return true
+    lag.probeAtMs = nowMs + Math.min((nowMs - lag.sinceMs) / 4, PROBE_AFTER_MS_MAX)
+    return false
+  }
+
+  /** Records that a node has answered a marker. */
+  handleMarker(replica: Replica, marker: number): void {
+    if (replica.check?.marker === marker) replica.check.isAnswered = true
   }
 
   /** Call it when the replica's connection was established again. */

@@ -6,6 +6,9 @@
  * segment, or reads a newer membership. Slow members do not delay others. They get frames as fast as their connection
  * accepts them. Frames that are on a write quorum are kept for them up to a limit; they get older log from their peers.
  *
+ * Frames are only sent again when they are known to be lost. A member without progress is sent a *marker*: an empty APPEND for a
+ * group that cannot exist. It travels behind the frames, and nodes of all versions name that group in their refusal.
+ *
  * With `holdsBackSurplus`, a frame that a `sync` waits for goes to a write quorum at once, and to the others with a later tick.
  * They then log many frames as one, with one flush. If a member of that quorum is slow, frames pause, and the next tick ends the
  * wait for it.
@@ -14,7 +17,7 @@ import type { VolumeState } from '../../protocol/calls.ts'
 import type { Durability } from '../../protocol/durability.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import type { GroupConfig } from '../../protocol/group.ts'
-import { type GroupIndex, type Lsn, ZERO_LSN } from '../../protocol/lsn.ts'
+import { type GroupIndex, groupIndex, type Lsn, ZERO_LSN } from '../../protocol/lsn.ts'
 import { type Ack, APPEND_HEADER_BYTES, writeAppendHeader } from '../../protocol/message.ts'
 import { mayHaveOldMembership } from '../reading/block-reader.ts'
 import { isAnsweredSoon } from '../registry/registry-absence.ts'
@@ -48,6 +51,9 @@ const STREAMING_MS = 5
 const HOLD_BACK_MS = 25
 /** Bytes queued in one node's connection, at most. Further frames wait here, where all slow members share them. */
 const QUEUED_BYTES_MAX = 4 * 1024 * 1024
+/** The group numbers of markers are the highest of 32 bits. */
+const MARKERS = 2 ** 20
+const FIRST_MARKER = 2 ** 32 - MARKERS
 
 export class Replication {
   readonly stats = { framesSent: 0, bytesSent: 0, resends: 0, dropped: 0 }
@@ -69,6 +75,7 @@ export class Replication {
   #sentAtMs = Number.NEGATIVE_INFINITY
   #sentVdl: Lsn = ZERO_LSN
   #throttled = false
+  #markers = 0
 
   constructor(
     volume: VolumeState,
@@ -181,7 +188,7 @@ export class Replication {
     if (last === undefined) return false
     if (this.#dependencies.client.transport.bufferedBytes(replica.member.address) > QUEUED_BYTES_MAX) return false
     const isAccepted = this.#send(replica, frames[0] === fresh ? [last.message] : this.#merge(group, frames))
-    if (isAccepted) replica.sentLsn = last.last
+    if (isAccepted) group.markSent(replica, frames)
     else group.skipFrames(replica)
     return isAccepted
   }
@@ -196,10 +203,10 @@ export class Replication {
     return [header, ...frames.map(({ message }) => message.subarray(APPEND_HEADER_BYTES))]
   }
 
-  #writeHeader(group: ReplicaGroup, message: Uint8Array): void {
+  #writeHeader(group: ReplicaGroup, message: Uint8Array, index = group.group): void {
     writeAppendHeader(message, new DataView(message.buffer, message.byteOffset, message.length), {
       volume: this.#volume.volume,
-      group: group.group,
+      group: index,
       volumeEpoch: this.#volume.epoch,
       membershipEpoch: group.config.epoch,
       vdl: this.#durability.vdl,
@@ -216,10 +223,26 @@ export class Replication {
   }
 
   /** Sends an APPEND without records, which the node acknowledges with its SCL. */
-  #probe(group: ReplicaGroup, replica: Replica): void {
+  #probe(group: ReplicaGroup, replica: Replica, index = group.group): void {
     const message = new Uint8Array(APPEND_HEADER_BYTES)
-    this.#writeHeader(group, message)
+    this.#writeHeader(group, message, index)
     this.#send(replica, [message])
+  }
+
+  /** Finds out whether the frames that a replica has not acknowledged must be sent again. */
+  #checkForLoss(group: ReplicaGroup, replica: Replica): void {
+    const { sentLsn, scl } = replica
+    if (sentLsn > scl)
+      replica.check ??= { marker: FIRST_MARKER + (this.#markers++ % MARKERS), sentLsn, isAnswered: false }
+    if (replica.check?.isAnswered === false) this.#probe(group, replica, groupIndex(replica.check.marker))
+    this.#probe(group, replica)
+  }
+
+  #handleMarker(address: string, marker: number): void {
+    for (const group of this.groups.values()) {
+      const replica = group.replicaAt(address)
+      if (replica !== undefined) group.handleMarker(replica, marker)
+    }
   }
 
   // -------------------------------------------------------------- acknowledgements
@@ -227,6 +250,7 @@ export class Replication {
   handleAck(address: string, ack: Ack): void {
     const group = this.groups.get(ack.group)
     const replica = group?.replicaAt(address)
+    if (group === undefined && ack.group >= FIRST_MARKER) this.#handleMarker(address, ack.group)
     if (group === undefined || replica === undefined) return
     const { status } = ack
     // For any status: another writer has opened the volume, and no write quorum can be reached any more.
@@ -281,11 +305,8 @@ export class Replication {
     else return
     this.#correctedAtMs.set(key, nowMs)
     action.then(
-      () => {
-        // Frames that it refused are sent again.
-        group.expectProbeAnswer(replica)
-        this.#probe(group, replica)
-      },
+      // Frames that it refused are sent again.
+      () => this.#checkForLoss(group, replica),
       (error: unknown) => {
         // The volume was deleted.
         if (error instanceof VolumeError && error.code === 'NotFound') this.#listener.fenced()
@@ -347,7 +368,7 @@ export class Replication {
       if (releases) group.release()
       for (const replica of group.replicas) {
         const queued = this.#dependencies.client.transport.bufferedBytes(replica.member.address)
-        if (group.isProbeDue(replica, queued, nowMs)) this.#probe(group, replica)
+        if (group.isProbeDue(replica, queued, nowMs)) this.#checkForLoss(group, replica)
       }
       this.#sendPending(group)
     }
@@ -359,6 +380,7 @@ export class Replication {
       const isPending = group.durableLsn() < group.lastLsn
       if (isPending && group.isStalled(nowMs, STALLED_MS)) this.refreshMembership(group).catch(() => {})
       for (const replica of group.replicas) {
+        if (group.skipsProbe(replica, point, nowMs)) continue
         if (isPending || this.#throttled || replica.status !== 'Ok' || replica.scl < point) this.#probe(group, replica)
       }
     }

@@ -30,6 +30,7 @@ import { findLogEnd } from '../../protocol/recovery.ts'
 import { annulledTo, cutBack, isAnnulled, type Truncation } from '../../protocol/truncation.ts'
 import { configureNode } from '../fleet/volume-groups.ts'
 import { gather } from '../nodes/gather.ts'
+import { pollPauseMs } from '../nodes/poll-pause.ts'
 import type { VolumeDependencies } from '../reading/volume-dependencies.ts'
 import { inheritedGroups, readAncestors } from '../records/ancestors.ts'
 import { changeGroup, changeVolume, readGroup, readVolume, type Versioned } from '../records/registry-cells.ts'
@@ -42,7 +43,7 @@ type Reports = ReadonlyMap<string, readonly SegmentReport[]>
 
 /** Interval of retries while nodes do not answer or still fill gaps. */
 const RETRY_MS = 20
-/** Opening fails after this time, because required nodes are unreachable. */
+/** Opening fails after this time without progress, because required nodes are unreachable. */
 export const OPEN_MS_MAX = 30_000
 
 /** The distinct nodes of all groups. */
@@ -69,14 +70,20 @@ export class VolumeOpening {
   readonly #dependencies: VolumeDependencies
   readonly #volume: VolumeId
   readonly #claim: (volume: VolumeRecord) => VolumeRecord
-  readonly #deadlineMs: number
+  readonly #timeoutMs: number
+  readonly #beganAtMs: number
+  #progressAtMs: number
+  /** The highest SCL that each member has reported while it fills its gaps, by address and group. */
+  readonly #filledTo = new Map<string, Lsn>()
 
   /** @param claim `claimEpoch`, or `claimLastEpoch` for the last opening of the volume */
   constructor(dependencies: VolumeDependencies, volume: VolumeId, claim = claimEpoch, timeoutMs = OPEN_MS_MAX) {
     this.#dependencies = dependencies
     this.#volume = volume
     this.#claim = claim
-    this.#deadlineMs = dependencies.clock.now() + timeoutMs
+    this.#timeoutMs = timeoutMs
+    this.#beganAtMs = dependencies.clock.now()
+    this.#progressAtMs = this.#beganAtMs
   }
 
   /** @throws VolumeError `NotFound`, `Fenced` when the volume was opened again meanwhile, `NoQuorum` */
@@ -148,11 +155,21 @@ export class VolumeOpening {
   async #waitForRetry(what: string, cause: VolumeError | undefined): Promise<void> {
     const { registry, clock } = this.#dependencies
     checkLive((await readVolume(registry, this.#volume)).record)
-    if (clock.now() >= this.#deadlineMs) {
+    if (clock.now() - this.#progressAtMs >= this.#timeoutMs) {
       const message = `opening the volume failed while ${what}: too few nodes answered in time`
       throw new VolumeError('NoQuorum', message, { cause })
     }
-    await this.#dependencies.pause(RETRY_MS)
+    // Only an opening that is fetching log backs off: one that waits for nodes must notice their return at once.
+    await this.#dependencies.pause(pollPauseMs(RETRY_MS, this.#progressAtMs - this.#beganAtMs))
+  }
+
+  #noteProgress(address: string, segments: readonly SegmentReport[]): void {
+    for (const { group, scl } of segments) {
+      const key = `${address} ${group}`
+      const before = this.#filledTo.get(key)
+      if (before !== undefined && scl > before) this.#progressAtMs = this.#dependencies.clock.now()
+      this.#filledTo.set(key, maxLsn(scl, before ?? scl))
+    }
   }
 
   /**
@@ -311,6 +328,7 @@ export class VolumeOpening {
         present,
         async (address, of) => {
           const segments = await seal(address)
+          this.#noteProgress(address, segments)
           // Members with different membership epochs do not communicate, so update those that missed a change.
           for (const config of of) {
             const isMember = config.members.some((member) => member.address === address)
