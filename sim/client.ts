@@ -32,6 +32,8 @@ export interface ClientOptions {
   readonly random: Random
   readonly trace: Trace
   readonly clockSkewMs: number
+  /** @see TransportOptions */
+  readonly bufferedBytesMax?: number
   /** Called when promises may have been settled, so that their callbacks can run. */
   readonly onProgress: () => void
   /** Called with errors other than simulated crashes. */
@@ -66,6 +68,7 @@ export class SimClient {
       events,
       network,
       effects: this.#effects,
+      bufferedBytesMax: options.bufferedBytesMax,
       trace,
       onCrash: () => this.crash(random.chance(0.5)),
       onCallback: (error) => this.#afterCallback(error),

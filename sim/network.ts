@@ -9,6 +9,7 @@
 import type { EventQueue, Scheduled } from './events.ts'
 import type { Random } from './random.ts'
 import { allocate } from './slab.ts'
+import { type LinkLimit, SlowLink } from './slow-link.ts'
 
 export interface NetworkOptions {
   readonly delayUsMin: number
@@ -40,6 +41,8 @@ export const calm = (options: NetworkOptions): NetworkOptions => ({
 /** The process at an address. `connection` is the number of a connection. */
 export interface Endpoint {
   message(connection: number, message: Uint8Array): void
+  /** A part of a message has arrived through a slow link. */
+  receiving?(connection: number): void
   connectionUp(connection: number, other: string): void
   connectionDown(connection: number, other: string): void
 }
@@ -72,6 +75,9 @@ interface Site {
   endpoint: Endpoint
 }
 
+/** What the buffers of kernels and relays accept for a slow link. The sender does not see these bytes. */
+const HIDDEN_BYTES = 512 << 10
+
 /** Stands for a connection that could not be established. */
 const NO_CONNECTION = 0
 
@@ -87,6 +93,8 @@ export class Network {
   readonly #cut = new Set<string>()
   /** The keys of links, by both addresses. A new string for each message would be hashed again. */
   readonly #linkKeys = new Map<string, Map<string, string>>()
+  /** The links of zones with a limit, in both directions. */
+  readonly #links = new Map<string, { readonly into: SlowLink; readonly out: SlowLink }>()
   /** Planned events of `swizzle`. */
   #planned: Scheduled[] = []
   #nextId = 1
@@ -256,10 +264,30 @@ export class Network {
     return [...this.#connections.keys()]
   }
 
-  /** Bytes in transit from one end. */
+  /** Bytes in transit from one end, as far as it can tell. */
   bufferedBytes(id: number, sender: string): number {
     const connection = this.#connections.get(id)
-    return connection === undefined ? 0 : connection.bytes[connection.from === sender ? 0 : 1]
+    if (connection === undefined) return 0
+    const hidden = this.#linkBetween(connection.from, connection.to) === undefined ? 0 : HIDDEN_BYTES
+    return Math.max(0, connection.bytes[connection.from === sender ? 0 : 1] - hidden)
+  }
+
+  /** Limits the link between a zone and the others. @returns its direction into the zone */
+  limit(zone: string, limit: LinkLimit): SlowLink {
+    const links = { into: new SlowLink(this.#events, limit), out: new SlowLink(this.#events, limit) }
+    this.#links.set(zone, links)
+    return links.into
+  }
+
+  /** Ends the limit of a zone. Messages that are in its link stay slow. */
+  unlimit(zone: string): void {
+    this.#links.delete(zone)
+  }
+
+  #linkBetween(sender: string, receiver: string): SlowLink | undefined {
+    if (this.#links.size === 0) return undefined
+    const [from = '', to = ''] = [this.zoneOf(sender), this.zoneOf(receiver)]
+    return from === to ? undefined : (this.#links.get(to)?.into ?? this.#links.get(from)?.out)
   }
 
   /**
@@ -294,18 +322,22 @@ export class Network {
       connection.lastUs[end] = arrivesUs
     }
     connection.bytes[end] += message.length
-    this.#events.at(arrivesUs, () => {
+    const sender = end === 0 ? connection.from : connection.to
+    const isOpen = (): boolean => connection.open[end === 0 ? 1 : 0]
+    const endpoint = (): Endpoint | undefined =>
+      isOpen() && !this.#isCut(sender, receiver) ? this.#sites.get(receiver)?.endpoint : undefined
+    const arrive = (): void => {
       connection.bytes[end] -= message.length
-      const open = connection.open[end === 0 ? 1 : 0]
-      const sender = end === 0 ? connection.from : connection.to
-      const site = this.#sites.get(receiver)
-      if (!open || site === undefined || this.#isCut(sender, receiver)) {
-        this.counters.lost++
-        return
-      }
-      this.counters.delivered++
-      site.endpoint.message(connection.id, message)
-    })
+      const found = endpoint()
+      this.counters[found === undefined ? 'lost' : 'delivered']++
+      found?.message(connection.id, message)
+    }
+    const link = this.#linkBetween(sender, receiver)
+    if (link === undefined) this.#events.at(arrivesUs, arrive)
+    else {
+      const progress = (): void => endpoint()?.receiving?.(connection.id)
+      this.#events.at(arrivesUs, () => link.carry(connection, { bytes: message.length, isOpen, progress, arrive }))
+    }
   }
 
   #delayUs(): number {

@@ -16,6 +16,8 @@ import type { Trace } from './trace.ts'
 const MESSAGE_US = 3
 const SLICE_US = 20
 const TICK_US = 10_000
+/** How long a process on a busy machine runs before it waits for a CPU again. */
+const TIME_SLICE_US = 4_000
 /** The same limit as in the real loop. */
 const BATCH_MESSAGES_MAX = 64
 /** Overwrites messages after the call, like real receive buffers, so that code that keeps a view fails. */
@@ -23,7 +25,7 @@ const USED_BUFFER = 0xdb
 
 type Incoming =
   | { readonly kind: 'message'; readonly connection: number; readonly message: Uint8Array }
-  | { readonly kind: 'closed'; readonly connection: number }
+  | { readonly kind: 'closed' | 'part'; readonly connection: number }
 
 export interface HostOptions {
   readonly config: NodeConfig
@@ -47,10 +49,13 @@ interface Run {
   /** Whether a step is in the event queue. */
   scheduled: boolean
   tickIsDue: boolean
+  sliceEndsUs: number
 }
 
 export class NodeHost implements Endpoint {
   readonly options: HostOptions
+  /** Above 0, the machine is busy: after each time slice, the process waits between half of this time and all of it. */
+  cpuWaitUsMax = 0
   #run: Run | undefined
   #effectsBefore = 0
   #crashAt: { effect: number; moment: CrashMoment } | undefined
@@ -91,7 +96,7 @@ export class NodeHost implements Endpoint {
     )
     if (this.#crashAt !== undefined) effects.crashAt(this.#crashAt.effect, this.#crashAt.moment)
     const clock = new ProcessClock(options.events, options.clockSkewMs)
-    const run: Run = { effects, clock, inbox: [], node: undefined, scheduled: false, tickIsDue: false }
+    const run: Run = { effects, clock, inbox: [], node: undefined, scheduled: false, tickIsDue: false, sliceEndsUs: 0 }
     this.#run = run
     options.trace.line(this.name, 'starts')
     options.network.attach(options.config.address, options.config.zone, this)
@@ -177,6 +182,10 @@ export class NodeHost implements Endpoint {
     this.#incoming({ kind: 'message', connection, message })
   }
 
+  receiving(connection: number): void {
+    this.#incoming({ kind: 'part', connection })
+  }
+
   connectionUp(): void {}
 
   connectionDown(connection: number): void {
@@ -202,6 +211,12 @@ export class NodeHost implements Endpoint {
   #step(run: Run): void {
     const { node } = run
     if (node === undefined) return
+    if (this.cpuWaitUsMax > 0 && run.clock.nowUs >= run.sliceEndsUs) {
+      run.clock.spend(this.options.random.between(this.cpuWaitUsMax >> 1, this.cpuWaitUsMax))
+      run.sliceEndsUs = run.clock.nowUs + TIME_SLICE_US
+      this.#stepLater(run, run.clock.nowUs)
+      return
+    }
     let more = false
     this.#guarded(run, () => {
       if (run.tickIsDue) {
@@ -220,8 +235,9 @@ export class NodeHost implements Endpoint {
   #receive(run: Run, node: NodePort): void {
     for (const incoming of run.inbox.splice(0, BATCH_MESSAGES_MAX)) {
       run.clock.spend(MESSAGE_US)
-      if (incoming.kind === 'closed') {
-        node.connectionClosed(incoming.connection)
+      if (incoming.kind !== 'message') {
+        if (incoming.kind === 'closed') node.connectionClosed(incoming.connection)
+        else node.receiving?.(incoming.connection)
         continue
       }
       const { connection, message } = incoming

@@ -16,6 +16,8 @@ export interface TransportOptions {
   readonly network: Network
   readonly effects: Effects
   readonly trace: Trace
+  /** Default: `BUFFERED_BYTES_MAX`. */
+  readonly bufferedBytesMax?: number | undefined
   /** Called when the process reaches a planned crash. */
   readonly onCrash?: () => void
   /** Called after each callback, with the error that it threw. Promises may be pending. */
@@ -25,6 +27,7 @@ export interface TransportOptions {
 export class SimTransport implements NodeTransport, Endpoint {
   readonly #options: TransportOptions
   #message: ((address: string, type: number, body: Uint8Array) => void) | undefined
+  #receiving: ((address: string) => void) | undefined
   #down: ((address: string) => void) | undefined
   #up: ((address: string) => void) | undefined
   /** The addresses of open connections, by number. */
@@ -37,14 +40,14 @@ export class SimTransport implements NodeTransport, Endpoint {
   }
 
   send(address: string, parts: readonly Uint8Array[]): boolean {
-    const { network, effects, name } = this.#options
+    const { network, effects, name, bufferedBytesMax = BUFFERED_BYTES_MAX } = this.#options
     if (this.#state === 'closed' || !effects.alive) return false
     try {
       return effects.run(
         `send ${address} type ${parts[0]?.[0]}`,
         () => {
           const connection = network.connectionTo(name, address)
-          if (connection !== undefined && network.bufferedBytes(connection, name) > BUFFERED_BYTES_MAX) return false
+          if (connection !== undefined && network.bufferedBytes(connection, name) > bufferedBytesMax) return false
           return network.sendTo(name, address, parts)
         },
         () => {},
@@ -59,6 +62,10 @@ export class SimTransport implements NodeTransport, Endpoint {
 
   onMessage(handler: (address: string, type: number, body: Uint8Array) => void): void {
     this.#message = handler
+  }
+
+  onReceiving(handler: (address: string) => void): void {
+    this.#receiving = handler
   }
 
   onDown(handler: (address: string) => void): void {
@@ -109,6 +116,11 @@ export class SimTransport implements NodeTransport, Endpoint {
       this.#message?.(address, message[0] as number, message.subarray(1))
       message.fill(USED_BUFFER)
     })
+  }
+
+  receiving(connection: number): void {
+    const address = this.#others.get(connection)
+    if (address !== undefined) this.#receiving?.(address)
   }
 
   connectionUp(connection: number, other: string): void {

@@ -31,6 +31,7 @@ import { groupName, RegistryWatch } from './registry-watch.ts'
 import { traceSegments } from './report.ts'
 import { createRunSeed, type RunSeed, type ScenarioDependencies } from './scenario.ts'
 import { CALM_REGISTRY, type RegistryOptions, RegistryStore } from './sim-registry.ts'
+import { slowDownSometimes } from './slowdowns.ts'
 import { chooseSwarm, type Swarm } from './swarm.ts'
 import type { Trace } from './trace.ts'
 import { KEY_ID, SimVolumeKeys } from './volume-keys.ts'
@@ -49,6 +50,9 @@ const ENCRYPT_SEED = 0xc1f3
 /** In the last two of every 32 seeds, writers hold storage leases. */
 const hasLeases = (seed: number): boolean => seed % 32 >= 30
 const LEASE_SEED = 0x1ea5e
+/** One seed in four has slow links and busy machines in addition to its other faults. */
+const hasSlowdowns = (seed: number): boolean => seed % 16 >= 12
+const SLOWDOWN_SEED = 0x510
 /** One seed in 128 ends with a minute without the registry, which takes seconds. */
 const hasAbsence = (seed: number): boolean => seed % 128 === 27
 
@@ -292,12 +296,14 @@ export class Simulation {
     this.#startArchive()
     const { seed } = this.#dependencies
     if (hasLeases(seed)) this.leases = new LeaseActor(this, new Random(seed ^ LEASE_SEED))
+    const endSlowdowns = hasSlowdowns(seed) ? slowDownSometimes(this, new Random(seed ^ SLOWDOWN_SEED)) : undefined
     await this.require(
       'the workload ends',
       () => this.workload.isOver,
       60_000_000,
       () => 'there are steps left',
     )
+    endSlowdowns?.()
     if (hasAbsence(seed)) await outlastRegistry(this)
     await converge(this)
   }

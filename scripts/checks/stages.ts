@@ -123,10 +123,11 @@ const simulation: Stage = {
     const simulate = (...args: string[]) =>
       checkWithTally(['npm', 'run', '--silent', 'sim', '--', ...args, '--from', 'new'], 20 * MINUTE_MS)
     // Enough to test every kind of fault many times.
-    return addTallies(
+    return [
       await simulate('--seeds', tests === 'all' ? '2000' : '200'),
+      await simulate('slow-links', '--seeds', tests === 'all' ? '48' : '12'),
       await simulate('dsql', '--seeds', '100'),
-    )
+    ].reduce((sum, tally) => addTallies(sum, tally))
   },
 }
 

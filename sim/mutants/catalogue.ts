@@ -7,6 +7,7 @@ import { GLOBAL_MUTANTS } from './global.ts'
 import type { Mutant } from './mutant.ts'
 import { PROTOCOL_MUTANTS } from './protocol.ts'
 import { SEED_MUTANTS } from './seeds.ts'
+import { SLOW_LINK_MUTANTS } from './slow-links.ts'
 import { STORAGE_MUTANTS } from './storage.ts'
 import { VOLUME_MUTANTS } from './volume.ts'
 
@@ -16,6 +17,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...DAMAGE_MUTANTS,
   ...VOLUME_MUTANTS,
   ...SEED_MUTANTS,
+  ...SLOW_LINK_MUTANTS,
   ...BACKUP_MUTANTS,
   ...GLOBAL_MUTANTS,
   ...DSQL_REGIONS_MUTANTS,
