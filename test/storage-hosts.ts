@@ -14,7 +14,7 @@ import type { CopyCount } from '../src/protocol/group.ts'
 import { RegionStorage } from '../src/region/region-storage.ts'
 import { ZONES } from '../src/region/storage-layout.ts'
 import { writeCopyCount } from '../src/volume/fleet/copy-count.ts'
-import { FleetHealth } from '../src/volume/fleet/fleet-health.ts'
+import { type CheckReport, FleetHealth } from '../src/volume/fleet/fleet-health.ts'
 import { SqliteRegistry } from '../src/volume/registry/sqlite-registry.ts'
 import { type Fleet, openFleet } from '../src/volume/tcp-fleet.ts'
 import { machineAt } from './fake-machines.ts'
@@ -151,16 +151,16 @@ export class StorageHosts {
     const health = new FleetHealth({ ...fleet.dependencies, clock }, fleet.membership, { lostAfterMs: LOST_AFTER_MS })
     await storage.start(false)
     let isEnded = false
-    let lost = new Set<string>()
+    let checked: CheckReport | undefined
     const repeat = async (work: () => Promise<unknown>): Promise<void> => {
       for (; !isEnded; await pause(ROUND_MS)) await work().catch((error) => isEnded || console.log(String(error)))
     }
     void repeat(async () => {
-      lost = new Set((await health.check()).lost)
+      checked = await health.check()
       this.#checks++
     })
     void repeat(() => health.repair())
-    void repeat(() => storage.maintain(lost))
+    void repeat(() => storage.maintain(new Set(checked?.lost), checked?.unready))
     const end = async (): Promise<void> => {
       isEnded = true
       storage.stop()

@@ -5,13 +5,14 @@ import type { Instance } from '../records/clusters/descriptions.ts'
 import { ApiMetrics } from './prometheus.ts'
 
 describe('/metrics', () => {
-  it('has the free disk space', async () => {
+  it('has the free disk space, and the lag of copies', async () => {
     const nodes = [{ node: 'a1', level: 'no-growth', freeBytes: 700 }] as const
+    const lag = [{ node: 'a1', copies: [{}, {}], lagBytes: 4096, unreadyMs: 1500 }]
     const text = await new ApiMetrics({
       clustersFrom: () => [],
       instancesFrom: () => [],
       insights: { currentLoads: () => [] },
-      storage: { space: { level: 'no-growth', freeBytes: 700, nodes }, localFreeBytes: 800 },
+      storage: { space: { level: 'no-growth', freeBytes: 700, nodes }, localFreeBytes: 800, lag },
     } as unknown as RegionPlane).text()
     assert.deepEqual(
       text.split('\n').filter((line) => /^borealis_(storage|local)/.test(line)),
@@ -19,6 +20,9 @@ describe('/metrics', () => {
         'borealis_storage_node_free_bytes{node="a1"} 700',
         'borealis_storage_level 3',
         'borealis_local_storage_free_bytes 800',
+        'borealis_storage_node_lag_bytes{node="a1"} 4096',
+        'borealis_storage_node_unready_copies{node="a1"} 2',
+        'borealis_storage_node_unready_seconds{node="a1"} 1.5',
       ],
     )
   })

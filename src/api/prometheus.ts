@@ -5,6 +5,7 @@ import type { RegionPlane } from '../control/interface/control-plane.ts'
 import type { AverageLoad } from '../insights/recording/load-recorder.ts'
 import { SPACE_LEVELS } from '../protocol/calls.ts'
 import { forEachInSlices } from '../system/time-slices.ts'
+import type { NodeLag } from '../volume/fleet/copy-survey.ts'
 
 /** Seconds. A `Describe` request takes one or two milliseconds; a second is too long. */
 const BUCKETS = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1]
@@ -20,6 +21,20 @@ const LOAD_GAUGES: readonly (readonly [name: string, figure: (load: AverageLoad)
   ['borealis_db_load', ({ total }) => total, 'Average active sessions of the last seconds: DBLoad.'],
   ['borealis_db_load_cpu', ({ cpu }) => cpu, 'Average active sessions without a wait event: DBLoadCPU.'],
   ['borealis_db_load_non_cpu', ({ total, cpu }) => total - cpu, 'Average active sessions that wait: DBLoadNonCPU.'],
+]
+
+const LAG_GAUGES: readonly (readonly [name: string, figure: (lag: NodeLag) => number | null, help: string])[] = [
+  ['borealis_storage_node_lag_bytes', ({ lagBytes }) => lagBytes, 'Log that the copies on a storage node lack.'],
+  [
+    'borealis_storage_node_unready_copies',
+    ({ copies }) => copies.length,
+    'Copies on a storage node that cannot acknowledge a write now.',
+  ],
+  [
+    'borealis_storage_node_unready_seconds',
+    ({ unreadyMs }) => unreadyMs / 1000,
+    'The longest time for which a copy on a storage node could not acknowledge a write, up to now.',
+  ],
 ]
 
 export class ApiMetrics {
@@ -85,6 +100,7 @@ export class ApiMetrics {
       },
     })
     this.#measureStorage(plane)
+    this.#measureCopies(plane)
     this.#countEngines(plane)
     this.#measureLoad(plane)
   }
@@ -101,6 +117,23 @@ export class ApiMetrics {
           this.reset()
           for (const { cluster, instance, load } of plane.insights.currentLoads())
             this.set({ cluster, instance }, figure(load))
+        },
+      })
+  }
+
+  #measureCopies(plane: RegionPlane): void {
+    for (const [name, figure, help] of LAG_GAUGES)
+      new Gauge({
+        name,
+        help,
+        labelNames: ['node'],
+        registers: [this.#registry],
+        collect() {
+          this.reset()
+          for (const lag of plane.storage.lag ?? []) {
+            const value = figure(lag)
+            if (value !== null) this.set({ node: lag.node }, value)
+          }
         },
       })
   }

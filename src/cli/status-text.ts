@@ -3,7 +3,7 @@
 import { waitText } from '../cluster/reconcile/cluster-waits.ts'
 import type { NamesStatus } from '../gateway/published-names.ts'
 import { FIRST_MACHINE } from '../host/peers/machine.ts'
-import type { RegionStatus } from '../region/region-status.ts'
+import type { RegionStatus, StorageNodeFigures } from '../region/region-status.ts'
 import { sizeText } from '../system/size-text.ts'
 import { remainingText } from './branches.ts'
 import { capacityTexts } from './capacity-text.ts'
@@ -32,6 +32,16 @@ export const hostChangesText = (changes: readonly string[]): string =>
 
 export const backupText = (store: string): string =>
   `all changes are backed up to ${store}; only the recovery key opens the backups when this machine is lost: ${COMMAND} snapshot key`
+
+/** Formats how far a node is behind: `4 MiB (1 copy behind)`, or `0 (2 copies full)`. */
+function lagText({ lagBytes = null, unreadyCopies = [] }: Omit<StorageNodeFigures, 'freeBytes'>): string | null {
+  if (lagBytes === null) return null
+  const problems = [...Map.groupBy(unreadyCopies, ({ problem }) => problem)].map(
+    ([problem, { length }]) => `${length} ${length === 1 ? 'copy' : 'copies'} ${problem}`,
+  )
+  const size = lagBytes === 0 ? '0' : lagBytes < MIB ? `${Math.ceil(lagBytes / 1024)} KiB` : sizeText(lagBytes)
+  return problems.length === 0 ? size : `${size} (${problems.join(', ')})`
+}
 
 export function statusText({
   home,
@@ -98,8 +108,8 @@ export function statusText({
     ...memberTexts(clusters),
     formatTable([['ENDPOINT', 'TYPE', 'NAME'], ...endpoints.map(({ name, type, dnsName }) => [name, type, dnsName])]),
     formatTable([
-      ['STORAGE NODE', 'ZONE', ...(showsHosts ? ['HOST'] : []), 'STATE', 'FREE', 'PID', 'ADDRESS'],
-      ...storageNodes.map(({ id, zone, machine, state: now, freeBytes, pid: process, address }) => [
+      ['STORAGE NODE', 'ZONE', ...(showsHosts ? ['HOST'] : []), 'STATE', 'FREE', 'PID', 'ADDRESS', 'BEHIND'],
+      ...storageNodes.map(({ id, zone, machine, state: now, freeBytes, pid: process, address, ...figures }) => [
         id,
         zone,
         ...(showsHosts ? [machine] : []),
@@ -107,6 +117,7 @@ export function statusText({
         freeBytes === null ? null : sizeText(freeBytes),
         process,
         address,
+        lagText(figures),
       ]),
     ]),
   ]

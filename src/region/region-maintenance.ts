@@ -20,6 +20,7 @@ import type { VolumeId } from '../protocol/lsn.ts'
 import type { InsightsDelivery } from '../services/insights/insights-delivery.ts'
 import type { LogExports } from '../services/logs/log-exports.ts'
 import { messageOf } from '../system/user-error.ts'
+import type { UnreadyCopy } from '../volume/fleet/copy-survey.ts'
 import { FleetHealth } from '../volume/fleet/fleet-health.ts'
 import type { Fleet } from '../volume/tcp-fleet.ts'
 import { limitHeapGrowth } from './heap-growth.ts'
@@ -83,6 +84,7 @@ export class RegionMaintenance {
   #removingFormer: Promise<void> | undefined
   /** The nodes that had not answered for `LOST_AFTER_MS` at the last check. */
   #lost: ReadonlySet<string> = new Set()
+  #unready: readonly UnreadyCopy[] | undefined
   #running: Promise<unknown> = Promise.resolve()
 
   constructor(options: RegionMaintenanceOptions) {
@@ -113,7 +115,7 @@ export class RegionMaintenance {
     this.#services.start()
     this.#running = Promise.all([
       this.#every(HEAL_EVERY_MS, () => this.#checkNodes(health)),
-      this.#every(HEAL_EVERY_MS, () => this.#options.storageNodes.maintain(this.#lost)),
+      this.#every(HEAL_EVERY_MS, () => this.#options.storageNodes.maintain(this.#lost, this.#unready)),
       this.#every(HEAL_EVERY_MS, () => this.#options.control.snapshots.completeRestores(Date.now())),
       this.#every(WATCH_EVERY_MS, () => this.#watch()),
       this.#every(RETAIN_EVERY_MS, () => this.#options.storage.collectExpiredHistory()),
@@ -153,9 +155,10 @@ export class RegionMaintenance {
   /** Nodes that were away get what they have missed; zones that hang are restarted. */
   async #checkNodes(health: FleetHealth): Promise<void> {
     const { storage, zones } = this.#options
-    const { nodes, lost } = await health.check()
+    const { nodes, lost, unready } = await health.check()
     this.#lost = new Set(lost)
-    storage.handleNodeStatus(nodes, zones.status().length)
+    this.#unready = unready
+    storage.handleNodeStatus(nodes, zones.status().length, unready)
     zones.restartHung(this.#lost, LOST_AFTER_MS)
   }
 
@@ -172,7 +175,7 @@ export class RegionMaintenance {
     }))
     await this.#faults.handleRequests(clusters, seen)
     const isWaiting = clusters.some(({ names }) => names.some((name) => seen.get(name)?.waitingSinceMs != null))
-    const answers = isWaiting && (await storageAnswers(fleet))
+    const answers = isWaiting && (await storageAnswers(fleet, this.#unready ?? []))
     observer.storageAnswersSinceMs = answers ? (observer.storageAnswersSinceMs ?? performance.now()) : null
   }
 

@@ -3,6 +3,7 @@
 import { spaceAdvice } from '../cluster/decisions/storage-space.ts'
 import { connectAddress, connectableHost } from '../gateway/endpoint.ts'
 import type { HostDescription } from '../host/interface/client-operations.ts'
+import { volumeName } from '../protocol/lsn.ts'
 import { type ClusterRecord, machineOf } from '../records/clusters/cluster-records.ts'
 import { forEachInSlices, nextSlice } from '../system/time-slices.ts'
 import { clusterOf, instanceOf } from './cluster-report.ts'
@@ -33,11 +34,17 @@ async function describeHost({ machines, store }: Region, machine: string): Promi
 
 /** A node that runs but accepts no writes is shown as `full`. */
 function nodesOf(region: Region): RegionStatus['storageNodes'] {
-  const nodes = region.storage.report.space?.nodes ?? []
+  const { space: all, lag = [] } = region.storage.report
+  const nodes = all?.nodes ?? []
   return region.zones.status().map((each) => {
     const space = nodes.find(({ node }) => node === each.id)
     const state = each.state === 'running' && space?.level === 'full' ? 'full' : each.state
-    return { ...each, state, freeBytes: space?.freeBytes ?? null }
+    const { lagBytes = null, copies = [] } = lag.find(({ node }) => node === each.id) ?? {}
+    const unreadyCopies = copies.map(({ volume, groupId: { group }, problem, lagBytes: bytes, unreadyMs }) => ({
+      ...{ volume: volumeName(volume), group, problem },
+      ...{ lagBytes: bytes, unreadyMs: Math.round(unreadyMs) },
+    }))
+    return { ...each, state, freeBytes: space?.freeBytes ?? null, lagBytes, unreadyCopies }
   })
 }
 

@@ -7,6 +7,7 @@ import type { SpaceLevel } from '../protocol/calls.ts'
 import type { CopyCount } from '../protocol/group.ts'
 import type { ServerlessCapacity } from '../records/clusters/descriptions.ts'
 import type { SecondaryProgress, SecondaryState } from '../records/clusters/secondary.ts'
+import type { UnreadyCopy } from '../volume/fleet/copy-survey.ts'
 import type { DsqlClusterStatus, DsqlWitnessStatus } from './dsql-messages.ts'
 import type { HostStatus } from './host-messages.ts'
 import type { PauseStatus } from './region-pauses.ts'
@@ -150,6 +151,17 @@ export interface GlobalClusterStatus {
   readonly waitingFor: string | null
 }
 
+export interface StorageNodeFigures {
+  readonly freeBytes: number | null
+  /** The log that its copies lack; null while it does not answer. Missing in the status of a region that runs an earlier version. */
+  readonly lagBytes?: number | null
+  /** The copies that cannot acknowledge a write now. Missing as above. */
+  readonly unreadyCopies?: readonly (Pick<UnreadyCopy, 'problem' | 'lagBytes' | 'unreadyMs'> & {
+    readonly volume: string
+    readonly group: number
+  })[]
+}
+
 export interface RegionStatus {
   /** How many copies storage keeps of all data. */
   readonly copies: CopyCount
@@ -182,7 +194,7 @@ export interface RegionStatus {
   /** The DSQL clusters of other regions of which this one is the witness. */
   readonly dsqlWitnesses?: readonly DsqlWitnessStatus[]
   readonly instances: readonly InstanceStatus[]
-  readonly storageNodes: readonly (StorageNodeStatus & { readonly freeBytes: number | null })[]
+  readonly storageNodes: readonly (StorageNodeStatus & StorageNodeFigures)[]
   /** Room for data; null while no storage node has said anything. */
   readonly storage: {
     readonly level: SpaceLevel

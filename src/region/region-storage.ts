@@ -9,10 +9,11 @@ import type { CopyCount } from '../protocol/group.ts'
 import { UserError } from '../system/user-error.ts'
 import { waitUntilCaughtUp } from '../volume/fleet/catch-up.ts'
 import { writeCopyCount } from '../volume/fleet/copy-count.ts'
+import type { UnreadyCopy } from '../volume/fleet/copy-survey.ts'
 import { listNodes, removeNode, setNodeState } from '../volume/fleet/fleet-nodes.ts'
 import { completePendingDrops } from '../volume/fleet/pending-drops.ts'
 import { readReplacedNodes } from '../volume/fleet/replaced-nodes.ts'
-import type { Registry } from '../volume/registry/registry.ts'
+import { groupKey, type Registry } from '../volume/registry/registry.ts'
 import type { Fleet } from '../volume/tcp-fleet.ts'
 import { isKnown, readNodeRecords, retireName } from './node-records.ts'
 import { machineOf, planStorage, type StorageLayout } from './storage-layout.ts'
@@ -46,6 +47,8 @@ export class RegionStorage {
   #lost: ReadonlySet<string> = new Set()
   /** Plans are made and recorded one after the other. */
   #applying: Promise<unknown> = Promise.resolve()
+  /** Undefined until the nodes have been checked. */
+  #unready: readonly UnreadyCopy[] | undefined
   #lossWarning: string | null = null
   #hasAbsentCopies = false
 
@@ -93,31 +96,38 @@ export class RegionStorage {
   /**
    * Follows the machines, and continues whatever was interrupted. Call it regularly.
    * @param lost nodes that have not answered for a long time
+   * @param unready the result of the last check of the nodes, if there was one
    */
-  async maintain(lost: ReadonlySet<string>): Promise<void> {
+  async maintain(lost: ReadonlySet<string>, unready?: readonly UnreadyCopy[]): Promise<void> {
     const { fleet, machines } = this.#options
     this.#lost = lost
     await this.#apply()
-    const byMachine = machines.list().length > 1 ? await this.byMachine() : []
-    this.#lossWarning = lossWarning(byMachine)
+    const byMachine = machines.list().length > 1 ? await this.byMachine(unready) : []
+    this.#lossWarning = lossWarning(byMachine, unready ?? [])
+    this.#unready = unready
     this.#hasAbsentCopies = byMachine.some(({ machine, copies }) => copies > 0 && machines.isSilent(machine))
     await completePendingDrops(fleet.dependencies)
   }
 
   /** Describes what each machine holds now, and what its loss or removal would do. */
-  async byMachine(): Promise<MachineStorage[]> {
+  async byMachine(unready = this.#unready ?? []): Promise<MachineStorage[]> {
     const { registry, fleet, machines } = this.#options
     const nodes = (await readNodeRecords(registry)).map((each) => ({
       ...each,
       isReachable: !machines.isSilent(each.machine) && !this.#lost.has(each.node),
     }))
-    const groups = (await fleet.membership.records.memberships()).map(({ config }) => config)
+    const byGroup = Map.groupBy(unready, ({ groupId }) => groupKey(groupId.placement, groupId.group))
+    const groups = (await fleet.membership.records.memberships()).map(({ placement, group, config }) => ({
+      config,
+      unready: new Set(byGroup.get(groupKey(placement, group))?.map(({ member }) => member.incarnation)),
+    }))
     return machines.list().map(({ name }) => describeMachineStorage(name, nodes, groups))
   }
 
   /** Names the machines whose loss would stop writes or lose data, as of the last `maintain`; null on a single host. */
   get lossWarning(): string | null {
-    return this.#lossWarning
+    const isUnchecked = this.#unready === undefined && this.#options.machines.list().length > 1
+    return isUnchecked ? 'the storage copies have not been checked yet' : this.#lossWarning
   }
 
   /** Whether a silent machine has copies, as of the last `maintain`. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { beginChangeTo, type GroupConfig, type Member, newGroup } from '../protocol/group.ts'
-import { groupIndex, nodeId } from '../protocol/lsn.ts'
+import { groupIndex, nodeId, volumeId } from '../protocol/lsn.ts'
 import { describeMachineStorage, lossWarning } from './storage-risks.ts'
 
 /** Nodes with an odd number are full. */
@@ -17,13 +17,21 @@ const group = (names: string): GroupConfig => newGroup(groupIndex(0), members(na
 const SIX = group('a1 a2 b1 b2 c1 c2')
 
 /** @param hosts the nodes of `host-1`, `host-2`, ... */
-function warning(config: GroupConfig, hosts: readonly string[], unreachable = ''): string | null {
+function warning(config: GroupConfig, hosts: readonly string[], unreachable = '', behind = ''): string | null {
   const nodes = hosts.flatMap((names, i) =>
     names
       .split(' ')
       .map((node) => ({ node, incarnation: node, machine: `host-${i + 1}`, isReachable: !unreachable.includes(node) })),
   )
-  return lossWarning(hosts.map((_, i) => describeMachineStorage(`host-${i + 1}`, nodes, [config])))
+  const groupId = { placement: volumeId(1), group: config.group }
+  const copies = config.members
+    .filter(({ node }) => behind.includes(node))
+    .map((member) => ({ volume: volumeId(1), groupId, member, problem: 'behind' as const, lagBytes: 1, unreadyMs: 0 }))
+  const groups = [{ config, unready: new Set(behind.split(' ')) }]
+  return lossWarning(
+    hosts.map((_, i) => describeMachineStorage(`host-${i + 1}`, nodes, groups)),
+    copies,
+  )
 }
 
 describe('the warning about the loss of a host', () => {
@@ -39,6 +47,13 @@ describe('the warning about the loss of a host', () => {
 
   it('counts nodes that are unreachable already', () => {
     assert.equal(warning(SIX, ['a1 a2', 'b1 b2', 'c1 c2'], 'c1'), 'losing host-1 or host-2 would stop writes')
+  })
+
+  it('does not count copies that cannot acknowledge a write, and names them', () => {
+    assert.equal(
+      warning(SIX, ['a1 a2', 'b1 b2', 'c1 c2'], '', 'c1 c2'),
+      'losing host-1 or host-2 would stop writes; copies on c1, c2 are behind',
+    )
   })
 
   it('does not count copies that are still being made', () => {

@@ -29,9 +29,22 @@ export async function installIp(folder: string): Promise<readonly [string, ...st
   return new PrivatePrograms(folder).command(existsSync(join(folder, 'usr/bin/ip')) ? 'usr/bin/ip' : 'bin/ip')
 }
 
+function findInstalled(name: string): string | undefined {
+  const folders = [...(process.env.PATH ?? '').split(delimiter), '/usr/sbin', '/sbin']
+  return folders.map((folder) => join(folder, name)).find((path) => existsSync(path))
+}
+
 /** @returns the command line @throws EngineError when it cannot be installed */
 export async function findIp(): Promise<readonly [string, ...string[]]> {
-  const folders = [...(process.env.PATH ?? '').split(delimiter), '/usr/sbin', '/sbin']
-  const found = folders.map((folder) => join(folder, 'ip')).find((path) => existsSync(path))
+  const found = findInstalled('ip')
   return found === undefined ? installIp(join(enginesFolder(engineHome), 'iproute2')) : [found]
+}
+
+/** Finds `tc`, which is in the same package. @returns the command line */
+export async function findTc(): Promise<readonly [string, ...string[]]> {
+  const found = findInstalled('tc')
+  if (found !== undefined) return [found]
+  const folder = join(enginesFolder(engineHome), 'iproute2')
+  await installIp(folder)
+  return new PrivatePrograms(folder).command(existsSync(join(folder, 'usr/sbin/tc')) ? 'usr/sbin/tc' : 'sbin/tc')
 }

@@ -19,7 +19,7 @@ import { socketFrom } from '../../src/system/tcp-options.ts'
 import { messageOf } from '../../src/system/user-error.ts'
 import { whenWeEnd } from '../child-processes.ts'
 import { until } from '../waiting.ts'
-import { findIp } from './ip-program.ts'
+import { findIp, findTc } from './ip-program.ts'
 import { Namespace, namespaceProblem } from './namespace.ts'
 
 const RUN_MS_MAX = 120_000
@@ -117,6 +117,19 @@ export class NetworkHost {
   /** Runs commands of `ip`, such as `route add ...`. */
   ip(...lines: readonly string[]): Promise<string> {
     return ipIn(this.namespace, lines)
+  }
+
+  /** Limits the bandwidth of its link in both directions, until it is powered off. */
+  async limitLink(megabits: number): Promise<void> {
+    const tc = await findTc()
+    const limit = `root tbf rate ${megabits}mbit burst 16kb latency 300ms`.split(' ')
+    await runIn(this.#switch, [...tc, 'qdisc', 'replace', 'dev', `port${this.#number}`, ...limit])
+    await this.run([...tc, 'qdisc', 'replace', 'dev', 'eth0', ...limit])
+  }
+
+  /** The bytes that it has received since it was powered on, with all headers. */
+  async receivedBytes(): Promise<number> {
+    return Number(/eth0:\s*(\d+)/.exec(await this.run(['cat', '/proc/net/dev']))?.[1])
   }
 
   /** The process ends with the network, and so do those that it starts. */

@@ -7,6 +7,7 @@
 
 import { SPACE_LEVELS, type SpaceLevel } from '../../protocol/calls.ts'
 import { sizeText } from '../../system/size-text.ts'
+import type { NodeLag } from '../../volume/fleet/copy-survey.ts'
 
 export interface NodeSpace {
   readonly node: string
@@ -27,6 +28,8 @@ export interface StorageReport {
   readonly space: StorageSpace | null
   /** The free space on the disk for the instances' own files: sorts, log files and overlays; null: unknown. */
   readonly localFreeBytes: number | null
+  /** How far the copies on each node are behind. */
+  readonly lag?: readonly NodeLag[]
   /** Change records by the resource id of clusters with a backtrack window. */
   readonly changeRecords?: ReadonlyMap<string, ChangeRecords>
 }

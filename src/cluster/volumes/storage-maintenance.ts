@@ -15,6 +15,7 @@ import { isScarce } from '../../storage/context/space-level.ts'
 import { sizeText } from '../../system/size-text.ts'
 import { forEachInSlices } from '../../system/time-slices.ts'
 import { messageOf } from '../../system/user-error.ts'
+import { lagByNode, type NodeLag, type UnreadyCopy } from '../../volume/fleet/copy-survey.ts'
 import type { Volumes } from '../../volume/volumes.ts'
 import { volumesOf } from '../decisions/backtrack.ts'
 import {
@@ -67,6 +68,7 @@ export class StorageMaintenance {
   /** Change records by resource id. */
   readonly #changeRecords = new Map<string, ChangeRecords>()
   #ownBytes: ReadonlyMap<VolumeId, number> = new Map()
+  #lag: readonly NodeLag[] = []
   #shortenAtMs = 0
   #isShortening = false
   #recording: Promise<void> = Promise.resolve()
@@ -78,11 +80,20 @@ export class StorageMaintenance {
   }
 
   get report(): StorageReport {
-    return { space: this.#space, localFreeBytes: this.#localFreeBytes, changeRecords: this.#changeRecords }
+    return {
+      space: this.#space,
+      localFreeBytes: this.#localFreeBytes,
+      changeRecords: this.#changeRecords,
+      lag: this.#lag,
+    }
   }
 
-  /** Handles the answers of all storage nodes that can be reached, and the number of all nodes. */
-  handleNodeStatus(nodes: readonly NodeStatus[], nodeCount: number): void {
+  /** Handles the answers of all storage nodes that can be reached, the number of all nodes, and the survey of their copies. */
+  handleNodeStatus(nodes: readonly NodeStatus[], nodeCount: number, unready: readonly UnreadyCopy[]): void {
+    this.#lag = lagByNode(
+      unready,
+      nodes.map(({ node }) => node),
+    )
     // Also without any answer, as nodes may be unable to start on a full disk.
     this.#reserve.update()
     const spaces = nodes.flatMap(({ node, space, freeBytes }) =>

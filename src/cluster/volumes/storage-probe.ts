@@ -1,6 +1,7 @@
 /** Checks whether storage answers the control plane. This is only needed while an instance reports that it does not. */
 import { setTimeout as pause } from 'node:timers/promises'
 import { VolumeError } from '../../protocol/errors.ts'
+import type { UnreadyCopy } from '../../volume/fleet/copy-survey.ts'
 import { listNodes } from '../../volume/fleet/fleet-nodes.ts'
 import type { Fleet } from '../../volume/tcp-fleet.ts'
 import { nodesForWrites } from '../decisions/storage-space.ts'
@@ -16,8 +17,11 @@ async function answers({ dependencies: context }: Fleet, address: string): Promi
   return Promise.race([answer, pause(ANSWER_MS_MAX, false, { ref: false })])
 }
 
-export async function storageAnswers(fleet: Fleet): Promise<boolean> {
+/** @param unready copies that cannot acknowledge a write. Their nodes do not count: a restarted writer would wait for them too */
+export async function storageAnswers(fleet: Fleet, unready: readonly UnreadyCopy[]): Promise<boolean> {
   const nodes = await listNodes(fleet.dependencies.registry)
-  const answered = await Promise.all(nodes.map(({ address }) => answers(fleet, address)))
+  const excluded = new Set(unready.flatMap(({ member, problem }) => (problem === 'unreachable' ? [] : member.node)))
+  const ready = nodes.filter(({ node }) => !excluded.has(node))
+  const answered = await Promise.all(ready.map(({ address }) => answers(fleet, address)))
   return answered.filter(Boolean).length >= nodesForWrites(nodes.length)
 }

@@ -21,7 +21,8 @@ import { gather } from '../nodes/gather.ts'
 import type { VolumeDependencies } from '../reading/volume-dependencies.ts'
 import { nextTask } from '../registry/cell-cache.ts'
 import { readCopyCount } from './copy-count.ts'
-import type { GroupId, GroupMembership } from './fleet-records.ts'
+import { CopySurvey, type UnreadyCopy } from './copy-survey.ts'
+import type { GroupId, GroupMembership, VolumeGroup } from './fleet-records.ts'
 import type { Membership } from './membership.ts'
 import { OrphanPins } from './orphan-pins.ts'
 import { chooseReplacement, crowdedGroups, type FleetNode, rearrangedMembers } from './placement.ts'
@@ -42,6 +43,8 @@ export interface CheckReport {
   readonly nodes: readonly NodeStatus[]
   /** Registered nodes that have not answered for `lostAfterMs`. */
   readonly lost: readonly NodeId[]
+  /** The copies that could not acknowledge a write. */
+  readonly unready: readonly UnreadyCopy[]
 }
 
 export interface RepairReport {
@@ -68,6 +71,7 @@ export class FleetHealth {
   /** When each incarnation last answered, or was first missing. */
   readonly #seenMs = new Map<string, number>()
   readonly #orphans: OrphanPins
+  readonly #copies = new CopySurvey()
   #survey: Survey = { present: new Set(), available: [], isLost: () => false, shouldMove: () => false }
 
   constructor(dependencies: VolumeDependencies, membership: Membership, options: Partial<HealthOptions> = {}) {
@@ -112,13 +116,16 @@ export class FleetHealth {
     const shouldMove = (config: GroupConfig): boolean =>
       config.members.some(({ node }) => draining.has(node)) || isCrowded(config)
     this.#survey = { present, available, isLost, shouldMove }
-    await this.#configureOutdatedNodes(answers)
+    const groups = await this.#membership.listGroups()
+    const unready = this.#copies.update(groups, [...answers.values()], now)
+    await this.#configureOutdatedNodes(answers, groups)
     // Each of these steps, and a repair after them, looks at all volumes.
     await nextTask(this.#dependencies)
     await this.#orphans.remove()
     await nextTask(this.#dependencies)
     return {
       nodes: [...answers.values()],
+      unready,
       lost: registered.filter((node) => lostSince(node.incarnation)).map(({ node }) => node),
     }
   }
@@ -127,13 +134,16 @@ export class FleetHealth {
    * Configures nodes that missed the creation of a segment, a membership change or an opening while they were unreachable.
    * Gossip needs equal epochs, and a volume may have no writer that seals them. Former members delete their segments.
    */
-  async #configureOutdatedNodes(answers: ReadonlyMap<FleetNode, NodeStatus>): Promise<void> {
+  async #configureOutdatedNodes(
+    answers: ReadonlyMap<FleetNode, NodeStatus>,
+    groups: readonly VolumeGroup[],
+  ): Promise<void> {
     const nodes = [...answers].map(([{ address }, { incarnation, volumes }]) => ({
       address,
       incarnation,
       volumes: new Map(volumes.map((each) => [each.volume, each])),
     }))
-    for (const { volume, volumeEpoch, groupId, config } of await this.#membership.listGroups()) {
+    for (const { volume, volumeEpoch, groupId, config } of groups) {
       const outdated = nodes.flatMap((node) => {
         const reported = node.volumes.get(volume)
         const epoch = reported?.segments.find(({ group }) => group === groupId.group)?.membershipEpoch

@@ -2,6 +2,7 @@
 import { VolumeError } from '../../protocol/errors.ts'
 import type { GroupConfig } from '../../protocol/group.ts'
 import { type GroupIndex, parseVolumeName, type VolumeId } from '../../protocol/lsn.ts'
+import type { Truncation } from '../../protocol/truncation.ts'
 import { parseGroupRecord } from '../records/group-record.ts'
 import type { Versioned } from '../records/registry-cells.ts'
 import { epochInForce, parseVolumeRecord, type VolumeRecord } from '../records/volume-record.ts'
@@ -20,6 +21,7 @@ export interface VolumeGroup {
   readonly volume: VolumeId
   /** The volume epoch in force. */
   readonly volumeEpoch: number
+  readonly truncations: readonly Truncation[]
   readonly groupId: GroupId
   readonly config: GroupConfig
 }
@@ -70,13 +72,13 @@ export class FleetRecords {
     const found: VolumeGroup[] = []
     for (const { record } of volumes) {
       if (record.stage === 'deleting') continue
-      const { id: volume, placement } = record
+      const { id: volume, placement, truncations } = record
       for (const [group, stage] of record.groups) {
         // A group whose creation was interrupted may have no configuration.
         if (stage !== 'active') continue
         const config = configs.get(groupKey(placement, group))
         if (config === undefined) throw new VolumeError('NotFound', `the registry has no ${groupKey(placement, group)}`)
-        found.push({ volume, volumeEpoch: epochInForce(record), groupId: { placement, group }, config })
+        found.push({ volume, volumeEpoch: epochInForce(record), truncations, groupId: { placement, group }, config })
       }
     }
     return found

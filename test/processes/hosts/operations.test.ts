@@ -97,10 +97,11 @@ describe('running three hosts', { skip: whyNoMount() ?? (await networkProblem())
   })
 
   it('have gauges for alerts', async () => {
+    const isSafe = async () => /^borealis_host_loss_stops_writes 0$/m.test(await metrics())
+    await until('all copies are ready', isSafe, SETTLE_MS_MAX)
     const text = await metrics()
     assert.match(text, /^borealis_host_silent\{host="host-3"\} 0$/m)
     assert.match(text, /^borealis_host_certificate_days\{host="host-3"\} (89|90)\b/m)
-    assert.match(text, /^borealis_host_loss_stops_writes 0$/m)
     assert.match(text, /^borealis_etcd_bytes [1-9]/m)
   })
 
