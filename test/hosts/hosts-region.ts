@@ -8,7 +8,7 @@ import { RegionHome } from '../region-home.ts'
 import { until } from '../waiting.ts'
 import { type AddressFamily, Network, type NetworkHost } from './network.ts'
 
-const BOREALIS = join(import.meta.dirname, '../../bin/borealis')
+export const THIS_CHECKOUT = join(import.meta.dirname, '../..')
 export const SKEWED_CLOCK = pathToFileURL(join(import.meta.dirname, 'skewed-clock.ts'))
 /** The clocks of the hosts differ, but less than `host join` allows. */
 const SKEWS_MS = [0, 10_000, -10_000]
@@ -18,6 +18,8 @@ export const SETTLE_MS_MAX = 120_000
 export class RegionHost {
   readonly machine: NetworkHost
   readonly home: RegionHome
+  /** The directory with the code that its commands run. */
+  checkout = THIS_CHECKOUT
   readonly #upArguments: readonly string[]
 
   constructor(machine: NetworkHost, home: RegionHome, upArguments: readonly string[]) {
@@ -29,7 +31,7 @@ export class RegionHost {
   /** @returns the standard output @throws an error with the standard error, unless the command succeeds */
   async borealis(...args: readonly string[]): Promise<string> {
     const options = { env: this.home.environment, timeout: 2 * SETTLE_MS_MAX }
-    return (await this.machine.run([process.execPath, BOREALIS, ...args], options)).trim()
+    return (await this.machine.run([process.execPath, join(this.checkout, 'bin/borealis'), ...args], options)).trim()
   }
 
   up(...args: readonly string[]): Promise<string> {

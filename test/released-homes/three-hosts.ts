@@ -1,4 +1,5 @@
 /** The homes of three hosts, each with its member of etcd. The cluster `shop` has a writer and a reader. */
+import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { homeAt } from '../../src/host/home/home.ts'
 import { issueHostCertificate } from '../../src/host/peers/host-certificates.ts'
@@ -13,6 +14,11 @@ export const createThreeHosts = (): Promise<HostsRegion> => HostsRegion.create(3
 
 export const homesOf = ({ hosts }: HostsRegion): Directories =>
   Object.fromEntries(hosts.map(({ machine, home }) => [machine.name, home.root]))
+
+/** Starts a host. A busy machine may restart an instance meanwhile: the command reports that, and the host runs. */
+export async function start(host: RegionHost): Promise<void> {
+  await host.up('--no-demo').catch((error: Error) => assert.match(error.message, /the region is up/))
+}
 
 /** The certificate would expire in the archive anyway. Now the test is the same on the first day as a year later. */
 function expireCertificate({ home, machine }: RegionHost): void {

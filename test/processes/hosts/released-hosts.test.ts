@@ -5,7 +5,7 @@ import { HostsLedger } from '../../hosts/hosts-ledger.ts'
 import { isComplete } from '../../hosts/hosts-region.ts'
 import { hostsProblem, writerOf } from '../../hosts/loaded-hosts.ts'
 import { releasesOf, unpack } from '../../released-homes/archive.ts'
-import { createThreeHosts, homesOf } from '../../released-homes/three-hosts.ts'
+import { createThreeHosts, homesOf, start } from '../../released-homes/three-hosts.ts'
 
 const skip = await hostsProblem()
 
@@ -15,7 +15,7 @@ for (const release of releasesOf('three-hosts'))
     unpack('three-hosts', release, homesOf(region))
     let ledger: HostsLedger | undefined
     try {
-      await Promise.all(region.hosts.map((host) => host.up('--no-demo')))
+      await Promise.all(region.hosts.map(start))
       const status = await region.host(1).statusWhen('the region is complete', isComplete)
       assert.deepEqual([status.machines.length, status.instances.length, status.storageNodes.length], [3, 2, 6])
       const lost = region.host(writerOf(status, 'shop').machine)
