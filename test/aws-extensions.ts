@@ -1,4 +1,5 @@
 /** Tests of AWS's extensions in an engine without a region: `ServiceCalls` answers in this process. */
+
 import assert from 'node:assert/strict'
 import { mkdir, mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises'
 import { createServer, type Server } from 'node:http'
@@ -17,6 +18,7 @@ import { addAssociatedRole, removeAssociatedRole } from '../src/records/resource
 import { ServiceCalls } from '../src/services/engine-calls/service-calls.ts'
 import { putIdentity } from '../src/services/iam/identity-records.ts'
 import { FakeRegion } from './fake-region.ts'
+import { testImports } from './import-comparison.ts'
 import type { PostgresInstance } from './postgres-instance.ts'
 import { S3_CREDENTIALS, S3Server } from './s3-server.ts'
 
@@ -134,6 +136,11 @@ export function testAwsExtensions(instance: () => PostgresInstance): void {
       assert.equal(rows[3]?.name, null)
     })
 
+    testImports(instance, async (content) => {
+      await writeFile(join(folder, 'files', 'compared'), content)
+      return uri('files', 'compared')
+    })
+
     it('leave no data behind', async () => {
       const transfers = join(instance().place.folders.run, TRANSFER_FOLDER)
       for (const name of await readdir(transfers)) assert.equal((await stat(join(transfers, name))).size, 0, name)
@@ -178,13 +185,17 @@ export function testAwsExtensions(instance: () => PostgresInstance): void {
       for (const options of [
         `format csv); DROP TABLE goods; --`,
         `delimiter ';' ) TO PROGRAM 'id'`,
-        `format binary`,
+        `format 'csv'') TO PROGRAM ''id'' --'`,
         `delimiter 'a\\' || 'b'`,
-        `freeze`,
+        `where true`,
         `null '''`,
       ]) {
         const statement = `SELECT aws_s3.query_export_to_s3('SELECT 1 AS a', ${uri('files', 'x')}, $1)`
-        await assert.rejects(client.query(statement, [options]), /options? |format must be|delimiter/, options)
+        await assert.rejects(
+          client.query(statement, [options]),
+          /options? |COPY format .* not recognized|delimiter/s,
+          options,
+        )
       }
     })
 

@@ -7,6 +7,7 @@
 import { createHash } from 'node:crypto'
 import { readSql } from '../../../system/sql-file.ts'
 import { TRANSFER_FOLDER } from '../../interface/sql-request.ts'
+import { s3Update } from '../extensions/aws/extension-files.ts'
 import { SERVER_SETTING, settingsView } from '../parameters/aurora-settings.ts'
 import { resetUnusedHintTables } from '../plans/unused-hint-tables.ts'
 import { grantMasterPrivileges } from '../roles/master-privileges.ts'
@@ -83,7 +84,7 @@ interface Installation {
 }
 
 function readInstallation(): Installation {
-  const everything = `${definitions(true)}DO $borealis$ BEGIN${PROTECT_EXTENSION_TABLES} END $borealis$;`
+  const everything = `${definitions(true)}DO $borealis$ BEGIN${PROTECT_EXTENSION_TABLES} END $borealis$;${s3Update()}`
   const stamp = `SELECT '${createHash('sha256').update(everything).digest('hex').slice(0, 16)}'`
   const statements = `${SESSION_SETTINGS}${everything}
 CREATE OR REPLACE FUNCTION pg_catalog.borealis_surface() RETURNS text LANGUAGE sql IMMUTABLE PARALLEL SAFE

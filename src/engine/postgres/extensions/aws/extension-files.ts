@@ -19,8 +19,18 @@ const lambdaScript = (): string =>
     ...['json', 'jsonb'].map((type) => readSql(FOLDER, 'lambda-overloads.sql', { type })),
   ].join('\n')
 
+const s3Functions = (): string =>
+  [
+    readSql(FOLDER, 'copy-options.sql', { definerSettings: VALUES.definerSettings }),
+    readSql(FOLDER, 's3-export.sql', VALUES),
+    readSql(FOLDER, 's3-import.sql', VALUES),
+  ].join('\n')
+
 const s3Script = (): string =>
-  readSql(FOLDER, 'aws-s3.sql', { ...VALUES, copyOptions: { sql: readSql(FOLDER, 'copy-options.sql') } })
+  `CREATE SCHEMA aws_s3;\nGRANT USAGE ON SCHEMA aws_s3 TO @extowner@ WITH GRANT OPTION;${s3Functions()}`
+
+/** Returns a statement that updates `aws_s3` in a database, if it has that extension. It can be repeated. */
+export const s3Update = (): string => readSql(FOLDER, 's3-update.sql', { functions: { sql: s3Functions() } })
 
 interface AwsExtension {
   /** Aurora's. */
