@@ -137,6 +137,16 @@ export function testMysqlS3(instance: () => MysqlInstance): void {
       assert.match(await goods(), /^1=tea=2.50,.*,7=ok=1.00$/)
     })
 
+    it('join files with the line terminator of the statement, however it is written', async () => {
+      await put('joined-1', 'a|b')
+      await put('joined-2', 'c|')
+      await run('CREATE TABLE s3.joined (v varchar(3))')
+      for (const terminator of ["'|'", '0x7c', "X'7C'", "b'1111100'", '0b1111100']) {
+        const statement = `LOAD DATA FROM S3 PREFIX 's3://files/joined-' INTO TABLE s3.joined LINES TERMINATED BY ${terminator}`
+        assert.equal(await run(`DELETE FROM s3.joined; ${statement}; SELECT v FROM s3.joined`), 'a\nb\nc', terminator)
+      }
+    })
+
     it('name the cause when nothing can be loaded', async () => {
       const entries = [{ url: 's3://files/missing', mandatory: true }]
       await put('bad.json', JSON.stringify({ entries }))
@@ -176,6 +186,12 @@ export function testMysqlS3(instance: () => MysqlInstance): void {
         INTO OUTFILE S3 's3://files/out/csv' FORMAT CSV HEADER OVERWRITE ON`)
       const text = await readFile(join(folder, 'files/out/csv.part_00000'), 'utf8')
       assert.equal(text, 'id,text,"a ""b"""\n2,"é","c"\n1,"say ""x"",\n",\n'.replace('id,text', '"id","text"'))
+    })
+
+    it('convert text in CSV to the character set, also beside binary columns', async () => {
+      await run(`SELECT 1.5, _latin1 X'e9', BINARY 'b', NULL
+        INTO OUTFILE S3 's3://files/out/mixed' CHARACTER SET utf8mb4 FORMAT CSV`)
+      assert.equal(await readFile(join(folder, 'files/out/mixed.part_00000'), 'utf8'), '1.5,"é","b",\n')
     })
 
     it('refuse to save where that is not allowed', async () => {

@@ -55,6 +55,18 @@ const quoted = (path: string): string => `'${path.replaceAll('\\', '\\\\').repla
 
 const invalid = (problem: string): InvalidStatement => ({ kind: 'invalid', problem })
 
+/** Reads a separator of fields or lines, which can also be written as `X'0a'`, `0xa`, `B'1010'` or `0b1010`. */
+function takeSeparator(reader: TokenReader): string | undefined {
+  const [, base, word] = /^0([XB])([\dA-F]+)$/.exec(reader.next?.source ?? '') ?? []
+  const prefix = base ?? reader.takeOne('X', 'B')
+  if (prefix === undefined) return reader.takeLiteral()
+  if (word !== undefined) reader.at++
+  const digits = word ?? reader.takeLiteral() ?? ''
+  const [radix, perByte] = prefix === 'X' ? [16, 2] : [2, 8]
+  const padded = digits.padStart(Math.ceil(digits.length / perByte) * perByte, '0')
+  return padded.replace(new RegExp(`.{${perByte}}`, 'g'), (byte) => String.fromCharCode(Number.parseInt(byte, radix)))
+}
+
 // ---------------------------------------------------------------- LOAD
 
 /** `S3` comes soon, also after comments. */
@@ -66,8 +78,8 @@ function lineEndOf(tokens: readonly Token[], from: number): string {
   for (let i = from; i < tokens.length; i++) {
     const reader = new TokenReader(tokens, i)
     if (!reader.take('LINES')) continue
-    if (reader.take('STARTING', 'BY')) reader.takeLiteral()
-    if (reader.take('TERMINATED', 'BY')) return reader.takeLiteral() ?? DEFAULT_LINE_END
+    if (reader.take('STARTING', 'BY')) takeSeparator(reader)
+    if (reader.take('TERMINATED', 'BY')) return takeSeparator(reader) ?? DEFAULT_LINE_END
   }
   return DEFAULT_LINE_END
 }
@@ -141,18 +153,18 @@ function readSaveOptions(reader: TokenReader, source: (from: number, to: number)
     } else if (reader.takeOne('FIELDS', 'COLUMNS') !== undefined) {
       hasLineFormat = true
       for (;;) {
-        if (reader.take('TERMINATED', 'BY')) line.fieldEnd = reader.takeLiteral() ?? ''
+        if (reader.take('TERMINATED', 'BY')) line.fieldEnd = takeSeparator(reader) ?? ''
         else if (reader.take('OPTIONALLY', 'ENCLOSED', 'BY') || reader.take('ENCLOSED', 'BY'))
-          line.enclosure = reader.takeLiteral() ?? ''
-        else if (reader.take('ESCAPED', 'BY')) reader.takeLiteral()
+          line.enclosure = takeSeparator(reader) ?? ''
+        else if (reader.take('ESCAPED', 'BY')) takeSeparator(reader)
         else break
       }
       kept.push(source(from, reader.end))
     } else if (reader.take('LINES')) {
       hasLineFormat = true
       for (;;) {
-        if (reader.take('STARTING', 'BY')) line.lineStart = reader.takeLiteral() ?? ''
-        else if (reader.take('TERMINATED', 'BY')) line.lineEnd = reader.takeLiteral() ?? ''
+        if (reader.take('STARTING', 'BY')) line.lineStart = takeSeparator(reader) ?? ''
+        else if (reader.take('TERMINATED', 'BY')) line.lineEnd = takeSeparator(reader) ?? ''
         else break
       }
       kept.push(source(from, reader.end))
@@ -179,13 +191,15 @@ const csvField = ({ isNumber }: Column, i: number): string =>
 const csvName = (name: string): string => `"${name.replaceAll('"', '""')}"`
 
 /**
- * Each row is one text. An ORDER BY in the query remains effective, as the server moves it to the outer statement. Without a character
- * between fields, rows would have a fixed width.
+ * Each row is one text, so that all columns have the same character set. If the statement names one, the server converts each field:
+ * joined with a binary column, text would count as binary too. An ORDER BY in the query remains effective, as the server moves it to
+ * the outer statement. Without a character between fields, rows would have a fixed width.
  */
 function csvStatement(query: string, columns: readonly Column[], path: string, characterSet: string): string {
   const names = columns.map((_, i) => `c${i}`).join(', ')
   const target = `INTO OUTFILE ${quoted(path)} ${characterSet} FIELDS TERMINATED BY ',' ESCAPED BY '' LINES TERMINATED BY '\\n'`
-  return `SELECT CONCAT_WS(',', ${columns.map(csvField).join(', ')}) ${target} FROM (${query}\n) AS q (${names})`
+  const fields = columns.map(csvField).join(', ')
+  return `SELECT ${characterSet === '' ? `CONCAT_WS(',', ${fields})` : fields} ${target} FROM (${query}\n) AS q (${names})`
 }
 
 function parseSave(statement: string, tokens: readonly Token[]): S3Statement | undefined {
