@@ -2,8 +2,10 @@
  * Host agents without processes. Their instances are available as soon as they are started, report every second, and obey
  * commands. `fake-region.ts` runs the real control plane on them.
  */
+
 import { randomUUID } from 'node:crypto'
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { splitOrigin } from '../src/engine/interface/detachment.ts'
 import { FileSystem } from '../src/filesystem/file-system.ts'
 import { ROOT_INO } from '../src/filesystem/interface/file-operations.ts'
 import { FsError } from '../src/filesystem/interface/fs-error.ts'
@@ -189,12 +191,14 @@ export class FakeHost implements HostAgent {
     const { name, run, role, primary, parameters, certificate, master, upgradesFrom } = request
     if (this.instances.has(name)) throw new Error(`${name} is started twice`)
     this.folders.add(name)
+    const { origin } = splitOrigin(parameters)
     const isReader = role === 'reader'
     const writer = isReader ? undefined : await this.#openVolume(request)
     const report = reportOf(name, {
       ...{ run, role, primary, state: upgradesFrom === undefined ? 'available' : 'upgraded' },
       ...{ replication: 'certificate', refusedParameters: [], bytesUsed: 0, connections: CONNECTIONS },
       ...(isReader && { streaming: true, lagMs: READER_LAG_MS }),
+      ...(origin?.is === 'copy' && { detached: { id: origin.id, stopped: [] } }),
     })
     const instance = {
       request,

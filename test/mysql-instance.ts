@@ -42,7 +42,7 @@ const events = (own: Pick<EngineEvents, 'onReport' | 'onStarting'>): EngineEvent
 export class MysqlInstance {
   readonly #folder: string
   readonly #instance: EngineInstance
-  readonly engine: DatabaseEngine
+  engine: DatabaseEngine
   onReport: () => void = () => {}
   onStarting: () => void = () => {}
 
@@ -50,7 +50,7 @@ export class MysqlInstance {
     this.#folder = folder
     this.#instance = instance
     this.engine = engine
-    whenWeEnd(() => void engine.kill().catch(() => {}))
+    whenWeEnd(() => void this.engine.kill().catch(() => {}))
   }
 
   /** A running writer with a new database. */
@@ -103,6 +103,14 @@ export class MysqlInstance {
       await running.remove()
       throw error
     }
+  }
+
+  /** Starts a new writer on the data, as a cluster with another volume would. */
+  async restartAs(change: Pick<EngineInstance, 'volume' | 'origin'>): Promise<void> {
+    await this.engine.kill()
+    const own = events({ onReport: () => this.onReport(), onStarting: () => this.onStarting() })
+    this.engine = await mysql.open({ ...this.#instance, ...change }, own)
+    await this.engine.start()
   }
 
   /** Uses a session of the administrator. */

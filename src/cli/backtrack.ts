@@ -1,9 +1,11 @@
 /** `borealis backtrack`: rewinds a cluster in place, or brings it forward again. */
+
 import { parseHistoryPoint, unixTimeHint } from '../cluster/volumes/history-point.ts'
 import type { Home } from '../host/home/home.ts'
 import { ask } from '../region/control-socket.ts'
 import { COMMAND } from './command-name.ts'
 import type { definition } from './definitions/backtrack.ts'
+import { printDetachment } from './detachment.ts'
 import { print } from './print.ts'
 import type { Input } from './usage/definition.ts'
 
@@ -12,6 +14,7 @@ export async function run(home: Home, { positionals: [name, text] }: Input<typeo
   const { undoMs, isRunning } = await ask(home, 'backtrack', { name, to }, print)
   const point = 'lsn' in to ? `at LSN ${to.lsn}${unixTimeHint(to.lsn)}` : `of ${new Date(to.timeMs).toISOString()}`
   print(`cluster ${name} ${isRunning ? 'has' : 'will start with'} its data ${point}`)
+  await printDetachment(home, name)
   print(`to undo this: ${COMMAND} backtrack ${name} ${new Date(undoMs).toISOString()}`)
   return 0
 }

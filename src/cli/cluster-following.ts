@@ -1,4 +1,5 @@
 /** `borealis cluster follow` and `cluster promote`: a secondary of the continuous backup of any region. */
+
 import { openStore } from '../backup/repository/store-location.ts'
 import type { Home } from '../host/home/home.ts'
 import { listStoredArchives, type StoredArchive } from '../jobs/archives/stored-archives.ts'
@@ -8,6 +9,7 @@ import { parseNewClusterName, parseReaders } from './arguments.ts'
 import { findCluster } from './cluster-writer.ts'
 import { COMMAND } from './command-name.ts'
 import type { definition } from './definitions/cluster.ts'
+import { printDetachment } from './detachment.ts'
 import { print } from './print.ts'
 import { readRecoveryKey } from './recovery-key.ts'
 import { parseName, parseStore } from './typed-values.ts'
@@ -55,4 +57,5 @@ export async function follow(home: Home, { values, positionals }: Input['follow'
 export async function promote(home: Home, { values, positionals: [name] }: Input['promote']): Promise<void> {
   const timeMs = await ask(home, 'promote', { name, allowsLoss: values['allow-data-loss'] }, print)
   await printAddress(home, name, `is promoted with the data of ${new Date(timeMs).toISOString()}`)
+  await printDetachment(home, name)
 }

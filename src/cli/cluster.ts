@@ -1,4 +1,5 @@
 /** `borealis cluster`: creates, branches, shows, modifies, stops, starts and deletes clusters. */
+
 import type { DBCluster, DBInstance, ModifyDBClusterMessage, RDS } from '@aws-sdk/client-rds'
 import { waitText } from '../cluster/reconcile/cluster-waits.ts'
 import { type HistoryPoint, parseHistoryPoint, unixTimeHint } from '../cluster/volumes/history-point.ts'
@@ -21,6 +22,7 @@ import { chooseProxy, proxyTags, waitForProxy } from './cluster-proxy.ts'
 import { findWriter } from './cluster-writer.ts'
 import { COMMAND } from './command-name.ts'
 import type { definition } from './definitions/cluster.ts'
+import { printDetachment } from './detachment.ts'
 import { wantsInsights } from './insights-default.ts'
 import { print } from './print.ts'
 import { withApi } from './rds-api.ts'
@@ -82,11 +84,13 @@ async function branch(home: Home, { values, positionals }: Input['branch']): Pro
   print(`branch ${name} of ${source} at LSN ${branchOf?.lsn} is available at ${host}:${port}: ${connect}`)
   const hint = at !== null && 'lsn' in at ? unixTimeHint(at.lsn) : ''
   if (hint !== '') print(`${branchOf?.lsn} was read as an LSN${hint}`)
+  await printDetachment(home, name)
 }
 
 async function reset(home: Home, { positionals: [name] }: Input['reset']): Promise<void> {
   const { undoMs, isRunning } = await ask(home, 'reset', { name }, print)
   print(`branch ${name} ${isRunning ? 'has' : 'is stopped, and will start with'} the present data of its source`)
+  await printDetachment(home, name)
   print(`to undo this: ${COMMAND} backtrack ${name} ${new Date(undoMs).toISOString()}`)
 }
 

@@ -1,4 +1,5 @@
 /** `borealis global`: creates global clusters, adds and removes their members, and changes the primary. */
+
 import { readFileSync } from 'node:fs'
 import type { GlobalCluster, GlobalClusterMember, RDS } from '@aws-sdk/client-rds'
 import type { Home } from '../host/home/home.ts'
@@ -10,6 +11,7 @@ import { parseNewClusterName, parseReaders } from './arguments.ts'
 import { COMMAND } from './command-name.ts'
 import { readRecords } from './control-database.ts'
 import type { definition } from './definitions/global.ts'
+import { printDetachment } from './detachment.ts'
 import { globalTexts, SPLIT_WARNING } from './global-text.ts'
 import { wantsInsights } from './insights-default.ts'
 import { print } from './print.ts'
@@ -110,7 +112,10 @@ async function failover(home: Home, { values, positionals: [name] }: Input['fail
       AllowDataLoss: true,
     })
     if (values['no-wait']) print(`global cluster ${name} is failing over to ${target.region}`)
-    else await waitForPrimary(home, rds, name, target)
+    else {
+      await waitForPrimary(home, rds, name, target)
+      await printDetachment(home, target.cluster)
+    }
     print(SPLIT_WARNING)
   })
 }
@@ -125,6 +130,7 @@ async function remove(home: Home, { values, positionals: [name] }: Input['remove
     if (status === 'creating') return print(`${cluster} was removed from ${name} before it had the data: delete it`)
     if (status === 'promoting' && !values['no-wait']) await waitForClusterStatus(home, rds, cluster, 'available')
     print(`${cluster} in ${region} was removed from ${name}, and continues as an ordinary cluster`)
+    if (status === 'promoting') await printDetachment(home, cluster)
   })
 }
 

@@ -1,4 +1,5 @@
 /** `borealis restore`: lists the backups in a store, and restores clusters, also in a region that has never seen them. */
+
 import { openStore } from '../backup/repository/store-location.ts'
 import { parseTime } from '../cluster/volumes/history-time.ts'
 import { findEngine } from '../engine/engines.ts'
@@ -14,6 +15,7 @@ import { parseNewClusterName } from './arguments.ts'
 import { findWriter } from './cluster-writer.ts'
 import { COMMAND } from './command-name.ts'
 import type { definition } from './definitions/restore.ts'
+import { printDetachment } from './detachment.ts'
 import { print } from './print.ts'
 import { readRecoveryKey } from './recovery-key.ts'
 import { formatTable } from './table.ts'
@@ -137,5 +139,6 @@ export async function run(home: Home, { values, positionals }: Input<typeof defi
   await ask(home, 'restore', { name, store: from, key, ...backup }, print)
   const { engine, host, port } = await findWriter(home, name)
   print(`cluster ${name} is available at ${host}:${port}: ${COMMAND} ${engine.client.name} ${name}`)
+  await printDetachment(home, name)
   return 0
 }

@@ -1,4 +1,5 @@
 /** `borealis snapshot`: creates, lists, copies, checks, restores and deletes snapshots of clusters. */
+
 import type { RDS } from '@aws-sdk/client-rds'
 import { openStore } from '../backup/repository/store-location.ts'
 import { findEngine } from '../engine/engines.ts'
@@ -20,6 +21,7 @@ import { findWriter } from './cluster-writer.ts'
 import { COMMAND } from './command-name.ts'
 import { readRecords } from './control-database.ts'
 import type { definition } from './definitions/snapshot.ts'
+import { printDetachment } from './detachment.ts'
 import { parseInstanceClass } from './instance-class.ts'
 import { print } from './print.ts'
 import { listSnapshots, withApi } from './rds-api.ts'
@@ -125,6 +127,7 @@ async function restore(home: Home, { values, positionals }: Input['restore']): P
     if (problem !== undefined) throw new UserError(problem)
     const { engine, host, port } = await findWriter(home, name)
     print(`cluster ${name} is available at ${host}:${port}: ${COMMAND} ${engine.client.name} ${name}`)
+    await printDetachment(home, name)
   })
 }
 

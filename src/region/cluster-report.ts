@@ -88,6 +88,7 @@ export function clusterOf(
     proxy: engineProxy(region.store, cluster) !== undefined,
     backup: backupOf(region, cluster),
     branchOf: branchOf(region, cluster),
+    ...detachmentOf(cluster),
     ...secondaryOf(region, cluster),
     ...(members && { members }),
     kmsKey: cluster.storageKey?.kmsKey ?? null,
@@ -97,6 +98,12 @@ export function clusterOf(
     waiting: region.control.loops.waits(cluster.name),
     pause,
   }
+}
+
+function detachmentOf({ detachment }: ClusterRecord): Pick<ClusterStatus, 'detachment'> {
+  if (detachment?.is === 'pending') return { detachment: { state: 'pending' } }
+  const stopped = detachment?.is === 'done' ? detachment.stopped : []
+  return stopped.length === 0 ? {} : { detachment: { state: 'done', stopped } }
 }
 
 function backupOf(region: ReportSources, { volume }: ClusterRecord): ClusterStatus['backup'] {

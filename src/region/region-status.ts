@@ -53,6 +53,8 @@ export interface ClusterStatus {
   readonly members?: readonly MemberStatus[]
   /** Missing unless it is a secondary. */
   readonly secondary?: SecondaryStatus
+  /** The replication that came with copied or earlier data. Missing if there was none; `pending` until a writer has looked. */
+  readonly detachment?: { readonly state: 'pending' } | { readonly state: 'done'; readonly stopped: readonly string[] }
   /** The cluster that it was branched from, which may have been deleted, and the point. */
   readonly branchOf: {
     readonly cluster: string

@@ -152,7 +152,8 @@ export class FolderClusters implements TestClusters {
     const at = await this.#freeAddress()
     this.#addresses.set(name, at)
     const address = { host: at.address, port: at.port }
-    const engine = new FolderEngine(this.#kind, { ...template, name, paths, address }, this.#say)
+    const copy = data !== undefined && ({ volume: `${VOLUME}-${name}`, origin: { is: 'copy', id: name } } as const)
+    const engine = new FolderEngine(this.#kind, { ...template, ...copy, name, paths, address }, this.#say)
     if (this.#isStopped) throw new UserError('the cluster was stopped')
     this.#engines.set(name, engine)
     await engine.start()

@@ -19,6 +19,7 @@ import type {
   FormerVolume,
   InstanceRecord,
 } from '../../records/clusters/cluster-records.ts'
+import { pendingDetachment } from '../../records/clusters/detachment.ts'
 import { groupVolumes } from '../../records/clusters/writer-group.ts'
 import { isAvailable } from './availability.ts'
 import type { ClusterState, DesiredState } from './cluster-state.ts'
@@ -86,6 +87,8 @@ export function afterBacktrackDecision(
           formerVolumes: addFormer(formerVolumes, cluster, nowMs),
           failover: null,
           hasOldPassword: true,
+          // A publisher does not send again what the cluster has confirmed since then.
+          detachment: pendingDetachment(current.volume, nowMs),
         },
         // A stopped cluster has no processes, and its next start is a new run in any case.
         instances: cluster.wanted === 'stopped' ? instances : instances.map(nextRun),

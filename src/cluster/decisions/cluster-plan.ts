@@ -253,6 +253,9 @@ export function planRun(
   const refused = seen.report?.refusedParameters ?? null
   if (refused !== null && !sameRefusals(refused, refusedParameters))
     return decide({ kind: 'parameters-refused', instance: name, refused })
+  const [{ detachment }, detached] = [state.cluster, seen.report?.detached]
+  if (detachment?.is === 'pending' && detached?.id === detachment.id)
+    return decide({ kind: 'detached', stopped: detached.stopped })
   if (seen.report?.state === 'available' && availableRun !== run)
     return decide({ kind: wasAvailable ? 'available-again' : 'first-available', instance: name })
   return undefined

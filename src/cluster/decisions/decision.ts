@@ -41,6 +41,8 @@ export type Decision =
   | { readonly kind: 'available-again'; readonly instance: string }
   /** The engine refuses other parameters than before, perhaps none. */
   | { readonly kind: 'parameters-refused'; readonly instance: string; readonly refused: readonly RefusedParameter[] }
+  /** A writer has stopped the replication that came with copied or earlier data. */
+  | { readonly kind: 'detached'; readonly stopped: readonly string[] }
   /** `isLost`: the earlier machine does not answer, or was removed. */
   | {
       readonly kind: 'moved'
@@ -148,6 +150,8 @@ export function stateAfter(state: DesiredState, decision: Decision, nowMs: numbe
       return changeInstance(state, decision.instance, ({ refusedParameters: _, ...each }) =>
         decision.refused.length === 0 ? each : { ...each, refusedParameters: decision.refused },
       )
+    case 'detached':
+      return { cluster: { ...cluster, detachment: { is: 'done', stopped: decision.stopped } }, instances }
     case 'first-available':
     case 'available-again':
       return markAvailable(state, decision.instance, nowMs)

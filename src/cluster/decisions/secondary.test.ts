@@ -10,6 +10,7 @@ import {
 } from '../../../test/cluster-records.ts'
 import { lsn, volumeId } from '../../protocol/lsn.ts'
 import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
+import { dataOrigin } from '../../records/clusters/detachment.ts'
 import type { SecondaryState } from '../../records/clusters/secondary.ts'
 import { clusterStatus } from '../resource-descriptions.ts'
 import { checkSecondaryChange } from '../volumes/secondary-refusals.ts'
@@ -87,6 +88,16 @@ describe('a secondary', () => {
     ])
   })
 
+  it('continues the subscriptions of its source only after a switchover', () => {
+    const originAfter = (isSwitchover: boolean) => {
+      const promote = { kind: 'promote', term: 2, until: null, isSwitchover } as const
+      return dataOrigin(
+        after(secondary({ is: 'following' }), promote, { kind: 'promoted', takeover: TAKEOVER }).cluster,
+      )?.is
+    }
+    assert.deepEqual([originAfter(true), originAfter(false)], ['switchover', 'copy'])
+  })
+
   it('refuses changes of its data, with the reason', () => {
     const { cluster } = secondary({ is: 'following' })
     assert.throws(
@@ -106,6 +117,13 @@ describe('a primary', () => {
     assert.deepEqual([stopped.cluster.writer, runs(stopped), plan(stopped, READERS.slice(1))], [null, [2, 1], []])
     const { cluster } = after(stopped, { kind: 'switchover-cancelled' })
     assert.deepEqual([cluster.writer, cluster.secondary], ['demo-1', undefined])
+  })
+
+  it('keeps its subscriptions when it writes again, unless another primary may have confirmed changes meanwhile', () => {
+    const stopped = after(primary(), stop, { kind: 'writing-stopped', end: END })
+    const originAfter = (wasReplaced: boolean) =>
+      dataOrigin(after(stopped, { kind: 'switchover-cancelled', wasReplaced }).cluster)?.is
+    assert.deepEqual([originAfter(false), originAfter(true)], [undefined, 'copy'])
   })
 
   it('rejoins on a branch, and starts no instance before that exists', () => {

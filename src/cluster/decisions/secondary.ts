@@ -16,10 +16,12 @@
  * | `stopped` | nothing. The end of the log is known, and readers continue | |
  * | `rejoining` | all instances end, the volume is retired, and a branch is created at the point of the takeover | all are repeated |
  */
+
 import type { SourceCluster, SourcePoint, Takeover } from '../../backup/secondary/piece-source.ts'
 import { engineNamed } from '../../engine/engines.ts'
 import type { VolumeId } from '../../protocol/lsn.ts'
 import type { ClusterRecord, InstanceRecord, StartReason } from '../../records/clusters/cluster-records.ts'
+import { type Detachment, pendingDetachment } from '../../records/clusters/detachment.ts'
 import { withVersion } from '../../records/clusters/inherited.ts'
 import type { Secondary, SecondarySource, SecondaryState } from '../../records/clusters/secondary.ts'
 import { parameterFamily } from '../../records/resources/parameter-family.ts'
@@ -44,13 +46,18 @@ export type SecondaryDecision =
   /** The source has said what its data is, perhaps with another password or version than before. */
   | { readonly kind: 'source-described'; readonly cluster: SourceCluster }
   /** `until`: null promotes what the volume has. */
-  | { readonly kind: 'promote'; readonly term: number; readonly until: SourcePoint | null }
+  | {
+      readonly kind: 'promote'
+      readonly term: number
+      readonly until: SourcePoint | null
+      readonly isSwitchover?: boolean
+    }
   | { readonly kind: 'promoted'; readonly takeover: Takeover }
   /** `source`: the cluster that is to take over. */
   | { readonly kind: 'stop-writing'; readonly source: SecondarySource; readonly term: number }
   | { readonly kind: 'writing-stopped'; readonly end: SourcePoint }
-  /** A switchover is given up: a primary writes again, and a secondary continues to follow. */
-  | { readonly kind: 'switchover-cancelled' }
+  /** A switchover is given up: a primary writes again, and a secondary continues to follow. `wasReplaced`: another primary may have written meanwhile. */
+  | { readonly kind: 'switchover-cancelled'; readonly wasReplaced?: boolean }
 
 type NextRun = (instance: InstanceRecord, reason: StartReason, ending: 'hand-over' | 'kill') => InstanceRecord
 
@@ -67,7 +74,12 @@ const withState = (cluster: ClusterRecord, secondary: Secondary, state: Secondar
   secondary: { ...secondary, state },
 })
 
-const withoutWriter = ({ takeover: _, hasOldPassword: __, ...cluster }: ClusterRecord): ClusterRecord => ({
+const withoutWriter = ({
+  takeover: _,
+  hasOldPassword: __,
+  detachment: ___,
+  ...cluster
+}: ClusterRecord): ClusterRecord => ({
   ...cluster,
   writer: null,
   failover: null,
@@ -173,10 +185,15 @@ function beginCopy(cluster: ClusterRecord, secondary: Secondary, volume: VolumeI
   return withDiscarded(state.volume === cluster.volume ? { ...copying, volume } : copying, state.volume)
 }
 
-function promote(cluster: ClusterRecord, secondary: Secondary, term: number, until: SourcePoint | null): ClusterRecord {
+function promote(
+  cluster: ClusterRecord,
+  secondary: Secondary,
+  { term, until, isSwitchover }: SecondaryDecision & { readonly kind: 'promote' },
+): ClusterRecord {
   const { state } = secondary
   if (!isReceiving(state) || !cluster.hasData) return cluster
-  const next: SecondaryState = until === null ? { is: 'promoting', term } : { is: 'finishing', term, until }
+  const next: SecondaryState =
+    until === null ? { is: 'promoting', term, ...(isSwitchover && { isSwitchover }) } : { is: 'finishing', term, until }
   return withState(state.is === 'copying' ? withDiscarded(cluster, state.volume) : cluster, secondary, next)
 }
 
@@ -227,8 +244,11 @@ export function afterSecondaryDecision(
       return now.is === 'stopping'
         ? only(withState(cluster, secondary, { ...now, is: 'stopped', end: decision.end }))
         : state
-    case 'switchover-cancelled':
-      return cancelSwitchover(state, secondary, nextRun)
+    case 'switchover-cancelled': {
+      const isOutdated = decision.wasReplaced === true && hasStoppedWriting(now)
+      const detachment = isOutdated && { detachment: pendingDetachment(cluster.volume, nowMs) }
+      return cancelSwitchover({ cluster: { ...cluster, ...detachment }, instances }, secondary, nextRun)
+    }
     case 'rejoined':
       return only(rejoined(cluster, secondary, decision.isBranched, nowMs))
     case 'copy-needed':
@@ -239,11 +259,14 @@ export function afterSecondaryDecision(
       if (now.is !== 'copying') return state
       return withSourceData(copyCompleted(state, secondary, nowMs, nextRun), decision.cluster)
     case 'promote':
-      return only(promote(cluster, secondary, decision.term, decision.until))
+      return only(promote(cluster, secondary, decision))
     case 'promoted': {
       // The plan then makes one of the readers the writer.
       const { secondary: _, ...primary } = cluster
-      return now.is === 'promoting' ? only({ ...primary, takeover: decision.takeover }) : state
+      if (now.is !== 'promoting') return state
+      const { volume } = cluster
+      const detachment: Detachment = now.isSwitchover ? { is: 'waived', volume } : pendingDetachment(volume, nowMs)
+      return only({ ...primary, takeover: decision.takeover, detachment })
     }
   }
 }

@@ -119,6 +119,12 @@ export function eventsOfDecision(
       const message = refusalsText(cluster.engine, refused)
       return refused.length === 0 ? [] : [{ kind: 'parametersRefused', of: 'db', name, details: { message } }]
     }
+    case 'detached': {
+      const stopped = decision.stopped.join(', ')
+      return stopped === ''
+        ? []
+        : [{ kind: 'replicationDetached', of: 'cluster', name: cluster.name, details: { stopped } }]
+    }
     case 'renamed': {
       const { instance: from, to } = decision
       return [{ kind: 'instanceRenamed', of: 'db', name: to, details: { from, to } }]

@@ -2,6 +2,7 @@
 
 import { hostname, networkInterfaces, totalmem } from 'node:os'
 import { engineNamed } from '../../engine/engines.ts'
+import { originParameter } from '../../engine/interface/detachment.ts'
 import { LOGIN_SERVER_HOST } from '../../engine/logins/login-server-address.ts'
 import { type EndpointNamespace, endpointName } from '../../gateway/endpoint-name.ts'
 import { frontAddress } from '../../gateway/front-end-messages.ts'
@@ -18,6 +19,8 @@ import {
   isDsql,
 } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
+import { dataOrigin } from '../../records/clusters/detachment.ts'
+import { roleOf } from '../../records/clusters/writer-group.ts'
 import { logsActivity } from '../../records/resources/activity-records.ts'
 import { requireSecret } from '../../records/sealing/secret-texts.ts'
 import type { Authority } from '../../services/certificates/authority.ts'
@@ -101,6 +104,13 @@ function forUpgrade(cluster: ClusterRecord, instance: InstanceRecord) {
     instance: { ...instance, settings: { ...instance.settings, parameterGroup: groups.instance } },
     upgradesFrom: { upgradesFrom: dataVersion },
   }
+}
+
+/** Tells a writer where its data comes from. The guard has to follow the parameters of users. */
+function originParameters(cluster: ClusterRecord, { name }: InstanceRecord): Readonly<Record<string, string>> {
+  const origin = dataOrigin(cluster)
+  if (origin === undefined || roleOf(cluster, name) !== 'writer') return {}
+  return { ...originParameter(origin), ...(origin.is === 'copy' && engineNamed(cluster.engine).parameters.copyGuard) }
 }
 
 export interface StartRequestsOptions {
@@ -221,6 +231,7 @@ export class StartRequests {
         ...engineProxy(store, cluster)?.settings,
         ...(cluster.settings.iamAuthentication ? await this.#iamLogins(cluster) : {}),
         ...(cluster.isTemporary === true ? engineNamed(cluster.engine).parameters.idle : {}),
+        ...originParameters(cluster, instance),
       },
     }
   }

@@ -1,4 +1,5 @@
 /** Translates between the plan of a global cluster and the record of its member: the state of the data, and the actions on it. */
+
 import type { SourcePoint, Takeover } from '../../backup/secondary/piece-source.ts'
 import { isReceiving } from '../../cluster/decisions/secondary.ts'
 import { handoverOf } from '../../cluster/global-clusters/changes.ts'
@@ -7,6 +8,7 @@ import type { SecondaryCommands } from '../../jobs/secondaries/secondary-command
 import { lsn, volumeId } from '../../protocol/lsn.ts'
 import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
 import type { RegionSource } from '../../records/clusters/secondary.ts'
+import { refuse } from '../../records/control-plane-error.ts'
 import type { Continuation, GlobalMember, GlobalRecord, Position } from '../../records/global/global-records.ts'
 
 /** @param timeMs the source's clock at that point; 0 if it is not known */
@@ -72,11 +74,16 @@ export function carryOut(
 ): void {
   const { name, secondary } = cluster
   const { number, primary } = global.term ?? self.role.term
-  if (action.do === 'open') commands.cancel(name)
+  const isStillPrimary = self.role.is === 'primary' && self.role.term.number === secondary?.term
+  if (action.do === 'open') commands.cancel(name, !isStillPrimary)
   else if (action.do === 'follow') {
     const { term, continuation } = action
     commands.follow(name, sourceOf(global, self, term.primary), term.number, takeoverOf(term.number, continuation))
-  } else if (secondary === undefined)
+  } else if (secondary === undefined) {
+    // The target of a switchover would continue the replication that this data came with.
+    if (self.role.is === 'primary' && cluster.detachment?.is === 'pending')
+      refuse('ClusterState', `DB cluster ${name} has not been started with its present data: it needs a writer first.`)
     commands.stopWriting(name, sourceOf(global, self, handoverOf(global)?.to ?? primary), number)
-  else if (isReceiving(secondary.state)) commands.promote(name, number, null)
+  } else if (isReceiving(secondary.state))
+    commands.promote(name, number, null, primary === self.id && global.term?.cause === 'switchover')
 }

@@ -7,6 +7,7 @@
 import type { Account } from '../../system/account.ts'
 import type { Cgroup } from '../../system/cgroup.ts'
 import type { Execution, WantedStatement } from './database-advisor.ts'
+import type { DataOrigin, Detached } from './detachment.ts'
 import type { EngineActivity } from './engine-activity.ts'
 import type { EngineMemory } from './engine-memory.ts'
 import type { Crash, ReplicationStall } from './fault-request.ts'
@@ -79,6 +80,8 @@ export interface EngineInstance extends EngineChanges {
    * upgrade is complete, and clients cannot connect. Default: the data is of `version`.
    */
   readonly upgradesFrom?: string
+  /** Where a writer's data comes from. Default: it is the cluster's own. */
+  readonly origin?: DataOrigin
   /** The region's folder, in which engines are installed. */
   readonly home: string
   readonly paths: EnginePaths
@@ -173,6 +176,8 @@ export interface EngineReport {
   readonly source: EngineAddress | null
   /** The requests of SQL that only the control plane can carry out. */
   readonly sqlRequests: readonly SqlRequest[]
+  /** Missing until a writer has detached a copy (`EngineInstance.origin`). */
+  readonly detached?: Detached | undefined
   /** Missing unless the server of a multi-master cluster runs. */
   readonly group?: GroupReport | undefined
 }

@@ -188,6 +188,8 @@ export interface ParameterRules {
    * replication from other servers.
    */
   readonly idle: Readonly<Record<string, string>>
+  /** Settings with which an instance of a released version, which cannot detach a copy, does not replicate. Default: it needs none. */
+  readonly copyGuard?: Readonly<Record<string, string>>
   /** Parameters that serverless instances set themselves, whatever their groups say. */
   readonly ignoredByServerless: readonly string[]
 }

@@ -21,7 +21,7 @@ async function checkDataDirectory(data: string): Promise<void> {
 
 /** Creates the database of a writer that has none. @throws EngineError */
 export async function prepareData(installation: MysqlInstallation, instance: EngineInstance): Promise<void> {
-  const { account, paths, role, parameters } = instance
+  const { account, paths, role, parameters, origin } = instance
   try {
     await checkDataDirectory(paths.data)
   } catch (error) {
@@ -29,8 +29,9 @@ export async function prepareData(installation: MysqlInstallation, instance: Eng
     const template = await ensureTemplate(installation, parameters[LOWER_CASE_NAMES] === '1')
     await copyDatabase({ template, directory: paths.data, account })
   }
-  // A writer's identity belongs to the volume.
-  if (role === 'reader') await removeEntry(below(paths.data, IDENTITY_FILE))
+  // A writer's identity belongs to the volume. With that of its source, a copy would assign the same GTIDs to other transactions,
+  // and an external source would disconnect the original when the copy connects.
+  if (role === 'reader' || origin?.is === 'copy') await removeEntry(below(paths.data, IDENTITY_FILE))
   // 0.1.0 had temporary files and relay logs in the second folder, without encryption.
   for (const folder of [temporaryFilesFolder(paths), join(paths.run, 'temporary')]) await removeEntry(below(folder))
   // The members of the cluster are written there before the first start.

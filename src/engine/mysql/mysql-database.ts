@@ -87,6 +87,7 @@ export class MysqlDatabase implements DatabaseEngine {
   #auditedLog: AuditedGeneralLog | undefined
   #auditedLogClosed: Promise<void> = Promise.resolve()
   #proxy: ProxyProcess | undefined
+  #detached: EngineReport['detached']
   #figures: ServerFigures = NO_FIGURES
   /** Parameters with which the server does not start; null until it has been started. */
   #refused: readonly RefusedParameter[] | null = null
@@ -165,6 +166,7 @@ export class MysqlDatabase implements DatabaseEngine {
       source: this.#source,
       sqlRequests: this.#proxy?.requests ?? [],
       group: this.group?.report,
+      detached: this.#detached,
     }
   }
 
@@ -265,8 +267,10 @@ export class MysqlDatabase implements DatabaseEngine {
   }
 
   async #prepareWriter(query: Query): Promise<void> {
-    const { master, database, volume } = this.#instance
-    await prepareWriter(query, { master, database, volume: this.group?.name ?? volume }, this.#onError)
+    const { master, database, volume, origin } = this.#instance
+    const users = { master, database, volume: this.group?.name ?? volume, keepsSource: origin?.is === 'switchover' }
+    const stopped = await prepareWriter(query, users, this.#onError)
+    if (origin?.is === 'copy') this.#detached ??= { id: origin.id, stopped }
     await this.#prepareProxyUsers(query)
     if (this.group !== undefined) return
     await resumeReplication(query).catch((error: unknown) =>

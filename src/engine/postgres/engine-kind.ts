@@ -1,10 +1,12 @@
 /** The description of PostgreSQL. Functions import large modules when they are called, so that this one loads quickly. */
+
 import type { EngineKind, EngineVersion } from '../interface/engine.ts'
 import { rpoSetting } from '../interface/global-database.ts'
 import { PSQL } from './client-program.ts'
 import { compareWalPositions } from './files/wal-position.ts'
 import { POSTGRES_ACTIVITY } from './logs/activity-log.ts'
 import { POSTGRES_LOG_EXPORTS } from './logs/log-exports.ts'
+import { COPY_GUARD } from './parameters/copy-guard.ts'
 import { FORCE_SSL } from './parameters/force-ssl.ts'
 import { IAM_LOGIN_SERVER } from './parameters/iam-logins.ts'
 import { planManagementSettings } from './plans/plan-management-settings.ts'
@@ -114,8 +116,9 @@ export const POSTGRES: EngineKind = {
       ...planManagementSettings(values),
     }),
     auroraNameOf: (setting) => (setting === 'wal_level' ? 'rds.logical_replication' : undefined),
-    // Subscriptions would fetch changes, and with them take the position of the original database.
-    idle: { max_logical_replication_workers: '0', autovacuum: 'off' },
+    // Subscriptions would take the slots of the original database, and jobs could change other servers.
+    idle: { max_logical_replication_workers: '0', autovacuum: 'off', 'cron.launch_active_jobs': 'off' },
+    copyGuard: COPY_GUARD,
     ignoredByServerless: ['shared_buffers'],
   },
 

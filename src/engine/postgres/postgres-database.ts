@@ -24,6 +24,7 @@ import type { ReplicationStall } from '../interface/fault-request.ts'
 import type { SqlAnswer } from '../interface/sql-request.ts'
 import { stallReader } from '../supervision/replication-stall.ts'
 import { ExecutionCapture } from './advice/execution-capture.ts'
+import { slotWalBytesMax } from './defaults/slot-wal-limit.ts'
 import { checkpointWalFile } from './files/checkpoint-wal.ts'
 import { checkDataDirectory, createDataDirectory, readControlFile, removeSlots } from './files/data-directory.ts'
 import { prepareReaderWal } from './files/reader-wal.ts'
@@ -37,11 +38,13 @@ import { openTriedParameters } from './parameter-trials/parameter-trials.ts'
 import { refusalReason } from './parameter-trials/trial-start.ts'
 import type { AcceptedParameters, TriedParameters } from './parameter-trials/tried-parameters.ts'
 import type { Configuration, Primary } from './parameters/configuration.ts'
+import { withoutCopyGuard } from './parameters/copy-guard.ts'
 import { forcesTls } from './parameters/force-ssl.ts'
 import { iamLogins } from './parameters/iam-logins.ts'
 import type { Parameters } from './parameters/parameters.ts'
 import { largerSettings, primarySettings, withPrimarySettings } from './parameters/primary-settings.ts'
 import type { PlanEntry } from './plans/captured-plan.ts'
+import { detachSubscriptions } from './process/detach-subscriptions.ts'
 import { startPast } from './process/past-start.ts'
 import { PostgresServer } from './process/postgres-server.ts'
 import { endAfterShutdown } from './process/shutdown.ts'
@@ -58,16 +61,7 @@ import { completeUpgrade } from './upgrade/complete-upgrade.ts'
 import { type CarriedObjects, QUIET, upgradeData } from './upgrade/upgrade-data.ts'
 import { selectVersion } from './versions/versions.ts'
 
-const MIB = 1 << 20
 const UNLOGGED_CHECK_MS_MAX = 3000
-/**
- * The limit for WAL that replication slots retain, relative to that for temporary files, which is half of the free disk space.
- * It is lower because the volume has three full copies.
- */
-const SLOT_WAL_SHARE = 0.2
-/** The amount of WAL that is retained without slots (`wal_keep_size`). */
-const SLOT_WAL_BYTES_MIN = 512 * MIB
-const SLOT_WAL_BYTES_MAX = 10_240 * MIB
 
 /** Whether PostgreSQL refused to start, as opposed to being killed. */
 const isStartRefusal = (error: unknown): error is EngineError =>
@@ -107,8 +101,10 @@ export class PostgresDatabase implements DatabaseEngine {
   #readsWalCopies = false
   /** Whether the latest start has created the master user: it was the first one of this database. */
   #isNew = false
-  /** Set while the engine may be stopped for another start (`past-start.ts`, `worker-protection.ts`). */
+  /** Set while the engine may be stopped for another start with other settings, which `#reconfigure` must not replace. */
   #isRestarting = false
+  /** Counts calls of `stop` and `kill`, after which a start with several steps must not continue. */
+  #stopCount = 0
   /** Counts changes of the configuration. */
   #changeCount = 0
   /** The last write of the configuration; writes are serialised. */
@@ -120,6 +116,7 @@ export class PostgresDatabase implements DatabaseEngine {
   /** Set while the engine answers queries. */
   #running: RunningEngine | undefined
   #members: readonly ClusterMember[] = []
+  #detached: EngineReport['detached']
   #iamWatch: IamUserWatch | undefined
   /** Members of `rds_iam`; undefined while they are not known. */
   #iamUsers: readonly string[] | undefined
@@ -206,6 +203,7 @@ export class PostgresDatabase implements DatabaseEngine {
       refusedParameters: this.#accepted?.refused ?? null,
       source: this.#source,
       sqlRequests: this.#running?.sqlRequests ?? [],
+      detached: this.#detached,
     }
   }
 
@@ -239,7 +237,6 @@ export class PostgresDatabase implements DatabaseEngine {
       cachesPages,
       master,
     } = this.#instance
-    const slotWalBytes = this.#temporaryBytesMax * SLOT_WAL_SHARE
     const configuration = {
       name,
       address: address.host,
@@ -247,7 +244,7 @@ export class PostgresDatabase implements DatabaseEngine {
       memoryBytes,
       serverless: this.memory.serverless,
       sortBytesMax: this.#temporaryBytesMax,
-      slotWalBytesMax: Math.min(Math.max(slotWalBytes, SLOT_WAL_BYTES_MIN), SLOT_WAL_BYTES_MAX),
+      slotWalBytesMax: slotWalBytesMax(this.#temporaryBytesMax),
       certificate: this.#changes.credentials,
       authorityCertificate: this.#changes.authorityCertificate,
       volume,
@@ -273,7 +270,8 @@ export class PostgresDatabase implements DatabaseEngine {
   /** Tests new values first, which starts a trial engine. */
   #acceptParameters(): Promise<void> {
     const done = this.#accepting.then(async () => {
-      this.#accepted = withDataNeeds(await this.#tried.accept(this.#changes.parameters), this.#dataNeeds)
+      const wanted = withoutCopyGuard(this.#changes.parameters)
+      this.#accepted = withDataNeeds(await this.#tried.accept(wanted), this.#dataNeeds)
     })
     this.#accepting = done.catch(() => {})
     return done
@@ -284,6 +282,7 @@ export class PostgresDatabase implements DatabaseEngine {
     const done = this.#reconfigured.then(async () => {
       // Otherwise, the engine reads the configuration when it starts.
       const { name } = this.#server.state
+      if (this.#isRestarting) return
       if (name === 'running' || name === 'starting') await this.#server.reconfigure(this.#configuration())
     })
     this.#reconfigured = done.catch(() => {})
@@ -371,7 +370,11 @@ export class PostgresDatabase implements DatabaseEngine {
       const prepare = role === 'writer' ? (query: Query) => this.#ensureUsers(query) : undefined
       const { paths, account, isPast } = this.#instance
       const data = { dataDirectory: paths.data, account }
-      if (role === 'writer') await this.#withRestarts(() => protectWorkers(this.#server, this.#configuration(), data))
+      if (role === 'writer') {
+        const detach = () => detachSubscriptions(this.#server, this.#configuration(), this.#instance)
+        this.#detached = await this.#withRestarts(detach)
+        await this.#withRestarts(() => protectWorkers(this.#server, this.#configuration(), data))
+      }
       if (isPast) await this.#withRestarts(() => startPast(this.#server, this.#configuration(), paths.logs))
       else await this.#server.start(this.#configuration(), prepare)
       if (this.#carried !== undefined) await this.#completeUpgrade(this.#carried)
@@ -393,10 +396,13 @@ export class PostgresDatabase implements DatabaseEngine {
     await completeUpgrade({ folder: paths.run, port: address.port }, master.name, carried, onError)
   }
 
-  async #withRestarts(start: () => Promise<void>): Promise<void> {
+  async #withRestarts<T>(start: () => Promise<T>): Promise<T> {
+    const stopCount = this.#stopCount
     this.#isRestarting = true
     try {
-      await start()
+      const result = await start()
+      if (stopCount !== this.#stopCount) throw new EngineError('StartFailed', 'PostgreSQL was stopped during its start')
+      return result
     } finally {
       this.#isRestarting = false
     }
@@ -477,6 +483,7 @@ export class PostgresDatabase implements DatabaseEngine {
   }
 
   async stop(mode: 'clean' | 'immediate', deadlineMs: number): Promise<void> {
+    this.#stopCount++
     const isClean = mode === 'clean'
     const stopped = this.#server.stop(isClean ? 'fast' : 'immediate', deadlineMs)
     // Both must have ended, because an open file would prevent the unmount that follows.
@@ -484,6 +491,7 @@ export class PostgresDatabase implements DatabaseEngine {
   }
 
   kill(): Promise<void> {
+    this.#stopCount++
     return this.#server.kill()
   }
 }

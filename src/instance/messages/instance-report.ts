@@ -1,6 +1,7 @@
 /** The reports of an instance to the host agent: a line of JSON after each change, and at least once a second. */
 
 import type { EngineReport } from '../../engine/interface/database-engine.ts'
+import { type Detached, readDetached } from '../../engine/interface/detachment.ts'
 import { type EngineActivity, readActivity } from '../../engine/interface/engine-activity.ts'
 import { validSqlRequests } from '../../engine/interface/engine-messages.ts'
 import type { RefusedParameter } from '../../engine/interface/parameter-definition.ts'
@@ -84,6 +85,8 @@ export interface InstanceReport {
   readonly holdsCommits?: boolean | null
   /** null for a provisioned instance. */
   readonly capacity?: CapacityReport | null
+  /** Missing unless it has detached a copy from the replication of its source. */
+  readonly detached?: Detached
   /** Missing unless it belongs to a multi-master cluster, and its server runs. */
   readonly group?: GroupReport
   /** Missing unless it belongs to a DSQL cluster. */
@@ -154,6 +157,7 @@ export function reportOf(state: InstanceState, status: InstanceStatus): Instance
     login,
     holdsCommits: status.holdsCommits ?? false,
     capacity: status.capacity ?? null,
+    ...(engine?.detached && { detached: engine.detached }),
     ...(engine?.group && { group: engine.group }),
     ...(engine?.dsql && { dsql: engine.dsql }),
   }
@@ -194,6 +198,7 @@ export function readReport(raw: unknown): InstanceReport | undefined {
   const { state } = raw
   if (typeof state !== 'string' || !isInstanceState(state)) return undefined
   const replacements = isRecord(raw.replacements) ? raw.replacements : {}
+  const detached = readDetached(raw.detached)
   return {
     pid: numberOrNull(raw.pid) ?? 0,
     name: textOrNull(raw.name) ?? '',
@@ -232,6 +237,7 @@ export function readReport(raw: unknown): InstanceReport | undefined {
     login: textOrNull(raw.login),
     holdsCommits: flagOrNull(raw.holdsCommits),
     capacity: readCapacity(raw.capacity),
+    ...(detached && { detached }),
     ...(isRecord(raw.group) && { group: readGroupReport(raw.group) }),
     ...(isRecord(raw.dsql) && { dsql: readDsqlReport(raw.dsql) }),
   }

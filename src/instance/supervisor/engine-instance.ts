@@ -7,6 +7,7 @@ import type {
   EngineEvents,
   EngineInstance,
 } from '../../engine/interface/database-engine.ts'
+import { splitOrigin } from '../../engine/interface/detachment.ts'
 import type { EngineKind } from '../../engine/interface/engine.ts'
 import { DEFAULT_NODE_OPTIONS } from '../../storage/context/node-options.ts'
 import { hostSize, minimumAcu } from '../capacity/capacity-bounds.ts'
@@ -51,7 +52,7 @@ export function engineInstance(settings: InstanceSettingsFile): EngineInstance {
     source: settings.primary,
     replicationCredentials: settings.readerCredentials,
     tokenPassword: settings.tokenPassword,
-    parameters: settings.parameters,
+    ...splitOrigin(settings.parameters),
   }
 }
 
@@ -73,7 +74,7 @@ export function engineChanges(command: InstanceCommand & { readonly do: 'configu
     ...(authorityCertificate === undefined ? {} : { authorityCertificate }),
     ...(readerCredentials === undefined ? {} : { replicationCredentials: readerCredentials }),
     ...(tokenPassword === undefined ? {} : { tokenPassword }),
-    ...(parameters === undefined ? {} : { parameters }),
+    ...(parameters === undefined ? {} : { parameters: splitOrigin(parameters).parameters }),
     ...(command.dsql && { dsql: command.dsql }),
   }
 }

@@ -67,8 +67,9 @@ export class SecondaryCommands {
    * Makes a secondary an ordinary cluster. Its record then has `takeover` instead of `secondary`, and a reader becomes the writer.
    * @param term the one that begins
    * @param until the point of the source that it must have before; null: what it has now
+   * @param isSwitchover the former primary has stopped, and the secondary has confirmed all of its data
    */
-  promote(name: string, term: number, until: SourcePoint | null): void {
+  promote(name: string, term: number, until: SourcePoint | null, isSwitchover = false): void {
     const cluster = this.#find(name)
     const state = cluster.secondary?.state
     if (state?.is === 'promoting' || (state === undefined && cluster.takeover?.term === term)) return
@@ -76,7 +77,7 @@ export class SecondaryCommands {
     else if (!isReceiving(state)) refuseState(cluster, 'is still becoming a secondary')
     else if (!cluster.hasData || (state.is === 'copying' && until !== null))
       refuseState(cluster, 'does not have a complete copy of its source yet')
-    this.decide(cluster, { kind: 'promote', term, until })
+    this.decide(cluster, { kind: 'promote', term, until, isSwitchover })
   }
 
   /**
@@ -92,11 +93,14 @@ export class SecondaryCommands {
     this.decide(cluster, { kind: 'stop-writing', source, term })
   }
 
-  /** Withdraws `stopWriting`, or a `promote` that still waits for its point. In other states it does nothing. */
-  cancel(name: string): void {
+  /**
+   * Withdraws `stopWriting`, or a `promote` that still waits for its point. In other states it does nothing.
+   * @param wasReplaced another cluster may have been the primary meanwhile
+   */
+  cancel(name: string, wasReplaced = false): void {
     const cluster = this.#find(name)
     const state = cluster.secondary?.state
     if (state !== undefined && (hasStoppedWriting(state) || state.is === 'finishing'))
-      this.decide(cluster, { kind: 'switchover-cancelled' })
+      this.decide(cluster, { kind: 'switchover-cancelled', wasReplaced })
   }
 }

@@ -10,6 +10,7 @@ import type { GroupKind } from '../resources/parameter-groups.ts'
 import type { KeyErrorCode } from '../sealing/key-error.ts'
 import type { ClusterPending, ClusterSettings, UpgradeGroups } from '../settings/cluster-settings.ts'
 import type { InstancePending, InstanceSettings } from '../settings/instance-settings.ts'
+import type { Detachment } from './detachment.ts'
 import type { Witness } from './dsql-peering.ts'
 import type { DsqlRecord } from './dsql-records.ts'
 import type { Secondary } from './secondary.ts'
@@ -179,6 +180,8 @@ export interface ClusterRecord extends Owned {
   readonly branchOf: BranchPoint | null
   /** Set after a backtrack: the data may contain an earlier password of the master user, until the writer gets `masterPassword`. */
   readonly hasOldPassword?: true
+  /** Missing unless it has got copied or earlier data, and in clusters that released versions have created. */
+  readonly detachment?: Detachment
   /** Identifies a change of `masterPassword`, until a writer reports that it has made it. */
   readonly passwordChange?: string
   /** Oldest first. */

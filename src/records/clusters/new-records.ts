@@ -7,6 +7,7 @@ import { newResourceId } from '../names/resource-id.ts'
 import type { ClusterSettings } from '../settings/cluster-settings.ts'
 import type { Backtrack, BranchPoint, ClusterRecord, InstanceRecord, RestoredData } from './cluster-records.ts'
 import type { ClusterSpec, InstanceSpec } from './descriptions.ts'
+import { pendingDetachment } from './detachment.ts'
 
 const withOneWriter = ({ engineMode: _, ...settings }: ClusterSettings): ClusterSettings => settings
 
@@ -43,7 +44,7 @@ export const newCluster = (
   branchOf,
   stage: 'creating',
   hasData: branchOf !== null,
-  ...(branchOf === null ? {} : { dataSinceMs: Date.now() }),
+  ...(branchOf === null ? {} : { dataSinceMs: Date.now(), detachment: pendingDetachment(chosen.volume, Date.now()) }),
   wanted: 'running',
   stoppedMs: null,
   writer: null,
@@ -55,9 +56,10 @@ export const newCluster = (
 })
 
 export function withRestoredData(
-  cluster: ClusterRecord,
-  { hasData, dataVersion = cluster.engineVersion, ...restoredFrom }: RestoredData,
+  empty: ClusterRecord,
+  { hasData, dataVersion = empty.engineVersion, ...restoredFrom }: RestoredData,
 ): ClusterRecord {
+  const cluster = hasData ? { ...empty, detachment: pendingDetachment(empty.volume, empty.createdMs) } : empty
   // Readers, clones and backups have to wait for the upgrade, as they wait for the first start of a new cluster.
   if (hasData && dataVersion !== cluster.engineVersion) return { ...cluster, restoredFrom, dataVersion, hasData: false }
   return { ...cluster, restoredFrom, hasData, ...(hasData ? { dataSinceMs: cluster.createdMs } : {}) }

@@ -34,7 +34,8 @@ export type SecondaryState =
   | { readonly is: 'following' }
   /** `term`: the one that begins with the promotion. */
   | { readonly is: 'finishing'; readonly term: number; readonly until: SourcePoint }
-  | { readonly is: 'promoting'; readonly term: number }
+  /** `isSwitchover`: the former primary has stopped, and the volume has all of its data. */
+  | { readonly is: 'promoting'; readonly term: number; readonly isSwitchover?: true }
   /** `writer`: the instance that was the writer. */
   | { readonly is: 'stopping'; readonly writer: string | null }
   | { readonly is: 'stopped'; readonly writer: string | null; readonly end: SourcePoint }

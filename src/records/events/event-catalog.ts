@@ -328,6 +328,12 @@ export const EVENTS = {
     'notification',
     'The DB cluster was backtracked to {time}.',
   ),
+  replicationDetached: event(
+    'BOREALIS-EVENT-0420',
+    'db-cluster',
+    'notification',
+    'Replication into the DB cluster was stopped, because its data is a copy or an earlier state: {stopped}. Nothing was changed on the other servers. To replicate again, set it up anew.',
+  ),
   secondaryCopying: event(
     'BOREALIS-EVENT-0150',
     'db-cluster',

@@ -11,6 +11,8 @@ import { until } from '../../waiting.ts'
 describe('a global database of PostgreSQL', () => {
   let database: GlobalDatabase
   const test = (title: string, body: () => Promise<void>) => it(title, () => database.explaining(body))
+  const slotIn = async (side: Parameters<GlobalDatabase['connectTo']>[0]) =>
+    (await database.ask(() => database.connectTo(side), 'SELECT subslotname FROM pg_subscription'))[0]?.subslotname
   const folder = mkdtempSync(join(tmpdir(), 'borealis-global-'))
   const [store, keyFile] = [join(folder, 'store'), join(folder, 'recovery.key')]
   before(async () => {
@@ -22,6 +24,8 @@ describe('a global database of PostgreSQL', () => {
       roundTripMs: 20,
     })
     await database.explaining(() => database.create())
+    const subscribe = "CREATE SUBSCRIPTION feed CONNECTION 'password=x' PUBLICATION feed WITH (connect = false)"
+    await database.ask(() => database.connectTo(database.primary), subscribe)
   })
   after(async () => {
     await database[Symbol.asyncDispose]()
@@ -60,7 +64,8 @@ describe('a global database of PostgreSQL', () => {
     )
     await database.ask(() => database.connectTo(primary), `INSERT INTO ledger VALUES (-1, '') ON CONFLICT DO NOTHING`)
     await database.untilHas(follower, [-1])
-    await succeeds(follower.home, 'cluster', 'promote', follower.cluster)
+    assert.match(await succeeds(follower.home, 'cluster', 'promote', follower.cluster), /stopped.*subscription feed/)
+    assert.equal(await slotIn(follower), null)
     await database.ask(() => database.connectTo(follower), 'DELETE FROM ledger')
     await follower.home.deleteCluster(follower.cluster)
   })
@@ -69,6 +74,7 @@ describe('a global database of PostgreSQL', () => {
     await using load = database.load(database.secondary)
     await database.switchOver(load)
     await database.switchOver(load, database.secondary)
+    assert.equal(await slotIn(database.primary), 'feed')
     assert.match(
       (await database.eventsOf(database.primary)).join('\n'),
       /Global switchover to DB cluster shop-east .* finished/,
@@ -77,6 +83,7 @@ describe('a global database of PostgreSQL', () => {
 
   test('keeps what a failover has lost in a branch, and the old primary rejoins without a complete copy', async () => {
     const { lost, branch } = await database.failOver()
+    assert.equal(await slotIn(database.primary), null)
     const { secondary } = database
     assert.deepEqual(
       (await database.eventsOf(secondary)).filter((each) => /complete copy|copied anew/.test(each)),

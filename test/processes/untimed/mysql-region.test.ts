@@ -212,6 +212,10 @@ describe('a MySQL cluster', { skip: (await mysqlProblem()) ?? false }, () => {
   it('can be branched, and the branch does not replicate from the external source', async () => {
     const { status, output } = await home.borealis('cluster', 'branch', 'demo', 'copy')
     assert.equal(status, 0, output)
+    assert.match(output, /Replication into the DB cluster was stopped.*the external source/)
+    const identity = await home.borealis('mysql', 'copy', '-BN', '-e', 'SELECT @@server_uuid')
+    assert.match(identity.output, /^[\da-f-]{36}$/m)
+    assert.notEqual(identity.output.trim(), await run('SELECT @@server_uuid'))
     const rows = await home.borealis('mysql', 'copy', '-BN', '-e', 'SELECT count(*) FROM shop.orders WHERE id = 1000')
     assert.equal(rows.output.trim(), '1')
     await run('UPDATE shop.`new-table` SET id = 2')

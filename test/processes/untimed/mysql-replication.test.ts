@@ -130,6 +130,20 @@ describe('external replication of MySQL', { skip: (await mysqlProblem()) ?? fals
     await cluster.run('CALL mysql.rds_reset_external_source')
   })
 
+  it('continues after a switchover, but not in a copy, which gets another server UUID', async () => {
+    const uuid = await cluster.run('SELECT @@server_uuid')
+    await cluster.run(`CALL mysql.rds_set_external_source_with_auto_position(${source}, 1)`)
+    await cluster.run('CALL mysql.rds_start_replication')
+    await cluster.restartAs({ volume: 'vol-0000002b', origin: { is: 'switchover' } })
+    await onPlain('INSERT INTO stock.items VALUES (3)')
+    await untilCount('stock.items', 3)
+    assert.equal(await cluster.run('SELECT @@server_uuid'), uuid)
+    await cluster.restartAs({ volume: 'vol-0000002c', origin: { is: 'copy', id: 'clone' } })
+    assert.deepEqual(cluster.engine.report.detached?.stopped, [`the external source ${address}:${PORT}`])
+    assert.equal(await status('Source_Host'), '')
+    assert.notEqual(await cluster.run('SELECT @@server_uuid'), uuid)
+  })
+
   it('does not give the source more rights than the master user has', async () => {
     await cluster.run(`CALL mysql.rds_set_external_source_with_auto_position(${source}, 1)`)
     await cluster.run('CALL mysql.rds_start_replication')

@@ -183,9 +183,11 @@ export async function resumeReplication(query: Query): Promise<void> {
   if (last?.action === ACTIONS.start) await query('START REPLICA')
 }
 
-/** Ends the external replication in the data of another cluster, which continues to replicate. */
-export async function forgetExternalSource(query: Query): Promise<void> {
+/** Ends the external replication in the data of another cluster, which continues to replicate. @returns names the sources */
+export async function forgetExternalSource(query: Query): Promise<string[]> {
+  const sources = await query("SELECT host, port FROM mysql.slave_master_info WHERE host <> '' AND channel_name = ''")
   await query('RESET REPLICA ALL')
   const [table] = await query("SHOW TABLES FROM mysql LIKE 'rds_replication_status'")
   if (table !== undefined) await query(`DELETE FROM ${STATUS_TABLE}`)
+  return sources.map(({ host, port }) => `the external source ${host}:${port}`)
 }

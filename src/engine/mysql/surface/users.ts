@@ -37,20 +37,25 @@ export interface FirstUsers {
   readonly master: EngineLogin
   readonly database: string | undefined
   readonly volume: string
+  /** Whether the cluster has taken over all data of another one, whose external source it keeps. Default: no. */
+  readonly keepsSource?: boolean
 }
 
 /**
  * Creates the users in the first session of a writer. Readers log in by their certificate, which names the volume: in the data
  * of a branch, that of another cluster. The master user is only created once, since its password may have changed; the subject
  * is set last, so it shows whether that is done.
+ * @returns names the external sources that were removed
  */
-export async function ensureUsers(query: Query, { master, database, volume }: FirstUsers): Promise<void> {
+export async function ensureUsers(query: Query, users: FirstUsers): Promise<string[]> {
+  const { master, database, volume, keepsSource = false } = users
   const [{ subject = '' } = {}] = await query(`SELECT CONVERT(x509_subject USING utf8mb4) AS subject FROM mysql.user
     WHERE user = ${literal(REPLICATION_USER)} AND host = '%'`)
-  if (subject === readerSubject(volume)) return
+  if (subject === readerSubject(volume)) return []
   if (subject === '') await ensureMaster(query, master, database)
-  else await forgetExternalSource(query)
+  const stopped = subject === '' || keepsSource ? [] : await forgetExternalSource(query)
   await query(
     `ALTER USER ${identifier(REPLICATION_USER)}@'%' REQUIRE SUBJECT ${literal(readerSubject(volume))} ACCOUNT UNLOCK`,
   )
+  return stopped
 }

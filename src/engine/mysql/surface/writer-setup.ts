@@ -12,12 +12,14 @@ type OnError = RepairOptions['onError']
 /**
  * Prepares the data at each start of a writer. The accounts of the service exist before the master user, which could otherwise
  * take their names.
+ * @returns names the external sources that were removed from a copy
  */
-export async function prepareWriter(query: Query, users: FirstUsers, onError: OnError): Promise<void> {
+export async function prepareWriter(query: Query, users: FirstUsers, onError: OnError): Promise<string[]> {
   const { hasChanged } = await repairAccounts(query, { master: users.master.name, onError })
-  await ensureUsers(query, users)
+  const stopped = await ensureUsers(query, users)
   await installAuroraSurface(query)
   if (hasChanged) await grantRoutines(query)
+  return stopped
 }
 
 /** Restores the service's accounts on a running writer. @returns the members of the service's roles */
