@@ -141,18 +141,17 @@ export class LoneNode {
 
   /**
    * Answers all requests of one kind to peers; the others keep waiting.
+   * @param peers the addresses that answer
    * @returns the number of answered requests
    */
-  answerPeers(answer: (address: string) => unknown, method: Method = 'pull'): number {
+  answerPeers(answer: (address: string) => unknown, method: Method = 'pull', peers = 'bcdef'): number {
     const asked = this.#asked.map(({ address, message }) => ({
       address,
       message,
       call: decodeCall(message.subarray(1)),
     }))
-    const [answered, waiting] = [
-      asked.filter((a) => a.call.method === method),
-      asked.filter((a) => a.call.method !== method),
-    ]
+    const isAnswered = ({ address, call }: (typeof asked)[number]) => call.method === method && peers.includes(address)
+    const [answered, waiting] = [asked.filter(isAnswered), asked.filter((each) => !isAnswered(each))]
     this.#asked = waiting
     for (const { address, call } of answered) this.#send(encodeResult(call.request, answer(address)))
     return answered.length

@@ -1,7 +1,5 @@
-/** Mutants that waste a slow link, which the seeds of `slow-links/` must detect. */
+/** Mutants that waste a slow link. The first one requests log as `747564c3` did. */
 import type { Mutant } from './mutant.ts'
-
-const seeds = (from: number): Mutant['runner'] => ({ kind: 'seeds', scenario: 'slow-links', from, seeds: 1 })
 
 export const SLOW_LINK_MUTANTS: readonly Mutant[] = [
   {
@@ -12,7 +10,7 @@ export const SLOW_LINK_MUTANTS: readonly Mutant[] = [
     replace: `const [bytes, lateAtMs] = [transfer.bytesWanted, this.#now() + 500]
       const error = new VolumeError('TimedOut', 'late')
       next = { ...next, done: (answer) => transfer.done(this.#now() > lateAtMs ? { error } : answer) }`,
-    runner: seeds(1),
+    runner: { kind: 'seeds', scenario: 'slow-links', from: 1, seeds: 1 },
   },
   {
     name: 'frames sent again without a marker',
@@ -20,7 +18,7 @@ export const SLOW_LINK_MUTANTS: readonly Mutant[] = [
     file: 'src/volume/writing/replica-group.ts',
     find: 'check?.isAnswered === true',
     replace: 'check !== undefined',
-    runner: seeds(2),
+    runner: { kind: 'test', file: 'src/volume/writing/replica-group.test.ts' },
   },
   {
     name: 'fixed timeout of reads',
@@ -28,6 +26,6 @@ export const SLOW_LINK_MUTANTS: readonly Mutant[] = [
     file: 'src/volume/nodes/node-client.ts',
     find: 'timeoutMs !== undefined || answeredSentAtMs',
     replace: 'true || answeredSentAtMs',
-    runner: seeds(5),
+    runner: { kind: 'test', file: 'src/volume/nodes/node-client.test.ts' },
   },
 ]

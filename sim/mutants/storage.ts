@@ -287,6 +287,12 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     replace: '',
   }),
   rounds({
+    name: 'answer of an earlier round counted',
+    rule: 'An SCL counts only in the round that has asked for it.',
+    find: 'pull.round !== this.#round || ',
+    replace: '',
+  }),
+  rounds({
     name: 'outdated start of peer logs',
     rule: 'The decision to copy layers, or to restart a log, uses the current start of the logs of peers.',
     find: `    this.#asked.clear()

@@ -213,7 +213,10 @@ export class PeerCalls {
 
   tick(): void {
     if (this.#stalls.skipsTick(this.#now())) return
-    for (const peer of this.#peers.values()) if (peer.sent.size > 0) this.#check(peer, this.#now())
+    for (const peer of this.#peers.values()) {
+      if (peer.sent.size > 0) this.#check(peer, this.#now())
+      else this.#admit(peer)
+    }
   }
 
   #check(peer: Peer, now: number): void {

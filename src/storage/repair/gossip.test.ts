@@ -64,6 +64,42 @@ describe('a round of gossip', () => {
     }
   })
 
+  it('counts a late answer only in the round that has asked for it', () => {
+    for (const isSameRound of [true, false]) {
+      const lone = new LoneNode()
+      lone.configure(1, false)
+      const segment = lone.node.table.need(STATE.volume, groupIndex(0))
+      const pass = (peers: string): void => {
+        for (const endMs = lone.nowMs + 3000; lone.nowMs < endMs; lone.nowMs += 10) {
+          lone.node.tick()
+          lone.answerPeers((address) => pulled(address, ZERO_LSN), 'pull', peers)
+        }
+      }
+      pass(isSameRound ? 'cd' : 'cde')
+      if (!isSameRound) segment.markSuspect()
+      pass('cd')
+      assert.equal(segment.state, 'suspect')
+      lone.answerPeers((address) => pulled(address, ZERO_LSN), 'pull', 'b')
+      assert.equal(segment.state, isSameRound ? 'active' : 'suspect')
+    }
+  })
+
+  it('leaves log to the writer until a probe shows that the writer has not sent it', () => {
+    const first = recordAfter(ZERO_LSN, 3, 9)
+    const { lsn: end } = recordAfter(first.lsn, 4, 9)
+    const lone = new LoneNode()
+    lone.configure()
+    const asksPeers = (): boolean => {
+      lone.commit()
+      for (const endMs = lone.nowMs + 1000; lone.nowMs < endMs; lone.nowMs += 10) lone.node.tick()
+      return lone.answerPeers(() => null) > 0
+    }
+    lone.append({ vdl: end, groupPoint: end }, first)
+    assert.equal(asksPeers(), false)
+    lone.append({ vdl: end, groupPoint: end })
+    assert.equal(asksPeers(), true)
+  })
+
   it('requests layers when no peer has the missing log any more', () => {
     const first = recordAfter(ZERO_LSN, 3, 9)
     const second = recordAfter(first.lsn, 4, 9)
