@@ -2,7 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { randomInt } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -10,7 +10,7 @@ import { etcdArguments } from '../src/host/etcd/etcd-options.ts'
 import { ETCD_ENVIRONMENT, installEtcd } from '../src/host/etcd/etcd-program.ts'
 import { createHome, type Home, homeAt } from '../src/host/home/home.ts'
 import { etcdClientUrl, etcdPeerUrl, type Machine } from '../src/host/peers/machine.ts'
-import { writeCredentials, writeMembership } from '../src/host/peers/membership.ts'
+import { peerFiles, writeCredentials, writeMembership } from '../src/host/peers/membership.ts'
 import { openEtcd } from '../src/host/peers/open-etcd.ts'
 import { createAuthority, issuePeer } from '../src/system/certificates.ts'
 import type { EtcdClient } from '../src/system/etcd-client.ts'
@@ -63,6 +63,7 @@ export async function createTestHosts(folder: string, count: number): Promise<Te
     createHome(home)
     const certified = issuePeer(authority, [machine.name, machine.address], validity)
     writeCredentials(home, { ...certified, authorityCertificate: authority.certificate })
+    writeFileSync(peerFiles(home).authorityKey, authority.key)
     writeMembership(home, { version: 1, self: machine.name, machines })
     return { home, machine }
   })

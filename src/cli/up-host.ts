@@ -3,9 +3,9 @@
 import { AgentProcess } from '../host/agent-process.ts'
 import { checkRoutingSettings } from '../host/clients/host-routing.ts'
 import { findDataPlace } from '../host/home/data-place.ts'
-import { createHome } from '../host/home/home.ts'
+import { createHome, type Home } from '../host/home/home.ts'
 import { checkSpace } from '../host/home/space-check.ts'
-import { readMembership } from '../host/peers/membership.ts'
+import { type Membership, readMembership } from '../host/peers/membership.ts'
 import { reapOrphans } from '../host/processes/orphans.ts'
 import { claimHome } from '../region/home-lock.ts'
 import { ignoreFullDisk } from '../system/log-line.ts'
@@ -16,6 +16,17 @@ import type { UpOptions } from './up-options.ts'
 /** Replaces the program of this process, which frees everything that it has loaded. An agent that still runs is adopted. */
 function startAgain(): void {
   process.execve?.(process.execPath, [process.execPath, ...process.execArgv, ...process.argv.slice(1)], process.env)
+}
+
+/** Updates the membership before the agent starts the relay and etcd. @throws UserError if this host was removed */
+async function prepareMember(home: Home, membership: Membership): Promise<void> {
+  const [{ learnRemovals }, { checkOwnHome }, { prepareRestore }] = await Promise.all([
+    import('../host/peers/missed-removals.ts'),
+    import('../region/hosts/own-address.ts'),
+    import('../region/hosts/restore.ts'),
+  ])
+  await checkOwnHome(home, await learnRemovals(home, membership))
+  prepareRestore(home, print)
 }
 
 export async function runHost(options: UpOptions): Promise<void> {
@@ -30,7 +41,7 @@ export async function runHost(options: UpOptions): Promise<void> {
   reapOrphans()
   const place = await findDataPlace(home)
   const lock = await claimHome(home, print)
-  if (membership !== undefined) (await import('../region/hosts/restore.ts')).prepareRestore(home, print)
+  if (membership !== undefined) await prepareMember(home, membership)
   const signalled = new Promise<void>((resolve) => {
     // Ctrl-C may arrive twice: from the terminal, and from the program that started this process.
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => resolve())

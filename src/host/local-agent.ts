@@ -131,16 +131,17 @@ export class LocalAgent implements HostAgent {
         memory.update({ keepsSpare, zones: remembered })
         return done(instances.prepareHost())
       },
-      setMembership: async ({ membership, keys }) => {
+      setMembership: async ({ membership, keys, removed }) => {
         const self = readMembership(home)?.self
         if (self !== membership.self)
           throw new UserError(`this is ${self ?? 'a single machine'}, not ${membership.self}`)
         // A manager starts as soon as the membership says so.
         if (keys !== null) keepManagerKeys(home, keys)
-        writeMembership(home, membership)
+        writeMembership(home, membership, removed)
         await this.#follow(membership)
-        return { version: VERSION, settings: settingHashes() }
+        return { version: VERSION, settings: settingHashes(), canRevoke: true }
       },
+      renewEtcdTrust: async () => (await this.#etcd)?.renewTrust() ?? false,
       readInventory: async () => (await import('./storage-inventory.ts')).readInventory(home),
       stopHost: () => done(this.#stop()),
       prepareInstance: async () => {

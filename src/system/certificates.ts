@@ -91,6 +91,7 @@ const EXTENSION = {
   keyUsage: '2.5.29.15',
   subjectAlternativeName: '2.5.29.17',
   basicConstraints: '2.5.29.19',
+  nameConstraints: '2.5.29.30',
   authorityKeyIdentifier: '2.5.29.35',
   extendedKeyUsage: '2.5.29.37',
 } as const
@@ -145,10 +146,10 @@ function createCertificate({ issuer, issuerKey, subject, publicKey, validity, ex
 
 const pem = (key: KeyObject): string => key.export({ type: 'pkcs8', format: 'pem' }).toString()
 
-export function createAuthority(commonName: string, validity: Validity, privateKey = createDefaultKey()): Certified {
+function selfSign(commonName: string, validity: Validity, privateKey: KeyObject, ...further: Uint8Array[]): string {
   const publicKey = createPublicKey(privateKey)
   const subject = nameOf(commonName)
-  const certificate = createCertificate({
+  return createCertificate({
     issuer: subject,
     issuerKey: privateKey,
     subject,
@@ -158,9 +159,30 @@ export function createAuthority(commonName: string, validity: Validity, privateK
       // May sign certificates of servers and clients, but not of other authorities.
       extension('basicConstraints', sequence(trueValue(), integer(Buffer.of(0))), true),
       extension('keyUsage', SIGN_CERTIFICATES, true),
+      ...further,
     ],
   })
-  return { certificate, key: pem(privateKey) }
+}
+
+export const createAuthority = (
+  commonName: string,
+  validity: Validity,
+  privateKey = createDefaultKey(),
+): Certified => ({ certificate: selfSign(commonName, validity, privateKey), key: pem(privateKey) })
+
+const dnsName = (name: string): Buffer => tagged(2, 'primitive', Buffer.from(name, 'ascii'))
+
+/**
+ * Returns another certificate of a CA, with the same key and validity. A program that trusts it instead accepts all that the CA has
+ * signed, except certificates with one of the host names (RFC 5280, 4.2.1.10).
+ */
+export function excludeNames(authority: Certified, names: readonly string[]): string {
+  const { validFromDate, validToDate } = new X509Certificate(authority.certificate)
+  const nowMs = validFromDate.getTime() + EARLIER_MS
+  const validity = { nowMs, days: (validToDate.getTime() - nowMs) / DAY_MS }
+  const excludedSubtrees = tagged(1, 'constructed', ...names.map((name) => sequence(dnsName(name))))
+  const constraints = extension('nameConstraints', sequence(excludedSubtrees), true)
+  return selfSign(commonNameOf(authority), validity, createPrivateKey(authority.key), constraints)
 }
 
 /** The common name of the authority. The issuer of a certificate must equal the subject of its authority, byte by byte. */
@@ -219,7 +241,7 @@ function certify(
   publicKey: KeyObject,
 ): string {
   const alternatives = names.map((name) =>
-    isAddress(name) ? tagged(7, 'primitive', addressBytes(name)) : tagged(2, 'primitive', Buffer.from(name, 'ascii')),
+    isAddress(name) ? tagged(7, 'primitive', addressBytes(name)) : dnsName(name),
   )
   const issuerKey = createPrivateKey(authority.key)
   const authorityKey = new X509Certificate(authority.certificate).publicKey

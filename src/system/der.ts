@@ -7,10 +7,9 @@ type Bytes = Uint8Array
 export function element(tag: number, ...parts: readonly Bytes[]): Buffer {
   const content = Buffer.concat(parts)
   if (content.length < 0x80) return Buffer.concat([Buffer.of(tag, content.length), content])
-  const length = content.length < 0x100 ? [0x81, content.length] : [0x82, content.length >> 8, content.length & 0xff]
-  if (content.length > 0xffff)
-    throw new RangeError(`an element of ${content.length} bytes is too long for a certificate`)
-  return Buffer.concat([Buffer.of(tag, ...length), content])
+  const length: number[] = []
+  for (let left = content.length; left > 0; left >>>= 8) length.unshift(left & 0xff)
+  return Buffer.concat([Buffer.of(tag, 0x80 | length.length, ...length), content])
 }
 
 export const sequence = (...parts: readonly Bytes[]): Buffer => element(0x30, ...parts)

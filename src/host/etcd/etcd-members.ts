@@ -98,6 +98,16 @@ export async function addEtcdMember(home: Home, machine: Machine, options: CallO
   )
 }
 
+/** Waits until a member that was restarted is in contact with a leader. @throws UserError */
+export function untilMemberWorks(home: Home, machine: Machine, options: CallOptions = {}): Promise<void> {
+  return withEtcd(home, (etcd) =>
+    repeat(`etcd on ${machine.name} did not start`, options, async () => {
+      const { leader } = await etcd.status(etcdClientUrl(machine), { timeoutMs: STATUS_MS })
+      return leader !== undefined
+    }),
+  )
+}
+
 /** Counts the voters that are in contact with a leader. */
 async function countWorking(etcd: EtcdClient, voters: readonly EtcdMember[]): Promise<number> {
   const statuses = await Promise.allSettled(

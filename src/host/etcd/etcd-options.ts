@@ -3,6 +3,7 @@ import type { Home } from '../home/home.ts'
 import { memberFiles } from '../peers/etcd-member-folder.ts'
 import { etcdClientUrl, etcdPeerUrl, type Machine } from '../peers/machine.ts'
 import { peerFiles } from '../peers/membership.ts'
+import { ensureTrustAnchor } from './etcd-trust.ts'
 
 /** A member ignores this once it has data. */
 export interface InitialCluster {
@@ -33,8 +34,10 @@ const TUNING = {
   'log-level': 'warn',
 }
 
+/** Also writes the trust anchor that the arguments name. */
 export function etcdArguments(home: Pick<Home, 'peers'>, machine: Machine, initial: InitialCluster): string[] {
   const files = peerFiles(home)
+  const anchor = ensureTrustAnchor(home)
   const options = {
     name: machine.name,
     'data-dir': memberFiles(home).data,
@@ -46,11 +49,11 @@ export function etcdArguments(home: Pick<Home, 'peers'>, machine: Machine, initi
     'initial-cluster-state': initial.state,
     ...(initial.token !== undefined && { 'initial-cluster-token': initial.token }),
     'client-cert-auth': true,
-    'trusted-ca-file': files.authorityCertificate,
+    'trusted-ca-file': anchor,
     'cert-file': files.certificate,
     'key-file': files.key,
     'peer-client-cert-auth': true,
-    'peer-trusted-ca-file': files.authorityCertificate,
+    'peer-trusted-ca-file': anchor,
     'peer-cert-file': files.certificate,
     'peer-key-file': files.key,
     ...TUNING,

@@ -5,6 +5,7 @@
 import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { EtcdMember } from '../../system/etcd-client.ts'
+import { titleOf } from '../../system/processes.ts'
 import { writeDurably } from '../../system/secret-file.ts'
 import { placeOfCells } from '../../volume/registry/sqlite-pointer.ts'
 import { type Home, logFile } from '../home/home.ts'
@@ -23,6 +24,7 @@ import { type ProcessState, SupervisedProcess } from '../processes/supervised-pr
 import { currentMembers, memberOf } from './etcd-members.ts'
 import { etcdArguments, type InitialCluster } from './etcd-options.ts'
 import { ETCD_ENVIRONMENT, installEtcd } from './etcd-program.ts'
+import { hasCurrentTrust } from './etcd-trust.ts'
 
 export interface EtcdProcessOptions {
   readonly home: Home
@@ -32,21 +34,25 @@ export interface EtcdProcessOptions {
 
 const ASK_PAUSE_MS = 250
 const ASK = { timeoutMs: 2000 }
+/** A member that shuts down serves no client, but may wait for its connections. A restart must fit into the manager's lease. */
+const RESTART_STOP_MS_MAX = 200
 
 /** One machine's member, from its first start until it is stopped. */
 class Member {
   readonly #home: Home
-  readonly #machine: Machine
+  readonly machine: Machine
   readonly #say: (line: string) => void
   readonly #files: ReturnType<typeof memberFiles>
   readonly #stopped = Promise.withResolvers<void>()
   readonly process: SupervisedProcess
+  /** The command line of the latest process, also of an adopted one; undefined before the first. */
+  commandLine: string | undefined
   #command: readonly [string, ...string[]] = ['false']
   #hasFailed = false
 
   constructor(machine: Machine, { home, list, say }: EtcdProcessOptions) {
     this.#home = home
-    this.#machine = machine
+    this.machine = machine
     this.#say = say
     this.#files = memberFiles(home)
     const log = logFile(home, 'etcd')
@@ -54,6 +60,7 @@ class Member {
       findRunning: async () => {
         const running = findMemberProcess(home)
         if (running === undefined) await Promise.race([this.#prepare(), this.#stopped.promise])
+        else this.commandLine = titleOf(running.pid)
         return running
       },
       onAdopted: () => {},
@@ -80,20 +87,21 @@ class Member {
       const initial = await this.#initialCluster()
       if (initial === undefined) continue
       const environment = Object.entries(ETCD_ENVIRONMENT).map(([name, value]) => `${name}=${value}`)
-      const args = etcdArguments(this.#home, this.#machine, initial)
+      const args = etcdArguments(this.#home, this.machine, initial)
       this.#command = ['env', '-i', '-C', this.#files.folder, ...environment, program, ...args]
+      this.commandLine = this.#command.join(' ')
       return
     }
   }
 
   /** @returns undefined while the member may not start */
   async #initialCluster(): Promise<InitialCluster | undefined> {
-    const own = { name: this.#machine.name, peerUrl: etcdPeerUrl(this.#machine) }
+    const own = { name: this.machine.name, peerUrl: etcdPeerUrl(this.machine) }
     if (hasMemberData(this.#home)) return { state: 'existing', members: [own] }
     if (existsSync(this.#files.founding))
       return { state: 'new', members: [own], token: readFileSync(this.#files.founding, 'utf8') }
     const members = await this.#askMembers()
-    const member = memberOf(members, this.#machine)
+    const member = memberOf(members, this.machine)
     if (member === undefined || this.process.state !== 'starting') return undefined
     // It has forgotten its votes and what it has acknowledged, so it must not take part under the same id.
     if (member.name !== '')
@@ -108,7 +116,7 @@ class Member {
 
   /** The data of a member that was removed is of no use to the learner that was added in its place. */
   async #discardReplacedData(): Promise<void> {
-    const member = memberOf(await this.#askMembers(), this.#machine)
+    const member = memberOf(await this.#askMembers(), this.machine)
     const id = existsSync(this.#files.id) ? readFileSync(this.#files.id, 'utf8') : undefined
     if (this.process.state !== 'starting' || !member?.isLearner || member.id === id) return
     this.#say('etcd: this member was added again, and starts without its earlier data')
@@ -121,7 +129,7 @@ class Member {
   }
 
   async #askUntilReady(pid: number): Promise<void> {
-    const ask = () => withEtcd(this.#home, (etcd) => etcd.status(etcdClientUrl(this.#machine), ASK))
+    const ask = () => withEtcd(this.#home, (etcd) => etcd.status(etcdClientUrl(this.machine), ASK))
     for (; this.process.state === 'starting' && this.process.pid === pid; await pause(ASK_PAUSE_MS)) {
       if ((await ask().catch(() => undefined)) === undefined) continue
       rmSync(this.#files.founding, { force: true })
@@ -129,8 +137,9 @@ class Member {
     }
   }
 
-  async stop(): Promise<void> {
-    const stopping = this.process.stop(MEMBER_STOP_MS_MAX)
+  /** @param msMax the time after which it is killed */
+  async stop(msMax = MEMBER_STOP_MS_MAX): Promise<void> {
+    const stopping = this.process.stop(msMax)
     this.#stopped.resolve()
     await stopping
   }
@@ -139,7 +148,7 @@ class Member {
 export class EtcdProcess {
   readonly #options: EtcdProcessOptions
   #member: Member | undefined
-  #changes: Promise<void> = Promise.resolve()
+  #changes: Promise<unknown> = Promise.resolve()
 
   constructor(options: EtcdProcessOptions) {
     this.#options = options
@@ -159,6 +168,23 @@ export class EtcdProcess {
     })
   }
 
+  /**
+   * Restarts the member if it still accepts a removed host, which also closes that host's connections. It does not wait for the new
+   * process. Restart one member at a time.
+   * @returns whether it was restarted
+   */
+  renewTrust(): Promise<boolean> {
+    return this.#inTurn(async () => {
+      const earlier = this.#member
+      if (earlier?.commandLine === undefined || hasCurrentTrust(this.#options.home, earlier.commandLine)) return false
+      this.#options.say('etcd is restarted, so that it refuses removed hosts')
+      await earlier.stop(RESTART_STOP_MS_MAX)
+      this.#member = new Member(earlier.machine, this.#options)
+      this.#member.process.start()
+      return true
+    })
+  }
+
   /** Keeps the data. */
   stop(): Promise<void> {
     return this.#inTurn(() => this.#stop())
@@ -168,7 +194,7 @@ export class EtcdProcess {
     return { state: this.#member?.process.state ?? 'stopped', pid: this.#member?.process.pid ?? null }
   }
 
-  #inTurn(change: () => Promise<void>): Promise<void> {
+  #inTurn<T>(change: () => Promise<T>): Promise<T> {
     const done = this.#changes.then(change)
     this.#changes = done.catch(() => {})
     return done

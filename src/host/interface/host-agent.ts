@@ -109,11 +109,15 @@ export interface HostOperations extends AdviceOperations, ClientOperations, Insi
   /**
    * Stores the machines of the region, and starts or stops the relay and the member of etcd accordingly.
    * @param keys for a host that is a manager
+   * @param removed the names of all former machines
+   * @returns `canRevoke` unless the agent is of a version without `renewEtcdTrust`
    */
   setMembership: {
-    takes: { readonly membership: Membership; readonly keys: ManagerKeys | null }
-    answers: { readonly version: string; readonly settings: SettingHashes }
+    takes: { readonly membership: Membership; readonly keys: ManagerKeys | null; readonly removed?: readonly string[] }
+    answers: { readonly version: string; readonly settings: SettingHashes; readonly canRevoke?: true }
   }
+  /** Restarts the member of etcd if it still accepts a removed host. Responds when the earlier process has exited: whether there was one. */
+  renewEtcdTrust: { takes: Empty; answers: boolean }
   /** Answers with what the host has on its disk, which a restore of etcd compares with its records. */
   readInventory: {
     takes: Empty

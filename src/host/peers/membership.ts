@@ -32,6 +32,8 @@ const FORMAT = 1
 
 export const peerFiles = ({ peers }: Pick<Home, 'peers'>) => ({
   membership: join(peers, 'membership.json'),
+  /** A separate file, because earlier versions refuse unknown fields in the membership. */
+  removed: join(peers, 'removed.json'),
   /** Derived from the membership, for the modules below this one (`system/etcd-access-file.ts`). */
   etcd: join(peers, 'etcd.json'),
   certificate: join(peers, 'host.crt'),
@@ -84,8 +86,31 @@ function writeEtcdEndpoints(home: Pick<Home, 'peers'>, self: string, machines: r
   })
 }
 
-export function writeMembership(home: Pick<Home, 'peers'>, { version, self, machines }: Membership): void {
+/** Returns the sorted names of the former machines that this host knows of. @throws SystemError */
+export function readRemovedHosts(home: Pick<Home, 'peers'>): readonly string[] {
+  const path = peerFiles(home).removed
+  return existsSync(path) ? list(parseJson(readFileSync(path, 'utf8'), path), path, text) : []
+}
+
+function writeRemovedHosts(home: Pick<Home, 'peers'>, machines: readonly Machine[], added: readonly string[]): void {
+  const stored = readRemovedHosts(home)
+  const names = new Set([...stored, ...added, ...(readMembership(home)?.machines ?? []).map(({ name }) => name)])
+  for (const { name } of machines) names.delete(name)
+  const content = JSON.stringify([...names].sort())
+  if (content !== JSON.stringify(stored)) writeDurably(peerFiles(home).removed, `${content}\n`, 0o600)
+}
+
+/**
+ * Stores the membership, and records the machines that it no longer has as removed.
+ * @param removed former machines, which this host may never have known
+ */
+export function writeMembership(
+  home: Pick<Home, 'peers'>,
+  { version, self, machines }: Membership,
+  removed: readonly string[] = [],
+): void {
   mkdirSync(home.peers, { recursive: true, mode: 0o700 })
+  writeRemovedHosts(home, machines, removed)
   writeEtcdEndpoints(home, self, machines)
   // A manager of a later version may send more fields, which `readMembership` would refuse.
   const known = machines.map(({ name, zone, address, port, isManager, state }) => ({

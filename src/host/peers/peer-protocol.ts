@@ -33,6 +33,8 @@ export type PeerTarget =
   | 'heartbeat'
   /** The relay itself, which sends a new certificate for the client's key. */
   | 'certificate'
+  /** The relay itself, which sends the names of the removed hosts (`missed-removals.ts`). */
+  | 'removals'
   | { readonly kind: 'node'; readonly address: string }
   /** `client`: the IP address from which the connection came to the first relay. */
   | { readonly kind: 'instance'; readonly address: string; readonly port: number; readonly client: string }
@@ -106,7 +108,7 @@ export function parseRequest(line: string): PeerTarget {
       `it has version ${PEER_VERSION} of the protocol between hosts, and this host has version ${version}: upgrade the older one`,
     )
   if (typeof request.target === 'string')
-    return oneOf(request.target, 'target', [...SERVICES, 'heartbeat', 'certificate'] as const)
+    return oneOf(request.target, 'target', [...SERVICES, 'heartbeat', 'certificate', 'removals'] as const)
   const target = record(request.target, 'target')
   const kind = oneOf(target.kind, 'target.kind', ['node', 'instance'])
   const address = text(target.address, 'target.address')

@@ -1,4 +1,5 @@
 /** The relay's port: authenticates other hosts, and connects them to the services, nodes and instances of this one. */
+import type { X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
 import type { Socket } from 'node:net'
 import { createServer, type Server, type TLSSocket } from 'node:tls'
@@ -10,6 +11,7 @@ import { messageOf } from '../../system/user-error.ts'
 import type { Home } from '../home/home.ts'
 import { isSignedBy } from '../peers/host-certificates.ts'
 import type { PeerCredentials } from '../peers/membership.ts'
+import { describeRemovals } from '../peers/missed-removals.ts'
 import { tlsOptions } from '../peers/peer-connection.ts'
 import {
   ACCEPTED_LINE,
@@ -34,7 +36,7 @@ export interface PeerServerDependencies {
   readonly ownRoute: (key: RouteKey) => SocketSet | undefined
 }
 
-type LocalTarget = Exclude<PeerTarget, 'heartbeat' | 'certificate'>
+type LocalTarget = Exclude<PeerTarget, 'heartbeat' | 'certificate' | 'removals'>
 
 /** Limits of connections that are not authenticated. Above a number, the oldest is closed. */
 export const UNAUTHENTICATED = {
@@ -105,7 +107,11 @@ export class PeerServer {
     try {
       const target = parseRequest(await readFirstLine(peer))
       if (target === 'certificate') peer.resume().end(ACCEPTED_LINE + this.#reissue(peer))
-      else if (target === 'join') {
+      else if (target === 'removals') {
+        // A removed host may ask too: nothing else tells it why it is refused.
+        this.#certificateOf(peer)
+        peer.resume().end(ACCEPTED_LINE + describeRemovals(this.#dependencies.home))
+      } else if (target === 'join') {
         this.#closeAfter(socket, UNAUTHENTICATED.joinMsMax)
         await this.#passOn(peer, target)
       } else {
@@ -130,11 +136,17 @@ export class PeerServer {
     throw new PeerError('Forbidden', `it does not accept this host's certificate: ${peer.authorizationError}`)
   }
 
-  /** Finds the host whose certificate the client has, even if that has expired. @throws PeerError `Forbidden` */
-  #identify(peer: TLSSocket): PeerLink {
+  /** Returns the client's certificate if the CA of hosts has signed it, even if it has expired. @throws PeerError `Forbidden` */
+  #certificateOf(peer: TLSSocket): X509Certificate {
     const certificate = peer.getPeerX509Certificate()
     if (certificate === undefined || !(peer.authorized || isSignedBy(certificate, this.#authority)))
       throw new PeerError('Forbidden', 'it accepts only certificates of the hosts of its region')
+    return certificate
+  }
+
+  /** Finds the host whose certificate the client has, even if that has expired. @throws PeerError `Forbidden` */
+  #identify(peer: TLSSocket): PeerLink {
+    const certificate = this.#certificateOf(peer)
     const name = certificate.subject.replace(/^CN=/, '')
     const link = this.#dependencies.links.get(name)
     if (link === undefined) throw new PeerError('Forbidden', `${name} is not a host of its region`)

@@ -17,7 +17,15 @@ import { createHome, type Home, homeAt } from '../home/home.ts'
 import { isFree } from '../machine/addresses.ts'
 import { authorityHash, createHostAuthority } from '../peers/host-certificates.ts'
 import type { Machine } from '../peers/machine.ts'
-import { peerFiles, readCredentials, writeCredentials } from '../peers/membership.ts'
+import {
+  peerFiles,
+  readCredentials,
+  readMembership,
+  readRemovedHosts,
+  writeCredentials,
+  writeMembership,
+} from '../peers/membership.ts'
+import { learnRemovals } from '../peers/missed-removals.ts'
 import { connectToJoin, connectToPeer, tlsOptions } from '../peers/peer-connection.ts'
 import { PEER_VERSION, readFirstLine, serviceSocket } from '../peers/peer-protocol.ts'
 import { UNAUTHENTICATED } from './peer-server.ts'
@@ -296,6 +304,34 @@ describe('new settings', () => {
     configure(far, { membership: { ...far.settings.membership, machines: [far.machine] } })
     await closed(client)
     await until('it is reported', () => near.relay.problems().includes('host-2: host-1 is not a host of its region'))
+  })
+})
+
+describe('a host that was down during a removal', () => {
+  const third = machineAt(3, '127.0.0.1', 1)
+
+  /** Starts `near` with a membership of version 2, and returns the machines that it then has. */
+  async function start(version: number, machines: readonly Machine[], removed: readonly string[] = []) {
+    const before = { version: 2, machines: [near.machine, far.machine, third] }
+    for (const { home, machine } of [near, far]) writeMembership(home, { ...before, self: machine.name })
+    writeMembership(far.home, { version, self: far.machine.name, machines }, removed)
+    configure(far, { membership: { version, self: far.machine.name, machines } })
+    writeCredentials(near.home, near.settings.credentials)
+    await learnRemovals(near.home, { ...before, self: near.machine.name })
+    return readMembership(near.home)?.machines.map(({ name }) => name)
+  }
+
+  it('learns of it from another relay', async () => {
+    assert.deepEqual(await start(5, [near.machine, far.machine], ['host-4']), ['host-1', 'host-2'])
+    assert.deepEqual(readRemovedHosts(near.home), ['host-3', 'host-4'])
+  })
+
+  it('learns of its own', async () => {
+    assert.deepEqual(await start(3, [far.machine, third]), ['host-2', 'host-3'])
+  })
+
+  it('ignores a host with an earlier membership', async () => {
+    assert.deepEqual(await start(1, [far.machine]), ['host-1', 'host-2', 'host-3'])
   })
 })
 

@@ -6,7 +6,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { authorityHash, issueHostCertificate } from '../../host/peers/host-certificates.ts'
 import { formatToken, INVITATION_MS, newSecret, secretHash } from '../../host/peers/invitation.ts'
 import { FIRST_MACHINE } from '../../host/peers/machine.ts'
-import { peerFiles, readCredentials } from '../../host/peers/membership.ts'
+import { peerFiles, readCredentials, readRemovedHosts } from '../../host/peers/membership.ts'
 import { usesExternalEtcd } from '../../host/peers/open-etcd.ts'
 import { differingSettings } from '../../host/peers/shared-settings.ts'
 import { type ClusterRecord, machineOf as machineOfInstance } from '../../records/clusters/cluster-records.ts'
@@ -20,8 +20,8 @@ import type { Region } from '../region.ts'
 import { buildStatus } from '../region-report.ts'
 import { ZONES } from '../storage-layout.ts'
 import { checkClusters } from './conversion.ts'
-import { zoneForNewMachine } from './machine-plan.ts'
-import type { MembershipLoop } from './membership-loop.ts'
+import { machineName, removedMachines, zoneForNewMachine } from './machine-plan.ts'
+import type { MembershipLoop, Revocation } from './membership-loop.ts'
 import { parseHostAddress } from './own-address.ts'
 
 type Say = (line: string) => void
@@ -56,7 +56,7 @@ export class HostCommands {
       drainHost: ({ host, isCancelled }, say, client) =>
         isCancelled ? this.#cancelDraining(host) : this.#drain(host, say, client),
       handOver: ({ host }, say, client) => this.#handOver(host, say, client),
-      removeHost: ({ host }, _, client) => this.#remove(host, client),
+      removeHost: ({ host }, say, client) => this.#remove(host, say, client),
     } satisfies Partial<Handlers>
   }
 
@@ -149,12 +149,15 @@ export class HostCommands {
       )
     if (others.length >= HOSTS_MAX) throw new UserError(`a region has at most ${HOSTS_MAX} hosts`)
     const zone = request.zone === null ? zoneForNewMachine(others) : oneOf(request.zone, 'zone', ZONES)
-    const machine = { name: `host-${joined + 1}`, zone, address, port, isManager: false, stage: 'joining' } as const
     const { home } = this.#region
+    let number = joined + 1
+    // Records from a backup may not know of all former machines, whose certificates must stay revoked.
+    while (readRemovedHosts(home).includes(machineName(number))) number++
+    const machine = { name: machineName(number), zone, address, port, isManager: false, stage: 'joining' } as const
     const { authorityCertificate } = readCredentials(home)
     const authority = { certificate: authorityCertificate, key: readFileSync(peerFiles(home).authorityKey, 'utf8') }
     const certificate = issueHostCertificate(authority, machine, text(request.publicKey, 'publicKey'))
-    await this.#loop.change([...others, machine], joined + 1)
+    await this.#loop.change([...others, machine], number)
     const { version, machines } = this.#loop.list
     const membership = { version, self: machine.name, machines: machines.map(machineOf) }
     const isInFolders = this.#region.databases !== undefined
@@ -278,8 +281,37 @@ export class HostCommands {
       throw new UserError(`some data may exist only on ${name}: start that host, or the others that do not answer`)
   }
 
-  async #remove(host: string, client: AbortSignal): Promise<string> {
-    const machine = this.#find(host)
+  /** Repeating it for a name that was removed only waits for the revocation. */
+  async #remove(host: string, say: Say, client: AbortSignal): Promise<string> {
+    const machine = removedMachines(this.#loop.list).includes(host) ? undefined : this.#find(host)
+    const name = machine?.name ?? host
+    if (machine !== undefined) await this.#removeRecord(machine, client)
+    await this.#untilRevoked(name, say, client)
+    return name
+  }
+
+  /** Waits until all hosts that respond refuse a removed one, and names those that do not. */
+  async #untilRevoked(removed: string, say: Say, client: AbortSignal): Promise<void> {
+    const hostsThatAre = (state: Revocation): string[] =>
+      this.#loop.list.machines.flatMap((each) =>
+        each.stage !== 'joining' && this.#loop.revocation(each, removed) === state ? [each.name] : [],
+      )
+    const waitsFor = (): string | undefined => {
+      const [name] = hostsThatAre('pending')
+      if (name === undefined) return undefined
+      const [problem = 'it has not confirmed the removal'] = this.#loop.describe(name).problems
+      return `${removed} is removed, but ${name} may still accept its certificate (${problem}): repeat the command`
+    }
+    await this.#wait(waitsFor, client, REMOVE_MS_MAX)
+    for (const name of hostsThatAre('silent'))
+      say(`warning: ${name} does not respond; it refuses ${removed} once it is in contact with the other hosts again`)
+    for (const name of hostsThatAre('unsupported'))
+      say(`warning: etcd on ${name} accepts the certificate of ${removed} until Borealis is upgraded there`)
+    if (usesExternalEtcd(this.#region.home))
+      say(`warning: the etcd of BOREALIS_ETCD_URLS still accepts the client certificate of ${removed}: revoke it there`)
+  }
+
+  async #removeRecord(machine: MachineRecord, client: AbortSignal): Promise<void> {
     const { name } = machine
     await this.#checkRemoval(machine)
     if (machine.isManager) {
@@ -291,6 +323,5 @@ export class HostCommands {
       await this.#wait(waitsFor, client, REMOVE_MS_MAX)
     }
     await this.#loop.change(this.#loop.list.machines.filter((each) => each.name !== name))
-    return name
   }
 }

@@ -1,9 +1,17 @@
 /** Decisions about the machines of a region: the zone of a new one, and which of them are managers. Pure. */
-import type { MachineRecord } from '../../records/machines/machine-records.ts'
+import type { MachineList, MachineRecord } from '../../records/machines/machine-records.ts'
 import { ZONES } from '../storage-layout.ts'
 
 /** Two managers would stop when either is lost, so there is one until there can be three. */
 const MANAGERS = 3
+
+export const machineName = (number: number): string => `host-${number}`
+
+/** Returns the names of all former machines. Names are numbered and never used again, so they need no record. */
+export const removedMachines = ({ joined, machines }: MachineList): string[] =>
+  Array.from({ length: joined }, (_, i) => machineName(i + 1)).filter((name) =>
+    machines.every((each) => each.name !== name),
+  )
 
 /** The zone with the fewest machines. */
 export function zoneForNewMachine(machines: readonly MachineRecord[]): string {

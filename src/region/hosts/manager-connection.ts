@@ -19,8 +19,16 @@ const ATTEMPT = { timeoutMs: 2000 }
 const HAND_OVER_MS_MAX = 30_000
 const RETRY_MS = 100
 
-/** The commands that go to the next manager when theirs is lost. Draining a host may end its manager. */
-const REPEATABLE: readonly Command[] = ['status', 'ready', 'published', 'queryRecords', 'joined', 'drainHost']
+/** The commands that go to the next manager when theirs is lost. Draining a host may end its manager, and removing one restarts etcd. */
+const REPEATABLE: readonly Command[] = [
+  'status',
+  'ready',
+  'published',
+  'queryRecords',
+  'joined',
+  'drainHost',
+  'removeHost',
+]
 const TRIES_MAX = 4
 
 export class NoManager extends UserError {}

@@ -1,7 +1,8 @@
 /** Keeps the agents and the members of etcd in line with the recorded machines, and keeps the right ones as managers. */
 import { setTimeout as pause } from 'node:timers/promises'
-import { addEtcdMember, removeEtcdMember } from '../../host/etcd/etcd-members.ts'
+import { addEtcdMember, removeEtcdMember, untilMemberWorks } from '../../host/etcd/etcd-members.ts'
 import { readManagerKeys } from '../../host/peers/manager-keys.ts'
+import { usesExternalEtcd } from '../../host/peers/open-etcd.ts'
 import { differingSettings } from '../../host/peers/shared-settings.ts'
 import { AgentUnreachable } from '../../host/remote/remote-agent.ts'
 import {
@@ -14,7 +15,7 @@ import {
 import type { Barrier } from '../../system/barrier.ts'
 import { messageOf } from '../../system/user-error.ts'
 import type { Region } from '../region.ts'
-import { nextManagerChange, wantedManagers } from './machine-plan.ts'
+import { nextManagerChange, removedMachines, wantedManagers } from './machine-plan.ts'
 
 const STEP_MS = 250
 /** A change of etcd that takes longer is planned again: a machine may have become silent meanwhile. */
@@ -26,7 +27,17 @@ interface Delivery {
   readonly request: string
   readonly version: string
   readonly differingSettings: readonly string[]
+  /** The former machines, which its relay refuses. */
+  readonly removed: readonly string[]
+  /** Missing for an agent of a version that does not revoke certificates. */
+  readonly canRevoke?: true
 }
+
+/**
+ * How far a machine is with refusing a removed one. `silent`: it does not respond. `unsupported`: its relay refuses the machine, but
+ * its version of Borealis cannot make etcd do so.
+ */
+export type Revocation = 'done' | 'pending' | 'silent' | 'unsupported'
 
 export class MembershipLoop {
   readonly #region: Pick<Region, 'home' | 'store' | 'machines'>
@@ -39,6 +50,8 @@ export class MembershipLoop {
   readonly #failures = new Map<string, string>()
   /** The managers that are known to vote in etcd. */
   readonly #voters = new Set<string>()
+  /** The deliveries whose removed machines the receiver's member of etcd is known to refuse. */
+  readonly #enforced = new WeakSet<Delivery>()
 
   constructor(region: Pick<Region, 'home' | 'store' | 'machines'>, barrier: Barrier, say: (line: string) => void) {
     this.#region = region
@@ -73,6 +86,15 @@ export class MembershipLoop {
     return { version, problems: failure === undefined ? problems : [failure, ...problems] }
   }
 
+  /** Tells whether a machine refuses the former machine `removed`. */
+  revocation({ name, isManager }: MachineRecord, removed: string): Revocation {
+    const delivery = this.#delivered.get(name)
+    if (this.#region.machines.isSilent(name)) return 'silent'
+    if (delivery?.removed.includes(removed) !== true) return 'pending'
+    if (!isManager || usesExternalEtcd(this.#region.home) || this.#enforced.has(delivery)) return 'done'
+    return delivery.canRevoke ? 'pending' : 'unsupported'
+  }
+
   /** Records other machines. Resolves when the agents that answer have them. */
   async change(machines: readonly MachineRecord[], joined = this.list.joined): Promise<void> {
     saveMachineList(this.#region.store.database, { version: this.list.version + 1, joined, machines })
@@ -92,7 +114,8 @@ export class MembershipLoop {
   start(): void {
     // A change of etcd waits for agents, so these do not wait for each other.
     void this.#repeat(() => Promise.all(this.list.machines.map(({ name }) => this.#deliver(name))))
-    void this.#repeat(() => this.#step())
+    // A member must not restart while the quorum changes.
+    void this.#repeat(() => this.#revokeInEtcd().then(() => this.#step()))
   }
 
   stop(): void {
@@ -116,15 +139,17 @@ export class MembershipLoop {
     if (machines.isSilent(self)) return
     const { version, machines: records } = this.list
     const isManager = records.some((each) => each.name === self && each.isManager)
+    const removed = removedMachines(this.list)
     const argument = {
       membership: { version, self, machines: records.map(machineOf) },
       keys: isManager ? readManagerKeys(home) : null,
+      removed,
     }
     const request = JSON.stringify(argument)
     if (this.#delivered.get(self)?.request === request) return
     try {
       const { settings, ...answer } = await machines.agent(self).request('setMembership', argument)
-      this.#delivered.set(self, { request, ...answer, differingSettings: differingSettings(settings) })
+      this.#delivered.set(self, { request, removed, ...answer, differingSettings: differingSettings(settings) })
       this.#failures.delete(self)
     } catch (error) {
       if (!(error instanceof AgentUnreachable)) this.#fail(self, error)
@@ -151,6 +176,26 @@ export class MembershipLoop {
     // The agent runs a member only while its machine is recorded as a manager, so that must cover all the time in which it votes.
     if (machine.isManager) await this.#changeEtcd(machine, false)
     else await this.update(machine.name, { isManager: true })
+  }
+
+  /** Restarts the members of etcd that still accept a removed machine, one after the other so that the quorum is kept. */
+  async #revokeInEtcd(): Promise<void> {
+    const { home, machines } = this.#region
+    if (usesExternalEtcd(home)) return
+    for (const record of this.list.machines.filter(({ isManager }) => isManager)) {
+      const { name } = record
+      const delivery = this.#delivered.get(name)
+      if (!delivery?.canRevoke || delivery.removed.length === 0 || this.#enforced.has(delivery)) continue
+      try {
+        await this.#barrier()
+        if (await machines.agent(name).request('renewEtcdTrust', {}))
+          await untilMemberWorks(home, machineOf(record), ETCD_CHANGE)
+        this.#enforced.add(delivery)
+        this.#failures.delete(name)
+      } catch (error) {
+        if (!(error instanceof AgentUnreachable)) return this.#fail(name, error)
+      }
+    }
   }
 
   #isKnownToFail(name: string): boolean {

@@ -9,6 +9,13 @@ import { until } from '../../waiting.ts'
 
 const hasStopped = ({ machine }: RegionHost) => until(`${machine.name} has stopped`, () => machine.pids().length === 0)
 
+const READ_ETCD = `const { withEtcd } = await import('${new URL('../../../src/host/peers/open-etcd.ts', import.meta.url)}')
+await withEtcd({ peers: process.argv[1] + '/region/peers' }, (etcd) => etcd.get('a', { timeoutMs: 4000 }))`
+
+/** Reads etcd on the machine of one host, with the certificate of another. */
+const readEtcd = (on: RegionHost, { home }: RegionHost) =>
+  on.machine.run([process.execPath, '--input-type=module', '--eval', READ_ETCD, home.root])
+
 describe('the hosts of a region', { skip: await hostsProblem() }, () => {
   const hosts = new LoadedHosts(4)
   const host = (number: number): RegionHost => hosts.region.host(number)
@@ -57,7 +64,12 @@ describe('the hosts of a region', { skip: await hostsProblem() }, () => {
     await assert.rejects(host(1).borealis('host', 'remove', 'host-2'), /host-2 is in use/)
     await host(2).machine.powerOff()
     await host(3).statusWhen('host-2 is silent', ({ machines }) => machines[1]?.state === 'silent')
-    await host(3).borealis('host', 'remove', 'host-2')
+    await readEtcd(host(3), host(2))
+    assert.doesNotMatch(await host(3).borealis('host', 'remove', 'host-2'), /warning/)
+    await assert.rejects(readEtcd(host(3), host(2)), /etcd does not answer/)
+    await readEtcd(host(3), host(3))
+    await host(2).machine.powerOn()
+    await assert.rejects(host(2).up(), /host-2 was removed from its region/)
     await host(4).join(await host(3).borealis('host', 'invite'))
     hosts.members = [host(1), host(3), host(4)]
     hosts.ledger.runOn(host(4))

@@ -1,20 +1,29 @@
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { Agent, request } from 'node:https'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { backUpEtcd, restoreEtcd } from '../../../src/host/etcd/etcd-backup.ts'
 import { etcdHealth } from '../../../src/host/etcd/etcd-health.ts'
-import { addEtcdMember, currentMembers, foundEtcd, removeEtcdMember } from '../../../src/host/etcd/etcd-members.ts'
+import {
+  addEtcdMember,
+  currentMembers,
+  foundEtcd,
+  removeEtcdMember,
+  untilMemberWorks,
+} from '../../../src/host/etcd/etcd-members.ts'
 import { EtcdProcess } from '../../../src/host/etcd/etcd-process.ts'
 import { createRegistryPointer, moveRegistryToEtcd, moveRegistryToFile } from '../../../src/host/etcd/registry-place.ts'
 import { externalEtcdSettings, writeEtcdAccess } from '../../../src/host/peers/etcd-access.ts'
 import { findMemberProcess, hasMemberData, memberFiles } from '../../../src/host/peers/etcd-member-folder.ts'
-import { etcdClientUrl } from '../../../src/host/peers/machine.ts'
-import { peerFiles, writeMembership } from '../../../src/host/peers/membership.ts'
+import { etcdClientUrl, etcdPeerUrl } from '../../../src/host/peers/machine.ts'
+import { peerFiles, readCredentials, readMembership, writeMembership } from '../../../src/host/peers/membership.ts'
 import { usesExternalEtcd, withEtcd } from '../../../src/host/peers/open-etcd.ts'
 import { endLeftovers } from '../../../src/host/processes/leftovers.ts'
 import { ProcessList } from '../../../src/host/processes/process-list.ts'
+import { issuePeer } from '../../../src/system/certificates.ts'
 import { readEtcdAccessFile } from '../../../src/system/etcd-access-file.ts'
 import { isAlive } from '../../../src/system/processes.ts'
 import { RegistryFile } from '../../../src/volume/registry/real-registry-file.ts'
@@ -36,6 +45,13 @@ function withProcess(host: TestHost): Host {
   })
   return { ...host, etcd, said }
 }
+
+/** Returns the HTTP status of a request, or the code of its error. */
+const statusOf = (agent: Agent, url: string, body?: object): Promise<number | string | undefined> =>
+  once(request(url, { agent, method: body ? 'POST' : 'GET' }).end(JSON.stringify(body)), 'response').then(
+    ([response]) => once(response.resume(), 'end').then(() => response.statusCode),
+    (error: NodeJS.ErrnoException) => error.code,
+  )
 
 describe('the members of etcd, from one to three and back', () => {
   const folder = mkdtempSync(join(tmpdir(), 'borealis-members-'))
@@ -135,6 +151,38 @@ describe('the members of etcd, from one to three and back', () => {
     await until('healthy members', async () => (await states()) === 'follower,follower,leader')
   })
 
+  it('revokes every certificate of a removed host, on both ports and on open connections', async (test) => {
+    const { authorityCertificate: ca } = readCredentials(first.home)
+    const authority = { certificate: ca, key: readFileSync(peerFiles(first.home).authorityKey, 'utf8') }
+    /** Each client has a certificate of its own, as after a renewal, and sends the CA's unconstrained certificate along. */
+    const clientOf = (name: string): Agent => {
+      const { certificate, key } = issuePeer(authority, [name, '127.0.0.1'], { nowMs: Date.now(), days: 1 })
+      const agent = new Agent({ cert: `${certificate}\n${ca}`, key, ca, keepAlive: true })
+      test.after(() => agent.destroy())
+      return agent
+    }
+    const accepts = async (agent: Agent, { machine }: Host): Promise<boolean[]> => {
+      const clientPort = await statusOf(agent, `${etcdClientUrl(machine)}/v3/maintenance/status`, {})
+      return [clientPort === 200, (await statusOf(agent, `${etcdPeerUrl(machine)}/members`)) === 200]
+    }
+    const open = clientOf('host-4')
+    for (const host of hosts) assert.deepEqual(await accepts(open, host), [true, true])
+    assert.equal(await first.etcd.renewTrust(), false)
+
+    // More names than two bytes of a DER length can hold.
+    const removed = ['host-4', ...Array.from({ length: 5000 }, (_, i) => `host-${100 + i}`)]
+    for (const { home } of hosts) writeMembership(home, readMembership(home) ?? assert.fail(), removed)
+    for (const host of hosts) {
+      assert.deepEqual(await accepts(open, host), [true, true])
+      assert.equal(await host.etcd.renewTrust(), true)
+      await untilMemberWorks(first.home, host.machine)
+      for (const agent of [open, clientOf('host-4')]) assert.deepEqual(await accepts(agent, host), [false, false])
+      assert.deepEqual(await accepts(clientOf('host-40'), host), [true, true])
+      assert.equal(await host.etcd.renewTrust(), false)
+    }
+    assert.equal(await valueOn(second), 'x')
+  })
+
   it('removes no member that the quorum needs', async () => {
     await third.etcd.stop()
     assert.equal((await etcdHealth(first.home))[2]?.state, 'unreachable')
@@ -232,7 +280,7 @@ describe('the members of etcd, from one to three and back', () => {
     const next = withProcess(first)
     await next.etcd.update({ version: 1, self: first.machine.name, machines: [first.machine] })
     await until('the adoption', () => next.etcd.status().state === 'running')
-    assert.equal(next.etcd.status().pid, pid)
+    assert.deepEqual([await next.etcd.renewTrust(), next.etcd.status().pid], [false, pid])
     assert.equal(await endLeftovers(first.home), 1)
     assert.equal(isAlive(pid), false)
     await Promise.all([next.etcd.stop(), first.etcd.stop()])
