@@ -17,12 +17,15 @@ const conflicts = (earlier: Entry, { writeKeys, sharedKeys }: Entry): boolean =>
   overlap(earlier.writeKeys, [...writeKeys, ...sharedKeys]) ||
   overlap(earlier.sharedKeys, writeKeys)
 
-function checkJournal(journal: readonly Entry[], { commits }: Workload): void {
+function checkJournal(journal: readonly Entry[], { commits }: Workload, emptyAt: ReadonlySet<number>): void {
   const ids = new Set<string>()
   for (const [at, entry] of journal.entries()) {
     const { id } = entry
     if (ids.has(id)) throw new Violation('a request takes effect at most once', id)
     ids.add(id)
+    if (entry.failures !== undefined) continue
+    if (journal[at - 1]?.failures?.length && !emptyAt.has(at))
+      throw new Violation('no commit follows the failure of the base', id)
     const concurrent = journal.slice(commits.get(id)?.seen, at)
     const other = concurrent.find((each) => conflicts(each, entry))
     if (other !== undefined) throw new Violation('concurrent commits do not conflict', `${other.id} and ${id}`)
@@ -36,7 +39,7 @@ export function checkRun(cluster: DsqlCluster, workload: Workload): void {
   const [anomaly] = anomaliesOf(cluster, workload)
   if (anomaly !== undefined) throw new Violation('snapshot isolation', `${anomaly.name}: ${anomaly.text}`)
   const journal = cluster.journal.entries.map(decodeEntry)
-  checkJournal(journal, workload)
+  checkJournal(journal, workload, cluster.journal.emptyAt)
   for (const { name, postgres } of cluster.servers) {
     const wrong = postgres.committed.findIndex(({ id }, at) => id !== journal[at]?.id)
     if (wrong >= 0) throw new Violation('every server applies each entry once, in order', `${name} at ${wrong + 1}`)

@@ -1,5 +1,6 @@
 /** The processes of a simulated DSQL cluster, and what restarts them. */
 import { AdjudicatorServer } from '../../src/dsql/adjudicator/adjudicator-server.ts'
+import { reportFailure } from '../../src/dsql/adjudicator/apply-failures.ts'
 import type { Entry } from '../../src/dsql/interface/entry.ts'
 import type { Faults } from '../../src/dsql/interface/server-options.ts'
 import type { Timeline } from '../global/timeline.ts'
@@ -72,6 +73,14 @@ export class DsqlCluster {
       if (server === this.base) this.base = next
       else this.processors[this.processors.indexOf(server)] = next
     })
+  }
+
+  /** Lets the base fail at its next entry, for a passing cause. The report is sent once, and may be late or lost. */
+  failBase(): void {
+    if (!this.base.isUp || this.#adjudicators.length === 0) return
+    const failure = { base: 'base', position: this.base.position + 1, reason: 'the disk is full' }
+    this.replace(this.base)
+    void reportFailure(this.connect().stream, failure)
   }
 
   /** Opens the journal, which fences the running adjudicators without telling them. */

@@ -1,5 +1,6 @@
 /** A model of the journal's specification. It also keeps the trimmed entries, for the checks. */
 import type { Journal } from '../../src/dsql/interface/journal.ts'
+import { decodeEntry } from '../../src/dsql/journal/entry-encoding.ts'
 import type { Timeline } from '../global/timeline.ts'
 import { Violation } from '../oracle.ts'
 
@@ -11,6 +12,8 @@ export class ModelJournal {
   readonly #writeMsMax: number
   readonly entries: Uint8Array[] = []
   trimmed = 0
+  /** The ends at which it was opened with all entries trimmed, so that the base had applied them. */
+  readonly emptyAt = new Set<number>()
   #epoch = 0
   /** Entries that were sent, but are not durable yet. */
   #underWay: readonly Uint8Array[] = []
@@ -32,6 +35,7 @@ export class ModelJournal {
     const epoch = ++this.#epoch
     this.entries.push(...this.#underWay.slice(0, random.between(0, this.#underWay.length)))
     this.#underWay = []
+    if (this.trimmed === this.entries.length) this.emptyAt.add(this.trimmed)
     const checkEpoch = (): void => {
       if (epoch !== this.#epoch) throw new Error('the journal is fenced')
     }
@@ -57,9 +61,10 @@ export class ModelJournal {
         checkEpoch()
         return this.entries.slice(after, Math.min(journal.end, after + random.magnitude(1, 100)))
       },
-      // Few entries stand for large ones, after which a recovered adjudicator knows little.
+      // Few entries stand for large ones, after which a recovered adjudicator knows little. Its own entries are small.
       readLast: async () => {
-        const count = random.pick([0, 2, 1000, 1000])
+        const last = this.entries[journal.end - 1]
+        const count = Math.max(random.pick([0, 2, 1000, 1000]), last && decodeEntry(last).failures ? 1 : 0)
         return this.entries.slice(Math.max(journal.trimmed, journal.end - count), journal.end)
       },
       trim: async (upTo: number) => {

@@ -10,6 +10,7 @@ export const encodeRows = (rows: Rows): Uint8Array => Buffer.from(JSON.stringify
 const decoded = new WeakMap<Entry, Rows>()
 
 export function rowsOf(entry: Entry): Rows {
+  if (entry.failures !== undefined) return []
   const rows = decoded.get(entry) ?? (JSON.parse(String(entry.body)) as Rows)
   decoded.set(entry, rows)
   return rows

@@ -39,6 +39,7 @@ class DsqlSimulation {
       adjudicator: random.magnitude(1, 10),
       base: maybe(),
       fence: maybe(),
+      failure: maybe() / 2,
       reset: maybe(),
       cut: maybe() / 4,
       stall: maybe(),
@@ -77,6 +78,7 @@ class DsqlSimulation {
       for (const name of ['kills', `kills: ${what}, ${step}`]) count(name)
     } else {
       if (what === 'fence') this.cluster.startAdjudicator()
+      else if (what === 'failure') this.cluster.failBase()
       else this.#disturbConnection(what)
       count(what)
     }

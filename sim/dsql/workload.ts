@@ -119,7 +119,8 @@ export class Workload {
     this.#cluster.reach('prepared', server)
     sent.outcome = 'unknown'
     const verdict = await server.client.request(request).catch((error: unknown) => {
-      if (server.isUp && error instanceof DsqlError && error.code === 'Unavailable') sent.outcome = 'failed'
+      if (server.isUp && error instanceof DsqlError && ['Unavailable', 'ClusterFailed'].includes(error.code))
+        sent.outcome = 'failed'
       throw error
     })
     this.#cluster.timeline.count(`verdict: ${verdict.outcome}`)

@@ -57,6 +57,13 @@ export const DSQL_MUTANTS: readonly Mutant[] = [
     replace: '',
   },
   {
+    ...server,
+    name: 'failure forgotten by the successor',
+    rule: 'A new adjudicator refuses commits while the journal ends with a failure.',
+    find: 'last.at(-1)?.failures ?? []',
+    replace: '[]',
+  },
+  {
     name: 'own and other entries in one batch',
     rule: 'Only a prepared transaction is applied by COMMIT PREPARED.',
     file: 'src/dsql/processor/apply-order.ts',

@@ -7,7 +7,9 @@ import type {
   DsqlMultiRegionStatus,
   DsqlWitnessStatus,
 } from '../region/dsql-messages.ts'
-import { formatTable } from './table.ts'
+import { formatTable, shownText } from './table.ts'
+
+export const FAILURE_PAGE = 'docs/use/dsql.md#when-an-entry-cannot-be-applied'
 
 const columnsOf = (role: string, each: DsqlInstanceStatus) => {
   const { name, zone, state, applied, lag, pid, serverPid, enginePid, programPid } = each
@@ -31,7 +33,7 @@ export const witnessText = ({ peers, copy }: DsqlWitnessStatus): string =>
   `witness of the DSQL clusters ${peers.map(({ region, identifier }) => `${identifier} in ${region}`).join(' and ')}\n${copyText(copy)}`
 
 export function dsqlText(cluster: DsqlClusterStatus): string {
-  const { identifier, status, endpoint, journal, base, processors, keyProblem, waiting, multiRegion } = cluster
+  const { identifier, status, endpoint, journal, base, processors, keyProblem, failure, waiting, multiRegion } = cluster
   const table = formatTable([
     [
       'INSTANCE',
@@ -55,7 +57,10 @@ export function dsqlText(cluster: DsqlClusterStatus): string {
     ...(multiRegion === null ? [] : multiRegionLines(multiRegion)),
     table,
     ...(keyProblem === null ? [] : [`${identifier} cannot be decrypted: ${keyProblem}`]),
+    ...(failure == null ? [] : [`${identifier} refuses commits: ${shownText(failure)}; see ${FAILURE_PAGE}`]),
     ...waiting.map((wait) => `${identifier}: waiting ${waitText(wait)}`),
-    ...[base, ...processors].flatMap((each) => (each?.reason == null ? [] : [`${each.name}: ${each.reason}`])),
+    ...[base, ...processors].flatMap((each) =>
+      each?.reason == null ? [] : [`${each.name}: ${shownText(each.reason)}`],
+    ),
   ].join('\n')
 }

@@ -1,12 +1,13 @@
 /** `borealis dsql`: creates, scales, restores and deletes DSQL clusters, and connects to them. */
 import type { DSQL } from '@aws-sdk/client-dsql'
-import { LIMITS } from '../dsql/rules/limits.ts'
+import { quoteLiteral, UNAPPLIED_TABLE } from '../dsql/interface/sql-text.ts'
+import { ADMIN_ROLE, LIMITS } from '../dsql/rules/limits.ts'
 import { DEFAULT_ENGINE } from '../engine/engines.ts'
 import type { Home } from '../host/home/home.ts'
 import { ENGINE_MAJOR, PROCESSORS_MAX, PROCESSORS_MIN, PROCESSORS_TAG } from '../records/clusters/dsql-records.ts'
 import { CLUSTER_NAME_RULE, isClusterName } from '../records/names/cluster-name.ts'
 import { ask } from '../region/control-socket.ts'
-import type { DsqlClusterStatus } from '../region/dsql-messages.ts'
+import type { DsqlClusterStatus, DsqlEndpointStatus } from '../region/dsql-messages.ts'
 import { UsageError, UserError } from '../system/user-error.ts'
 import { Progress, poll, waitForSnapshot } from './api-progress.ts'
 import { parseNewClusterName } from './arguments.ts'
@@ -15,6 +16,7 @@ import { readAccessKey } from './credentials.ts'
 import { runProgram } from './database-client.ts'
 import type { definition } from './definitions/dsql.ts'
 import { describeCluster, findCluster, hasName, listClusters, loginToken, NAME_TAG, withDsql } from './dsql-api.ts'
+import { FAILURE_PAGE } from './dsql-text.ts'
 import { print } from './print.ts'
 import { withApi } from './rds-api.ts'
 import { formatTable, shownText } from './table.ts'
@@ -46,13 +48,13 @@ function waitUntilActive(home: Home, identifier: string): Promise<DsqlClusterSta
   const progress = new Progress()
   return poll(home, async () => {
     const cluster = await statusOf(home, identifier)
-    const { status, base, processors, keyProblem } = cluster
+    const { status, base, processors, keyProblem, failure } = cluster
     const wait = cluster.multiRegion?.waitingFor
     progress.print(`cluster ${identifier}`, wait == null ? status : `${status}, waiting for ${wait}`)
     if (base?.reason != null) progress.print(base.name, base.reason)
     if (status === 'ACTIVE') return cluster
     if (['CREATING', 'UPDATING', 'PENDING_SETUP'].includes(status)) return undefined
-    const reason = keyProblem ?? [base, ...processors].find((each) => each?.reason != null)?.reason
+    const reason = keyProblem ?? failure ?? [base, ...processors].find((each) => each?.reason != null)?.reason
     throw new UserError(`the cluster ${identifier} is ${status}: ${reason ?? `see ${COMMAND} status`}`)
   })
 }
@@ -68,8 +70,13 @@ async function newTags(dsql: DSQL, name: string | undefined, processors: number)
 
 async function printCreation(home: Home, identifier: string, name: string | undefined, waits: boolean): Promise<void> {
   if (!waits) return print(`DSQL cluster ${identifier} is being created`)
-  const { host, port } = (await waitUntilActive(home, identifier)).endpoint
+  const { endpoint, unappliedCommits } = await waitUntilActive(home, identifier)
+  const { host, port } = endpoint
   print(`DSQL cluster ${identifier} is active at ${host}:${port}: ${COMMAND} dsql psql ${name ?? identifier}`)
+  if (unappliedCommits > 0)
+    print(
+      `warning: ${unappliedCommits} of its commits could not be replayed; ${COMMAND} dsql unapplied ${name ?? identifier} prints them as SQL (see ${FAILURE_PAGE})`,
+    )
 }
 
 async function create(home: Home, { values, positionals: [name] }: Input['create']): Promise<void> {
@@ -131,16 +138,44 @@ async function token(home: Home, { values, positionals: [typed] }: Input['token'
 }
 
 async function psql(home: Home, { values: { processor, user }, positionals: [typed], passedOn }: Input['psql']) {
-  const { status, endpoint, processors } = await statusOf(home, (await find(home, typed)).identifier)
-  if (!['ACTIVE', 'UPDATING', 'PENDING_DELETE'].includes(status))
-    throw new UserError(`the cluster ${typed} is ${status}`)
+  const cluster = await connectable(home, typed)
+  const { processors } = cluster
   const chosen =
     processor === undefined ? undefined : processors[parseCount('--processor', processor, 1, processors.length) - 1]
-  const { host, port } = chosen ?? endpoint
+  return runPsql(
+    home,
+    typed,
+    { ...cluster.endpoint, ...(chosen && { host: chosen.host, port: chosen.port }) },
+    user,
+    passedOn,
+  )
+}
+
+async function unapplied(home: Home, { positionals: [typed] }: Input['unapplied']) {
+  const { endpoint, journal, unappliedCommits } = await connectable(home, typed)
+  if (!unappliedCommits) {
+    print('-- there are no unapplied commits')
+    return 0
+  }
+  const query = `SELECT sql FROM ${UNAPPLIED_TABLE} WHERE journal = ${quoteLiteral(journal.volume)} ORDER BY position`
+  return runPsql(home, typed, endpoint, ADMIN_ROLE, ['--no-psqlrc', '--no-align', '--tuples-only', '--command', query])
+}
+
+/** A failed cluster serves reads on the processors that have applied the journal. @throws UserError */
+async function connectable(home: Home, typed: string): Promise<DsqlClusterStatus> {
+  const cluster = await statusOf(home, (await find(home, typed)).identifier)
+  const { status, processors, failure } = cluster
+  if (['ACTIVE', 'UPDATING', 'PENDING_DELETE'].includes(status)) return cluster
+  if (status === 'FAILED' && processors.some(({ state }) => state === 'available')) return cluster
+  throw new UserError(`the cluster ${typed} is ${status}${failure == null ? '' : `: ${shownText(failure)}`}`)
+}
+
+async function runPsql(home: Home, typed: string, endpoint: DsqlEndpointStatus, user: string, args: readonly string[]) {
+  const { host, port } = endpoint
   const password = await loginToken(await readAccessKey(home), endpoint.dnsName, user, CLIENT_TOKEN_SECONDS)
   const { client } = DEFAULT_ENGINE
   const login = { host, port, user, password, passwordCommand: `${COMMAND} dsql token ${typed}` }
-  return runProgram(home, { client, program: client.name, engineVersion: ENGINE_MAJOR }, login, passedOn)
+  return runProgram(home, { client, program: client.name, engineVersion: ENGINE_MAJOR }, login, args)
 }
 
 async function scale(home: Home, { values, positionals: [typed, count] }: Input['scale']): Promise<void> {
@@ -161,7 +196,7 @@ async function logs(home: Home, { positionals: [typed] }: Input['logs']): Promis
 async function snapshot(home: Home, { values, positionals: [typed, name] }: Input['snapshot']): Promise<void> {
   if (!isClusterName(name)) throw new UsageError(`${name} is not a valid name for a snapshot: ${CLUSTER_NAME_RULE}`)
   const { identifier } = await find(home, typed)
-  await ask(home, 'dsqlSnapshot', { identifier, name, isAsIs: values['as-is'] })
+  await ask(home, 'dsqlSnapshot', { identifier, name, isAsIs: values['as-is'] }, print)
   if (values['no-wait']) return print(`snapshot ${name} of ${typed} is being created`)
   await withApi(home, (rds) => waitForSnapshot(home, rds, name))
   print(`snapshot ${name} of ${typed} is available; keep the recovery key elsewhere: ${COMMAND} snapshot key`)
@@ -182,4 +217,16 @@ async function remove(home: Home, { values, positionals: [typed] }: Input['delet
   })
 }
 
-export const subcommands = { create, peer, list, psql, token, scale, logs, snapshot, restore, delete: remove }
+export const subcommands = {
+  create,
+  peer,
+  list,
+  psql,
+  token,
+  scale,
+  logs,
+  snapshot,
+  restore,
+  unapplied,
+  delete: remove,
+}

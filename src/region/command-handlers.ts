@@ -74,7 +74,7 @@ export function regionHandlers(region: Region, commands: RegionCommands) {
       if (analyzes) await region.control.advisor.analyze(name, { earlierMs, say })
       return region.control.advisor.recommendationsOf(name)
     },
-    dsqlSnapshot: async (request) => (await loadDsql()).createSnapshot(region, request),
+    dsqlSnapshot: async (request, say) => (await loadDsql()).createSnapshot(region, request, say),
     dsqlRestore: async (request) => (await loadDsql()).restoreSnapshot(region, request),
     dsqlLogs: async (request) => (await loadDsql()).readLogs(region, request),
     patch: ({ name }) => commands.patch(name),

@@ -1,6 +1,7 @@
 /** The commands on DSQL clusters that AWS's API does not have: snapshots, restores and logs. Loaded at the first of them. */
 import { randomUUID } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
+import { healthOf } from '../cluster/decisions/dsql-health.ts'
 import type { RegionControl } from '../control/region-control.ts'
 import type { InstanceHosts } from '../host/interface/host-agent.ts'
 import { type DsqlCluster, isDsql } from '../records/clusters/cluster-records.ts'
@@ -15,7 +16,7 @@ interface Sources {
 
 type Argument<C extends keyof DsqlCommandTypes> = DsqlCommandTypes[C]['argument']
 
-/** Enough for a restart of the base. */
+/** The time without progress after which a snapshot gives up. Enough for a restart of the base. */
 const CATCH_UP_MS_MAX = 60_000
 const CHECK_MS = 100
 /** The end of each log that is shown. */
@@ -28,31 +29,47 @@ function findCluster({ control }: Sources, identifier: string): DsqlCluster {
 }
 
 /** The running `catchUp` of each base, which reports only its last one. */
-const catchUps = new Map<string, Promise<void>>()
+const catchUps = new Map<string, Promise<boolean>>()
 
-/** Resolves when the volume of the base has every transaction that was committed before the call. */
-async function catchUp({ hosts }: Sources, base: string): Promise<void> {
+/**
+ * Waits until the volume of the base has every transaction that was committed before the call, applied or saved.
+ * @returns false if the base makes no progress
+ */
+async function catchUp({ hosts }: Sources, base: string): Promise<boolean> {
   const id = randomUUID()
-  for (const lateMs = performance.now() + CATCH_UP_MS_MAX; performance.now() < lateMs; await pause(CHECK_MS)) {
-    if (hosts.seen().get(base)?.report?.dsql?.caughtUp === id) return
+  let progress = { position: 0, atMs: performance.now() }
+  for (; performance.now() - progress.atMs < CATCH_UP_MS_MAX; await pause(CHECK_MS)) {
+    const { caughtUp, applied, saved } = hosts.seen().get(base)?.report?.dsql ?? {}
+    if (caughtUp === id) return true
+    const position = Math.max(applied ?? 0, saved ?? 0)
+    if (position > progress.position) progress = { position, atMs: performance.now() }
     // Repeated, as the base may be restarted meanwhile.
     hosts.tell(base, { do: 'catch-up', id })
   }
-  throw new UserError(`${base} has not applied the journal within ${CATCH_UP_MS_MAX / 1000} s: see borealis status`)
+  return false
 }
 
 export async function createSnapshot(
   sources: Sources,
   { identifier, name, isAsIs }: Argument<'dsqlSnapshot'>,
+  say: (line: string) => void,
 ): Promise<null> {
   const { writer, hasData, stage, keyProblem } = findCluster(sources, identifier)
   if (keyProblem !== undefined) throw new UserError(`${identifier} cannot be decrypted: ${keyProblem.reason}`)
   if (writer === null || !hasData || stage !== 'live') throw new UserError(`the cluster ${identifier} is not active`)
-  if (!isAsIs) {
-    const own = Promise.allSettled([catchUps.get(writer)]).then(() => catchUp(sources, writer))
-    catchUps.set(writer, own)
-    await own.finally(() => catchUps.get(writer) === own && catchUps.delete(writer))
-  }
+  const report = sources.hosts.seen().get(writer)?.report?.dsql
+  if (report !== undefined && report.health === undefined && healthOf(report).is === 'failed')
+    throw new UserError(
+      `${writer} runs an earlier version, whose snapshot would lack commits: upgrade its host, and use borealis down and borealis up there`,
+    )
+  const own = Promise.allSettled([catchUps.get(writer)]).then(() => catchUp(sources, writer))
+  catchUps.set(writer, own)
+  const isComplete = await own.finally(() => catchUps.get(writer) === own && catchUps.delete(writer))
+  const stuck = `${writer} has neither applied nor saved the journal within ${CATCH_UP_MS_MAX / 1000} s`
+  if (!isComplete && !isAsIs) throw new UserError(`${stuck}: see borealis status`)
+  if (!isComplete) say(`warning: ${stuck}, so the snapshot may lack acknowledged commits: keep the cluster`)
+  else if (findCluster(sources, identifier).dsql.failure !== undefined)
+    say('the snapshot includes the commits that the cluster has not applied; borealis dsql restore replays them')
   sources.control.snapshots.request(name, identifier)
   await sources.control.snapshots.fixed(name)
   return null

@@ -81,6 +81,10 @@ export interface DsqlClusterStatus {
   readonly kmsKey: string
   /** Why it cannot be decrypted; null when it can. */
   readonly keyProblem: string | null
+  /** Why it refuses commits; null unless a base cannot apply the journal. */
+  readonly failure: string | null
+  /** The number of commits that its restore could not replay, and has stored as SQL. */
+  readonly unappliedCommits: number
   readonly waiting: readonly ClusterWait[]
   /** null for a cluster in one region. */
   readonly multiRegion: DsqlMultiRegionStatus | null
@@ -88,7 +92,7 @@ export interface DsqlClusterStatus {
 
 /** The commands of the control socket for DSQL clusters (`dsql-handlers.ts`). */
 export interface DsqlCommandTypes {
-  /** Answers when the snapshot is being created. Unless `isAsIs`, it has all transactions that were committed before the command. */
+  /** Answers when the snapshot is being created. It has all earlier commits, or with `isAsIs` a warning says that it may not. */
   dsqlSnapshot: {
     argument: { readonly identifier: string; readonly name: string; readonly isAsIs?: boolean }
     result: null

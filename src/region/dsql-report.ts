@@ -86,6 +86,7 @@ function describe(region: Sources, cluster: DsqlCluster, resolved: HostDescripti
     }
   }
   const base = instances.find(({ name }) => name === cluster.writer)
+  const { health, unapplied } = (base && reportOf(base)?.dsql) ?? {}
   return {
     identifier: cluster.name,
     arn: dsqlArnOf(ownerOf(control, store.database, cluster), cluster.name),
@@ -106,6 +107,8 @@ function describe(region: Sources, cluster: DsqlCluster, resolved: HostDescripti
     })),
     kmsKey: cluster.storageKey.kmsKey,
     keyProblem: cluster.keyProblem?.reason ?? null,
+    failure: health?.is === 'failed' ? health.reason : (cluster.dsql.failure ?? null),
+    unappliedCommits: cluster.dsql.unapplied ?? unapplied ?? 0,
     waiting: control.loops.waits(cluster.name),
     multiRegion: multiRegionOf(region, cluster),
   }

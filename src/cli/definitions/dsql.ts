@@ -81,7 +81,7 @@ export const definition = {
       details: 'The command `snapshot` lists, copies, checks and deletes it.',
       arguments: [CLUSTER, { name: 'SNAPSHOT', text: 'the name of the snapshot' }],
       options: {
-        'as-is': { text: 'take what the base has applied, without the commits that it is behind' },
+        'as-is': { text: 'create it even if the base can neither apply nor save the latest commits' },
         ...NO_WAIT,
       },
       examples: ['dsql snapshot shop monday'],
@@ -93,6 +93,12 @@ export const definition = {
       options: NEW_CLUSTER,
       examples: ['dsql restore monday shop-2'],
       page: 'use/dsql.md#snapshots',
+    },
+    unapplied: {
+      summary: 'print the commits that a restore could not replay, as SQL',
+      arguments: [CLUSTER],
+      examples: ['dsql unapplied shop-2'],
+      page: 'use/dsql.md#when-an-entry-cannot-be-applied',
     },
     delete: {
       summary: 'delete a DSQL cluster with its data',

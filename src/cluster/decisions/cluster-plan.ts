@@ -26,6 +26,7 @@ import { currentBacktrack, isRetiring, planBacktrack } from './backtrack.ts'
 import { memoryBytesOf } from './capacity-target.ts'
 import type { ClusterState, DesiredState } from './cluster-state.ts'
 import type { Decision } from './decision.ts'
+import { dsqlDecision } from './dsql-health.ts'
 import { isTurnToFollow, shouldReconnect } from './follow-order.ts'
 import { hostOf, lossReason } from './host-loss.ts'
 import { failureOf } from './instance-health.ts'
@@ -318,6 +319,8 @@ export function planCluster(state: ClusterState): ClusterPlan {
   // Any step could conflict with a process that this control plane does not know of yet.
   const unknown = instances.find((each) => hostOf(each, state).is === 'unknown')
   if (unknown !== undefined) return waitForHost(unknown)
+  const forDsql = dsqlDecision(state)
+  if (forDsql !== undefined) return decide(forDsql)
   const forPause = planPause(state)
   if (forPause !== undefined) return forPause
   const forWriter = shouldRun(cluster) && !isConverting(cluster) ? (planWriter(state) ?? planMove(state)) : undefined

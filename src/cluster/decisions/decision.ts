@@ -6,6 +6,7 @@ import type { InstanceRecord, KeyProblem, StartReason } from '../../records/clus
 import { roleOf } from '../../records/clusters/writer-group.ts'
 import { afterBacktrackDecision, type BacktrackDecision } from './backtrack.ts'
 import type { DesiredState } from './cluster-state.ts'
+import { afterDsqlDecision, type DsqlDecision } from './dsql-health.ts'
 import { afterGroupDecision, type GroupDecision } from './group-decision.ts'
 import { afterPauseDecision, type PauseDecision } from './pause.ts'
 import { afterSecondaryDecision, type SecondaryDecision } from './secondary.ts'
@@ -17,6 +18,7 @@ export type Decision =
   | PauseDecision
   | GroupDecision
   | SecondaryDecision
+  | DsqlDecision
   /** `inOrder`: the old writer stops cleanly before the new one opens the volume. */
   | {
       readonly kind: 'failover'
@@ -199,6 +201,8 @@ export function stateAfter(state: DesiredState, decision: Decision, nowMs: numbe
       return afterSecondaryDecision(state, decision, nowMs, nextRun)
     case 'group':
       return afterGroupDecision(state, decision, nowMs, (each) => nextRun(each, 'rebuilt', 'kill'))
+    case 'dsql':
+      return afterDsqlDecision(state, decision)
     case 'no-writer':
       return { cluster: { ...cluster, writer: null, failover: null }, instances }
     case 'key-refused':

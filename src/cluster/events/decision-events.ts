@@ -8,6 +8,7 @@ import {
 } from '../../records/clusters/cluster-records.ts'
 import type { EventKind } from '../../records/events/event-catalog.ts'
 import type { Decision } from '../decisions/decision.ts'
+import type { DsqlDecision } from '../decisions/dsql-health.ts'
 import type { GroupDecision } from '../decisions/group-decision.ts'
 import { isKeyLost } from '../decisions/key-problem.ts'
 import { failedStatus, START_FAILURES_MAX } from '../decisions/start-failures.ts'
@@ -76,6 +77,13 @@ function groupEvents(
   return member.map((each) => ({ kind: 'memberCopied', of: 'db', name: each.name, details: { reason: decision.why } }))
 }
 
+/** The reason of a failure may quote a row, so only `status` and the logs have it. */
+function dsqlEvent(decision: DsqlDecision, { name }: ClusterRecord): DecisionEvent {
+  if (decision.is === 'incomplete')
+    return { kind: 'dsqlIncomplete', of: 'cluster', name, details: { count: `${decision.unapplied}` } }
+  return { kind: decision.is === 'failed' ? 'dsqlFailed' : 'dsqlRecovered', of: 'cluster', name }
+}
+
 /** @param cluster after the decision @param instances before the decision */
 export function eventsOfDecision(
   decision: Decision,
@@ -94,6 +102,8 @@ export function eventsOfDecision(
     }
     case 'group':
       return groupEvents(decision, cluster, instances)
+    case 'dsql':
+      return [dsqlEvent(decision, cluster)]
     case 'moved': {
       const { instance: name, machine: to, why: reason } = decision
       return [{ kind: 'instanceMoved', of: 'db', name, details: { from: machineOf(find(name) ?? {}), to, reason } }]
@@ -221,6 +231,8 @@ export const describeDecisionsTo =
     if (decision.kind === 'group' && decision.is === 'dissolved') say(`cluster ${name}: its writers form a new group`)
     if (decision.kind === 'group' && decision.is === 'data-discarded')
       say(`cluster ${name}: a writer gets a new copy of the data: ${decision.why}`)
+    if (decision.kind === 'dsql' && decision.is === 'failed') say(`cluster ${name}: it has failed: ${decision.why}`)
+    if (decision.kind === 'dsql' && decision.is === 'recovered') say(`cluster ${name}: it accepts commits again`)
     if (decision.kind === 'promoted') say(`cluster ${name}: it is promoted`)
     if (decision.kind === 'rejoined' && decision.unshipped !== null)
       say(`cluster ${name}: what the new primary has not received is in the cluster ${decision.unshipped}`)

@@ -12,12 +12,13 @@ export type DsqlStatus =
   | 'PENDING_SETUP'
   | 'PENDING_DELETE'
 
-/** A cluster stays `ACTIVE` while its processes are replaced, as on AWS. `FAILED` lasts until a start succeeds. */
+/** A cluster stays `ACTIVE` while its processes are replaced, as on AWS. `FAILED` lasts until a start succeeds, and the journal is applied. */
 export function dsqlStatus(cluster: ClusterRecord, instances: readonly InstanceRecord[]): DsqlStatus {
   if (cluster.stage === 'deleting') return 'DELETING'
   if (cluster.dsql?.multiRegion?.isLeaving) return 'PENDING_DELETE'
   if (cluster.dsql?.multiRegion?.isPeered === false) return 'PENDING_SETUP'
   if (cluster.keyProblem !== undefined) return 'INACTIVE'
+  if (cluster.dsql?.failure !== undefined) return 'FAILED'
   const isBase = ({ name }: InstanceRecord): boolean => name === cluster.writer
   const processors = instances.filter((each) => !isBase(each) && each.stage === 'live')
   if (instances.filter(isBase).some(failsToStart) || processors.every(failsToStart)) return 'FAILED'

@@ -5,7 +5,7 @@
 import { randomUUID } from 'node:crypto'
 import type { Duplex } from 'node:stream'
 import { DsqlError } from '../interface/dsql-error.ts'
-import type { Entry, Request, Verdict } from '../interface/entry.ts'
+import type { ApplyFailure, Entry, Request, Verdict } from '../interface/entry.ts'
 import type { Position } from '../interface/journal.ts'
 import { decodeEntry, encodeEntry } from '../journal/entry-encoding.ts'
 import {
@@ -28,6 +28,8 @@ export interface ClientOptions {
   readonly onEntries: (after: Position, entries: readonly Entry[]) => void
   /** Called when the adjudicator refuses this server for good. */
   readonly onRefused: (error: DsqlError) => void
+  /** @see BaseOptions.onFailures */
+  readonly onFailures?: ((failures: readonly ApplyFailure[]) => void) | undefined
   readonly log: (line: string) => void
 }
 
@@ -78,7 +80,7 @@ export class AdjudicatorClient {
     return (answer as Extract<AdjudicatorMessage, { type: 'end' }>).position
   }
 
-  /** @throws DsqlError `Unavailable` when no adjudicator has seen the request, `OutcomeUnknown`, `TooManyBytes` */
+  /** @throws DsqlError `Unavailable` when no adjudicator has seen the request, `ClusterFailed`, `OutcomeUnknown`, `TooManyBytes` */
   async request(request: Request): Promise<Verdict> {
     const encoded = encodeEntry(request)
     if (encoded.length > REQUEST_BYTES_MAX)
@@ -123,12 +125,10 @@ export class AdjudicatorClient {
     if (this.#stream?.writable) this.#stream.write(encodeMessage(message))
   }
 
-  #giveUp(id: string, reason: string): void {
+  #giveUp(id: string, reason: string, code: 'Unavailable' | 'ClusterFailed' = 'Unavailable'): void {
     const question = this.#questions.get(id)
     this.#questions.delete(id)
-    question?.reject(
-      new DsqlError(question.isRequest && question.sendCount > 0 ? 'OutcomeUnknown' : 'Unavailable', reason),
-    )
+    question?.reject(new DsqlError(question.isRequest && question.sendCount > 0 ? 'OutcomeUnknown' : code, reason))
   }
 
   async #connect(): Promise<void> {
@@ -177,6 +177,7 @@ export class AdjudicatorClient {
 
   #receive(message: AdjudicatorMessage, attachments: readonly Buffer[]): void {
     if (message.type === 'refused') this.#options.onRefused(new DsqlError(message.code, message.reason))
+    else if (message.type === 'failures') this.#options.onFailures?.(message.failures)
     else if (message.type === 'entries') {
       if (message.after !== this.#received) throw new RangeError('the adjudicator has sent entries out of order')
       const entries = attachments.map(decodeEntry)
@@ -187,7 +188,8 @@ export class AdjudicatorClient {
       if (question === undefined) return
       if (message.type === 'full') {
         question.sendCount--
-        this.#giveUp(message.id, 'the journal is full, because the base does not apply it')
+        if (message.hasFailed) this.#giveUp(message.id, 'a base cannot apply the journal', 'ClusterFailed')
+        else this.#giveUp(message.id, 'the journal is full, because the base does not apply it')
       } else if (message.type === 'verdict' && message.verdict.outcome === 'expired' && question.sendCount > 1) {
         // An earlier attempt may be among the forgotten entries, or may have reached this adjudicator's successor.
         this.#giveUp(message.id, 'the adjudicator has forgotten whether it has accepted the request')

@@ -9,6 +9,7 @@ import type { Request } from '../interface/entry.ts'
 import { VolumeJournal } from '../journal/volume-journal.ts'
 import { AdjudicatorClient, type ClientOptions } from './adjudicator-client.ts'
 import { AdjudicatorServer } from './adjudicator-server.ts'
+import { reportFailure } from './apply-failures.ts'
 import { encodeMessage } from './messages.ts'
 
 const request = (id: string, snapshot: number, bytes = 10): Request => ({
@@ -101,12 +102,40 @@ describe('the adjudicator', { concurrency: true }, () => {
     assert.equal(await client.end(), 1)
   })
 
+  it('refuses commits from the failure of a base until it has applied them all, also after a restart', async (test) => {
+    const { server, start, follow } = await setUp(test)
+    const { client } = follow(server)
+    for (const id of ['a', 'b']) await client.request(request(id, 0))
+    const failure = { base: 'base', position: 1, reason: 'the disk is full' }
+    for (let i = 0; i < 2; i++) assert.equal(await reportFailure(connectTo(server), failure), true)
+    await assert.rejects(client.request(request('c', 2)), { code: 'ClusterFailed' })
+    assert.deepEqual(await client.request(request('b', 0)), { outcome: 'committed', position: 2 })
+    assert.equal(await client.end(), 3)
+
+    const successor = (await start()).server
+    const refused = () => follow(successor).client.request(request('c', 2))
+    await assert.rejects(refused(), { code: 'ClusterFailed' })
+    let [applied, failures] = [2, 0]
+    const onFailures = (all: readonly unknown[]) => (failures = all.length)
+    follow(successor, { base: 'base', after: applied, needed: () => applied, onFailures })
+    await until('the base knows of the failure', () => failures === 1)
+    await assert.rejects(refused(), { code: 'ClusterFailed' })
+    applied = 3
+    await until('the base has recovered', () => failures === 0)
+    // This report is outdated.
+    assert.equal(await reportFailure(connectTo(successor), failure), true)
+
+    const last = follow((await start()).server, { after: 4, needed: () => 4 })
+    assert.deepEqual(await last.client.request(request('c', 4)), { outcome: 'committed', position: 5 })
+  })
+
   it('ends a connection that sends something malformed, and goes on', async (test) => {
     const { server, follow } = await setUp(test)
     const hello = encodeMessage({ type: 'follow', version: 1, after: 0, needed: 0 })
     const inputs = [
       Buffer.from('GET / HTTP/1.1\r\n\r\n'),
       encodeMessage({ type: 'end', id: 'first' }),
+      encodeMessage({ type: 'failure', base: 'unknown', position: 1, reason: '' }),
       Buffer.concat([hello, encodeMessage({ type: 'request' }, [Buffer.from('\0\0\0\x02{}')])]),
       Buffer.concat([hello, encodeMessage({ type: 'progress', needed: 5 })]),
     ]

@@ -2,11 +2,12 @@
 import type { Duplex } from 'node:stream'
 import { setTimeout as pause } from 'node:timers/promises'
 import { bootTimeMs } from '../../system/boot-clock.ts'
-import type { Entry, Request } from '../interface/entry.ts'
+import type { ApplyFailure, Entry, RecordedFailure, Request } from '../interface/entry.ts'
 import type { Journal, Position } from '../interface/journal.ts'
 import type { Faults } from '../interface/server-options.ts'
 import { decodeEntry, encodeEntry } from '../journal/entry-encoding.ts'
 import { type Adjudication, type AdjudicationEvent, adjudicate, recoverAdjudication } from './adjudication.ts'
+import { afterProgress, recordingRequest, withFailure } from './apply-failures.ts'
 import {
   type AdjudicatorMessage,
   encodeMessage,
@@ -97,6 +98,8 @@ export class AdjudicatorServer {
   /** The position up to which the journal is trimmed, or being trimmed. */
   #trimmed: Position
   #isTrimming = false
+  /** Commits are refused unless this is empty. */
+  #failures: readonly RecordedFailure[]
 
   private constructor(options: AdjudicatorOptions, last: readonly Entry[]) {
     const { journal } = options
@@ -105,6 +108,7 @@ export class AdjudicatorServer {
     this.#nowMs = options.nowMs ?? bootTimeMs
     this.#trimmed = journal.trimmed
     this.#state = recoverAdjudication(journal.end - last.length, last, { ...options.faults })
+    this.#failures = last.at(-1)?.failures ?? []
     this.#retention = new Retention(options.retentionMs ?? RETENTION_MS, this.#nowMs())
     this.#basePositions = new Map((options.bases ?? ['base']).map((name) => [name, 0]))
     this.#timer = setInterval(() => this.#maintain(), MAINTENANCE_MS)
@@ -153,7 +157,8 @@ export class AdjudicatorServer {
       if (follower !== undefined) this.#followers.delete(follower)
     })
     readMessages<FollowerMessage>(stream, (message, attachments) => {
-      if (isFirst) follower = this.#admit(stream, message)
+      if (isFirst && message.type === 'failure') this.#receiveFailure(stream, message)
+      else if (isFirst) follower = this.#admit(stream, message)
       else if (follower !== undefined) this.#receive(follower, message, attachments)
       isFirst = false
     })
@@ -177,6 +182,7 @@ export class AdjudicatorServer {
     const follower = { stream, base, sent: after, needed: 0, heardAtMs: 0, isCatchingUp: false }
     this.#receive(follower, { type: 'progress', needed }, [])
     this.#followers.add(follower)
+    if (base !== undefined) this.#sendFailures(stream)
     this.#catchUp(follower)
     return follower
   }
@@ -186,7 +192,9 @@ export class AdjudicatorServer {
     follower.heardAtMs = this.#nowMs()
     if (message.type === 'progress' && isPosition(message.needed) && message.needed <= follower.sent) {
       follower.needed = message.needed
-      if (base !== undefined && this.#basePositions.has(base)) this.#basePositions.set(base, message.needed)
+      if (base === undefined || !this.#basePositions.has(base)) return
+      this.#basePositions.set(base, message.needed)
+      this.#recordFailures(afterProgress(this.#failures, base, message.needed))
     } else if (message.type === 'end') {
       const answer = (): void => send(stream, { type: 'end', id: message.id, position: this.position })
       if (follower.heardAtMs < this.#confirmedAtMs + (this.#options.leaseMs ?? LEASE_MS)) answer()
@@ -195,12 +203,40 @@ export class AdjudicatorServer {
       const request = decodeEntry(attachment) as Request
       if (!isPosition(request.snapshot) || request.snapshot > this.position)
         throw new RangeError('a request has a snapshot that the journal does not have')
-      if (this.#journal.isFull) send(stream, { type: 'full', id: request.id })
+      // A repeated request that was accepted before the failure gets its verdict.
+      if (this.#failures.length > 0 && !this.#state.positions.has(request.id))
+        send(stream, { type: 'full', id: request.id, hasFailed: true })
+      else if (this.#journal.isFull) send(stream, { type: 'full', id: request.id })
       else {
         this.#askers.set(request.id, stream)
         this.#step({ type: 'request', request })
       }
     } else throw new RangeError('a message is malformed')
+  }
+
+  #receiveFailure(stream: Duplex, failure: ApplyFailure): void {
+    const { base, position, reason } = failure
+    const applied = this.#basePositions.get(base)
+    if (applied === undefined || !(position === null || isPosition(position)) || typeof reason !== 'string')
+      throw new RangeError('a message is malformed')
+    // The report may have been overtaken by the base's next attempt.
+    if (position === null || position > applied)
+      this.#recordFailures(withFailure(this.#failures, failure, this.#state.accepted + 1))
+    this.#whenConfirmed(() => this.#sendFailures(stream))
+  }
+
+  /** The change takes effect at once, and for successors when its entry is durable. @param failures undefined: no change */
+  #recordFailures(failures: readonly RecordedFailure[] | undefined): void {
+    if (failures === undefined) return
+    this.#failures = failures
+    const reasons = failures.map(({ base, reason }) => `${base}: ${reason}`).join('; ')
+    this.#options.log?.(failures.length > 0 ? `commits are refused (${reasons})` : 'commits are accepted again')
+    this.#step({ type: 'request', request: recordingRequest(failures, this.#state.accepted) })
+    for (const { stream, base } of this.#followers) if (base !== undefined) this.#sendFailures(stream)
+  }
+
+  #sendFailures(stream: Duplex): void {
+    send(stream, { type: 'failures', failures: this.#failures })
   }
 
   #step(event: AdjudicationEvent<Uint8Array>): void {

@@ -3,7 +3,7 @@
  * header (4 bytes), the header, and attachments, each behind its length (4 bytes).
  */
 import type { Duplex } from 'node:stream'
-import type { Verdict } from '../interface/entry.ts'
+import type { ApplyFailure, Verdict } from '../interface/entry.ts'
 import type { Position } from '../interface/journal.ts'
 import { FrameReader } from '../journal/frame-reader.ts'
 
@@ -27,14 +27,18 @@ export type FollowerMessage =
   | { readonly type: 'end'; readonly id: string }
   /** The attachment is the request. */
   | { readonly type: 'request' }
+  /** The only message of its connection. The response is `failures`, when the journal has recorded it. */
+  | ({ readonly type: 'failure' } & ApplyFailure)
 
 export type AdjudicatorMessage =
   /** The attachments are the entries. */
   | { readonly type: 'entries'; readonly after: Position }
   | { readonly type: 'end'; readonly id: string; readonly position: Position }
   | { readonly type: 'verdict'; readonly id: string; readonly verdict: Verdict }
-  /** The request was not looked at, because the journal is full. */
-  | { readonly type: 'full'; readonly id: string }
+  /** The request was not looked at, because the journal is full, or because a base has failed. */
+  | { readonly type: 'full'; readonly id: string; readonly hasFailed?: true }
+  /** The bases that cannot apply the journal. Clients of earlier versions ignore it. */
+  | { readonly type: 'failures'; readonly failures: readonly ApplyFailure[] }
   /** The follower cannot follow this journal. */
   | { readonly type: 'refused'; readonly code: 'Trimmed' | 'Broken'; readonly reason: string }
 

@@ -2,6 +2,7 @@
 import type { Additions, CatalogHooks, DecodedTransaction, SqlConnection } from '../interface/catalog-hooks.ts'
 import { DsqlError } from '../interface/dsql-error.ts'
 import type { TextRow } from '../interface/transaction.ts'
+import { actionStatements } from './action-statements.ts'
 import { type ActionPayload, type ActionResult, ActionResults } from './actions.ts'
 import { CatalogServices, type ServiceOptions } from './catalog-services.ts'
 import { installationSql } from './install.ts'
@@ -45,6 +46,10 @@ export class Catalog implements CatalogHooks {
     this.#results.record(id, result)
     if (kind === 'set-value' && result.oid !== undefined)
       this.#sequenceResets.set(result.oid, (this.#sequenceResets.get(result.oid) ?? 0) + 1)
+  }
+
+  statementsOf(payload: unknown): readonly string[] {
+    return actionStatements(payload as ActionPayload)
   }
 
   /** Starts what the sessions of a processor need. Call it after `Processor.start`, and before the first session. */

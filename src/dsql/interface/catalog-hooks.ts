@@ -62,6 +62,8 @@ export interface CatalogHooks {
    * everywhere, and must not fail: an error stops the server. After a deadlock it is called again.
    */
   apply(payload: unknown, connection: SqlConnection): Promise<void>
+  /** Returns the statements with which a client repeats an action, in one transaction. */
+  statementsOf?(payload: unknown): readonly string[]
 }
 
 /**

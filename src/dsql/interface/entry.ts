@@ -10,12 +10,28 @@ export interface Keys {
   readonly sharedKeys: readonly string[]
 }
 
+/** A base that cannot get further in the journal. */
+export interface ApplyFailure {
+  /** The name of the base. */
+  readonly base: string
+  /** The entry that it cannot apply; null if that is unknown. */
+  readonly position: Position | null
+  readonly reason: string
+}
+
+export interface RecordedFailure extends ApplyFailure {
+  /** The position of the entry that has first recorded it. */
+  readonly recordedAt: Position
+}
+
 /** A committed transaction. The adjudicator does not look into `body`. */
 export interface Entry<Body = Uint8Array> extends Keys {
   /** Unique for ever; also the name of the prepared transaction on its processor. */
   readonly id: string
   /** Whether all transactions with an earlier snapshot must fail with OC001. */
   readonly changesSchema: boolean
+  /** Set in the adjudicator's own entries, which change no rows: the failures from this position on. */
+  readonly failures?: readonly RecordedFailure[]
   readonly body: Body
 }
 

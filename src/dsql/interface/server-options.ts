@@ -1,6 +1,8 @@
 /** The arguments with which a program starts the base or a processor. */
 import type { Duplex } from 'node:stream'
 import type { CatalogHooks } from './catalog-hooks.ts'
+import type { ApplyFailure } from './entry.ts'
+import type { Position } from './journal.ts'
 import type { CommitLimits } from './transaction.ts'
 
 /** A running PostgreSQL that trusts connections on its socket, for every role and for replication. */
@@ -19,12 +21,16 @@ export interface ServerOptions {
   readonly journalId: string
   readonly catalog: CatalogHooks
   readonly log?: (line: string) => void
+  /** Called regularly while the batch that begins at `position` has been running for `ms`. */
+  readonly onStall?: (position: Position, ms: number) => void
   readonly faults?: Faults
 }
 
 export interface BaseOptions extends ServerOptions {
   /** The name among the adjudicator's `bases`; by default `base`. */
   readonly name?: string
+  /** Receives the bases that cannot apply the journal, on each connection and after each change. */
+  readonly onFailures?: (failures: readonly ApplyFailure[]) => void
 }
 
 export interface ProcessorOptions extends ServerOptions {

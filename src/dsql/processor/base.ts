@@ -5,6 +5,8 @@ import type { BackendConnection } from './backend-connection.ts'
 import type { BatchWriter } from './batch-writer.ts'
 import { endEarlierBackends, FLUSH_COMMITS, prepareBase, recoverPosition } from './commit-schema.ts'
 import { Follower } from './follower.ts'
+import { countUnapplied, replaySaved } from './replay.ts'
+import { discardSaved } from './saved-entries.ts'
 import { ServerLife } from './server-life.ts'
 
 /** No client waits for the base, and larger batches cost less. */
@@ -18,16 +20,20 @@ interface Opened {
   /** Commits synchronously. */
   readonly connection: BackendConnection
   readonly writer: BatchWriter
+  readonly unapplied: number
 }
 
 export class Base {
+  /** The number of commits that the restore of this cluster could not replay. */
+  readonly unapplied: number
   readonly #life: ServerLife
   readonly #connection: BackendConnection
   readonly #follower: Follower
   /** The position that survives a crash. */
   #durable: Position
 
-  private constructor(server: BaseOptions, { life, position, connection, writer }: Opened) {
+  private constructor(server: BaseOptions, { life, position, connection, writer, unapplied }: Opened) {
+    this.unapplied = unapplied
     this.#life = life
     this.#connection = connection
     this.#durable = position
@@ -51,9 +57,12 @@ export class Base {
     return life.start(async () => {
       const connection = await life.connect({ session_replication_role: 'replica', synchronous_commit: 'on' })
       await endEarlierBackends(connection)
+      await replaySaved(options, connection)
       await prepareBase(connection, journalId, catalog)
       const position = await recoverPosition(connection, journalId)
-      return new Base(options, { life, position, connection, writer: await life.connectWriter('base') })
+      const unapplied = await countUnapplied(connection, journalId)
+      const writer = await life.connectWriter('base', options)
+      return new Base(options, { life, position, connection, writer, unapplied })
     })
   }
 
@@ -71,6 +80,7 @@ export class Base {
   async catchUp(): Promise<Position> {
     await this.#follower.catchUp()
     await this.#flush()
+    await discardSaved(this.#connection, this.#durable)
     return this.#durable
   }
 

@@ -1,7 +1,6 @@
 /** Writes batches of entries into PostgreSQL, each together with its position. */
-import { messageOf } from '../../system/user-error.ts'
 import type { CatalogHooks } from '../interface/catalog-hooks.ts'
-import { BackendError, DsqlError } from '../interface/dsql-error.ts'
+import { ApplyError, BackendError, DsqlError } from '../interface/dsql-error.ts'
 import type { Entry } from '../interface/entry.ts'
 import type { Position } from '../interface/journal.ts'
 import type { Batch } from './apply-order.ts'
@@ -22,6 +21,8 @@ export interface BatchWriterOptions {
 
 const BEGIN: RowStatement = { sql: 'BEGIN', parameters: [], rowCount: 0 }
 const DEADLOCK = '40P01'
+/** A processor ends the other transaction of a deadlock, so a retry almost always succeeds. */
+const DEADLOCKS_MAX = 20
 /** The number of entries after which the old rows of the table of positions are deleted. */
 const PRUNE_ENTRIES = 1000
 
@@ -42,20 +43,18 @@ export class BatchWriter {
 
   /**
    * Applies entries in one transaction. An entry with an action must be alone in its batch.
-   * @throws DsqlError `Broken`, after the entries before the one that fails are committed
+   * @throws ApplyError after the entries before the one that fails are committed
    */
-  async apply(batch: Batch<Uint8Array>): Promise<void> {
+  async apply(batch: Batch<Uint8Array>, deadlocks = 0): Promise<void> {
     const { after, entries } = batch
     const connection = this.#connectionFor(batch)
     try {
       await this.#write(connection, batch)
     } catch (cause) {
       await connection.query('ROLLBACK')
-      if (cause instanceof BackendError && cause.code === DEADLOCK) return this.apply(batch)
-      if (entries.length === 1)
-        throw new DsqlError('Broken', `entry ${after + 1} of the journal cannot be applied: ${messageOf(cause)}`, {
-          cause,
-        })
+      if (cause instanceof BackendError && cause.code === DEADLOCK && deadlocks < DEADLOCKS_MAX)
+        return this.apply(batch, deadlocks + 1)
+      if (entries.length === 1) throw new ApplyError(after + 1, cause)
       for (const [i, entry] of entries.entries()) await this.apply({ after: after + i, entries: [entry] })
     }
   }

@@ -60,10 +60,23 @@ export async function endEarlierBackends(connection: SqlConnection): Promise<voi
     throw new DsqlError('Unavailable', 'the backends of an earlier process do not end')
 }
 
-async function readJournalId(connection: SqlConnection): Promise<string | undefined> {
+export const hasTable = async (connection: SqlConnection, name: string): Promise<boolean> =>
+  (await connection.query('SELECT WHERE to_regclass($1) IS NOT NULL', [name])).length > 0
+
+export async function readJournalId(connection: SqlConnection): Promise<string | undefined> {
   if ((await connection.query(`SELECT FROM pg_namespace WHERE nspname = 'dsql_commit'`)).length === 0) return undefined
   return (await connection.query('SELECT id FROM dsql_commit.journal'))[0]?.[0] ?? undefined
 }
+
+/** @throws DsqlError `Broken` unless the database follows this journal */
+export async function checkJournalId(connection: SqlConnection, journalId: string): Promise<void> {
+  if ((await readJournalId(connection)) !== journalId)
+    throw new DsqlError('Broken', "the database is not a branch of this journal's base")
+}
+
+/** Returns the position of a base, which has no prepared transactions. It changes nothing. */
+export const readBasePosition = async (connection: SqlConnection): Promise<Position> =>
+  Number((await connection.query('SELECT max(position) FROM dsql_commit.progress'))[0]?.[0])
 
 const resetProgress = (position: Position): string =>
   `DELETE FROM dsql_commit.progress; INSERT INTO dsql_commit.progress VALUES (${position})`
@@ -85,8 +98,7 @@ export async function prepareBase(connection: SqlConnection, journalId: string, 
 
 /** Returns the position of a server, and rolls back the prepared transactions that an earlier process has left. */
 export async function recoverPosition(connection: SqlConnection, journalId: string): Promise<Position> {
-  if ((await readJournalId(connection)) !== journalId)
-    throw new DsqlError('Broken', "the database is not a branch of this journal's base")
+  await checkJournalId(connection, journalId)
   const [[stored, statuses] = []] = await connection.query(`
     SELECT position, (SELECT string_agg(left(coalesce(pg_xact_status(xid), '?'), 1), '' ORDER BY n)
                       FROM unnest(xids) WITH ORDINALITY AS own (xid, n))

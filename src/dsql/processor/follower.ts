@@ -3,7 +3,7 @@ import { AdjudicatorClient } from '../adjudicator/adjudicator-client.ts'
 import { DsqlError } from '../interface/dsql-error.ts'
 import type { Entry } from '../interface/entry.ts'
 import type { Position } from '../interface/journal.ts'
-import type { ServerOptions } from '../interface/server-options.ts'
+import type { BaseOptions } from '../interface/server-options.ts'
 import {
   type ApplyEffect,
   type ApplyEvent,
@@ -16,7 +16,7 @@ import { type BatchWriter, isAction } from './batch-writer.ts'
 import type { ServerLife } from './server-life.ts'
 
 export interface FollowerOptions {
-  readonly server: ServerOptions
+  readonly server: Omit<BaseOptions, 'catalog'>
   readonly life: ServerLife
   readonly position: Position
   /** The name of a base. */
@@ -42,6 +42,8 @@ const BACKLOG_BYTES_MAX = 64 * 2 ** 20
 const ENTRY_BYTES = 512
 /** The time for which a client waits for a server that is behind. */
 const CATCH_UP_MS_MAX = 30_000
+/** The interval at which a batch that is still running is logged. */
+const STALL_CHECK_MS = 30_000
 
 const bytesOf = (entry: Entry): number => ENTRY_BYTES + entry.body.length
 const totalBytes = (entries: readonly Entry[]): number => entries.reduce((sum, entry) => sum + bytesOf(entry), 0)
@@ -59,6 +61,8 @@ export class Follower {
   #lingering: Entry[] = []
   #lingerTimer: NodeJS.Timeout | undefined
   #backlogBytes = 0
+  /** The batch that was running at the last check, and for how long at least. */
+  #watched: { readonly batch: Batch<Uint8Array> | undefined; readonly ms: number } = { batch: undefined, ms: 0 }
 
   constructor(options: FollowerOptions) {
     const { server, life, position, base, needed } = options
@@ -74,9 +78,12 @@ export class Follower {
       needed,
       onEntries: (_, entries) => this.#receive(entries),
       onRefused: (error) => life.end(error),
+      onFailures: server.onFailures,
       log: server.log ?? (() => {}),
     })
+    const stallTimer = setInterval(() => this.#checkStall(), STALL_CHECK_MS)
     life.atEnd(() => {
+      clearInterval(stallTimer)
       this.client.close()
       clearTimeout(this.#lingerTimer)
       for (const { finish } of this.#waiters) finish(new DsqlError('Unavailable', 'the server is stopping'))
@@ -131,6 +138,16 @@ export class Follower {
   step(event: ApplyEvent<Uint8Array>): void {
     if (this.#options.life.hasEnded) return
     for (const effect of orderApply(this.#order, event)) this.#carryOut(effect)
+  }
+
+  #checkStall(): void {
+    const batch = this.#order.running
+    const ms = batch === this.#watched.batch ? this.#watched.ms + STALL_CHECK_MS : 0
+    this.#watched = { batch, ms }
+    if (batch === undefined || ms === 0) return
+    const { log, onStall } = this.#options.server
+    log?.(`applying entry ${batch.after + 1} of the journal has taken more than ${ms / 1000} s so far`)
+    onStall?.(batch.after + 1, ms)
   }
 
   #receive(entries: readonly Entry[]): void {

@@ -96,7 +96,7 @@ export class Processor implements TransactionProcessor {
       const [inspection, stream, writer] = await Promise.all([
         life.connect(),
         life.connect(STREAM_SETTINGS),
-        life.connectWriter('processor'),
+        life.connectWriter('processor', options),
       ])
       // Nothing is prepared before the processor exists, and a slot is created fastest while nothing is applied.
       const reader = new PgoutputReader(options.limits, (id, decoded) => processor.#commitPath.decoded(id, decoded))

@@ -1,4 +1,5 @@
 /** The statements that repeat the changes of a table. Their text depends only on table and columns, so they stay prepared. */
+import { quoteName as quoted } from '../interface/sql-text.ts'
 import type { Statement } from './backend-connection.ts'
 import type { TableChanges } from './entry-body.ts'
 
@@ -6,8 +7,6 @@ export interface RowStatement extends Statement {
   /** The number of rows that the statement must change. */
   readonly rowCount: number
 }
-
-const quoted = (name: string): string => `"${name.replaceAll('"', '""')}"`
 
 /** Deletes as many copies of each row as the parameter says. `concat` uses a type's output function, as decoding does. */
 function removeStatement(table: string, columns: readonly string[], compared: readonly number[]): string {

@@ -4,14 +4,17 @@ import { BatchWriter } from './batch-writer.ts'
 import { APPLIER_ROLE, ORIGINS } from './commit-schema.ts'
 import { CONNECTION_SETTINGS } from './postgres-settings.ts'
 
+/** No session uses the base, so a lock that its applier waits for is a fault. Processors end their blockers instead. */
+const BASE_LOCK_TIMEOUT = '10s'
+
 /** The connections and timers of a base or a processor, which all end together, at the first failure. */
 export class ServerLife {
-  readonly #options: ServerOptions
+  readonly #options: Pick<ServerOptions, 'postgres'>
   readonly #end = Promise.withResolvers<Error | undefined>()
   readonly #cleanUps: (() => void)[] = []
   #hasEnded = false
 
-  constructor(options: ServerOptions) {
+  constructor(options: Pick<ServerOptions, 'postgres'>) {
     this.#options = options
   }
 
@@ -54,13 +57,13 @@ export class ServerLife {
   }
 
   /** Opens the applier's connections. */
-  async connectWriter(server: 'base' | 'processor'): Promise<BatchWriter> {
-    const { catalog, faults } = this.#options
+  async connectWriter(server: 'base' | 'processor', { catalog, faults }: ServerOptions): Promise<BatchWriter> {
+    const lockTimeout = server === 'base' ? { lock_timeout: BASE_LOCK_TIMEOUT } : {}
     const settings = { session_replication_role: 'replica', synchronous_commit: 'off' }
     const [superuser, rows] = await Promise.all([
       this.connect(settings),
       // A plan that was prepared for an empty table must not scan it when it has grown.
-      this.connect({ ...settings, user: APPLIER_ROLE, enable_seqscan: 'off' }),
+      this.connect({ ...settings, ...lockTimeout, user: APPLIER_ROLE, enable_seqscan: 'off' }),
     ])
     if (server === 'processor') {
       const setUp = 'SELECT pg_replication_origin_session_setup($1)'

@@ -1,10 +1,13 @@
 /** Three copies in one process, with the real adjudicator and its clients. `test/dsql-regions.ts` has real regions. */
 import assert from 'node:assert/strict'
+import { randomUUID } from 'node:crypto'
 import { type Duplex, duplexPair } from 'node:stream'
 import { describe, it } from 'node:test'
 import { MemoryJournal } from '../../../test/memory-journal.ts'
 import { until } from '../../../test/waiting.ts'
 import { AdjudicatorClient } from '../adjudicator/adjudicator-client.ts'
+import { reportFailure } from '../adjudicator/apply-failures.ts'
+import type { DsqlError } from '../interface/dsql-error.ts'
 import { CopyPort, fetchClients } from './copy-port.ts'
 import { CopyServer, type Purpose } from './copy-server.ts'
 import { CopyStore } from './copy-store.ts'
@@ -64,7 +67,12 @@ class Regions implements Disposable {
     // A request can be repeated, and a slow machine may need longer than its client waits.
     const commit = (id: string, key: string) =>
       until(id, () => client.request({ ...request, id, writeKeys: [key] }).catch(() => undefined), 120_000)
-    return { client, ids, commit }
+    const isRefused = (id: string) =>
+      client.request({ ...request, id, writeKeys: [] }).then(
+        () => assert.fail(`${id} was not refused`),
+        ({ code }: DsqlError) => code === 'ClusterFailed',
+      )
+    return { client, ids, commit, connect, isRefused }
   }
 
   isolate(region: string | undefined): void {
@@ -103,5 +111,21 @@ describe('the copies of a journal', () => {
     assert.deepEqual(await late, { outcome: 'conflict' })
     await until('both have all entries', () => [east, west].every(({ ids }) => ids.length === 2))
     assert.deepEqual([east.ids, west.ids], Array(2).fill(['a', 'd']))
+  })
+
+  it('refuse commits in both regions when the base of one has failed, also under a new leader', async () => {
+    using regions = await new Regions().start()
+    const [east, west] = [regions.clientIn('east'), regions.clientIn('west')]
+    await east.commit('a', 'x')
+    const failure = { base: 'west', position: 1, reason: 'the disk is full' }
+    await until('the failure is recorded', () => reportFailure(west.connect(), failure), 120_000)
+    await until('east refuses', () => east.isRefused('b'), 120_000)
+    await until('west refuses', () => west.isRefused('c'), 120_000)
+
+    const leader = await until('a leader', () =>
+      PEERS.find((each) => regions.servers.get(each)?.status.leader === each),
+    )
+    regions.isolate(leader)
+    await until('the new leader refuses', () => (leader === 'east' ? west : east).isRefused(randomUUID()), 120_000)
   })
 })

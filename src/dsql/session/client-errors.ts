@@ -11,6 +11,7 @@ const COMMIT_ERRORS: Readonly<Record<Exclude<DsqlErrorCode, 'Unsupported'>, SqlS
   TooManyBytes: 'transactionBytes',
   Unavailable: 'unavailable',
   OutcomeUnknown: 'unavailable',
+  ClusterFailed: 'unavailable',
   Trimmed: 'unavailable',
   Broken: 'unavailable',
 }
@@ -39,6 +40,11 @@ function wordedError(error: unknown, isDdl: boolean): SqlStateError | BackendErr
   }
   if (!(error instanceof DsqlError)) return new SqlStateError('unavailable')
   if (error.code === 'Unsupported') return notSupported(error.message)
+  if (error.code === 'ClusterFailed')
+    return new SqlStateError('unavailable', {
+      detail: 'The cluster is FAILED, because it cannot apply an earlier commit. This transaction was not committed.',
+      hint: 'See borealis status.',
+    })
   const detail = 'The transaction may or may not have been committed.'
   return new SqlStateError(COMMIT_ERRORS[error.code], error.code === 'OutcomeUnknown' ? { detail } : {})
 }

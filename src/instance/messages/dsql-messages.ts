@@ -49,6 +49,9 @@ export interface ProgramSettings extends DsqlSettings {
   readonly catchUp?: string
 }
 
+/** Whether the bases of a cluster apply its journal. `unknown`: this one has not caught up since its program started. */
+export type BaseHealth = { readonly is: 'unknown' | 'applying' } | { readonly is: 'failed'; readonly reason: string }
+
 /** A program sends this after each change of `isReady`, and regularly. */
 export interface ProgramReport {
   /** Whether a processor accepts clients, or the base applies the journal. */
@@ -61,16 +64,29 @@ export interface ProgramReport {
   readonly sessions: number
   /** Whether a processor is connected to the adjudicator; null for the base. */
   readonly isConnected: boolean | null
-  /** The last `catchUp` that is complete and durable. */
+  /** The last `catchUp` whose entries are durable on the base: applied or, if it has failed, saved. */
   readonly caughtUp?: string | undefined
-  /** Why the base has stopped applying the journal, until it has applied more. */
+  /** Why the base has stopped applying the journal, until it has caught up. */
   readonly problem?: string | undefined
+  /** Missing for a processor, and for a base of an earlier version. */
+  readonly health?: BaseHealth | undefined
+  /** The position up to which a failed base has saved the journal for a snapshot. */
+  readonly saved?: number | undefined
+  /** The number of commits that the restore of the cluster could not replay. */
+  readonly unapplied?: number | undefined
 }
 
 /** The part of `InstanceReport` that only instances of DSQL clusters have. */
-export interface DsqlReport extends Pick<ProgramReport, 'applied' | 'journalEnd' | 'caughtUp' | 'problem'> {
+export interface DsqlReport extends Omit<ProgramReport, 'isReady' | 'sessions' | 'isConnected'> {
   /** The process id of the program. */
   readonly pid: number | null
+}
+
+function readHealth(raw: unknown): BaseHealth | undefined {
+  if (typeof raw !== 'object' || raw === null) return undefined
+  const { is, reason } = raw as Readonly<Record<string, unknown>>
+  if (is === 'failed') return { is, reason: String(reason) }
+  return { is: is === 'applying' ? 'applying' : 'unknown' }
 }
 
 export function readDsqlReport(raw: Readonly<Record<string, unknown>>): DsqlReport {
@@ -79,5 +95,9 @@ export function readDsqlReport(raw: Readonly<Record<string, unknown>>): DsqlRepo
     return typeof value === 'number' ? value : null
   }
   const [caughtUp, problem] = [raw.caughtUp, raw.problem].map((each) => (typeof each === 'string' ? each : undefined))
-  return { pid: numberAt('pid'), applied: numberAt('applied'), journalEnd: numberAt('journalEnd'), caughtUp, problem }
+  return {
+    ...{ pid: numberAt('pid'), applied: numberAt('applied'), journalEnd: numberAt('journalEnd'), caughtUp, problem },
+    ...{ saved: numberAt('saved') ?? undefined, unapplied: numberAt('unapplied') ?? undefined },
+    health: readHealth(raw.health),
+  }
 }

@@ -151,8 +151,8 @@ export class DsqlEngine implements DatabaseEngine {
   get report(): EngineReport & { readonly dsql: DsqlReport } {
     const database = this.#database.report
     const { report, reportedAtMs, pid } = this.#program
-    const { applied = null, journalEnd = null, sessions = null, isConnected = null, caughtUp, problem } = report ?? {}
-    const common = { ...database, source: this.#settings.base, dsql: { pid, applied, journalEnd, caughtUp, problem } }
+    const { applied = null, journalEnd = null, sessions = null, isConnected = null, isReady: _, ...base } = report ?? {}
+    const common = { ...database, source: this.#settings.base, dsql: { pid, applied, journalEnd, ...base } }
     if (this.#isBase) return common
     const ageMs = performance.now() - this.#openedAtMs
     return {

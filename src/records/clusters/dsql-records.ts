@@ -25,6 +25,10 @@ export interface DsqlRecord {
   readonly policyVersion: number
   /** The client token of the last change. */
   readonly policyToken?: string
+  /** Why a base cannot apply the journal, so that commits are refused. */
+  readonly failure?: string
+  /** The number of commits that its restore could not replay; missing if there were none. */
+  readonly unapplied?: number
   /** Missing for a cluster in one region. */
   readonly multiRegion?: MultiRegion
 }

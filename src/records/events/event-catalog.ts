@@ -376,6 +376,24 @@ export const EVENTS = {
     'failure',
     'The DB cluster could not be upgraded, and continues with version {version}: {reason}.',
   ),
+  dsqlFailed: event(
+    'BOREALIS-EVENT-0360',
+    'db-cluster',
+    'failure',
+    'The DSQL cluster cannot apply its journal, and refuses commits. No acknowledged commit is lost. See borealis status.',
+  ),
+  dsqlRecovered: event(
+    'BOREALIS-EVENT-0361',
+    'db-cluster',
+    'notification',
+    'The DSQL cluster has applied its journal, and accepts commits again.',
+  ),
+  dsqlIncomplete: event(
+    'BOREALIS-EVENT-0362',
+    'db-cluster',
+    'failure',
+    'The restore of the DSQL cluster could not replay {count} of its commits. borealis dsql unapplied prints them as SQL.',
+  ),
   keyRefused: event(
     'BOREALIS-EVENT-0012',
     'db-cluster',

@@ -1,12 +1,13 @@
 /** A DSQL cluster in a region: its commands, endpoints and snapshots, and the ends of its processes (docs/use/dsql.md). */
 import assert from 'node:assert/strict'
-import { readdirSync } from 'node:fs'
+import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { homeAt } from '../../../src/host/home/home.ts'
 import { isAlive, signal } from '../../../src/system/processes.ts'
 import { listVolumes } from '../../../src/volume/records/registry-cells.ts'
 import { RegistryFile } from '../../../src/volume/registry/real-registry-file.ts'
+import { BaseAdministrator } from '../../dsql-failure.ts'
 import { RegionDsqlCluster } from '../../dsql-region.ts'
 import { findPlainText } from '../../plain-text.ts'
 import { RegionHome } from '../../region-home.ts'
@@ -108,6 +109,100 @@ describe('a DSQL cluster in a region', () => {
     await home.up()
     await cluster.untilAvailable()
     await checkWrite(undefined, 1)
+  })
+
+  describe('whose base cannot apply an entry', () => {
+    const SCHEMA = [
+      'CREATE TABLE items (id int PRIMARY KEY, "price in $1" text)',
+      'CREATE TABLE visits (id bigint GENERATED ALWAYS AS IDENTITY (CACHE 1), at timestamptz)',
+    ]
+    /** The first one fails on the base. */
+    const COMMITS = [
+      String.raw`INSERT INTO items VALUES (1, E'it''s \\ $1;\n\\q'), (2, NULL); INSERT INTO visits (at) VALUES (now())`,
+      `INSERT INTO items VALUES (3, 'independent')`,
+      `UPDATE items SET "price in $1" = 'later' WHERE id > 1; DELETE FROM visits`,
+      'INSERT INTO visits (at) VALUES (now())',
+      'CREATE TABLE later (id bigint GENERATED ALWAYS AS IDENTITY (CACHE 65536), name text) -- a comment',
+      `INSERT INTO later (name) VALUES ('Grüße')`,
+      'CREATE UNIQUE /* or not */ INDEX ASYNC by_name ON later (name)',
+      'CREATE ROLE app LOGIN',
+      `AWS IAM GRANT app TO 'arn:aws:iam::123456789012:role/app'`,
+    ]
+    const contentOf = (each: RegionDsqlCluster) =>
+      each.query(
+        undefined,
+        `SELECT t::text FROM items t UNION ALL SELECT t::text FROM visits t UNION ALL SELECT t::text FROM later t
+         UNION ALL SELECT indexdef FROM pg_indexes WHERE tablename = 'later'
+         UNION ALL SELECT arn FROM sys.iam_pg_role_mappings
+         UNION ALL SELECT concat(sequencename, ' ', last_value) FROM pg_sequences WHERE sequencename ~ '^later' ORDER BY 1`,
+      )
+    const eventsOf = async ({ identifier }: RegionDsqlCluster): Promise<string> => {
+      const { Events = [] } = await home.api((rds) => rds.describeEvents({}))
+      return Events.flatMap((each) => (each.SourceIdentifier === identifier ? [each.Message] : [])).join('\n')
+    }
+    const statusIs = (status: string) =>
+      until(
+        status,
+        async () =>
+          (await cluster.api((dsql) => dsql.getCluster({ identifier: cluster.identifier }))).status === status,
+        120_000,
+      )
+    const assertRefuses = async (): Promise<void> => {
+      for (const processor of [0, 1]) {
+        const attempt = () =>
+          cluster.query(processor, 'INSERT INTO items VALUES (-1)').then(
+            () => assert.fail('a commit was acknowledged'),
+            ({ detail }) => /is FAILED/.test(detail),
+          )
+        await until('a commit is refused', attempt, 120_000)
+      }
+    }
+
+    it('is FAILED and refuses commits on all processors, also after a restart of the adjudicator', async () => {
+      const base = new BaseAdministrator(home.root, cluster)
+      for (const statement of SCHEMA) await cluster.query(0, statement)
+      await until('the base has the tables', () => base.query('TABLE public.visits').catch(() => undefined), 120_000)
+      await base.query('ALTER TABLE public.items ADD CONSTRAINT rogue CHECK (id <> 1)')
+      await base.whileSuspended(async () => {
+        for (const [i, statement] of COMMITS.entries()) await cluster.query(i % 2, statement)
+      })
+      await statusIs('FAILED')
+      await assertRefuses()
+      assert.match(await borealis('status'), /refuses commits: entry \d+ of the journal cannot be applied: .*"rogue"/)
+      assert.match(await borealis('dsql', 'psql', 'shop', '-Atc', 'SELECT count(*) FROM items'), /^3$/m)
+      kill((await cluster.status()).base?.programPid)
+      await assertRefuses()
+      assert.equal((await eventsOf(cluster)).match(/refuses commits/g)?.length, 1)
+      assert.match(await borealis('dsql', 'snapshot', 'shop', 'rescue', '--as-is'), /includes the commits/)
+    })
+
+    it('is ACTIVE again when the cause is gone', async () => {
+      await new BaseAdministrator(home.root, cluster).query('ALTER TABLE public.items DROP CONSTRAINT rogue')
+      await statusIs('ACTIVE')
+      await checkWrite(0, 1)
+      assert.match(await eventsOf(cluster), /accepts commits again/)
+    })
+
+    it('is rescued with all acknowledged commits, replayed or as SQL', async () => {
+      const output = await borealis('dsql', 'restore', 'rescue', 'rescued')
+      assert.match(output, /warning: \d+ of its commits could not be replayed/)
+      const rescued = clusterIn(output)
+      // Processors restart once, when all data is copied and they have no sessions.
+      const retried = <T>(attempt: () => Promise<T>) =>
+        until('a session', () => attempt().catch(() => undefined), 120_000)
+      const ids = () => rescued.query(undefined, 'SELECT id FROM items UNION ALL SELECT id FROM visits ORDER BY 1')
+      assert.deepEqual(await retried(ids), [{ id: '2' }, { id: '3' }])
+      assert.match(await eventsOf(rescued), /could not replay/)
+
+      const script = join(home.root, 'unapplied.sql')
+      writeFileSync(script, await retried(() => borealis('dsql', 'unapplied', 'rescued')))
+      await retried(() => rescued.query(undefined, 'ALTER TABLE items DROP CONSTRAINT IF EXISTS rogue'))
+      const psql = () => home.borealis('dsql', 'psql', 'rescued', '--set', 'ON_ERROR_STOP=1', '--file', script)
+      const ran = await until('psql connects', () => psql().then((each) => each.status !== 2 && each), 120_000)
+      assert.equal(ran.status, 0, ran.output)
+      assert.deepEqual(await retried(() => contentOf(rescued)), await contentOf(cluster))
+      await borealis('dsql', 'delete', 'rescued')
+    })
   })
 
   it('has all earlier commits in a snapshot, and leaves nothing else when it is deleted', async () => {
