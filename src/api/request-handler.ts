@@ -20,8 +20,9 @@ import { mayReadMetrics } from './metrics-access.ts'
 import { ApiMetrics } from './prometheus.ts'
 import { respondForMissingService } from './protocols/missing-service.ts'
 import { fault } from './rds/requests/fault.ts'
+import { BodyReader } from './request-body.ts'
 import { readSignature } from './signature/credentials.ts'
-import { invalidToken, type ReceivedRequest, verifyRequest } from './signature/verify.ts'
+import { credentialOf, invalidToken, type ReceivedRequest, verifyRequest } from './signature/verify.ts'
 
 /** Most requests are for this service. It also answers those whose signature names none. */
 const DEFAULT_SERVICE = 'rds'
@@ -31,26 +32,7 @@ const DISK_FULL =
 
 const MANAGER_CHANGED = 'The active manager of this region has changed. The request may have been carried out.'
 
-/** Twenty parameters with long values take some tens of kilobytes. */
-const BODY_BYTES_MAX = 1 << 20
 const EMPTY_BODY = new Uint8Array()
-
-/** Reads a body to its end even when it is over the limit: clients send all of it before they read the response. */
-function readBody(request: IncomingMessage, bytesMax = BODY_BYTES_MAX): Promise<Uint8Array> {
-  return new Promise((resolve, reject) => {
-    const chunks: Uint8Array[] = []
-    let length = 0
-    request.on('data', (chunk: Uint8Array) => {
-      length += chunk.length
-      if (length <= bytesMax) chunks.push(chunk)
-    })
-    request.once('end', () => {
-      if (length <= bytesMax) resolve(Buffer.concat(chunks))
-      else reject(new ApiError('RequestEntityTooLarge', 413, 'Request size exceeded the limit.'))
-    })
-    request.once('error', reject)
-  })
-}
 
 /** The name of the service in the signature of an unverified request. It only decides its size limit and the format of errors. */
 function requestedService({ headers, url }: Omit<ReceivedRequest, 'body'>): string {
@@ -93,6 +75,7 @@ export class RequestHandler {
   readonly #metrics: ApiMetrics
   readonly #services: ReadonlyMap<string, AwsService>
   readonly #responders = new Map<string, Promise<Responder>>()
+  readonly #bodies = new BodyReader()
 
   constructor(options: RequestHandlerOptions) {
     this.#options = options
@@ -126,7 +109,11 @@ export class RequestHandler {
     let service = ''
     try {
       const requested = requestedService(head)
-      const body = await readBody(incoming, this.#services.get(requested)?.bodyBytesMax)
+      // By default, the iterator would take the socket from the request.
+      const chunks = incoming.iterator({ destroyOnReturn: false })
+      const body = await this.#bodies.read(chunks, this.#services.get(requested)?.bodyBytesMax, () =>
+        credentialOf(head, this.#credential),
+      )
       if (method === 'GET' && url === '/metrics') response = await this.#metricsResponse(headers)
       else if (files?.serves(url)) response = await files.respond({ ...head, isSecure })
       else {
@@ -157,6 +144,9 @@ export class RequestHandler {
     if (service !== '') this.#metrics.observe(service, response.status, (performance.now() - startedMs) / 1000)
   }
 
+  readonly #credential = (accessKey: string, token: string | undefined) =>
+    this.#options.accounts.credential(accessKey, token, Date.now())
+
   async #handle(request: ReceivedRequest, requestId: string, origin: RequestOrigin): Promise<HttpResponse> {
     if (!URL.canParse(request.url, 'http://host')) throw malformed('The URL of the request is invalid.')
     const { accounts, parameters, databases } = this.#options
@@ -164,7 +154,7 @@ export class RequestHandler {
       nowMs: Date.now(),
       region: this.#options.plane.region,
       services: [...this.#services.keys()],
-      credential: (accessKey, token) => accounts.credential(accessKey, token, Date.now()),
+      credential: this.#credential,
     })
     const responder = await this.#responder(caller.service)
     if (responder === undefined)

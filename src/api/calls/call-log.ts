@@ -11,6 +11,11 @@ const MASK = '****'
 const READ_ONLY =
   /^(?:BatchGet|Decode|Decrypt|Describe|Download|Encrypt|Filter|Generate|Get|List|ReEncrypt|Simulate|Verify)/
 
+/** CloudTrail's limit. It keeps callers without permissions from pushing other calls out of the log quickly. */
+const PARAMETER_CHARS_MAX = 100_000
+/** Some messages quote a parameter. */
+const MESSAGE_CHARS_MAX = 4096
+
 /** CloudTrail's spelling of parameter names: `DBClusterIdentifier` is `dBClusterIdentifier`. */
 const eventName = (member: string): string => member.charAt(0).toLowerCase() + member.slice(1)
 
@@ -46,6 +51,7 @@ export function describeCall(context: RequestContext, { shape, input }: ApiCall,
   const { caller, plane, nowMs, origin, requestId } = context
   const failure =
     error instanceof ApiError ? error : new ApiError('InternalFailure', 500, 'An internal error has occurred.')
+  const parameters = maskMembers(shape.input, input)
   return JSON.stringify({
     eventVersion: '1.11',
     eventTime: new Date(nowMs).toISOString(),
@@ -55,8 +61,8 @@ export function describeCall(context: RequestContext, { shape, input }: ApiCall,
     awsRegion: plane.region,
     sourceIPAddress: origin.address,
     userAgent: origin.userAgent,
-    ...(error !== undefined && { errorCode: failure.code, errorMessage: failure.message }),
-    requestParameters: maskMembers(shape.input, input),
+    ...(error !== undefined && { errorCode: failure.code, errorMessage: failure.message.slice(0, MESSAGE_CHARS_MAX) }),
+    requestParameters: JSON.stringify(parameters).length > PARAMETER_CHARS_MAX ? null : parameters,
     requestID: requestId,
     eventID: randomUUID(),
     readOnly: READ_ONLY.test(shape.name),

@@ -2,6 +2,7 @@
 import { decodeUserText } from '../../system/user-text.ts'
 import { malformed } from '../errors/api-error.ts'
 import type { Shape, Structure } from '../query/shapes.ts'
+import { checkValueCount, outlineJson } from './document-size.ts'
 import { ExactInteger, readDocument } from './rpc-document.ts'
 
 /** The parts of a request, not yet parsed. They can be sent to another process. */
@@ -17,9 +18,8 @@ const exactIntegers = (_: string, value: unknown, { source = '' }: { source?: st
     ? new ExactInteger(source)
     : value
 
-function parseBody(body: Uint8Array): unknown {
-  if (body.length === 0) return {}
-  const text = decodeUserText(body)
+function parseBody(text: string): unknown {
+  if (text === '') return {}
   try {
     // A reviver makes parsing several times slower.
     return JSON.parse(text, /:\s*-?\d{16}/.test(text) ? exactIntegers : undefined)
@@ -36,9 +36,23 @@ function fromTexts(shape: Shape, texts: readonly string[]): unknown {
   return shape.kind === 'boolean' && /^(?:true|false)$/.test(text) ? text === 'true' : text
 }
 
+type Input = Readonly<Record<string, unknown>>
+
 /** @returns the input; its numbers are `bigint` where a double would lose digits @throws ApiError */
-export function readRestInput(shape: Structure, { texts, body }: RestInput): Readonly<Record<string, unknown>> {
-  const document = parseBody(body)
+export function readRestInput(shape: Structure, { texts, body }: RestInput, valuesMax?: number): Input {
+  const json = decodeUserText(body)
+  checkValueCount(outlineJson(json).values, valuesMax)
+  return readJson(shape, texts, json)
+}
+
+/** Reads a large request cheaply. @returns the input with empty lists in its body, and the number of all values @throws ApiError */
+export function readRestOutline(shape: Structure, { texts, body }: RestInput): { input: Input; values: number } {
+  const { text, values } = outlineJson(decodeUserText(body))
+  return { input: readJson(shape, texts, text), values }
+}
+
+function readJson(shape: Structure, texts: RestInput['texts'], json: string): Input {
+  const document = parseBody(json)
   if (typeof document !== 'object' || document === null || Array.isArray(document)) return readDocument(shape, document)
   const outside = shape.members
     .filter(({ binding }) => binding !== undefined)

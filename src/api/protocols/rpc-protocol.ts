@@ -6,11 +6,13 @@ import type { HttpResponse, RequestContext } from '../calls/service.ts'
 import { ApiError, malformed } from '../errors/api-error.ts'
 import type { OperationShape } from '../query/shapes.ts'
 import type { ReceivedRequest } from '../signature/verify.ts'
+import { checkValueCount, countCborValues, outlineJson } from './document-size.ts'
 import { readDocument, type ScalarFormat, writeDocument } from './rpc-document.ts'
 
 interface Codec {
   readonly contentType: string
   readonly headers: Readonly<Record<string, string>>
+  countValues(bytes: Uint8Array): number
   decode(bytes: Uint8Array): unknown
   encode(value: object): string | Uint8Array
 }
@@ -23,6 +25,7 @@ export const JSON_SCALARS: ScalarFormat = {
 const jsonCodec = (version: '1.0' | '1.1'): Codec => ({
   contentType: `application/x-amz-json-${version}`,
   headers: {},
+  countValues: (bytes) => outlineJson(decodeUserText(bytes)).values,
   decode: (bytes) => JSON.parse(decodeUserText(bytes)),
   encode: (value) => JSON.stringify(writeDocument(value, JSON_SCALARS)),
 })
@@ -35,6 +38,7 @@ const CBOR_SCALARS: ScalarFormat = { time: dateToTag, bytes: (bytes) => bytes }
 const CBOR_CODEC: Codec = {
   contentType: 'application/cbor',
   headers: { 'smithy-protocol': 'rpc-v2-cbor' },
+  countValues: countCborValues,
   decode: (bytes) => cbor.deserialize(bytes),
   // Copied, because the library reuses its buffer.
   encode: (value) => Buffer.from(cbor.serialize(writeDocument(value, CBOR_SCALARS))),
@@ -81,6 +85,7 @@ export async function respondToRpc(
 
 function decoded(codec: Codec, body: Uint8Array): unknown {
   if (body.length === 0) return {}
+  checkValueCount(codec.countValues(body))
   try {
     return codec.decode(body)
   } catch {

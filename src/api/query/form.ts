@@ -29,9 +29,10 @@ function put(root: FormNode, name: string, value: string): void {
 /** @param text the body, or the query string of the URL */
 export function parseForm(text: string): FormNode {
   const root: FormNode = new Map()
-  const parameters = new URLSearchParams(text)
-  if (parameters.size > PARAMETERS_MAX) throw malformed(`A request can have at most ${PARAMETERS_MAX} parameters.`)
-  for (const [name, value] of parameters) put(root, name, value)
+  // Counted before they are decoded, which happens before the caller is authorized.
+  if (text.matchAll(/[^&]+/g).drop(PARAMETERS_MAX).next().done !== true)
+    throw malformed(`A request can have at most ${PARAMETERS_MAX} parameters.`)
+  for (const [name, value] of new URLSearchParams(text)) put(root, name, value)
   return root
 }
 

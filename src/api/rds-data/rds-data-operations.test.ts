@@ -183,6 +183,36 @@ describe('the Data API', () => {
     assert.deepEqual([status, /08007/.test(text)], [400, true])
   })
 
+  describe('with batches of empty parameter sets', () => {
+    /** Sends four at once. @returns their errors with the messages */
+    async function sendBatches(sets: number, signing: Signing): Promise<string[]> {
+      const members = JSON.stringify({ ...target, sql: 'SELECT 1' }).slice(1)
+      const body = `{"parameterSets":[${'[],'.repeat(sets - 1)}[]],${members}`
+      const responses = await Promise.all([1, 2, 3, 4].map(() => postJson(signing, '/BatchExecute', body)))
+      return responses.map(({ error, text }) => `${error} ${text}`)
+    }
+    const SETS_IN_4_MIB = Math.floor(((4 << 20) - 1000) / 3)
+
+    it('refuses a user without permissions before it counts or converts them', async () => {
+      const nobody = await userWithPolicy(api, 'nobody', [{ Effect: 'Deny', Action: '*', Resource: '*' }])
+      for (const each of await sendBatches(SETS_IN_4_MIB, nobody)) assert.match(each, /^AccessDeniedException/)
+      const invalid = { parameters: [{ name: 'a', value: { longValue: 1.5 } }] }
+      assert.equal(await errorOf(invalid, nobody), DENIED)
+    })
+
+    it('refuses too many values from a user with permissions, and survives as many as it accepts', async () => {
+      for (const each of await sendBatches(SETS_IN_4_MIB, api))
+        assert.match(each, /^ValidationException .*at most 550000 values/)
+      for (const each of await sendBatches(549_990, api)) assert.match(each, new RegExp(`^${ALLOWED}`))
+    })
+  })
+
+  it('accepts 4 MiB of the smallest parameter sets', async () => {
+    const set = [{ name: 'a', value: { isNull: true } }]
+    const parameterSets = Array(Math.floor(((4 << 20) - 1000) / (JSON.stringify(set).length + 1))).fill(set)
+    assert.equal((await postJson(api, '/BatchExecute', { ...target, sql: 'SELECT :a', parameterSets })).error, ALLOWED)
+  })
+
   it('accepts requests of up to 4 MiB', async () => {
     const withBytes = (bytes: number) =>
       execute({ parameters: [{ name: 'a', value: { stringValue: 'x'.repeat(bytes) } }] })

@@ -156,20 +156,28 @@ function equalInConstantTime(a: string, b: string): boolean {
   return one.length === other.length && timingSafeEqual(one, other)
 }
 
+/** Finds the access key that a request names, without verifying the signature. @throws ApiError if it is missing, unknown or expired */
+export function credentialOf<Identity>(
+  request: Omit<ReceivedRequest, 'body'>,
+  find: SignatureContext<Identity>['credential'],
+): { readonly signed: Signature; readonly secret: string; readonly caller: Identity } {
+  const query = new URL(request.url, 'http://host').searchParams
+  const signed = readSignature(request.headers, query)
+  const { 'x-amz-security-token': header } = request.headers
+  const token = typeof header === 'string' ? header : (query.get('X-Amz-Security-Token') ?? undefined)
+  const credential = find(signed.accessKey, token)
+  if (credential === 'unknown') throw invalidToken()
+  if (credential === 'expired')
+    throw new ApiError('ExpiredToken', 403, 'The security token included in the request is expired')
+  return { signed, ...credential }
+}
+
 /** @throws ApiError with AWS's codes when the signature is missing, wrong, expired, or for another region or service */
 export async function verifyRequest<Identity>(
   request: ReceivedRequest,
   context: SignatureContext<Identity>,
 ): Promise<SignedBy<Identity>> {
-  const query = new URL(request.url, 'http://host').searchParams
-  const signed = readSignature(request.headers, query)
-  const { 'x-amz-security-token': header } = request.headers
-  const token = typeof header === 'string' ? header : (query.get('X-Amz-Security-Token') ?? undefined)
-  const credential = context.credential(signed.accessKey, token)
-  if (credential === 'unknown') throw invalidToken()
-  if (credential === 'expired')
-    throw new ApiError('ExpiredToken', 403, 'The security token included in the request is expired')
-  const { secret, caller: identity } = credential
+  const { signed, secret, caller: identity } = credentialOf(request, context.credential)
   checkScope(signed, context)
   checkTime(signed, context.nowMs)
   // The library uses this header as the body's hash without checking it.

@@ -150,7 +150,7 @@ export interface UserSession {
    * Runs a statement with each set of parameters, and ignores its rows. Outside of a transaction, all changes are committed, or none.
    * @returns the generated keys of each set
    */
-  executeBatch(text: string, sets: readonly (readonly Parameter[])[], signal: AbortSignal): Promise<string[][]>
+  executeBatch(text: string, sets: Iterable<readonly Parameter[]>, signal: AbortSignal): Promise<string[][]>
   /** Makes all statements part of a transaction until `end`, also those after a COMMIT in SQL. */
   begin(): Promise<void>
   /** @returns whether all statements that have succeeded are committed: not if a later error has aborted the transaction */

@@ -46,7 +46,8 @@ export function bindNames(sql: string, given: ReadonlySet<string>, dialect: Dial
   const numbers = new Map<string, number>()
   const names: string[] = []
   const words: string[] = []
-  let text = ''
+  // Appending to a string would keep a node of V8 for each token, 32 times the size of the statement.
+  const parts: string[] = []
   let parentheses = 0
   let brackets = 0
   let hasEnded = false
@@ -68,18 +69,18 @@ export function bindNames(sql: string, given: ReadonlySet<string>, dialect: Dial
       // Slices of arrays (`a[1:2]`, `a[:2]`) and labels (`outer:LOOP`) also have colons.
       if (given.has(name) && !(followsOperand && brackets > 0)) {
         if (!dialect.isNumbered || !numbers.has(name)) numbers.set(name, names.push(name))
-        text += dialect.placeholder(numbers.get(name) ?? 0)
+        parts.push(dialect.placeholder(numbers.get(name) ?? 0))
         continue
       }
       if (!followsOperand && brackets <= 0)
         throw new SessionError('InvalidPlaceholder', `Cannot find parameter: ${name}`)
     }
-    text += token
+    parts.push(token)
   }
   if (own !== undefined && given.size > 0)
     throw new SessionError(
       'InvalidPlaceholder',
       `The placeholder ${own} is not supported. Use named ones, such as :id.`,
     )
-  return { text, names }
+  return { text: parts.join(''), names }
 }

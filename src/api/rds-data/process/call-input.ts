@@ -2,7 +2,7 @@
 import type { BatchExecuteStatementRequest, ExecuteStatementRequest, SqlParameter } from '@aws-sdk/client-rds-data'
 import type { Parameter, TextType } from '../../../engine/interface/user-session.ts'
 import { invalidValue } from '../../errors/api-error.ts'
-import { CHARS_MAX, ROWS_MAX, STATEMENT_ID_CHARS_MAX } from './limits.ts'
+import { BOUND_BYTES_MAX, CHARS_MAX, ROWS_MAX, STATEMENT_ID_CHARS_MAX } from './limits.ts'
 import type { CallTarget } from './messages.ts'
 
 /** The members that Borealis adds (`../added-shapes.ts`). */
@@ -104,8 +104,12 @@ function toParameter(name: string, { value = { isNull: false }, typeHint }: SqlP
   return { type: 'double', value: Object.is(doubleValue, -0) ? '-0' : `${doubleValue}` }
 }
 
+/** Shared, as an empty map takes 60 times the memory of `[],` in a request. */
+const NO_PARAMETERS: NamedParameters = new Map()
+
 /** @throws ApiError */
 export function readParameters(given: readonly SqlParameter[]): NamedParameters {
+  if (given.length === 0) return NO_PARAMETERS
   const parameters = new Map<string, Parameter>()
   for (const parameter of given) {
     const { name } = parameter
@@ -117,10 +121,28 @@ export function readParameters(given: readonly SqlParameter[]): NamedParameters 
   return parameters
 }
 
-/** @param names those of a statement's placeholders @throws ApiError */
-export const inOrder = (names: readonly string[], parameters: NamedParameters): Parameter[] =>
-  names.map((name) => {
-    const parameter = parameters.get(name)
+const bytesOf = (parameter: Parameter): number =>
+  parameter.type === 'null' || parameter.type === 'boolean' ? 1 : Buffer.byteLength(parameter.value)
+
+/** @param uses the number of placeholders for each name */
+function checkSet(uses: ReadonlyMap<string, number>, set: NamedParameters): void {
+  let bytes = 0
+  for (const [name, count] of uses) {
+    const parameter = set.get(name)
     if (parameter === undefined) throw invalidValue(`Cannot find parameter: ${name}`)
-    return parameter
-  })
+    bytes += count * bytesOf(parameter)
+  }
+  if (bytes > BOUND_BYTES_MAX)
+    throw invalidValue(`The values of all placeholders of a statement must have at most ${BOUND_BYTES_MAX} bytes.`)
+}
+
+/**
+ * Checks all sets, and orders each when it is read: placeholders times sets can be billions.
+ * @param names those of a statement's placeholders @throws ApiError
+ */
+export function bindSets(names: readonly string[], sets: readonly NamedParameters[]): Iterable<Parameter[]> {
+  const uses = new Map<string, number>()
+  for (const name of names) uses.set(name, (uses.get(name) ?? 0) + 1)
+  for (const set of sets) checkSet(uses, set)
+  return sets.values().map((set) => names.map((name) => set.get(name)!))
+}

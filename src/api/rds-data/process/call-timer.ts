@@ -7,13 +7,21 @@ import { databaseError } from './messages.ts'
 const timedOut = (session?: UserSession): Error =>
   new DetailedError('StatementTimeoutException', 400, 'Request timed out', { dbConnectionId: session?.id })
 
+export interface CallEvents {
+  readonly cancelled: AbortSignal
+  /** Receives a statement that continues after its call has timed out. */
+  readonly onContinue?: ((statement: Promise<unknown>) => void) | undefined
+}
+
 export class CallTimer implements Disposable {
   readonly #limits: TimeLimits
+  readonly #onContinue: CallEvents['onContinue']
   readonly #stop = new AbortController()
   readonly #timer: NodeJS.Timeout
   #onTimeout = (): void => this.#stop.abort(timedOut())
 
-  constructor(limits: TimeLimits, cancelled: AbortSignal) {
+  constructor(limits: TimeLimits, { cancelled, onContinue }: CallEvents) {
+    this.#onContinue = onContinue
     this.#limits = limits
     this.#timer = setTimeout(() => this.#onTimeout(), limits.callMs)
     const cancel = (): void => this.#stop.abort(databaseError('The statement was cancelled; SQLState: 57014'))
@@ -40,10 +48,12 @@ export class CallTimer implements Disposable {
     const continueAlone = (): void => {
       timers.push(setTimeout(stop, this.#limits.transactionMs))
       onContinue?.()
+      this.#onContinue?.(statement)
       reject(timedOut(session))
     }
     this.#onTimeout = onContinue === undefined ? stop : continueAlone
-    work()
+    const statement = work()
+    statement
       .then(resolve, (error) => reject(signal.aborted && error instanceof SessionError ? signal.reason : error))
       .finally(() => {
         signal.removeEventListener('abort', closeLater)

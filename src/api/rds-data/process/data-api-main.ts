@@ -2,13 +2,15 @@
 import { ApiError } from '../../errors/api-error.ts'
 import { readRestInput } from '../../protocols/rest-json-input.ts'
 import type { OperationShape } from '../../query/shapes.ts'
-import { TIME_LIMITS } from './limits.ts'
+import { REQUEST_VALUES_MAX, TIME_LIMITS } from './limits.ts'
 import { type CallTarget, type Grant, type ProcessMessage, type RegionMessage, toRefusal } from './messages.ts'
 import { SqlCalls } from './sql-calls.ts'
 
 interface Call {
   readonly cancellation: AbortController
   answer?: (grant: Grant | null) => void
+  /** Settles when a statement that has outlived its call ends. */
+  statement?: Promise<unknown>
 }
 
 const sqlCalls = new SqlCalls(TIME_LIMITS)
@@ -36,13 +38,19 @@ async function run({ id, operation, input }: Extract<RegionMessage, { is: 'call'
   try {
     const shape = shapes.get(operation)
     if (shape === undefined) throw new TypeError('the region has sent an unknown operation')
-    const response = await sqlCalls.run(operation, readRestInput(shape.input, input), {
+    const response = await sqlCalls.run(operation, readRestInput(shape.input, input, REQUEST_VALUES_MAX), {
       grant: (target) => ask(id, call, target),
       cancelled: call.cancellation.signal,
+      onContinue: (statement) => {
+        call.statement = statement
+      },
     })
     send({ is: 'response', id, body: Buffer.from(response) })
   } catch (error) {
-    send({ is: 'refusal', id, refusal: toRefusal(asApiError(error, operation)) })
+    const { statement } = call
+    send({ is: 'refusal', id, refusal: toRefusal(asApiError(error, operation)), continues: statement !== undefined })
+    const ended = (): void => send({ is: 'ended', id })
+    statement?.then(ended, ended)
   } finally {
     calls.delete(id)
   }
@@ -52,6 +60,7 @@ process.on('message', (message: RegionMessage) => {
   if (message.is === 'shapes') shapes = message.shapes
   else if (message.is === 'call') void run(message)
   else if (message.is === 'grant') calls.get(message.id)?.answer?.(message.grant)
+  else if (message.is === 'ping') send({ is: 'pong' })
   else calls.get(message.id)?.cancellation.abort()
 })
 process.once('disconnect', () => process.exit())

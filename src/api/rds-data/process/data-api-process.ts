@@ -6,14 +6,8 @@ import { openLog } from '../../../system/process-log.ts'
 import type { DatabaseAccess } from '../../calls/database-access.ts'
 import type { RestInput } from '../../protocols/rest-json-input.ts'
 import type { OperationShape } from '../../query/shapes.ts'
-import {
-  CALLS_MAX,
-  HEAP_MIB,
-  REQUEST_BYTES_HELD_MAX,
-  REQUEST_BYTES_PARSED_MAX,
-  SMALL_REQUEST_BYTES,
-  TIME_LIMITS,
-} from './limits.ts'
+import { CallAdmission } from './call-admission.ts'
+import { HEAP_MIB, RESPONSE_LIMITS, type ResponseLimits } from './limits.ts'
 import {
   type CallTarget,
   fromRefusal,
@@ -23,81 +17,84 @@ import {
   serviceUnavailable,
   unknownOutcome,
 } from './messages.ts'
-import { Semaphore } from './semaphore.ts'
 
 const PROGRAM = join(import.meta.dirname, 'data-api-main.ts')
-const TOO_BUSY = 'The Data API has too many requests in progress. Try again.'
-/** Longer than a call with the start of a server for an earlier time. A process that is silent for this long is stuck. */
-const SILENT_MS_MAX = 180_000
+
+export interface DataApiCall {
+  readonly operation: string
+  readonly input: RestInput
+  readonly account: string
+  /** The number of values in the input. */
+  readonly values: number
+  /** Cancels the statement. */
+  readonly cancelled: AbortSignal
+  /** Decides about the call; if it throws, the call fails with that error. */
+  grant(target: CallTarget): Promise<Grant>
+}
 
 interface Call {
   readonly response: PromiseWithResolvers<Uint8Array>
-  readonly grant: (target: CallTarget) => Promise<Grant>
-  /** Whether a statement may have been sent. */
-  isGranted: boolean
+  readonly grant: DataApiCall['grant']
+  /** Frees what the request counts for, once the process has dropped it. */
+  readonly release: () => void
+  /** `granted`: a statement may have been sent. `abandoned`: the caller was told that no response has come. */
+  state: 'parsing' | 'granted' | 'abandoned'
 }
 
 interface Running {
   readonly child: ChildProcess
   readonly calls: Map<number, Call>
+  /** Kills the process unless it sends a message. */
+  watchdog?: NodeJS.Timeout | undefined
 }
 
 export class DataApiProcess {
   readonly #place: Pick<DatabaseAccess, 'logFile' | 'stopped'>
   readonly #shapes: ReadonlyMap<string, OperationShape>
-  readonly #parsedBytes = new Semaphore(REQUEST_BYTES_PARSED_MAX)
-  readonly #held = { calls: 0, bytes: 0 }
+  readonly #limits: ResponseLimits
+  readonly #admission = new CallAdmission()
   #running: Running | undefined
   #nextId = 1
 
-  constructor(place: Pick<DatabaseAccess, 'logFile' | 'stopped'>, shapes: ReadonlyMap<string, OperationShape>) {
+  constructor(
+    place: Pick<DatabaseAccess, 'logFile' | 'stopped'>,
+    shapes: ReadonlyMap<string, OperationShape>,
+    limits = RESPONSE_LIMITS,
+  ) {
     this.#place = place
     this.#shapes = shapes
+    this.#limits = limits
     // Its sessions end with it, and the servers roll their transactions back.
     place.stopped.addEventListener('abort', () => this.#running?.child.kill('SIGKILL'))
   }
 
-  /**
-   * @param cancelled cancels the statement
-   * @param grant decides about the call; if it throws, the call fails with that error
-   * @returns the body of the response @throws ApiError
-   */
-  async run(operation: string, input: RestInput, cancelled: AbortSignal, grant: Call['grant']): Promise<Uint8Array> {
-    const { length } = input.body
-    const held = this.#held
-    if (held.calls >= CALLS_MAX || held.bytes + length > REQUEST_BYTES_HELD_MAX) throw serviceUnavailable(TOO_BUSY)
-    held.calls++
-    held.bytes += length
-    let release: (() => void) | undefined
+  /** @returns the body of the response @throws ApiError */
+  async run({ operation, input, account, values, cancelled, grant }: DataApiCall): Promise<Uint8Array> {
+    const release = await this.#admission.admit(account, input.body.length, values)
+    let running: Running
     try {
-      if (length > SMALL_REQUEST_BYTES)
-        release = await this.#parsedBytes.acquire(length, AbortSignal.timeout(TIME_LIMITS.callMs)).catch(() => {
-          throw serviceUnavailable(TOO_BUSY)
-        })
-      return await this.#call(operation, input, cancelled, grant)
-    } finally {
-      release?.()
-      held.calls--
-      held.bytes -= length
+      if (this.#place.stopped.aborted) throw serviceUnavailable('The region is stopping.')
+      running = this.#running ??= this.#start()
+    } catch (error) {
+      release()
+      throw error
     }
+    const id = this.#nextId++
+    const call: Call = { response: Promise.withResolvers(), grant, release, state: 'parsing' }
+    running.calls.set(id, call)
+    send(running.child, { is: 'call', id, operation, input })
+    cancelled.addEventListener('abort', () => send(running.child, { is: 'cancel', id }))
+    const late = setTimeout(() => this.#abandon(running, id, call), this.#limits.responseMs)
+    return call.response.promise.finally(() => clearTimeout(late))
   }
 
-  async #call(operation: string, input: RestInput, cancelled: AbortSignal, grant: Call['grant']): Promise<Uint8Array> {
-    if (this.#place.stopped.aborted) throw serviceUnavailable('The region is stopping.')
-    this.#running ??= this.#start()
-    const { child, calls } = this.#running
-    const id = this.#nextId++
-    const response = Promise.withResolvers<Uint8Array>()
-    calls.set(id, { response, grant, isGranted: false })
-    send(child, { is: 'call', id, operation, input })
-    cancelled.addEventListener('abort', () => send(child, { is: 'cancel', id }))
-    const stuck = setTimeout(() => child.kill('SIGKILL'), SILENT_MS_MAX)
-    try {
-      return await response.promise
-    } finally {
-      clearTimeout(stuck)
-      calls.delete(id)
-    }
+  /** Fails one call. The process has the transactions of all accounts, so it is only killed if it responds to nothing. */
+  #abandon(running: Running, id: number, call: Call): void {
+    const { child } = running
+    fail(call, 'The call has taken too long.')
+    send(child, { is: 'cancel', id })
+    send(child, { is: 'ping' })
+    running.watchdog ??= setTimeout(() => child.kill('SIGKILL'), this.#limits.pingMs).unref()
   }
 
   #start(): Running {
@@ -121,27 +118,49 @@ export class DataApiProcess {
     return running
   }
 
-  async #receive({ child, calls }: Running, message: ProcessMessage): Promise<void> {
+  async #receive(running: Running, message: ProcessMessage): Promise<void> {
+    clearTimeout(running.watchdog)
+    running.watchdog = undefined
+    if (message.is === 'pong') return
     const { id } = message
-    const call = calls.get(id)
+    const call = running.calls.get(id)
     if (call === undefined) return
-    if (message.is === 'response') return call.response.resolve(message.body)
-    if (message.is === 'refusal') return call.response.reject(fromRefusal(message.refusal))
-    try {
-      const grant = await call.grant(message.target)
-      call.isGranted = true
-      send(child, { is: 'grant', id, grant })
-    } catch (error) {
-      call.response.reject(error)
-      send(child, { is: 'grant', id, grant: null })
-    }
+    if (message.is === 'question')
+      return send(running.child, { is: 'grant', id, grant: await decide(call, message.target) })
+    if (message.is === 'response') call.response.resolve(message.body)
+    if (message.is === 'refusal') call.response.reject(fromRefusal(message.refusal))
+    if (message.is === 'refusal' && message.continues) return
+    running.calls.delete(id)
+    call.release()
   }
 
   #failCalls(running: Running): void {
     if (this.#running === running) this.#running = undefined
     const reason = this.#place.stopped.aborted ? 'The region is stopping.' : 'The process of the Data API has ended.'
-    for (const { response, isGranted } of running.calls.values())
-      response.reject(isGranted ? unknownOutcome(reason) : serviceUnavailable(reason))
+    for (const call of running.calls.values()) {
+      fail(call, reason)
+      call.release()
+    }
+    running.calls.clear()
+  }
+}
+
+function fail(call: Call, reason: string): void {
+  call.response.reject(call.state === 'granted' ? unknownOutcome(reason) : serviceUnavailable(reason))
+  call.state = 'abandoned'
+}
+
+/** @returns null if the call must not run */
+async function decide(call: Call, target: CallTarget): Promise<Grant | null> {
+  try {
+    const grant = call.state === 'abandoned' ? null : await call.grant(target)
+    // Its caller may be retrying it.
+    if (call.state === 'abandoned') return null
+    call.state = 'granted'
+    return grant
+  } catch (error) {
+    call.response.reject(error)
+    return null
   }
 }
 

@@ -28,6 +28,16 @@ export const TIME_LIMITS: TimeLimits = {
   sessionAgeMs: 60_000,
 }
 
+export interface ResponseLimits {
+  /** How long the region waits for the response to a call. */
+  readonly responseMs: number
+  /** How long the process may then take to respond to a ping before it is killed. */
+  readonly pingMs: number
+}
+
+// The first is longer than a call with the start of a server for an earlier time.
+export const RESPONSE_LIMITS: ResponseLimits = { responseMs: 180_000, pingMs: 60_000 }
+
 // AWS's limits of sizes. It also documents 64 KB for a row, but only enforced that for Serverless v1.
 export const RESULT_BYTES_MAX = MIB
 export const JSON_RESULT_BYTES_MAX = 10 * MIB
@@ -44,10 +54,20 @@ export const TRANSACTIONS_PER_ACCOUNT = 500
 /** The calls that the region keeps, and the bytes of their requests. */
 export const CALLS_MAX = 2000
 export const REQUEST_BYTES_HELD_MAX = 256 * MIB
-/** The bytes of large requests that the process has at once. Parsed, they take ten times as much. */
-export const REQUEST_BYTES_PARSED_MAX = 32 * MIB
-/** Smaller requests never wait: a commit may be what the large ones are waiting for. */
-export const SMALL_REQUEST_BYTES = 16 << 10
+
+/** A request of 4 MiB whose parameter sets each have a parameter has fewer: scalars, lists and structures. */
+export const REQUEST_VALUES_MAX = 550_000
+/** The parameters of one execution, counted once for each placeholder that the engine needs for them. */
+export const BOUND_BYTES_MAX = 16 * MIB
+
+/** Estimates the heap that a request takes when it is parsed and converted. */
+export const requestMemoryBytes = (bytes: number, values: number): number => Math.max(10 * bytes, 150 * values)
+/** The memory for large requests in progress. Further ones wait. */
+export const REQUEST_MEMORY_BYTES = 320 * MIB
+/** Slow calls of one account leave room for the largest request of another. */
+export const ACCOUNT_REQUEST_MEMORY_BYTES = 240 * MIB
+/** Smaller requests never wait: a commit may be what the large ones are waiting for. `CALLS_MAX` of them take 313 MiB. */
+export const SMALL_REQUEST_MEMORY_BYTES = 160 << 10
 /** The memory for the rows of all results in progress. */
 export const RESULT_MEMORY_BYTES = 256 * MIB
 /** The process ends if the limits above should not keep it below this. */

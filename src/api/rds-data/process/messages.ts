@@ -1,5 +1,5 @@
 /**
- * The messages between the region and the process of the Data API. For each call, the region sends the request as it came. The
+ * The messages between the region and the process of the Data API. For each authorized call, the region sends the request as it came. The
  * process parses it and asks for a grant, again while it waits for a writer. Then it sends the response.
  */
 import type { DatabaseLogin, DatabaseServer } from '../../calls/database-access.ts'
@@ -42,11 +42,15 @@ export type RegionMessage =
   /** null: the region has refused the call, and answered it. */
   | { readonly is: 'grant'; readonly id: number; readonly grant: Grant | null }
   | { readonly is: 'cancel'; readonly id: number }
+  | { readonly is: 'ping' }
 
 export type ProcessMessage =
   | { readonly is: 'question'; readonly id: number; readonly target: CallTarget }
   | { readonly is: 'response'; readonly id: number; readonly body: Uint8Array }
-  | { readonly is: 'refusal'; readonly id: number; readonly refusal: Refusal }
+  /** `continues`: the statement is still running, and `ended` follows. */
+  | { readonly is: 'refusal'; readonly id: number; readonly refusal: Refusal; readonly continues: boolean }
+  | { readonly is: 'ended'; readonly id: number }
+  | { readonly is: 'pong' }
 
 export const toRefusal = (error: ApiError): Refusal => ({
   ...{ code: error.code, status: error.status, message: error.message },

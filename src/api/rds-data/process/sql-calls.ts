@@ -3,8 +3,8 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { engineNamed } from '../../../engine/engines.ts'
 import { SessionError, type UserSession, type UserSessions } from '../../../engine/interface/user-session.ts'
 import { ApiError, invalidValue } from '../../errors/api-error.ts'
-import { type CallInput, checkInput, inOrder, type NamedParameters, readParameters } from './call-input.ts'
-import { CallTimer } from './call-timer.ts'
+import { bindSets, type CallInput, checkInput, type NamedParameters, readParameters } from './call-input.ts'
+import { type CallEvents, CallTimer } from './call-timer.ts'
 import { RESULT_MEMORY_BYTES, type TimeLimits } from './limits.ts'
 import { type CallTarget, databaseError, type Grant, unknownOutcome } from './messages.ts'
 import { ResponseReader, type ResultMemory, rowTooLarge } from './response-reader.ts'
@@ -12,10 +12,9 @@ import { generatedFieldsJson } from './result-json.ts'
 import { type SessionLease, SessionPool } from './session-pool.ts'
 import { Transactions } from './transactions.ts'
 
-export interface CallDependencies {
+export interface CallDependencies extends CallEvents {
   /** Asks the region what the call may use. @throws ApiError */
   grant(target: CallTarget): Promise<Grant>
-  readonly cancelled: AbortSignal
 }
 
 interface Call {
@@ -85,7 +84,7 @@ export class SqlCalls {
     const grantAgain = (): Promise<Grant> => dependencies.grant(target)
     const grant = await grantAgain()
     const sessions = await engineNamed(grant.engine).userSessions()
-    using timer = new CallTimer(this.#limits, dependencies.cancelled)
+    using timer = new CallTimer(this.#limits, dependencies)
     try {
       return await operation({
         input,
@@ -105,7 +104,7 @@ export class SqlCalls {
     const { input, sessions, timer } = call
     const [given = new Map()] = call.parameterSets
     const { text, names } = sessions.bind(input.sql ?? '', new Set(given.keys()))
-    const parameters = inOrder(names, given)
+    const [parameters = []] = bindSets(names, [given])
     const reader = new ResponseReader(input, this.#memory)
     const execute = (session: UserSession): Promise<string> =>
       session.execute(text, parameters, reader, timer.signal).finally(() => reader.releaseMemory())
@@ -116,7 +115,7 @@ export class SqlCalls {
     const { input, sessions, timer, parameterSets: given } = call
     const [first] = given
     const bound = first && sessions.bind(input.sql ?? '', new Set(first.keys()))
-    const sets = given.map((set) => inOrder(bound?.names ?? [], set))
+    const sets = bindSets(bound?.names ?? [], given)
     const keys = await this.#inSession(call, (session) => session.executeBatch(bound?.text ?? '', sets, timer.signal))
     return `{"updateResults":[${keys.map((each) => `{${generatedFieldsJson(each)}}`)}]}`
   }

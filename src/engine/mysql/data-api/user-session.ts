@@ -244,7 +244,7 @@ class MysqlSession implements UserSession {
     return Array.from({ length }, (_, index) => `${first + BigInt(index) * BigInt(`${row[1]}`)}`)
   }
 
-  executeBatch(text: string, sets: readonly (readonly Parameter[])[], signal: AbortSignal): Promise<string[][]> {
+  executeBatch(text: string, sets: Iterable<readonly Parameter[]>, signal: AbortSignal): Promise<string[][]> {
     return this.#cancellable(signal, async () => {
       // After a failure, `reset` or `close` rolls this transaction back.
       const isOwnTransaction = this.#transaction === 'none'

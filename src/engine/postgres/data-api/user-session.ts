@@ -134,13 +134,15 @@ class PostgresSession implements UserSession {
     })
   }
 
-  executeBatch(text: string, sets: readonly (readonly Parameter[])[], signal: AbortSignal): Promise<string[][]> {
+  executeBatch(text: string, sets: Iterable<readonly Parameter[]>, signal: AbortSignal): Promise<string[][]> {
     return this.#inPipeline(signal, async (pipeline) => {
+      const keys: string[][] = []
       for (const set of sets) {
         if (signal.aborted) return this.#failBatch(pipeline)
         await pipeline.run(withParameters(text, set))
+        keys.push([])
       }
-      return sets.map(() => [])
+      return keys
     })
   }
 
