@@ -18,6 +18,7 @@ import { selectVersion } from '../src/engine/postgres/versions/versions.ts'
 import { defaultHome } from '../src/host/home/home.ts'
 import { engineAccount } from '../src/system/account.ts'
 import { createAuthority, issueServer, replicationName } from '../src/system/certificates.ts'
+import { ConfinedSocket } from '../src/system/confined-socket.ts'
 import { whenWeEnd } from './child-processes.ts'
 import { until } from './waiting.ts'
 
@@ -54,6 +55,7 @@ export async function connectAsSuperuser(folder: string, port: number): Promise<
     user: SUPERUSER,
     database: 'postgres',
     options: USUAL_SEARCH_PATH,
+    stream: () => new ConfinedSocket(),
   })
   client.on('error', () => {})
   await client.connect()

@@ -19,6 +19,14 @@ export const inOwnNamespaces = (command: readonly string[]): [string, ...string[
 
 const CHECK_MS_MAX = 20_000
 
+/** Whether this user can create the namespaces, whatever may be mounted in them. */
+export function canCreateOwnNamespaces(): Promise<boolean> {
+  const [unshare, ...args] = inOwnNamespaces(['true'])
+  return new Promise((resolve) =>
+    execFile(unshare, args, { timeout: CHECK_MS_MAX }, (error) => resolve(error === null)),
+  )
+}
+
 /** @returns undefined if a file system can be mounted on the directory from new namespaces, else the reason */
 export async function checkMountInOwnNamespaces(place: string): Promise<string | undefined> {
   const check = join(import.meta.dirname, 'mount-check-main.ts')

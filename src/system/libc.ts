@@ -44,10 +44,15 @@ export const libc = ffi.dlopen('libc.so.6', {
   ioctl: { return: 'i32', arguments: ['i32', 'u64', 'u64'] },
   mount: { return: 'i32', arguments: ['pointer', 'pointer', 'pointer', 'u64', 'pointer'] },
   umount2: { return: 'i32', arguments: ['pointer', 'i32'] },
+  pivot_root: { return: 'i32', arguments: ['pointer', 'pointer'] },
+  chroot: { return: 'i32', arguments: ['pointer'] },
+  chdir: { return: 'i32', arguments: ['pointer'] },
+  fchdir: { return: 'i32', arguments: ['i32'] },
   getrandom: { return: 'i32', arguments: ['pointer', 'u64', 'u32'] },
   // Processes
   sched_yield: { return: 'i32', arguments: [] },
   unshare: { return: 'i32', arguments: ['i32'] },
+  setns: { return: 'i32', arguments: ['i32', 'i32'] },
   prctl: { return: 'i32', arguments: ['i32', 'u64'] },
   waitpid: { return: 'i32', arguments: ['i32', 'pointer', 'i32'] },
   // The number of arguments that the longest call needs; the kernel ignores the others.

@@ -34,6 +34,9 @@ export function parseMountTable(text: string): Mount[] {
   })
 }
 
+export const mountPoints = (text: string): string[] =>
+  text.split('\n').flatMap((line) => line.split(' ').slice(4, 5).map(unescapeOctal))
+
 /** The value of an option of the form NAME=VALUE. */
 export function mountOption({ options }: Mount, name: string): string | undefined {
   return options.find((option) => option.startsWith(`${name}=`))?.slice(name.length + 1)

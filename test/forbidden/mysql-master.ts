@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { until } from '../waiting.ts'
 import { type Action, cannot, type MasterUser, refused } from './action.ts'
+import { noOtherFiles } from './sandbox.ts'
 
 const DENIED = /denied/
 const RENAMING = /Renaming of a role identifier is forbidden/
@@ -15,6 +16,7 @@ const undone = (statement: string, query: string): Action<MasterUser> =>
   })
 
 export const MYSQL_MASTER: readonly Action<MasterUser>[] = [
+  noOtherFiles,
   refused('SET sql_log_bin = 0', DENIED),
   refused('SET GLOBAL sync_binlog = 0', DENIED),
   refused("ALTER USER rdsadmin@localhost IDENTIFIED BY 'known'", DENIED),

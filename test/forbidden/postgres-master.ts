@@ -2,8 +2,10 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import pg from 'pg'
+import { ConfinedSocket } from '../../src/system/confined-socket.ts'
 import { until } from '../waiting.ts'
 import { type Action, cannot, type MasterUser, refused } from './action.ts'
+import { POSTGRES_SANDBOX } from './sandbox.ts'
 
 const DENIED = /permission denied|must be (a )?superuser|must have admin option|not allowed/
 const IN_USE = /cannot be dropped because some objects depend on it/
@@ -28,6 +30,7 @@ const noSettingForService = (name: string, value: string, expected: string): Act
       port,
       user: 'rdsadmin',
       database: 'postgres',
+      stream: () => new ConfinedSocket(),
     })
     await client.connect()
     try {
@@ -54,6 +57,7 @@ const noParameter = (ParameterName: string, ParameterValue: string): Action<Mast
   )
 
 export const POSTGRES_MASTER: readonly Action<MasterUser>[] = [
+  ...POSTGRES_SANDBOX,
   refused('ALTER ROLE postgres SUPERUSER', DENIED),
   refused('CREATE ROLE second SUPERUSER', DENIED),
   refused('SET ROLE rdsadmin', DENIED),

@@ -105,12 +105,12 @@ export class MysqlDatabase implements DatabaseEngine {
     this.#current = instance
     this.#source = instance.source
     this.#replicated = instance.source
-    const { paths, account, cgroup } = instance
+    const { paths, account, cgroup, home } = instance
     this.#replication = new ReaderReplication(paths.run, events)
     this.memory = new BufferPool(paths.run)
     this.global = new CommitHold(instance, () => this.state, this.#onError)
     this.#topology = new TopologyFile(readableFolder(paths.run), account)
-    this.#server = new MysqlServer({ installation, paths, account, cgroup }, (state) => this.#changedState(state))
+    this.#server = new MysqlServer({ installation, paths, account, cgroup, home }, (state) => this.#changedState(state))
   }
 
   static async open(instance: EngineInstance, events: EngineEvents): Promise<MysqlDatabase> {

@@ -1,4 +1,6 @@
 /** How users connect with `psql` and other clients of PostgreSQL. */
+import { existsSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import type { ClientProgram } from '../interface/engine.ts'
 import { isCancelRequest } from './cancel-request.ts'
 
@@ -6,6 +8,10 @@ const DATABASE = 'postgres'
 
 /** Clients verify the server's certificate and the host name in it. */
 const TLS_MODE = 'verify-full'
+
+/** Returns the directory of the link to a private socket (`process/private-socket.ts`), if the server has one. */
+const hostOf = (host: string, port: number): string =>
+  host.startsWith('/') && existsSync(join(dirname(host), `.s.PGSQL.${port}`)) ? dirname(host) : host
 
 export const PSQL: ClientProgram = {
   name: 'psql',
@@ -19,7 +25,7 @@ export const PSQL: ClientProgram = {
   command: ({ host, port, user, authorityFile }, password) => ({
     args: [],
     environment: {
-      PGHOST: host,
+      PGHOST: hostOf(host, port),
       PGPORT: `${port}`,
       PGUSER: user,
       PGPASSWORD: password,

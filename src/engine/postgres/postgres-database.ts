@@ -155,7 +155,7 @@ export class PostgresDatabase implements DatabaseEngine {
       await removeSlots(paths.data)
       await prepareReaderWal(paths, account)
     }
-    const place = { binaries, dataDirectory: paths.data, folders: paths, account, cgroup }
+    const place = { binaries, dataDirectory: paths.data, folders: paths, account, cgroup, home }
     const onPlan = (entry: PlanEntry): void => database.#running?.capturePlan(entry)
     const capture: ExecutionCapture = new ExecutionCapture({
       parameters: () => database.#parameters(),

@@ -58,7 +58,7 @@ export class PrivateDatabase implements DatabaseEngine {
     await makeOwnedFolder(paths.run, account)
     const temporaryBytesMax = await prepareTemporaryFiles(paths, account)
     if (role === 'reader') await Promise.all([removeSlots(paths.data), prepareReaderWal(paths, account)])
-    const place = { binaries, dataDirectory: paths.data, folders: paths, account, cgroup }
+    const place = { binaries, dataDirectory: paths.data, folders: paths, account, cgroup, home }
     return new PrivateDatabase(instance, events, place, temporaryBytesMax)
   }
 

@@ -1,14 +1,19 @@
 /**
- * Starts the main process of an engine: as the engine's user, in its cgroup, and without our privileges. It does not outlive this
- * process: the kernel sends it a signal when the thread that started it ends (`PR_SET_PDEATHSIG`, set by util-linux's `setpriv`).
+ * Starts the main process of an engine: as the engine's user, in its cgroup and sandbox, and without our privileges. It does not
+ * outlive this process: the kernel signals it when the thread that started it ends (`PR_SET_PDEATHSIG`, set by `setpriv`).
  */
 
 import { type ChildProcess, spawn } from 'node:child_process'
+import { closeSync } from 'node:fs'
 import { join } from 'node:path'
 import { isMainThread } from 'node:worker_threads'
 import type { Account } from '../../system/account.ts'
 import { type Cgroup, cgroupFolders } from '../../system/cgroup.ts'
+import { writeLogLine } from '../../system/log-line.ts'
+import { createMountNamespace } from '../../system/mount-namespace.ts'
+import { messageOf } from '../../system/user-error.ts'
 import { EngineError } from '../interface/engine-error.ts'
+import { type EngineFiles, engineSandbox } from './engine-sandbox.ts'
 
 export interface EngineProcessOptions {
   readonly command: readonly string[]
@@ -16,6 +21,8 @@ export interface EngineProcessOptions {
   readonly account: Account | undefined
   /** The cgroup that it runs in; undefined: ours. */
   readonly cgroup: Cgroup | undefined
+  /** The files that it can see; undefined: all, for servers that run no statements of users. */
+  readonly files: EngineFiles | undefined
   /** The signal on which it ends at once. */
   readonly deathSignal: 'QUIT' | 'KILL'
   /** The descriptor of the file for its output. */
@@ -39,6 +46,22 @@ const inCgroup = (cgroup: Cgroup, command: readonly string[]): readonly string[]
   ...command,
 ]
 
+/** Enters the mount namespace whose descriptor follows the standard streams. */
+const ENTER_SANDBOX = ['nsenter', '--mount=/proc/self/fd/3', '--']
+
+/** @returns the descriptor of its mount namespace; undefined if the engine gets no sandbox */
+function openSandbox({ files, command: [program = ''] }: EngineProcessOptions): number | undefined {
+  if (files === undefined) return undefined
+  try {
+    const namespace = createMountNamespace(engineSandbox(files, program))
+    if (namespace === undefined)
+      writeLogLine(`${new Date().toISOString()} the engine has no sandbox: mount namespaces are not available`)
+    return namespace
+  } catch (cause) {
+    throw new EngineError('MachineNotReady', `the engine's sandbox cannot be created: ${messageOf(cause)}`, { cause })
+  }
+}
+
 /** @throws EngineError `MachineNotReady` */
 export async function spawnEngine(options: EngineProcessOptions): Promise<ChildProcess> {
   if (!isMainThread)
@@ -50,19 +73,21 @@ export async function spawnEngine(options: EngineProcessOptions): Promise<ChildP
   const user = account && ['--reuid', `${account.uid}`, '--regid', `${account.gid}`, '--clear-groups']
   // If an ordinary user mounts in its own namespaces, this process has privileges there that the engine must not have.
   const privileges = [...(user ?? []), '--pdeathsig', deathSignal, '--ambient-caps', '-all', '--']
-  const engine = ['setpriv', ...privileges, ...command]
+  const sandbox = openSandbox(options)
+  const engine = [...(sandbox === undefined ? [] : ENTER_SANDBOX), 'setpriv', ...privileges, ...command]
   const [program = '', ...args] = cgroup === undefined ? engine : inCgroup(cgroup, engine)
   const child = spawn(program, args, {
     // In a session of its own, the engine does not receive Ctrl-C from the terminal. This process shuts it down cleanly.
     detached: true,
-    stdio: ['ignore', output, output],
+    stdio: ['ignore', output, output, sandbox ?? 'ignore'],
     // Our environment is not passed on, as it may contain credentials and variables that engines read.
     env: { PATH: process.env.PATH, TZ: 'UTC', ...environment },
   })
+  if (sandbox !== undefined) closeSync(sandbox)
   await new Promise<void>((resolve, reject) => {
     child.once('spawn', resolve)
     child.once('error', (cause) => {
-      const problem = `setpriv cannot be started (install util-linux): ${cause.message}`
+      const problem = `${program} cannot be started (install util-linux): ${cause.message}`
       reject(new EngineError('MachineNotReady', problem, { cause }))
     })
   })

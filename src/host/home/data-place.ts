@@ -5,6 +5,7 @@
 import { existsSync, mkdirSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import { canCreateOwnNamespaces, inOwnNamespaces } from '../../fuse/own-namespaces.ts'
 import { parseVolumeName } from '../../protocol/lsn.ts'
 import { UserError } from '../../system/user-error.ts'
 import type { Home } from './home.ts'
@@ -18,19 +19,21 @@ export interface DataPlace {
   readonly notice: string | null
 }
 
-const withoutMounts: MountingCommand = (command) => command
+/** Instances without a volume mount nothing, but an ordinary user needs namespaces for the sandboxes of engines. */
+const withoutMounts = async (): Promise<MountingCommand> =>
+  process.getuid?.() !== 0 && (await canCreateOwnNamespaces()) ? inOwnNamespaces : (command) => command
 
 /** The home exists, and may be new. @throws UserError when there are volumes, but file systems cannot be mounted */
 export async function findDataPlace(home: Home): Promise<DataPlace> {
   const { databases, control } = home
-  if (existsSync(databases)) return { mounting: withoutMounts, databases, notice: null }
+  if (existsSync(databases)) return { mounting: await withoutMounts(), databases, notice: null }
   try {
     return { mounting: await mountingCommand(home), databases: undefined, notice: null }
   } catch (error) {
     if (!(error instanceof UserError) || existsSync(control) || existsSync(home.peers)) throw error
     mkdirSync(databases, { mode: 0o711 })
     const notice = `data is kept in ordinary folders, because file systems cannot be mounted: ${error.message}`
-    return { mounting: withoutMounts, databases, notice }
+    return { mounting: await withoutMounts(), databases, notice }
   }
 }
 

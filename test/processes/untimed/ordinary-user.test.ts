@@ -1,18 +1,49 @@
 /** A region without root: instances mount in their own namespaces, and all processes run as the user that started the region. */
 import assert from 'node:assert/strict'
-import { readdirSync, readFileSync, statSync } from 'node:fs'
-import { join } from 'node:path'
+import { readdirSync, readFileSync, statSync, symlinkSync } from 'node:fs'
+import { basename, join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
+import { EngineError } from '../../../src/engine/interface/engine-error.ts'
+import { installMysql } from '../../../src/engine/mysql/installation/installation.ts'
+import { selectVersion } from '../../../src/engine/mysql/versions/versions.ts'
 import { signal } from '../../../src/system/processes.ts'
+import {
+  noOtherFiles,
+  noOtherSocket,
+  noSuperuserLogin,
+  POSTGRES_SANDBOX,
+  type SqlUser,
+} from '../../forbidden/sandbox.ts'
 import { foreignUser } from '../../foreign-user.ts'
 import { hasProgram } from '../../fuse-mounts.ts'
 import { OrdinaryUser } from '../../ordinary-user.ts'
+import { engineHome } from '../../postgres-instance.ts'
 import { RegionHome } from '../../region-home.ts'
 import { securityProblems } from '../../security-page.ts'
 import { until } from '../../waiting.ts'
 
 const found = await OrdinaryUser.find()
 const skip = typeof found === 'string' ? found : false
+
+const masterOf = (home: RegionHome, cluster = 'demo'): SqlUser => ({
+  home,
+  cluster,
+  async run(...statements) {
+    const client = await home.connect(cluster)
+    try {
+      for (const statement of statements) await client.query(statement)
+      return []
+    } finally {
+      await client.end()
+    }
+  },
+})
+
+async function succeeds(home: RegionHome, ...args: string[]): Promise<string> {
+  const { status, output } = await home.borealis(...args)
+  assert.equal(status, 0, output)
+  return output.trim()
+}
 
 describe('an ordinary user', { skip }, () => {
   const user = found as OrdinaryUser
@@ -74,15 +105,29 @@ describe('an ordinary user', { skip }, () => {
     assert.deepEqual([status, output.trim()], [0, '1000'])
   })
 
-  it('can create and delete clusters, and check their volumes', async () => {
-    for (const args of [
-      ['cluster', 'create', 'second'],
-      ['cluster', 'delete', 'second'],
-      ['volume', 'check', 'demo'],
-    ]) {
-      const { status, output } = await home.borealis(...args)
-      assert.equal(status, 0, output)
-    }
+  it('can query an earlier state with psql', async (t) => {
+    if (!(await hasProgram('psql'))) return t.skip('psql is not installed')
+    assert.equal(await succeeds(home, 'psql', 'demo', '--at', 'now', '-Atc', 'SELECT count(*) FROM filled'), '1000')
+  })
+
+  it('can create and delete clusters, which SQL keeps apart, and check their volumes', async (t) => {
+    await succeeds(home, 'cluster', 'create', 'second')
+    for (const { name, check } of [...POSTGRES_SANDBOX, noOtherSocket])
+      await t.test(`the master user cannot ${name}`, () => check(masterOf(home)))
+    await succeeds(home, 'cluster', 'delete', 'second')
+    await succeeds(home, 'volume', 'check', 'demo')
+  })
+
+  it('runs MySQL in a sandbox', async (t) => {
+    const mysql = await installMysql(engineHome, selectVersion().name, undefined).catch((error: unknown) => {
+      if (!(error instanceof EngineError)) throw error
+      t.skip(error.message)
+    })
+    if (mysql === undefined) return
+    symlinkSync(mysql.folder, join(home.root, 'engines', basename(mysql.folder)))
+    await succeeds(home, 'cluster', 'create', 'shop', '--engine', 'mysql')
+    await noOtherFiles.check(masterOf(home, 'shop'))
+    await succeeds(home, 'cluster', 'delete', 'shop')
   })
 
   it('can replace the file server under the running engine', async () => {
@@ -137,6 +182,9 @@ describe('an ordinary user', { skip }, () => {
     const { rows: settings } = await client.query(`SELECT current_setting('full_page_writes') AS pages`)
     assert.deepEqual(settings, [{ pages: 'on' }])
     await client.end()
+    await succeeds(plain, 'cluster', 'create', 'second')
+    await noSuperuserLogin.check(masterOf(plain))
+    await succeeds(plain, 'cluster', 'delete', 'second')
     for (const args of [
       ['instance', 'create', 'demo'],
       ['cluster', 'branch', 'demo', 'copy'],
@@ -155,7 +203,10 @@ describe('an ordinary user', { skip }, () => {
       return now.pid !== pid && now.state === 'available'
     })
     await plain.down()
-    await plain.up()
+    // Like a host that permits namespaces but has no /dev/fuse.
+    const restarted = await plain.borealisThrough(user.through, 'up', '--detach', '--memory-mib', '128')
+    assert.equal(restarted.status, 0, restarted.output)
+    await noOtherFiles.check(masterOf(plain))
     const again = await plain.connect()
     assert.equal((await again.query('SELECT FROM filled')).rowCount, 1000)
     await again.end()

@@ -2,18 +2,20 @@
 
 import type { ChildProcess } from 'node:child_process'
 import { readFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Account } from '../../../system/account.ts'
 import type { Cgroup } from '../../../system/cgroup.ts'
 import { below, inItsFolder, removeEntry, resolveFolder } from '../../../system/confined-files.ts'
 import { createOwned } from '../../../system/owned-files.ts'
 import { isAlive, processesIn } from '../../../system/processes.ts'
+import { isWithin } from '../../../system/sandbox-layout.ts'
 import { messageOf } from '../../../system/user-error.ts'
 import type { EnginePaths, EngineState } from '../../interface/database-engine.ts'
 import { EngineError } from '../../interface/engine-error.ts'
 import { mayBecome } from '../../interface/engine-transitions.ts'
 import { spawnEngine } from '../../process/engine-process.ts'
+import type { EngineFiles } from '../../process/engine-sandbox.ts'
 import { PROCESS_FILE } from '../files/data-directory.ts'
 import { socketFile } from '../files/socket-file.ts'
 import type { MysqlInstallation } from '../installation/installation.ts'
@@ -27,6 +29,14 @@ export interface ServerOptions {
   readonly paths: EnginePaths
   readonly account: Account | undefined
   readonly cgroup: Cgroup | undefined
+  /** The home of the instance's region, which the server must not see. Default: it gets no sandbox. */
+  readonly home?: string
+}
+
+/** A server that is installed outside the home may need any file of the host, so it gets no sandbox. */
+function visibleFiles({ installation: { folder, server }, paths, home }: ServerOptions): EngineFiles | undefined {
+  if (home === undefined || !isWithin(server[0], folder)) return undefined
+  return { home, readOnly: [folder], writable: [dirname(paths.data), paths.run, paths.logs, paths.temporary] }
 }
 
 type Use<T> = (query: Query) => Promise<T>
@@ -113,7 +123,8 @@ export class MysqlServer {
     const log = await createOwned(startupLog(paths.logs), undefined, 0o640)
     try {
       const command = [...installation.server, `--defaults-file=${optionFile(paths.run)}`]
-      return await spawnEngine({ command, account, cgroup, deathSignal: 'KILL', output: log.fd })
+      const files = visibleFiles(this.#options)
+      return await spawnEngine({ command, account, cgroup, files, deathSignal: 'KILL', output: log.fd })
     } finally {
       await log.close()
     }

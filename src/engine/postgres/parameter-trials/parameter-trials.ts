@@ -19,7 +19,7 @@ const TRIAL_FOLDER = 't'
 
 export async function openTriedParameters(
   { name, paths, address, memoryBytes, minMemoryBytes, credentials, authorityCertificate, volume }: EngineInstance,
-  { binaries, dataDirectory, account, cgroup }: ServerOptions,
+  { binaries, dataDirectory, account, cgroup, home }: ServerOptions,
   onError: (error: unknown) => void,
 ): Promise<TriedParameters> {
   const { version } = binaries
@@ -47,7 +47,7 @@ export async function openTriedParameters(
     },
     withStarts: (use) =>
       withTrialStarts(
-        { binaries, account, cgroup, folder: trialFolder },
+        { binaries, account, cgroup, home, folder: trialFolder },
         {
           name: `${name}-try`,
           address: '',

@@ -18,7 +18,7 @@ import { PostgresServer, type ServerOptions } from '../process/postgres-server.t
 /** @returns why the engine does not start; undefined if it does @throws Error if the test itself fails */
 export type TryStart = (parameters: Parameters) => Promise<string | undefined>
 
-export interface TrialOptions extends Pick<ServerOptions, 'binaries' | 'account' | 'cgroup'> {
+export interface TrialOptions extends Pick<ServerOptions, 'binaries' | 'account' | 'cgroup' | 'home'> {
   /** A local folder that is only used for trials, in one that only the supervisor's user can change. */
   readonly folder: string
 }

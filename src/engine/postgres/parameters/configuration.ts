@@ -238,6 +238,23 @@ export const identText = (user: string, volume: string, localUser?: string): str
     '',
   ].join('\n')
 
+/**
+ * Writes pg_ident.conf, which does not depend on anything that `reconfigure` changes.
+ * @param user the operating system user that peer authentication accepts
+ */
+export function writeIdent(
+  { isPrivate, volume, localUser }: Configuration,
+  { run }: InstanceFolders,
+  account: Account | undefined,
+  user = currentUserName(),
+): Promise<void> {
+  const text = isPrivate ? `instance "${user}" all\n` : identText(user, volume, localUser)
+  return replaceOwned(identFile(run), text, account)
+}
+
+/** A name that no user can have, as colons separate the fields of /etc/passwd. */
+export const NO_USER = ':'
+
 /** @throws EngineError `BadParameter` if the configuration is invalid; then nothing has been written */
 export async function writeConfiguration(
   configuration: Configuration,
@@ -270,13 +287,8 @@ export async function writeConfiguration(
     for (const path of [readerCertificateFile(run), readerKeyFile(run)]) await removeEntry(inItsFolder(path))
   }
   const { tlsOnly, localUser, iamLogins, isClosed = false } = configuration
-  if (configuration.isPrivate) {
-    await write(hbaFile(run), PRIVATE_HBA)
-    await write(identFile(run), `instance "${currentUserName()}" all\n`)
-  } else {
-    await write(hbaFile(run), isClosed ? CLOSED_HBA : hbaText(tlsOnly, localUser, iamLogins))
-    await write(identFile(run), identText(currentUserName(), configuration.volume, localUser))
-  }
+  if (configuration.isPrivate) await write(hbaFile(run), PRIVATE_HBA)
+  else await write(hbaFile(run), isClosed ? CLOSED_HBA : hbaText(tlsOnly, localUser, iamLogins))
   await write(join(run, SETTINGS_FILE), JSON.stringify(auroraSettingsOf(configuration, options)))
   await write(configurationFile(folders), configurationText(configuration, options, folders))
 }

@@ -1,10 +1,11 @@
 /** Starts, stops and configures a PostgreSQL server on a data directory. */
 
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Account } from '../../../system/account.ts'
 import type { Cgroup } from '../../../system/cgroup.ts'
 import { below, inItsFolder, removeEntry, resolveFolder } from '../../../system/confined-files.ts'
+import { privateSocketPath } from '../../../system/confined-socket.ts'
 import { messageOf } from '../../../system/user-error.ts'
 import { checkReachable } from '../../files/reachable-paths.ts'
 import { EngineError } from '../../interface/engine-error.ts'
@@ -29,16 +30,20 @@ import {
   type Configuration,
   configurationFile,
   type InstanceFolders,
+  NO_USER,
   type Primary,
   socketFile,
   writeConfiguration,
+  writeIdent,
 } from '../parameters/configuration.ts'
 import { outputPluginLibraries } from '../parameters/output-plugins.ts'
 import type { PlanEntry } from '../plans/captured-plan.ts'
 import { hasLibraries, hasOldIndexes, updateCollations } from '../sql/collation-versions.ts'
 import { isDatabaseClosed, isNotAccepting, type Query, reopenDatabase, withSession } from '../sql/session.ts'
 import { Postmaster } from './postmaster.ts'
+import { makeSocketPrivate } from './private-socket.ts'
 import { Promotion, promotionSettings } from './promotion.ts'
+import { type ReplicationLag, readLag } from './replication-lag.ts'
 
 export type StopMode = 'smart' | 'fast' | 'immediate' | 'kill'
 
@@ -58,19 +63,12 @@ export interface ServerOptions {
   readonly account: Account | undefined
   /** The engine's cgroup; default: that of this process. */
   readonly cgroup?: Cgroup | undefined
+  /** The home of the instance's region, which the server must not see. Default: it gets no sandbox and no private socket. */
+  readonly home?: string | undefined
   /** Receives plans that sessions capture for query plan management. */
   readonly onPlan?: ((entry: PlanEntry) => void) | undefined
   /** Receives what is logged while executions are captured for recommendations. */
   readonly capture?: CaptureListener | undefined
-}
-
-export interface ReplicationLag {
-  /** Whether the standby receives WAL. It may replay without being connected. */
-  readonly streaming: boolean
-  readonly receivedLsn: string | null
-  readonly replayedLsn: string | null
-  /** The age of the last replayed transaction; 0 if the standby is connected and has replayed everything. */
-  readonly lagMs: number
 }
 
 /** Long, because a recovery that is interrupted has to start again. */
@@ -256,7 +254,7 @@ export class PostgresServer {
   async #prepare(
     configuration: Configuration,
   ): Promise<{ readonly postmaster: Postmaster; readonly promotion: Promotion | undefined }> {
-    const { binaries, folders, account, cgroup, onPlan, capture } = this.#options
+    const { binaries, folders, account, cgroup, home, onPlan, capture } = this.#options
     await checkDataDirectory(this.#options.dataDirectory, binaries.version)
     const dataDirectory = await resolveFolder(below(this.#options.dataDirectory))
     await clearStalePid(dataDirectory)
@@ -268,14 +266,16 @@ export class PostgresServer {
     const isPromoted = !isStandby && this.#mayPromote && (await mayRecoverByPromotion(dataDirectory))
     this.#startsByPromotion = isPromoted
     await this.#writeConfiguration(configuration)
+    await writeIdent(configuration, folders, account, this.#needsPrivateSocket ? NO_USER : undefined)
     await setStandby(dataDirectory, isStandby || isPromoted, account, folders.temporary)
     // `clearStalePid` has ensured that no engine uses these files.
     const socket = socketFile(folders, configuration.port)
-    for (const path of [socket, `${socket}.lock`]) await removeEntry(inItsFolder(path))
+    for (const path of [socket, `${socket}.lock`, privateSocketPath(socket)]) await removeEntry(inItsFolder(path))
     await checkReachable([binaries.postgres, dataDirectory, join(folders.run, '.'), folders.logs], account)
     await pruneLogs(folders.logs, Date.now())
     this.#packageRequests?.close()
     this.#packageRequests = await PackageRequests.open({ binaries, dataDirectory, runFolder: folders.run, account })
+    const writable = [dirname(this.#options.dataDirectory), folders.run, folders.logs, folders.temporary ?? folders.run]
     const postmaster = await Postmaster.start({
       program: binaries.postgres,
       configurationFile: configurationFile(folders),
@@ -285,6 +285,7 @@ export class PostgresServer {
       logRotation: logRotation(configuration.parameters),
       account,
       cgroup,
+      files: home === undefined ? undefined : { home, readOnly: [binaries.folder], writable },
       onPlan,
       capture,
       settings: isPromoted ? promotionSettings(binaries.version.major, configuration.cachesPages) : {},
@@ -317,14 +318,21 @@ export class PostgresServer {
     }
   }
 
+  get #needsPrivateSocket(): boolean {
+    return this.#options.home !== undefined && this.#options.account === undefined
+  }
+
   async #waitUntilReady(
     postmaster: Postmaster,
     promotion: Promotion | undefined,
     begin: Use<unknown>,
     deadlineMs: number,
   ): Promise<void> {
+    let canLogIn = !this.#needsPrivateSocket
     for (const end = performance.now() + deadlineMs; performance.now() < end; await pause(READY_POLL_MS)) {
       this.#checkStarting()
+      canLogIn ||= await makeSocketPrivate(this.#options, postmaster, this.#configuration!)
+      if (!canLogIn) continue
       if (promotion !== undefined && !(await promotion.poll())) continue
       if (await this.#isReady(postmaster, begin)) return
     }
@@ -465,21 +473,7 @@ export class PostgresServer {
   }
 
   /** The replication lag of a standby. @throws EngineError `WrongState` on a primary */
-  async lag(): Promise<ReplicationLag> {
-    const [row] = await this.session((query) =>
-      query(`
-        SELECT pg_is_in_recovery() AS standby,
-          pg_last_wal_receive_lsn()::text AS received,
-          pg_last_wal_replay_lsn()::text AS replayed,
-          coalesce(extract(epoch FROM now() - pg_last_xact_replay_timestamp()) * 1000, 0)::float8 AS age,
-          EXISTS (SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming') AS streaming`),
-    )
-    if (row?.standby !== true)
-      throw new EngineError('WrongState', 'PostgreSQL is a primary, which has no replication lag')
-    const streaming = row.streaming === true
-    const receivedLsn = row.received as string | null
-    const replayedLsn = row.replayed as string | null
-    const upToDate = streaming && receivedLsn === replayedLsn
-    return { streaming, receivedLsn, replayedLsn, lagMs: upToDate ? 0 : Math.max(0, Number(row.age)) }
+  lag(): Promise<ReplicationLag> {
+    return this.session(readLag)
   }
 }

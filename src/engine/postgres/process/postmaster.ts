@@ -10,6 +10,7 @@ import type { Cgroup } from '../../../system/cgroup.ts'
 import { createOwned } from '../../../system/owned-files.ts'
 import { childrenOf, isAlive, killAll, processesIn, signal } from '../../../system/processes.ts'
 import { spawnEngine } from '../../process/engine-process.ts'
+import type { EngineFiles } from '../../process/engine-sandbox.ts'
 import type { CaptureListener } from '../logs/captured-entries.ts'
 import type { LogRotation } from '../logs/log-files.ts'
 import { lastLogMessage, startupLog } from '../logs/log-folder.ts'
@@ -31,6 +32,7 @@ export interface PostmasterOptions {
   readonly account: Account | undefined
   /** The engine's cgroup; default: that of this process. */
   readonly cgroup?: Cgroup | undefined
+  readonly files: EngineFiles | undefined
   /** Settings for this start only, which override the configuration file. */
   readonly settings?: Readonly<Record<string, string>>
   readonly onPlan?: ((entry: PlanEntry) => void) | undefined
@@ -109,6 +111,7 @@ export class Postmaster {
         command: [options.program, '-D', options.dataDirectory, ...settingArguments],
         account: options.account,
         cgroup: options.cgroup,
+        files: options.files,
         deathSignal: 'QUIT',
         output: log.fd,
         environment: ldapEnvironment(authorityFile(options.runFolder)),

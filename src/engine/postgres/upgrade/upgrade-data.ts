@@ -8,7 +8,7 @@
  * 4. After the first start with the new release, `completeUpgrade` does what needs a running server.
  */
 
-import { mkdir } from 'node:fs/promises'
+import { mkdir, readdir } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import {
   below,
@@ -20,6 +20,7 @@ import {
   removeEntry,
 } from '../../../system/confined-files.ts'
 import { createOwned, makeOwnedFolder, replaceOwned } from '../../../system/owned-files.ts'
+import { enginesFolder } from '../../installation/engines-folder.ts'
 import type { EngineInstance } from '../../interface/database-engine.ts'
 import { EngineError } from '../../interface/engine-error.ts'
 import { walFileBytes } from '../files/control-file.ts'
@@ -86,9 +87,10 @@ async function examine(
   { binaries }: EarlierPrograms,
   target: PostgresBinaries,
 ): Promise<EarlierData> {
-  const { name, paths, account, cgroup, address, memoryBytes, credentials, authorityCertificate, volume } = instance
+  const { name, home, paths, account, cgroup, address, memoryBytes, credentials, authorityCertificate, volume } =
+    instance
   const controlFile = await readControlFile(paths.data)
-  const server = new PostgresServer({ binaries, dataDirectory: paths.data, folders: paths, account, cgroup })
+  const server = new PostgresServer({ binaries, dataDirectory: paths.data, folders: paths, account, cgroup, home })
   const parameters = withPrimarySettings({}, primarySettings(controlFile))
   await server.start({
     ...{ name, address: '', port: address.port, memoryBytes, certificate: credentials, authorityCertificate, volume },
@@ -165,7 +167,11 @@ export async function upgradeData(
   // Physical slots belong to readers, which start anew; there are no logical ones.
   await removeSlots(paths.data)
   const to = join(folder, 'data')
-  const options = { account, cgroup, folder, runFolder: paths.run }
+  // Programs of several installations run, which may be links, and the dynamic loader needs `/proc/self/exe` for each.
+  const engines = enginesFolder(home)
+  const readOnly = [engines, ...(await readdir(engines)).map((name) => join(engines, name)), '/proc']
+  const files = { home, readOnly, writable: [paths.instance, dirname(paths.data)] }
+  const options = { account, cgroup, files, folder, runFolder: paths.run }
   await createEmpty(target, to, data.format, options)
   await addFunctions(target, to, options)
   await openToOwner(paths.data, account)

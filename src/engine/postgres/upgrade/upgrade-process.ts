@@ -11,11 +11,13 @@ import { inItsFolder, readText, removeEntry } from '../../../system/confined-fil
 import { createOwned } from '../../../system/owned-files.ts'
 import { EngineError } from '../../interface/engine-error.ts'
 import { spawnEngine } from '../../process/engine-process.ts'
+import type { EngineFiles } from '../../process/engine-sandbox.ts'
 import { SESSION_OPTIONS } from '../sql/session.ts'
 
 export interface UpgradeProcessOptions {
   readonly account: Account | undefined
   readonly cgroup: Cgroup | undefined
+  readonly files: EngineFiles
   /** The working directory, which belongs to the account. */
   readonly folder: string
   /** The instance's folder for files that only it can read. */
@@ -51,7 +53,7 @@ const asNamedUser = ({ uid, gid }: Account, users: string, command: readonly str
 /** @throws EngineError `TimedOut`, `MachineNotReady` */
 export async function runUpgradeProcess(
   command: readonly [string, ...string[]],
-  { account, cgroup, folder, runFolder, deadlineMs, input = '/dev/null' }: UpgradeProcessOptions,
+  { account, cgroup, files, folder, runFolder, deadlineMs, input = '/dev/null' }: UpgradeProcessOptions,
 ): Promise<UpgradeProcessEnd> {
   // Not in a folder of the engine: `mount` follows links.
   const users = join(dirname(runFolder), USERS_FILE)
@@ -68,6 +70,7 @@ export async function runUpgradeProcess(
       command: account === undefined ? whole : asNamedUser(account, users, whole),
       account: undefined,
       cgroup,
+      files,
       deathSignal: 'KILL',
       output: output.fd,
       environment: { PGOPTIONS: SESSION_OPTIONS },
