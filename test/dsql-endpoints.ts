@@ -56,7 +56,12 @@ export class DsqlEndpoints implements AsyncDisposable {
 
   /** @param names further names and addresses for the certificate */
   static async start(...names: readonly string[]): Promise<DsqlEndpoints> {
-    const started = new DsqlEndpoints(await DsqlCluster.start({ catalog: () => new Catalog() }))
+    return DsqlEndpoints.serve(await DsqlCluster.start({ catalog: () => new Catalog() }), names)
+  }
+
+  /** Adds endpoints to a cluster, which then stops with them. */
+  static async serve(cluster: DsqlCluster<Catalog>, names: readonly string[] = []): Promise<DsqlEndpoints> {
+    const started = new DsqlEndpoints(cluster)
     try {
       await started.#startServices(names)
     } catch (error) {

@@ -3,7 +3,7 @@ import { after, before, it } from 'node:test'
 import type pg from 'pg'
 import { DsqlEndpoints } from '../dsql-endpoints.ts'
 
-/** The conflicts as clients see them, on a cluster of their own. */
+/** Conflicts and notices as clients see them, on a cluster of their own. */
 export function endpointTests(): void {
   let endpoints: DsqlEndpoints
   let clients: readonly [pg.Client, pg.Client]
@@ -28,13 +28,13 @@ export function endpointTests(): void {
     for (const client of clients) assert.equal((await client.query(check)).rowCount, expected, check)
   }
 
-  it('a parent is deleted while its child is inserted', async () => {
+  it('one side gets 40001 when a parent is deleted while its child is inserted', async () => {
     const orphans = 'SELECT FROM member WHERE team NOT IN (SELECT id FROM team)'
     await secondFails('DELETE FROM team WHERE id = 1', 'INSERT INTO member (team) VALUES (1)', orphans, 0)
     await secondFails('INSERT INTO member (team) VALUES (2)', 'DELETE FROM team WHERE id = 2', orphans, 0)
   })
 
-  it('the same unique value is inserted twice', () =>
+  it('one side gets 40001 when the same unique value is inserted twice', () =>
     secondFails(
       `INSERT INTO team VALUES (4, 'a')`,
       `INSERT INTO team VALUES (5, 'a')`,
@@ -42,8 +42,27 @@ export function endpointTests(): void {
       1,
     ))
 
-  it('one row is selected FOR UPDATE on both sides', () => {
+  it('one side gets 40001 when one row is selected FOR UPDATE on both sides', () => {
     const lock = 'SELECT FROM team WHERE id = 3 FOR UPDATE'
     return secondFails(lock, lock, lock, 1)
+  })
+
+  it('DDL that AWS refuses works, with a notice', async () => {
+    const [client] = clients
+    const notices: string[] = []
+    client.on('notice', ({ severity, message }) => notices.push(`${severity} ${message?.split(':')[0]}`))
+    await client.query('CREATE TABLE "Used" (id int PRIMARY KEY, "using" int, spare int)')
+    for (const [statement, expected] of Object.entries({
+      'CREATE INDEX ASYNC /* USING */ "USING" ON "Used" ("using" NULLS FIRST)': [],
+      'CREATE INDEX ASYNC ON "Used" using BTREE (spare DESC)': ['USING btree in CREATE INDEX', 'DESC in index keys'],
+      'ALTER TABLE "Used" DROP spare': [],
+      'ALTER TABLE "Used" DROP COLUMN id': ['dropping the primary key column "id"'],
+    })) {
+      await client.query(statement)
+      assert.deepEqual(
+        notices.splice(0),
+        expected.map((subject) => `NOTICE AWS refuses ${subject}`),
+      )
+    }
   })
 }

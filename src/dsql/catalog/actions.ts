@@ -20,24 +20,26 @@ interface DdlFields {
   readonly time: string
 }
 
-interface JobFields extends DdlFields {
+/** The fields with which a job is run. */
+export interface JobRun {
   readonly jobId: string
+  /** The result of the sender's check of the rows. Without it, every server does the job's work. */
+  readonly validation?: { readonly failure: string | null }
+  /** Makes an index fail unless its entries fit without compression. Senders with version 1 of the catalog omit it. */
+  readonly checksEntries?: true
+}
+
+interface JobFields extends DdlFields, JobRun {
   /** The table, as the statement names it. */
   readonly relation: string
 }
 
 /** Objects are named, because their OIDs differ between servers. Numbers that may exceed 53 bits are text. */
 export type CatalogAction =
-  | ({ readonly kind: 'ddl' } & DdlFields)
+  | ({ readonly kind: 'ddl'; readonly readsRows?: true } & DdlFields)
   | ({ readonly kind: 'create-index' } & JobFields)
   | ({ readonly kind: 'validate-constraint'; readonly constraint: string } & JobFields)
-  | {
-      readonly kind: 'run-job'
-      readonly jobId: string
-      readonly time: string
-      /** The result of the sender's validation of a constraint. Without it, every server does the job's work. */
-      readonly validation?: { readonly failure: string | null }
-    }
+  | ({ readonly kind: 'run-job'; readonly time: string } & JobRun)
   | {
       readonly kind: 'map-role'
       readonly session: SessionState
@@ -57,6 +59,8 @@ export interface ActionResult {
   readonly isBlocked?: boolean
   /** False for DDL such as `DROP TABLE IF EXISTS` without the table. */
   readonly hasEffect?: boolean
+  /** The reason why a job has failed within the action. */
+  readonly jobFailure?: string
   /** The local OID of the sequence; missing if none has the name. */
   readonly oid?: string
   readonly first?: string
@@ -64,7 +68,7 @@ export interface ActionResult {
   readonly increment?: string
 }
 
-export type Submitter = Pick<TransactionProcessor, 'catchUp' | 'submit'>
+export type Submitter = Pick<TransactionProcessor, 'catchUp' | 'submit' | 'withPriority'>
 
 /** An action without a transaction is only refused if DDL commits in the same few milliseconds. */
 const SUBMIT_TRIES = 10
@@ -79,17 +83,20 @@ export class ActionResults {
 
   /**
    * @param commit resolves when this server has applied the additions
+   * @param finalAction see `Action.finalPayload`
    * @throws BackendError if the action has failed
    */
   async run(
     action: CatalogAction,
     changesSchema: boolean,
     commit: (additions: Additions) => Promise<void>,
+    finalAction?: () => Promise<CatalogAction>,
   ): Promise<ActionResult> {
     const payload: ActionPayload = { ...action, id: randomUUID() }
+    const finalPayload = finalAction && (async () => ({ ...(await finalAction()), id: payload.id }))
     this.#awaited.set(payload.id, undefined)
     try {
-      await commit({ action: { changesSchema, payload } })
+      await commit({ action: { changesSchema, payload, ...(finalPayload && { finalPayload }) } })
       const result = this.#awaited.get(payload.id)
       if (result === undefined) throw new DsqlError('Broken', 'an action was committed, but not applied')
       if (result.error !== undefined) throw new BackendError(result.error)

@@ -42,7 +42,7 @@ export class CatalogServices {
     const { results, sequenceResets } = applied
     this.#connection = connection
     this.#jobs = new JobRunner({ processor, postgres, results, connection, log })
-    this.#definitions = new Definitions({ postgres, results, onJobSubmitted: () => this.#jobs.wake() })
+    this.#definitions = new Definitions({ processor, postgres, results, onJobSubmitted: () => this.#jobs.wake() })
     this.#requests = new RequestServer(() =>
       this.#handler(
         new SequenceSession({

@@ -5,19 +5,27 @@ import type { TextRow } from '../interface/transaction.ts'
 import { actionStatements } from './action-statements.ts'
 import { type ActionPayload, type ActionResult, ActionResults } from './actions.ts'
 import { CatalogServices, type ServiceOptions } from './catalog-services.ts'
-import { installationSql } from './install.ts'
-import { keysOf } from './key-messages.ts'
+import { CATALOG_VERSION, installationSql, upgradeSql } from './install.ts'
+import { keysOf, REAPPLY_MESSAGE_PREFIX } from './key-messages.ts'
 
 const BLOCKED_PAUSE_SECONDS = 0.1
+/** Sessions are terminated at once. Only a snapshot of PostgreSQL or an operator can stay in the way for these 30 s. */
+const BLOCKED_TRIES = 300
 
 async function applyAction(payload: unknown, connection: SqlConnection): Promise<ActionResult> {
-  for (;;) {
+  for (let tries = 0; tries < BLOCKED_TRIES; tries++) {
     const [[text] = []] = await connection.query('SELECT pg_dsql.apply_action($1)', [JSON.stringify(payload)])
     const result: ActionResult = JSON.parse(text as string)
     if (!result.isBlocked) return result
     // A simple query also closes the portal of the attempt, whose snapshot is as old as those that are in the way.
     await connection.query(`SELECT pg_sleep(${BLOCKED_PAUSE_SECONDS})`)
   }
+  throw new DsqlError('Unavailable', 'an old snapshot on this server keeps an index from being built')
+}
+
+async function installedVersion(connection: SqlConnection): Promise<number> {
+  const [[name] = []] = await connection.query(`SELECT to_regproc('pg_dsql.catalog_version')`)
+  return name === null ? 1 : Number(await connection.query('SELECT pg_dsql.catalog_version()'))
 }
 
 export class Catalog implements CatalogHooks {
@@ -29,6 +37,11 @@ export class Catalog implements CatalogHooks {
     await connection.query(installationSql())
   }
 
+  async upgrade(connection: SqlConnection): Promise<void> {
+    // One query is one transaction.
+    if ((await installedVersion(connection)) < CATALOG_VERSION) await connection.query(upgradeSql())
+  }
+
   /** Deferred foreign keys take their locks first. */
   sealStatements([walPosition, catalogWrites]: TextRow): readonly string[] {
     if (!/^[0-9A-F]+\/[0-9A-F]+ \d+$/.test(`${walPosition} ${catalogWrites}`))
@@ -37,7 +50,7 @@ export class Catalog implements CatalogHooks {
   }
 
   inspect({ messages }: DecodedTransaction): Additions {
-    return keysOf(messages)
+    return { ...keysOf(messages), isReapplied: messages.some(({ prefix }) => prefix === REAPPLY_MESSAGE_PREFIX) }
   }
 
   async apply(payload: unknown, connection: SqlConnection): Promise<void> {

@@ -1,5 +1,8 @@
-/** Turns the DDL of a session into an action, which is tried at once and committed with the session's transaction. */
-import type { RangeVar } from 'libpg-query'
+/**
+ * Turns the DDL of a session into an action, which is committed with the session's transaction. No action gets into the journal
+ * without a trial on this processor, so an error of any class only fails the statement or its job.
+ */
+import type { Additions } from '../interface/catalog-hooks.ts'
 import { BackendError } from '../interface/dsql-error.ts'
 import type { PostgresAddress } from '../interface/server-options.ts'
 import type { Transaction, TransactionConnection } from '../interface/transaction.ts'
@@ -7,8 +10,9 @@ import { BackendConnection } from '../processor/backend-connection.ts'
 import { CONNECTION_SETTINGS } from '../processor/postgres-settings.ts'
 import { SqlStateError } from '../rules/errors.ts'
 import type { Definition } from '../rules/statement.ts'
-import { bodiesOf, bodyOf, type NodeType, typeOf } from '../rules/syntax-tree.ts'
-import type { ActionResult, ActionResults, CatalogAction, SessionState } from './actions.ts'
+import { bodiesOf, bodyOf, type NodeType, relationName, typeOf } from '../rules/syntax-tree.ts'
+import type { ActionResult, ActionResults, CatalogAction, SessionState, Submitter } from './actions.ts'
+import { awsNotices } from './aws-notices.ts'
 import { newIdentifier } from './identifier.ts'
 
 export type DdlRequest = Definition & { readonly text: string }
@@ -25,6 +29,7 @@ export interface PreparedDdl {
 }
 
 export interface DefinitionDependencies {
+  readonly processor: Submitter
   readonly postgres: PostgresAddress
   readonly results: ActionResults
   readonly onJobSubmitted: () => void
@@ -38,8 +43,9 @@ const TRIAL_SETTINGS = {
   lock_timeout: '20ms',
 }
 
+const LOCK_NOT_AVAILABLE = '55P03'
 /** A lock that is not free, a deadlock, and a backend that was terminated because it blocked the applier. */
-const BLOCKED = ['55P03', '40P01', '57P01']
+const BLOCKED = [LOCK_NOT_AVAILABLE, '40P01', '57P01']
 
 /** Statements that fold constants, compute a default or check rows. */
 const EVALUATING: readonly NodeType[] = [
@@ -50,9 +56,6 @@ const EVALUATING: readonly NodeType[] = [
   'CreateSchemaStmt',
 ]
 
-const nameOf = ({ catalogname, schemaname, relname }: RangeVar = {}): string =>
-  [catalogname, schemaname, relname].flatMap((part) => (part ? `"${part.replaceAll('"', '""')}"` : [])).join('.')
-
 function actionOf(request: DdlRequest, session: SessionState): CatalogAction {
   if (request.kind === 'role-mapping') {
     const { action, role, arn } = request
@@ -60,19 +63,36 @@ function actionOf(request: DdlRequest, session: SessionState): CatalogAction {
   }
   const mayEvaluate = EVALUATING.includes(typeOf(request.tree))
   const fields = { session, sql: request.text, mayEvaluate, time: new Date().toISOString() }
+  if (typeOf(request.tree) === 'VacuumStmt') return { kind: 'ddl', ...fields, readsRows: true }
   if (!request.isAsync) return { kind: 'ddl', ...fields }
   const index = bodyOf(request.tree, 'IndexStmt')
   if (index !== undefined)
-    return { kind: 'create-index', ...fields, jobId: newIdentifier(), relation: nameOf(index.relation) }
+    return {
+      kind: 'create-index',
+      ...fields,
+      jobId: newIdentifier(),
+      relation: relationName(index.relation),
+      checksEntries: true,
+    }
   const { relation, cmds } = bodyOf(request.tree, 'AlterTableStmt') ?? {}
   const constraint = bodiesOf(cmds, 'AlterTableCmd')[0]?.name ?? ''
-  return { kind: 'validate-constraint', ...fields, jobId: newIdentifier(), relation: nameOf(relation), constraint }
+  return {
+    kind: 'validate-constraint',
+    ...fields,
+    jobId: newIdentifier(),
+    relation: relationName(relation),
+    constraint,
+  }
 }
 
 /** Removes what refers to the functions that have run the statement. Their internal position is the client's position. */
 function forClient({ W: _context, q, p, P: _position, ...fields }: Notice, action: CatalogAction): Notice {
   return p !== undefined && 'sql' in action && q === action.sql ? { ...fields, P: p } : fields
 }
+
+/** Adds the failure of a job in the trial to its action, so that no server repeats the work. */
+const withOutcome = (action: CatalogAction, { jobFailure }: ActionResult): CatalogAction =>
+  jobFailure !== undefined && 'jobId' in action ? { ...action, validation: { failure: jobFailure } } : action
 
 async function readSession(connection: TransactionConnection): Promise<SessionState> {
   const [[hex] = []] = await connection.query('SELECT pg_catalog.dsql_session()')
@@ -98,16 +118,20 @@ export class Definitions {
     const { results, onJobSubmitted } = this.#dependencies
     const action = actionOf(request, await readSession(connection))
     const notices: Notice[] = []
-    const trial = this.#lastTrial.then(() => this.#try(action, notices))
-    this.#lastTrial = trial.catch(() => {})
-    if ((await trial).hasEffect === false) return { notices, commit: (transaction) => transaction.commit() }
+    const tried = await this.#inTurn((trial) => this.#try(trial, action, notices)).catch((error: unknown) => {
+      if (!(error instanceof BackendError && BLOCKED.includes(error.code))) throw error
+    })
+    if (request.kind === 'ddl') notices.push(...(await awsNotices(request, connection)))
+    if (tried?.hasEffect === false) return { notices, commit: (transaction) => transaction.commit() }
     // Neither ANALYZE nor AWS IAM GRANT changes what a running transaction relies on.
     const changesSchema = request.kind === 'ddl' && typeOf(request.tree) !== 'VacuumStmt'
     return {
       ...('jobId' in action && { jobId: action.jobId }),
       notices,
       commit: async (transaction) => {
-        await results.run(action, changesSchema, (additions) => transaction.commit(additions))
+        const commit = (additions: Additions): Promise<void> => transaction.commit(additions)
+        if (tried === undefined) await results.run(action, changesSchema, commit, () => this.#tryWithPriority(action))
+        else await results.run(withOutcome(action, tried), changesSchema, commit)
         if ('jobId' in action) onJobSubmitted()
       },
     }
@@ -119,27 +143,53 @@ export class Definitions {
     this.#connection = undefined
   }
 
-  /**
-   * Runs an action and rolls it back, so that the client gets errors at once, and the journal gets no statement that fails or
-   * does nothing. DDL never waits for other transactions: if one is in the way, only the appliers run the statement.
-   */
-  async #try(action: CatalogAction, notices: Notice[]): Promise<ActionResult> {
-    this.#connection ??= await BackendConnection.open(this.#dependencies.postgres, TRIAL_SETTINGS, () => {
-      this.#connection = undefined
+  #inTurn<Result>(run: (connection: BackendConnection) => Promise<Result>): Promise<Result> {
+    const turn = this.#lastTrial.then(async () => {
+      this.#connection ??= await BackendConnection.open(this.#dependencies.postgres, TRIAL_SETTINGS, () => {
+        this.#connection = undefined
+      })
+      try {
+        return await run(this.#connection)
+      } finally {
+        if (this.#isClosed) this.close()
+      }
     })
-    const connection = this.#connection
+    this.#lastTrial = turn.catch(() => {})
+    return turn
+  }
+
+  /** Repeats a trial that other transactions have blocked. The commit would end them anyway. */
+  #tryWithPriority(action: CatalogAction): Promise<CatalogAction> {
+    return this.#inTurn(async (connection) => {
+      let result: ActionResult = {}
+      try {
+        await this.#dependencies.processor.withPriority(connection.pid, async () => {
+          result = await this.#try(connection, action, [], 'BEGIN; SET LOCAL lock_timeout = 0')
+        })
+      } catch (error) {
+        // Without a timeout, this means that only deleted rows do not fit an index. The applier deals with these.
+        if (!(error instanceof BackendError && error.code === LOCK_NOT_AVAILABLE)) throw error
+      }
+      return withOutcome(action, result)
+    })
+  }
+
+  /** Runs an action and rolls it back. */
+  async #try(
+    connection: BackendConnection,
+    action: CatalogAction,
+    notices: Notice[],
+    begin = 'BEGIN',
+  ): Promise<ActionResult> {
     connection.onNotice = (notice) => notices.push(forClient(notice, action))
     try {
-      await connection.query('BEGIN')
+      await connection.query(begin)
       const [[result] = []] = await connection.query('SELECT pg_dsql.run_action($1)', [JSON.stringify(action)])
       return JSON.parse(result as string)
     } catch (error) {
-      if (!(error instanceof BackendError)) throw error
-      if (!BLOCKED.includes(error.code)) throw new BackendError(forClient(error.fields, action))
-      return {}
+      throw error instanceof BackendError ? new BackendError(forClient(error.fields, action)) : error
     } finally {
       await connection.query('ROLLBACK').catch(() => {})
-      if (this.#isClosed) this.close()
     }
   }
 }

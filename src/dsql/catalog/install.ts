@@ -1,9 +1,16 @@
-/** The SQL that makes a new base a DSQL database. */
+/** The SQL that makes a new base a DSQL database, and that upgrades the catalog of an existing server. */
 import { join } from 'node:path'
 import { readSql, type SqlValue } from '../../system/sql-file.ts'
+import { DECODED_BYTES_MAX } from '../processor/pgoutput.ts'
 import { DSQL_ERRORS } from '../rules/errors.ts'
 import { ADMIN_ROLE, LIMITS, VERSION_TEXT } from '../rules/limits.ts'
-import { KEY_MESSAGE_PREFIX } from './key-messages.ts'
+import { KEY_MESSAGE_PREFIX, REAPPLY_MESSAGE_PREFIX } from './key-messages.ts'
+
+/**
+ * Raise it with each change of the SQL. Each server upgrades itself when it starts, at whatever position, so all versions must
+ * give an entry the same effect. Put a new rule into a trigger or the trial of DDL, or enable it by a field of the action.
+ */
+export const CATALOG_VERSION = 2
 
 /** An index on this many rows is built in some milliseconds. */
 export const IMMEDIATE_JOB_ROWS_MAX = 10_000
@@ -15,7 +22,7 @@ const SESSION_SETTINGS = [
   ...['check_function_bodies', 'createrole_self_grant', 'default_toast_compression', 'extra_float_digits'],
 ]
 
-/** The settings under which keys are computed, whatever the session has set. */
+/** The settings under which rows are checked and their keys are computed, whatever the session has set. */
 const FIXED_SETTINGS = {
   TimeZone: 'UTC',
   DateStyle: 'ISO, MDY',
@@ -32,33 +39,51 @@ const FIXED_SETTINGS = {
 const literal = (text: string): string => `'${text.replaceAll("'", "''")}'`
 const constant = (text: string): SqlValue => ({ sql: literal(text) })
 
+const FOLDER = join(import.meta.dirname, 'sql')
+const SETUP = 'SET LOCAL allow_system_table_mods = on; SET LOCAL search_path = pg_catalog, pg_temp'
+const FIXED_CLAUSES = [
+  'SET search_path = pg_catalog, pg_temp',
+  ...Object.entries(FIXED_SETTINGS).map(([name, value]) => `SET ${name} = ${literal(value)}`),
+].join(' ')
+const fixedSettings = { sql: FIXED_CLAUSES }
+const prefix = KEY_MESSAGE_PREFIX
+
+/** Returns the statements that can run again, and have changed since the first version. They must run in one transaction. */
+export const upgradeSql = (): string =>
+  [
+    SETUP,
+    readSql(FOLDER, 'keys.sql', { fixedSettingsText: constant(FIXED_CLAUSES) }),
+    readSql(FOLDER, 'row-checks.sql'),
+    readSql(FOLDER, 'triggers.sql', {
+      ...{ prefix, fixedSettings },
+      reapplyPrefix: REAPPLY_MESSAGE_PREFIX,
+      decodedBytesMax: DECODED_BYTES_MAX,
+    }),
+    readSql(FOLDER, 'schema-rules.sql'),
+    readSql(FOLDER, 'jobs.sql', { fixedSettings, immediateJobRowsMax: IMMEDIATE_JOB_ROWS_MAX }),
+    readSql(FOLDER, 'actions.sql'),
+    readSql(FOLDER, 'version.sql', { version: CATALOG_VERSION }),
+  ].join(';\n')
+
 /** Returns the statements, in the order of their dependencies. They must run in one transaction. */
 export function installationSql(): string {
-  const folder = join(import.meta.dirname, 'sql')
-  const clauses = Object.entries(FIXED_SETTINGS).map(([name, value]) => `SET ${name} = ${literal(value)}`)
-  const fixed = ['SET search_path = pg_catalog, pg_temp', ...clauses].join(' ')
-  const fixedSettings = { sql: fixed }
   const sessionSettings = { sql: SESSION_SETTINGS.map(literal).join(', ') }
   const restoredSettings = { sql: SESSION_SETTINGS.map((name) => `SET ${name} FROM CURRENT`).join(' ') }
-  const prefix = KEY_MESSAGE_PREFIX
   return [
-    'SET LOCAL allow_system_table_mods = on; SET LOCAL search_path = pg_catalog, pg_temp',
-    readSql(folder, 'schemas.sql', {
+    SETUP,
+    readSql(FOLDER, 'schemas.sql', {
       admin: ADMIN_ROLE,
       limits: constant(JSON.stringify(LIMITS)),
       errors: constant(JSON.stringify(DSQL_ERRORS)),
       version: constant(VERSION_TEXT),
     }),
-    readSql(folder, 'requests.sql'),
-    readSql(folder, 'sequences.sql'),
-    readSql(folder, 'keys.sql', { prefix, fixedSettings, fixedSettingsText: constant(fixed) }),
-    readSql(folder, 'row-locks.sql', { prefix, fixedSettings }),
-    readSql(folder, 'transactions.sql', { sessionSettings }),
-    readSql(folder, 'schema-rules.sql'),
-    readSql(folder, 'role-mappings.sql'),
-    readSql(folder, 'jobs.sql', { immediateJobRowsMax: IMMEDIATE_JOB_ROWS_MAX }),
-    readSql(folder, 'ddl.sql', { sessionSettings, restoredSettings }),
-    readSql(folder, 'actions.sql'),
-    readSql(folder, 'privileges.sql', { admin: ADMIN_ROLE }),
+    readSql(FOLDER, 'requests.sql'),
+    readSql(FOLDER, 'sequences.sql'),
+    readSql(FOLDER, 'row-locks.sql', { prefix, fixedSettings }),
+    readSql(FOLDER, 'transactions.sql', { sessionSettings }),
+    readSql(FOLDER, 'role-mappings.sql'),
+    readSql(FOLDER, 'ddl.sql', { sessionSettings, restoredSettings }),
+    upgradeSql(),
+    readSql(FOLDER, 'privileges.sql', { admin: ADMIN_ROLE }),
   ].join(';\n')
 }

@@ -9,6 +9,8 @@ import type { DecodedTransaction } from '../interface/catalog-hooks.ts'
 import type { Keys } from '../interface/entry.ts'
 
 export const KEY_MESSAGE_PREFIX = 'dsql_keys'
+/** Marks a transaction with a value whose bits do not survive its text, such as the sign of a NaN. */
+export const REAPPLY_MESSAGE_PREFIX = 'dsql_reapply'
 
 /** One entry for each unique index of the table: null if the row is not in it, or has a null that is distinct. */
 type UniqueKeys = readonly (string | null)[] | null

@@ -38,6 +38,8 @@ export interface Action {
   readonly changesSchema: boolean
   /** The argument of `CatalogHooks.apply`; it must survive JSON. */
   readonly payload: unknown
+  /** Runs when the transaction has given up its locks, and returns the payload that is sent instead. An error refuses the commit. */
+  readonly finalPayload?: () => Promise<unknown>
 }
 
 /**
@@ -46,11 +48,15 @@ export interface Action {
  */
 export interface Additions extends Partial<Keys> {
   readonly action?: Action
+  /** Makes the transaction's own processor roll it back too, and apply its rows like the other servers. */
+  readonly isReapplied?: boolean
 }
 
 export interface CatalogHooks {
   /** Creates the catalog's objects in a new base, once, in the transaction that creates those of the commit path. */
   install(connection: SqlConnection): Promise<void>
+  /** Replaces the objects of an earlier version. Every server calls it when it starts, before it applies an entry. */
+  upgrade?(connection: SqlConnection): Promise<void>
   /** A statement that returns one row. It runs in each transaction, and takes its snapshot. */
   readonly beginStatement?: string
   /** Returns the statements that begin each commit, from that row. An error refuses the commit. */

@@ -57,4 +57,6 @@ export interface TransactionProcessor {
    * @param snapshot a result of `catchUp`, from before the caller has read what the entry relies on
    */
   submit(snapshot: Position, additions: Additions): Promise<void>
+  /** Runs work of the backend `pid` between two batches of the applier, and ends the transactions that block it, as for DDL. */
+  withPriority(pid: number, work: () => Promise<void>): Promise<void>
 }

@@ -60,6 +60,7 @@ export class Base {
       await replaySaved(options, connection)
       await prepareBase(connection, journalId, catalog)
       const position = await recoverPosition(connection, journalId)
+      await catalog.upgrade?.(connection)
       const unapplied = await countUnapplied(connection, journalId)
       const writer = await life.connectWriter('base', options)
       return new Base(options, { life, position, connection, writer, unapplied })

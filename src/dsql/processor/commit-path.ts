@@ -11,7 +11,6 @@ import { compactKeys, describeChanges, encodeBody, type TableChanges } from './e
 import type { Follower } from './follower.ts'
 import { isEmpty, type OpenTransaction } from './open-transaction.ts'
 import type { Decoded } from './pgoutput.ts'
-import { checkReadable } from './readable-values.ts'
 import type { ServerLife } from './server-life.ts'
 import type { TableKeys } from './table-keys.ts'
 
@@ -23,8 +22,6 @@ export interface CommitPathDependencies {
   readonly tableKeys: TableKeys
   /** Rolls back prepared transactions. It never waits for a lock. */
   readonly maintenance: SqlConnection
-  /** Serves the check of values, which may be large. */
-  readonly inspection: SqlConnection
 }
 
 interface Commit {
@@ -71,14 +68,17 @@ export class CommitPath {
       parts.push(additions)
       if (parts.every(isEmpty)) return
       // Every server runs an action in the same way, including this one.
-      if (parts.some(({ action }) => action !== undefined)) follower.step({ type: 'release', id })
-      await this.#adjudicate(requestOf(id, transaction.snapshot, tables, parts), commit)
+      if (parts.some(({ action, isReapplied }) => action !== undefined || isReapplied))
+        follower.step({ type: 'release', id })
+      await this.#adjudicate(await requestOf(id, transaction.snapshot, tables, parts, commit), commit)
       await options.faults?.onStep?.('committed')
     })
   }
 
   submit(snapshot: Position, additions: Additions): Promise<void> {
-    return this.#track(undefined, (id, commit) => this.#adjudicate(requestOf(id, snapshot, [], [additions]), commit))
+    return this.#track(undefined, async (id, commit) =>
+      this.#adjudicate(await requestOf(id, snapshot, [], [additions], commit), commit),
+    )
   }
 
   /** Takes a prepared transaction from the decoding stream. */
@@ -140,9 +140,8 @@ export class CommitPath {
   }
 
   async #describe(decoded: DecodedTransaction): Promise<[TableChanges[], ...Additions[]]> {
-    const { tableKeys, options, inspection } = this.#dependencies
+    const { tableKeys, options } = this.#dependencies
     const inspected = options.catalog.inspect(decoded)
-    await checkReadable(decoded.changes, inspection)
     const described = []
     for (const changes of Map.groupBy(decoded.changes, ({ table }) => table.oid).values()) {
       const { table } = changes[0] as (typeof changes)[number]
@@ -167,17 +166,23 @@ export class CommitPath {
   }
 }
 
-function requestOf(
+async function requestOf(
   id: string,
   snapshot: Position,
   tables: readonly TableChanges[],
   parts: readonly Additions[],
-): Request {
+  { rolledBack }: Commit,
+): Promise<Request> {
   const [action, second] = parts.flatMap((part) => part.action ?? [])
   if (second !== undefined) throw new DsqlError('Unsupported', 'a transaction can change the schema only once')
   // The action could take away what the rows need. A function can change rows in any statement.
   if (action !== undefined && tables.length > 0)
     throw new DsqlError('Unsupported', 'ddl and dml are not supported in the same transaction')
-  const body = encodeBody(action === undefined ? { tables } : { action: { payload: action.payload }, tables })
+  let payload = action?.payload
+  if (action?.finalPayload !== undefined) {
+    await rolledBack
+    payload = await action.finalPayload()
+  }
+  const body = encodeBody(action === undefined ? { tables } : { action: { payload }, tables })
   return { id, snapshot, changesSchema: action?.changesSchema ?? false, ...compactKeys(parts), body }
 }

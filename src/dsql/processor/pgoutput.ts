@@ -9,7 +9,7 @@ import { MessageReader } from './wire-message.ts'
 export type Decoded = DecodedTransaction | DsqlError
 
 /** Bounds the memory for one transaction, whose old rows do not count towards its limit of bytes. */
-const DECODED_BYTES_MAX = 128 * 2 ** 20
+export const DECODED_BYTES_MAX = 128 * 2 ** 20
 const BYTEA_OID = 17
 /** The two positions and the time, and the transaction id, that precede the name in a Begin Prepare message. */
 const BEFORE_NAME_BYTES = 28

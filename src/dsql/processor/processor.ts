@@ -24,7 +24,6 @@ interface Opened {
   readonly life: ServerLife
   readonly position: Position
   readonly maintenance: BackendConnection
-  readonly inspection: BackendConnection
   readonly writer: BatchWriter
   readonly decoding: DecodingStream
 }
@@ -36,14 +35,14 @@ export class Processor implements TransactionProcessor {
   /** The open transactions, oldest first. */
   readonly #transactions = new Set<OpenTransaction>()
   readonly #transactionDependencies: TransactionDependencies
+  readonly #blockers: BlockerDependencies
+  /** The last work that was given priority. Two at a time would end each other. */
+  #lastTurn: Promise<unknown> = Promise.resolve()
 
-  private constructor(
-    options: ProcessorOptions,
-    { life, position, maintenance, inspection, writer, decoding }: Opened,
-  ) {
+  private constructor(options: ProcessorOptions, { life, position, maintenance, writer, decoding }: Opened) {
     this.#life = life
     const tableKeys = new TableKeys(maintenance)
-    const blockers: BlockerDependencies = {
+    this.#blockers = {
       connection: maintenance,
       doom: (pid, seenAtMs, error) => {
         for (const open of this.#transactions)
@@ -58,7 +57,7 @@ export class Processor implements TransactionProcessor {
       position,
       apply: async (batch) => {
         const applier = { pid: writer.pidFor(batch), changesSchema: batch.entries.some((entry) => entry.changesSchema) }
-        await withoutBlockers(blockers, applier, writer.apply(batch))
+        await this.#inTurn(applier, () => writer.apply(batch))
         if (applier.changesSchema) tableKeys.forget()
       },
       needed: () => this.#transactions.values().next().value?.snapshot ?? this.position,
@@ -72,7 +71,7 @@ export class Processor implements TransactionProcessor {
         applied: (entries) => commitPath.applied(entries),
       },
     })
-    const commitPath = new CommitPath({ options, life, follower, decoding, tableKeys, maintenance, inspection })
+    const commitPath = new CommitPath({ options, life, follower, decoding, tableKeys, maintenance })
     this.#follower = follower
     this.#commitPath = commitPath
     this.#transactionDependencies = {
@@ -93,8 +92,8 @@ export class Processor implements TransactionProcessor {
       const maintenance = await life.connect()
       await endEarlierBackends(maintenance)
       const position = await recoverPosition(maintenance, options.journalId)
-      const [inspection, stream, writer] = await Promise.all([
-        life.connect(),
+      await options.catalog.upgrade?.(maintenance)
+      const [stream, writer] = await Promise.all([
         life.connect(STREAM_SETTINGS),
         life.connectWriter('processor', options),
       ])
@@ -102,7 +101,7 @@ export class Processor implements TransactionProcessor {
       const reader = new PgoutputReader(options.limits, (id, decoded) => processor.#commitPath.decoded(id, decoded))
       const decoding = await startDecoding(stream, reader)
       life.atEnd(decoding.stop)
-      const processor: Processor = new Processor(options, { life, position, maintenance, inspection, writer, decoding })
+      const processor: Processor = new Processor(options, { life, position, maintenance, writer, decoding })
       await processor.#follower.start()
       return processor
     })
@@ -138,5 +137,18 @@ export class Processor implements TransactionProcessor {
   submit(snapshot: Position, additions: Additions): Promise<void> {
     if (snapshot > this.position) return Promise.reject(new RangeError('the snapshot must be a result of catchUp'))
     return this.#commitPath.submit(snapshot, additions)
+  }
+
+  withPriority(pid: number, work: () => Promise<void>): Promise<void> {
+    return this.#inTurn({ pid, changesSchema: true }, work)
+  }
+
+  #inTurn(
+    backend: { readonly pid: number; readonly changesSchema: boolean },
+    work: () => Promise<void>,
+  ): Promise<void> {
+    const turn = this.#lastTurn.then(() => withoutBlockers(this.#blockers, backend, work()))
+    this.#lastTurn = turn.catch(() => {})
+    return turn
   }
 }

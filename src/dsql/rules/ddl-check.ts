@@ -175,6 +175,12 @@ function checkRoleOptions(statement: string, options: readonly Node[] | undefine
   })
 }
 
+/** The triggers of foreign keys have their OID in their name, so such a name exists on some servers only. */
+function checkTriggerNames(...names: readonly (string | undefined)[]): void {
+  if (names.some((name) => name?.startsWith('RI_ConstraintTrigger_')))
+    throw notSupported('names of triggers that begin with RI_ConstraintTrigger_ not supported')
+}
+
 export function checkDdl(tree: Node, isAsync: boolean): void {
   visitNodes(tree, {
     CreateSchemaStmt: ({ schemaElts }) => refuseClauses('CREATE SCHEMA', { 'schema elements': schemaElts }),
@@ -202,7 +208,10 @@ export function checkDdl(tree: Node, isAsync: boolean): void {
       }),
     CreateFunctionStmt: ({ is_procedure, options }) =>
       checkLanguage(is_procedure ? 'CREATE PROCEDURE' : 'CREATE FUNCTION', options),
-    CreateTrigStmt: ({ events = 0 }) => refuseClauses('CREATE TRIGGER', { TRUNCATE: events & TRIGGER_TYPE_TRUNCATE }),
+    CreateTrigStmt: ({ events = 0, trigname }) => {
+      refuseClauses('CREATE TRIGGER', { TRUNCATE: events & TRIGGER_TYPE_TRUNCATE })
+      checkTriggerNames(trigname)
+    },
     VacuumStmt: ({ is_vacuumcmd, options, rels }) => {
       if (is_vacuumcmd) throw notSupported('unsupported VACUUM statement')
       refuseClauses('ANALYZE', { options, 'omitting the table': rels === undefined })
@@ -211,10 +220,16 @@ export function checkDdl(tree: Node, isAsync: boolean): void {
       checkObjectType('DROP', removeType)
       refuseClauses('DROP INDEX', { CONCURRENTLY: concurrent })
     },
-    RenameStmt: ({ renameType }) => checkObjectType('RENAME', renameType),
+    RenameStmt: ({ renameType, subname, newname }) => {
+      checkObjectType('RENAME', renameType)
+      if (renameType === 'OBJECT_TRIGGER') checkTriggerNames(subname, newname)
+    },
     AlterObjectSchemaStmt: ({ objectType }) => checkObjectType('SET SCHEMA', objectType),
     AlterOwnerStmt: ({ objectType }) => checkObjectType('OWNER TO', objectType),
-    CommentStmt: ({ objtype }) => checkObjectType('COMMENT', objtype),
+    CommentStmt: ({ objtype, object }) => {
+      checkObjectType('COMMENT', objtype)
+      if (objtype === 'OBJECT_TRIGGER') checkTriggerNames(namesOf(bodyOf(object, 'List')?.items).at(-1))
+    },
     GrantStmt: ({ objtype, is_grant }) => checkObjectType(is_grant ? 'GRANT' : 'REVOKE', objtype),
     CreateRoleStmt: ({ options }) => checkRoleOptions('CREATE ROLE', options),
     AlterRoleStmt: ({ options }) => checkRoleOptions('ALTER ROLE', options),

@@ -54,6 +54,8 @@ const REFUSED: Readonly<Record<string, RegExp>> = {
   "SELECT pg_catalog.set_config('lock_timeout', '0', false)": /^0A000 setting/,
   'ALTER ROLE r SET lock_timeout = 0': /^0A000 setting/,
   'CREATE FUNCTION f() RETURNS int SET lock_timeout = 0 RETURN 1': /^0A000 setting/,
+  'ALTER TRIGGER a ON t RENAME TO "RI_ConstraintTrigger_a_16400"': /^0A000 names of triggers/,
+  'COMMENT ON TRIGGER "RI_ConstraintTrigger_c_16400" ON t IS NULL': /^0A000 names of triggers/,
   'TRUNCATE t': /^0A000 unsupported statement: Truncate$/,
   'DECLARE c CURSOR WITH HOLD FOR SELECT 1': /^0A000 unsupported statement: DeclareCursor$/,
   'SELECT 1 INTO t UNION SELECT 2': /^0A000 unsupported statement: CreateTableAs$/,

@@ -45,4 +45,4 @@ describe('the catalog of DSQL', () => {
   })
 })
 
-describe('through two endpoints, one side gets 40001 when', endpointTests)
+describe('through two endpoints', endpointTests)

@@ -1,5 +1,5 @@
 /** Runs an action of the journal (`actions.ts`), and returns its result. Planning the queries of catalogs takes longer than running them. */
-CREATE FUNCTION pg_dsql.run_action(action jsonb) RETURNS jsonb LANGUAGE plpgsql
+CREATE OR REPLACE FUNCTION pg_dsql.run_action(action jsonb) RETURNS jsonb LANGUAGE plpgsql
 SET search_path = pg_catalog, pg_temp SET plan_cache_mode = force_generic_plan AS $$
 BEGIN
   CASE action ->> 'kind'
@@ -20,8 +20,11 @@ EXCEPTION WHEN insufficient_privilege THEN
   RAISE;
 END $$;
 
-/** Runs an action for the applier. An error that every server gets undoes the action, and becomes its result. */
-CREATE FUNCTION pg_dsql.apply_action(action jsonb) RETURNS jsonb LANGUAGE plpgsql AS $$
+/**
+ * Runs an action for the applier. An error that every server gets undoes the action, and becomes its result. DDL has passed its
+ * trial with the same schema, so an internal error is this server's own, unless the statement reads rows.
+ */
+CREATE OR REPLACE FUNCTION pg_dsql.apply_action(action jsonb) RETURNS jsonb LANGUAGE plpgsql AS $$
 DECLARE
   detail text;
   hint text;
@@ -35,7 +38,7 @@ EXCEPTION WHEN OTHERS THEN
       WHERE backend_xmin IS NOT NULL AND NOT rolsuper AND rolname !~ '^dsql_';
     RETURN '{"isBlocked": true}';
   END IF;
-  IF pg_dsql.is_local_error(SQLSTATE) THEN RAISE; END IF;
+  IF pg_dsql.is_server_fault(SQLSTATE) OR (SQLSTATE ~ '^(08|XX)' AND NOT action ? 'readsRows') THEN RAISE; END IF;
   GET STACKED DIAGNOSTICS detail = PG_EXCEPTION_DETAIL, hint = PG_EXCEPTION_HINT;
   RETURN jsonb_build_object('error',
     jsonb_strip_nulls(jsonb_build_object('C', SQLSTATE, 'M', SQLERRM, 'D', nullif(detail, ''), 'H', nullif(hint, ''))));

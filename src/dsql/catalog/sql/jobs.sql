@@ -2,7 +2,7 @@
  * Asynchronous jobs: building an index, and validating a constraint. One action submits a job, and a later one ends it on every
  * server (`job-runner.ts`). A job on a small table runs when it is submitted, which spares clients a second OC001.
  */
-CREATE TABLE pg_dsql.jobs (
+CREATE TABLE IF NOT EXISTS pg_dsql.jobs (
   job_id text PRIMARY KEY,
   status text NOT NULL,
   details text,
@@ -13,9 +13,9 @@ CREATE TABLE pg_dsql.jobs (
   start_time timestamptz NOT NULL,
   update_time timestamptz NOT NULL
 );
-CREATE VIEW sys.jobs AS SELECT * FROM pg_dsql.jobs;
+CREATE OR REPLACE VIEW sys.jobs AS SELECT * FROM pg_dsql.jobs;
 
-CREATE PROCEDURE sys.wait_for_job(job_id text, INOUT succeeded boolean DEFAULT NULL)
+CREATE OR REPLACE PROCEDURE sys.wait_for_job(job_id text, INOUT succeeded boolean DEFAULT NULL)
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
   status text;
@@ -32,7 +32,7 @@ BEGIN
 END $$;
 
 /** Builds an index on a copy of the rows that exist, and raises the error of that, if any. */
-CREATE FUNCTION pg_dsql.try_index_on_live_rows(target regclass) RETURNS void LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION pg_dsql.try_index_on_live_rows(target regclass) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
   i record;
 BEGIN
@@ -43,44 +43,72 @@ BEGIN
     || substr(pg_get_indexdef(target), length(format('CREATE %s %I ON %s', i.kind, i.relname, i.relation)) + 1);
 END $$;
 
+/** Tells whether an error is about this server: its locks, resources, operator or files. All servers get any other error of a job. */
+CREATE OR REPLACE FUNCTION pg_dsql.is_server_fault(state text) RETURNS boolean IMMUTABLE
+  RETURN left(state, 2) IN ('40', '53', '57', '58') OR state IN ('55P03', 'XX001', 'XX002');
+
+/** Evaluates the expressions of an index for all rows, and raises an error unless each entry fits however the row is compressed. */
+CREATE OR REPLACE FUNCTION pg_dsql.check_index_entries(target regclass) RETURNS void LANGUAGE plpgsql {{fixedSettings}} AS $$
+DECLARE
+  relation CONSTANT regclass := (SELECT indrelid FROM pg_index WHERE indexrelid = target);
+  largest bigint;
+BEGIN
+  EXECUTE format('LOCK TABLE %s IN ACCESS SHARE MODE', relation);
+  EXECUTE format('SELECT max(%s) FROM %s', pg_dsql.index_entry_bytes(target), relation) INTO largest;
+  IF largest > pg_dsql.index_entry_bytes_max() THEN
+    RAISE program_limit_exceeded USING SCHEMA = 'pg_dsql',
+      MESSAGE = format('index row size %s exceeds maximum %s', largest, pg_dsql.index_entry_bytes_max());
+  END IF;
+END $$;
+
 /**
  * Builds an index. PostgreSQL also indexes deleted rows that an open snapshot can see, and these differ between servers. If only
  * such a row makes the build fail, the error is that of a lock, so that the action is repeated without these snapshots.
  */
-CREATE FUNCTION pg_dsql.build_index(target regclass) RETURNS void LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION pg_dsql.build_index(target regclass) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
   EXECUTE format('REINDEX INDEX %s', target);
 EXCEPTION WHEN OTHERS THEN
-  IF SQLSTATE = '23505' OR pg_dsql.is_local_error(SQLSTATE) THEN RAISE; END IF;
+  IF SQLSTATE = '23505' OR pg_dsql.is_server_fault(SQLSTATE) THEN RAISE; END IF;
+  PERFORM pg_dsql.check_index_entries(target);
   PERFORM pg_dsql.try_index_on_live_rows(target);
   RAISE lock_not_available USING MESSAGE = 'an open transaction can see a deleted row that does not fit the index';
 END $$;
 
-/** Does the work of a submitted job. Returns why it has failed, or null. */
-CREATE FUNCTION pg_dsql.work_on_job(id text) RETURNS text LANGUAGE plpgsql AS $$
+/** Does a step of a job: `check` reads the rows, and `build` builds the index. Returns why the job has failed, or null. */
+CREATE OR REPLACE FUNCTION pg_dsql.work_on_job(id text, step text) RETURNS text LANGUAGE plpgsql AS $$
 DECLARE
   job pg_dsql.jobs;
+  raised_by text;
 BEGIN
   SELECT * INTO STRICT job FROM pg_dsql.jobs WHERE job_id = id;
-  IF job.job_type = 'INDEX_BUILD' THEN
+  IF job.job_type <> 'INDEX_BUILD' THEN
+    EXECUTE (SELECT format('ALTER TABLE %s VALIDATE CONSTRAINT %I', conrelid::regclass, conname) FROM pg_constraint WHERE oid = job.object_id);
+  ELSIF step = 'check' THEN
+    PERFORM pg_dsql.check_index_entries(job.object_id);
+  ELSE
     PERFORM pg_dsql.build_index(job.object_id);
     PERFORM pg_dsql.reconcile_tables();
-  ELSE
-    EXECUTE (SELECT format('ALTER TABLE %s VALIDATE CONSTRAINT %I', conrelid::regclass, conname) FROM pg_constraint WHERE oid = job.object_id);
   END IF;
   RETURN NULL;
 EXCEPTION WHEN OTHERS THEN
-  IF pg_dsql.is_local_error(SQLSTATE) THEN RAISE; END IF;
+  IF pg_dsql.is_server_fault(SQLSTATE) THEN RAISE; END IF;
+  GET STACKED DIAGNOSTICS raised_by = SCHEMA_NAME;
   -- Other messages may quote a value, and all roles can read the jobs.
-  RETURN CASE SQLSTATE WHEN '23505' THEN 'found a duplicate key while building the index'
-    WHEN '23503' THEN SQLERRM WHEN '23514' THEN SQLERRM ELSE 'a row has caused an error with SQLSTATE ' || SQLSTATE END;
+  RETURN CASE WHEN SQLSTATE = '23505' THEN 'found a duplicate key while building the index'
+    WHEN SQLSTATE IN ('23503', '23514') THEN SQLERRM
+    WHEN raised_by = 'pg_dsql' THEN SQLERRM || ' (SQLSTATE ' || SQLSTATE || ')'
+    ELSE 'a row has caused an error with SQLSTATE ' || SQLSTATE END;
 END $$;
 
+/** The sender of `run-job` calls this function beside its applier, and rolls back. */
+CREATE OR REPLACE FUNCTION pg_dsql.work_on_job(id text) RETURNS text RETURN pg_dsql.work_on_job(id, 'check');
+
 /**
- * Applies the action `run-job`. Several processors may send it, and only the first has an effect. With `validation`, the sender has
- * checked the rows of its snapshot; the constraint itself has checked all later ones.
+ * Applies the action `run-job`, and returns the job's failure. Several processors may send it, and only the first has an effect.
+ * With `validation`, the sender has checked the rows of its snapshot, and a constraint has checked all later ones itself.
  */
-CREATE FUNCTION pg_dsql.run_job(action jsonb) RETURNS jsonb LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION pg_dsql.run_job(action jsonb) RETURNS jsonb LANGUAGE plpgsql AS $$
 DECLARE
   job pg_dsql.jobs;
   failure text := action -> 'validation' ->> 'failure';
@@ -88,7 +116,8 @@ BEGIN
   SELECT * INTO job FROM pg_dsql.jobs WHERE job_id = action ->> 'jobId' AND status = 'submitted';
   IF NOT FOUND THEN RETURN '{}'; END IF;
   IF NOT action ? 'validation' THEN
-    failure := pg_dsql.work_on_job(job.job_id);
+    IF job.job_type <> 'INDEX_BUILD' OR action ? 'checksEntries' THEN failure := pg_dsql.work_on_job(job.job_id, 'check'); END IF;
+    IF job.job_type = 'INDEX_BUILD' AND failure IS NULL THEN failure := pg_dsql.work_on_job(job.job_id, 'build'); END IF;
   ELSIF failure IS NULL THEN
     -- This processor may be validating too, which locks the row of the constraint.
     PERFORM pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = job.job_id AND usename = session_user;
@@ -96,10 +125,10 @@ BEGIN
   END IF;
   UPDATE pg_dsql.jobs SET status = CASE WHEN failure IS NULL THEN 'completed' ELSE 'failed' END, details = failure,
     update_time = (action ->> 'time')::timestamptz WHERE job_id = job.job_id;
-  RETURN '{}';
+  RETURN jsonb_strip_nulls(jsonb_build_object('jobFailure', failure));
 END $$;
 
-CREATE FUNCTION pg_dsql.submit_job(action jsonb, type text, target regclass, class regclass, object oid, name text)
+CREATE OR REPLACE FUNCTION pg_dsql.submit_job(action jsonb, type text, target regclass, class regclass, object oid, name text)
 RETURNS jsonb LANGUAGE plpgsql AS $$
 DECLARE
   submitted_at timestamptz := action ->> 'time';
@@ -109,25 +138,24 @@ BEGIN
   DELETE FROM pg_dsql.jobs WHERE status <> 'submitted' AND update_time < submitted_at - interval '30 minutes';
   INSERT INTO pg_dsql.jobs VALUES (action ->> 'jobId', 'submitted', NULL, type, class, object, name, submitted_at, submitted_at);
   EXECUTE format('SELECT EXISTS (SELECT FROM %s OFFSET {{immediateJobRowsMax}})', target) INTO is_large;
-  IF NOT is_large THEN PERFORM pg_dsql.run_job(action); END IF;
-  RETURN jsonb_build_object('hasEffect', true);
+  RETURN jsonb_build_object('hasEffect', true) || CASE WHEN is_large THEN '{}' ELSE pg_dsql.run_job(action) END;
 END $$;
 
 /** Fails the jobs whose index or constraint was dropped. */
-CREATE FUNCTION pg_dsql.cancel_jobs(cancelled_at timestamptz) RETURNS void BEGIN ATOMIC
+CREATE OR REPLACE FUNCTION pg_dsql.cancel_jobs(cancelled_at timestamptz) RETURNS void BEGIN ATOMIC
   UPDATE pg_dsql.jobs SET status = 'failed', details = 'cancelled: the object was dropped', update_time = cancelled_at
     WHERE status = 'submitted' AND NOT CASE job_type
       WHEN 'INDEX_BUILD' THEN EXISTS (SELECT FROM pg_index WHERE indexrelid = object_id)
       ELSE EXISTS (SELECT FROM pg_constraint WHERE oid = object_id) END;
 END;
 
-CREATE TABLE pg_dsql.no_rows ();
+CREATE TABLE IF NOT EXISTS pg_dsql.no_rows ();
 
 /**
  * Applies the action `create-index`, which leaves an empty, invalid index, as CREATE INDEX CONCURRENTLY does at first. PostgreSQL
  * cannot do that in a transaction, so the table points to an empty file during the statement. No other session sees that.
  */
-CREATE FUNCTION pg_dsql.create_index(action jsonb) RETURNS jsonb LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION pg_dsql.create_index(action jsonb) RETURNS jsonb LANGUAGE plpgsql AS $$
 DECLARE
   target oid := (pg_dsql.run_as_user(action, NULL, action ->> 'relation')).relation;
   stored record;
@@ -147,7 +175,7 @@ BEGIN
 END $$;
 
 /** Applies the action `validate-constraint`. */
-CREATE FUNCTION pg_dsql.validate_constraint(action jsonb) RETURNS jsonb LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION pg_dsql.validate_constraint(action jsonb) RETURNS jsonb LANGUAGE plpgsql AS $$
 DECLARE
   target oid := (pg_dsql.run_as_user(action, NULL, action ->> 'relation')).relation;
   found_id oid;

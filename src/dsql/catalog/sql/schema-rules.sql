@@ -2,7 +2,7 @@
  * The rules that the schema must satisfy after each DDL statement. They are checked in the catalogs, so they hold however a
  * statement is written. `ddl` is the subtransaction of the statement, which identifies the catalog rows that it has written.
  */
-CREATE FUNCTION pg_dsql.check_limits(ddl xid) RETURNS void LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION pg_dsql.check_limits(ddl xid) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
   PERFORM pg_dsql.raise_error(name) FROM (VALUES
     ('schemas', (SELECT count(*) FROM pg_namespace JOIN pg_authid owner ON owner.oid = nspowner WHERE NOT rolsuper)),
@@ -17,7 +17,7 @@ BEGIN
 END $$;
 
 /** Refuses objects whose changes or conflicts the journal cannot carry. */
-CREATE FUNCTION pg_dsql.check_objects(ddl xid) RETURNS void LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION pg_dsql.check_objects(ddl xid) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
   PERFORM pg_dsql.refuse(subject || ' not supported', reason) FROM (VALUES
     ('unlogged tables and sequences are', 'Their changes would stay on one query processor.',
@@ -44,7 +44,7 @@ BEGIN
   ) AS rules (subject, reason, is_violated) WHERE is_violated;
 END $$;
 
-CREATE FUNCTION pg_dsql.numbers_in(tree text, field_pattern text) RETURNS SETOF oid IMMUTABLE BEGIN ATOMIC
+CREATE OR REPLACE FUNCTION pg_dsql.numbers_in(tree text, field_pattern text) RETURNS SETOF oid IMMUTABLE BEGIN ATOMIC
   SELECT found[1]::oid FROM regexp_matches(tree, ':' || field_pattern || ' ([0-9]+)', 'g') AS found;
 END;
 
@@ -52,7 +52,7 @@ END;
  * Returns the part of an expression tree that can have another result on another server, or that is code of a user; or null.
  * Functions of users are never trusted to be immutable.
  */
-CREATE FUNCTION pg_dsql.unsafe_part(tree text) RETURNS text STABLE LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION pg_dsql.unsafe_part(tree text) RETURNS text STABLE LANGUAGE plpgsql AS $$
 BEGIN
   RETURN coalesce(
     (SELECT 'the function ' || min(oid::regprocedure::text) FROM pg_proc
@@ -75,7 +75,7 @@ BEGIN
 END $$;
 
 /** Refuses unsafe expressions among those that every server evaluates when it applies a row. */
-CREATE FUNCTION pg_dsql.check_expressions(ddl xid) RETURNS void LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION pg_dsql.check_expressions(ddl xid) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
   PERFORM pg_dsql.refuse(format('%s must not use %s', subject, part),
       'Every query processor evaluates the expression again, so only built-in, immutable functions are supported. A trigger can use others.')
@@ -89,8 +89,16 @@ BEGIN
     WHERE part IS NOT NULL;
 END $$;
 
+/** Tells whether the string constant at the start of `source` may name the current time. Escapes, or a length beyond `source`, could hide that. */
+CREATE OR REPLACE FUNCTION pg_dsql.may_name_current_time(source text) RETURNS boolean IMMUTABLE BEGIN ATOMIC
+  SELECT left(source, 200) ~* ('^(e?''|[$][a-z_0-9]*[$])[^'']*' || words) OR literal = source OR literal ~* '^u&|\\'
+      OR regexp_replace(literal, '"|' || continuation, '', 'g') ~* words
+    FROM (VALUES ('(now|today|tomorrow|yesterday)', '''(?:\s|--[^\n\r]*[\n\r])*''')) AS patterns (words, continuation),
+      substring(source, '(?i)^(?:e|u&)?''(?:[^'']|' || continuation || ')*|^[$][^$]*[$][^$]*') AS literal;
+END;
+
 /** Refuses constants such as `'now'::timestamp`, which each server would replace with its own time. */
-CREATE FUNCTION pg_dsql.check_constants(ddl xid, statement text) RETURNS void LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION pg_dsql.check_constants(ddl xid, statement text) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
   PERFORM pg_dsql.refuse('the date and time constants now, today, tomorrow and yesterday are not supported in ddl',
       'They would be evaluated once, and differently on each query processor. Use now() or current_date.')
@@ -104,8 +112,8 @@ BEGIN
       UNION ALL SELECT tgqual::text FROM pg_trigger WHERE xmin = ddl
     ) AS expressions (tree),
       regexp_matches(tree, '[{]CONST :consttype ([0-9]+) [^{}]*:location ([0-9]+)', 'g') AS constant
-    WHERE CASE WHEN pg_dsql.scalar_type(constant[1]::oid)::text ~ '^(date|time|tsrange|tstz|tsmulti)' THEN
+    WHERE CASE WHEN (SELECT typname ~ '^(date|time|tsrange|tstz|tsmulti)' OR typtype = 'c'
+        FROM pg_type WHERE oid = pg_dsql.scalar_type(constant[1]::oid)) THEN
       -- The location is the offset of the literal in the statement, in bytes.
-      encode(substr(convert_to(statement, 'UTF8'), constant[2]::integer + 1, 200), 'escape')
-        ~* '^(e?''|[$][a-z_0-9]*[$])[^'']*(now|today|tomorrow|yesterday)' END;
+      pg_dsql.may_name_current_time(encode(substr(convert_to(statement, 'UTF8'), constant[2]::integer + 1, 100000), 'escape')) END;
 END $$;

@@ -23,10 +23,6 @@ BEGIN
   RAISE feature_not_supported USING MESSAGE = message, DETAIL = reason;
 END $$;
 
-/** Tells whether an error may have a cause on this server alone, so that other servers may not get it. */
-CREATE FUNCTION pg_dsql.is_local_error(state text) RETURNS boolean IMMUTABLE
-  RETURN left(state, 2) IN ('08', '40', '53', '57', '58', 'XX') OR state = '55P03';
-
 CREATE VIEW pg_dsql.user_relations AS
   SELECT c.*, c.xmin AS changed_by FROM pg_class c JOIN pg_authid owner ON owner.oid = c.relowner WHERE NOT owner.rolsuper;
 
