@@ -62,6 +62,11 @@ for (const release of releasesOf('dsql'))
       await assert.rejects(cluster.query(0, 'INSERT INTO orders VALUES (200, 1, 0)'), { code: '23514' })
     })
 
+    it('has the present checks of rows in its tables', async () => {
+      const insert = "SET LOCAL TIME ZONE 'GMT+0100'; INSERT INTO samples (id, zoned) VALUES (3, '12:00')"
+      for (const processor of PROCESSORS) await assert.rejects(cluster.query(processor, insert), { code: '22000' })
+    })
+
     it('accepts writes and DDL on both processors, and the base applies them', async () => {
       await cluster.query(0, "INSERT INTO customers (email) VALUES ('d@example.com')")
       await assertRows('SELECT left(email, 1) FROM customers ORDER BY id', [['a'], ['b'], ['c'], ['d']])

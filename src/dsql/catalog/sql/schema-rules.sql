@@ -103,16 +103,16 @@ BEGIN
   PERFORM pg_dsql.refuse('the date and time constants now, today, tomorrow and yesterday are not supported in ddl',
       'They would be evaluated once, and differently on each query processor. Use now() or current_date.')
     FROM (
-      SELECT adbin::text FROM pg_attrdef WHERE xmin = ddl
-      UNION ALL SELECT conbin::text FROM pg_constraint WHERE xmin = ddl
-      UNION ALL SELECT concat(indexprs, indpred) FROM pg_index WHERE xmin = ddl
-      UNION ALL SELECT ev_action::text FROM pg_rewrite WHERE xmin = ddl
-      UNION ALL SELECT typdefaultbin::text FROM pg_type WHERE xmin = ddl
-      UNION ALL SELECT concat(proargdefaults, prosqlbody) FROM pg_proc WHERE xmin = ddl
-      UNION ALL SELECT tgqual::text FROM pg_trigger WHERE xmin = ddl
-    ) AS expressions (tree),
+      SELECT adbin::text, true FROM pg_attrdef WHERE xmin = ddl
+      UNION ALL SELECT conbin::text, true FROM pg_constraint WHERE xmin = ddl
+      UNION ALL SELECT concat(indexprs, indpred), true FROM pg_index WHERE xmin = ddl
+      UNION ALL SELECT ev_action::text, false FROM pg_rewrite WHERE xmin = ddl
+      UNION ALL SELECT typdefaultbin::text, false FROM pg_type WHERE xmin = ddl
+      UNION ALL SELECT concat(proargdefaults, prosqlbody), false FROM pg_proc WHERE xmin = ddl
+      UNION ALL SELECT tgqual::text, false FROM pg_trigger WHERE xmin = ddl
+    ) AS expressions (tree, is_about_rows),
       regexp_matches(tree, '[{]CONST :consttype ([0-9]+) [^{}]*:location ([0-9]+)', 'g') AS constant
-    WHERE CASE WHEN (SELECT typname ~ '^(date|time|tsrange|tstz|tsmulti)' OR typtype = 'c'
+    WHERE CASE WHEN (SELECT typname ~ '^(date|time|tsrange|tstz|tsmulti)' OR (typtype = 'c' AND is_about_rows)
         FROM pg_type WHERE oid = pg_dsql.scalar_type(constant[1]::oid)) THEN
       -- The location is the offset of the literal in the statement, in bytes.
       pg_dsql.may_name_current_time(encode(substr(convert_to(statement, 'UTF8'), constant[2]::integer + 1, 100000), 'escape')) END;
