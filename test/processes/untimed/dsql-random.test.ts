@@ -9,11 +9,13 @@ const STATEMENTS = Number(process.env.BOREALIS_DSQL_STATEMENTS ?? 1000)
 const SEED = Number(process.env.BOREALIS_SEED ?? 1)
 /** A run of this length has had a fitting schema for each kind of DDL. */
 const COVERING_STATEMENTS = 100_000
+const PROGRESS_MS = 30_000
 
 it(`${STATEMENTS} random statements of seed ${SEED} stop no server, and leave the same bytes on all`, async (t) => {
   await using endpoints = await DsqlEndpoints.start()
   const run = new RandomRun(endpoints, SEED)
-  await run.run(STATEMENTS)
+  const progress = setInterval(() => console.log(`${run.summary.statements} statements have passed`), PROGRESS_MS)
+  await run.run(STATEMENTS).finally(() => clearInterval(progress))
   const { outcomes, ddlKinds, comparedRows } = run.summary
   const missing = [...DDL_STATEMENTS, ...ALTER_TABLE_ACTIONS].filter((kind) => !ddlKinds.has(kind))
   t.diagnostic(`${comparedRows} rows compared; SQLSTATEs: ${JSON.stringify(outcomes)}; never succeeded: ${missing}`)
