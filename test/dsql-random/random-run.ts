@@ -32,7 +32,9 @@ const HISTORY = 30
 
 /** The classes of errors about a statement, its values or its transaction, and the internal error that `values.ts` provokes. */
 const isExpected = ({ code = '', message }: pg.DatabaseError): boolean =>
-  /^(0A|0L|2[12357B]|3[BF]|40|42(?!601)|54|55)/.test(code) || message.startsWith('unrecognized object type')
+  /^(0A|0L|2[12357B]|3[BF]|4[02]|5[45])/.test(code)
+    ? !message.startsWith('syntax error')
+    : message.startsWith('unrecognized object type')
 
 interface Session {
   readonly client: pg.Client
