@@ -1,7 +1,8 @@
 /** Pairing of real regions with `borealis region`. Run it with `node --test`. */
 import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
 import { after, before, describe, it } from 'node:test'
-import { homeAt } from '../src/host/home/home.ts'
+import { homeAt, logFile } from '../src/host/home/home.ts'
 import { ask } from '../src/region/control-socket.ts'
 import { NetworkRelay } from './network-relay.ts'
 import { OrdinaryUser } from './ordinary-user.ts'
@@ -82,6 +83,25 @@ describe('paired regions', () => {
     await assertRefused(west, ['join', token], /expired or was used/)
     await Promise.all([untilLink(east, 'connected'), untilLink(west, 'connected')])
   })
+
+  it('are limited to the role of a witness if either asks for that, also after a restart', async () => {
+    const { east, west } = regions
+    const roles = () => Promise.all([east, west].map(async (home) => (await listOf(home)).regions[0]?.role))
+    await succeeds(west, 'region', 'join', await invite(east), '--witness')
+    assert.deepEqual(await roles(), ['witness', 'witness'])
+    await succeeds(west, 'region', 'join', await invite(east))
+    assert.deepEqual(await roles(), ['full', 'full'])
+    await succeeds(west, 'region', 'join', await invite(east, '--witness'))
+    process.kill((await east.status()).pid, 'SIGKILL')
+    await untilLink(west, 'unreachable')
+    await east.up()
+    await Promise.all([untilLink(east, 'connected'), untilLink(west, 'connected')])
+    assert.deepEqual(await roles(), ['witness', 'witness'])
+    assert.equal(
+      (await succeeds(east, 'global', 'authorities')).trim(),
+      readFileSync(homeAt(east.root).authorityCertificate, 'utf8').trim(),
+    )
+  })
 })
 
 describe('regions of an ordinary user', () => {
@@ -106,5 +126,8 @@ describe('regions of an ordinary user', () => {
     const shows = async () => /arrived/.test((await west.borealis('psql', 'standby', '-c', 'TABLE news')).output)
     await until('the secondary shows the row', shows, 60_000)
     await assertRefused(west, ['remove', EAST], /global cluster world .* remove that first/)
+    await assertRefused(west, ['join', await invite(east, '--witness')], /cannot be limited .* global cluster world/)
+    const calls = readFileSync(logFile(homeAt(east.root), 'api-calls'), 'utf8')
+    for (const name of ['global.primary', 'global.exchange', 'log.beginCopy']) assert(calls.includes(`"${name}"`), name)
   })
 })

@@ -5,8 +5,8 @@ import type { Home } from '../host/home/home.ts'
 import { INVITATION_MS, parseToken } from '../host/peers/invitation.ts'
 import { addressText, isLinkHost, type LinkAddress } from '../link/interface/paired-region.ts'
 import { ask } from '../region/control-socket.ts'
-import { type LinkPlace, type ListedRegion, REGION_TOKEN } from '../region/pairing/pairing-messages.ts'
-import { UsageError } from '../system/user-error.ts'
+import { type ListedRegion, type PairingRequest, REGION_TOKEN } from '../region/pairing/pairing-messages.ts'
+import { UsageError, UserError } from '../system/user-error.ts'
 import { COMMAND } from './command-name.ts'
 import type { definition } from './definitions/region.ts'
 import { print } from './print.ts'
@@ -41,30 +41,42 @@ function parseAddress(given: string, isAdvertised: boolean): string {
   return address
 }
 
-function parsePlace({ address, port, advertise }: Input['invite']['values']): LinkPlace {
+function parseRequest({ address, port, advertise, witness }: Input['invite']['values']): PairingRequest {
   const advertised = advertise === undefined ? null : parseAdvertised(advertise.trim().toLowerCase())
   return {
     address: address === undefined ? null : parseAddress(address.trim(), advertised !== null && advertised !== 'none'),
     port: port === undefined ? null : parseNumber('--port', port, PORT_RULE),
     advertised,
+    role: witness ? 'witness' : 'full',
   }
 }
 
+/** A running region of an earlier version would ignore the role, and pair in full. */
+async function checkRoleKnown(home: Home, { role }: PairingRequest): Promise<void> {
+  if (role !== 'full' && (await ask(home, 'listRegions', {})).hasRoles !== true)
+    throw new UserError(
+      '--witness: the running region has an earlier version, which cannot limit a pairing: upgrade it',
+    )
+}
+
 async function invite(home: Home, { values }: Input['invite']): Promise<void> {
-  print(await ask(home, 'inviteRegion', parsePlace(values), tell))
+  const request = parseRequest(values)
+  await checkRoleKnown(home, request)
+  print(await ask(home, 'inviteRegion', request, tell))
   tell(`in the other region, within ${INVITATION_MS / 60_000} minutes: ${COMMAND} region join TOKEN`)
 }
 
 async function join(home: Home, { positionals: [given], values }: Input['join']): Promise<void> {
-  const place = parsePlace(values)
+  const request = parseRequest(values)
   const token = given === '-' ? await text(process.stdin) : given
   parseToken(token, REGION_TOKEN)
-  print(`paired with ${await ask(home, 'joinRegion', { ...place, token }, tell)}`)
+  await checkRoleKnown(home, request)
+  print(`paired with ${await ask(home, 'joinRegion', { ...request, token }, tell)}`)
 }
 
-const regionRow = ({ name, link, addresses, accounts, usedBy }: ListedRegion) => [
+const regionRow = ({ name, link, addresses, accounts, role = 'full', usedBy }: ListedRegion) => [
   ...[name, link.is, link.is === 'connected' ? `${link.roundTripMs} ms` : null],
-  ...[addresses.map(addressText).join(','), accounts[0]?.id ?? null, usedBy.join(', ') || null],
+  ...[addresses.map(addressText).join(','), accounts[0]?.id ?? null, role, usedBy.join(', ') || null],
 ]
 
 async function list(home: Home, { values: { json } }: Input['list']): Promise<void> {
@@ -72,7 +84,12 @@ async function list(home: Home, { values: { json } }: Input['list']): Promise<vo
   const { name, addresses, problem, regions } = listed
   if (json) return print(JSON.stringify(listed, undefined, 2))
   if (regions.length === 0) return print(`${name} is not paired with another region: see ${COMMAND} region invite`)
-  print(formatTable([['REGION', 'STATE', 'ROUND TRIP', 'ADDRESSES', 'ACCOUNT', 'USED BY'], ...regions.map(regionRow)]))
+  print(
+    formatTable([
+      ['REGION', 'STATE', 'ROUND TRIP', 'ADDRESSES', 'ACCOUNT', 'ROLE', 'USED BY'],
+      ...regions.map(regionRow),
+    ]),
+  )
   for (const { link } of regions) if (link.is === 'unreachable') print(link.problem)
   const reach = problem === null ? `at ${addresses.map(addressText).join(', ')}` : `and cannot be reached: ${problem}`
   print(`this region is ${name}, ${reach}`)

@@ -10,8 +10,8 @@ import { LinkServer } from './connection/link-server.ts'
 import { serveLinkSocket } from './connection/link-socket.ts'
 import { connectToRegion } from './connection/link-tls.ts'
 import { acceptTunnel, openTunnel } from './connection/tunnels.ts'
-import { LinkError, notPaired } from './interface/link-error.ts'
-import { addressText } from './interface/paired-region.ts'
+import { LinkError } from './interface/link-error.ts'
+import { addressText, isFullPair } from './interface/paired-region.ts'
 import { Shippers } from './shipping/real-shippers.ts'
 import { answerShippingCalls, isShippingCall } from './shipping/shipping-messages.ts'
 import {
@@ -91,7 +91,10 @@ class LinkWorker implements ThreadMethods {
     const server = new LinkServer(
       credentials,
       (region, name, argument) => this.#serve(region, name, argument),
-      (region, client) => void acceptTunnel(this.#settings.home, region, client),
+      (region, client) =>
+        void acceptTunnel(this.#settings.home, region, client, (name) =>
+          this.#region.call('admitsTunnel', region, name),
+        ),
     )
     server.configure(credentials, regions)
     try {
@@ -115,9 +118,15 @@ class LinkWorker implements ThreadMethods {
   }
 
   async #serve(region: string | null, name: string, argument: unknown): Promise<Answer> {
-    if (!isShippingCall(name)) return { result: await this.#region.call('serve', region, name, argument) }
-    if (region === null) throw notPaired()
-    return answerShippingCalls((claim) => this.#shippers.callsOf(region, claim))(name, argument)
+    const mayRead = this.#configuration?.regions.some((each) => each.name === region && isFullPair(each)) === true
+    // The region also refuses, and logs, the calls for the log from all others.
+    if (region === null || !mayRead || !isShippingCall(name))
+      return { result: await this.#region.call('serve', region, name, argument) }
+    return answerShippingCalls((claim) => {
+      const calls = this.#shippers.callsOf(region, claim)
+      if (name === 'log.beginCopy') this.#tell('onCopyBegun', region, claim.source)
+      return calls
+    })(name, argument)
   }
 
   async close(): Promise<void> {

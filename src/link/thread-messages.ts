@@ -29,6 +29,10 @@ export interface ThreadMethods {
 export interface RegionMethods {
   /** @see RegionCallHandler */
   serve(region: string | null, name: string, argument: unknown): Promise<unknown>
+  /** Returns whether a paired region may open a tunnel. */
+  admitsTunnel(region: string, name: string): boolean
+  /** @param source the resource id of the cluster that the region copies */
+  onCopyBegun(region: string, source: string): void
   onProgress(progress: readonly SecondaryProgress[]): void
   onLogLost(secondary: Secondary, reason: string): void
   onProblem(source: string, message: string): void

@@ -6,7 +6,7 @@ import type { HistorySource } from '../cluster/volumes/history-point.ts'
 import { type AccessKey, accessKeys, accountDatabase, accountId, recordedRegion } from '../records/accounts/account.ts'
 import { findMember, memberAccounts } from '../records/accounts/member-accounts.ts'
 import type { ControlStore } from '../records/clusters/control-store.ts'
-import { pairedRegions } from '../records/regions/paired-regions.ts'
+import { fullPairs } from '../records/regions/paired-regions.ts'
 
 export interface ApiAccess extends AccessKey {
   /** The region's name, which signatures contain. */
@@ -54,7 +54,7 @@ const QUERIES = {
   },
 
   /** The authorities of the database servers in paired regions, in PEM. */
-  pairedAuthorities: ({ database }: ControlStore) => pairedRegions(database).map((each) => each.serverAuthorities),
+  pairedAuthorities: ({ database }: ControlStore) => fullPairs(database).map((each) => each.serverAuthorities),
 
   // Most commands do not need the modules of these two.
   recoveryKey: async ({ database }: ControlStore) =>

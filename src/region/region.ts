@@ -212,6 +212,7 @@ export class Region {
       say,
       names: space,
       machines: replica && machines,
+      writeCall: (line) => this.#calls.write(line),
     })
     this.links = links
     this.pairing = new Pairing(links, database, say)

@@ -8,6 +8,7 @@ import { NAMES } from '../../../test/cluster-records.ts'
 import { MemoryLinks } from '../../../test/memory-links.ts'
 import { until } from '../../../test/waiting.ts'
 import type { StartCopy } from '../../control/dsql/journal-copies.ts'
+import { peeringId, peeringOf } from '../../records/clusters/dsql-peering.ts'
 
 const witnessRegion = 'local-3'
 
@@ -38,6 +39,7 @@ describe('DSQL clusters in two regions', () => {
     return api
   }
   before(async () => {
+    links.witnesses.add(witnessRegion)
     ;[eastApi, westApi, witnessApi] = [await start('local-1'), await start('local-2'), await start(witnessRegion)]
     const clientOf = (api: TestApi) => new DSQL({ ...signingOf(api), maxAttempts: 1 })
     ;[east, west] = [clientOf(eastApi), clientOf(westApi)]
@@ -76,6 +78,19 @@ describe('DSQL clusters in two regions', () => {
       [[true], []],
     )
     assert.deepEqual((await new DSQL(signingOf(witnessApi)).listClusters({})).clusters, [])
+    const peers = [
+      { ...first, region: 'local-1' },
+      { ...second, region: 'local-2' },
+    ] as const
+    const admits = (owner: string, caller: string, tunnel = peeringId(peeringOf(...peers, witnessRegion))) =>
+      links.serverOf(owner).admitsTunnel(links.describe(caller, owner), tunnel)
+    assert(admits('local-1', 'local-2') && admits('local-1', witnessRegion) && admits(witnessRegion, 'local-2'))
+    assert(!admits('local-1', witnessRegion, 'a'.repeat(32)))
+    assert(
+      !links
+        .serverOf('local-1')
+        .admitsTunnel({ ...links.describe('local-2'), role: 'witness' }, peeringId(peeringOf(...peers, witnessRegion))),
+    )
 
     await assert.rejects(create(west, { witnessRegion, clusters: [first.arn] }), /has another peer/)
     await assert.rejects(update(first, { witnessRegion, clusters: [] }), { name: 'ConflictException' })
@@ -112,6 +127,27 @@ describe('DSQL clusters in two regions', () => {
     await assert.rejects(create(user, { witnessRegion }), /dsql:PutWitnessRegion/)
     assert.deepEqual((await east.listClusters({})).clusters, [])
     assert.equal(await remove(waiting), 'DELETING')
+  })
+
+  it('need rights for the peer with its tags, and a pairing that is not limited', async () => {
+    const [prod, test] = [await create(west, { witnessRegion }), await create(west, { witnessRegion })]
+    await west.tagResource({ resourceArn: prod.arn, tags: { env: 'prod' } })
+    const all = { Effect: 'Allow', Action: '*', Resource: '*' }
+    const notProd = { ...all, Effect: 'Deny', Condition: { StringEquals: { 'aws:ResourceTag/env': 'prod' } } }
+    const user = new DSQL(await userWithPolicy(eastApi, 'tester', [all, notProd]))
+    await assert.rejects(
+      create(user, { witnessRegion, clusters: [prod.arn] }),
+      /dsql:AddPeerCluster.*local-2.*explicit deny/,
+    )
+    await create(user, { witnessRegion, clusters: [test.arn] })
+
+    const inWitness = await create(new DSQL(signingOf(witnessApi)), { witnessRegion: 'local-2' })
+    await assert.rejects(create(east, { witnessRegion: 'local-2', clusters: [inWitness.arn] }), /role of a witness/)
+    const account = { id: witnessApi.plane.account, name: null }
+    const ask = ({ identifier }: Cluster) =>
+      links.serverOf('local-2').answer(links.describe(witnessRegion), 'dsql.peer', { account, argument: identifier })
+    assert.notEqual(await ask(prod), null)
+    assert.equal(await ask(await create(west)), null)
   })
 
   it('belong to corresponding accounts, which the witness needs too', async () => {

@@ -1,10 +1,14 @@
 /** The resources and conditions of RDS operations, for the policies of users. */
+import { engineVersionOf } from '../../cluster/global-clusters/global-status.ts'
+import { type GlobalMember, type GlobalRecord, membersOf, primaryOf } from '../../records/global/global-records.ts'
 import { type ArnType, arnOf, globalArnOf, parseArn } from '../../records/names/arn.ts'
 import { tagsOf } from '../../records/resources/tags.ts'
 import { authorize, type ConditionKeys, requestedTagKeys, taggedKeys } from '../calls/authorization.ts'
+import { authorizeRemote } from '../calls/remote-access.ts'
 import type { RequestContext } from '../calls/service.ts'
 import { authorizeServiceKey } from '../kms/requests/key-access.ts'
 import { sharedSnapshot } from './operations/cluster-snapshots.ts'
+import { parseClusterArn } from './requests/global-membership.ts'
 import { globalNameIn } from './requests/global-tags.ts'
 import { memberArn } from './views/global-cluster-view.ts'
 
@@ -68,27 +72,45 @@ const SECRET_ACTIONS: Readonly<Record<string, string>> = {
 
 const isText = (value: unknown): value is string => typeof value === 'string'
 
-/** A global cluster, and the members that a request names. These may be in other regions. */
-function globalResourcesOf({ plane }: RequestContext, input: Input): string[] {
-  const {
-    GlobalClusterIdentifier: given,
-    NewGlobalClusterIdentifier: renamed,
-    ReplicationSourceIdentifier: source,
-  } = input
-  const names = [given, renamed]
+/** Operations on a global cluster that also copy its primary, or stop its writer. */
+const USING_PRIMARY = ['CreateDBCluster', 'FailoverGlobalCluster', 'SwitchoverGlobalCluster']
+
+const globalNamesOf = ({ plane }: RequestContext, input: Input): string[] =>
+  [input.GlobalClusterIdentifier, input.NewGlobalClusterIdentifier]
     .filter(isText)
     .filter(Boolean)
     .map((each) => globalNameIn(plane, each) ?? each.toLowerCase())
-  const members = plane.globals.find(names[0] ?? '')?.members ?? []
-  const clusters = [input.DbClusterIdentifier, input.TargetDbClusterIdentifier, source]
+
+const globalOf = (context: RequestContext, input: Input): GlobalRecord | undefined =>
+  context.plane.globals.find(globalNamesOf(context, input)[0] ?? '')
+
+/** The members that a request replicates or changes without naming them. */
+function impliedMembers(global: GlobalRecord, operation: string, input: Input): readonly GlobalMember[] {
+  if (operation === 'ModifyGlobalCluster')
+    return (input.EngineVersion ?? engineVersionOf(global)) === engineVersionOf(global) ? [] : membersOf(global)
+  const primary = primaryOf(global)
+  return primary !== undefined && USING_PRIMARY.includes(operation) ? [primary] : []
+}
+
+/** A global cluster, and the clusters that a request names or implies. These may be in other regions. */
+function globalResourcesOf(context: RequestContext, operation: string, input: Input): string[] {
+  const global = globalOf(context, input)
+  const clusters = [input.DbClusterIdentifier, input.TargetDbClusterIdentifier, input.ReplicationSourceIdentifier]
     .filter(isText)
     .filter(Boolean)
     .flatMap((each) => {
-      const named = members.filter(({ facts }) => facts.cluster === each.toLowerCase())
+      const named = global?.members.filter(({ facts }) => facts.cluster === each.toLowerCase()) ?? []
       return named.length > 0 ? named.map(memberArn) : [each.toLowerCase()]
     })
-  return [...names.map((name) => globalArnOf(plane.account, name)), ...clusters]
+  return [
+    ...globalNamesOf(context, input).map((name) => globalArnOf(context.plane.account, name)),
+    ...clusters,
+    ...(global === undefined ? [] : impliedMembers(global, operation, input).map(memberArn)),
+  ]
 }
+
+const isRemote = ({ plane }: RequestContext, resource: string): boolean =>
+  (parseClusterArn(resource)?.region ?? plane.region) !== plane.region
 
 function resourcesOf(context: RequestContext, operation: string, input: Input): readonly string[] {
   const { plane } = context
@@ -107,7 +129,7 @@ function resourcesOf(context: RequestContext, operation: string, input: Input): 
     return [own === undefined ? name : arnOf(plane, own.type as ArnType, own.name.toLowerCase())]
   })
   const listed = LISTED[operation]
-  const global = globalResourcesOf(context, input)
+  const global = globalResourcesOf(context, operation, input)
   // The first one gets the tags of the request.
   const all = operation === 'CreateGlobalCluster' ? [...global, ...named] : [...named, ...global]
   if (all.length > 0) return [...new Set(all)]
@@ -143,13 +165,13 @@ function keysOf({ plane }: RequestContext, resource: string, input: Input): Cond
   }
 }
 
-/** @throws ApiError `AccessDenied` */
+/** Checks all resources except the clusters of other regions. @throws ApiError `AccessDenied` */
 export function authorizeRds(context: RequestContext, operation: string, input: Input): void {
   if (context.caller.identity.of === 'root') return
   const resources = resourcesOf(context, operation, input)
   // Operations check themselves whether another account shares a snapshot.
   const isShared = true
-  for (const resource of resources)
+  for (const resource of resources.filter((each) => !isRemote(context, each)))
     authorize(context, { action: `rds:${operation}`, resource, keys: keysOf(context, resource, input), isShared })
   const [first = '*'] = resources
   const hasTags = Array.isArray(input.Tags) && input.Tags.length > 0
@@ -163,6 +185,26 @@ export function authorizeRds(context: RequestContext, operation: string, input: 
   // The users of the cluster's databases will have the role's rights.
   if (operation === 'AddRoleToDBCluster' && isText(input.RoleArn))
     authorize(context, { action: 'iam:PassRole', resource: input.RoleArn })
+}
+
+/** Checks the clusters of other regions, which may need a request to their owners. @throws ApiError `AccessDenied` */
+export async function authorizeRemoteClusters(context: RequestContext, operation: string, input: Input): Promise<void> {
+  if (context.caller.identity.of === 'root') return
+  const checked = new Set<string>()
+  for (;;) {
+    // The global cluster may get another primary while an owner is asked.
+    const resource = resourcesOf(context, operation, input).find(
+      (each) => isRemote(context, each) && !checked.has(each),
+    )
+    if (resource === undefined) break
+    const member = globalOf(context, input)?.members.find((each) => memberArn(each) === resource)
+    await authorizeRemote(context, {
+      ...{ action: `rds:${operation}`, resource, keys: keysOf(context, resource, input) },
+      ...{ tagKey: 'rds:cluster-tag', recordedTags: member?.facts.tags },
+    })
+    checked.add(resource)
+  }
+  if (checked.size > 0) authorizeRds(context, operation, input)
 }
 
 /** Operations whose `KmsKeyId` encrypts the storage of a cluster, or its activity stream. */

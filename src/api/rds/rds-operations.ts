@@ -4,7 +4,7 @@ import type { Operations } from '../calls/service.ts'
 import { ApiError } from '../errors/api-error.ts'
 import { queryResponder } from '../protocols/query-protocol.ts'
 import { OPERATION_SHAPES } from '../query/shapes.ts'
-import { authorizeRds, authorizeStorageKey } from './access.ts'
+import { authorizeRds, authorizeRemoteClusters, authorizeStorageKey } from './access.ts'
 import { operationAlternative } from './alternatives.ts'
 import { controlPlaneFault } from './control-plane-faults.ts'
 import { OPERATIONS } from './operation-table.ts'
@@ -23,6 +23,7 @@ const RDS: Operations = {
     const operation = OPERATIONS.get(name)
     if (operation === undefined) throw unsupportedAction(name)
     authorizeRds(context, name, input)
+    await authorizeRemoteClusters(context, name, input)
     refuseUnsupportedMembers(name, input)
     try {
       await authorizeStorageKey(context, name, input)

@@ -2,7 +2,7 @@ import type { GroupDefinition } from '../usage/definition.ts'
 
 const page = 'use/global-databases.md#pairing-regions'
 
-const place = {
+const pairing = {
   address: {
     value: 'ADDRESS',
     text: 'the IP address of this machine at which other regions reach it; not with several hosts',
@@ -17,6 +17,7 @@ const place = {
     value: 'HOST:PORT',
     text: 'what other regions connect to, if a proxy or router passes that on; `none` ends this',
   },
+  witness: { text: 'limit the pairing: each region can only be the witness of DSQL clusters of the other' },
 } as const
 
 export const definition = {
@@ -24,14 +25,14 @@ export const definition = {
   subcommands: {
     invite: {
       summary: 'print a token with which one other region can pair for 15 minutes',
-      options: place,
-      examples: ['region invite', 'region invite --address 10.0.0.1'],
+      options: pairing,
+      examples: ['region invite', 'region invite --address 10.0.0.1', 'region invite --witness'],
       page,
     },
     join: {
       summary: 'pair this region with the one that has printed a token',
       arguments: [{ name: 'TOKEN', text: 'from `region invite`; `-` reads it from standard input', keepsCase: true }],
-      options: place,
+      options: pairing,
       examples: ['region join TOKEN', 'region join TOKEN --address 10.1.0.1'],
       page,
     },

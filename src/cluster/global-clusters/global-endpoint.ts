@@ -6,7 +6,7 @@
 import type { DatabaseSync } from 'node:sqlite'
 import { type GlobalRecord, primaryOf } from '../../records/global/global-records.ts'
 import { globalOfCluster } from '../../records/global/global-table.ts'
-import { pairedRegions } from '../../records/regions/paired-regions.ts'
+import { fullPairs } from '../../records/regions/paired-regions.ts'
 import { isPromotionPending } from './changes.ts'
 
 /** The length of the hash of a region. */
@@ -20,7 +20,7 @@ export const globalEndpointName = ({ id, definition }: GlobalRecord, domain: str
 export function globalNamesOf(database: DatabaseSync, resourceId: string, domain: string): string[] {
   const record = globalOfCluster(database, resourceId)
   if (record?.kind !== 'global') return []
-  const domains = new Set([domain, ...pairedRegions(database).map((each) => each.domain)])
+  const domains = new Set([domain, ...fullPairs(database).map((each) => each.domain)])
   return [...domains].map((each) => globalEndpointName(record, each))
 }
 

@@ -24,6 +24,10 @@ const higherTerm = (a: Term | null, b: Term | null): Term | null =>
 const laterDefinition = (a: GlobalDefinition, b: GlobalDefinition): GlobalDefinition =>
   (b.revision - a.revision || compareTexts(b.author, a.author)) > 0 ? b : a
 
+/** A copy that has passed through a region of an earlier version has the same revision, but has lost the newer facts. */
+const compareMembers = (a: GlobalMember, b: GlobalMember): number =>
+  a.revision - b.revision || Number(a.facts.tags !== undefined) - Number(b.facts.tags !== undefined)
+
 export const sortedMembers = (members: Iterable<GlobalMember>): GlobalMember[] =>
   [...members].sort((a, b) => compareTexts(a.id, b.id))
 
@@ -34,8 +38,10 @@ export const sortedMembers = (members: Iterable<GlobalMember>): GlobalMember[] =
 export function mergeGlobal(mine: GlobalRecord | undefined, theirs: GlobalRecord, region: string): GlobalRecord {
   const base = mine ?? { ...theirs, members: [] }
   const members = new Map(base.members.map((each) => [each.id, each]))
-  for (const each of theirs.members)
-    if (each.region !== region && each.revision > (members.get(each.id)?.revision ?? -1)) members.set(each.id, each)
+  for (const each of theirs.members) {
+    const known = members.get(each.id)
+    if (each.region !== region && (known === undefined || compareMembers(each, known) > 0)) members.set(each.id, each)
+  }
   const merged: GlobalRecord = {
     ...base,
     definition: laterDefinition(base.definition, theirs.definition),

@@ -3,7 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import type { CopyStatus } from '../../dsql/regions/copy-server.ts'
 import type { VolumeId } from '../../protocol/lsn.ts'
 import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
-import { type Peering, peeringOf } from '../../records/clusters/dsql-peering.ts'
+import { journalPeering, type Peering } from '../../records/clusters/dsql-peering.ts'
 import { messageOf } from '../../system/user-error.ts'
 
 export interface CopyRequest {
@@ -58,21 +58,11 @@ export class JournalCopies {
     this.#dependencies = dependencies
   }
 
-  #requestOf({
-    resourceId: id,
-    name,
-    stage,
-    keyProblem,
-    volume,
-    dsql,
-    witnessOf,
-  }: ClusterRecord): CopyRequest | undefined {
+  #requestOf(cluster: ClusterRecord): CopyRequest | undefined {
+    const { resourceId: id, stage, keyProblem, volume, dsql } = cluster
     if (stage !== 'live' || keyProblem !== undefined) return undefined
-    if (witnessOf !== undefined) return { id, volume, peering: witnessOf }
-    const { peer, isPeered, witnessRegion = '' } = dsql?.multiRegion ?? {}
-    if (dsql === undefined || peer === undefined || !isPeered) return undefined
-    const self = { region: this.#dependencies.region, identifier: name }
-    return { id, volume: dsql.journal, peering: peeringOf(self, peer, witnessRegion) }
+    const peering = journalPeering(cluster, this.#dependencies.region)
+    return peering && { id, volume: dsql?.journal ?? volume, peering }
   }
 
   /** Starts and ends processes. Call it regularly: the interval is the pause before a restart. */

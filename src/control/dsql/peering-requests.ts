@@ -37,6 +37,7 @@ function parseDescription(value: unknown): PeerDescription {
 /** Asks about a cluster, given by its identifier. null: it does not exist, or is being deleted. */
 export const DESCRIBE_PEER: RequestType<string, PeerDescription | null> = {
   name: 'dsql.peer',
+  isForWitnesses: true,
   parseArgument: (value) => parseIdentifier(value, 'identifier'),
   parseResult: (value) => (value === null ? null : parseDescription(value)),
 }
@@ -44,6 +45,8 @@ export const DESCRIBE_PEER: RequestType<string, PeerDescription | null> = {
 /** Asks a region to be the witness of a cluster of the caller and its peer. It can be repeated. */
 export const ADD_WITNESS: RequestType<{ readonly identifier: string; readonly peer: PeerCluster }, null> = {
   name: 'dsql.witness',
+  isForWitnesses: true,
+  logged: (argument) => argument,
   parseArgument(value) {
     const { identifier, peer } = record(value, 'request')
     return { identifier: parseIdentifier(identifier, 'identifier'), peer: parsePeer(peer, 'peer') }

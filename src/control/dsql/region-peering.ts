@@ -6,7 +6,7 @@ import type { ClusterLoops } from '../../cluster/reconcile/cluster-loops.ts'
 import { requireVolume } from '../../cluster/volumes/volume-requirement.ts'
 import { DEFAULT_ENGINE } from '../../engine/engines.ts'
 import { generatePassword } from '../../engine/logins/generated-password.ts'
-import { counterpartIn, type RegionAccount } from '../../link/interface/paired-region.ts'
+import { counterpartIn, isFullPair, type RegionAccount } from '../../link/interface/paired-region.ts'
 import type { Caller, RegionLinks } from '../../link/interface/region-links.ts'
 import { memberAccounts } from '../../records/accounts/member-accounts.ts'
 import { type ClusterRecord, type DsqlCluster, isDsql } from '../../records/clusters/cluster-records.ts'
@@ -117,6 +117,8 @@ export class RegionPeering {
       refuse('InvalidValue', 'multiRegionProperties.clusters must contain ARNs of DSQL clusters.')
     if (region === witnessRegion) refuse('InvalidValue', `The peer cannot be in the witness Region, ${region}.`)
     const account = this.#accountIn(region, member).id
+    if (!this.#dependencies.links.regions().some((each) => each.name === region && isFullPair(each)))
+      refuse('InvalidValue', `The peer cannot be in ${region}: that pairing is limited to the role of a witness.`)
     if (arn !== dsqlArnOf({ region, account }, peerIdentifier))
       refuse('InvalidValue', `The peer must belong to the same account, whose id in ${region} is ${account}.`)
     const peer = { region, identifier: peerIdentifier, arn }
@@ -127,10 +129,11 @@ export class RegionPeering {
 
   // -------------------------------------------------------------- requests of other regions
 
-  describe(identifier: string, { member }: Caller): PeerDescription | null {
+  describe(identifier: string, { member, region }: Caller): PeerDescription | null {
     const cluster = this.#dependencies.store.cluster(identifier)
     if (cluster?.dsql === undefined || cluster.account !== member || cluster.stage === 'deleting') return null
     const { witnessRegion = null, peer = null, isPeered = false, isLeaving = false } = cluster.dsql.multiRegion ?? {}
+    if (!isFullPair(region) && witnessRegion !== region.name) return null
     return { witnessRegion, peer: peer && { region: peer.region, identifier: peer.identifier }, isPeered, isLeaving }
   }
 

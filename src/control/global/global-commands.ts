@@ -17,10 +17,11 @@ import { globalEndpointName } from '../../cluster/global-clusters/global-endpoin
 import { engineVersionOf } from '../../cluster/global-clusters/global-status.ts'
 import { canTakeOver } from '../../cluster/global-clusters/member-plan.ts'
 import { LinkError } from '../../link/interface/link-error.ts'
-import { counterpartIn } from '../../link/interface/paired-region.ts'
+import { counterpartIn, isFullPair, type PairedRegion } from '../../link/interface/paired-region.ts'
 import type { RequestType } from '../../link/interface/region-links.ts'
 import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
+import { dsqlArnOf } from '../../records/clusters/dsql-records.ts'
 import { refuseForMultiMaster } from '../../records/clusters/multi-master-refusals.ts'
 import { type ControlPlaneErrorCode, refuse } from '../../records/control-plane-error.ts'
 import type { AccountDatabase } from '../../records/database/account-database.ts'
@@ -34,16 +35,19 @@ import {
   secondariesOf,
 } from '../../records/global/global-records.ts'
 import { controllingGlobal, globalById, globalOfCluster, globalsOf } from '../../records/global/global-table.ts'
-import type { ArnScope } from '../../records/names/arn.ts'
+import { type ArnScope, arnOf } from '../../records/names/arn.ts'
 import { newResourceId } from '../../records/names/resource-id.ts'
 import { GLOBAL_CLUSTERS_MAX } from '../../records/quotas.ts'
 import { parameterFamily } from '../../records/resources/parameter-family.ts'
 import { defaultGroupName } from '../../records/resources/parameter-groups.ts'
+import { type Tag, tagsOf } from '../../records/resources/tags.ts'
 import { requireSecret } from '../../records/sealing/secret-texts.ts'
 import type { ClusterChange } from '../../records/settings/cluster-settings.ts'
 import {
+  CLUSTER_ARN,
   COMMAND,
   DESCRIBE_PRIMARY,
+  DESCRIBE_TAGS,
   OFFER_SOURCE,
   type PrimaryDescription,
   type RoleCommand,
@@ -67,6 +71,17 @@ export type NewDefinition = Omit<GlobalDefinition, 'revision' | 'author'>
 
 /** The refusals of another region that keep their code. */
 const FORWARDED: readonly ControlPlaneErrorCode[] = ['ClusterNotFound', 'ClusterState', 'GlobalNotFound', 'GlobalState']
+
+/** A failover must not wait long for the tags of a region that has just been lost. */
+const FRESH_TAGS_MS_MAX = 2000
+
+interface Question {
+  /** @see RequestOptions.principal */
+  readonly principal: string | undefined
+  /** The code of the refusal, and what to do if the region cannot be reached. */
+  readonly code: ControlPlaneErrorCode
+  readonly advice: string
+}
 
 export class GlobalCommands {
   readonly #dependencies: GlobalCommandsDependencies
@@ -125,6 +140,12 @@ export class GlobalCommands {
 
   share({ id }: GlobalRecord): Promise<void> {
     return this.#globals.share(this.#account, id)
+  }
+
+  /** Resolves when the regions that answer have the present tags of a cluster, if it is a member. */
+  async shareTags(name: string): Promise<void> {
+    const record = this.ofCluster(this.#dependencies.store.cluster(name)?.resourceId ?? '')
+    if (record !== undefined) await this.share(this.#globals.advanceNow(this.#account, record))
   }
 
   #put(record: GlobalRecord): GlobalRecord {
@@ -223,10 +244,26 @@ export class GlobalCommands {
 
   // -------------------------------------------------------------- asking other regions
 
-  /** @param advice what to do if the region cannot be reached */
-  async #ask<A, R>(region: string, type: RequestType<A, R>, argument: A, code: ControlPlaneErrorCode, advice: string) {
+  /**
+   * Asks the region of a cluster for its tags.
+   * @param recorded those in the shared record, which count if the region does not respond
+   * @returns undefined if they are not known, which is not the same as none
+   */
+  async ownerTags(arn: string, principal: string, recorded?: readonly Tag[]): Promise<readonly Tag[] | undefined> {
+    const [, region] = CLUSTER_ARN.exec(arn) ?? []
+    if (region === undefined || (recorded !== undefined && !this.isReachable(region))) return recorded
+    const options = { member: this.#dependencies.member, principal, ...(recorded && { timeoutMs: FRESH_TAGS_MS_MAX }) }
     try {
-      return await this.#globals.links.request(region, type, argument, { member: this.#dependencies.member })
+      return (await this.#globals.links.request(region, DESCRIBE_TAGS, arn, options)) ?? recorded
+    } catch (error) {
+      if (error instanceof LinkError) return recorded
+      throw error
+    }
+  }
+
+  async #ask<A, R>(region: string, type: RequestType<A, R>, argument: A, { principal, code, advice }: Question) {
+    try {
+      return await this.#globals.links.request(region, type, argument, { member: this.#dependencies.member, principal })
     } catch (error) {
       if (!(error instanceof LinkError)) throw error
       if (error.code === 'Refused')
@@ -236,8 +273,12 @@ export class GlobalCommands {
     }
   }
 
-  #merged(description: PrimaryDescription): PrimaryDescription {
-    return { ...description, global: this.#globals.merge(this.#account, description.global) }
+  #merged(description: PrimaryDescription, from: string): PrimaryDescription {
+    return { ...description, global: this.#globals.merge(this.#account, description.global, from) }
+  }
+
+  #fullPair(name: string): PairedRegion | undefined {
+    return this.#globals.links.regions().find((each) => each.name === name && isFullPair(each))
   }
 
   #requirePrimary(record: GlobalRecord): GlobalMember {
@@ -248,7 +289,7 @@ export class GlobalCommands {
 
   checkNewSecondary(record: GlobalRecord): void {
     const { name } = record.definition
-    const { region, links } = this.#globals
+    const { region } = this.#globals
     const own = memberIn(record, region)
     if (own !== undefined)
       refuse(
@@ -256,32 +297,44 @@ export class GlobalCommands {
         `Global cluster ${name} already has the DB cluster ${own.facts.cluster} in ${region}. Create the secondary cluster in another region.`,
       )
     // Any member can become the primary.
-    const unpaired = membersOf(record).find((member) => !links.regions().some((each) => each.name === member.region))
+    const unpaired = membersOf(record).find((member) => this.#fullPair(member.region) === undefined)
     if (unpaired !== undefined)
       refuse(
         'GlobalState',
-        `Global cluster ${name} has a member in ${unpaired.region}. Pair this region with that one first.`,
+        `Global cluster ${name} has a member in ${unpaired.region}. Pair this region with that one first, not only as a witness.`,
       )
   }
 
   /** Asks for what a new secondary needs. */
-  async askPrimary(record: GlobalRecord): Promise<PrimaryDescription> {
-    const { region: there } = this.#requirePrimary(record)
-    return this.#merged(await this.#ask(there, DESCRIBE_PRIMARY, record, 'GlobalState', 'It has the primary cluster.'))
+  async askPrimary(record: GlobalRecord, principal?: string): Promise<PrimaryDescription> {
+    const { id, region } = this.#requirePrimary(record)
+    const question = { principal, code: 'GlobalState', advice: 'It has the primary cluster.' } as const
+    const described = this.#merged(await this.#ask(region, DESCRIBE_PRIMARY, record, question), region)
+    // The caller's rights were checked for that primary.
+    if (primaryOf(described.global)?.id !== id)
+      refuse('GlobalState', `The primary cluster of ${record.definition.name} has just changed. Try again.`)
+    return described
   }
 
   /** Asks a paired region for what a replica of one of its clusters needs. */
-  async askSource({ region, account, name }: ArnScope & { readonly name: string }): Promise<PrimaryDescription> {
-    const paired = this.#globals.links.regions().find((each) => each.name === region)
+  async askSource(
+    { region, account, name }: ArnScope & { readonly name: string },
+    principal?: string,
+  ): Promise<PrimaryDescription> {
+    const paired = this.#fullPair(region)
     if (paired === undefined)
-      refuse('InvalidValue', `This region is not paired with ${region}: see borealis region invite.`)
+      refuse(
+        'InvalidValue',
+        `This region is not paired with ${region}, or only as a witness: see borealis region invite.`,
+      )
     if (counterpartIn(paired.accounts, this.#globals.accountOf(this.#account))?.id !== account)
       refuse('ClusterNotFound', `DBCluster ${name} not found: ${account} is not this account's id in ${region}.`)
-    return this.#merged(await this.#ask(region, OFFER_SOURCE, name, 'ClusterState', 'It has the source cluster.'))
+    const question = { principal, code: 'ClusterState', advice: 'It has the source cluster.' } as const
+    return this.#merged(await this.#ask(region, OFFER_SOURCE, name, question), region)
   }
 
   /** Carries a command out in the region that is responsible for it. */
-  async request(global: GlobalRecord, command: RoleCommand): Promise<GlobalRecord> {
+  async request(global: GlobalRecord, command: RoleCommand, principal?: string): Promise<GlobalRecord> {
     const isFailover = command.do === 'failover'
     const target = isFailover ? membersOf(global).find(({ id }) => id === command.to) : undefined
     const { region } = target ?? this.#requirePrimary(global)
@@ -289,13 +342,21 @@ export class GlobalCommands {
     const advice = isFailover
       ? 'Send the request to that region.'
       : 'It has the primary cluster. If it is lost, use FailoverGlobalCluster with AllowDataLoss.'
-    return this.#globals.merge(
-      this.#account,
-      await this.#ask(region, COMMAND, { global, command }, 'GlobalState', advice),
-    )
+    const changed = await this.#ask(region, COMMAND, { global, command }, { principal, code: 'GlobalState', advice })
+    return this.#globals.merge(this.#account, changed, region)
   }
 
   // -------------------------------------------------------------- answering them
+
+  /** @returns null if the account has no cluster with this ARN */
+  ownTags(arn: string): Tag[] | null {
+    const { store, database, member } = this.#dependencies
+    const cluster = store.cluster(CLUSTER_ARN.exec(arn)?.[2] ?? '')
+    if (cluster === undefined || cluster.account !== member) return null
+    const scope = { region: this.#globals.region, account: this.#account }
+    const own = cluster.dsql === undefined ? arnOf(scope, 'cluster', cluster.name) : dsqlArnOf(scope, cluster.name)
+    return own === arn ? tagsOf(database, arn) : null
+  }
 
   #ownPrimary(record: GlobalRecord): ClusterRecord {
     const { id, region, facts } = this.#requirePrimary(record)

@@ -1,5 +1,5 @@
 /** Keeps the paired regions up to date: each gets every record of a global cluster that it is not known to have. */
-import { counterpartIn } from '../../link/interface/paired-region.ts'
+import { counterpartIn, isFullPair } from '../../link/interface/paired-region.ts'
 import type { RegionLinks } from '../../link/interface/region-links.ts'
 import type { GlobalRecord } from '../../records/global/global-records.ts'
 import type { OwnedGlobal } from '../../records/global/global-table.ts'
@@ -9,7 +9,7 @@ export interface GlobalExchangeDependencies {
   readonly links: Pick<RegionLinks, 'regions' | 'request'>
   /** `member` as in `ClusterRecord.account`; `name` is null for the first account. */
   accountOf(id: string): { readonly member: string | undefined; readonly name: string | null }
-  merge(account: string, theirs: GlobalRecord): void
+  merge(account: string, theirs: GlobalRecord, from: string): void
   /** Called when a region has answered: the record may have changed meanwhile. */
   onAnswer(): void
 }
@@ -41,7 +41,7 @@ export class GlobalExchange {
   /** Sends a record to the regions that need it. Resolves when they have answered or failed to; never rejects. */
   async send(owned: OwnedGlobal, isWanted: (region: string) => boolean = () => true): Promise<void> {
     const { links, accountOf } = this.#dependencies
-    const regions = links.regions().filter(({ name }) => isWanted(name))
+    const regions = links.regions().filter((each) => isFullPair(each) && isWanted(each.name))
     if (regions.length === 0) return
     const account = accountOf(owned.account)
     const sharing = regions.filter(({ accounts }) => counterpartIn(accounts, account) !== undefined)
@@ -63,7 +63,7 @@ export class GlobalExchange {
     const { links, accountOf, merge, onAnswer } = this.#dependencies
     const { member } = accountOf(account)
     try {
-      merge(account, await links.request(region, EXCHANGE, record, { member, timeoutMs: ANSWER_MS_MAX }))
+      merge(account, await links.request(region, EXCHANGE, record, { member, timeoutMs: ANSWER_MS_MAX }), region)
       delivery.confirmed = JSON.stringify(record)
       delivery.repeatAtMs = record.isDeleted ? Number.POSITIVE_INFINITY : performance.now() + REPEAT_MS
       onAnswer()

@@ -1,8 +1,9 @@
 /** The requests that regions send each other about global clusters (docs/spec/global.md#global-clusters). */
 import type { RequestType } from '../../link/interface/region-links.ts'
 import type { GlobalRecord } from '../../records/global/global-records.ts'
-import { parseGlobalRecord, parseIdentifier, parseWord } from '../../records/global/parse-global.ts'
-import { flag, oneOf, record, text } from '../../system/json-fields.ts'
+import { parseGlobalRecord, parseIdentifier, parseTag, parseWord } from '../../records/global/parse-global.ts'
+import type { Tag } from '../../records/resources/tags.ts'
+import { flag, invalidField, list, oneOf, record, text } from '../../system/json-fields.ts'
 
 /** Sends a region's copy, and returns the merged one. */
 export const EXCHANGE: RequestType<GlobalRecord, GlobalRecord> = {
@@ -26,6 +27,7 @@ function parseCommand(value: unknown): RoleCommand {
 
 export const COMMAND: RequestType<{ readonly global: GlobalRecord; readonly command: RoleCommand }, GlobalRecord> = {
   name: 'global.command',
+  logged: ({ global, command }) => ({ globalCluster: global.definition.name, ...command }),
   parseArgument(value) {
     const { global, command } = record(value, 'request')
     return { global: parseGlobalRecord(global), command: parseCommand(command) }
@@ -58,6 +60,7 @@ function parsePrimary(value: unknown): PrimaryDescription {
 /** Asks the region of a global cluster's primary. */
 export const DESCRIBE_PRIMARY: RequestType<GlobalRecord, PrimaryDescription> = {
   name: 'global.primary',
+  logged: ({ definition }) => ({ globalCluster: definition.name }),
   parseArgument: (value) => parseGlobalRecord(value),
   parseResult: parsePrimary,
 }
@@ -65,6 +68,19 @@ export const DESCRIBE_PRIMARY: RequestType<GlobalRecord, PrimaryDescription> = {
 /** Asks a region to let a cluster, given by its name, have cross-region replicas. */
 export const OFFER_SOURCE: RequestType<string, PrimaryDescription> = {
   name: 'global.source',
+  logged: (cluster) => ({ cluster }),
   parseArgument: (value) => parseIdentifier(value, 'cluster'),
   parseResult: parsePrimary,
+}
+
+/** The ARN of an Aurora or DSQL cluster, with its region and its name. */
+export const CLUSTER_ARN = /^arn:aws:(?:rds|dsql):([a-z0-9-]{1,64}):\d{12}:cluster[:/]([a-z0-9-]{1,63})$/
+
+/** Asks for the tags of a cluster, given by its ARN. null: the caller's account does not have it. */
+export const DESCRIBE_TAGS: RequestType<string, readonly Tag[] | null> = {
+  name: 'cluster.tags',
+  logged: (resource) => ({ resource }),
+  parseArgument: (value) =>
+    CLUSTER_ARN.test(text(value, 'arn')) ? text(value, 'arn') : invalidField('arn', 'the ARN of a cluster'),
+  parseResult: (value) => (value === null ? null : list(value, 'tags', parseTag)),
 }

@@ -22,10 +22,14 @@ import {
   type WriterPlace,
 } from '../../records/global/global-records.ts'
 import { allGlobals, globalById, type OwnedGlobal, putGlobal } from '../../records/global/global-table.ts'
+import { arnOf } from '../../records/names/arn.ts'
+import { tagsOf } from '../../records/resources/tags.ts'
 import { GlobalExchange } from './global-exchange.ts'
+import { EXCHANGE } from './global-requests.ts'
 import { carryOut, clusterData } from './member-cluster.ts'
 import { type MemberEvent, milestoneEvents } from './member-events.ts'
 import { isReadySecondary, secondariesSeen, servedSecondaries } from './member-observation.ts'
+import { remoteChanges } from './remote-changes.ts'
 
 export interface RegionGlobalsDependencies {
   readonly context: Pick<ClusterLoopDependencies, 'store' | 'region' | 'account' | 'logError'>
@@ -66,8 +70,8 @@ export class RegionGlobals {
     this.#exchange = new GlobalExchange({
       links,
       accountOf: (id) => this.accountOf(id),
-      merge: (account, theirs) => {
-        if (this.#running !== undefined) this.merge(account, theirs)
+      merge: (account, theirs, from) => {
+        if (this.#running !== undefined) this.merge(account, theirs, from)
       },
       onAnswer: () => this.wake(),
     })
@@ -75,9 +79,11 @@ export class RegionGlobals {
     links.beforeRemoval((region) =>
       this.all()
         .filter(({ record }) => [region, this.region].every((each) => membersOf(record).some((m) => m.region === each)))
-        .map(({ record: { kind, definition } }) =>
-          kind === 'global' ? `global cluster ${definition.name}` : `the replication of cluster ${definition.name}`,
-        ),
+        .map(({ record: { kind, definition } }) => ({
+          what:
+            kind === 'global' ? `global cluster ${definition.name}` : `the replication of cluster ${definition.name}`,
+          needs: 'full',
+        })),
     )
   }
 
@@ -159,10 +165,15 @@ export class RegionGlobals {
     return record
   }
 
-  merge(account: string, theirs: GlobalRecord): GlobalRecord {
+  /** @param from the region that has sent its copy */
+  merge(account: string, theirs: GlobalRecord, from: string): GlobalRecord {
     const mine = globalById(this.#database(account), theirs.id)
     const merged = mergeGlobal(mine, theirs, this.region)
-    return isDeepStrictEqual(merged, mine) ? merged : this.put(account, merged)
+    if (isDeepStrictEqual(merged, mine)) return merged
+    const parameters = mine && remoteChanges(mine, merged, this.region)
+    if (parameters !== undefined)
+      this.links.logCall({ region: from, member: this.accountOf(account).member, name: EXCHANGE.name, parameters })
+    return this.put(account, merged)
   }
 
   /** Resolves when the regions that answer have the record, so that a client finds its change in each of them. */
@@ -260,9 +271,11 @@ export class RegionGlobals {
     const isReady =
       role?.is === 'primary' ? self?.facts.isReady === true || hasStarted() : isReadySecondary(cluster, role)
     const writer = role?.is === 'primary' ? this.#writerPlace(cluster) : undefined
+    const account = cluster.account ?? context.account
     return {
       ...{ cluster: cluster.name, engineVersion: cluster.engineVersion, isReady, hasInstances: instances.length > 0 },
       ...(cluster.upgrade !== undefined && { isUpgrading: true }),
+      tags: tagsOf(this.#database(account), arnOf({ region: this.region, account }, 'cluster', cluster.name)),
       ...(writer && { writer }),
     }
   }

@@ -17,6 +17,7 @@ import { LinkServer } from './link-server.ts'
 import { connectToRegion } from './link-tls.ts'
 import { acceptTunnel, openTunnel, tunnelSocket } from './tunnels.ts'
 
+const REFUSED_TUNNEL = 'c'.repeat(32)
 const DAY_MS = 86_400_000
 const ATTACHMENT = randomBytes(300_000)
 
@@ -43,7 +44,7 @@ async function start() {
       if (name === 'fail') throw new SystemError('Unreachable', 'a \u001b[31mred message')
       return name === 'wait' ? new Promise(() => {}) : { result: region, attachment: ATTACHMENT }
     },
-    (region, client) => void acceptTunnel(home, region, client),
+    (region, client) => void acceptTunnel(home, region, client, async (name) => name !== REFUSED_TUNNEL),
   )
   server.configure(east.issue(), [west.record])
   await server.listen(east.record.addresses[1]!)
@@ -64,6 +65,8 @@ describe('a tunnel', () => {
     const name = 'a'.repeat(32)
     await using echo = createServer((socket) => socket.on('error', () => {}).pipe(socket))
     await listenLocally(echo, tunnelSocket(home, name))
+    await using refused = createServer((socket) => socket.on('error', () => {}).pipe(socket))
+    await listenLocally(refused, tunnelSocket(home, REFUSED_TUNNEL))
     const answerTo = async (own: PeerCredentials, wanted: string): Promise<string> => {
       const socket = await openTunnel(own, east.record, wanted)
       const answer = await readFirstLine(socket).catch(() => 'closed')
@@ -72,7 +75,7 @@ describe('a tunnel', () => {
     }
     assert.equal(await answerTo(west.issue(), name), 'west-1')
     assert.equal(await answerTo((await newRegion('west-1')).issue(), name), 'closed')
-    for (const other of ['b'.repeat(32), `x/../tunnel-${name}`])
+    for (const other of ['b'.repeat(32), REFUSED_TUNNEL, `x/../tunnel-${name}`])
       assert.equal(await answerTo(west.issue(), other), 'closed')
   })
 })

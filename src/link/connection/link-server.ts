@@ -27,7 +27,7 @@ export class LinkServer {
   readonly #handler: RegionCallHandler
   readonly #onTunnel: TunnelHandler
   readonly #unauthenticated = new Map<string, Socket>()
-  readonly #authenticated = new Map<Socket, PairedRegion>()
+  readonly #authenticated = new Map<TLSSocket, PairedRegion>()
   #regions: readonly PairedRegion[] = []
 
   constructor(credentials: PeerCredentials, handler: RegionCallHandler, onTunnel: TunnelHandler) {
@@ -46,12 +46,14 @@ export class LinkServer {
     await once(this.#server.listen({ host: address, port, exclusive: true }), 'listening')
   }
 
-  /** Ends the connections of regions that are no longer paired. */
+  /** Ends the connections of regions that are no longer paired, and the tunnels that were admitted for another role. */
   configure(credentials: PeerCredentials, regions: readonly PairedRegion[]): void {
     this.#server.setSecureContext(tlsOptions(credentials))
     this.#regions = regions
-    for (const [client, { linkAuthority }] of this.#authenticated)
-      if (!regions.some((each) => each.linkAuthority === linkAuthority)) client.destroy()
+    for (const [client, { linkAuthority, role }] of this.#authenticated) {
+      const now = regions.find((each) => each.linkAuthority === linkAuthority)
+      if (now === undefined || (now.role !== role && client.alpnProtocol === TUNNEL_PROTOCOL)) client.destroy()
+    }
   }
 
   #accept(socket: Socket): void {

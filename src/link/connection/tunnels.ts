@@ -33,13 +33,19 @@ export async function openTunnel(own: PeerCredentials, region: PairedRegion, nam
   return socket
 }
 
-/** Passes a connection of a paired region on, or closes it if nothing listens. */
-export async function acceptTunnel(home: Pick<Home, 'region'>, region: string, remote: Socket): Promise<void> {
+/** Passes a connection of a paired region on, or closes it if `admits` refuses its name or nothing listens. */
+export async function acceptTunnel(
+  home: Pick<Home, 'region'>,
+  region: string,
+  remote: Socket,
+  admits: (name: string) => Promise<boolean>,
+): Promise<void> {
   remote.on('error', () => remote.destroy()).setKeepAlive(true, KEEP_ALIVE_MS)
   const late = setTimeout(() => remote.destroy(), NAME_MS_MAX)
   try {
     const name = await readFirstLine(remote)
     if (!/^[0-9a-f]{32}$/.test(name)) throw new Error('it has not named a tunnel')
+    if (!(await admits(name)) || remote.destroyed) throw new Error('it may not open that tunnel')
     const local = connectLocally(tunnelSocket(home, name))
     local.on('error', () => local.destroy()).once('close', () => remote.destroy())
     remote.once('close', () => local.destroy())

@@ -30,7 +30,14 @@ export interface PairedRegion {
   /** PEM: the authorities of its database servers, as in its `authority.crt`. */
   readonly serverAuthorities: string
   readonly accounts: readonly RegionAccount[]
+  /** The limit that this region has recorded for the pairing, never a part of the other one's description. Missing: `full`. */
+  readonly role?: PairingRole
 }
+
+/** `witness`: each region can only be the witness of the other one's DSQL clusters. */
+export type PairingRole = 'full' | 'witness'
+
+export const isFullPair = ({ role = 'full' }: Pick<PairedRegion, 'role'>): boolean => role === 'full'
 
 const ADDRESSES_MAX = 16
 const HOST_NAME = /^(?=.{1,253}$)[a-z0-9_-]{1,63}(?:\.[a-z0-9_-]{1,63})*$/i

@@ -1,10 +1,14 @@
 /** The links to paired regions, as the control plane uses them (docs/spec/link.md). */
 import type { Lsn } from '../../protocol/lsn.ts'
-import type { PairedRegion, RegionAccount } from './paired-region.ts'
+import type { PairedRegion, PairingRole, RegionAccount } from './paired-region.ts'
 
 /** A kind of request. Both parsers ignore unknown fields; a change that is not compatible needs a new name. */
 export interface RequestType<Argument, Result> {
   readonly name: string
+  /** Set if a pairing that is limited to the role of a witness allows it. */
+  readonly isForWitnesses?: true
+  /** Returns the parameters for the owner's log of API calls. Missing for requests that regions send periodically. */
+  logged?(argument: Argument): object
   /** @throws SystemError `InvalidField` */
   parseArgument(value: unknown): Argument
   /** @throws SystemError `InvalidField` */
@@ -25,6 +29,21 @@ export interface RequestOptions {
   readonly member?: string | undefined
   /** Default: 10 s. */
   readonly timeoutMs?: number
+  /** The ARN of the user or role whose API call needs the request, for the owner's log. */
+  readonly principal?: string | undefined
+}
+
+/** An entry in the log of API calls, for what another region has done here. */
+export interface LinkCall {
+  readonly region: string
+  /** @see Caller.member */
+  readonly member?: string | undefined
+  /** @see RequestOptions.principal */
+  readonly principal?: string | undefined
+  readonly name: string
+  readonly parameters: object
+  /** Why it was refused, or has failed. */
+  readonly error?: unknown
 }
 
 /** A cluster of a paired region that may read the log of a cluster here. */
@@ -53,6 +72,12 @@ export interface SecondaryProgress extends Pick<Secondary, 'source' | 'region' |
   } | null
 }
 
+export interface PairingUse {
+  /** `global cluster shop` */
+  readonly what: string
+  readonly needs: PairingRole
+}
+
 export interface RegionLinks {
   /** Sorted by name. */
   regions(): readonly PairedRegion[]
@@ -67,6 +92,10 @@ export interface RegionLinks {
   request<A, R>(region: string, type: RequestType<A, R>, argument: A, options?: RequestOptions): Promise<R>
   /** The handler checks that the caller may reach what it names. Its answer waits for the barrier. */
   serve<A, R>(type: RequestType<A, R>, handler: (argument: A, caller: Caller) => R | Promise<R>): void
+  /** Sets the check of tunnels, which returns whether a region may open one. Without it, none can. */
+  admitTunnels(admits: (name: string, region: PairedRegion) => boolean): void
+  /** Logs a change that did not come as a logged request. */
+  logCall(call: LinkCall): void
   /** Adds a function that lists secondaries. It is called every second, and by `refresh`. */
   shipTo(list: () => readonly Secondary[]): void
   /** Resolves when the present secondaries are served, and no others. */
@@ -75,6 +104,6 @@ export interface RegionLinks {
   progress(source: string): readonly SecondaryProgress[]
   /** Calls the listener when `progress` has changed, at most 20 times a second. @returns a function that removes it */
   onProgress(listener: () => void): () => void
-  /** Adds a check for `region remove`, which returns what still uses the region, such as `global cluster shop`. */
-  beforeRemoval(usesOf: (region: string) => readonly string[]): void
+  /** Adds a check for ending or limiting a pairing, which returns what still uses the region. */
+  beforeRemoval(usesOf: (region: string) => readonly PairingUse[]): void
 }

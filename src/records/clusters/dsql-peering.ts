@@ -34,6 +34,21 @@ export function peeringOf(a: PeerCluster, b: PeerCluster, witnessRegion: string)
   return { peers: a.region < b.region ? [plain(a), plain(b)] : [plain(b), plain(a)], witnessRegion }
 }
 
+interface JournalOwner {
+  readonly name: string
+  readonly dsql?: { readonly multiRegion?: MultiRegion }
+  readonly witnessOf?: Witness
+}
+
+/** Returns the regions of the journal of which a cluster of this region has a copy, as a peer or as the witness. */
+export function journalPeering({ name, dsql, witnessOf }: JournalOwner, region: string): Peering | undefined {
+  const { peer, isPeered, witnessRegion = '' } = dsql?.multiRegion ?? {}
+  return (
+    witnessOf ??
+    (peer !== undefined && isPeered ? peeringOf({ region, identifier: name }, peer, witnessRegion) : undefined)
+  )
+}
+
 /** The name by which the three copies of a journal find each other. */
 export const peeringId = ({ peers, witnessRegion }: Peering): string =>
   hash('sha256', [...peers.flatMap(({ region, identifier }) => [region, identifier]), witnessRegion].join(' ')).slice(

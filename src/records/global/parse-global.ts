@@ -113,12 +113,14 @@ function parseWriter(value: unknown, path: string): WriterPlace {
 function parseFacts(value: unknown, path: string): MemberFacts {
   const field = fieldsOf(value, path)
   const writer = field('writer', optional(parseWriter))
+  const tags = field('tags', optional(listOf(parseTag)))
   return {
     cluster: field('cluster', parseIdentifier),
     engineVersion: field('engineVersion', parseWord),
     isReady: field('isReady', flag),
     hasInstances: field('hasInstances', flag),
     ...(field('isUpgrading', optional(flag)) && { isUpgrading: true }),
+    ...(tags && { tags }),
     ...(writer && { writer }),
   }
 }
@@ -135,7 +137,7 @@ function parseMember(value: unknown, path: string): GlobalMember {
   }
 }
 
-function parseTag(value: unknown, path: string): Tag {
+export function parseTag(value: unknown, path: string): Tag {
   const field = fieldsOf(value, path)
   return {
     key: field('key', matching(/^.{1,128}$/s, 'a key')),

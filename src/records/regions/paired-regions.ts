@@ -1,6 +1,6 @@
 /** The regions that this one is paired with, and its own end of the links. A region that was never paired has no tables. */
 import type { DatabaseSync } from 'node:sqlite'
-import type { LinkAddress, PairedRegion } from '../../link/interface/paired-region.ts'
+import { isFullPair, type LinkAddress, type PairedRegion } from '../../link/interface/paired-region.ts'
 import type { Certified } from '../../system/certificates.ts'
 import { statement } from '../../system/sqlite-statements.ts'
 
@@ -12,23 +12,24 @@ export interface LinkSettings {
   readonly listen: LinkAddress
   /** The address of a proxy or router to which other regions connect instead. */
   readonly advertised: LinkAddress | null
-  /** Times of expiry by the hash of the secret. */
+  /** Times of expiry by the hash of the secret, which has the prefix `witness:` for that role. */
   readonly invitations: Readonly<Record<string, number>>
 }
 
-const hasTables = (database: DatabaseSync): boolean =>
-  statement(database, `SELECT 1 FROM sqlite_schema WHERE name = 'paired_region'`).get() !== undefined
+const hasTable = (database: DatabaseSync, table: string): boolean =>
+  statement(database, 'SELECT 1 FROM sqlite_schema WHERE name = ?').get(table) !== undefined
 
 function readRecords<T>(database: DatabaseSync, table: string): T[] {
-  if (!hasTables(database)) return []
+  if (!hasTable(database, table)) return []
   return statement(database, `SELECT record FROM ${table} ORDER BY name`)
     .all()
     .map(({ record }) => JSON.parse(String(record)) as T)
 }
 
 function putRecord(database: DatabaseSync, table: string, name: string, record: object): void {
-  if (!hasTables(database))
-    for (const each of ['link_settings', 'paired_region'])
+  // Earlier versions expect the first two tables together.
+  if (!hasTable(database, table))
+    for (const each of ['link_settings', 'paired_region', table])
       database.exec(
         `CREATE TABLE IF NOT EXISTS ${each} (name TEXT PRIMARY KEY, record TEXT NOT NULL) STRICT, WITHOUT ROWID`,
       )
@@ -38,7 +39,7 @@ function putRecord(database: DatabaseSync, table: string, name: string, record: 
 }
 
 function removeRecord(database: DatabaseSync, table: string, name: string): void {
-  if (hasTables(database)) database.prepare(`DELETE FROM ${table} WHERE name = ?`).run(name)
+  if (hasTable(database, table)) database.prepare(`DELETE FROM ${table} WHERE name = ?`).run(name)
 }
 
 export const linkSettings = (database: DatabaseSync): LinkSettings | undefined =>
@@ -46,9 +47,27 @@ export const linkSettings = (database: DatabaseSync): LinkSettings | undefined =
 export const putLinkSettings = (database: DatabaseSync, settings: LinkSettings): void =>
   putRecord(database, 'link_settings', 'own', settings)
 
+/** Limits have their own table: a manager of an earlier version drops the fields of a paired region that it does not know. */
+const LIMITS = 'pairing_limit'
+
 /** Sorted by name. */
-export const pairedRegions = (database: DatabaseSync): PairedRegion[] => readRecords(database, 'paired_region')
-export const putPairedRegion = (database: DatabaseSync, region: PairedRegion): void =>
-  putRecord(database, 'paired_region', region.name, region)
-export const removePairedRegion = (database: DatabaseSync, name: string): void =>
-  removeRecord(database, 'paired_region', name)
+export function pairedRegions(database: DatabaseSync): PairedRegion[] {
+  const limits = readRecords<Pick<PairedRegion, 'name' | 'role'>>(database, LIMITS)
+  const regions = readRecords<PairedRegion>(database, 'paired_region')
+  return regions.map((region) => ({ ...region, ...limits.find(({ name }) => name === region.name) }))
+}
+
+/** The regions that can share global clusters with this one. */
+export const fullPairs = (database: DatabaseSync): PairedRegion[] => pairedRegions(database).filter(isFullPair)
+
+/** The limit is written first and removed last, so that a crash cannot lift it. */
+export function putPairedRegion(database: DatabaseSync, { role = 'full', ...region }: PairedRegion): void {
+  const { name } = region
+  if (role !== 'full') putRecord(database, LIMITS, name, { name, role })
+  putRecord(database, 'paired_region', name, region)
+  if (role === 'full') removeRecord(database, LIMITS, name)
+}
+
+export function removePairedRegion(database: DatabaseSync, name: string): void {
+  for (const table of ['paired_region', LIMITS]) removeRecord(database, table, name)
+}

@@ -5,14 +5,11 @@ import { isDeepStrictEqual } from 'node:util'
 import { type Home, keptLogFolder } from '../../host/home/home.ts'
 import type { KeptChannel } from '../../link/connection/kept-channel.ts'
 import { LinkError, notPaired } from '../../link/interface/link-error.ts'
-import {
-  counterpartIn,
-  type PairedRegion,
-  parseAccount,
-  parsePairedRegion,
-} from '../../link/interface/paired-region.ts'
+import { type PairedRegion, parsePairedRegion } from '../../link/interface/paired-region.ts'
 import type {
   Caller,
+  LinkCall,
+  PairingUse,
   RegionLinks,
   RequestOptions,
   RequestType,
@@ -30,14 +27,16 @@ import {
 } from '../../records/regions/paired-regions.ts'
 import type { StorageKeys } from '../../services/keys/storage-keys.ts'
 import type { Barrier } from '../../system/barrier.ts'
-import { record } from '../../system/json-fields.ts'
 import { messageOf } from '../../system/user-error.ts'
 import { LinkIdentity, type LinkIdentityOptions } from './link-identity.ts'
+import { checkRole, RequestServer } from './request-server.ts'
 import { configuredKeptBytes, Shipments, type ShipmentsOptions } from './shipments.ts'
 
 export interface PairedLinksOptions extends ShipmentsOptions, Omit<LinkIdentityOptions, 'database'> {
   readonly home: Home
   readonly barrier: Barrier | undefined
+  /** Appends a line to the log of API calls. */
+  writeCall(line: string): void
 }
 
 export type LinkState =
@@ -53,11 +52,10 @@ interface Link {
   greetAtMs: number
 }
 
-type Handler = (argument: unknown, caller: Caller) => unknown
-
 /** Tells a region what this one is now, and shows that it answers. */
 const HELLO: RequestType<PairedRegion, null> = {
   name: 'link.hello',
+  isForWitnesses: true,
   parseArgument: (value) => parsePairedRegion(value),
   parseResult: () => null,
 }
@@ -72,9 +70,9 @@ export class PairedLinks implements RegionLinks {
   readonly #database: DatabaseSync
   readonly #shipments: Shipments
   readonly #keptBytesMax = configuredKeptBytes()
-  readonly #handlers = new Map<string, Handler>()
+  readonly #server: RequestServer
   readonly #openHandlers = new Map<string, (argument: unknown) => unknown>()
-  readonly #removalChecks: ((region: string) => readonly string[])[] = []
+  readonly #removalChecks: ((region: string) => readonly PairingUse[])[] = []
   readonly #connectListeners: ((region: string) => void)[] = []
   readonly #links = new Map<string, Link>()
   /** Resolves when the region has started; with undefined if it was stopped before. */
@@ -91,6 +89,11 @@ export class PairedLinks implements RegionLinks {
     this.#database = options.store.database
     this.identity = new LinkIdentity({ ...options, database: this.#database })
     this.#shipments = new Shipments(options)
+    this.#server = new RequestServer({
+      region: () => this.identity.name,
+      accounts: () => this.identity.accounts(),
+      writeCall: options.writeCall,
+    })
     this.serve(HELLO, (described, { region }) => this.#onHello(described, region))
   }
 
@@ -160,6 +163,11 @@ export class PairedLinks implements RegionLinks {
     const shipments = this.#shipments
     const methods: RegionMethods = {
       serve: (region, name, argument) => this.#serve(region, name, argument).finally(this.#options.barrier),
+      admitsTunnel: (from, name) => this.#server.admitsTunnel(this.#region(from), name),
+      onCopyBegun: (region, source) => {
+        const { name: cluster, account: member } = this.#options.store.clusterById(source) ?? {}
+        this.logCall({ region, member, name: 'log.beginCopy', parameters: { cluster } })
+      },
       onProgress: (progress) => shipments.onProgress(progress),
       onLogLost: (secondary, reason) => shipments.onLogLost(secondary, reason),
       onProblem: (source, message) => shipments.onProblem(source, message),
@@ -240,8 +248,8 @@ export class PairedLinks implements RegionLinks {
   }
 
   #onHello(described: PairedRegion, known: PairedRegion): null {
-    const { name, hash, linkAuthority } = known
-    const region = { ...described, name, hash, linkAuthority }
+    const { name, hash, linkAuthority, role } = known
+    const region = { ...described, name, hash, linkAuthority, ...(role && { role }) }
     if (!isDeepStrictEqual(region, known)) putPairedRegion(this.#database, region)
     if (this.#links.get(name)?.greetAtMs === 0) void this.greet(name)
     return null
@@ -272,12 +280,13 @@ export class PairedLinks implements RegionLinks {
   }
 
   async request<A, R>(name: string, type: RequestType<A, R>, argument: A, options: RequestOptions = {}): Promise<R> {
-    const { member = this.#options.account, timeoutMs = REQUEST_MS } = options
+    const { member = this.#options.account, timeoutMs = REQUEST_MS, principal } = options
     const account = this.identity.accounts().find(({ id }) => id === member)
     if (account === undefined) throw new LinkError('Forbidden', `there is no account ${member}`)
+    checkRole(this.#region(name), type)
     const { channel } = await this.#linkTo(this.#region(name))
     await this.#options.barrier?.()
-    const { result } = await channel.call(type.name, { account, argument }, AbortSignal.timeout(timeoutMs))
+    const { result } = await channel.call(type.name, { account, argument, principal }, AbortSignal.timeout(timeoutMs))
     try {
       return type.parseResult(result)
     } catch (cause) {
@@ -286,7 +295,7 @@ export class PairedLinks implements RegionLinks {
   }
 
   serve<A, R>(type: RequestType<A, R>, handler: (argument: A, caller: Caller) => R | Promise<R>): void {
-    this.#handlers.set(type.name, (argument, caller) => handler(type.parseArgument(argument), caller))
+    this.#server.serve(type, handler)
   }
 
   /** Answers a request of any client that reaches the port. The handler authenticates it. */
@@ -300,15 +309,15 @@ export class PairedLinks implements RegionLinks {
     if (open !== undefined) return open(message)
     const region = this.regions().find((each) => each.name === from)
     if (region === undefined) throw notPaired()
-    const handler = this.#handlers.get(name)
-    if (handler === undefined)
-      throw new LinkError('IncompatibleVersion', `it does not know the request ${name}: upgrade it`)
-    const fields = record(message, 'request')
-    const account = parseAccount(fields.account, 'account')
-    const own = counterpartIn(this.identity.accounts(), account)
-    if (own === undefined)
-      throw new LinkError('Forbidden', `it has no account named ${account.name}: see borealis account create`)
-    return handler(fields.argument, { region, account, member: own.name === null ? undefined : own.id })
+    return this.#server.answer(region, name, message)
+  }
+
+  admitTunnels(admits: (name: string, region: PairedRegion) => boolean): void {
+    this.#server.admitTunnels(admits)
+  }
+
+  logCall(call: LinkCall): void {
+    this.#server.log(call)
   }
 
   // -------------------------------------------------------------- shipping
@@ -325,12 +334,12 @@ export class PairedLinks implements RegionLinks {
     return this.#shipments.subscribe(listener)
   }
 
-  beforeRemoval(usesOf: (region: string) => readonly string[]): void {
+  beforeRemoval(usesOf: (region: string) => readonly PairingUse[]): void {
     this.#removalChecks.push(usesOf)
   }
 
   /** @see beforeRemoval */
-  usesOf(region: string): string[] {
+  usesOf(region: string): PairingUse[] {
     return this.#removalChecks.flatMap((usesOf) => usesOf(region))
   }
 }

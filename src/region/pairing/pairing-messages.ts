@@ -5,10 +5,11 @@ import {
   isLinkHost,
   type LinkAddress,
   type PairedRegion,
+  type PairingRole,
   parsePairedRegion,
 } from '../../link/interface/paired-region.ts'
 import type { RequestType } from '../../link/interface/region-links.ts'
-import { record, text } from '../../system/json-fields.ts'
+import { oneOf, record, text } from '../../system/json-fields.ts'
 import type { LinkState } from './paired-links.ts'
 
 export const REGION_TOKEN: TokenKind = {
@@ -25,7 +26,12 @@ export interface LinkPlace {
   readonly advertised: LinkAddress | 'none' | null
 }
 
-export interface ListedRegion extends Pick<PairedRegion, 'name' | 'addresses' | 'accounts'> {
+export interface PairingRequest extends LinkPlace {
+  /** Missing: `full`. The pairing is limited if either region asks for that. */
+  readonly role?: PairingRole
+}
+
+export interface ListedRegion extends Pick<PairedRegion, 'name' | 'addresses' | 'accounts' | 'role'> {
   readonly link: LinkState
   /** Such as `global cluster shop`. */
   readonly usedBy: readonly string[]
@@ -38,22 +44,30 @@ export interface RegionList {
   /** Why they cannot. */
   readonly problem: string | null
   readonly regions: readonly ListedRegion[]
+  /** Missing in earlier versions, which cannot limit a pairing. */
+  readonly hasRoles?: true
 }
 
 export interface PairingCommandTypes {
   /** Answers with a token, when the region listens. */
-  inviteRegion: { argument: LinkPlace; result: string }
+  inviteRegion: { argument: PairingRequest; result: string }
   /** Answers with the name of the other region, when both have reached each other. */
-  joinRegion: { argument: LinkPlace & { readonly token: string }; result: string }
+  joinRegion: { argument: PairingRequest & { readonly token: string }; result: string }
   listRegions: { argument: Record<string, never>; result: RegionList }
   removeRegion: { argument: { readonly name: string }; result: null }
+}
+
+/** Reads a description with the role that its region wants for a new pairing. Earlier versions send none. */
+function parseProposal(value: unknown): PairedRegion {
+  const { role = 'full' } = record(value, 'region')
+  return { ...parsePairedRegion(value), role: oneOf(role, 'region.role', ['full', 'witness']) }
 }
 
 /** Asks the inviting region for its description. Changes nothing. */
 export const INTRODUCE: RequestType<{ readonly secret: string }, PairedRegion> = {
   name: 'link.introduce',
   parseArgument: (value) => ({ secret: text(record(value, 'request').secret, 'secret') }),
-  parseResult: (value) => parsePairedRegion(value),
+  parseResult: parseProposal,
 }
 
 /** Uses the invitation. */
@@ -61,7 +75,7 @@ export const PAIR: RequestType<{ readonly secret: string; readonly region: Paire
   name: 'link.pair',
   parseArgument: (value) => ({
     ...INTRODUCE.parseArgument(value),
-    region: parsePairedRegion(record(value, 'request').region),
+    region: parseProposal(record(value, 'request').region),
   }),
   parseResult: () => null,
 }
@@ -69,6 +83,8 @@ export const PAIR: RequestType<{ readonly secret: string; readonly region: Paire
 /** Says that the caller ends the pairing. */
 export const UNPAIR: RequestType<null, null> = {
   name: 'link.unpair',
+  isForWitnesses: true,
+  logged: () => ({}),
   parseArgument: () => null,
   parseResult: () => null,
 }

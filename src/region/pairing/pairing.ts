@@ -12,7 +12,13 @@ import {
   secretHash,
 } from '../../host/peers/invitation.ts'
 import { LinkError } from '../../link/interface/link-error.ts'
-import { addressText, type LinkAddress, type PairedRegion } from '../../link/interface/paired-region.ts'
+import {
+  addressText,
+  isFullPair,
+  type LinkAddress,
+  type PairedRegion,
+  type PairingRole,
+} from '../../link/interface/paired-region.ts'
 import {
   type LinkSettings,
   linkSettings,
@@ -27,6 +33,7 @@ import {
   type LinkPlace,
   PAIR,
   type PairingCommandTypes,
+  type PairingRequest,
   REGION_TOKEN,
   type RegionList,
   UNPAIR,
@@ -63,6 +70,17 @@ async function defaultPort(address: string): Promise<number> {
 
 const isLoopback = (address: string): boolean => /^(?:127\.|::1$|localhost$)/.test(address)
 
+/** A manager of an earlier version does not find a limited invitation, which it would take for a full one. */
+const invitationKey = (secret: string, role: PairingRole): string =>
+  role === 'full' ? secretHash(secret) : `${role}:${secretHash(secret)}`
+
+/** Applies this region's limit to the one that the other region has asked for. */
+const limitedTo = (role: PairingRole, region: PairedRegion): PairedRegion =>
+  role === 'full' ? region : { ...region, role }
+
+const pairedText = (region: PairedRegion): string =>
+  `paired with region ${region.name}${isFullPair(region) ? '' : ', limited to the role of a witness'}`
+
 export class Pairing {
   readonly #links: PairedLinks
   readonly #database: DatabaseSync
@@ -71,7 +89,7 @@ export class Pairing {
   #turn: Promise<unknown> = Promise.resolve()
 
   readonly handlers = {
-    inviteRegion: (place: LinkPlace, say: Say) => this.#inTurn(() => this.#invite(place, say)),
+    inviteRegion: (place: PairingRequest, say: Say) => this.#inTurn(() => this.#invite(place, say)),
     joinRegion: ({ token, ...place }: PairingCommandTypes['joinRegion']['argument']) =>
       this.#inTurn(() => this.#join(parseToken(token, REGION_TOKEN), place)),
     listRegions: async () => this.#list(),
@@ -82,7 +100,10 @@ export class Pairing {
     this.#links = links
     this.#database = database
     this.#say = say
-    links.serveUnpaired(INTRODUCE, ({ secret }) => links.identity.describe(this.#checkInvitation(secret)))
+    links.serveUnpaired(INTRODUCE, ({ secret }) => ({
+      role: this.#invitedRole(secret),
+      ...links.identity.describe(this.#settings()),
+    }))
     links.serveUnpaired(PAIR, ({ secret, region }) => this.#admit(secret, region))
     links.serve(UNPAIR, (_, { region }) => this.#forget(region.name))
   }
@@ -123,7 +144,7 @@ export class Pairing {
   }
 
   /** @throws UserError */
-  #checkPartner({ name, linkAuthority }: PairedRegion): void {
+  #checkPartner({ name, linkAuthority, role }: PairedRegion): void {
     const own = this.#links.identity.name
     const advice = `a name is chosen when a home is created, as in BOREALIS_REGION=${name === 'local-2' ? 'local-3' : 'local-2'} BOREALIS_HOME=FOLDER borealis up`
     if (linkAuthority === this.#settings().authority.certificate)
@@ -135,16 +156,23 @@ export class Pairing {
         `${own} is paired with another region named ${name}: end that with borealis region remove ${name}; otherwise, ${advice}`,
       )
     if (others.length >= REGIONS_MAX) throw new UserError(`${own} is paired with ${REGIONS_MAX} regions already`)
+    const uses = role === 'witness' ? this.#links.usesOf(name).filter(({ needs }) => needs === 'full') : []
+    if (uses.length > 0)
+      throw new UserError(
+        `the pairing cannot be limited to the role of a witness: ${uses.map(({ what }) => what).join(', ')} of ${own} has a cluster in ${name}`,
+      )
   }
 
   // -------------------------------------------------------------- the inviting region
 
-  #invite(place: LinkPlace, say: Say): Promise<string> {
+  #invite({ role = 'full', ...place }: PairingRequest, say: Say): Promise<string> {
     return this.#at(place, async () => {
       const settings = this.#settings()
       const secret = newSecret()
       const earlier = Object.entries(settings.invitations).filter(([, expiresMs]) => isUnexpired(expiresMs))
-      const all = [...earlier, [secretHash(secret), Date.now() + INVITATION_MS] as const].slice(-INVITATIONS_MAX)
+      const all = [...earlier, [invitationKey(secret, role), Date.now() + INVITATION_MS] as const].slice(
+        -INVITATIONS_MAX,
+      )
       putLinkSettings(this.#database, { ...settings, invitations: Object.fromEntries(all) })
       const at = settings.advertised ?? this.#links.identity.listenAddress(settings)
       const reach = isLoopback(at.address) ? ', on this machine only: other machines need --address' : ''
@@ -153,14 +181,19 @@ export class Pairing {
     })
   }
 
-  #checkInvitation(secret: string): LinkSettings {
-    const settings = this.#settings()
-    if (isUnexpired(settings.invitations[secretHash(secret)] ?? 0)) return settings
+  /** @throws LinkError */
+  #invitedRole(secret: string): PairingRole {
+    const { invitations } = this.#settings()
+    const role = (['full', 'witness'] as const).find((each) =>
+      isUnexpired(invitations[invitationKey(secret, each)] ?? 0),
+    )
+    if (role !== undefined) return role
     throw new LinkError('Refused', 'the token has expired or was used: get a new one with borealis region invite')
   }
 
-  async #admit(secret: string, region: PairedRegion): Promise<null> {
-    const credentials = this.#links.identity.credentials(this.#checkInvitation(secret))
+  async #admit(secret: string, proposed: PairedRegion): Promise<null> {
+    const region = limitedTo(this.#invitedRole(secret), proposed)
+    const credentials = this.#links.identity.credentials(this.#settings())
     this.#checkPartner(region)
     const { connectToRegion } = await import('../../link/connection/link-tls.ts')
     try {
@@ -170,19 +203,23 @@ export class Pairing {
       const message = `${this.#links.identity.name} cannot reach ${region.name} (${messageOf(cause)}): ${advice}`
       throw new UserError(message, { cause })
     }
-    const settings = this.#checkInvitation(secret)
+    const settings = this.#settings()
+    const { [invitationKey(secret, this.#invitedRole(secret))]: _used, ...invitations } = settings.invitations
     this.#checkPartner(region)
-    const { [secretHash(secret)]: _used, ...invitations } = settings.invitations
     putLinkSettings(this.#database, { ...settings, invitations })
     putPairedRegion(this.#database, region)
-    this.#say(`paired with region ${region.name}`)
+    this.#say(pairedText(region))
+    this.#links.logCall({ region: region.name, name: PAIR.name, parameters: { role: region.role } })
     await this.#links.update()
     return null
   }
 
   // -------------------------------------------------------------- the joining region
 
-  #join({ secret, authorityHash: hash, ...inviting }: Invitation, place: LinkPlace): Promise<string> {
+  #join(
+    { secret, authorityHash: hash, ...inviting }: Invitation,
+    { role = 'full', ...place }: PairingRequest,
+  ): Promise<string> {
     const { identity } = this.#links
     return this.#at(place, async () => {
       const [{ KeptChannel }, { connectToAuthority }] = await Promise.all([
@@ -193,12 +230,13 @@ export class Pairing {
       const channel = new KeptChannel('of the token', connect)
       const signal = AbortSignal.timeout(PAIR_MS_MAX)
       try {
-        const region = INTRODUCE.parseResult((await channel.call(INTRODUCE.name, { secret }, signal)).result)
+        const { result } = await channel.call(INTRODUCE.name, { secret }, signal)
+        const region = limitedTo(role, INTRODUCE.parseResult(result))
         if (authorityHash(region.linkAuthority) !== hash) throw new UserError('the token is from another region')
         this.#checkPartner(region)
-        await channel.call(PAIR.name, { secret, region: identity.describe(this.#settings()) }, signal)
+        await channel.call(PAIR.name, { secret, region: { ...identity.describe(this.#settings()), role } }, signal)
         putPairedRegion(this.#database, region)
-        this.#say(`paired with region ${region.name}`)
+        this.#say(pairedText(region))
         await this.#links.update()
         await this.#links.greet(region.name)
         return region.name
@@ -212,17 +250,17 @@ export class Pairing {
 
   #list(): RegionList {
     const links = this.#links
-    const regions = links.regions().map(({ name, addresses, accounts }) => ({
-      ...{ name, addresses, accounts },
+    const regions = links.regions().map(({ name, addresses, accounts, role = 'full' }) => ({
+      ...{ name, addresses, accounts, role },
       link: links.stateOf(name),
-      usedBy: links.usesOf(name),
+      usedBy: links.usesOf(name).map(({ what }) => what),
     }))
     const addresses = regions.length === 0 ? [] : links.identity.describe(this.#settings()).addresses
-    return { name: links.identity.name, addresses, problem: links.problem ?? null, regions }
+    return { name: links.identity.name, addresses, problem: links.problem ?? null, regions, hasRoles: true }
   }
 
   #checkUnused(name: string): void {
-    const uses = this.#links.usesOf(name)
+    const uses = this.#links.usesOf(name).map(({ what }) => what)
     if (uses.length > 0)
       throw new UserError(
         `${uses.join(', ')} of ${this.#links.identity.name} still has a cluster in ${name}: remove that first`,

@@ -26,6 +26,7 @@ interface Case {
   readonly action?: string
   readonly resource?: string
   readonly context?: Readonly<Record<string, string | readonly string[]>>
+  readonly unknownKeys?: readonly string[]
   readonly identity?: readonly Raw[]
   readonly boundary?: readonly Raw[]
   readonly session?: readonly Raw[]
@@ -46,7 +47,10 @@ function decide(given: Case): string {
     needsBoth: given.needsBoth ?? false,
   }
   const known = Object.entries(context).map(([key, value]) => [key.toLowerCase(), [value].flat()] as const)
-  const decision = evaluateAccess({ principal, action, resource, context: new Map(known) }, policies)
+  const decision = evaluateAccess(
+    { principal, action, resource, context: new Map(known), unknownKeys: given.unknownKeys },
+    policies,
+  )
   return decision.isAllowed ? 'allowed' : decision.reason.replace(/ allows the .*/, '')
 }
 
@@ -308,5 +312,22 @@ describe('policy documents', () => {
         assert.equal(decision === 'allowed', isAllowed && !isDenied)
       }),
     )
+  })
+})
+
+describe('keys whose values are not known', () => {
+  const unknownKeys = ['aws:ResourceTag']
+  const when = (operator: string, key: string, value: string): Raw => ({ Condition: { [operator]: { [key]: value } } })
+  const denying = (more: Raw): Case => ({ unknownKeys, identity: [allow('*'), deny('*', more)] })
+  const DENIED = explicit('an identity-based policy')
+  table({
+    'make a denial apply': [denying(when('StringEquals', 'AWS:resourcetag/env', 'prod')), DENIED],
+    'also as variables': [denying(when('StringEquals', 'aws:username', `\${aws:ResourceTag/banned}`)), DENIED],
+    'also in resources': [denying({ Resource: cluster(`\${aws:ResourceTag/name}`) }), DENIED],
+    'are not missing keys': [
+      { unknownKeys, identity: [allow('*', when('StringNotEquals', 'aws:ResourceTag/env', 'prod'))] },
+      NO_IDENTITY,
+    ],
+    'leave other statements alone': [denying(when('StringEquals', 'aws:username', 'other')), 'allowed'],
   })
 })

@@ -22,6 +22,8 @@ export interface AccessRequest {
   /** An ARN, or `*` for operations without a resource. */
   readonly resource: string
   readonly context: RequestContext
+  /** Prefixes of condition keys whose values are not known. What depends on them holds in a denial, and not in a grant. */
+  readonly unknownKeys?: readonly string[] | undefined
 }
 
 export interface ApplicablePolicies {
@@ -52,15 +54,22 @@ const selects = ({ values, isInverted }: Selection, matches: (value: string) => 
 function applies(
   statement: Statement,
   { hasVariables }: Policy,
-  { action, resource, context }: AccessRequest,
+  { action, resource, context, unknownKeys = [] }: AccessRequest,
 ): boolean {
   const variables = hasVariables ? context : null
+  // Resources and the values of conditions can contain keys as variables.
+  const isUnknown = (texts: readonly string[]): boolean =>
+    unknownKeys.some((prefix) => texts.some((each) => each.toLowerCase().includes(prefix.toLowerCase())))
+  const { resources, effect } = statement
+  const isDenial = effect === 'Deny'
   return (
     selects(statement.actions, (each) => matchesAction(each, action)) &&
-    (statement.resources === null ||
-      selects(statement.resources, (each) => matchesArn(patternOf(each, variables), resource))) &&
+    (resources === null ||
+      (isUnknown(resources.values)
+        ? isDenial
+        : selects(resources, (each) => matchesArn(patternOf(each, variables), resource)))) &&
     statement.conditions.every(({ operator, key, values }) =>
-      holds(operator, values, context.get(key.toLowerCase()), variables),
+      isUnknown([key, ...values]) ? isDenial : holds(operator, values, context.get(key.toLowerCase()), variables),
     )
   )
 }

@@ -39,6 +39,8 @@ export interface Access {
   readonly action: string
   readonly resource: string
   readonly keys?: ConditionKeys
+  /** @see AccessRequest.unknownKeys */
+  readonly unknownKeys?: readonly string[]
   /** The policy of the resource, as JSON. */
   readonly policy?:
     | { readonly document: string; readonly type: PolicyType; readonly ids: PrincipalIds | undefined }
@@ -207,7 +209,7 @@ export class IdentityService {
   }
 
   decide(caller: CallerIdentity, access: Access): AccessDecision {
-    const { action, resource, keys } = access
+    const { action, resource, keys, unknownKeys } = access
     // The region's own commands, and most installations, only use the root user.
     if (caller.of === 'root' && access.policy === undefined && !access.isForeign) return { isAllowed: true }
     const known = Object.entries({ ...keys, ...this.#keysOf(caller) }).flatMap(([name, value]) =>
@@ -215,7 +217,7 @@ export class IdentityService {
     )
     if ([resource, ...known.flatMap(([, values]) => values)].some((each) => each.length > VALUE_CHARS_MAX))
       return { isAllowed: false, isExplicit: true, reason: 'because a value in the request is too long' }
-    const request = { principal: caller.principal, action, resource, context: new Map(known) }
+    const request = { principal: caller.principal, action, resource, context: new Map(known), unknownKeys }
     return evaluateAccess(request, this.#applicable(caller, access))
   }
 }

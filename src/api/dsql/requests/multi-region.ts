@@ -5,6 +5,7 @@ import type { DsqlCluster } from '../../../records/clusters/cluster-records.ts'
 import type { MultiRegion } from '../../../records/clusters/dsql-peering.ts'
 import { dsqlArnOf } from '../../../records/clusters/dsql-records.ts'
 import { authorize } from '../../calls/authorization.ts'
+import { authorizeRemote } from '../../calls/remote-access.ts'
 import { ApiError } from '../../errors/api-error.ts'
 import { type DsqlCall, resourcePolicy } from './dsql-call.ts'
 import { conflict, invalid } from './dsql-errors.ts'
@@ -55,6 +56,7 @@ export async function requestedMultiRegion(
   peering.checkWitness(witnessRegion, member)
   const created = { witnessRegion, isPeered: false, isLeaving: false }
   if (peerArn === undefined) return created
+  await authorizeRemote(call, { action: 'dsql:AddPeerCluster', resource: peerArn })
   try {
     const own = { witnessRegion, member, ...(cluster && { identifier: cluster.name }) }
     return { ...created, peer: await peering.checkPeer(peerArn, own) }

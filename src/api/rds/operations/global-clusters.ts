@@ -143,7 +143,7 @@ export const modifyGlobalCluster: Operation<ModifyGlobalClusterMessage, ModifyGl
   }
   if (engineVersion !== undefined && !isEmpty) {
     globals.checkChange(record, change)
-    await globals.request(record, { do: 'upgrade', engineVersion })
+    await globals.request(record, { do: 'upgrade', engineVersion }, call.caller?.identity.principal.arn)
   }
   return shared(call, globals.modify(record, change))
 }
@@ -179,7 +179,7 @@ export const removeFromGlobalCluster: Operation<RemoveFromGlobalClusterMessage, 
 async function changePrimary(how: 'switchover' | 'failover', input: SwitchoverGlobalClusterMessage, call: Call) {
   const record = globalNamed(call, input.GlobalClusterIdentifier)
   const { id: to } = memberNamed(record, input.TargetDbClusterIdentifier)
-  const changed = await call.plane.globals.request(record, { do: how, to })
+  const changed = await call.plane.globals.request(record, { do: how, to }, call.caller?.identity.principal.arn)
   // After a failover the old primary's region may be silent, and the answer must not wait for it.
   return how === 'failover' ? { GlobalCluster: showGlobalCluster(call, changed) } : shared(call, changed)
 }

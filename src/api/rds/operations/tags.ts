@@ -44,10 +44,12 @@ function resource(call: Call, given = ''): string {
   return given.slice(0, given.length - parsed.name.length) + parsed.name.toLowerCase()
 }
 
-/** Starts or ends the proxies of a cluster whose choice may have changed. */
-function applyTags({ plane }: Call, arn: string, keys: readonly string[]): void {
+/** Starts or ends the proxies of a cluster whose choice may have changed, and tells the regions of its global cluster. */
+async function applyTags({ plane }: Call, arn: string, keys: readonly string[]): Promise<undefined> {
   const { type, name = '' } = parseArn(plane, arn) ?? {}
-  if (type === 'cluster' && keys.includes(PROXY_TAG)) void plane.reconfigureInstances(name)
+  if (type !== 'cluster') return
+  if (keys.includes(PROXY_TAG)) void plane.reconfigureInstances(name)
+  await plane.globals.shareTags(name)
 }
 
 async function changeGlobalTags({ plane }: Call, name: string, removed: readonly string[], added: readonly Tag[]) {
@@ -61,31 +63,27 @@ async function changeGlobalTags({ plane }: Call, name: string, removed: readonly
 export const addTagsToResource: Operation<AddTagsToResourceMessage, undefined> = (input, call) => {
   const global = globalNameIn(call.plane, input.ResourceName)
   if (global !== undefined) return changeGlobalTags(call, global, [], parseTags(input.Tags))
-  return call.plane.transaction(() => {
-    const arn = resource(call, input.ResourceName)
-    const tags = parseTags(input.Tags)
+  const arn = resource(call, input.ResourceName)
+  const tags = parseTags(input.Tags)
+  call.plane.transaction(() => {
     const { database } = call.plane
     const keys = new Set([...tagsOf(database, arn), ...tags].map(({ key }) => key))
     if (keys.size > TAGS_MAX) throw invalidValue(`A resource can have at most ${TAGS_MAX} tags.`)
     putTags(database, arn, tags)
-    applyTags(
-      call,
-      arn,
-      tags.map(({ key }) => key),
-    )
-    return undefined
   })
+  return applyTags(
+    call,
+    arn,
+    tags.map(({ key }) => key),
+  )
 }
 
 export const removeTagsFromResource: Operation<RemoveTagsFromResourceMessage, undefined> = (input, call) => {
   const global = globalNameIn(call.plane, input.ResourceName)
   if (global !== undefined) return changeGlobalTags(call, global, input.TagKeys ?? [], [])
-  return call.plane.transaction(() => {
-    const [arn, keys] = [resource(call, input.ResourceName), input.TagKeys ?? []]
-    removeTags(call.plane.database, arn, keys)
-    applyTags(call, arn, keys)
-    return undefined
-  })
+  const [arn, keys] = [resource(call, input.ResourceName), input.TagKeys ?? []]
+  call.plane.transaction(() => removeTags(call.plane.database, arn, keys))
+  return applyTags(call, arn, keys)
 }
 
 export const listTagsForResource: Operation<ListTagsForResourceMessage, TagListMessage> = (input, call) => {

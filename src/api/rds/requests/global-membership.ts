@@ -86,14 +86,14 @@ function asSecondary(input: CreateDBClusterMessage, described: PrimaryDescriptio
   }
 }
 
-async function asReplica(input: CreateDBClusterMessage, { plane }: Call, given: string): Promise<Membership> {
+async function asReplica(input: CreateDBClusterMessage, { plane, caller }: Call, given: string): Promise<Membership> {
   const source = parseClusterArn(given)
   if (source === undefined)
     throw invalidValue('ReplicationSourceIdentifier must be the ARN of a DB cluster in a paired region.')
   if (source.region === plane.region)
     throw invalidValue('The source of a replica must be in another region. Use CreateDBInstance to add a reader here.')
   refuseOwnData(input)
-  return asSecondary(input, await plane.globals.askSource(source))
+  return asSecondary(input, await plane.globals.askSource(source, caller?.identity.principal.arn))
 }
 
 /** Asks the primary's region if the cluster is to be a secondary. @returns undefined for an ordinary cluster */
@@ -110,5 +110,5 @@ export async function membershipFrom(input: CreateDBClusterMessage, call: Call):
   if (membersOf(global).length === 0) return asPrimary(input, global)
   call.plane.globals.checkNewSecondary(global)
   refuseOwnData(input)
-  return asSecondary(input, await call.plane.globals.askPrimary(global))
+  return asSecondary(input, await call.plane.globals.askPrimary(global, call.caller?.identity.principal.arn))
 }

@@ -1,16 +1,20 @@
 /** The type of RDS operations, and functions that many of them use. */
+
 import type { Tag as AwsTag, Filter } from '@aws-sdk/client-rds'
 import { PROXY_TAG, parseProxyTag } from '../../../cluster/endpoints/proxy-tag.ts'
 import type { FamilyParameters } from '../../../cluster/parameters/engine-parameters.ts'
 import type { ControlPlane } from '../../../control/interface/control-plane.ts'
 import { type ArnType, arnOf, parseArn } from '../../../records/names/arn.ts'
 import type { Tag } from '../../../records/resources/tags.ts'
+import type { RequestContext } from '../../calls/service.ts'
 import { invalidValue } from '../../errors/api-error.ts'
 
 export interface Call {
   readonly plane: ControlPlane
   readonly nowMs: number
   readonly parameters: FamilyParameters
+  /** The sender, whose name goes into the logs of other regions. */
+  readonly caller?: RequestContext['caller']
 }
 
 /**
