@@ -16,6 +16,8 @@ export class HostsLedger {
   longestGapMs = 0
   /** Reads that have missed an acknowledged row, each with the time at which it was answered. */
   readonly staleReads: { readonly machine: string; readonly atMs: number }[] = []
+  /** Messages of logins that a server has rejected, which pools do not retry. */
+  readonly rejectedLogins = new Set<string>()
   readonly #sessions: WriterSessions
   readonly #acknowledged: number[] = []
   readonly #counts = new Map<RegionHost, number>()
@@ -56,7 +58,9 @@ export class HostsLedger {
       try {
         session ??= await this.#sessions.open(host)
         await step(session)
-      } catch {
+      } catch (error) {
+        const { code, message } = error as Error & { readonly code?: string }
+        if (code === '28000') this.rejectedLogins.add(message)
         session?.close()
         session = undefined
         await pause(5 * PAUSE_MS)
@@ -99,6 +103,7 @@ export class HostsLedger {
     const present = new Set(await this.#query(host, 'SELECT id FROM hosts.ledger'))
     assert.deepEqual([...acknowledged.difference(present)], [], 'acknowledged but missing')
     assert.deepEqual(this.staleReads, [], 'sessions that have seen an earlier state')
+    assert.deepEqual([...this.rejectedLogins], [], 'logins that were rejected')
   }
 
   async stop(): Promise<void> {

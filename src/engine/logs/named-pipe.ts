@@ -3,7 +3,7 @@
  */
 
 import { execFile } from 'node:child_process'
-import { closeSync, constants, fchmodSync, fchownSync, fstatSync, openSync, readSync } from 'node:fs'
+import { closeSync, constants, fchmodSync, fchownSync, fstatSync, openSync, readSync, writeSync } from 'node:fs'
 import { Socket } from 'node:net'
 import { promisify } from 'node:util'
 import type { Account } from '../../system/account.ts'
@@ -35,6 +35,30 @@ async function openPipe(path: string, account: Account | undefined): Promise<num
   } catch (error) {
     closeSync(fd)
     throw error
+  }
+}
+
+/** Creates a pipe at which an engine that reads it waits for `feedPipe`. */
+export const createPipe = async (path: string, account: Account | undefined): Promise<void> =>
+  closeSync(await openPipe(path, account))
+
+/** Gives the reader of a pipe a short text, and then the end of the file. @returns false while it has no reader */
+export function feedPipe(path: string, text: () => string): boolean {
+  const { O_WRONLY, O_NONBLOCK, O_NOFOLLOW } = constants
+  let fd: number
+  try {
+    fd = openSync(path, O_WRONLY | O_NONBLOCK | O_NOFOLLOW)
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENXIO') return false
+    throw error
+  }
+  try {
+    const found = fstatSync(fd)
+    if (!found.isFIFO() || found.nlink !== 1) throw new Error(`${path} must be a named pipe with one name`)
+    writeSync(fd, text())
+    return true
+  } finally {
+    closeSync(fd)
   }
 }
 

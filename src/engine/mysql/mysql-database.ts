@@ -38,10 +38,11 @@ import {
 } from './parameters/configuration.ts'
 import { refusedParameters } from './parameters/refused-parameters.ts'
 import { MysqlServer } from './process/mysql-server.ts'
+import { StartGate } from './process/start-gate.ts'
 import type { ProxySettings } from './proxy/proxy-messages.ts'
 import { ProxyProcess } from './proxy/proxy-process.ts'
 import { hasProxy, loginServer, MYSQL_PROXY, S3_ROLE } from './proxy/proxy-settings.ts'
-import { CommitHold, withCommitHold } from './replication/commit-hold.ts'
+import { CommitHold, READ_ONLY_START, withCommitHold } from './replication/commit-hold.ts'
 import { FollowRequests } from './replication/source.ts'
 import { type Query, withSession } from './sql/session.ts'
 import { AccountWatch } from './supervision/account-watch.ts'
@@ -222,9 +223,13 @@ export class MysqlDatabase implements DatabaseEngine {
       const parameters = this.#parameters
       this.#current = this.#changes
       const changes = { ...this.#changes, parameters: serverParameters(parameters, this.#instance.paths) }
-      const isReadOnly = writable !== undefined || this.global.isHeld || this.group !== undefined
       const allOptions = (await this.group?.prepareStart(options, parameters)) ?? options
-      const configure = () => writeConfiguration(this.#instance, changes, allOptions, isReadOnly)
+      const lastStatements = () => (this.group === undefined ? this.global.startStatements() : READ_ONLY_START)
+      using gate = new StartGate(this.#instance, lastStatements, this.#onError)
+      const configure = async (): Promise<void> => {
+        await writeConfiguration(this.#instance, changes, allOptions, gate.statements())
+        if (writable !== undefined && this.group === undefined) await gate.closeUntil(writable)
+      }
       const tried = ownParameters(parameters)
       this.#isRetryingStart = Object.keys(tried).length > 0
       try {
@@ -235,7 +240,7 @@ export class MysqlDatabase implements DatabaseEngine {
         await this.#openAuditedLog(parameters)
         // It loads its program while the server starts.
         this.#configureProxy()
-        await this.#server.start(configure, (query) => this.#prepare(query, writable))
+        await this.#server.start(configure, (query) => this.#prepare(query))
         this.#refused ??= []
         const names = parameters[LOWER_CASE_NAMES] ?? lowerCaseNames
         if (names !== lowerCaseNames)
@@ -254,7 +259,7 @@ export class MysqlDatabase implements DatabaseEngine {
     }
   }
 
-  async #prepare(query: Query, writable: Promise<void> | undefined): Promise<void> {
+  async #prepare(query: Query): Promise<void> {
     if (this.#isReader) {
       // The volume has the writer's connection to an external source.
       await query('RESET REPLICA ALL')
@@ -262,7 +267,6 @@ export class MysqlDatabase implements DatabaseEngine {
       return this.#replicate(query)
     }
     if (this.group !== undefined) return this.group.begin(query)
-    await writable
     await this.global.openWriter(query, (session) => this.#prepareWriter(session))
   }
 

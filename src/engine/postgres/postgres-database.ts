@@ -40,11 +40,11 @@ import type { AcceptedParameters, TriedParameters } from './parameter-trials/tri
 import type { Configuration, Primary } from './parameters/configuration.ts'
 import { withoutCopyGuard } from './parameters/copy-guard.ts'
 import { forcesTls } from './parameters/force-ssl.ts'
-import { iamLogins } from './parameters/iam-logins.ts'
 import type { Parameters } from './parameters/parameters.ts'
 import { largerSettings, primarySettings, withPrimarySettings } from './parameters/primary-settings.ts'
 import type { PlanEntry } from './plans/captured-plan.ts'
 import { detachSubscriptions } from './process/detach-subscriptions.ts'
+import { rebuildIndexes } from './process/index-rebuild.ts'
 import { startPast } from './process/past-start.ts'
 import { PostgresServer } from './process/postgres-server.ts'
 import { endAfterShutdown } from './process/shutdown.ts'
@@ -53,7 +53,7 @@ import { PostgresGlobal } from './replication/global-database.ts'
 import { ensureMaster, ensureReplicationRole, protectServerRoles } from './roles/roles.ts'
 import type { Query } from './sql/session.ts'
 import { NO_FIGURES, StartWatch } from './supervision/engine-watch.ts'
-import { IamUserWatch } from './supervision/iam-users.ts'
+import { IamUsers } from './supervision/iam-users.ts'
 import { PostgresMemory } from './supervision/postgres-memory.ts'
 import { RunningEngine } from './supervision/running-engine.ts'
 import { completeStatistics } from './upgrade/collect-statistics.ts'
@@ -117,9 +117,7 @@ export class PostgresDatabase implements DatabaseEngine {
   #running: RunningEngine | undefined
   #members: readonly ClusterMember[] = []
   #detached: EngineReport['detached']
-  #iamWatch: IamUserWatch | undefined
-  /** Members of `rds_iam`; undefined while they are not known. */
-  #iamUsers: readonly string[] | undefined
+  readonly #iamUsers: IamUsers
 
   private constructor(instance: EngineInstance, events: EngineEvents, parts: Parts) {
     const { server, tried, temporaryBytesMax, carried } = parts
@@ -133,6 +131,11 @@ export class PostgresDatabase implements DatabaseEngine {
     this.memory = new PostgresMemory(instance.minMemoryBytes, () => this.#reconfigure())
     this.global = new PostgresGlobal(instance.paths.run, instance.account, () => this.#reconfigure())
     this.#topology = new TopologyFile(instance.paths.run, instance.account)
+    this.#iamUsers = new IamUsers(
+      instance,
+      () => this.#reconfigure(),
+      (error) => events.onError('logins with IAM', error),
+    )
     this.#changes = instance
     this.#source = instance.source
   }
@@ -185,7 +188,7 @@ export class PostgresDatabase implements DatabaseEngine {
     if (state.name !== 'failed' && state.name !== 'stopped') return
     this.#running?.stop()
     this.#running = undefined
-    this.#watchIamUsers()
+    this.#iamUsers.watch(this.#running !== undefined, this.#parameters())
     if (this.#isRestarting && state.name === 'stopped') return
     this.#events.onEnded(state.name === 'failed' ? state.reason : 'it was stopped')
   }
@@ -239,7 +242,8 @@ export class PostgresDatabase implements DatabaseEngine {
     } = this.#instance
     const configuration = {
       name,
-      address: address.host,
+      // The first start after an upgrade admits no clients.
+      address: this.#carried === undefined ? address.host : '',
       port: address.port,
       memoryBytes,
       serverless: this.memory.serverless,
@@ -251,7 +255,7 @@ export class PostgresDatabase implements DatabaseEngine {
       parameters: { ...this.#parameters(), ...(this.#carried === undefined ? {} : QUIET) },
       isClosed: this.#carried !== undefined,
       tlsOnly: forcesTls(this.#parameters()),
-      iamLogins: iamLogins(this.#parameters(), this.#iamUsers),
+      iamLogins: this.#iamUsers.logins(this.#parameters()),
       captureSettings: this.#capture.settings,
       isDisposable,
       tearsPages,
@@ -293,22 +297,8 @@ export class PostgresDatabase implements DatabaseEngine {
     this.#changes = { ...this.#changes, ...changes }
     // This also tests parameters before the first start, so that the start itself takes less time.
     await this.#acceptParameters()
-    this.#watchIamUsers()
+    this.#iamUsers.watch(this.#running !== undefined, this.#parameters())
     await this.#reconfigure()
-  }
-
-  /** While the engine runs, and users can log in with IAM. */
-  #watchIamUsers(): void {
-    const isNeeded = this.#running !== undefined && iamLogins(this.#parameters(), undefined) !== undefined
-    if (isNeeded === (this.#iamWatch !== undefined)) return
-    this.#iamWatch?.stop()
-    this.#iamUsers = undefined
-    const { paths, address } = this.#instance
-    const onChange = (users: readonly string[]): void => {
-      this.#iamUsers = users
-      this.#reconfigure().catch((error: unknown) => this.#events.onError('logins with IAM', error))
-    }
-    this.#iamWatch = isNeeded ? new IamUserWatch({ folder: paths.run, port: address.port }, onChange) : undefined
   }
 
   async follow(source: EngineAddress | null): Promise<void> {
@@ -345,7 +335,7 @@ export class PostgresDatabase implements DatabaseEngine {
       readWalCopies: (reads) => this.#readWalCopies(reads),
     })
     this.#running.setMembers(this.#members)
-    this.#watchIamUsers()
+    this.#iamUsers.watch(this.#running !== undefined, this.#parameters())
     // Later starts need not wait, as the functions are part of the data.
     if (this.#isNew) await this.#running.hasFunctions
     if (role === 'writer' && this.#carried === undefined)
@@ -363,6 +353,7 @@ export class PostgresDatabase implements DatabaseEngine {
     if (this.#isWriterless) this.#events.copyLog(await checkpointWalFile(this.#instance.paths.data))
     this.#readsWalCopies ||= this.#isWriterless
     await this.#acceptParameters()
+    await this.#iamUsers.readSaved(this.#parameters())
     const accepted = this.#accepted?.parameters ?? {}
     const changeCount = this.#changeCount
     this.#parametersAtStart = this.#parameters()
@@ -374,6 +365,7 @@ export class PostgresDatabase implements DatabaseEngine {
         const detach = () => detachSubscriptions(this.#server, this.#configuration(), this.#instance)
         this.#detached = await this.#withRestarts(detach)
         await this.#withRestarts(() => protectWorkers(this.#server, this.#configuration(), data))
+        await this.#withRestarts(() => this.#rebuildIndexes())
       }
       if (isPast) await this.#withRestarts(() => startPast(this.#server, this.#configuration(), paths.logs))
       else await this.#server.start(this.#configuration(), prepare)
@@ -388,6 +380,11 @@ export class PostgresDatabase implements DatabaseEngine {
     await this.#tried.recordSuccess(accepted)
     // The configuration has changed since its files were written, or they have settings for the recovery.
     if (changeCount !== this.#changeCount || this.#server.startsByPromotion) await this.#reconfigure()
+  }
+
+  #rebuildIndexes(): Promise<void> {
+    const configuration = this.#configuration()
+    return rebuildIndexes(this.#server, { ...configuration, parameters: { ...configuration.parameters, ...QUIET } })
   }
 
   async #completeUpgrade(carried: CarriedObjects): Promise<void> {

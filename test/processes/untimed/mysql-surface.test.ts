@@ -1,17 +1,20 @@
 /** The tables and procedures of Aurora MySQL, as the master user sees them. */
 import assert from 'node:assert/strict'
 import { existsSync, readFileSync } from 'node:fs'
+import { connect } from 'node:net'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import type { ClusterMember } from '../../../src/engine/interface/database-engine.ts'
 import { hourOf, REOPEN_LOGS, rotateLogs } from '../../../src/engine/mysql/logs/log-rotation.ts'
+import { EagerClients } from '../../eager-clients.ts'
 import { testMysqlAccounts } from '../../mysql-accounts.ts'
+import { MysqlClient } from '../../mysql-client.ts'
 import { testEarlierSql } from '../../mysql-earlier-sql.ts'
-import { MysqlInstance } from '../../mysql-instance.ts'
+import { MysqlInstance, SERVER_NAME } from '../../mysql-instance.ts'
 import { mysqlProblem } from '../../mysql-packages.ts'
 import { testMysqlS3 } from '../../mysql-s3.ts'
 import { testMysqlTokens } from '../../mysql-tokens.ts'
-import { until } from '../../waiting.ts'
+import { pause, until } from '../../waiting.ts'
 
 const problem = await mysqlProblem()
 
@@ -47,6 +50,39 @@ describe('names of tables in lower case', { skip: problem ?? false }, () => {
     await mysql.engine.start()
     assert.equal(await mysql.run('SELECT count(*) FROM SHOP.orders'), '0')
     assert.deepEqual(refused(mysql), Object.entries(parameters))
+  })
+})
+
+describe('a writer that waits for an earlier one', { skip: problem ?? false }, () => {
+  it('holds clients back with errors that they retry, also if it then holds commits', async (test) => {
+    await using mysql = await MysqlInstance.running()
+    const { engine, master, address, authority: ca } = mysql
+    await mysql.run('CREATE DATABASE shop; CREATE TABLE shop.orders (id int PRIMARY KEY)')
+    async function write(): Promise<void> {
+      const login = { user: master.name, password: master.password, ca, serverName: SERVER_NAME }
+      const client = await MysqlClient.connect({ ...address, ...login, connectMsMax: 60_000, answerMsMax: 60_000 })
+      await client.query('DELETE FROM shop.orders').finally(() => client.drop())
+    }
+    const isListening = () =>
+      new Promise<boolean>((resolve) => {
+        const socket = connect(address.port, address.host, () => resolve(socket.destroy().destroyed)).on('error', () =>
+          resolve(false),
+        )
+      })
+    for (const holdsCommits of [false, true]) {
+      await engine.kill()
+      const takeover = Promise.withResolvers<void>()
+      const clients = new EagerClients(write, () => !test.signal.aborted)
+      const start = engine.start(takeover.promise)
+      await until('it listens', isListening, 120_000)
+      await pause(WATCHED_MS)
+      const hasWrittenEarly = clients.hasWritten
+      await engine.global?.holdCommits(holdsCommits)
+      takeover.resolve()
+      await Promise.all([start, clients.done])
+      assert.deepEqual([hasWrittenEarly, [...clients.permanentErrors]], [false, []])
+      assert.equal(await mysql.run('SELECT @@rpl_semi_sync_source_enabled, @@read_only'), `${Number(holdsCommits)}\t0`)
+    }
   })
 })
 

@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict'
 import { after, describe, it } from 'node:test'
 import { statusOf } from '../../../src/system/processes.ts'
+import { EagerClients } from '../../eager-clients.ts'
 import { freezeRecovery } from '../../frozen-recovery.ts'
 import type { PostgresInstance as Instance } from '../../postgres-instance.ts'
 import { installed, PostgresInstance } from '../../postgres-instance.ts'
@@ -20,6 +21,8 @@ const BALLAST = `
 const INTERRUPTIONS_MS = [60, 120, 250]
 /** Longer than an engine needs to refuse a connection. */
 const TURNED_AWAY_MS = 500
+/** Usually longer than a start. */
+const HELD_MS = 1000
 /** A client that waits for 10 s gets an error with the reason. */
 const TOLD_MS_MAX = 15_000
 
@@ -152,6 +155,22 @@ for (const version of ['14', '17']) {
       assert.deepEqual(await row, [{ standby: false }])
       await start
     })
+
+    for (const mode of ['kill', 'fast'] as const)
+      it(`holds clients back for an earlier writer with errors that they retry, after the stop mode ${mode}`, async (test) => {
+        const { engine, configuration } = instance
+        await engine.stop(mode, STOP_MS)
+        const takeover = Promise.withResolvers<void>()
+        engine.holdClientsUntil(takeover.promise)
+        const write = () => instance.query('DELETE FROM numbers WHERE false')
+        const clients = new EagerClients(write, () => !test.signal.aborted)
+        const start = engine.start(configuration)
+        await pause(HELD_MS)
+        const hasWrittenEarly = clients.hasWritten
+        takeover.resolve()
+        await Promise.all([start, clients.done])
+        assert.deepEqual([hasWrittenEarly, [...clients.permanentErrors]], [false, []])
+      })
 
     it('can be stopped during the recovery', async () => {
       await loadAndKill(instance, await highest(instance))

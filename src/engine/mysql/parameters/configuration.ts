@@ -17,7 +17,7 @@ import { errorLog, slowQueryLog } from '../logs/log-files.ts'
 import { seriesOf } from '../versions/versions.ts'
 import { serverlessSettings } from './serverless-settings.ts'
 import { READER_SETTINGS, serverSettings } from './settings.ts'
-import { startStatements, startStatementsFile } from './start-statements.ts'
+import { startStatementsFile } from './start-statements.ts'
 
 export const optionFile = (runFolder: string): string => join(runFolder, 'mysql.cnf')
 
@@ -161,14 +161,14 @@ export async function writeCertificates(
 }
 
 /**
- * @param isHeld a writer starts read-only
+ * @param statements run before the server accepts clients
  * @throws EngineError `BadParameter` before anything is written
  */
 export async function writeConfiguration(
   instance: EngineInstance,
   changes: EngineChanges,
   programOptions: Readonly<Record<string, string>>,
-  isHeld: boolean,
+  statements: string,
 ): Promise<void> {
   const { paths, account } = instance
   const socket = socketFile(paths.run)
@@ -177,7 +177,6 @@ export async function writeConfiguration(
   for (const folder of [paths.run, paths.logs, paths.temporary, temporaryFilesFolder(paths), readableFolder(paths.run)])
     await makeOwnedFolder(folder, account)
   await writeCertificates(instance, changes)
-  const statements = startStatements(seriesOf(instance.version)) + (isHeld ? 'SET GLOBAL super_read_only = ON;\n' : '')
   await replaceOwned(startStatementsFile(paths.run), statements, account)
   await replaceOwned(optionFile(paths.run), optionText(instance, changes.parameters, programOptions), account)
 }

@@ -15,6 +15,7 @@ const WAIT_MS_MAX = 2_147_483_647_000
 const ABSENT_REPLICAS = 1000
 const HOLD = `SET GLOBAL rpl_semi_sync_source_timeout = ${WAIT_MS_MAX},
   GLOBAL rpl_semi_sync_source_wait_for_replica_count = ${ABSENT_REPLICAS}, GLOBAL rpl_semi_sync_source_enabled = ON`
+export const READ_ONLY_START = 'SET GLOBAL super_read_only = ON;\n'
 const RELEASE = 'SET GLOBAL rpl_semi_sync_source_enabled = OFF'
 /** ER_UNKNOWN_SYSTEM_VARIABLE */
 const UNKNOWN_VARIABLE = 1193
@@ -49,6 +50,8 @@ export class CommitHold implements GlobalDatabaseSupport {
   /** Stays open during a hold, because waiting clients may use up all connections. */
   readonly #session: KeptSession
   #isHeld = false
+  /** Whether the statements of the last start have held commits. */
+  #hasStartedHeld = false
   /** The last call of `openWriter`, and the server's process then. */
   #opening: { readonly pid: number | undefined; readonly ended: Promise<void> } | undefined
   /** The changes of a start that had to be put off, because they would have waited. */
@@ -62,9 +65,18 @@ export class CommitHold implements GlobalDatabaseSupport {
     this.#session = new KeptSession(paths.run)
   }
 
-  /** Whether the server has to start read-only, and must not be stopped cleanly: that would complete the waiting commits. */
+  /** Whether the server must not be stopped cleanly: that would complete the waiting commits. */
   get isHeld(): boolean {
     return this.#isHeld
+  }
+
+  /**
+   * Returns the statements that hold commits from the first client on. Without the plugin the second one fails as a whole, and the
+   * server stays read-only.
+   */
+  startStatements(): string {
+    this.#hasStartedHeld = this.#isHeld
+    return this.#isHeld ? `${READ_ONLY_START}${HOLD.replaceAll('\n', '')}, GLOBAL read_only = OFF;\n` : ''
   }
 
   setStatus(status: GlobalStatus | null): Promise<void> {
@@ -92,13 +104,14 @@ export class CommitHold implements GlobalDatabaseSupport {
   }
 
   /**
-   * Ends the start of a writer, which has started read-only if `isHeld`.
+   * Ends the start of a writer, which has run `startStatements`.
    * @param prepare makes the changes of the service
    */
   openWriter(query: Query, prepare: Prepare): Promise<void> {
     const open = async (): Promise<void> => {
       this.#session.close()
       this.#postponed = this.#isHeld ? prepare : undefined
+      if (this.#hasStartedHeld && !this.#isHeld) await apply(query, false)
       const mayWrite = !this.#isHeld || (await apply(query, true)) === 'plugin'
       // This turns `super_read_only` off, too.
       if (mayWrite) await query('SET GLOBAL read_only = OFF')

@@ -147,6 +147,9 @@ describe('client authentication', () => {
       `hostssl all +rds_iam all ${server}`,
       'host all +rds_iam all reject',
     ])
+    // A member of both roles would otherwise be asked for a password after each start.
+    const starting = hbaText(true, undefined, { port: 4000, cluster: 'X', users: undefined, formerUsers: ['admin'] })
+    assert.match(starting, /hostssl all "admin" all ldap .*\+rds_superuser/s)
   })
 
   it('can allow connections without TLS', () => assert.match(hbaText(false), /^host all all all scram-sha-256$/m))

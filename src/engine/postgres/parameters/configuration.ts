@@ -210,7 +210,7 @@ export const hbaText = (tlsOnly: boolean, localUser?: string, iam?: IamLogins): 
     '',
   ].join('\n')
 
-/** The lines of `hbaText` for the instance itself and for readers. */
+/** The lines of `hbaText` for the instance itself and for readers. A closed server should not listen: pools do not retry its error. */
 const CLOSED_HBA = `# The server is still starting. Clients cannot connect yet.
 local all ${SUPERUSER} peer map=instance
 hostssl replication ${REPLICATION_ROLE} all cert map=readers

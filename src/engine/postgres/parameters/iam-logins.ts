@@ -13,15 +13,18 @@ export interface IamLogins {
   readonly cluster: string
   /** undefined: not known yet. */
   readonly users: readonly string[] | undefined
+  /** The members before the start, which count until `users` is known. */
+  readonly formerUsers?: readonly string[]
 }
 
 /** @returns undefined if users cannot log in with IAM */
 export function iamLogins(
   { [IAM_LOGIN_SERVER]: setting }: Readonly<Record<string, string>>,
   users: readonly string[] | undefined,
+  formerUsers: readonly string[] = [],
 ): IamLogins | undefined {
   const [port = '', cluster = ''] = setting?.split(' ') ?? []
-  return cluster === '' ? undefined : { port: Number(port), cluster, users }
+  return cluster === '' ? undefined : { port: Number(port), cluster, users, formerUsers }
 }
 
 /**
@@ -43,10 +46,10 @@ const canBeListed = (name: string): boolean => !/^\/|[\r\n]/.test(name)
 const quoted = (name: string): string => `"${name.replaceAll('"', '""')}"`
 
 /** The lines of pg_hba.conf, before those for passwords. */
-export function iamLoginLines({ port, cluster, users }: IamLogins): string[] {
+export function iamLoginLines({ port, cluster, users, formerUsers = [] }: IamLogins): string[] {
   const server = `ldap ldaptls=1 ldapserver=${LOGIN_SERVER_HOST} ldapport=${port} ldapsuffix=" ${cluster}"`
   const only = (who: string): string[] => [`hostssl all ${who} all ${server}`, `host all ${who} all reject`]
   // Until the members are known, passwords of possible members are not accepted either.
-  if (users === undefined) return ['hostssl all +rds_superuser all scram-sha-256', ...only('+rds_iam')]
-  return users.filter(canBeListed).flatMap((name) => only(quoted(name)))
+  const others = users === undefined ? ['hostssl all +rds_superuser all scram-sha-256', ...only('+rds_iam')] : []
+  return [...(users ?? formerUsers).filter(canBeListed).flatMap((name) => only(quoted(name))), ...others]
 }

@@ -170,29 +170,30 @@ export class PostgresServer {
     await this.#waitUntilReady(postmaster, promotion, begin, deadlineMs)
     this.#mayPromote = true
     if (this.#newLibraries !== undefined) await this.#updateCollations(this.#newLibraries, configuration)
-    if (this.#held !== undefined) await this.#admitClients(postmaster, this.#held)
     this.#checkStarting()
     this.#become({ name: 'running', pid: postmaster.pid })
     if (promotion !== undefined) this.#startCheckpoint()
   }
 
-  /** Makes the next start recover, but admit no clients before `until` resolves. */
+  /**
+   * Lets starts recover, but admit no clients before `until` resolves. Their connections are queued or refused meanwhile: an entry
+   * in `pg_hba.conf` could only reject them with SQLSTATE 28000, which pools do not retry.
+   */
   holdClientsUntil(until: Promise<void>): void {
     this.#held = until
+    void until.then(() => {
+      if (this.#held === until) this.#held = undefined
+    })
   }
 
-  /** The postmaster is suspended during the wait, so that new connections are queued instead of refused. */
-  async #admitClients(postmaster: Postmaster, held: Promise<void>): Promise<void> {
-    this.#checkStarting()
-    postmaster.suspend()
-    try {
-      await Promise.race([held, postmaster.ended])
-      this.#checkStarting()
-      this.#held = undefined
-      await this.reconfigure(this.#configuration!)
-    } finally {
-      postmaster.resume()
-    }
+  /** A server without an address has no clients. */
+  #holdsClients(configuration: Configuration | undefined): boolean {
+    return this.#held !== undefined && configuration?.address !== ''
+  }
+
+  /** Whether the next start of a writer rebuilds the indexes of text first. */
+  async hasNewLibraries(): Promise<boolean> {
+    return (await this.#findNewLibraries()) !== undefined
   }
 
   /**
@@ -237,7 +238,7 @@ export class PostgresServer {
 
   async #writeConfiguration(configuration: Configuration): Promise<void> {
     const { folders, account } = this.#options
-    const isClosed = configuration.isClosed === true || this.#newLibraries !== undefined || this.#held !== undefined
+    const isClosed = configuration.isClosed === true || this.#newLibraries !== undefined
     const indexes = { isClosed, avoidsIndexes: this.#avoidsIndexes }
     await writeConfiguration({ ...configuration, ...indexes }, this.#settingsOptions(configuration), folders, account)
   }
@@ -265,6 +266,11 @@ export class PostgresServer {
     const isStandby = configuration.primary !== undefined
     const isPromoted = !isStandby && this.#mayPromote && (await mayRecoverByPromotion(dataDirectory))
     this.#startsByPromotion = isPromoted
+    // Without a promotion, there is no moment at which the postmaster could be suspended in time.
+    while (!isPromoted && this.#holdsClients(configuration)) {
+      await pause(READY_POLL_MS)
+      if (this.#state.name !== 'preparing') throw new EngineError('StartFailed', STOPPED_DURING_START)
+    }
     await this.#writeConfiguration(configuration)
     await writeIdent(configuration, folders, account, this.#needsPrivateSocket ? NO_USER : undefined)
     await setStandby(dataDirectory, isStandby || isPromoted, account, folders.temporary)
@@ -333,7 +339,7 @@ export class PostgresServer {
       this.#checkStarting()
       canLogIn ||= await makeSocketPrivate(this.#options, postmaster, this.#configuration!)
       if (!canLogIn) continue
-      if (promotion !== undefined && !(await promotion.poll())) continue
+      if (promotion !== undefined && !(await promotion.poll(this.#holdsClients(this.#configuration)))) continue
       if (await this.#isReady(postmaster, begin)) return
     }
     await this.kill()

@@ -7,6 +7,9 @@
  * During the recovery, the postmaster is suspended, so that new connections wait in the kernel. Otherwise the engine would need
  * a process and a TLS handshake to refuse each of them, and on a small machine, clients that reconnect repeatedly would take
  * most of the processor time from the recovery. The postmaster has nothing else to do during that time.
+ *
+ * The same holds clients back while an earlier writer may still serve some: the postmaster stays suspended, and so does not learn
+ * that the recovery has ended.
  */
 import { below, statEntry } from '../../../system/confined-files.ts'
 import { createOwned } from '../../../system/owned-files.ts'
@@ -57,15 +60,21 @@ export class Promotion {
     this.#postmaster = postmaster
   }
 
-  /** Call this repeatedly. @returns whether the recovery has ended, so that the engine will accept connections soon */
-  async poll(): Promise<boolean> {
+  /**
+   * Call this repeatedly.
+   * @param isHeld whether clients must still be kept out
+   * @returns whether the recovery has ended, so that the engine will accept connections soon
+   */
+  async poll(isHeld: boolean): Promise<boolean> {
     this.#startupProcess ??= findStartupProcess(this.#postmaster.pid)
     if (this.#startupProcess === undefined || this.#isComplete) return this.#isComplete
     this.#checkpointer ??= this.#findChild(CHECKPOINTER)
-    this.#isComplete = !isAlive(this.#startupProcess)
-    if (this.#isComplete || performance.now() - this.#startedAtMs > WAIT_MS_MAX) this.#postmaster.resume()
+    const hasEnded = !isAlive(this.#startupProcess)
+    this.#isComplete = hasEnded && !isHeld
+    if (!isHeld && (hasEnded || performance.now() - this.#startedAtMs > WAIT_MS_MAX)) this.#postmaster.resume()
     else if (this.#checkpointer !== undefined) this.#postmaster.suspend()
-    if (!this.#isComplete) await this.#requestPromotion(this.#startupProcess)
+    // A postmaster that is not suspended would admit clients as soon as the promotion ends.
+    if (!hasEnded && (!isHeld || this.#checkpointer !== undefined)) await this.#requestPromotion(this.#startupProcess)
     return this.#isComplete
   }
 
