@@ -79,7 +79,7 @@ export async function followSource(
       if (piece.cluster !== undefined) onEvent({ is: 'described', cluster: piece.cluster })
       await confirmed
       const bytes = piece.records.reduce((sum, { encoded }) => sum + encoded.length, 0)
-      confirmed = confirm(bytes === 0, bytes)
+      confirmed = confirm(bytes === 0 && !piece.isBranch, bytes)
       // The error is thrown when it is awaited.
       confirmed.catch(() => {})
     }

@@ -40,11 +40,12 @@ export function checkTerm(term: number, termMin: number): void {
 }
 
 /** @throws SecondaryError `Gap` */
-function checkContinues(position: SourcePosition, { records, to }: Piece): void {
+function checkContinues(position: SourcePosition, { records, to, isBranch }: Piece): void {
   const refuse = (problem: string): never => {
     throw new SecondaryError('Gap', `the log of ${volumeName(position.volume)} ${problem}`)
   }
-  if (to.volume !== position.volume) refuse(`cannot be continued with that of ${volumeName(to.volume)}`)
+  if (to.volume !== position.volume && !(isBranch && records.length === 0))
+    refuse(`cannot be continued with that of ${volumeName(to.volume)}`)
   let last = position.lsn
   for (const { prevVolume, lsn } of records) {
     if (prevVolume !== last || lsn <= last)

@@ -48,6 +48,8 @@ export interface Piece {
   /** Whole mini-transactions, from the position that was asked for up to `to`. Empty while the source has nothing new. */
   readonly records: readonly RedoRecord[]
   readonly to: SourcePosition
+  /** Set in an empty piece whose `to` is in a branch that begins exactly at the position. */
+  readonly isBranch?: true
   /** Only needed when it has changed. */
   readonly cluster?: SourceCluster
 }

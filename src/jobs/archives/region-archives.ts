@@ -2,7 +2,6 @@
  * The continuous backups of all clusters: the log of each volume goes into the backup store while it is written, with a complete
  * copy of the blocks now and then.
  */
-import { checkArchive } from '../../backup/archive/archive-check.ts'
 import { VolumeArchive } from '../../backup/archive/volume-archive.ts'
 import { StoreError } from '../../backup/stores/store-error.ts'
 import { volumesOf } from '../../cluster/decisions/backtrack.ts'
@@ -32,6 +31,7 @@ import { type Job, JobLane } from '../snapshots/job-lane.ts'
 import { describeSource, sourceOf } from '../snapshots/snapshot-source.ts'
 import { deleteUnusedData } from '../snapshots/unused-data.ts'
 import { expireArchives } from './archive-expiry.ts'
+import { isCheckDue, verifyArchive } from './archive-verification.ts'
 import { LogDestination } from './log-destination.ts'
 import { LogUploads } from './log-uploads.ts'
 import { UnsentObjects } from './unsent-objects.ts'
@@ -50,7 +50,6 @@ export interface RegionArchivesOptions {
   logError(what: string, error: unknown): void
 }
 
-const DAY_MS = 86_400_000
 /** A small part of a retention period, which is at least a day. */
 const EXPIRE_EVERY_MS = 3_600_000
 /** The number of clusters that wait for a time slice together. Other work of the region waits behind them. */
@@ -69,6 +68,8 @@ export class RegionArchives {
   readonly #lane: JobLane
   readonly #destination: LogDestination
   readonly #followed = new Map<VolumeId, Following>()
+  /** The former volumes whose archives are being completed. */
+  readonly #completing = new Map<VolumeId, Promise<boolean>>()
   readonly #stopped = new AbortController()
   /** Stores in which archives have left content that may be unused. */
   readonly #unused = new Set<string>()
@@ -90,7 +91,12 @@ export class RegionArchives {
   async stop(): Promise<void> {
     this.#stopped.abort()
     const steps = [...this.#followed.values()].map(({ running }) => running)
-    await Promise.all([this.#lane.stop(), this.#uploads?.stop(), ...steps])
+    await Promise.all([
+      this.#lane.stop(),
+      this.#uploads?.stop(),
+      ...steps,
+      Promise.allSettled(this.#completing.values()),
+    ])
   }
 
   /** The operations that fail at present, and are tried again. */
@@ -203,6 +209,7 @@ export class RegionArchives {
     const { scope, store, stores } = this.#options
     const record = archiveRecord(store.database, cluster.volume, stores.current)
     if (record === undefined) {
+      const former = cluster.secondary && cluster.formerVolumes?.at(-1)
       const described = describeSource({ scope, database: store.database }, sourceOf(cluster))
       this.#put(
         newArchiveRecord({
@@ -210,8 +217,15 @@ export class RegionArchives {
           volume: cluster.volume,
           store: stores.current,
           cluster: described,
+          ...(former && { former }),
         }),
       )
+      // Followers of the store wait for its end.
+      const last = former && archiveRecord(store.database, former.volume, stores.current)
+      if (last?.state.is === 'active')
+        this.#completeFormer(last, Date.now()).catch((error: unknown) =>
+          this.#options.logError(`continuous backup of ${cluster.name}`, error),
+        )
     }
     if (record?.state.is !== 'ended') return
     this.#put({ ...record, state: { is: 'active' }, point: null })
@@ -310,10 +324,16 @@ export class RegionArchives {
   }
 
   /**
-   * Completes the archive of a volume that its cluster had until a backtrack.
+   * Completes the archive of a volume that its cluster had until a backtrack or a change of the primary.
    * @returns false when no cluster had the volume
    */
-  async #completeFormer(record: ArchiveRecord, nowMs: number): Promise<boolean> {
+  #completeFormer(record: ArchiveRecord, nowMs: number): Promise<boolean> {
+    return this.#completing.getOrInsertComputed(record.volume, (volume) =>
+      this.#finishFormer(record, nowMs).finally(() => this.#completing.delete(volume)),
+    )
+  }
+
+  async #finishFormer(record: ArchiveRecord, nowMs: number): Promise<boolean> {
     const { store, volumes } = this.#options
     const { volume } = record
     const cluster = store
@@ -364,7 +384,7 @@ export class RegionArchives {
         .filter(({ is, volume }) => is === 'deleting' && !this.#destination.isStoring(volume))
         .map(jobOf('deleting the continuous backup', (record) => this.#delete(record))),
       ...readable
-        .filter((summary) => this.#isCheckDue(summary, nowMs))
+        .filter((summary) => isCheckDue(summary, nowMs))
         .map(jobOf('checking the continuous backup', (record) => this.#check(record))),
       ...(clockDistanceMs(this.#expiredAtMs, nowMs) > EXPIRE_EVERY_MS && summaries.length > 0
         ? [{ key: 'deleting expired continuous backups', run: () => this.#expire(nowMs) }]
@@ -377,17 +397,11 @@ export class RegionArchives {
   }
 
   async #storeBase(record: ArchiveRecord): Promise<void> {
-    const { volume, store: location } = record
-    const { volumes, stores, store } = this.#options
-    const { repository, owner } = await stores.writable(location)
-    const state: ArchiveState = {
-      volumes,
-      record: () => archiveRecord(store.database, volume, location),
-      change: (change) => this.#change({ volume, store: location }, change),
-    }
+    const { repository, owner } = await this.#options.stores.writable(record.store)
+    const state = this.#stateOf(record)
     const { signal } = this.#stopped
     try {
-      await storeWantedBase(state, new VolumeArchive(repository, volumeName(volume)), {
+      await storeWantedBase(state, new VolumeArchive(repository, volumeName(record.volume)), {
         signal,
         checkOwner: () => owner.check(),
       })
@@ -397,29 +411,18 @@ export class RegionArchives {
     if (typeof record.problem === 'string' && state.record()?.problem === null) this.#event('backupRepaired', record)
   }
 
-  /** Once a day, as soon as there is something to restore. */
-  #isCheckDue({ is, baseId, checkedMs }: ArchiveSummary, nowMs: number): boolean {
-    return is === 'active' && baseId !== null && clockDistanceMs(checkedMs ?? 0, nowMs) > DAY_MS
+  async #check(record: ArchiveRecord): Promise<void> {
+    const { repository } = await this.#options.stores.writable(record.store)
+    const archive = new VolumeArchive(repository, volumeName(record.volume))
+    const damage = await verifyArchive(this.#stateOf(record), record, archive)
+    if (damage === undefined) return
+    this.#event('backupDamaged', record, { reason: damage.message })
+    this.#options.logError(`the continuous backup of ${record.cluster.name} is damaged, and begins again`, damage)
   }
 
-  async #check(record: ArchiveRecord): Promise<void> {
-    const { volumes, stores, logError } = this.#options
-    const { repository } = await stores.writable(record.store)
-    const archive = new VolumeArchive(repository, volumeName(record.volume))
-    try {
-      // While a chain begins, its log may be stored before its complete copy.
-      const storedUntilMs = record.point === null || record.wantedBase !== null ? 0 : (record.latestMs ?? 0)
-      const point = await checkArchive(volumes, record.volume, archive, Math.random, storedUntilMs)
-      this.#change(record, { checkedMs: Date.now(), problem: null, ...(point && { verifiedMs: point.timeMs }) })
-    } catch (error) {
-      // The cluster was deleted during the check, and its volume with it.
-      if (error instanceof VolumeError && this.#record(record)?.state.is !== 'active') return
-      if (!(error instanceof StoreError) || error.retryable) throw error
-      // The next complete copy repairs what cannot be restored.
-      this.#change(record, { checkedMs: Date.now(), problem: error.message, point: null, base: null })
-      this.#event('backupDamaged', record, { reason: error.message })
-      logError(`the continuous backup of ${record.cluster.name} is damaged, and begins again`, error)
-    }
+  #stateOf(key: ArchiveKey): ArchiveState {
+    const { volumes } = this.#options
+    return { volumes, record: () => this.#record(key), change: (change) => this.#change(key, change) }
   }
 
   #change(key: ArchiveKey, change: Partial<ArchiveRecord>): void {

@@ -10,6 +10,7 @@ import { VolumeError } from '../../protocol/errors.ts'
 import { type Lsn, lsn, volumeName } from '../../protocol/lsn.ts'
 import { clockDistanceMs } from '../../system/wall-clock.ts'
 import type { ArchiveRecord } from '../snapshots/archive-records.ts'
+import { originOf } from './archive-origin.ts'
 import type { UnsentObjects } from './unsent-objects.ts'
 import { type ArchiveState, needsBase, requestBase } from './wanted-base.ts'
 
@@ -59,6 +60,7 @@ export class VolumeArchiving {
   readonly #system: ArchivingSystem
   #collector: LogCollector | undefined
   #idleSinceMs = Number.NEGATIVE_INFINITY
+  #hasTriedBranchPoint = false
 
   constructor(dependencies: VolumeArchivingDependencies) {
     this.#dependencies = dependencies
@@ -125,11 +127,23 @@ export class VolumeArchiving {
     this.#dependencies.onGap(point?.timeMs ?? cluster.createdMs, error.message)
   }
 
-  async #open({ volume, point }: ArchiveRecord, nowMs: number): Promise<LogCollector> {
+  async #open(record: ArchiveRecord, nowMs: number): Promise<LogCollector> {
     const { volumes } = this.#dependencies
-    const start = point ?? (await this.#start(nowMs))
+    const { volume, point } = record
+    const start = point ?? (await this.#startAtBranchPoint(record)) ?? (await this.#start(nowMs))
     const { newId, pieces } = this.#system
     return new LogCollector(volumes.log(volume, lsn(start.lsn)), start, newId, pieces)
+  }
+
+  /** Begins the first chain of a former primary that has rejoined, unless the storage no longer has that log. */
+  async #startAtBranchPoint(record: ArchiveRecord): Promise<ArchivePoint | undefined> {
+    if (record.former === undefined || record.earliestMs !== null || this.#hasTriedBranchPoint) return undefined
+    const { lsn: branchPoint = null } = (await originOf(this.#dependencies.volumes, record)) ?? {}
+    this.#hasTriedBranchPoint = true
+    if (branchPoint === null) return undefined
+    const point = { id: this.#system.newId(), lsn: branchPoint, timeMs: record.former.untilMs }
+    await requestBase(this.#dependencies, point, { point })
+    return point
   }
 
   /** Begins a chain, with a base at the end of the volume. */

@@ -11,6 +11,7 @@ import { VolumeError } from '../../protocol/errors.ts'
 import { lsn, type VolumeId } from '../../protocol/lsn.ts'
 import type { Volumes } from '../../volume/volumes.ts'
 import type { ArchiveRecord } from '../snapshots/archive-records.ts'
+import { originOf } from './archive-origin.ts'
 
 const PIN = 'archive'
 
@@ -106,11 +107,13 @@ export async function storeWantedBase(
 async function upload(
   { volumes }: ArchiveState,
   archive: VolumeArchive,
-  { volume, base, cluster, problem }: ArchiveRecord,
+  record: ArchiveRecord,
   point: ArchivePoint,
   { checkOwner, signal, pace }: BaseUploadOptions,
 ): Promise<SnapshotContents> {
   const { repository } = archive
+  const { volume, base, cluster, problem } = record
+  const origin = await originOf(volumes, record)
   const previous = base === null ? undefined : await archive.readBase(base).catch(() => undefined)
   const view = await volumes.view(volume, lsn(point.lsn), { isFixed: true })
   let contents: SnapshotContents
@@ -124,7 +127,7 @@ async function upload(
   }
   await checkOwner()
   const objects = [
-    ...(base === null ? [await archive.sealJson({ kind: 'cluster', point }, { cluster })] : []),
+    ...(base === null ? [await archive.sealJson({ kind: 'cluster', point }, { cluster, origin })] : []),
     await archive.sealJson({ kind: 'base', point }, { contents }),
   ]
   for (const { key, bytes } of objects) await repository.store.create(key, bytes)

@@ -15,6 +15,7 @@ import { PieceApplier } from '../../backup/secondary/piece-applier.ts'
 import type { Piece, SourcePosition } from '../../backup/secondary/piece-source.ts'
 import { uploadVolume } from '../../backup/snapshots/snapshot-upload.ts'
 import { lsn, volumeName } from '../../protocol/lsn.ts'
+import type { ArchiveOrigin } from '../archives/archive-origin.ts'
 import { StoreSource } from './store-source.ts'
 
 const { name, resourceId, createdMs, engine, engineVersion, masterUser, masterPassword, settings } = clusterRecord()
@@ -34,8 +35,10 @@ async function start() {
   let points = 0
   let nowMs = 0
 
-  async function newArchive(cluster = CLUSTER) {
-    const volume = await SourceVolume.open(fleet, random)
+  /** @param origin its volume is a branch at that point, if there is one */
+  async function newArchive(cluster = CLUSTER, origin?: ArchiveOrigin) {
+    const branch = origin?.lsn == null ? undefined : await volumes.branch(origin.volume, origin.lsn)
+    const volume = await SourceVolume.open(fleet, random, branch)
     const archive = new VolumeArchive(repository, volumeName(volume.id))
     const newPoint = (at: number): ArchivePoint => ({ id: `p${++points}`, lsn: at, timeMs: points * 1000 })
     let last: ArchivePoint
@@ -51,11 +54,11 @@ async function start() {
       last = newPoint(to.lsn)
       return put(await archive.seal({ kind: 'log', from: from.id, point: last }, encodeLog(lsn(from.lsn), records)))
     }
-    await volume.change(8)
-    last = newPoint(volume.position.lsn)
-    await put(await archive.sealJson({ kind: 'cluster', point: last }, { cluster }))
+    if (branch === undefined) await volume.change(8)
+    last = newPoint(origin?.lsn ?? volume.position.lsn)
+    await put(await archive.sealJson({ kind: 'cluster', point: last }, { cluster, origin }))
     await storeBase()
-    return { id: volume.id, storeBase, storeLog }
+    return { id: volume.id, storeBase, storeLog, end: () => lsn(last.lsn) }
   }
 
   const first = await newArchive()
@@ -133,6 +136,34 @@ describe('a backup store as the source of a secondary', () => {
       needsCopy: 'the source was backtracked or upgraded',
     })
     assert.equal((await test.source.beginCopy()).position.volume, next.id)
+  })
+
+  it('continues with the branch on which a former primary has rejoined, once it has the end of the log before', async () => {
+    using test = await start()
+    const { first, store, source, applier, read, volumes } = test
+    const key = await first.storeLog()
+    const late = store.objects.get(key) ?? assert.fail()
+    store.objects.delete(key)
+    const next = await test.newArchive(CLUSTER, { volume: first.id, lsn: first.end() })
+    await next.storeLog()
+    await assert.rejects(source.read(applier.position), /does not have the next piece/)
+    store.objects.set(key, late)
+    while (applier.position.volume !== next.id || applier.position.lsn < next.end()) await applier.apply(await read())
+    await applier.sync()
+    await test.fleet.announced()
+    assert.equal(await contentAt(volumes, test.writer.volume.volume), await contentAt(volumes, next.id))
+  })
+
+  it('says why it cannot continue after a failover or a reseed of its source', async () => {
+    for (const isBranch of [true, false]) {
+      using test = await start()
+      const { first, source, applier } = test
+      const origin = { volume: first.id, lsn: isBranch ? first.end() : null }
+      await first.storeLog()
+      await applier.apply(await test.read())
+      await test.newArchive(CLUSTER, origin)
+      assert.match(JSON.stringify(await source.read(applier.position)), isBranch ? /global failover/ : /reseeded/)
+    }
   })
 
   it('reports a damaged piece until there is a later copy, and never takes a store that fails for one without news', async () => {

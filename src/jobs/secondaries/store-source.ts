@@ -4,6 +4,7 @@ import {
   type ArchiveObject,
   type ArchivePoint,
   findChains,
+  firstPoint,
   lastPoint,
   planRestore,
 } from '../../backup/archive/archive-objects.ts'
@@ -23,6 +24,7 @@ import { listRestoredChunks, type RestoredChunk } from '../../backup/snapshots/r
 import { decodeChunk } from '../../backup/snapshots/snapshot-contents.ts'
 import { StoreError } from '../../backup/stores/store-error.ts'
 import { blockNumber, lsn, parseVolumeName, type VolumeId, volumeName } from '../../protocol/lsn.ts'
+import { readOrigin } from '../archives/archive-origin.ts'
 import { describeArchived } from '../archives/stored-archives.ts'
 
 export interface StoreSourceOptions {
@@ -43,10 +45,14 @@ const SEARCH_MS = 15_000
 const SEARCH_PAUSES = 20
 /** The source stores complete copies apart from its log, so one may arrive before the pieces that lead to it. */
 const GAP_MS = 10_000
+/** The end of a former volume is stored within a minute, or after a restart of its region. */
+const FORMER_END_MS = 180_000
 /** The source stores changes of its description once a minute. */
 const DESCRIBE_MS = 30_000
 /** Chunks of a copy that are read at once. */
 const CHUNKS_MAX = 4
+
+const MISSING_PIECE = 'the backup store does not have the next piece of the log'
 
 interface FoundArchive {
   readonly volume: VolumeId
@@ -135,21 +141,41 @@ export class StoreSource implements PieceSource {
     const { now } = this.#options
     const startedMs = now()
     if (startedMs < this.#searchAtMs) return { records: [], to: after }
-    const { volume, chains } = await this.#findArchive()
-    if (volume !== after.volume) return { needsCopy: 'the source was backtracked or upgraded' }
-    if (!contains(chains.at(-1), after.mark)) {
-      this.#gapSinceMs ??= now()
-      const missing = 'the backup store does not have the next piece of the log'
-      if (now() - this.#gapSinceMs >= GAP_MS) return { needsCopy: missing }
-      throw new StoreError('NotFound', missing)
-    }
+    const archives = await this.#findArchives()
+    const [{ volume, chains }] = archives
+    if (volume !== after.volume) return this.#enterBranch(after, archives)
+    if (!contains(chains.at(-1), after.mark)) return this.#awaitPiece(GAP_MS)
     this.#gapSinceMs = undefined
     this.#searchAtMs = now() + Math.max(SEARCH_MS, SEARCH_PAUSES * (now() - startedMs))
     return { records: [], to: after }
   }
 
-  /** Finds the cluster's archive that ends last. @throws StoreError */
-  async #findArchive(): Promise<FoundArchive> {
+  /** @throws StoreError until the piece has been missing for that long */
+  #awaitPiece(waitMs: number): CopyNeeded {
+    const { now } = this.#options
+    this.#gapSinceMs ??= now()
+    if (now() - this.#gapSinceMs >= waitMs) return { needsCopy: MISSING_PIECE }
+    throw new StoreError('NotFound', MISSING_PIECE)
+  }
+
+  /** Continues with the volume on which a former primary has rejoined its global cluster, or says why that is impossible. */
+  async #enterBranch(after: SourcePosition, archives: readonly FoundArchive[]): Promise<Piece | CopyNeeded> {
+    for (const { volume, chains } of archives) {
+      const origin = volume === after.volume ? undefined : await readOrigin(this.#archive(volume))
+      if (origin?.volume !== after.volume) continue
+      if (origin.lsn === null) return { needsCopy: 'the source is a secondary cluster that was reseeded' }
+      if (origin.lsn < after.lsn) return { needsCopy: 'the source has lost transactions in a global failover' }
+      if (origin.lsn > after.lsn) return this.#awaitPiece(FORMER_END_MS)
+      const first = firstPoint(chains[0] as ArchiveChain)
+      if (first.lsn !== after.lsn) return { needsCopy: MISSING_PIECE }
+      this.#gapSinceMs = undefined
+      return { records: [], to: positionAt(volume, first), isBranch: true }
+    }
+    return { needsCopy: 'the source was backtracked or upgraded' }
+  }
+
+  /** Finds the cluster's archives, beginning with the one that ends last. @throws StoreError */
+  async #findArchives(): Promise<readonly [FoundArchive, ...FoundArchive[]]> {
     const { repository, clusterId } = this.#options
     const keys = await listArchiveKeys(repository.store, repository.region)
     const found: FoundArchive[] = []
@@ -159,8 +185,8 @@ export class StoreSource implements PieceSource {
       const chains = findChains(await this.#archive(volume).list())
       if (chains.length > 0) found.push({ volume, chains })
     }
-    const [newest] = found.sort((a, b) => endMs(b) - endMs(a))
-    if (newest !== undefined) return newest
+    const [newest, ...others] = found.sort((a, b) => endMs(b) - endMs(a))
+    if (newest !== undefined) return [newest, ...others]
     throw new StoreError('NotFound', `${repository.store.location} has no continuous backup of the source`)
   }
 
@@ -176,7 +202,7 @@ export class StoreSource implements PieceSource {
   }
 
   async beginCopy(): Promise<CompleteCopy> {
-    const { volume, chains } = await this.#findArchive()
+    const [{ volume, chains }] = await this.#findArchives()
     const base = planRestore(chains)?.base as ArchivePoint
     const contents = await this.#archive(volume).readBase(base)
     const { blockBytes, blocksPerGroup } = contents

@@ -3,6 +3,7 @@ import type { DatabaseSync } from 'node:sqlite'
 import type { ArchivePoint } from '../../backup/archive/archive-objects.ts'
 import type { VolumeId } from '../../protocol/lsn.ts'
 import { type Owned, ownedBy } from '../../records/accounts/owner.ts'
+import type { FormerVolume } from '../../records/clusters/cluster-records.ts'
 import { readBackup, sealBackup } from '../../records/sealing/secret-texts.ts'
 import { parseJson } from '../../system/json-fields.ts'
 import { statement } from '../../system/sqlite-statements.ts'
@@ -26,6 +27,8 @@ export interface ArchiveRecord extends Owned {
   readonly store: string
   /** The cluster's description as it was last stored. */
   readonly cluster: SnapshotCluster
+  /** The volume that a secondary cluster had before this one: it has rejoined its global cluster, or was reseeded. */
+  readonly former?: FormerVolume
   readonly state: ArchiveState
   /** The end of the log that was collected; null before there is any, and after log was lost. */
   readonly point: ArchivePoint | null
@@ -54,7 +57,7 @@ export interface ArchiveRecord extends Owned {
 export const newArchiveRecord = ({
   account,
   ...source
-}: Pick<ArchiveRecord, 'account' | 'volume' | 'store' | 'cluster'>): ArchiveRecord => ({
+}: Pick<ArchiveRecord, 'account' | 'volume' | 'store' | 'cluster' | 'former'>): ArchiveRecord => ({
   ...ownedBy(account),
   ...source,
   state: { is: 'active' },
