@@ -7,6 +7,7 @@ import { randomInt } from 'node:crypto'
 import { Resolver } from 'node:dns/promises'
 import type { GlobalCluster } from '@aws-sdk/client-rds'
 import pg from 'pg'
+import { permanentError } from './eager-clients.ts'
 import { EAST, PairedRegions, type PairedRegionsOptions, succeeds, WEST } from './paired-regions.ts'
 import type { RegionHome } from './region-home.ts'
 import { afterChange, pause, until } from './waiting.ts'
@@ -62,6 +63,8 @@ export class LedgerLoad implements AsyncDisposable {
   readonly acknowledged = new Map<number, number>()
   /** The longest time between two acknowledgements since it was reset to 0. */
   longestGapMs = 0
+  /** Errors that clients would not have retried, including a name that does not resolve. */
+  readonly permanentErrors = new Set<string>()
   static #next = 1
   readonly #clients: readonly Promise<void>[]
   readonly #sessions = new Set<Session>()
@@ -82,6 +85,8 @@ export class LedgerLoad implements AsyncDisposable {
         while (this.#isWanted) await this.#insert(session)
       } catch (error) {
         this.#lastError = error
+        const text = permanentError(error)
+        if (text !== undefined) this.permanentErrors.add(text)
         await pause(50)
       } finally {
         if (session !== undefined) this.#sessions.delete(session)
@@ -193,8 +198,7 @@ export class GlobalDatabase implements AsyncDisposable {
 
   // -------------------------------------------------------------- clients
 
-  /** Connects to the global writer endpoint, as the DNS server of a region resolves it. */
-  async connectGlobal({ home }: Side): Promise<Session> {
+  async #resolve({ home }: Side): Promise<string> {
     let resolver = this.#resolvers.get(home)
     if (resolver === undefined) {
       resolver = new Resolver({ timeout: 1000, tries: 1 })
@@ -202,7 +206,16 @@ export class GlobalDatabase implements AsyncDisposable {
       this.#resolvers.set(home, resolver)
     }
     const [address = ''] = await resolver.resolve4(this.#endpoint.name)
-    return this.engine.connect({ ...this.#endpoint, address, ca: this.#ca })
+    return address
+  }
+
+  async #leadsTo(asked: Side, other: Side): Promise<boolean> {
+    return (await this.#resolve(asked)) === (await this.#resolve(other))
+  }
+
+  /** Connects to the global writer endpoint, as the DNS server of a region resolves it. */
+  async connectGlobal(side: Side): Promise<Session> {
+    return this.engine.connect({ ...this.#endpoint, address: await this.#resolve(side), ca: this.#ca })
   }
 
   /** Connects to the first instance of a cluster, whatever its role. */
@@ -295,11 +308,13 @@ export class GlobalDatabase implements AsyncDisposable {
   async switchOver(load: LedgerLoad, asked = this.primary): Promise<number> {
     await load.progress()
     load.longestGapMs = 0
+    load.permanentErrors.clear()
     await this.beginSwitchover(asked)
     await this.untilPromoted(asked)
     this.swapRoles()
     await load.progress()
     const gapMs = load.longestGapMs
+    assert.deepEqual([...load.permanentErrors], [])
     await this.assertComplete(load)
     return gapMs
   }
@@ -334,11 +349,17 @@ export class GlobalDatabase implements AsyncDisposable {
     await next.home.api((rds) =>
       rds.failoverGlobalCluster({ GlobalClusterIdentifier: GLOBAL, TargetDbClusterIdentifier, AllowDataLoss: true }),
     )
+    await until(
+      'the name no longer leads to the old writer',
+      async () => !(await this.#leadsTo(next, old)),
+      PATIENCE_MS,
+    )
+    await using newLoad = this.load(next)
     await this.untilPromoted(next)
     this.swapRoles()
-    await using newLoad = this.load(next)
     // Both accept writes now.
     await Promise.all([newLoad.progress(), oldLoad.progress()])
+    assert.deepEqual([...newLoad.permanentErrors], [])
     await oldLoad[Symbol.asyncDispose]()
     const kept = await this.numbersIn(next)
     const lost = [...oldLoad.acknowledged].filter(([id]) => !kept.has(id))

@@ -17,7 +17,7 @@ export interface LoggedCall {
 /** Drops what `747564c3` does not know of a global cluster's members. */
 function withoutNewFacts(key: string, value: unknown): unknown {
   if (key !== 'facts') return value
-  const { tags: _, ...facts } = value as Record<string, unknown>
+  const { tags: _, isReseeding: __, ...facts } = value as Record<string, unknown>
   return facts
 }
 

@@ -5,11 +5,21 @@ import { formatTable } from './table.ts'
 export const SPLIT_WARNING =
   'after a failover, the old primary can go on accepting writes until the regions see each other again, unless the cluster parameter rds.global_db_rpo stops it'
 
-function notesOf({ name, endpoint, waitingFor, members }: GlobalClusterStatus): string[] {
+function notesOf({
+  name,
+  status,
+  endpoint,
+  waitingFor,
+  members,
+  hasNoWriter,
+  failoverLoss,
+}: GlobalClusterStatus): string[] {
   const there = members.find(({ role }) => role === 'primary')?.region
   const notes = [
     endpoint && `its writer endpoint is ${endpoint.dnsName}`,
     endpoint?.isElsewhere && `that name has no address here, because ${there} has no BOREALIS_EXTERNAL_RANGE`,
+    hasNoWriter && `it has no writer: create an instance in its primary cluster in ${there}`,
+    status === 'upgrading' && failoverLoss && `a failover to this region now loses ${failoverLoss}`,
     waitingFor && `waiting for ${waitingFor}`,
   ]
   return notes.filter(Boolean).map((note) => `${name}: ${note}`)

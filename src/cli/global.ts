@@ -100,9 +100,15 @@ async function switchover(home: Home, { values, positionals: [name] }: Input['sw
 }
 
 async function failover(home: Home, { values, positionals: [name] }: Input['failover']): Promise<void> {
+  // The failover must not depend on `status`.
+  const loss = await ask(home, 'status', {}).then(
+    ({ globalClusters = [] }) =>
+      globalClusters.find((each) => each.kind === 'global' && each.name === name.toLowerCase())?.failoverLoss,
+    () => undefined,
+  )
   if (!values['allow-data-loss'])
     throw new UsageError(
-      `a failover can lose the latest transactions: add --allow-data-loss, or use ${COMMAND} global switchover ${name}`,
+      `a failover can lose the latest transactions${loss === undefined ? '' : ` (now ${loss})`}: add --allow-data-loss, or use ${COMMAND} global switchover ${name}`,
     )
   await withApi(home, async (rds) => {
     const target = memberIn(await describe(rds, name), await rds.config.region())
@@ -111,6 +117,7 @@ async function failover(home: Home, { values, positionals: [name] }: Input['fail
       TargetDbClusterIdentifier: target.arn,
       AllowDataLoss: true,
     })
+    if (loss !== undefined) print(`the failover loses at most ${loss}`)
     if (values['no-wait']) print(`global cluster ${name} is failing over to ${target.region}`)
     else {
       await waitForPrimary(home, rds, name, target)

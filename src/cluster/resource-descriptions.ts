@@ -18,6 +18,7 @@ import { isAvailable, type Observation } from './decisions/availability.ts'
 import { currentBacktrack } from './decisions/backtrack.ts'
 import { isKeyLost } from './decisions/key-problem.ts'
 import { resumesOnDemand } from './decisions/pause.ts'
+import { isBehindUpgrade } from './decisions/secondary.ts'
 import { failedStatus, failsToStart } from './decisions/start-failures.ts'
 import { isUpgrading } from './decisions/upgrade.ts'
 import { refusalsText } from './parameters/parameter-refusals.ts'
@@ -85,6 +86,11 @@ export function clusterStatus(
   return 'available'
 }
 
+/** A secondary that is reseeded after a major upgrade of its source accepts the same commands as an available one. */
+function shownStatus(cluster: ClusterRecord, status: ClusterStatus): ClusterStatus {
+  return status === 'available' && cluster.secondary !== undefined && isBehindUpgrade(cluster) ? 'upgrading' : status
+}
+
 const DAY_MS = 86_400_000
 /** The writer records the time in the volume log once a second. */
 const TIME_RECORD_MS = 1000
@@ -129,7 +135,7 @@ export function describeCluster(
     ...ownedBy(cluster.account),
     resourceId,
     createdMs,
-    status: clusterStatus(cluster, instances, observation),
+    status: shownStatus(cluster, clusterStatus(cluster, instances, observation)),
     engine: cluster.engine,
     engineVersion,
     masterUser,

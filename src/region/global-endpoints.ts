@@ -4,8 +4,14 @@ import { readFileSync, readlinkSync } from 'node:fs'
 import { type PublishedEndpoint, withAdmissions } from '../cluster/endpoints/endpoint-admission.ts'
 import type { EndpointPublisher } from '../cluster/endpoints/endpoint-publisher.ts'
 import { isPromotionPending } from '../cluster/global-clusters/changes.ts'
-import { globalEndpointName, remoteWriterAddresses } from '../cluster/global-clusters/global-endpoint.ts'
+import {
+  CLOSED_ADDRESS,
+  globalEndpointName,
+  remoteWriterAddresses,
+} from '../cluster/global-clusters/global-endpoint.ts'
+import { roleChangeOf } from '../cluster/global-clusters/global-status.ts'
 import type { RegionControl } from '../control/region-control.ts'
+import { NO_CLIENTS } from '../gateway/admission.ts'
 import type { Machines } from '../host/machines.ts'
 import type { ClusterRecord } from '../records/clusters/cluster-records.ts'
 import { type GlobalRecord, primaryOf, type WriterPlace } from '../records/global/global-records.ts'
@@ -51,7 +57,7 @@ export class GlobalEndpoints {
     const writer = this.#writerOf(cluster)
     if (writer === undefined) return undefined
     this.#checkExternal()
-    const externalAddresses = [...this.#external.values()]
+    const externalAddresses = [...(writer.addresses.length > 0 ? this.#external.values() : [])]
       .flatMap((addresses) => addresses[writer.dnsName] ?? [])
       .sort()
     return { network: this.#network, addresses: writer.addresses, externalAddresses, port: writer.port }
@@ -73,6 +79,15 @@ export class GlobalEndpoints {
 
   /** @returns undefined while there is no primary */
   endpointOf(record: GlobalRecord): PublishedEndpoint | undefined {
+    const { isReachable } = this.#options.control.globals
+    const endpoint = this.#toWriter(record)
+    const { to } = roleChangeOf(record, isReachable) ?? {}
+    if (endpoint === undefined || endpoint.addresses.length > 0 || to === undefined) return endpoint
+    // A region that is cut off does not learn the end of the change, and must let other machines ask the next DNS server.
+    return { ...(isReachable(to.region) && { admission: NO_CLIENTS }), ...endpoint, addresses: [CLOSED_ADDRESS] }
+  }
+
+  #toWriter(record: GlobalRecord): PublishedEndpoint | undefined {
     const { control } = this.#options
     const dnsName = globalEndpointName(record, control.globals.domain)
     const primary = primaryOf(record)

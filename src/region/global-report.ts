@@ -1,12 +1,19 @@
 /** The global clusters in `borealis status`. */
 import { globalEndpointName } from '../cluster/global-clusters/global-endpoint.ts'
-import { globalStatus, isSynchronized } from '../cluster/global-clusters/global-status.ts'
+import {
+  failoverLoss,
+  globalStatus,
+  hasNoWriter,
+  isSynchronized,
+  lacksUpgrade,
+} from '../cluster/global-clusters/global-status.ts'
 import {
   type GlobalMember,
   type GlobalRecord,
   memberIn,
   membersOf,
   primaryOf,
+  secondariesOf,
 } from '../records/global/global-records.ts'
 import type { Region } from './region.ts'
 import type { GlobalClusterStatus, GlobalMemberStatus } from './region-status.ts'
@@ -24,7 +31,15 @@ function stateOf({ control }: Region, record: GlobalRecord, member: GlobalMember
   if (!control.globals.isReachable(member.region)) return 'unreachable'
   if (isSynchronized(record, member)) return 'connected'
   if (member === primaryOf(record)) return 'promoting'
-  return member.role.is === 'secondary' && member.role.continuation === null ? 'copying' : 'rejoining'
+  if (lacksUpgrade(record, member)) return 'upgrading'
+  const { role, facts } = member
+  return role.is === 'secondary' && (role.continuation === null || facts.isReseeding) ? 'copying' : 'rejoining'
+}
+
+function lossOf({ control }: Region, record: GlobalRecord): string | undefined {
+  const own = secondariesOf(record).find(({ region }) => region === control.region)
+  const dataMs = own && control.secondaries.progress(own.facts.cluster)?.position?.timeMs
+  return own && failoverLoss(record, own, primaryOf(record), dataMs)
 }
 
 function globalOf(region: Region, record: GlobalRecord): GlobalClusterStatus {
@@ -33,6 +48,7 @@ function globalOf(region: Region, record: GlobalRecord): GlobalClusterStatus {
   const dnsName = globalEndpointName(record, globals.domain)
   const { addresses: [address = null] = [], port = 0 } = region.globalEndpoints.endpointOf(record) ?? {}
   const isElsewhere = address === null && (primary?.facts.writer?.addresses.length ?? 0) > 0
+  const loss = lossOf(region, record)
   return {
     name: record.definition.name,
     kind: record.kind,
@@ -42,6 +58,8 @@ function globalOf(region: Region, record: GlobalRecord): GlobalClusterStatus {
       ...{ cluster: member.facts.cluster, region: member.region, role: member === primary ? 'primary' : 'secondary' },
       ...{ state: stateOf(region, record, member), lagMs: lagOf(region, record, member) },
     })),
+    ...(hasNoWriter(record) && { hasNoWriter: true }),
+    ...(loss !== undefined && { failoverLoss: loss }),
     endpoint: record.kind === 'global' ? { dnsName, address, port: port || null, isElsewhere } : null,
     waitingFor: globals.waitOf(record.id),
   }

@@ -129,7 +129,7 @@ export interface GlobalMemberStatus {
   readonly cluster: string
   readonly region: string
   readonly role: 'primary' | 'secondary'
-  readonly state: 'connected' | 'copying' | 'promoting' | 'rejoining' | 'unreachable'
+  readonly state: 'connected' | 'copying' | 'promoting' | 'rejoining' | 'unreachable' | 'upgrading'
   /** How far a secondary is behind; null when this region does not know. */
   readonly lagMs: number | null
 }
@@ -142,6 +142,10 @@ export interface GlobalClusterStatus {
   /** Counts the primaries that it has had. */
   readonly term: number
   readonly members: readonly GlobalMemberStatus[]
+  /** Set if the primary has no instance. */
+  readonly hasNoWriter?: true
+  /** The commits that a failover to this region would lose; missing unless it has a secondary. */
+  readonly failoverLoss?: string
   /** `isElsewhere`: the writer runs on another machine, and has no address that this one can reach. */
   readonly endpoint: {
     readonly dnsName: string

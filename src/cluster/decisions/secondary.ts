@@ -24,7 +24,7 @@ import type { ClusterRecord, InstanceRecord, StartReason } from '../../records/c
 import { type Detachment, pendingDetachment } from '../../records/clusters/detachment.ts'
 import { withVersion } from '../../records/clusters/inherited.ts'
 import type { Secondary, SecondarySource, SecondaryState } from '../../records/clusters/secondary.ts'
-import { parameterFamily } from '../../records/resources/parameter-family.ts'
+import { isLaterMajor, parameterFamily } from '../../records/resources/parameter-family.ts'
 import { addFormer } from './backtrack.ts'
 import type { DesiredState } from './cluster-state.ts'
 import { type Plan, waitFor } from './plan-steps.ts'
@@ -64,6 +64,10 @@ type NextRun = (instance: InstanceRecord, reason: StartReason, ending: 'hand-ove
 /** Whether the volume gets pieces of the source, or a complete copy. */
 export const isReceiving = ({ is }: SecondaryState): boolean =>
   is === 'copying' || is === 'following' || is === 'finishing'
+
+/** Whether a secondary still has the data of the major version from which its source was upgraded. */
+export const isBehindUpgrade = (cluster: ClusterRecord): boolean =>
+  isLaterMajor(cluster, cluster.secondary?.sourceVersion ?? cluster.engineVersion)
 
 /** Whether a primary has stopped writing for a switchover. Its volume is still shipped. */
 export const hasStoppedWriting = (state: SecondaryState): state is SecondaryState & { is: 'stopping' | 'stopped' } =>

@@ -3,7 +3,7 @@
 import type { Endpoint } from '../../gateway/endpoint.ts'
 import { customMembers, readerMembers } from '../../gateway/endpoint-members.ts'
 import { type EndpointNamespace, type EndpointType, endpointName } from '../../gateway/endpoint-name.ts'
-import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
+import type { ClusterRecord, InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
 import { isMultiMaster, roleOf } from '../../records/clusters/writer-group.ts'
 import { isAvailable, type Observation } from '../decisions/availability.ts'
@@ -20,6 +20,13 @@ export interface RegionEndpoint extends Endpoint {
 }
 
 const placesOf = (members: readonly { readonly address: string }[]): string[] => members.map(({ address }) => address)
+
+/** The reader that a promoted secondary has chosen as its writer refuses writes until it is restarted. */
+const isStillReader = (
+  { takeover, failover }: ClusterRecord,
+  { name, run }: InstanceRecord,
+  { seen }: Observation,
+): boolean => takeover !== undefined && failover?.from === null && (seen.get(name)?.run ?? run) !== run
 
 export function clusterEndpoints(
   store: ControlStore,
@@ -63,7 +70,7 @@ export function clusterEndpoints(
   const balanced = working.length > 0 ? working : readerMembers(members)
   return [
     // Even when the writer is not available: clients that retry reach it as soon as possible.
-    endpoint('writer', cluster.name, writers, null),
+    endpoint('writer', cluster.name, writer && isStillReader(cluster, writer, observation) ? [] : writers, null),
     endpoint('reader', cluster.name, placesOf(balanced), cluster.readerAddress),
     ...store
       .endpointsOf(cluster.name)

@@ -12,6 +12,12 @@ import { isPromotionPending } from './changes.ts'
 /** The length of the hash of a region. */
 const HASH_CHARS = 12
 
+/**
+ * The address of the endpoint between two writers. Resolvers cache a missing name, and many clients do not retry it, while nothing
+ * ever listens here: no instance gets an address that ends with 255.
+ */
+export const CLOSED_ADDRESS = '127.20.0.255'
+
 /** @param domain that of the region which resolves the name */
 export const globalEndpointName = ({ id, definition }: GlobalRecord, domain: string): string =>
   `${definition.name}.global-${id.slice(-HASH_CHARS).toLowerCase()}.global.${domain}`

@@ -5,10 +5,12 @@ import {
   isSameTerm,
   membersOf,
   primaryOf,
+  secondariesOf,
 } from '../../records/global/global-records.ts'
+import { isLaterMajor } from '../../records/resources/parameter-family.ts'
 import { handoverOf, isPromotionPending } from './changes.ts'
 
-export type GlobalStatus = 'available' | 'switching-over' | 'failing-over' | 'upgrading'
+export type GlobalStatus = 'available' | 'switching-over' | 'failing-over' | 'upgrading' | 'no-writer'
 
 export interface RoleChange {
   readonly status: 'pending' | 'switching-over' | 'failing-over'
@@ -20,9 +22,34 @@ export interface RoleChange {
 /** True for the asking region itself. */
 export type IsReachable = (region: string) => boolean
 
+/** Whether a member still has the data from before the upgrade of another one, by default the primary, to a later major version. */
+export const lacksUpgrade = (record: GlobalRecord, { facts }: GlobalMember, other = primaryOf(record)): boolean =>
+  other !== undefined && isLaterMajor({ ...facts, engine: record.definition.engine }, other.facts.engineVersion)
+
 /** Whether a member is the primary of the highest term, or follows it with a complete copy. */
-export const isSynchronized = (record: GlobalRecord, { role, facts }: GlobalMember): boolean =>
-  isSameTerm(role.term, record.term) && (role.is === 'primary' || (role.is === 'secondary' && facts.isReady))
+export function isSynchronized(record: GlobalRecord, member: GlobalMember): boolean {
+  const { role, facts } = member
+  const isFollowing = role.is === 'secondary' && facts.isReady && !facts.isReseeding && !lacksUpgrade(record, member)
+  return isSameTerm(role.term, record.term) && (role.is === 'primary' || isFollowing)
+}
+
+export const hasNoWriter = (record: GlobalRecord): boolean => primaryOf(record)?.facts.hasInstances === false
+
+/**
+ * Says what a failover to a member loses.
+ * @param dataMs the time of the primary up to which the member has all commits; undefined or 0 if it is not known
+ */
+export function failoverLoss(
+  record: GlobalRecord,
+  target: GlobalMember,
+  from: GlobalMember | undefined,
+  dataMs: number | undefined,
+): string {
+  const since = dataMs ? `the commits after ${new Date(dataMs).toISOString()}` : 'the commits that have not arrived'
+  if (from === undefined || !lacksUpgrade(record, target, from)) return since
+  const [earlier, later] = [target.facts.engineVersion, from.facts.engineVersion]
+  return `${since}, which include every commit since the upgrade to ${later}: ${target.facts.cluster} still has version ${earlier}`
+}
 
 /** A switchover lasts until the old primary follows the new one, so that it can be reversed as soon as it has finished. */
 export function roleChangeOf(record: GlobalRecord, isReachable: IsReachable): RoleChange | undefined {
@@ -46,7 +73,10 @@ export function roleChangeOf(record: GlobalRecord, isReachable: IsReachable): Ro
 export function globalStatus(record: GlobalRecord, isReachable: IsReachable): GlobalStatus {
   const change = roleChangeOf(record, isReachable)
   if (change !== undefined) return change.status === 'pending' ? 'switching-over' : change.status
-  return primaryOf(record)?.facts.isUpgrading ? 'upgrading' : 'available'
+  const secondaries = secondariesOf(record)
+  if (primaryOf(record)?.facts.isUpgrading || secondaries.some((each) => lacksUpgrade(record, each))) return 'upgrading'
+  // Terraform creates the first instance after the global cluster, for which it accepts no other status than `available`.
+  return hasNoWriter(record) && secondaries.length > 0 ? 'no-writer' : 'available'
 }
 
 export const engineVersionOf = (record: GlobalRecord): string =>

@@ -1,8 +1,10 @@
 /** The events of a cluster that follow from changes of its global cluster. Pure. */
 import { handoverOf } from '../../cluster/global-clusters/changes.ts'
+import { failoverLoss } from '../../cluster/global-clusters/global-status.ts'
 import type { Milestone } from '../../cluster/global-clusters/member-plan.ts'
 import type { EventKind } from '../../records/events/event-catalog.ts'
 import { type GlobalMember, type GlobalRecord, memberIn, primaryOf } from '../../records/global/global-records.ts'
+import { parsePosition } from './member-cluster.ts'
 
 export interface MemberEvent {
   readonly kind: EventKind
@@ -22,6 +24,13 @@ function completionEvents(after: GlobalRecord, self: GlobalMember): MemberEvent[
     : [eventAbout('globalFailoverWithoutInstances', self, { global: after.definition.name })]
 }
 
+function lossEvents(after: GlobalRecord, self: GlobalMember | undefined): MemberEvent[] {
+  if (after.term?.cause !== 'failover' || self?.role.is !== 'primary') return []
+  const former = after.members.find(({ id }) => id === after.term?.formerPrimary)
+  const dataMs = parsePosition(self.role.start?.from ?? '')?.timeMs
+  return [eventAbout('globalFailoverLoss', self, { loss: failoverLoss(after, self, former, dataMs) })]
+}
+
 export function milestoneEvents(
   milestone: Milestone,
   before: GlobalRecord,
@@ -34,7 +43,7 @@ export function milestoneEvents(
     case 'handed-over':
       return [eventAbout('globalOldPrimaryStopped', self)]
     case 'promoted':
-      return [eventAbout('globalNewPrimaryPromoted', self)]
+      return [eventAbout('globalNewPrimaryPromoted', self), ...lossEvents(after, self)]
     case 'deposed':
       return [eventAbout('globalPrimaryDeposed', primaryOf(after))]
     case 'following':

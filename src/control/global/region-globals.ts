@@ -19,6 +19,7 @@ import {
   type MemberFacts,
   memberIn,
   membersOf,
+  primaryOf,
   type WriterPlace,
 } from '../../records/global/global-records.ts'
 import { allGlobals, globalById, type OwnedGlobal, putGlobal } from '../../records/global/global-table.ts'
@@ -219,6 +220,7 @@ export class RegionGlobals {
     for (let steps = 0; steps < STEPS_MAX; steps++) {
       const self = memberIn(global, this.region)
       if (self === undefined) break
+      this.#noteSourceVersion(global, self)
       const cluster = store.clusterById(self.id)
       if (cluster !== undefined) this.#certify(cluster)
       const step = planMember(global, this.observe(global, self))
@@ -237,6 +239,14 @@ export class RegionGlobals {
       if (store.clusterById(self.id) === cluster) break
     }
     return global
+  }
+
+  #noteSourceVersion(global: GlobalRecord, self: GlobalMember): void {
+    const { context, secondaries } = this.#dependencies
+    const cluster = context.store.clusterById(self.id)
+    const primary = primaryOf(global)
+    if (primary !== undefined && cluster?.secondary?.source.clusterId === primary.id)
+      secondaries.noteSourceVersion(cluster.name, primary.facts.engineVersion)
   }
 
   /** Running instances need new certificates when their cluster joins or leaves a global cluster, or that is renamed. */
@@ -275,6 +285,7 @@ export class RegionGlobals {
     return {
       ...{ cluster: cluster.name, engineVersion: cluster.engineVersion, isReady, hasInstances: instances.length > 0 },
       ...(cluster.upgrade !== undefined && { isUpgrading: true }),
+      ...(cluster.hasData && cluster.secondary?.state.is === 'copying' && { isReseeding: true }),
       tags: tagsOf(this.#database(account), arnOf({ region: this.region, account }, 'cluster', cluster.name)),
       ...(writer && { writer }),
     }

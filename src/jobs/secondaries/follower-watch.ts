@@ -24,8 +24,10 @@ export interface FollowerRun {
 export class FollowerWatch {
   /** The bytes of log and copies, of all processes. */
   receivedBytes = 0
-  /** The last error, until there is progress. `sinceMs`: monotonic. */
-  problem: { readonly message: string; readonly sinceMs: number } | undefined
+  /** The last error, until there is progress. */
+  problem: { readonly message: string } | undefined
+  /** The monotonic time of the last progress. */
+  advancedMs = 0
   readonly #start: StartFollower
   readonly #onChange: () => void
   readonly #positions = new Map<VolumeId, SourcePosition>()
@@ -54,7 +56,12 @@ export class FollowerWatch {
   }
 
   noteProblem(message: string): void {
-    this.problem = { message, sinceMs: this.problem?.sinceMs ?? performance.now() }
+    this.problem = { message }
+  }
+
+  #noteProgress(): void {
+    this.problem = undefined
+    this.advancedMs = performance.now()
   }
 
   /**
@@ -103,16 +110,17 @@ export class FollowerWatch {
         this.#positions.set(run.volume, position)
         // The first report only says what the volume has.
         if (run.position === undefined) return { position }
-        this.problem = undefined
+        this.#noteProgress()
         return { position, hasCaughtUp: run.hasCaughtUp === true || isCurrent || position.timeMs >= startedMs }
       }
       case 'copying':
         this.receivedBytes += Math.max(0, report.bytes - (run.copiedBytes ?? 0))
-        this.problem = undefined
+        this.#noteProgress()
         return { copiedBytes: report.bytes }
       case 'described':
         return { described: report.cluster }
       case 'needs-copy':
+        this.advancedMs = performance.now()
         return { needsCopy: report.why }
       case 'problem':
       case 'failed':

@@ -4,6 +4,7 @@ import { clusterRecord } from '../../../test/cluster-records.ts'
 import { put, writeDurably } from '../../../test/features/blocks.ts'
 import { LocalFleet, SMALL } from '../../../test/local-fleet.ts'
 import { fenceVolume } from '../../backup/secondary/takeover.ts'
+import type { StartFollower } from './follower.ts'
 import { RegionSecondaries, type RegionSecondariesOptions } from './region-secondaries.ts'
 
 describe('a primary that has stopped for a switchover', () => {
@@ -39,5 +40,32 @@ describe('a primary that has stopped for a switchover', () => {
     } finally {
       await secondaries.stop()
     }
+  })
+})
+
+describe('a promotion that first reads its store to the end', () => {
+  it('gives up after 15 s in which the store has not responded', async (test) => {
+    const source = {
+      kind: 'store',
+      location: 's3://silent',
+      region: 'east',
+      cluster: 'shop',
+      clusterId: 'other',
+      key: 'key',
+    } as const
+    const cluster = clusterRecord({ secondary: { source, term: 0, state: { is: 'following' } } })
+    const store = { clusters: () => [cluster], cluster: () => cluster, clusterById: () => cluster }
+    const startFollower: StartFollower = async () => {
+      const { promise: ended, resolve: kill } = Promise.withResolvers<void>()
+      return { ended, kill }
+    }
+    const options = { store, startFollower, provideKey: async () => {}, logError: () => {} }
+    const secondaries = new RegionSecondaries(options as unknown as RegionSecondariesOptions)
+    // A hundred times as fast.
+    const now = performance.now.bind(performance)
+    test.mock.method(performance, 'now', () => now() * 100)
+    secondaries.start()
+    const caughtUp = secondaries.catchUp(cluster.resourceId, AbortSignal.timeout(20_000))
+    await assert.rejects(caughtUp, /received nothing for 15 s/).finally(() => secondaries.stop())
   })
 })

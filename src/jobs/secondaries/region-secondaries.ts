@@ -116,10 +116,11 @@ export class RegionSecondaries extends SecondaryCommands {
         throw new UserError('it was deleted or promoted')
       if (signal.aborted || this.#timer === undefined) throw new UserError('the command was interrupted')
       if (cluster.keyProblem !== undefined) throw new UserError(cluster.keyProblem.reason)
-      const { run, problem } = entry.watch
+      const { run, problem, advancedMs } = entry.watch
       if (!entry.isRestartWanted && run?.hasCaughtUp && cluster.secondary.state.is === 'following') return
-      if (problem !== undefined && performance.now() - Math.max(problem.sinceMs, startedMs) > PROBLEM_MS_MAX)
-        throw new UserError(problem.message)
+      // A store that does not respond causes no error for a long time.
+      if (performance.now() - Math.max(advancedMs, startedMs) > PROBLEM_MS_MAX)
+        throw new UserError(problem?.message ?? `it has received nothing for ${PROBLEM_MS_MAX / 1000} s`)
     }
   }
 
@@ -208,6 +209,8 @@ export class RegionSecondaries extends SecondaryCommands {
     const decision = run && this.#decisionAfter(cluster, state, run, entry)
     if (decision !== undefined) return this.#decideIn(cluster, decision)
     if (source.kind === 'store') requireSecret(source.key)
+    // The record of a global cluster has the version earlier.
+    if (source.kind === 'store' && run?.described) this.noteSourceVersion(cluster.name, run.described.engineVersion)
     await watch.ensure(request, () => this.#prepareVolume(cluster, volume))
   }
 

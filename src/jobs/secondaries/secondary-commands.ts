@@ -93,6 +93,19 @@ export class SecondaryCommands {
     this.decide(cluster, { kind: 'stop-writing', source, term })
   }
 
+  /** Records the engine version of a secondary's source, which its status depends on. */
+  noteSourceVersion(name: string, sourceVersion: string): void {
+    const { store, wake } = this.#dependencies
+    const cluster = store.cluster(name)
+    if (
+      cluster?.secondary === undefined ||
+      (cluster.secondary.sourceVersion ?? cluster.engineVersion) === sourceVersion
+    )
+      return
+    store.putCluster({ ...cluster, secondary: { ...cluster.secondary, sourceVersion } })
+    wake(name)
+  }
+
   /**
    * Withdraws `stopWriting`, or a `promote` that still waits for its point. In other states it does nothing.
    * @param wasReplaced another cluster may have been the primary meanwhile

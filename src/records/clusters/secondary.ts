@@ -49,6 +49,8 @@ export interface Secondary {
   readonly state: SecondaryState
   /** How the source became the primary. A volume that has exactly what it took over continues without a complete copy. */
   readonly takeover?: Takeover
+  /** The engine version of the source, once it has differed from that of the cluster. */
+  readonly sourceVersion?: string
 }
 
 /** The observed state of a secondary's volume. It is not stored in the records. */

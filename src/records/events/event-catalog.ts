@@ -96,6 +96,7 @@ export const EVENTS = {
     'BOREALIS-EVENT-0200',
     'The DB cluster stops writing, because {cluster} in Region {region} has become the primary.',
   ),
+  globalFailoverLoss: globalEvent('BOREALIS-EVENT-0202', 'The global failover to DB cluster {cluster} loses {loss}.'),
   globalMemberRemoved: event(
     'BOREALIS-EVENT-0201',
     'db-cluster',

@@ -72,6 +72,8 @@ export interface MemberFacts {
   readonly isReady: boolean
   readonly hasInstances: boolean
   readonly isUpgrading?: true
+  /** Set while a secondary has old data, and fills another volume with a complete copy. */
+  readonly isReseeding?: true
   /** The cluster's tags, for the policies of other regions. Missing if they are not known: earlier versions omit and drop them. */
   readonly tags?: readonly Tag[]
   /** Missing unless it is the primary. */

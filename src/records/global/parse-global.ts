@@ -120,6 +120,7 @@ function parseFacts(value: unknown, path: string): MemberFacts {
     isReady: field('isReady', flag),
     hasInstances: field('hasInstances', flag),
     ...(field('isUpgrading', optional(flag)) && { isUpgrading: true }),
+    ...(field('isReseeding', optional(flag)) && { isReseeding: true }),
     ...(tags && { tags }),
     ...(writer && { writer }),
   }

@@ -14,3 +14,13 @@ export function parameterFamily({ engine, engineVersion }: ClusterEngine): strin
   const available = kind.versions.available().find(({ major }) => `${engineVersion}.`.startsWith(`${major}.`))
   return (available ?? kind.versions.select(engineVersion)).family
 }
+
+/** Whether a release is of a later major version than a cluster. It may be one that only another region knows. */
+export function isLaterMajor({ engine, engineVersion }: ClusterEngine, release: string): boolean {
+  if (release === engineVersion) return false
+  const majors = engineNamed(engine)
+    .versions.available()
+    .map(({ major }) => major)
+  const majorOf = (version: string): string => majors.find((major) => `${version}.`.startsWith(`${major}.`)) ?? version
+  return majorOf(release).localeCompare(majorOf(engineVersion), 'en', { numeric: true }) > 0
+}

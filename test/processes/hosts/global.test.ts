@@ -37,6 +37,14 @@ describe('a region of several hosts with a paired region', { skip: await hostsPr
     await untilShipped('grown')
   })
 
+  it('takes the writer back in a failover, whose clients only see errors that they retry', async () => {
+    const east = hosts.region.host(1)
+    await east.borealis('global', 'switchover', 'world')
+    await east.borealis('global', 'failover', 'world', '--allow-data-loss')
+    await hosts.recovers()
+    await untilShipped('failed_over')
+  })
+
   it('ships from the next active manager, without a new copy', async () => {
     const { machines } = await hosts.complete()
     const lost = hosts.region.host(machines.find(({ manager }) => manager === 'active')?.name)

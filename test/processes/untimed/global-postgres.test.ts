@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { GLOBAL, GlobalDatabase, PATIENCE_MS, POSTGRES } from '../../global-database.ts'
-import { EAST, succeeds } from '../../paired-regions.ts'
+import { EAST, succeeds, WEST } from '../../paired-regions.ts'
 import { until } from '../../waiting.ts'
 
 describe('a global database of PostgreSQL', () => {
@@ -15,6 +15,7 @@ describe('a global database of PostgreSQL', () => {
     (await database.ask(() => database.connectTo(side), 'SELECT subslotname FROM pg_subscription'))[0]?.subslotname
   const folder = mkdtempSync(join(tmpdir(), 'borealis-global-'))
   const [store, keyFile] = [join(folder, 'store'), join(folder, 'recovery.key')]
+  const storeFollower = () => ({ region: WEST, home: database.regions.west, cluster: 'from-store' })
   before(async () => {
     chmodSync(folder, 0o755)
     mkdirSync(store)
@@ -45,9 +46,9 @@ describe('a global database of PostgreSQL', () => {
     assert.match(await succeeds(secondary.home, 'status'), /old primary can go on accepting writes/)
   })
 
-  test('can also be followed through its backup store, by a cluster that is then promoted', async () => {
-    const { primary, secondary } = database
-    const follower = { ...secondary, cluster: 'from-store' }
+  test('can also be followed through its backup store', async () => {
+    const { primary } = database
+    const follower = storeFollower()
     writeFileSync(keyFile, (await succeeds(primary.home, 'snapshot', 'key')).split('\n')[0] ?? '')
     const hasBackup = async () => (await primary.home.status()).clusters[0]?.backup != null
     await until('the backup has begun', hasBackup, PATIENCE_MS)
@@ -64,10 +65,6 @@ describe('a global database of PostgreSQL', () => {
     )
     await database.ask(() => database.connectTo(primary), `INSERT INTO ledger VALUES (-1, '') ON CONFLICT DO NOTHING`)
     await database.untilHas(follower, [-1])
-    assert.match(await succeeds(follower.home, 'cluster', 'promote', follower.cluster), /stopped.*subscription feed/)
-    assert.equal(await slotIn(follower), null)
-    await database.ask(() => database.connectTo(follower), 'DELETE FROM ledger')
-    await follower.home.deleteCluster(follower.cluster)
   })
 
   test('switches over and back without losing a transaction, and its writer endpoint follows', async () => {
@@ -81,6 +78,23 @@ describe('a global database of PostgreSQL', () => {
     )
   })
 
+  test('keeps the follower of its store through switchovers without a new copy, which is then promoted', async () => {
+    const follower = storeFollower()
+    await database.ask(
+      () => database.connectTo(database.primary),
+      `INSERT INTO ledger VALUES (-2, '') ON CONFLICT DO NOTHING`,
+    )
+    await database.untilHas(follower, [-2])
+    assert.deepEqual(
+      (await database.eventsOf(follower)).filter((each) => /copied anew/.test(each)),
+      [],
+    )
+    assert.match(await succeeds(follower.home, 'cluster', 'promote', follower.cluster), /stopped.*subscription feed/)
+    assert.equal(await slotIn(follower), null)
+    await database.ask(() => database.connectTo(follower), 'DELETE FROM ledger')
+    await follower.home.deleteCluster(follower.cluster)
+  })
+
   test('keeps what a failover has lost in a branch, and the old primary rejoins without a complete copy', async () => {
     const { lost, branch } = await database.failOver()
     assert.equal(await slotIn(database.primary), null)
@@ -89,6 +103,7 @@ describe('a global database of PostgreSQL', () => {
       (await database.eventsOf(secondary)).filter((each) => /complete copy|copied anew/.test(each)),
       [],
     )
+    assert.match((await database.eventsOf(database.primary)).join('\n'), /loses the commits after 20\d\d-/)
     const { output } = await secondary.home.borealis('diff', branch, '--with', secondary.cluster)
     assert.match(output, new RegExp(`\\b${lost[0]}\\b`))
   })

@@ -8,6 +8,9 @@ import { NAMES } from '../../../../test/cluster-records.ts'
 import { MemoryLinks } from '../../../../test/memory-links.ts'
 import type { Signing } from '../../../../test/signed-request.ts'
 import { until } from '../../../../test/waiting.ts'
+import { failoverLoss } from '../../../cluster/global-clusters/global-status.ts'
+import type { ClusterRecord } from '../../../records/clusters/cluster-records.ts'
+import { primaryOf, secondariesOf } from '../../../records/global/global-records.ts'
 
 const Engine = 'aurora-postgresql'
 const LOGIN = { MasterUsername: 'boss', MasterUserPassword: 'correct-horse' }
@@ -52,9 +55,9 @@ describe('global clusters', () => {
   }
 
   /** Creates the global cluster `name` with `NAME-east` and `NAME-west`. */
-  async function createPair(name: string) {
+  async function createPair(name: string, more = {}) {
     const GlobalClusterIdentifier = name
-    const primary = await createSource(`${name}-east`)
+    const primary = await createSource(`${name}-east`, more)
     await east.createGlobalCluster({ GlobalClusterIdentifier, SourceDBClusterIdentifier: primary })
     const { DBCluster } = await west.createDBCluster({
       DBClusterIdentifier: `${name}-west`,
@@ -166,6 +169,54 @@ describe('global clusters', () => {
       state,
       /already a member/,
     )
+  })
+
+  it('show that a primary without instances has no writer', async () => {
+    await createPair('headless')
+    const untilStatus = (status: string) =>
+      until(status, async () => (await describeIn(west, 'headless')).Status === status)
+    const instance = { DBInstanceIdentifier: 'headless-1' }
+    await east.createDBInstance({
+      ...instance,
+      DBClusterIdentifier: 'headless-east',
+      Engine,
+      DBInstanceClass: 'db.t4g.small',
+    })
+    await untilStatus('available')
+    await east.deleteDBInstance(instance)
+    await untilStatus('no-writer')
+  })
+
+  it('show secondaries as upgrading until they have the major version of the primary, and say what a failover loses', async () => {
+    const { global, secondary } = await createPair('major', { EngineVersion: '16' })
+    // Fake hosts copy nothing.
+    const change = (
+      { fake: { store } }: TestApi,
+      name: string,
+      changed: (cluster: ClusterRecord) => Partial<ClusterRecord>,
+    ) => {
+      const cluster = store.cluster(name) ?? assert.fail()
+      store.putCluster({ ...cluster, ...changed(cluster) })
+    }
+    await until('the secondary is live', () => westApi.fake.store.cluster('major-west')?.stage === 'live')
+    change(westApi, 'major-west', (each) => ({
+      hasData: true,
+      secondary: { ...(each.secondary ?? assert.fail()), state: { is: 'following' } },
+    }))
+    const shown = async () => {
+      const { Status, GlobalClusterMembers = [] } = await describeIn(west, 'major')
+      return `${Status} ${GlobalClusterMembers[1]?.SynchronizationStatus} ${(await clusterIn(west, 'major-west')).Status}`
+    }
+    await until('it is connected', async () => (await shown()) === 'no-writer connected available')
+    change(eastApi, 'major-east', () => ({ engineVersion: '17.10' }))
+    await until('it is upgrading', async () => (await shown()) === 'upgrading pending-resync upgrading')
+    const record =
+      westApi.plane.globals.all().find((each) => each.record.definition.name === 'major')?.record ?? assert.fail()
+    assert.match(
+      failoverLoss(record, secondariesOf(record)[0] ?? assert.fail(), primaryOf(record), 1000),
+      /after 1970-01-01T00:00:01.000Z, .* since the upgrade to 17.10: major-west still has version 16/,
+    )
+    await west.failoverGlobalCluster({ ...global, TargetDbClusterIdentifier: secondary, AllowDataLoss: true })
   })
 
   it('lose a member that is deleted', async () => {
