@@ -51,7 +51,7 @@ const ENCRYPT_SEED = 0xc1f3
 const hasLeases = (seed: number): boolean => seed % 32 >= 30
 const LEASE_SEED = 0x1ea5e
 /** One seed in four has slow links and busy machines in addition to its other faults. */
-const hasSlowdowns = (seed: number): boolean => seed % 16 >= 12
+const hasSlowdowns = (seed: number): boolean => seed % 64 >= 16 && seed % 64 < 32
 const SLOWDOWN_SEED = 0x510
 /** One seed in 128 ends with a minute without the registry, which takes seconds. */
 const hasAbsence = (seed: number): boolean => seed % 128 === 27
