@@ -98,10 +98,12 @@ export function randomCase(
     // With ON_ERROR, COPY skips a line with too few columns if one of them is invalid. An import refuses it.
     ...(oneIn(12) && !skips ? [pick(['', delimiter.repeat(4), '"open'])] : []),
   ]
+  // COPY of PostgreSQL 18 uses up a value of a sequence for each row that it skips.
+  const unlisted = skips ? 'DEFAULT 7' : 'GENERATED ALWAYS AS IDENTITY'
   const lineEnd = pick(['\n', '\n', '\r\n', '\r'])
   const text = `${oneIn(20) && !skips ? '\uFEFF' : ''}${lines.join(lineEnd)}${oneIn(4) ? '' : lineEnd}`
   return {
-    setUp: `CREATE TABLE target (${definitions.join(', ')}${hasList ? ', id int GENERATED ALWAYS AS IDENTITY' : ''})`,
+    setUp: `CREATE TABLE target (${definitions.join(', ')}${hasList ? `, id int ${unlisted}` : ''})`,
     columns: hasList ? listed.map(({ name }) => name).join(', ') : '',
     options: `(${options.join(', ')})`,
     content: Buffer.from(text, (encoding === 'UTF8') !== oneIn(15) ? 'utf8' : 'latin1'),
