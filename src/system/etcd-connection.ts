@@ -42,8 +42,13 @@ export interface Answer<T> {
 }
 
 const CALL_MS = 8000
-/** Doubled for a member each time that it is silent during a call, so that a slow one gets enough time. */
-const ATTEMPT_MS = 1000
+/**
+ * An attempt gets four times the usual response time, within these limits. Each one that is given up costs a TLS handshake, so
+ * a fixed limit would make a busy etcd even slower. It is doubled for a member each time that it is silent during a call.
+ */
+const ATTEMPT_MS = { least: 1000, most: 6000, responses: 4 }
+/** The weight of the last response in the usual time. A single slow one, as during an election, leaves the limit as it is. */
+const RESPONSE_WEIGHT = 0.2
 const ROUND_PAUSE_MS = 50
 const IDLE_CONNECTION_MS = 60_000
 const CONNECTIONS_MAX = 16
@@ -100,6 +105,8 @@ export class EtcdConnection {
   readonly #agents = new Map<string, Agent>()
   #isClosed = false
   #preferred: string | undefined
+  /** The moving average of response times. */
+  #usualMs = 0
 
   constructor(access: EtcdAccess) {
     this.#access = access
@@ -115,15 +122,19 @@ export class EtcdConnection {
       const endpoints = this.#access.endpoints()
       const endpoint = endpoints.find((each) => each === this.#preferred) ?? endpoints[0]
       if (endpoint === undefined) throw new EtcdError('Unreachable', 'no member of etcd is known')
-      const attemptMs = silent.get(endpoint) ?? ATTEMPT_MS
+      const attemptMs = Math.max(silent.get(endpoint) ?? 0, this.#attemptMs)
+      const sentMs = performance.now()
       try {
         const answer = await this.#post(endpoint, path, text, Math.min(attemptMs, endMs - performance.now()), true)
         this.#preferred = endpoint
+        this.#noteResponse(Math.min(performance.now() - sentMs, attemptMs))
         return { body: answer as T, isRepeated }
       } catch (error) {
         if (!(error instanceof FailedAttempt)) throw error
         isRepeated ||= error.kind !== 'not carried out'
         if (error.kind === 'silent') silent.set(endpoint, 2 * attemptMs)
+        // No response shows how slow etcd is if every attempt is given up.
+        if (error.kind === 'silent' && silent.size === endpoints.length) this.#noteResponse(attemptMs)
         // Unless another call has noticed it first.
         if (this.#preferred === endpoint || !endpoints.includes(this.#preferred ?? ''))
           this.#preferred = endpoints[(endpoints.indexOf(endpoint) + 1) % endpoints.length]
@@ -131,6 +142,15 @@ export class EtcdConnection {
         if (performance.now() >= endMs) throw unreachable(endpoint, error)
       }
     }
+  }
+
+  get #attemptMs(): number {
+    const { least, most, responses } = ATTEMPT_MS
+    return Math.min(Math.max(responses * this.#usualMs, least), most)
+  }
+
+  #noteResponse(ms: number): void {
+    this.#usualMs += RESPONSE_WEIGHT * (ms - this.#usualMs)
   }
 
   /** Asks one member once, also one without a leader. @throws EtcdError */
