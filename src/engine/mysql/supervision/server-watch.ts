@@ -2,7 +2,9 @@
  * Checks whether a server answers, and how far it is: with a statement twice a second in a session that stays open, and with a new
  * connection every other time.
  */
+
 import { setTimeout as pause } from 'node:timers/promises'
+import { AnswerDeadline } from '../../supervision/answer-deadline.ts'
 import { type LagState, lagOf, readReplicaStatus } from '../replication/replica-status.ts'
 import { listClients } from '../sql/process-list.ts'
 import { KeptSession, MysqlError, withSession } from '../sql/session.ts'
@@ -25,16 +27,15 @@ export const NO_FIGURES: ServerFigures = {
 }
 
 const QUERY_MS = 500
-const ANSWER_MS_MAX = 2000
 const QUERIES_PER_CONNECTION = 2
 
 /** The queries read no files: a server that waits for them still answers, and the storage is watched separately. */
 const STATUS = 'SELECT @@GLOBAL.gtid_executed AS position'
 
 /** A server that refuses a session, because it has too many, has answered. */
-async function connect(runFolder: string): Promise<void> {
+async function connect(runFolder: string, deadlineMs: number): Promise<void> {
   try {
-    await withSession(runFolder, ANSWER_MS_MAX, async () => {})
+    await withSession(runFolder, deadlineMs, async () => {})
   } catch (error) {
     if (!(error instanceof MysqlError)) throw error
   }
@@ -46,6 +47,8 @@ export class ServerWatch {
   readonly #onFigures: (figures: ServerFigures) => void
   readonly #session: KeptSession
   readonly #end = new AbortController()
+  readonly #queryDeadline = new AnswerDeadline()
+  readonly #connectDeadline = new AnswerDeadline()
   #queryAnsweredAtMs = performance.now()
   #connectedAtMs = performance.now()
   #lag: LagState | undefined
@@ -75,7 +78,7 @@ export class ServerWatch {
     const { signal } = this.#end
     for (let count = 0; !signal.aborted; count++) {
       const startedAtMs = performance.now()
-      const checks = [this.#query()]
+      const checks = [this.#queryDeadline.run((ms) => this.#query(ms))]
       if (count % QUERIES_PER_CONNECTION === 0) checks.push(this.#connect())
       // A check that fails leaves `answeredAtMs` as it is.
       await Promise.allSettled(checks)
@@ -85,14 +88,14 @@ export class ServerWatch {
   }
 
   async #connect(): Promise<void> {
-    await connect(this.#runFolder)
+    await this.#connectDeadline.run((ms) => connect(this.#runFolder, ms))
     this.#connectedAtMs = performance.now()
   }
 
-  async #query(): Promise<void> {
-    const [row] = await this.#session.query(STATUS, ANSWER_MS_MAX)
-    const clients = await listClients((statement) => this.#session.query(statement, ANSWER_MS_MAX))
-    const replica = this.#isReader ? await this.#session.query('SHOW REPLICA STATUS', ANSWER_MS_MAX) : undefined
+  async #query(deadlineMs: number): Promise<void> {
+    const [row] = await this.#session.query(STATUS, deadlineMs)
+    const clients = await listClients((statement) => this.#session.query(statement, deadlineMs))
+    const replica = this.#isReader ? await this.#session.query('SHOW REPLICA STATUS', deadlineMs) : undefined
     if (this.#end.signal.aborted) return
     this.#queryAnsweredAtMs = performance.now()
     const figures = { ...NO_FIGURES, position: row?.position ?? null, connections: clients.length }

@@ -4,6 +4,7 @@
  */
 
 import { HEARTBEAT_MS, nextHeartbeat } from '../../../system/heartbeat.ts'
+import { AnswerDeadline } from '../../supervision/answer-deadline.ts'
 import { repeat } from '../../supervision/repeat.ts'
 import { parseWalLsn, walFileAt } from '../files/wal-position.ts'
 import { lagOf, type ReplayState } from '../replication/reader-lag.ts'
@@ -34,10 +35,9 @@ export const NO_FIGURES: EngineFigures = {
 }
 
 const QUERY_MS = HEARTBEAT_MS
-const ANSWER_MS_MAX = 2000
 /** A probe costs the engine a process. */
 const QUERIES_PER_PROBE = 2
-/** Less often: a reader that hangs is not urgent (`READER_HUNG_MS_MAX`), and there may be 15 of them. */
+/** Less often: a reader that hangs is not urgent (`readerHungMs`), and there may be 15 of them. */
 const READER_QUERY_MS = 2 * HEARTBEAT_MS
 const QUERIES_PER_READER_PROBE = 4
 
@@ -78,8 +78,9 @@ export class StartWatch {
   #answeredAtMs = performance.now()
 
   constructor(place: SessionAddress) {
+    const deadline = new AnswerDeadline()
     void repeat(this.#end.signal, QUERIES_PER_PROBE * QUERY_MS, async () => {
-      await probePostmaster(place, ANSWER_MS_MAX)
+      await deadline.run((ms) => probePostmaster(place, ms))
       this.#answeredAtMs = performance.now()
     })
   }
@@ -102,6 +103,8 @@ export class EngineWatch {
   readonly #onFigures: (figures: EngineFigures) => void
   readonly #session: PersistentSession
   readonly #end = new AbortController()
+  readonly #queryDeadline = new AnswerDeadline()
+  readonly #probeDeadline = new AnswerDeadline()
   #queryAnsweredAtMs: number | undefined
   #probeAnsweredAtMs: number | undefined
   #queries = 0
@@ -156,12 +159,12 @@ export class EngineWatch {
   }
 
   async #probe(): Promise<void> {
-    await probePostmaster(this.#place, ANSWER_MS_MAX)
+    await this.#probeDeadline.run((ms) => probePostmaster(this.#place, ms))
     this.#probeAnsweredAtMs = performance.now()
   }
 
   async #query(): Promise<void> {
-    const [row] = await this.#session.query(this.#isReader ? READER : WRITER, ANSWER_MS_MAX)
+    const [row] = await this.#queryDeadline.run((ms) => this.#session.query(this.#isReader ? READER : WRITER, ms))
     if (this.#end.signal.aborted || row === undefined) return
     this.#queryAnsweredAtMs = performance.now()
     this.#onFigures(this.#figuresOf(row, this.#queryAnsweredAtMs))
