@@ -16,6 +16,7 @@ import { earlierVersion } from '../src/cluster/volumes/history-point.ts'
 import type { RegionControl } from '../src/control/region-control.ts'
 import type { ObservedInstance } from '../src/host/interface/observed-instance.ts'
 import { updateObserved } from '../src/host/interface/observed-instance.ts'
+import { TIMEOUTS } from '../src/instance/failure-detection/timeouts.ts'
 import type { InstanceReport } from '../src/instance/messages/instance-report.ts'
 import type { VolumeId } from '../src/protocol/lsn.ts'
 import type { ClusterRecord, InstanceRecord } from '../src/records/clusters/cluster-records.ts'
@@ -348,6 +349,7 @@ export class ClusterModel {
       nowMs: this.#nowMs,
       seen: this.seen,
       watchingSinceMs: this.#watchingSinceMs,
+      timeouts: TIMEOUTS.dedicated,
       storageAnswersSinceMs: this.#storageUpSinceMs,
     }
   }

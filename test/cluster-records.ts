@@ -1,4 +1,5 @@
 /** Records and reports of a cluster and its instances, for tests of the control plane. */
+
 import type { Observation } from '../src/cluster/decisions/availability.ts'
 import { planCluster } from '../src/cluster/decisions/cluster-plan.ts'
 import type { ClusterState, DesiredState } from '../src/cluster/decisions/cluster-state.ts'
@@ -8,6 +9,7 @@ import { DEFAULT_ENGINE } from '../src/engine/engines.ts'
 import type { EndpointNamespace } from '../src/gateway/endpoint-name.ts'
 import type { ObservedInstance } from '../src/host/interface/observed-instance.ts'
 import { type ObservedMachine, releaseName } from '../src/host/interface/observed-machine.ts'
+import { TIMEOUTS } from '../src/instance/failure-detection/timeouts.ts'
 import { type InstanceReport, readReport } from '../src/instance/messages/instance-report.ts'
 import type { VolumeId } from '../src/protocol/lsn.ts'
 import type { ClusterRecord, InstanceRecord } from '../src/records/clusters/cluster-records.ts'
@@ -95,6 +97,7 @@ export const observationOf = (seen: readonly ObservedInstance[], nowMs = 0): Obs
   nowMs,
   seen: new Map(seen.map((each) => [each.name, each])),
   watchingSinceMs: 0,
+  timeouts: TIMEOUTS.dedicated,
   storageAnswersSinceMs: null,
 })
 

@@ -1,4 +1,5 @@
 /** A manager for tests: `HOME MACHINE LEASE_MS`. It decides on one number after the other, and prints each as its effect. */
+
 import { writeSync } from 'node:fs'
 import { DatabaseSync } from 'node:sqlite'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -6,6 +7,7 @@ import { homeAt } from '../src/host/home/home.ts'
 import { openEtcd } from '../src/host/peers/open-etcd.ts'
 import { ControlReplica } from '../src/region/managers/control-replica.ts'
 import { Leadership } from '../src/region/managers/leadership.ts'
+import { leaseOf } from './manager-state.ts'
 
 const [root = '', machine = '', leaseMs] = process.argv.slice(2)
 const home = homeAt(root)
@@ -30,7 +32,7 @@ async function decide(leadership: Leadership): Promise<never> {
 // It does not exit when it has lost the lease, so that only the barrier prevents effects.
 for (;;) {
   const leadership = await Leadership.acquire({
-    ...{ etcd: openEtcd(home), machine, leaseMs: Number(leaseMs) },
+    ...{ etcd: openEtcd(home), machine, timeouts: leaseOf(Number(leaseMs)) },
     onWaiting: (waiting) => report({ waiting }),
     onLost: (lost) => report({ lost }),
   })

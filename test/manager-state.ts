@@ -99,3 +99,6 @@ export function contentOfFile(path: string): string {
   using database = new DatabaseSync(path)
   return contentOf(database)
 }
+
+/** The timeouts of managers whose standbys take over after `ms`. */
+export const leaseOf = (ms: number) => () => ({ managerLeaseMs: 0.95 * ms, managerTakeoverMs: ms })

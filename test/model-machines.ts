@@ -1,8 +1,11 @@
 /** The machines of `cluster-model.ts`, and what its control plane observes of them. */
+
 import type { Random } from '../sim/random.ts'
-import { SILENT_AFTER_MS } from '../src/host/interface/host-agent.ts'
 import type { ObservedMachine } from '../src/host/interface/observed-machine.ts'
+import { TIMEOUTS } from '../src/instance/failure-detection/timeouts.ts'
 import { observedMachine } from './cluster-records.ts'
+
+const { hostSilentMs } = TIMEOUTS.dedicated
 
 const NEVER = Number.NEGATIVE_INFINITY
 
@@ -73,7 +76,7 @@ export class ModelMachines {
 
   setLink(name: string, isUp: boolean, nowMs: number): void {
     if (this.#links.get(name)?.isUp !== !isUp) return
-    const delayMs = isUp ? this.#random.between(0, 1000) : SILENT_AFTER_MS - this.#random.between(0, 500)
+    const delayMs = isUp ? this.#random.between(0, 1000) : hostSilentMs - this.#random.between(0, 500)
     this.#links.set(name, { isUp, noticedMs: nowMs + delayMs })
   }
 
@@ -81,7 +84,7 @@ export class ModelMachines {
   forget(nowMs: number): void {
     for (const [name, { isUp }] of this.#links) {
       this.#change(name, { contact: 'unknown', sinceMs: NEVER, answeredAtMs: NEVER })
-      this.#links.set(name, { isUp, noticedMs: nowMs + (isUp ? this.#random.between(0, 1000) : SILENT_AFTER_MS) })
+      this.#links.set(name, { isUp, noticedMs: nowMs + (isUp ? this.#random.between(0, 1000) : hostSilentMs) })
     }
   }
 

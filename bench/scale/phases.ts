@@ -1,13 +1,15 @@
 /** What the benchmark does to a region that has its clusters. */
 
 import { setTimeout as pause } from 'node:timers/promises'
-import { SILENT_MS_MAX } from '../../src/cluster/decisions/availability.ts'
 import { MetricSampler } from '../../src/cluster/metric-sampler.ts'
+import { TIMEOUTS } from '../../src/instance/failure-detection/timeouts.ts'
 import { buildStatus } from '../../src/region/region-report.ts'
 import { MINUTE_MS } from '../../src/services/metrics/metric-history.ts'
 import { nextSlice } from '../../src/system/time-slices.ts'
 import { clusterName, type ScaleRegion, waitUntil } from './scale-region.ts'
 import { queuedMs, threadMs } from './turn-meter.ts'
+
+const { instanceSilentMs } = TIMEOUTS.dedicated
 
 export const PAGE_SIZE = 100
 const PAGE_ROUNDS = 100
@@ -75,7 +77,7 @@ export async function loseHost(scale: ScaleRegion): Promise<HostLoss> {
   const addresses = new Set([...host.instances.values()].map(({ request }) => request.address))
   const heardMs = Math.max(...[...host.instances.keys()].map((name) => hosts.seen().get(name)?.reportedAtMs ?? 0))
   host.lose()
-  const silentMs = heardMs + SILENT_MS_MAX
+  const silentMs = heardMs + instanceSilentMs
   await pause(silentMs - performance.now())
   const queuedBeforeMs = queuedMs()
   host.fallSilent()

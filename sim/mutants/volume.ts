@@ -24,6 +24,7 @@ const renewal = of('writing/volume-opening.ts', 'test/features/membership-fencin
 const writer = of('writing/writer.ts', 'test/features/writing.test.ts')
 const pendingReads = of('writing/pending-reads.ts', 'test/features/writing.test.ts')
 const lease = of('reading/storage-lease.ts', 'test/features/storage-leases.test.ts')
+const leaseRound = of('reading/lease-round.ts', 'test/features/storage-leases.test.ts')
 const abandoned = of('reading/abandoned-leases.ts', 'test/features/absent-registry.test.ts')
 
 const retirement = of('records/volume-changes.ts', 'test/features/retirement.test.ts')
@@ -35,13 +36,13 @@ export const VOLUME_MUTANTS: readonly Mutant[] = [
     find: 'registry.spansHosts !== true',
     replace: 'registry !== undefined',
   }),
-  lease({
+  leaseRound({
     name: 'lease from a read quorum',
     rule: 'Without the registry, only a write quorum renews a storage lease.',
     find: 'isSatisfied(writeQuorum(config),',
     replace: 'isSatisfied(readQuorum(config),',
   }),
-  lease({
+  leaseRound({
     name: 'lease from one member',
     rule: 'The members on the side of a writer that is cut off do not renew its lease.',
     find: 'isSatisfied(writeQuorum(config), (member) => current.has(member))',
@@ -50,8 +51,8 @@ export const VOLUME_MUTANTS: readonly Mutant[] = [
   lease({
     name: 'lease counted from the answer',
     rule: 'A storage lease counts from the moment at which the probe was sent.',
-    find: 'sentAtMs + this.#terms.leaseMs',
-    replace: 'this.#holder.now() + this.#terms.leaseMs',
+    find: 'sentAtMs + leaseMs',
+    replace: 'this.#holder.now() + leaseMs',
   }),
   lease({
     name: 'lease despite a later epoch in the registry',

@@ -52,6 +52,7 @@ const SECTIONS: readonly { readonly title: string; readonly commands: readonly C
     command('status', () => import('./definitions/status.ts'), () => import('./status.ts')),
     command('console', () => import('./definitions/console.ts'), () => import('./console.ts')),
     group('host', () => import('./definitions/host.ts'), () => import('./host.ts')),
+    command('failure-detection', () => import('./definitions/failure-detection.ts'), () => import('./failure-detection.ts')),
     group('region', () => import('./definitions/region.ts'), () => import('./region.ts')),
     group('engine', () => import('./definitions/engine.ts'), () => import('./engine.ts')),
   ] },

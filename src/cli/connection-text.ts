@@ -1,5 +1,6 @@
 /** The text that `borealis up` prints when the region is up: how to connect to clusters and to the API. */
 
+import { notOpenText } from '../cluster/reconcile/cluster-waits.ts'
 import { engineNamed } from '../engine/engines.ts'
 import { homeAt } from '../host/home/home.ts'
 import type { RegionStatus } from '../region/region-status.ts'
@@ -25,9 +26,11 @@ export function connectionText({
   if (durabilityProblem !== null) parts.push(durabilityProblem)
   if (copiesWarning !== null) parts.push(copiesWarning)
   if (backupStore !== null) parts.push(backupText(backupStore))
-  for (const { name, engine, engineVersion, master } of clusters) {
+  for (const { name, engine, engineVersion, master, waiting = [] } of clusters) {
     const writer = instances.find(({ cluster, role }) => cluster === name && role === 'writer')
     const endpoint = endpoints.find(({ cluster, type }) => cluster === name && type === 'writer')
+    const notOpen = writer && writer.state !== 'available' && notOpenText(name, writer.name, waiting)
+    if (notOpen) parts.push(`warning: ${notOpen}`)
     if (writer === undefined || endpoint === undefined) continue
     const { productName, databases, client } = engineNamed(engine)
     const { host, dnsName, address, port } = endpoint

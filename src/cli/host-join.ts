@@ -15,6 +15,7 @@ import { type Invitation, parseToken } from '../host/peers/invitation.ts'
 import { readMembership, writeCredentials, writeMembership } from '../host/peers/membership.ts'
 import { connectToJoin } from '../host/peers/peer-connection.ts'
 import { settingHashes } from '../host/peers/shared-settings.ts'
+import { writeHostStage } from '../instance/failure-detection/host-stage.ts'
 import { ask, askOver } from '../region/control-socket.ts'
 import { lockHome } from '../region/home-lock.ts'
 import type { JoinAnswer, JoinRequest } from '../region/host-messages.ts'
@@ -53,11 +54,20 @@ async function register(
     throw new UserError(`the region cannot be reached: ${messageOf(cause)}`, { cause })
   })
   const { secret } = invitation
-  const request = { ...place, secret, publicKey, mountProblem, nowMs: Date.now(), settings: settingHashes() }
+  const request = {
+    ...place,
+    secret,
+    publicKey,
+    mountProblem,
+    hasPresets: true,
+    nowMs: Date.now(),
+    settings: settingHashes(),
+  }
   const answer = await askOver(region, 'join', request, print, 'the region has not answered: try again')
   region.destroy()
   if (answer.isInFolders) mkdirSync(home.databases, { mode: 0o711, recursive: true })
   createRegistryPointer(home)
+  writeHostStage(home.root, answer.stage ?? 'dedicated')
   writeCredentials(home, { key, certificate: answer.certificate, authorityCertificate: answer.authorityCertificate })
   writeMembership(home, answer.membership)
   return answer

@@ -9,6 +9,7 @@ import { remainingText } from './branches.ts'
 import { capacityTexts } from './capacity-text.ts'
 import { COMMAND } from './command-name.ts'
 import { dsqlText, witnessText } from './dsql-text.ts'
+import { detectionText } from './failure-detection-text.ts'
 import { globalTexts } from './global-text.ts'
 import { hostsText } from './host-text.ts'
 import { memberTexts } from './member-text.ts'
@@ -65,6 +66,7 @@ export function statusText({
   copiesWarning = null,
   hostLossWarning = null,
   machines = [],
+  failureDetection,
   backupStore = null,
   snapshotsWarning = null,
   snapshotsProblem = null,
@@ -125,7 +127,7 @@ export function statusText({
   if (machines.length > 0) tables.push(hostsText(machines))
   if (copies !== undefined) tables.push(copiesWarning ?? `storage keeps ${copies} copies of all data`)
   if (hostLossWarning !== null) tables.push(hostLossWarning)
-  tables.push(namesText(names))
+  tables.push(detectionText(failureDetection), namesText(names))
   if (external !== null) tables.push(externalText(external))
   tables.push(...networkProblems)
   if (hostChanges.length > 0) tables.push(hostChangesText(hostChanges))

@@ -2,7 +2,9 @@
  * The process of this host's agent, as the holder of the home's lock sees it: it starts or adopts the agent, restarts it when it
  * ends or hangs, and has a client of it.
  */
+
 import { readFileSync, readlinkSync, rmSync } from 'node:fs'
+import { hostTimeouts } from '../instance/failure-detection/host-stage.ts'
 import { HEARTBEAT_MS, onHeartbeat } from '../system/heartbeat.ts'
 import { connectLocally } from '../system/local-stream.ts'
 import { endAll, type ProcessIdentity } from '../system/process-identity.ts'
@@ -23,10 +25,6 @@ export interface AgentProcessOptions extends LocalAgentOptions {
 }
 
 const NAME = 'agent'
-/** An agent that is quiet for so long is killed. A busy machine needs seconds to load its program. */
-const QUIET_MS_MAX = { running: 10_000, starting: 30_000 }
-/** Requests of this host wait for the restart of an agent that hangs: no other host could take them. */
-const SILENT_AFTER_MS = 60_000
 /** An agent that ends so often before its first answer cannot start. */
 const FIRST_STARTS_MAX = 3
 
@@ -102,7 +100,8 @@ export class AgentProcess {
     this.agent = new RemoteAgent({
       // Until then the socket may be that of an agent which is being replaced.
       connect: () => launched.promise.then(() => connectLocally(files.socket)),
-      silentAfterMs: SILENT_AFTER_MS,
+      // Requests of this host wait for the restart of an agent that hangs: no other host could take them.
+      silentAfterMs: () => 2 * hostTimeouts(home.root).startHungMs,
     })
     this.agent.subscribe(({ event }) => {
       if (event !== 'state') return
@@ -125,7 +124,8 @@ export class AgentProcess {
   #killIfHung(): void {
     const { state, pid } = this.#process
     this.#quietMs = this.agent.isQuiet && pid !== undefined ? this.#quietMs + HEARTBEAT_MS : 0
-    if (this.#quietMs <= QUIET_MS_MAX[state === 'running' ? state : 'starting']) return
+    const { serviceHungMs, startHungMs } = hostTimeouts(this.#home.root)
+    if (this.#quietMs <= (state === 'running' ? serviceHungMs : startHungMs)) return
     this.#say(`agent: no answer for ${this.#quietMs / 1000} s; it is being killed`)
     this.#quietMs = 0
     this.#process.signal('SIGKILL')

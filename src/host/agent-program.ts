@@ -1,7 +1,9 @@
 /** Runs the agent of this host and serves it on its socket. */
+
 import { existsSync } from 'node:fs'
 import { json } from 'node:stream/consumers'
 import { offerAddedServers } from '../engine/interface/added-servers.ts'
+import { hostTimeouts } from '../instance/failure-detection/host-stage.ts'
 import { saveCompiledCode } from '../system/compile-cache.ts'
 import { onHeartbeat } from '../system/heartbeat.ts'
 import { ignoreFullDisk, writeLogLine } from '../system/log-line.ts'
@@ -26,7 +28,8 @@ export async function runAgent({ home: root, mountingPrefix, ...settings }: Agen
   // No manager may be there to show them.
   agent.subscribe((event) => event.event === 'notice' && writeLogLine(`${new Date().toISOString()} ${event.text}`))
   await agent.adopt(isRestart)
-  const server = await AgentServer.listen(agent, { socket, termFile })
+  const silentAfterMs = (): number => hostTimeouts(root).requestLeaseMs
+  const server = await AgentServer.listen(agent, { socket, termFile, silentAfterMs })
   saveCompiledCode()
 
   const ending = await new Promise<'signal' | 'home-deleted'>((resolve) => {

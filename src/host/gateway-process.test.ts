@@ -32,7 +32,7 @@ describe('the gateway process', () => {
       say: (line: string) => void said.push(line),
       onAddressInUse: (address: string) => void inUse.push(address),
     }
-    gateway = new GatewayProcess(options, LIMITS)
+    gateway = new GatewayProcess(options, () => LIMITS)
     await gateway.configure([])
   })
   after(async () => {

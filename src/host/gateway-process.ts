@@ -1,7 +1,9 @@
 /** The process of the gateway. It outlives the agent, and the next agent adopts it. */
+
 import { join } from 'node:path'
 import type { FrontEndReport, FrontEndSettings } from '../gateway/front-end-messages.ts'
 import type { BalancedEndpointSettings, GatewayReport } from '../gateway/gateway-command.ts'
+import { hostTimeouts } from '../instance/failure-detection/host-stage.ts'
 import { isAlive } from '../system/process-identity.ts'
 import { gatewaySocket, type Home, logFile } from './home/home.ts'
 import { Daemon } from './processes/daemon.ts'
@@ -12,13 +14,16 @@ const PROGRAM = join(import.meta.dirname, '..', 'gateway', 'gateway-main.ts')
 const NAME = 'gateway'
 const RESTART_PAUSE_MS = 500
 const STOP_MS_MAX = 5000
-const LIMITS = {
-  checkMs: 1000,
+const FIXED_LIMITS = {
   /** The gateway reports every second once its program is loaded. */
-  silentMsMax: 5000,
-  startSilentMsMax: 30_000,
+  checkMs: 1000,
   /** The program that listens at an endpoint's address may be about to end, such as the gateway of an earlier region. */
   addressInUseMsMax: 5000,
+}
+
+const limitsOf = (home: Home) => {
+  const { forwarderHungMs, startHungMs } = hostTimeouts(home.root)
+  return { ...FIXED_LIMITS, silentMsMax: forwarderHungMs, startSilentMsMax: startHungMs }
 }
 
 export interface GatewayProcessOptions {
@@ -42,7 +47,7 @@ interface Problem {
 
 export class GatewayProcess {
   readonly #options: GatewayProcessOptions
-  readonly #limits: typeof LIMITS
+  readonly #limits: () => ReturnType<typeof limitsOf>
   #state: 'started' | 'stopping' | 'stopped' = 'stopped'
   #stopping: Promise<void> = Promise.resolve()
   #restarting: NodeJS.Timeout | undefined
@@ -57,7 +62,7 @@ export class GatewayProcess {
   #checkedMs = 0
   #timer: NodeJS.Timeout | undefined
 
-  constructor(options: GatewayProcessOptions, limits = LIMITS) {
+  constructor(options: GatewayProcessOptions, limits = () => limitsOf(options.home)) {
     this.#options = options
     this.#limits = limits
   }
@@ -96,7 +101,7 @@ export class GatewayProcess {
         : Daemon.adopt(running, connection)
     this.#reportedAtMs = performance.now()
     this.#hasReported = false
-    this.#timer ??= setInterval(() => this.#killIfHung(), this.#limits.checkMs).unref()
+    this.#timer ??= setInterval(() => this.#killIfHung(), this.#limits().checkMs).unref()
     list.add('gateway', NAME, this.#daemon.identity.pid, [])
     this.#daemon.send({ do: 'endpoints', endpoints: this.#endpoints })
     if (this.#frontEnds.length > 0) this.setFrontEnds(this.#frontEnds)
@@ -125,7 +130,7 @@ export class GatewayProcess {
       if (known?.text !== problem) {
         this.#options.say(`endpoint ${name}: ${problem}`)
         this.#problems.set(name, { text: problem, sinceMs: nowMs })
-      } else if (problem.includes('EADDRINUSE') && nowMs - known.sinceMs > this.#limits.addressInUseMsMax) {
+      } else if (problem.includes('EADDRINUSE') && nowMs - known.sinceMs > this.#limits().addressInUseMsMax) {
         this.#problems.delete(name)
         this.#options.onAddressInUse(listen.address)
       }
@@ -135,7 +140,7 @@ export class GatewayProcess {
 
   /** A gateway that hangs still accepts connections, and clients wait for an answer. */
   #killIfHung(): void {
-    const { checkMs, silentMsMax, startSilentMsMax } = this.#limits
+    const { checkMs, silentMsMax, startSilentMsMax } = this.#limits()
     const nowMs = performance.now()
     // This process was suspended itself: it has not read the reports of that time yet.
     if (nowMs - this.#checkedMs > 2 * checkMs) this.#reportedAtMs = nowMs

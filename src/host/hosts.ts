@@ -23,6 +23,8 @@ export interface HostsOptions {
   readonly machines: Machines
   /** The machine on which an instance or a temporary server belongs; undefined: it does not exist. */
   readonly machineOf: (instance: string) => string | undefined
+  /** Throws if no instance may start on a machine now. */
+  readonly checkStart?: (machine: string) => Promise<void>
   readonly say: (line: string) => void
 }
 
@@ -252,6 +254,7 @@ export class Hosts implements InstanceHosts {
     const machine = this.machineOf(name)
     const removal = this.#hosts.get(machine)?.strays.removal(name)
     if (removal !== undefined) await removal
+    await this.#options.checkStart?.(machine)
     await this.#options.machines.agent(machine).request('startInstance', request)
   }
 

@@ -10,6 +10,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { DEFAULT_ENGINE, engineNamed } from '../engine/engines.ts'
 import { enginesFolder } from '../engine/installation/engines-folder.ts'
 import { clearMounts, resolveMountPoint } from '../fuse/real-mount.ts'
+import { hostTimeouts } from '../instance/failure-detection/host-stage.ts'
 import type { InstanceCommand } from '../instance/messages/instance-command.ts'
 import { type InstanceReport, readReport } from '../instance/messages/instance-report.ts'
 import { removeSecrets, SERVER_MEMORY_MIB, splitSecrets, writeSettings } from '../instance/messages/settings-file.ts'
@@ -63,8 +64,6 @@ export class AddressInUse extends Error {
 const PROGRAM = join(import.meta.dirname, '..', 'instance', 'instance-main.ts')
 /** Longer than the limit that an instance sets itself. */
 const STOP_MS_MAX = 100_000
-/** Instances report at least once a second, but a busy machine may delay them. */
-const STOP_SILENT_MS_MAX = 10_000
 /** The time for a command to arrive before the signal that follows it. */
 const HAND_OVER_MS = 500
 const CHECK_MS = 250
@@ -403,7 +402,8 @@ export class InstanceProcesses {
     let silentChecks = 0
     for (const lateMs = performance.now() + STOP_MS_MAX; performance.now() < lateMs && silentChecks < 2; ) {
       if (await Promise.race([gone, pause(CHECK_MS, false, { ref: false })])) return
-      const isSilent = performance.now() - (this.#seen.get(name)?.reportedAtMs ?? 0) > STOP_SILENT_MS_MAX
+      const { stopSilentMs } = hostTimeouts(this.#options.home.root)
+      const isSilent = performance.now() - (this.#seen.get(name)?.reportedAtMs ?? 0) > stopSilentMs
       silentChecks = isSilent ? silentChecks + 1 : 0
     }
   }

@@ -1,7 +1,10 @@
 /** The agent of the host that this process runs on. */
 
 import { join } from 'node:path'
+import { writeHostStage } from '../instance/failure-detection/host-stage.ts'
+import { STAGES } from '../instance/failure-detection/timeouts.ts'
 import type { KeyTable } from '../storage/zone/key-board.ts'
+import { oneOf } from '../system/json-fields.ts'
 import { ownVersion } from '../system/own-version.ts'
 import { isAlive } from '../system/process-identity.ts'
 import { messageOf, UserError } from '../system/user-error.ts'
@@ -142,6 +145,10 @@ export class LocalAgent implements HostAgent {
         return { version: VERSION, settings: settingHashes(), canRevoke: true }
       },
       renewEtcdTrust: async () => (await this.#etcd)?.renewTrust() ?? false,
+      setFailureDetection: async ({ stage }) => {
+        writeHostStage(home.root, oneOf(stage, 'stage', STAGES))
+        return null
+      },
       readInventory: async () => (await import('./storage-inventory.ts')).readInventory(home),
       stopHost: () => done(this.#stop()),
       prepareInstance: async () => {

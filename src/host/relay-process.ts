@@ -1,6 +1,8 @@
 /** The process of the relay, in a region with several hosts. It outlives the agent, and the next agent adopts it. */
+
 import { randomUUID } from 'node:crypto'
 import { join } from 'node:path'
+import { hostTimeouts } from '../instance/failure-detection/host-stage.ts'
 import { isAlive } from '../system/process-identity.ts'
 import { type Home, logFile, relaySocket } from './home/home.ts'
 import type { Membership } from './peers/membership.ts'
@@ -13,8 +15,7 @@ import { askRelay } from './relay/relay-control.ts'
 const PROGRAM = join(import.meta.dirname, 'relay', 'relay-main.ts')
 const NAME = 'relay'
 const STOP_MS_MAX = 5000
-/** Checks are counted instead of time, so that an agent that was suspended does not blame the relay. */
-const LIMITS = { checkMs: 1000, missedChecksMax: 5, missedChecksAtStartMax: 30 }
+const CHECK_MS = 1000
 
 export interface RelayProcessOptions {
   readonly home: Home
@@ -26,7 +27,6 @@ export interface RelayProcessOptions {
 
 export class RelayProcess {
   readonly #options: RelayProcessOptions
-  readonly #limits: typeof LIMITS
   readonly #reserved = new Map<string, readonly string[]>()
   #process: SupervisedProcess | undefined
   #timer: NodeJS.Timeout | undefined
@@ -36,9 +36,8 @@ export class RelayProcess {
   #isCutOff = false
   #problems: ReadonlySet<string> = new Set()
 
-  constructor(options: RelayProcessOptions, limits = LIMITS) {
+  constructor(options: RelayProcessOptions) {
     this.#options = options
-    this.#limits = limits
   }
 
   /**
@@ -97,7 +96,7 @@ export class RelayProcess {
       onState: () => {},
     })
     this.#process.start()
-    this.#timer = setInterval(() => this.#check(), this.#limits.checkMs).unref()
+    this.#timer = setInterval(() => this.#check(), CHECK_MS).unref()
   }
 
   async #ask(): Promise<void> {
@@ -105,7 +104,7 @@ export class RelayProcess {
     const relay = this.#process
     if (relay?.pid === undefined) return
     const local = [...this.#reserved.values()].flat()
-    const msMax = this.#limits.checkMs * this.#limits.missedChecksMax
+    const msMax = hostTimeouts(home.root).forwarderHungMs
     // `#check` deals with a relay that does not answer.
     const answer = await askRelay(home, { revision: this.#revision, local }, msMax).catch(() => undefined)
     if (answer === undefined) return
@@ -116,11 +115,13 @@ export class RelayProcess {
     this.#problems = new Set(answer.problems)
   }
 
+  /** Counts checks instead of time, so that an agent that was suspended does not blame the relay. */
   #check(): void {
     const relay = this.#process
     if (relay?.pid === undefined) return
-    const { missedChecksMax, missedChecksAtStartMax } = this.#limits
-    if (this.#missedChecks++ === (relay.state === 'running' ? missedChecksMax : missedChecksAtStartMax)) {
+    const { forwarderHungMs, startHungMs } = hostTimeouts(this.#options.home.root)
+    if (this.#missedChecks++ * CHECK_MS >= (relay.state === 'running' ? forwarderHungMs : startHungMs)) {
+      this.#missedChecks = 0
       this.#options.say('relay: it hangs and is being restarted')
       relay.signal('SIGKILL')
     } else void this.#ask()

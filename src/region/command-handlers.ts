@@ -83,6 +83,10 @@ export function regionHandlers(region: Region, commands: RegionCommands) {
       await region.changeCopies(change.copies)
       return null
     },
+    changeFailureDetection: async ({ preset }, say, client) => {
+      await region.failureDetection.change(preset, region.hosts.seen().values(), say, client)
+      return null
+    },
     changeZoneFaults: async ({ machine, ...request }) =>
       region.machines.agent(machine).request('changeZoneFaults', request),
     crashInstance: async ({ name, what }) => {

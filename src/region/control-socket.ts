@@ -10,6 +10,7 @@ import type { Duplex } from 'node:stream'
 import type { Crash } from '../engine/interface/fault-request.ts'
 import type { Home } from '../host/home/home.ts'
 import type { ZoneFaultRequest } from '../host/interface/host-agent.ts'
+import type { Preset } from '../instance/failure-detection/timeouts.ts'
 import type { ExportPermit } from '../jobs/exports/export-folders.ts'
 import type { Recommendation } from '../jobs/recommendations/finding.ts'
 import type { ForeignPlace } from '../jobs/snapshots/snapshot-records.ts'
@@ -81,6 +82,8 @@ export interface Commands extends DsqlCommandTypes, HostCommandTypes, PairingCom
   pauseCluster: { argument: { readonly name: string }; result: null }
   /** Answers when storage keeps this number of copies of all data. */
   changeCopies: { argument: { readonly copies: CopyCount }; result: null }
+  /** @see FailureDetection.change */
+  changeFailureDetection: { argument: { readonly preset: Preset }; result: null }
   /** Answers when other nodes have all segments of a storage node. */
   replaceNode: { argument: { readonly node: string; readonly isLost: boolean }; result: null }
   /** @see HostOperations.changeZoneFaults */

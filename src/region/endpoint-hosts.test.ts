@@ -6,6 +6,7 @@ import { clusterRecord, instanceRecord } from '../../test/cluster-records.ts'
 import { until } from '../../test/waiting.ts'
 import { EndpointPublisher } from '../cluster/endpoints/endpoint-publisher.ts'
 import type { Endpoint } from '../gateway/endpoint.ts'
+import { TIMEOUTS } from '../instance/failure-detection/timeouts.ts'
 import { ControlStore } from '../records/clusters/control-store.ts'
 import { createNetworkTables } from '../records/network/network.ts'
 import { EndpointHosts } from './endpoint-hosts.ts'
@@ -68,7 +69,13 @@ describe('endpoints with several hosts', () => {
     const scope = { region: 'local-1', account: '123456789012', zones: ['a'] }
     store.putCluster(clusterRecord())
     store.putInstance(instanceRecord('demo-1'))
-    const observe = () => ({ nowMs: 0, seen: new Map(), watchingSinceMs: 0, storageAnswersSinceMs: null })
+    const observe = () => ({
+      nowMs: 0,
+      seen: new Map(),
+      watchingSinceMs: 0,
+      timeouts: TIMEOUTS.dedicated,
+      storageAnswersSinceMs: null,
+    })
     const publisher = new EndpointPublisher({
       control: { ...scope, store, observer: { observe }, onChange: () => () => {} },
       names,

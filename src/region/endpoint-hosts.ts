@@ -44,7 +44,7 @@ export class EndpointHosts {
     })
   }
 
-  /** Resolves when each agent has reported its instances or is silent, which takes `SILENT_AFTER_MS` at most. */
+  /** Resolves when each agent has reported its instances or is silent, which takes `hostSilentMs` at most. */
   untilKnown(): Promise<void> {
     return this.#allKnown.promise
   }

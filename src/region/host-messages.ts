@@ -1,6 +1,8 @@
 /** The arguments and answers of the commands about hosts. */
+
 import type { Membership } from '../host/peers/membership.ts'
 import type { SettingHashes } from '../host/peers/shared-settings.ts'
+import type { Stage } from '../instance/failure-detection/timeouts.ts'
 
 /** Comes from a machine without a certificate, so the manager checks every field. */
 export interface JoinRequest {
@@ -15,6 +17,8 @@ export interface JoinRequest {
   readonly mountProblem: string | null
   /** Whether its settings name an etcd that the user runs. */
   readonly isEtcdExternal: boolean
+  /** Whether it can follow the region's preset for failure detection. Missing in earlier versions. */
+  readonly hasPresets?: boolean
   readonly nowMs: number
   readonly settings: SettingHashes
 }
@@ -26,6 +30,8 @@ export interface JoinAnswer {
   readonly authorityCertificate: string
   /** Whether the region keeps its databases in ordinary folders (`host/home/data-place.ts`). */
   readonly isInFolders: boolean
+  /** The stage of failure detection with which it starts. Missing in earlier versions. */
+  readonly stage?: Stage
   /** Names what does not move to other hosts by itself. */
   readonly notes: readonly string[]
 }

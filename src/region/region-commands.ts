@@ -4,8 +4,9 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { scalingOfBranch } from '../cluster/decisions/capacity-target.ts'
 import { isPaused } from '../cluster/decisions/pause.ts'
 import { secondaryWait } from '../cluster/decisions/secondary.ts'
-import { failsToStart } from '../cluster/decisions/start-failures.ts'
+import { isStuck } from '../cluster/decisions/start-failures.ts'
 import { inheritProxyChoice } from '../cluster/endpoints/engine-proxy.ts'
+import { notOpenText } from '../cluster/reconcile/cluster-waits.ts'
 import type { HistoryPoint } from '../cluster/volumes/history-point.ts'
 import { withHistoryPoint } from '../cluster/volumes/restore-point.ts'
 import { requireVolume } from '../cluster/volumes/volume-requirement.ts'
@@ -80,6 +81,10 @@ const FAILING_MS_MAX = 5000
 /** The interval for checking changes that the control plane does not report. */
 const CHECK_MS = 250
 
+/** The processors of a DSQL cluster in two regions wait for another region, which may start after this one. */
+const isAwaited = ({ wanted, isTemporary, dsql }: ClusterRecord): boolean =>
+  wanted === 'running' && isTemporary !== true && dsql?.multiRegion === undefined
+
 export class RegionCommands {
   readonly #region: Region
 
@@ -132,7 +137,26 @@ export class RegionCommands {
     if (wait !== undefined) return `it waits for ${wait}`
     const failing = this.#region.control.failingStep(instance)
     if (failing !== undefined && performance.now() - failing.sinceMs > FAILING_MS_MAX) return failing.message
-    return failsToStart(instance) ? (instance.failure ?? 'it does not stay up') : undefined
+    return isStuck(instance) ? (instance.failure ?? 'it does not stay up') : undefined
+  }
+
+  /** A recovery may take any time, but a volume opens within seconds if its storage responds. */
+  #openingProblem({ name, cluster }: InstanceRecord): string | undefined {
+    const { hosts, failureDetection } = this.#region
+    const { phase, waitingSinceMs = null } = hosts.seen().get(name) ?? {}
+    const waitedMs = phase !== 'running' || waitingSinceMs === null ? 0 : performance.now() - waitingSinceMs
+    if (waitedMs <= 2 * failureDetection.timeouts.startHungMs) return undefined
+    return `cluster ${cluster} cannot open its volume, as no quorum of storage nodes has responded for ${Math.floor(waitedMs / 1000)} s`
+  }
+
+  /** Returns a line for each running cluster whose writer is not available, with what the cluster waits for. */
+  closedClusters(): string[] {
+    const { store, control } = this.#region
+    return store.clusters().flatMap((cluster) => {
+      const writer = store.instance(cluster.writer ?? '')
+      if (!isAwaited(cluster) || isPaused(cluster) || writer === undefined || control.isAvailable(writer)) return []
+      return notOpenText(cluster.name, writer.name, control.loops.waits(cluster.name)) ?? []
+    })
   }
 
   /**
@@ -152,7 +176,9 @@ export class RegionCommands {
       const needed = store
         .instancesOf(instance.cluster)
         .filter((each) => cluster && roleOf(cluster, each.name) === 'writer')
-      const found = [instance, ...needed].map((each) => this.#startProblem(each)).find((each) => each !== undefined)
+      const problemOf = (each: InstanceRecord) =>
+        this.#startProblem(each) ?? (isRegionStart ? this.#openingProblem(each) : undefined)
+      const found = [instance, ...needed].map(problemOf).find((each) => each !== undefined)
       return found === undefined ? undefined : { problem: found }
     })
     return problem ?? this.#region.pauses.untilListening(name)
@@ -166,10 +192,8 @@ export class RegionCommands {
     const { store } = this.#region
     const wanted = store.instances().filter(({ cluster: name, stage }) => {
       const cluster = store.cluster(name)
-      // The processors of a DSQL cluster in two regions wait for another region, which may start after this one.
-      const isAwaited = cluster?.isTemporary !== true && cluster?.dsql?.multiRegion === undefined
-      const isMeant = only === undefined ? isAwaited : only === name
-      return isMeant && stage !== 'deleting' && cluster?.wanted === 'running'
+      if (stage === 'deleting' || cluster?.wanted !== 'running') return false
+      return only === undefined ? isAwaited(cluster) : only === name
     })
     const problems = await Promise.all(wanted.map(({ name }) => this.#waitForInstance(name, only === undefined)))
     return problems.flatMap((problem, i) => (problem === undefined ? [] : [`${wanted[i]?.name}: ${problem}`]))

@@ -85,6 +85,10 @@ export async function buildStatus(region: Region, origin?: CommandOrigin): Promi
     copies: region.storageNodes.copies,
     copiesWarning: region.databases === undefined ? copiesWarning(region.storageNodes.copies) : FOLDER_WARNING,
     hostLossWarning: region.storageNodes.lossWarning,
+    failureDetection: {
+      preset: region.failureDetection.setting.preset,
+      waitingFor: region.failureDetection.waitingFor,
+    },
     backupStore: region.backups.isConfigured ? region.backups.current : null,
     snapshotsWarning: region.backups.warning ?? null,
     snapshotsProblem:

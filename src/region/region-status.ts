@@ -3,6 +3,7 @@ import type { ClusterWait } from '../cluster/reconcile/cluster-waits.ts'
 import type { EndpointType } from '../gateway/endpoint-name.ts'
 import type { NamesStatus } from '../gateway/published-names.ts'
 import type { ExternalStatus } from '../host/interface/client-operations.ts'
+import type { Preset } from '../instance/failure-detection/timeouts.ts'
 import type { SpaceLevel } from '../protocol/calls.ts'
 import type { CopyCount } from '../protocol/group.ts'
 import type { ServerlessCapacity } from '../records/clusters/descriptions.ts'
@@ -175,6 +176,8 @@ export interface RegionStatus {
   readonly copiesWarning: string | null
   /** The hosts whose loss would stop writes or lose data now; null when there are none, and on a single host. */
   readonly hostLossWarning: string | null
+  /** Missing if the region runs a version without presets. `waitingFor` is null unless it is still changing to the preset. */
+  readonly failureDetection?: { readonly preset: Preset; readonly waitingFor: string | null }
   /** Where all changes are backed up continuously; null when no place was chosen. */
   readonly backupStore: string | null
   /** Why snapshots may be lost together with the databases; null when they are on another disk. */

@@ -7,7 +7,7 @@
 import { once } from 'node:events'
 import { chmodSync } from 'node:fs'
 import { AWS_SERVICES } from '../api/aws-services.ts'
-import { type ApiListenAddress, ApiServer } from '../api/server.ts'
+import { ApiServer } from '../api/server.ts'
 import { shouldRun } from '../cluster/decisions/key-problem.ts'
 import { moveBalancer } from '../cluster/endpoints/custom-endpoints.ts'
 import { EndpointPublisher } from '../cluster/endpoints/endpoint-publisher.ts'
@@ -29,9 +29,10 @@ import type { EndpointNamespace } from '../gateway/endpoint-name.ts'
 import { runExportProcess } from '../host/export-process.ts'
 import { type Home, memberLogGroups } from '../host/home/home.ts'
 import { Hosts } from '../host/hosts.ts'
-import { Machines, type MachinesOptions } from '../host/machines.ts'
+import { Machines } from '../host/machines.ts'
 import { readMembership } from '../host/peers/membership.ts'
 import type { RemoteAgent } from '../host/remote/remote-agent.ts'
+import { readHostStage } from '../instance/failure-detection/host-stage.ts'
 import { ActivityDelivery } from '../jobs/activity/activity-delivery.ts'
 import { configuredTarget } from '../jobs/activity/configured-target.ts'
 import { BackupStores, configuredStore } from '../jobs/snapshots/backup-stores.ts'
@@ -54,20 +55,21 @@ import { apiCertificate } from './api-certificate.ts'
 import { chooseCopies, keepsSpare } from './copies.ts'
 import { DatabaseServers } from './database-servers.ts'
 import { EndpointHosts } from './endpoint-hosts.ts'
+import { FailureDetection } from './failure-detection.ts'
 import { GlobalEndpoints } from './global-endpoints.ts'
 import { measureHosts } from './host-figures.ts'
 import { HostUpdates } from './host-updates.ts'
 import { IamLogins } from './iam-logins.ts'
 import { LoginListener } from './login-listener.ts'
 import { agentWithBarrier, registryWithBarrier, targetWithBarrier } from './managers/barriers.ts'
-import type { ControlReplica } from './managers/control-replica.ts'
 import { MissedSettings } from './missed-settings.ts'
 import { PairedLinks } from './pairing/paired-links.ts'
 import { Pairing } from './pairing/pairing.ts'
 import { PastServers } from './past-servers.ts'
 import { RegionInspector } from './region-inspector.ts'
 import { RegionMaintenance } from './region-maintenance.ts'
-import { type NameSettings, regionNamespace } from './region-names.ts'
+import { regionNamespace } from './region-names.ts'
+import type { RegionOptions } from './region-options.ts'
 import { RegionPauses } from './region-pauses.ts'
 import { RegionSecrets } from './region-secrets.ts'
 import { RegionStorage } from './region-storage.ts'
@@ -75,31 +77,6 @@ import { followerStarter } from './secondaries/follower-process.ts'
 import { serveSqlRequests } from './sql-services.ts'
 import { ZONES } from './storage-layout.ts'
 import type { StorageZones } from './storage-zones.ts'
-
-export interface RegionOptions {
-  readonly home: Home
-  /** How many copies storage keeps in a new home; undefined: six. */
-  readonly copies: CopyCount | undefined
-  /** NAME=NUMBER, for storage nodes. */
-  readonly nodeSettings: readonly string[]
-  /** Memory for each engine; undefined: its class decides. */
-  readonly memoryMib: number | undefined
-  /** The client of this host's agent. The region does not own the agent's process (`host/agent-process.ts`). */
-  readonly agent: RemoteAgent
-  /** The folder with the data of all databases; undefined: it is in volumes (`host/data-place.ts`). */
-  readonly databases?: string | undefined
-  /** The machines of a region with several hosts; undefined: only that of `agent`. */
-  readonly machines?: MachinesOptions
-  /** Machines that run the instances of a benchmark, apart from those of the storage. */
-  readonly instanceMachines?: Machines
-  readonly names: NameSettings
-  /** Where the API listens. */
-  readonly api: ApiListenAddress
-  /** Keeps the decisions of the active manager in etcd; undefined on a single host. It has restored the home's state. */
-  readonly replica?: ControlReplica | undefined
-  /** Takes messages for users. */
-  readonly say: (line: string) => void
-}
 
 /** Clusters whose KMS does not answer in time start later. All others wait for it. */
 const KEY_ANSWER_MS_MAX = 3000
@@ -117,6 +94,7 @@ export class Region {
   readonly fleet: Fleet
   readonly machines: Machines
   readonly hosts: Hosts
+  readonly failureDetection: FailureDetection
   readonly zones: StorageZones
   readonly storageNodes: RegionStorage
   readonly control: RegionControl
@@ -174,14 +152,19 @@ export class Region {
       ...members,
       connect: (...machine) => agentWithBarrier(connect(...machine), barrier),
     })
+    const ownStage = readHostStage(home.root)
+    const detection = new FailureDetection({ database, machines, ownStage, hasLeases: replica !== undefined, say })
+    this.failureDetection = detection
     const pastMachines = new Map<string, string>()
     const hosts = new Hosts({
       machines: options.instanceMachines ?? machines,
       machineOf: (name) => store.machineOf(name) ?? pastMachines.get(name),
+      checkStart: (machine) => detection.checkStart(machine),
       say,
     })
     // The only host's agent is being restarted, or stalls: a failover would not help.
-    const observer = new InstanceObserver(hosts, () => machines.list().length === 1 && agent.isQuiet)
+    const missesReports = (): boolean => machines.list().length === 1 && agent.isQuiet
+    const observer = new InstanceObserver(hosts, missesReports, () => detection.timeouts)
     const fleet = openFleet(registry)
     const { volumes } = fleet
     const storageNodes = new RegionStorage({ registry, fleet, machines, copies, settings: nodeSettings, say })
@@ -338,6 +321,7 @@ export class Region {
     await this.#prepareHost()
     if (this.#stopped.signal.aborted) return
     this.hostUpdates?.start()
+    this.failureDetection.start(this.#stopped.signal)
     try {
       await this.control.checkKeys(KEY_ANSWER_MS_MAX)
     } catch (error) {

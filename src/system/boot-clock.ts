@@ -29,18 +29,23 @@ export function bootTimeMs(): number {
   return Number(time.view.getBigInt64(0, true)) * 1000 + Number(time.view.getBigInt64(8, true)) / 1e6
 }
 
+function createKillTimer(): bigint {
+  const event = new NativeBytes(EVENT_BYTES)
+  const id = new NativeBytes(Int32Array.BYTES_PER_ELEMENT)
+  event.view.setInt32(SIGNAL_AT, constants.signals.SIGKILL, true)
+  call('timer_create', CLOCK_BOOTTIME, event.address, id.address)
+  return BigInt(id.view.getInt32(0, true))
+}
+
 /** A timer with which the kernel kills this process, also while the process is blocked or stopped. */
 export class KillTimer {
-  readonly #id: bigint
+  readonly id: bigint
   /** `struct itimerspec`: an interval, which stays 0, and the time. */
   readonly #setting = new NativeBytes(2 * TIME_BYTES)
 
-  constructor() {
-    const event = new NativeBytes(EVENT_BYTES)
-    const id = new NativeBytes(Int32Array.BYTES_PER_ELEMENT)
-    event.view.setInt32(SIGNAL_AT, constants.signals.SIGKILL, true)
-    call('timer_create', CLOCK_BOOTTIME, event.address, id.address)
-    this.#id = BigInt(id.view.getInt32(0, true))
+  /** @param id that of a timer which another thread has created */
+  constructor(id = createKillTimer()) {
+    this.id = id
   }
 
   /** Replaces the earlier time. @param atMs as `bootTimeMs` */
@@ -48,7 +53,7 @@ export class KillTimer {
     const { view, address } = this.#setting
     view.setBigInt64(TIME_BYTES, BigInt(Math.floor(atMs / 1000)), true)
     view.setBigInt64(TIME_BYTES + 8, BigInt(Math.floor((atMs % 1000) * 1e6)), true)
-    call('timer_settime', this.#id, TIMER_ABSTIME, address)
+    call('timer_settime', this.id, TIMER_ABSTIME, address)
   }
 
   cancel(): void {

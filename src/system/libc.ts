@@ -36,6 +36,7 @@ export const libc = ffi.dlopen('libc.so.6', {
   write: { return: 'i32', arguments: ['i32', 'pointer', 'u64'] },
   // Memory
   malloc_trim: { return: 'i32', arguments: ['u64'] },
+  memfd_create: { return: 'i32', arguments: ['pointer', 'u32'] },
   // Files and mounts
   close: { return: 'i32', arguments: ['i32'] },
   dup2: { return: 'i32', arguments: ['i32', 'i32'] },

@@ -10,16 +10,19 @@ import {
   seenInstance,
 } from '../../../test/cluster-records.ts'
 import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
+import { TIMEOUTS } from '../../instance/failure-detection/timeouts.ts'
 import { describeInstance, instanceStatus } from '../resource-descriptions.ts'
 import { topologyOf } from '../topology.ts'
-import { isAvailable, SILENT_MS_MAX } from './availability.ts'
+import { isAvailable } from './availability.ts'
 import { readerToPromote } from './cluster-plan.ts'
+
+const { instanceSilentMs } = TIMEOUTS.dedicated
 
 const NOW_MS = 1_000_000
 const reader = instanceRecord('demo-2')
 const seen = (change: Partial<ObservedInstance> = {}): ObservedInstance =>
   seenInstance(reportOf('demo-2', { lagMs: 5 }), { reportedAtMs: NOW_MS, ...change })
-const silent = seen({ reportedAtMs: NOW_MS - SILENT_MS_MAX - 1 })
+const silent = seen({ reportedAtMs: NOW_MS - instanceSilentMs - 1 })
 
 describe('an instance is available', () => {
   const available = (...each: readonly ObservedInstance[]) => isAvailable(reader, observationOf(each, NOW_MS))
@@ -35,7 +38,7 @@ describe('an instance is available', () => {
     assert.equal(isAvailable({ ...reader, stage: 'deleting' }, observationOf([seen()], NOW_MS)), false)
   })
   it('only while it reports', () => {
-    assert.equal(available(seen({ reportedAtMs: NOW_MS - SILENT_MS_MAX })), true)
+    assert.equal(available(seen({ reportedAtMs: NOW_MS - instanceSilentMs })), true)
     assert.equal(available(silent), false)
   })
   it('when only the control plane was frozen', () =>

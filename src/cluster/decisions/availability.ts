@@ -2,7 +2,9 @@
  * The only definition of "available". The plan, the API, endpoints, the topology that SQL shows, and commands that wait for
  * an instance all use it, so that none of them counts on an instance that another one has given up. Pure.
  */
+
 import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
+import type { Timeouts } from '../../instance/failure-detection/timeouts.ts'
 import type { InstanceRecord } from '../../records/clusters/cluster-records.ts'
 
 /** The control plane's knowledge of running instances at one moment. All times are of the same monotonic clock. */
@@ -14,16 +16,19 @@ export interface Observation {
   readonly watchingSinceMs: number
   /** The time since which a write quorum of storage has answered the control plane; null: it does not answer, or was not asked. */
   readonly storageAnswersSinceMs: number | null
+  /** The limits of the region's failure detection. */
+  readonly timeouts: Timeouts
 }
-
-/** Instances report at least once a second. After this time without a report, the instance or its host is stalled. */
-export const SILENT_MS_MAX = 3000
 
 /** How long an instance has not reported, although the control plane would have received it. */
 export const silentMs = (
   { reportedAtMs }: ObservedInstance,
   { nowMs, watchingSinceMs }: Pick<Observation, 'nowMs' | 'watchingSinceMs'>,
 ): number => nowMs - Math.max(reportedAtMs, watchingSinceMs)
+
+/** Whether the reports of an instance are overdue, because it or its host is stalled. */
+export const isSilent = (seen: ObservedInstance, observation: Observation): boolean =>
+  silentMs(seen, observation) > observation.timeouts.instanceSilentMs
 
 /** Whether the instance's desired run accepts connections, and has said so recently. */
 export function isAvailable(
@@ -36,6 +41,6 @@ export function isAvailable(
     seen?.run === run &&
     seen.phase === 'running' &&
     seen.report?.state === 'available' &&
-    silentMs(seen, observation) <= SILENT_MS_MAX
+    !isSilent(seen, observation)
   )
 }

@@ -10,9 +10,12 @@ import {
   seenInstance,
 } from '../../../test/cluster-records.ts'
 import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
+import { TIMEOUTS } from '../../instance/failure-detection/timeouts.ts'
 import type { InstanceReport } from '../../instance/messages/instance-report.ts'
 import { FOLLOW_EVERY_MS } from './follow-order.ts'
-import { BUSY_HOST_MS_MAX, HUNG_MS_MAX, LONE_WRITER_HUNG_MS_MAX } from './instance-health.ts'
+import { BUSY_HOST_MS_MAX } from './instance-health.ts'
+
+const { loneWriterHungMs, writerHungMs } = TIMEOUTS.dedicated
 
 const NOW_MS = 1_000_000
 const NAMES = ['demo-1', 'demo-2', 'demo-3', 'demo-4']
@@ -36,16 +39,16 @@ describe('on an overloaded host', () => {
   it('a writer gets more time to answer while its readers are late too, but not unlimited time', () => {
     const isReplaced = (writerMs: number, readerMs: number): boolean =>
       plan({ answeredMsAgo: writerMs }, { answeredMsAgo: readerMs }).some((step) => step.do === 'decide')
-    assert.deepEqual([isReplaced(HUNG_MS_MAX + 1, 1000), isReplaced(HUNG_MS_MAX + 1, 3000)], [true, false])
-    assert(isReplaced(HUNG_MS_MAX + 1501, 3000))
-    assert(isReplaced(HUNG_MS_MAX + BUSY_HOST_MS_MAX + 1, 15_000))
+    assert.deepEqual([isReplaced(writerHungMs + 1, 1000), isReplaced(writerHungMs + 1, 3000)], [true, false])
+    assert(isReplaced(writerHungMs + 1501, 3000))
+    assert(isReplaced(writerHungMs + BUSY_HOST_MS_MAX + 1, 15_000))
   })
 
   it('a new writer gets as much time for its first answer as one without readers', () => {
     const isReplaced = (sinceMs: number): boolean =>
       plan({ answeredMsAgo: 60_000 }, {}, { availableSinceMs: NOW_MS - sinceMs }).some((step) => step.do === 'decide')
     assert.deepEqual(
-      [isReplaced(HUNG_MS_MAX + 1), isReplaced(LONE_WRITER_HUNG_MS_MAX), isReplaced(LONE_WRITER_HUNG_MS_MAX + 1)],
+      [isReplaced(writerHungMs + 1), isReplaced(loneWriterHungMs), isReplaced(loneWriterHungMs + 1)],
       [false, false, true],
     )
   })

@@ -14,20 +14,15 @@ import {
 import { EVENTS, event, index } from '../../../test/model-events.ts'
 import fc from '../../../test/properties.ts'
 import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
+import { TIMEOUTS } from '../../instance/failure-detection/timeouts.ts'
 import type { InstanceReport } from '../../instance/messages/instance-report.ts'
 import type { InstanceRecord } from '../../records/clusters/cluster-records.ts'
-import { SILENT_MS_MAX } from './availability.ts'
 import { FENCED_PAUSE_MS, primaryAddress, restartPauseMs, stalledReaders } from './cluster-plan.ts'
 import type { ClusterState } from './cluster-state.ts'
-import {
-  HUNG_MS_MAX,
-  LONE_WRITER_HUNG_MS_MAX,
-  READER_HUNG_MS_MAX,
-  START_HUNG_MS_MAX,
-  START_SILENT_MS_MAX,
-  STORAGE_UNREACHABLE_MS_MAX,
-} from './instance-health.ts'
 import { STRANDED_MS_MAX } from './stranded-readers.ts'
+
+const { instanceSilentMs, loneWriterHungMs, readerHungMs, startHungMs, storageUnreachableMs, writerHungMs } =
+  TIMEOUTS.dedicated
 
 const NOW_MS = 1_000_000
 const PRIMARY = { host: '127.20.0.1', port: PORT }
@@ -82,21 +77,21 @@ describe('the writer is replaced', () => {
       'it was killed',
     ]))
   it('when it has not reported for too long', () => {
-    assert.deepEqual(failoverTo({ seen: [writerSays({}, ago(SILENT_MS_MAX))] }), undefined)
-    assert.equal(failoverTo({ seen: [writerSays({}, ago(SILENT_MS_MAX + 1))] })?.[0], 'demo-2')
+    assert.deepEqual(failoverTo({ seen: [writerSays({}, ago(instanceSilentMs))] }), undefined)
+    assert.equal(failoverTo({ seen: [writerSays({}, ago(instanceSilentMs + 1))] })?.[0], 'demo-2')
   })
   it('when it has not reported since it was started, after a longer time', () => {
     const silent = (ms: number) => ({ seen: [writerSays({}, { report: null, ...ago(ms) })] })
-    assert.equal(failoverTo(silent(START_SILENT_MS_MAX)), undefined)
-    assert.equal(failoverTo(silent(START_SILENT_MS_MAX + 1))?.[0], 'demo-2')
+    assert.equal(failoverTo(silent(startHungMs)), undefined)
+    assert.equal(failoverTo(silent(startHungMs + 1))?.[0], 'demo-2')
   })
   it('when its engine does not answer', () => {
-    assert.equal(failoverTo({ seen: [writerSays({ answeredMsAgo: HUNG_MS_MAX })] }), undefined)
-    assert.match(failoverTo({ seen: [writerSays({ answeredMsAgo: HUNG_MS_MAX + 1 })] })?.[1] ?? '', /not answered/)
+    assert.equal(failoverTo({ seen: [writerSays({ answeredMsAgo: writerHungMs })] }), undefined)
+    assert.match(failoverTo({ seen: [writerSays({ answeredMsAgo: writerHungMs + 1 })] })?.[1] ?? '', /not answered/)
   })
   it('not when its engine could not answer, as its file server was replaced or the whole host was frozen', () => {
     const available = (availableSinceMs: number) => writerSays({ answeredMsAgo: 60_000 }, { availableSinceMs })
-    const recently = NOW_MS - HUNG_MS_MAX
+    const recently = NOW_MS - writerHungMs
     assert.deepEqual(plan({ seen: [available(recently)] }), [])
     assert.deepEqual(plan({ seen: [available(0)], watchingSinceMs: recently }), [])
     assert.equal(failoverTo({ seen: [available(0)], watchingSinceMs: recently - 1 })?.[0], 'demo-2')
@@ -106,12 +101,12 @@ describe('the writer is replaced', () => {
       seen: [writerSays({ storage: 'waiting', answeredMsAgo: 60_000 }, { waitingSinceMs: NOW_MS - ms })],
       storageAnswersSinceMs: answersMs === null ? null : NOW_MS - answersMs,
     })
-    assert.equal(failoverTo(waiting(STORAGE_UNREACHABLE_MS_MAX, 60_000)), undefined)
-    assert.equal(failoverTo(waiting(STORAGE_UNREACHABLE_MS_MAX + 1, 60_000))?.[1], 'it cannot reach its storage')
+    assert.equal(failoverTo(waiting(storageUnreachableMs, 60_000)), undefined)
+    assert.equal(failoverTo(waiting(storageUnreachableMs + 1, 60_000))?.[1], 'it cannot reach its storage')
     // The control plane cannot reach the storage either, so a failover would not help.
     assert.deepEqual(plan(waiting(60_000, null)), [])
     // The storage is back, and the writer will notice soon.
-    assert.deepEqual(plan(waiting(60_000, STORAGE_UNREACHABLE_MS_MAX)), [])
+    assert.deepEqual(plan(waiting(60_000, storageUnreachableMs)), [])
   })
   it('when it is being deleted', () => {
     const instances = [instanceRecord('demo-1', { stage: 'deleting' }), ...three.slice(1)]
@@ -119,8 +114,8 @@ describe('the writer is replaced', () => {
   })
   it('not when the control plane was frozen', () => {
     const seen = [writerSays({}, ago(60_000))]
-    assert.deepEqual(plan({ seen, watchingSinceMs: NOW_MS - SILENT_MS_MAX }), [])
-    assert.equal(plan({ seen, watchingSinceMs: NOW_MS - SILENT_MS_MAX - 1 })[0]?.do, 'decide')
+    assert.deepEqual(plan({ seen, watchingSinceMs: NOW_MS - instanceSilentMs }), [])
+    assert.equal(plan({ seen, watchingSinceMs: NOW_MS - instanceSilentMs - 1 })[0]?.do, 'decide')
   })
   it('not while its engine recovers in place, or its file server is being replaced', () => {
     for (const state of ['recovering', 'replacing', 'starting', 'opening'] as const)
@@ -129,8 +124,8 @@ describe('the writer is replaced', () => {
   it('when it hangs before it is available', () => {
     for (const state of ['opening', 'starting', 'recovering', 'replacing'] as const) {
       const quiet = (answeredMsAgo: number) => ({ seen: [writerSays({ state, answeredMsAgo })] })
-      assert.deepEqual(plan(quiet(START_HUNG_MS_MAX)), [])
-      assert.match(failoverTo(quiet(START_HUNG_MS_MAX + 1))?.[1] ?? '', /^it is \w+, and has not answered/)
+      assert.deepEqual(plan(quiet(startHungMs)), [])
+      assert.match(failoverTo(quiet(startHungMs + 1))?.[1] ?? '', /^it is \w+, and has not answered/)
       const waiting = writerSays({ state, answeredMsAgo: 600_000, storage: 'waiting' })
       assert.deepEqual(plan({ seen: [waiting] }), [])
     }
@@ -148,7 +143,7 @@ describe('the writer is replaced', () => {
     for (const unable of [
       readerSays('demo-3', { state: 'starting' }),
       readerSays('demo-3', { run: 7 }),
-      readerSays('demo-3', {}, ago(SILENT_MS_MAX + 1)),
+      readerSays('demo-3', {}, ago(instanceSilentMs + 1)),
       readerSays('demo-3', {}, { phase: 'gone' }),
     ])
       assert.equal(failoverTo({ instances: tiers, seen: [gone, unable] })?.[0], 'demo-2')
@@ -187,8 +182,8 @@ describe('a writer without a reader to promote', () => {
   })
   it('is restarted when it hangs, later than it would be replaced', () => {
     for (const hung of [(ms: number) => writerSays({ answeredMsAgo: ms }), (ms: number) => writerSays({}, ago(ms))]) {
-      assert.deepEqual(alone(hung(LONE_WRITER_HUNG_MS_MAX)), [])
-      assert.equal(isRestart(alone(hung(LONE_WRITER_HUNG_MS_MAX + 1))), true)
+      assert.deepEqual(alone(hung(loneWriterHungMs)), [])
+      assert.equal(isRestart(alone(hung(loneWriterHungMs + 1))), true)
     }
   })
 })
@@ -215,8 +210,8 @@ describe('an instance', () => {
     ]))
   it('that was adopted gets time for its first report', () => {
     const adopted = (name: string, ms: number) => seenInstance(reportOf(name), { run: null, report: null, ...ago(ms) })
-    for (const name of ['demo-1', 'demo-2']) assert.deepEqual(plan({ seen: [adopted(name, SILENT_MS_MAX)] }), [])
-    assert.deepEqual(plan({ seen: [adopted('demo-2', SILENT_MS_MAX + 1)] }), [
+    for (const name of ['demo-1', 'demo-2']) assert.deepEqual(plan({ seen: [adopted(name, instanceSilentMs)] }), [])
+    assert.deepEqual(plan({ seen: [adopted('demo-2', instanceSilentMs + 1)] }), [
       { do: 'end', instance: 'demo-2', how: 'kill' },
     ])
   })
@@ -229,13 +224,13 @@ describe('an instance', () => {
   it('is restarted as a reader when it asks for that, or hangs', () => {
     for (const seen of [
       readerSays('demo-2', { rebuild: 'its overlay is full' }),
-      readerSays('demo-2', { answeredMsAgo: READER_HUNG_MS_MAX + 1 }),
-      readerSays('demo-2', {}, ago(SILENT_MS_MAX + 1)),
+      readerSays('demo-2', { answeredMsAgo: readerHungMs + 1 }),
+      readerSays('demo-2', {}, ago(instanceSilentMs + 1)),
     ]) {
       const [step] = plan({ seen: [seen] })
       assert(step?.do === 'decide' && step.decision.kind === 'restart' && step.decision.reason === 'rebuilt')
     }
-    assert.deepEqual(plan({ seen: [readerSays('demo-2', { answeredMsAgo: READER_HUNG_MS_MAX })] }), [])
+    assert.deepEqual(plan({ seen: [readerSays('demo-2', { answeredMsAgo: readerHungMs })] }), [])
   })
   it('is restarted as a reader when it can never catch up with its writer', () => {
     const seen = [writerSays({ position: '0/5000' }), readerSays('demo-2', { position: '0/4000', streaming: false })]

@@ -21,7 +21,7 @@ import type { ObservedInstance } from '../../host/interface/observed-instance.ts
 import type { Address } from '../../instance/messages/settings-file.ts'
 import type { InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import { sameRefusals } from '../parameters/parameter-refusals.ts'
-import { isAvailable, type Observation, SILENT_MS_MAX, silentMs } from './availability.ts'
+import { isAvailable, isSilent, type Observation } from './availability.ts'
 import { currentBacktrack, isRetiring, planBacktrack } from './backtrack.ts'
 import { memoryBytesOf } from './capacity-target.ts'
 import type { ClusterState, DesiredState } from './cluster-state.ts'
@@ -37,7 +37,7 @@ import { planPause } from './pause.ts'
 import { decide, doNothing, EARLIER_VOLUME_RETIRED, type Plan, waitFor } from './plan-steps.ts'
 import { type Candidate, choosePromotion } from './promotion.ts'
 import { planSecondaryWait } from './secondary.ts'
-import { START_FAILURES_MAX } from './start-failures.ts'
+import { countedStarts, START_FAILURES_MAX, wasInterrupted } from './start-failures.ts'
 import { isStranded, type StalledReader, stalledReader, versionProblem } from './stranded-readers.ts'
 import { isConverting, planUpgrade, planUpgradeWait } from './upgrade.ts'
 
@@ -100,10 +100,10 @@ export function readerToPromote(state: DesiredState & Observation): Candidate | 
 /** Whether a writer can stop cleanly: the failover would have to wait for one that does not answer. */
 export const canHandOver = (seen: ObservedInstance | undefined, observation: Observation): boolean =>
   seen?.phase === 'running' &&
-  silentMs(seen, observation) <= SILENT_MS_MAX &&
+  !isSilent(seen, observation) &&
   seen.report?.state === 'available' &&
   seen.report.storage === 'ok' &&
-  (seen.report.answeredMsAgo ?? 0) <= SILENT_MS_MAX
+  (seen.report.answeredMsAgo ?? 0) <= observation.timeouts.instanceSilentMs
 
 function planFailover(state: ClusterState, why: string, inOrder = false): ClusterPlan | undefined {
   const to = readerToPromote(state)?.name
@@ -118,9 +118,11 @@ export function planRestart(instance: InstanceRecord, seen: ObservedInstance, st
   const { cluster, nowMs } = state
   // The instances of a DSQL cluster end for reasons that a new start removes, so only failed starts count.
   const failures = cluster.dsql === undefined ? (state.failures.get(name) ?? 1) : run - availableRun
-  const pauseMs = seen.report?.state === 'fenced' ? FENCED_PAUSE_MS : restartPauseMs(failures, run - availableRun)
+  const pauseMs = seen.report?.state === 'fenced' ? FENCED_PAUSE_MS : restartPauseMs(failures, countedStarts(instance))
   if (nowMs - seen.reportedAtMs < pauseMs) return waitForRestart(name)
-  return decide({ kind: 'restart', instance: name, reason: 'failed', why: seen.reason ?? 'it ended', ending: 'kill' })
+  const why = seen.reason ?? 'it ended'
+  const error = !wasInterrupted(seen) && { isError: true }
+  return decide({ kind: 'restart', instance: name, reason: 'failed', why, ending: 'kill', ...error })
 }
 
 /** Plans for a cluster whose writer is missing, or is being deleted. */
@@ -238,7 +240,7 @@ function isHandingOver(state: ClusterState): boolean {
   const { failover } = cluster
   const from = failover?.inOrder ? instances.find(({ name }) => name === failover.from) : undefined
   const seen = from && state.seen.get(from.name)
-  return seen?.phase === 'running' && seen.run !== from?.run && silentMs(seen, state) <= SILENT_MS_MAX
+  return seen?.phase === 'running' && seen.run !== from?.run && !isSilent(seen, state)
 }
 
 /** Plans what a running instance needs whatever its role. @returns undefined for the desired run, if nothing is to be recorded */
@@ -249,7 +251,7 @@ export function planRun(
 ): ClusterPlan | undefined {
   const { name, run, ending, wasAvailable, availableRun, refusedParameters = [] } = instance
   // It was adopted, and will report its run soon.
-  if (seen.run === null && silentMs(seen, state) <= SILENT_MS_MAX) return waitFor(`${name} to report its state`)
+  if (seen.run === null && !isSilent(seen, state)) return waitFor(`${name} to report its state`)
   if (seen.run !== run) return [{ do: 'end', instance: name, how: ending }]
   const refused = seen.report?.refusedParameters ?? null
   if (refused !== null && !sameRefusals(refused, refusedParameters))

@@ -10,6 +10,7 @@ import { afterDsqlDecision, type DsqlDecision } from './dsql-health.ts'
 import { afterGroupDecision, type GroupDecision } from './group-decision.ts'
 import { afterPauseDecision, type PauseDecision } from './pause.ts'
 import { afterSecondaryDecision, type SecondaryDecision } from './secondary.ts'
+import { interrupt } from './start-failures.ts'
 import { afterUpgradeDecision, type UpgradeDecision } from './upgrade.ts'
 
 export type Decision =
@@ -36,6 +37,8 @@ export type Decision =
       readonly reason: StartReason
       readonly why: string
       readonly ending: StopMode
+      /** Whether the run has ended with an error that the next one may have too. Only such runs lead to the status `failed`. */
+      readonly isError?: boolean
     }
   /** An instance is available for the first time. */
   | { readonly kind: 'first-available'; readonly instance: string }
@@ -101,8 +104,8 @@ function failOver(
     },
     // The roles of both change, and a process keeps its role as long as it lives.
     instances: instances.map((each) => {
-      if (each.name === to) return nextRun(each, 'failover', 'kill')
-      return each.name === cluster.writer ? nextRun(each, 'failover', inOrder ? 'hand-over' : 'kill') : each
+      if (each.name === to) return nextRun(interrupt(each), 'failover', 'kill')
+      return each.name === cluster.writer ? nextRun(interrupt(each), 'failover', inOrder ? 'hand-over' : 'kill') : each
     }),
   }
 }
@@ -127,11 +130,15 @@ function rename({ cluster, instances }: DesiredState, from: string, to: string):
 }
 
 function markAvailable(state: DesiredState, name: string, nowMs: number): DesiredState {
-  const { cluster, instances } = changeInstance(state, name, ({ hasNewClass: _, failure: __, ...each }) => ({
-    ...each,
-    wasAvailable: true,
-    availableRun: each.run,
-  }))
+  const { cluster, instances } = changeInstance(
+    state,
+    name,
+    ({ hasNewClass: _, failure: __, interruptedStarts: ___, ...each }) => ({
+      ...each,
+      wasAvailable: true,
+      availableRun: each.run,
+    }),
+  )
   const { dataSinceMs = nowMs, hasOldPassword: _, heldWriterAddress: __, ...rest } = cluster
   return { cluster: roleOf(cluster, name) === 'writer' ? { ...rest, hasData: true, dataSinceMs } : cluster, instances }
 }
@@ -145,8 +152,11 @@ export function stateAfter(state: DesiredState, decision: Decision, nowMs: numbe
     case 'failover-completed':
       return { cluster: { ...cluster, failover: null }, instances }
     case 'restart': {
-      const { instance, reason, ending, why } = decision
-      return changeInstance(state, instance, (each) => ({ ...nextRun(each, reason, ending), failure: why }))
+      const { instance, reason, ending, why, isError } = decision
+      return changeInstance(state, instance, (each) => ({
+        ...nextRun(isError ? each : interrupt(each), reason, ending),
+        failure: why,
+      }))
     }
     case 'parameters-refused':
       return changeInstance(state, decision.instance, ({ refusedParameters: _, ...each }) =>
@@ -161,7 +171,11 @@ export function stateAfter(state: DesiredState, decision: Decision, nowMs: numbe
       const { instance, machine, address } = decision
       // A run belongs to one machine. A start that was due anyway keeps its reason.
       const reasonOf = ({ run, availableRun, reason }: InstanceRecord) => (run === availableRun ? 'moved' : reason)
-      return changeInstance(state, instance, (each) => ({ ...nextRun(each, reasonOf(each), 'kill'), machine, address }))
+      return changeInstance(state, instance, (each) => ({
+        ...nextRun(interrupt(each), reasonOf(each), 'kill'),
+        machine,
+        address,
+      }))
     }
     case 'removed':
       return { cluster, instances: instances.filter(({ name }) => name !== decision.instance) }

@@ -10,10 +10,12 @@ import {
   seenInstance,
 } from '../../../test/cluster-records.ts'
 import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
+import { TIMEOUTS } from '../../instance/failure-detection/timeouts.ts'
 import type { InstanceReport } from '../../instance/messages/instance-report.ts'
-import { SILENT_MS_MAX } from './availability.ts'
 import { canHandOver } from './cluster-plan.ts'
 import { stateAfter } from './decision.ts'
+
+const { instanceSilentMs } = TIMEOUTS.dedicated
 
 const NOW_MS = 1_000_000
 const START = { do: 'start', instance: 'demo-2' }
@@ -38,8 +40,8 @@ describe('a writer that hands over', () => {
 
   it('does not delay the new writer once it no longer reports', () => {
     const silentFor = (ms: number) => steps(writer({}, { reportedAtMs: NOW_MS - ms }), true)
-    assert.equal(silentFor(SILENT_MS_MAX).length, 1)
-    assert.deepEqual(silentFor(SILENT_MS_MAX + 1)[1], START)
+    assert.equal(silentFor(instanceSilentMs).length, 1)
+    assert.deepEqual(silentFor(instanceSilentMs + 1)[1], START)
   })
 
   it('is killed without delaying the new writer when it could not stop cleanly', () =>
@@ -48,10 +50,14 @@ describe('a writer that hands over', () => {
   it('must answer, and reach its storage', () => {
     const can = (seen: ObservedInstance | undefined) => canHandOver(seen, observationOf([], NOW_MS))
     assert.equal(can(writer()), true)
-    for (const report of [{ storage: 'waiting' }, { state: 'starting' }, { answeredMsAgo: SILENT_MS_MAX + 1 }] as const)
+    for (const report of [
+      { storage: 'waiting' },
+      { state: 'starting' },
+      { answeredMsAgo: instanceSilentMs + 1 },
+    ] as const)
       assert.equal(can(writer(report)), false)
     assert.equal(can(writer({}, { phase: 'gone' })), false)
-    assert.equal(can(writer({}, { reportedAtMs: NOW_MS - SILENT_MS_MAX - 1 })), false)
+    assert.equal(can(writer({}, { reportedAtMs: NOW_MS - instanceSilentMs - 1 })), false)
     assert.equal(can(undefined), false)
   })
 })

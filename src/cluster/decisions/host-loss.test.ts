@@ -4,9 +4,11 @@ import { Random } from '../../../sim/random.ts'
 import { ClusterModel, SETTLED_MS_MAX } from '../../../test/cluster-model.ts'
 import { EVENTS, event, index } from '../../../test/model-events.ts'
 import fc from '../../../test/properties.ts'
-import { SILENT_AFTER_MS } from '../../host/interface/host-agent.ts'
+import { TIMEOUTS } from '../../instance/failure-detection/timeouts.ts'
 import { machineOf } from '../../records/clusters/cluster-records.ts'
 import { RETURN_MS_MAX } from './instance-moves.ts'
+
+const { hostSilentMs } = TIMEOUTS.dedicated
 
 const ZONES = ['a', 'b', 'c']
 const LOSSES = ['agent', 'network', 'power'] as const
@@ -41,7 +43,7 @@ describe('a writer whose host is lost', () => {
     it(`is replaced as soon as the host is silent, and returns as a reader (${how})`, () =>
       withCluster(2, ZONES, (model) => {
         model.loseHost('host-1', how)
-        assert(model.advanceUntil(() => model.cluster?.writer === 'demo-2', SILENT_AFTER_MS + 200) !== undefined)
+        assert(model.advanceUntil(() => model.cluster?.writer === 'demo-2', hostSilentMs + 200) !== undefined)
         assert(model.advanceUntil(writesElsewhere(model), 3000) !== undefined)
         model.restoreHost('host-1')
         settle(model)
@@ -53,14 +55,14 @@ describe('a writer whose host is lost', () => {
       model.killControl()
       model.loseHost('host-1', 'power')
       model.startControl()
-      assert(model.advanceUntil(() => model.cluster?.writer === 'demo-2', SILENT_AFTER_MS + 1300) !== undefined)
+      assert(model.advanceUntil(() => model.cluster?.writer === 'demo-2', hostSilentMs + 1300) !== undefined)
     }))
 
   it('starts on another machine with a new address if it has no reader, and stays there', () =>
     withCluster(1, ZONES, (model) => {
       const address = model.instances[0]?.address
       model.loseHost('host-1', 'network')
-      assert(model.advanceUntil(writesElsewhere(model), SILENT_AFTER_MS + 3000) !== undefined)
+      assert(model.advanceUntil(writesElsewhere(model), hostSilentMs + 3000) !== undefined)
       assert.notEqual(model.instances[0]?.address, address)
       model.restoreHost('host-1')
       model.advance(60_000)

@@ -2,7 +2,6 @@
  * When the host of an instance counts as lost. A silent host may still run its instances, and it may be the control plane that
  * is cut off. Pure.
  */
-import { SILENT_AFTER_MS } from '../../host/interface/host-agent.ts'
 import type { ObservedMachine } from '../../host/interface/observed-machine.ts'
 import { type InstanceRecord, machineOf } from '../../records/clusters/cluster-records.ts'
 import type { ClusterState } from './cluster-state.ts'
@@ -20,10 +19,10 @@ export type HostState =
  * Whether at least half of all machines have answered since one fell silent. A control plane that was cut off gets its
  * connections back one by one, so these machines must also have been answering for some time.
  */
-function isLossConfirmed(silent: ObservedMachine, { machines, nowMs }: ClusterState): boolean {
+function isLossConfirmed(silent: ObservedMachine, { machines, nowMs, timeouts }: ClusterState): boolean {
   const witnesses = machines.filter(
     ({ contact, sinceMs, answeredAtMs }) =>
-      contact === 'answers' && answeredAtMs >= silent.sinceMs && nowMs - sinceMs >= SILENT_AFTER_MS,
+      contact === 'answers' && answeredAtMs >= silent.sinceMs && nowMs - sinceMs >= timeouts.hostSilentMs,
   )
   return 2 * witnesses.length >= machines.length
 }

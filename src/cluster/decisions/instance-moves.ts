@@ -19,7 +19,7 @@ import { type HostState, hostOf, lossReason } from './host-loss.ts'
 import { shouldRun } from './key-problem.ts'
 import { destinations } from './placement.ts'
 import { doNothing, type Move, type Plan, waitFor } from './plan-steps.ts'
-import { failsToStart } from './start-failures.ts'
+import { isStuck } from './start-failures.ts'
 
 /** Readers wait this long for a lost host, which is enough for a restart of the machine or a short outage of the network. */
 export const RETURN_MS_MAX = 60_000
@@ -88,7 +88,7 @@ export function nextToMove(state: ClusterState): Move | undefined {
     each.renamingTo !== undefined ||
     (each.name === cluster.writer
       ? !isAvailable(each, state)
-      : hostOf(each, state).is === 'answering' && !isAvailable(each, state) && !failsToStart(each))
+      : hostOf(each, state).is === 'answering' && !isAvailable(each, state) && !isStuck(each))
   if (instances.some(isChanging)) return undefined
   const next =
     moves.find(({ move }) => move.instance !== cluster.writer) ??

@@ -2,7 +2,7 @@
 import { engineNamed } from '../../engine/engines.ts'
 import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import type { InstanceStateName } from '../../instance/messages/instance-state.ts'
-import { SILENT_MS_MAX, silentMs } from './availability.ts'
+import { isSilent } from './availability.ts'
 import type { ClusterState } from './cluster-state.ts'
 import { doNothing, type Plan, waitFor } from './plan-steps.ts'
 import { drainingReader } from './reader-renewal.ts'
@@ -32,10 +32,10 @@ export function planWaiting(seen: ObservedInstance, state: ClusterState): Plan<n
   const { name, report } = seen
   const { cluster, stalled } = state
   const log = engineNamed(cluster.engine).files.logName
-  if (report === null || silentMs(seen, state) > SILENT_MS_MAX) return waitFor(`${name} to report its state`)
+  if (report === null || isSilent(seen, state)) return waitFor(`${name} to report its state`)
   if (report.storage === 'waiting') return waitFor(`a quorum of storage nodes to answer ${name}`)
   if (report.state !== 'available') return waitFor(`${name} to ${nextEvent(report.state, log)}`)
-  if ((report.answeredMsAgo ?? 0) > SILENT_MS_MAX) return waitFor(`the engine of ${name} to answer`)
+  if ((report.answeredMsAgo ?? 0) > state.timeouts.instanceSilentMs) return waitFor(`the engine of ${name} to answer`)
   if (name === cluster.writer) return doNothing('it is available')
   if (report.rebuild !== null)
     return drainingReader(state) === name

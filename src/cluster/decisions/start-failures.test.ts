@@ -12,12 +12,14 @@ import {
 } from '../../../test/cluster-records.ts'
 import type { RefusedParameter } from '../../engine/interface/parameter-definition.ts'
 import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
+import { TIMEOUTS } from '../../instance/failure-detection/timeouts.ts'
+import type { InstanceReport } from '../../instance/messages/instance-report.ts'
 import type { InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import { eventText } from '../../records/events/event-catalog.ts'
 import { eventsOfDecision } from '../events/decision-events.ts'
 import { describeInstance, instanceStatus } from '../resource-descriptions.ts'
 import { restartPauseMs } from './cluster-plan.ts'
-import type { ClusterState } from './cluster-state.ts'
+import type { ClusterState, DesiredState } from './cluster-state.ts'
 import { stateAfter } from './decision.ts'
 
 const cluster = clusterRecord()
@@ -78,6 +80,59 @@ describe('an instance that does not start', () => {
     assert.deepEqual(describeInstance(cluster, failed, observationOf([]), options).problems, [
       { type: 'start', message: 'The engine does not start: the disk is gone.' },
     ])
+  })
+})
+
+describe('an instance whose start is slow', () => {
+  const created = instanceRecord('demo-1', { wasAvailable: false, availableRun: 0 })
+  const starting = ({ run }: InstanceRecord, more: Partial<InstanceReport> = {}) =>
+    reportOf('demo-1', { role: 'writer', run, state: 'starting', ...more })
+
+  /** @returns the instance in its next run */
+  function restarted(instance: InstanceRecord, seen: ObservedInstance): InstanceRecord {
+    const [step] = plannedSteps(stateOf(instance, seen, 1e9))
+    assert(step?.do === 'decide' && step.decision.kind === 'restart')
+    const [next] = stateAfter({ cluster, instances: [instance] }, step.decision, 0).instances as [InstanceRecord]
+    assert.deepEqual(
+      eventsOfDecision(step.decision, cluster, [instance]).map(({ kind }) => kind),
+      ['instanceRecovering'],
+    )
+    return next
+  }
+
+  it('gets more time than one that runs, and twice as much after each interruption', () => {
+    const { startHungMs } = TIMEOUTS.dedicated
+    let instance = created
+    for (const limitMs of [startHungMs, 2 * startHungMs, 4 * startHungMs]) {
+      const seen = seenInstance(starting(instance))
+      assert.deepEqual(plannedSteps(stateOf(instance, seen, limitMs)), [])
+      assert.equal(plannedSteps(stateOf(instance, seen, limitMs + 1))[0]?.do, 'decide')
+      instance = restarted(instance, seen)
+    }
+  })
+
+  const ENDS: Record<string, (instance: InstanceRecord) => ObservedInstance> = {
+    'does not report': (instance) => seenInstance(starting(instance)),
+    'loses its lease': (instance) =>
+      seenInstance(starting(instance, { state: 'failed', isTransient: true }), { phase: 'gone', reason: 'no quorum' }),
+    'is killed by the kernel': (instance) =>
+      seenInstance(starting(instance), { phase: 'gone', reason: 'it was ended by SIGKILL' }),
+    'is fenced': (instance) => seenInstance(starting(instance, { state: 'fenced' }), { phase: 'gone' }),
+  }
+  for (const [what, end] of Object.entries(ENDS)) {
+    it(`never becomes \`failed\` because it ${what}, but after errors`, () => {
+      let instance = created
+      for (let runs = 0; runs < 10; runs++) instance = restarted(instance, end(instance))
+      assert.deepEqual(failingRuns(instance, 4), [...Array(3).fill('creating creating'), 'failed failed'])
+    })
+  }
+
+  it('does not count failovers and moves as failed starts', () => {
+    let state: DesiredState = { cluster, instances: [created] }
+    const moved = { kind: 'moved', instance: 'demo-1', machine: 'host-1', address: '', why: '', isLost: true } as const
+    for (const decision of [moved, { kind: 'failover', to: 'demo-1', why: '' } as const, moved, moved])
+      state = stateAfter(state, decision, 0)
+    assert.deepEqual(failingRuns(state.instances[0]!, 4), [...Array(3).fill('creating creating'), 'failed failed'])
   })
 })
 

@@ -11,6 +11,7 @@ import {
   VERSION,
 } from '../../../test/cluster-records.ts'
 import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
+import { TIMEOUTS } from '../../instance/failure-detection/timeouts.ts'
 import type { InstanceReport } from '../../instance/messages/instance-report.ts'
 import { sourceOf } from '../../jobs/snapshots/snapshot-source.ts'
 import type { VolumeId } from '../../protocol/lsn.ts'
@@ -18,8 +19,9 @@ import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
 import { clusterStatus, instanceStatus } from '../resource-descriptions.ts'
 import type { DesiredState } from './cluster-state.ts'
 import { stateAfter } from './decision.ts'
-import { START_HUNG_MS_MAX } from './instance-health.ts'
 import { START_FAILURES_MAX } from './start-failures.ts'
+
+const { startHungMs } = TIMEOUTS.dedicated
 
 const NOW_MS = 1_000_000
 const NEXT = '17.12'
@@ -140,11 +142,7 @@ describe('an upgrade to another major version', () => {
     assert(writer !== undefined)
     const failures = [
       [converting, gone(converter({ state: 'failed', reason: 'pg_upgrade failed' })), /^pg_upgrade failed$/],
-      [
-        converting,
-        converter({ state: 'preparing', answeredMsAgo: START_HUNG_MS_MAX + 1 }),
-        /has failed: it is preparing/,
-      ],
+      [converting, converter({ state: 'preparing', answeredMsAgo: startHungMs + 1 }), /has failed: it is preparing/],
       [{ ...converting, instances: [{ ...writer, run: 3 }, ...readers] }, converter(), /was restarted or deleted$/],
       [{ ...converting, instances: readers }, converter(), /was restarted or deleted$/],
     ] as const

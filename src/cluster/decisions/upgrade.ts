@@ -39,7 +39,7 @@ import { failureOf } from './instance-health.ts'
 import { waitForHost } from './instance-moves.ts'
 import { shouldRun } from './key-problem.ts'
 import { decide, doNothing, EARLIER_VOLUME_RETIRED, type Plan, waitFor } from './plan-steps.ts'
-import { failsToStart } from './start-failures.ts'
+import { isStuck } from './start-failures.ts'
 
 export type UpgradeDecision =
   /** A cluster that was restored into a later version has a writer. */
@@ -225,7 +225,7 @@ function planRestarted(state: ClusterState, from: string | undefined): UpgradePl
   const writer = state.cluster.secondary === undefined ? writerOf(state) : state.instances[0]
   if (state.instances.length === 0 || (writer !== undefined && isAvailable(writer, state)))
     return decide({ kind: 'upgrade-completed' })
-  if (writer === undefined || !failsToStart(writer))
+  if (writer === undefined || !isStuck(writer))
     return state.cluster.wanted === 'stopped' ? doNothing('it is stopped') : waitFor(WRITER_STARTED)
   // The new major version has started before, without clients. Now it fails as any instance can fail.
   return from === undefined

@@ -4,6 +4,7 @@ import { clusterRecord, instanceRecord, NAMES } from '../../../test/cluster-reco
 import { FakeRegion } from '../../../test/fake-region.ts'
 import { until } from '../../../test/waiting.ts'
 import type { Endpoint } from '../../gateway/endpoint.ts'
+import { TIMEOUTS } from '../../instance/failure-detection/timeouts.ts'
 import { ControlStore } from '../../records/clusters/control-store.ts'
 import { createNetworkTables } from '../../records/network/network.ts'
 import { TopologyUpdates } from '../topology.ts'
@@ -40,7 +41,13 @@ function manyClusters(context: TestContext) {
   const control: EndpointPublisherOptions['control'] = {
     ...{ store, region: NAMES.region, account: '123456789012', zones: ['a'] },
     observer: {
-      observe: () => ({ nowMs: performance.now(), seen: new Map(), watchingSinceMs: 0, storageAnswersSinceMs: null }),
+      observe: () => ({
+        nowMs: performance.now(),
+        seen: new Map(),
+        watchingSinceMs: 0,
+        timeouts: TIMEOUTS.dedicated,
+        storageAnswersSinceMs: null,
+      }),
     },
     onChange: (listener) => {
       listeners.add(listener)

@@ -26,7 +26,14 @@ describe('the events of a decision', () => {
     ]))
 
   it('an instance that fails repeatedly: reported once', () => {
-    const again: Decision = { kind: 'restart', instance: 'demo-1', reason: 'failed', why: 'it ended', ending: 'kill' }
+    const again: Decision = {
+      kind: 'restart',
+      instance: 'demo-1',
+      reason: 'failed',
+      why: 'it ended',
+      ending: 'kill',
+      isError: true,
+    }
     const after = (failures: number) => kinds(again, instance({ run: 10 + failures, availableRun: 10 }))
     assert.deepEqual([3, 4, 5].map(after), [
       ['instanceRecovering'],

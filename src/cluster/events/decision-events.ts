@@ -11,7 +11,7 @@ import type { Decision } from '../decisions/decision.ts'
 import type { DsqlDecision } from '../decisions/dsql-health.ts'
 import type { GroupDecision } from '../decisions/group-decision.ts'
 import { isKeyLost } from '../decisions/key-problem.ts'
-import { failedStatus, START_FAILURES_MAX } from '../decisions/start-failures.ts'
+import { countedStarts, failedStatus, START_FAILURES_MAX } from '../decisions/start-failures.ts'
 import { refusalsText } from '../parameters/parameter-refusals.ts'
 
 /** The event when an instance is available again, by the reason why it was started. */
@@ -45,13 +45,13 @@ function failoverEvent(to: string, { name, failover }: ClusterRecord, find: Find
 }
 
 function restartEvents(
-  { instance: name, reason, why }: Decision & { readonly kind: 'restart' },
+  { instance: name, reason, why, isError }: Decision & { readonly kind: 'restart' },
   instance: InstanceRecord | undefined,
 ): readonly DecisionEvent[] {
   if (reason !== 'failed' && reason !== 'rebuilt') return []
   const recovering = { kind: 'instanceRecovering', of: 'db', name } as const
   // Reported once, when the instance gets its failed status.
-  if (instance === undefined || instance.run - instance.availableRun !== START_FAILURES_MAX + 1) return [recovering]
+  if (instance === undefined || !isError || countedStarts(instance) !== START_FAILURES_MAX + 1) return [recovering]
   const state = failedStatus(instance)
   const kind = state === 'failed' ? 'instanceFailed' : 'instanceIncompatible'
   return [{ kind, of: 'db', name, details: { state, message: why } }, recovering]

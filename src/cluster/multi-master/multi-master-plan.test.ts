@@ -5,12 +5,14 @@ import { clusterRecord, clusterStateOf, instanceRecord, reportOf, seenInstance }
 import { GroupModel } from '../../../test/group-model.ts'
 import fc from '../../../test/properties.ts'
 import type { GroupReport } from '../../engine/interface/writer-group.ts'
+import { TIMEOUTS } from '../../instance/failure-detection/timeouts.ts'
 import { readGroupReport } from '../../instance/messages/group-messages.ts'
 import type { VolumeId } from '../../protocol/lsn.ts'
 import { NEW_GROUP } from '../../records/clusters/writer-group.ts'
-import { SILENT_MS_MAX } from '../decisions/availability.ts'
 import { FAILED_JOINS_MAX } from './group-plan.ts'
 import { planMultiMaster } from './multi-master-plan.ts'
+
+const { instanceSilentMs } = TIMEOUTS.dedicated
 
 describe('the plan of a multi-master cluster, with late orders and reports, kills, silence, purges and deletions', () => {
   it('founds one group at a time, with all acknowledged commits, gives turns to a sole writer, and brings all members back', () => {
@@ -50,7 +52,7 @@ describe('the decision about two members', () => {
       data: { is: 'joined' as const, volume: (i + 1) as VolumeId },
     }))
     const cluster = clusterRecord({ engine: 'aurora-mysql', group: { ...NEW_GROUP, version, founder, members } })
-    const nowMs = SILENT_MS_MAX + 1
+    const nowMs = instanceSilentMs + 1
     const seen = instances.map(({ name }, i) => {
       const group = readGroupReport({ server: 'ab'[i], state: 'outside', ...reports[i] })
       return seenInstance(reportOf(name, { group }), { reportedAtMs: i === 1 && isSecondSilent ? 0 : nowMs })

@@ -2,7 +2,7 @@
 import type { GroupReport } from '../../engine/interface/writer-group.ts'
 import type { InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import { type GroupMember, memberOf, volumeOfMember } from '../../records/clusters/writer-group.ts'
-import { SILENT_MS_MAX, silentMs } from '../decisions/availability.ts'
+import { isSilent } from '../decisions/availability.ts'
 import type { ClusterState } from '../decisions/cluster-state.ts'
 import { hostOf } from '../decisions/host-loss.ts'
 
@@ -36,7 +36,7 @@ export function writersOf(state: ClusterState): readonly Writer[] {
     if (seen?.phase !== 'running') return [{ ...writer, isKnown: true, hasProcess: false }]
     // A process that was adopted has no run until it reports. One that was just started has had no order.
     if (seen.report === null) return [{ ...writer, isKnown: seen.run !== null }]
-    if (silentMs(seen, state) > SILENT_MS_MAX) return [writer]
+    if (isSilent(seen, state)) return [writer]
     const obeys = seen.run === instance.run && seen.report.state !== 'stopping'
     return [{ ...writer, isKnown: true, report: seen.report.group ?? null, obeys }]
   })

@@ -49,3 +49,9 @@ export class ClusterWaits {
 /** `12 s for demo-2 to open the volume` */
 export const waitText = ({ for: what, waitedMs, problem }: ClusterWait): string =>
   `${Math.floor(waitedMs / 1000)} s for ${what}${problem === null ? '' : ` (the last attempt failed: ${problem})`}`
+
+/** Says why a cluster's writer is not available. @returns undefined if the cluster waits for nothing */
+export function notOpenText(cluster: string, writer: string, waits: readonly ClusterWait[]): string | undefined {
+  const wait = waits.find((each) => each.for.split(/[ ,]/).includes(writer)) ?? waits[0]
+  return wait && `cluster ${cluster} is not open: waiting ${waitText(wait)}`
+}

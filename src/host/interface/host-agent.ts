@@ -8,6 +8,7 @@
 
 import type { VersionChange } from '../../engine/interface/engine.ts'
 import type { FrontEndReport } from '../../gateway/front-end-messages.ts'
+import type { Stage } from '../../instance/failure-detection/timeouts.ts'
 import type { InstanceCommand } from '../../instance/messages/instance-command.ts'
 import type { InstanceSettingsFile } from '../../instance/messages/settings-file.ts'
 import type { NodeFault } from '../../storage/zone/node-faults.ts'
@@ -118,6 +119,8 @@ export interface HostOperations extends AdviceOperations, ClientOperations, Insi
   }
   /** Restarts the member of etcd if it still accepts a removed host. Responds when the earlier process has exited: whether there was one. */
   renewEtcdTrust: { takes: Empty; answers: boolean }
+  /** Answers when all processes of the host use the stage. Agents of earlier versions lack this operation. */
+  setFailureDetection: { takes: { readonly stage: Stage }; answers: null }
   /** Answers with what the host has on its disk, which a restore of etcd compares with its records. */
   readInventory: {
     takes: Empty
@@ -198,9 +201,6 @@ export type HostOperation = keyof HostOperations
 export type Takes<O extends HostOperation> = HostOperations[O]['takes']
 export type Answers<O extends HostOperation> = HostOperations[O]['answers']
 
-/** Long enough for a restart of an agent or a relay, and for a busy machine. */
-export const SILENT_AFTER_MS = 3000
-
 export type HostEvent =
   /** The whole state, for a listener that has just subscribed or connected again. */
   | {
@@ -210,7 +210,7 @@ export type HostEvent =
       /** The addresses that instances and load balancers can have on this host. */
       readonly addresses: readonly string[]
     }
-  /** The agent has not answered for `SILENT_AFTER_MS`. A `state` event follows when it answers again. */
+  /** The agent has not answered for `hostSilentMs`. A `state` event follows when it answers again. */
   | { readonly event: 'silent' }
   | { readonly event: 'instance'; readonly instance: ObservedInstance }
   | { readonly event: 'instance-removed'; readonly name: string }

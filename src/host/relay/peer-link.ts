@@ -16,8 +16,6 @@ import { PeerError, type PeerTarget } from '../peers/peer-protocol.ts'
 import { SocketSet } from './socket-set.ts'
 
 export const BEAT_MS = 500
-/** 5 s. Beats are counted instead of time, so that a relay that was suspended itself blames no other host. */
-const MISSED_BEATS_MAX = 10
 const RECONNECT_PAUSE_MS = 250
 /** A handshake takes each relay some milliseconds. Thousands at once would delay the messages of storage for seconds. */
 const SESSION_HANDSHAKES_MAX = 16
@@ -39,7 +37,9 @@ export class PeerLink {
   /** Sessions that wait for their handshake, oldest first. */
   readonly #waiting: (() => void)[] = []
   #handshakes = 0
-  #missedBeats = 0
+  /** Counted in beats, so that a relay that was suspended itself blames no other host. */
+  #silentMs = 0
+  #isLost = false
   #refusal: string | undefined
 
   constructor(machine: Machine, dependencies: PeerLinkDependencies) {
@@ -50,7 +50,7 @@ export class PeerLink {
 
   /** Whether the host's heartbeats are missing. */
   get isLost(): boolean {
-    return this.#missedBeats > MISSED_BEATS_MAX
+    return this.#isLost
   }
 
   /** The reason why the host keeps refusing this one. */
@@ -106,13 +106,16 @@ export class PeerLink {
 
   #onBeat(): void {
     if (this.isLost) this.#dependencies.log(`${this.machine.name} answers again`)
-    this.#missedBeats = 0
+    this.#silentMs = 0
+    this.#isLost = false
   }
 
   /** Sends a beat and counts the host's. To be called every `BEAT_MS`. */
-  beat(): void {
+  beat(silentMsMax: number): void {
     this.#heartbeats.write('\n')
-    if (this.#missedBeats++ !== MISSED_BEATS_MAX) return
+    this.#silentMs += BEAT_MS
+    if (this.#isLost || this.#silentMs <= silentMsMax) return
+    this.#isLost = true
     this.#dependencies.log(`${this.machine.name} does not answer: its connections are closed`)
     this.#heartbeats.reset()
     this.relayed.reset()

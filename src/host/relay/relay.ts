@@ -2,9 +2,11 @@
  * The relay of a host. It listens in place of the storage nodes and instances of other hosts, and passes each connection to
  * the relay there (`peer-server.ts`), so that drivers, nodes and engines use the same addresses on every host.
  */
+
 import type { Socket } from 'node:net'
 import { Listener } from '../../gateway/listener.ts'
 import { isSameAddress } from '../../gateway/socket-address.ts'
+import { hostTimeouts } from '../../instance/failure-detection/host-stage.ts'
 import { isLocalClient } from '../../system/client-address.ts'
 import { socketOf } from '../../system/socket.ts'
 import { resetConnection } from '../../system/tcp-options.ts'
@@ -46,7 +48,8 @@ export class Relay {
   readonly #links = new Map<string, PeerLink>()
   readonly #routes = new Map<RouteKey, OpenRoute>()
   readonly #timer = setInterval(() => {
-    for (const link of this.#links.values()) link.beat()
+    const { peerSilentMs } = hostTimeouts(this.#home.root)
+    for (const link of this.#links.values()) link.beat(peerSilentMs)
   }, BEAT_MS)
   readonly #renewalTimer = setInterval(() => void this.renewIfDue(), RENEWAL_CHECK_MS)
   readonly #renewal: { problem: string | null } = { problem: null }

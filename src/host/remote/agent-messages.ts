@@ -3,7 +3,7 @@
  *
  * 1. Both ends send a greeting. The agent continues with a `state` event, or with a refusal and the end of the connection.
  * 2. After `state` the client sends numbered requests. The agent sends an answer to each, and events.
- * 3. Both ends send an empty line with each heartbeat, and close a connection that was silent for `SILENT_AFTER_MS`.
+ * 3. Both ends send an empty line with each heartbeat, and close a connection that was silent for too long (`hostSilentMs`, `requestLeaseMs`).
  */
 import { UserError } from '../../system/user-error.ts'
 import type { HostOperation, Takes } from '../interface/host-agent.ts'

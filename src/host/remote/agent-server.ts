@@ -1,10 +1,12 @@
 /** Serves a host agent on a Unix socket, to processes of the same user. `agent-messages.ts` describes the protocol. */
+
 import type { Server, Socket } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
+import { TIMEOUTS } from '../../instance/failure-detection/timeouts.ts'
 import { parseLine } from '../../system/control-socket.ts'
 import { onHeartbeat } from '../../system/heartbeat.ts'
 import { sendLine, serveLines } from '../../system/json-line-server.ts'
-import { type HostAgent, SILENT_AFTER_MS } from '../interface/host-agent.ts'
+import type { HostAgent } from '../interface/host-agent.ts'
 import {
   AGENT_PROTOCOL,
   type AgentMessage,
@@ -23,11 +25,12 @@ export interface AgentServerOptions {
   readonly socket: string
   /** The file with the highest term of a manager. */
   readonly termFile: string
+  /** Returns the time after which a silent connection is closed. */
+  readonly silentAfterMs?: () => number
   /** Tests announce other versions, and use other limits. */
   readonly protocol?: number
   readonly clientsMax?: number
   readonly lineCharsMax?: number
-  readonly silentAfterMs?: number
 }
 
 /** A host has a manager and a few processes of its own. Above the limit the oldest client is disconnected. */
@@ -46,7 +49,7 @@ const send = ({ socket }: Client, message: AgentMessage): void => sendLine(socke
 export class AgentServer {
   readonly #agent: HostAgent
   readonly #protocol: number
-  readonly #silentAfterMs: number
+  readonly #silentAfterMs: () => number
   readonly #term: HighestTerm
   readonly #clients = new Set<Client>()
   #server: Server | undefined
@@ -55,7 +58,7 @@ export class AgentServer {
   private constructor(agent: HostAgent, options: AgentServerOptions) {
     this.#agent = agent
     this.#protocol = options.protocol ?? AGENT_PROTOCOL
-    this.#silentAfterMs = options.silentAfterMs ?? SILENT_AFTER_MS
+    this.#silentAfterMs = options.silentAfterMs ?? (() => TIMEOUTS.dedicated.requestLeaseMs)
     this.#term = new HighestTerm(options.termFile)
   }
 
@@ -88,7 +91,7 @@ export class AgentServer {
    * @returns whether the connection is open
    */
   #checkOpen({ socket, heardAtMs }: Client): boolean {
-    if (performance.now() - heardAtMs > this.#silentAfterMs) socket.destroy()
+    if (performance.now() - heardAtMs > this.#silentAfterMs()) socket.destroy()
     return socket.writable
   }
 

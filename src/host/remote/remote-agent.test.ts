@@ -86,12 +86,16 @@ function hostFor(t: TestContext) {
     socket,
     async serve(options: Partial<AgentServerOptions> = {}, agent = new ScriptedAgent()) {
       const termFile = join(folder, 'term')
-      const server = await AgentServer.listen(agent, { socket, termFile, silentAfterMs: NEVER_MS, ...options })
+      const server = await AgentServer.listen(agent, { socket, termFile, silentAfterMs: () => NEVER_MS, ...options })
       cleaning.defer(() => server.close())
       return { agent, server }
     },
     connect(options: Partial<RemoteAgentOptions> = {}) {
-      const remote = new RemoteAgent({ connect: () => connectLocally(socket), silentAfterMs: NEVER_MS, ...options })
+      const remote = new RemoteAgent({
+        connect: () => connectLocally(socket),
+        silentAfterMs: () => NEVER_MS,
+        ...options,
+      })
       cleaning.defer(() => remote.close())
       const events: HostEvent[] = []
       remote.subscribe((event) => events.push(event))
@@ -193,7 +197,7 @@ describe('an agent in another process', () => {
 describe('an agent is silent', { concurrency: true }, () => {
   it('when it was never reached: requests fail until it answers', async (t) => {
     const host = hostFor(t)
-    const { remote, events, reaches } = host.connect({ silentAfterMs: 1000 })
+    const { remote, events, reaches } = host.connect({ silentAfterMs: () => 1000 })
     await assert.rejects(remote.request('endInstances', {}), AgentUnreachable)
     assert.deepEqual(events, [{ event: 'silent' }])
     await assert.rejects(remote.request('withdrawEndpoints', {}), AgentUnreachable)
@@ -220,7 +224,7 @@ describe('an agent is silent', { concurrency: true }, () => {
       socket.on('data', (bytes) => isCut || stream.push(bytes))
       return stream
     }
-    const { remote, reaches } = host.connect({ connect, silentAfterMs: 1000 })
+    const { remote, reaches } = host.connect({ connect, silentAfterMs: () => 1000 })
     await reaches('state')
     isCut = true
     await assert.rejects(remote.request('endInstances', {}), AgentUnreachable)
@@ -235,7 +239,7 @@ describe('after a process was suspended', () => {
   it('the client does not take the agent for silent', async (t) => {
     const host = hostFor(t)
     await host.serve()
-    const { remote, events, reaches } = host.connect({ silentAfterMs: 1000 })
+    const { remote, events, reaches } = host.connect({ silentAfterMs: () => 1000 })
     await reaches('state')
     stall(1600)
     await pause(10)
@@ -245,7 +249,7 @@ describe('after a process was suspended', () => {
 
   it('the agent does not carry out a request of that time', async (t) => {
     const host = hostFor(t)
-    const { agent } = await host.serve({ silentAfterMs: 300 })
+    const { agent } = await host.serve({ silentAfterMs: () => 300 })
     const { client, closed } = host.open()
     await once(client, 'data')
     client.write(`${GREETING}{"id":1,"operation":"endInstances","argument":{}}\n`)
@@ -316,7 +320,7 @@ describe('the agent closes a connection', () => {
 
   it('on which nothing arrives', async (t) => {
     const host = hostFor(t)
-    await host.serve({ silentAfterMs: 100 })
+    await host.serve({ silentAfterMs: () => 100 })
     await host.open().closed
   })
 })

@@ -7,19 +7,14 @@
  * Requests wait while it is connecting. Those without an answer are sent again on the next connection, so every operation must be
  * safe to repeat. While the agent is silent, requests fail, and the latest state stays known and grows old.
  */
+
 import { randomUUID } from 'node:crypto'
 import type { Duplex } from 'node:stream'
+import { TIMEOUTS } from '../../instance/failure-detection/timeouts.ts'
 import { parseLine } from '../../system/control-socket.ts'
 import { HEARTBEAT_MS, onHeartbeat } from '../../system/heartbeat.ts'
 import { onLines } from '../../system/local-stream.ts'
-import {
-  type Answers,
-  type HostAgent,
-  type HostEvent,
-  type HostOperation,
-  SILENT_AFTER_MS,
-  type Takes,
-} from '../interface/host-agent.ts'
+import type { Answers, HostAgent, HostEvent, HostOperation, Takes } from '../interface/host-agent.ts'
 import {
   AGENT_PROTOCOL,
   type AgentMessage,
@@ -44,7 +39,8 @@ export interface RemoteAgentOptions {
   readonly onRefused?: (refusal: Refusal) => void
   /** Closes the client. */
   readonly signal?: AbortSignal
-  readonly silentAfterMs?: number
+  /** Returns the time without a response after which the agent counts as silent. */
+  readonly silentAfterMs?: () => number
   /** Tests announce other versions. */
   readonly protocol?: number
 }
@@ -138,7 +134,7 @@ export class RemoteAgent implements HostAgent {
   }
 
   #onHeartbeat(): void {
-    const { silentAfterMs = SILENT_AFTER_MS } = this.#options
+    const silentAfterMs = this.#options.silentAfterMs?.() ?? TIMEOUTS.dedicated.hostSilentMs
     const connection = this.#connection
     if (connection !== undefined) {
       connection.silentMs += HEARTBEAT_MS

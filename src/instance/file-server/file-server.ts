@@ -28,7 +28,8 @@ import {
   HELD_FILES_LEFT_FORMAT,
   parseFilesLeft,
 } from '../files/volume-files.ts'
-import type { StorageState } from '../messages/instance-state.ts'
+import { isTransient, type StorageState } from '../messages/instance-state.ts'
+import type { LeaseRenewal } from '../messages/lease-messages.ts'
 import { type FileServerSettings, parseFileServerSettings } from '../messages/server-command.ts'
 import {
   type FileServerCommand,
@@ -77,6 +78,8 @@ export class FileServer {
   #copies: LogCopies | undefined
   #head: HeadView | undefined
   #renewals: LeaseRenewals | undefined
+  /** The folder of the nodes' sockets. */
+  #sockets: string | undefined
   #watch: StorageWatch | undefined
   #storage: StorageState = 'ok'
   #timer: NodeJS.Timeout | undefined
@@ -116,10 +119,17 @@ export class FileServer {
       const settings = parseFileServerSettings(turn.settings)
       // Files that the previous file server opened without the cache are still open.
       const cachesPages = settings.cachesPages && before?.format !== FILES_LEFT_FORMAT
+      const onRenewal = (lease: LeaseRenewal): void => void this.#send({ lease })
+      this.#renewals = new LeaseRenewals({
+        settings,
+        onRenewal,
+        onFenced: () => this.#endFenced(),
+        onError: this.#onError,
+      })
+      if (settings.hasLease) this.#renewals.prepare()
       const { files } = await this.#open(settings, turn, before, cachesPages)
-      this.#setLease(settings.hasLease)
       // The volume may have been opened again since this process opened it.
-      await Promise.race([this.#renewals?.first, asked.promise])
+      await Promise.race([this.#setLease(settings.hasLease), asked.promise])
       this.#isServing = true
       this.#report()
       await this.#kept.serving()
@@ -172,6 +182,7 @@ export class FileServer {
       })
     const rules = await engineNamed(engine).files.rules()
     const fleet = openFleet(await openRegistry(registryPath))
+    this.#sockets = fleet.dependencies.registry.sockets
     const open = role === 'writer' ? openWriter : openReader
     const served = await open({
       rules,
@@ -217,23 +228,15 @@ export class FileServer {
   #execute(command: FileServerCommand): void {
     if ('ahead' in command) this.#served?.readAhead()
     else if ('head' in command) void this.#head?.answer(command.head).then((head) => this.#send({ head }))
-    else if ('hasLease' in command) this.#setLease(command.hasLease)
+    else if ('hasLease' in command) void this.#setLease(command.hasLease)
     else if ('addedCacheBytes' in command) this.#cache?.limitAdded(command.addedCacheBytes)
     else this.#copies?.request(command.walFrom ?? undefined)
   }
 
-  #setLease(hasLease: boolean): void {
-    if (!hasLease) {
-      this.#renewals?.stop()
-      this.#renewals = undefined
-      return
-    }
-    this.#renewals ??= new LeaseRenewals({
-      served: this.#served!,
-      onRenewal: (lease) => void this.#send({ lease }),
-      onFenced: () => this.#endFenced(),
-      onError: this.#onError,
-    })
+  /** Resolves when the instance has a lease, or needs none. */
+  async #setLease(hasLease: boolean): Promise<void> {
+    if (!hasLease) this.#renewals?.stop()
+    else if (!this.#renewals?.isOn) await this.#renewals?.start(this.#served!, this.#sockets)
   }
 
   // -------------------------------------------------------------- reports
@@ -246,7 +249,7 @@ export class FileServer {
     this.#reportedAtMs = performance.now()
     const { figures, overlayBytes, rebuild, rebuildWhen } = this.#served ?? INITIAL_REPORT
     const copied = { oldestWal: this.#copies?.oldest ?? null, logCopies: this.#copies?.count ?? 0 }
-    const hasLease = this.#renewals !== undefined
+    const hasLease = this.#renewals?.isOn ?? false
     const cache = this.#cache?.report ?? null
     void this.#send({
       report: { storage: this.#storage, figures, overlayBytes, rebuild, rebuildWhen, ...copied, hasLease, cache },
@@ -314,7 +317,7 @@ export class FileServer {
     if (!this.#isWanted && error instanceof VolumeError && error.code === 'Closed') return 0
     if (error instanceof VolumeError && error.code === 'Fenced') this.#endFenced()
     this.#onError('the file server has failed', error)
-    await this.#send({ failed: messageOf(error) })
+    await this.#send({ failed: messageOf(error), isTransient: isTransient(error) })
     return 1
   }
 

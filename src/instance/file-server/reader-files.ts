@@ -8,6 +8,7 @@
  * reader is restarted with a view at the current durable point. It is unavailable for some seconds and loses its sessions; if
  * possible, the control plane waits until there are none.
  */
+
 import { readdirSync, statfsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -15,6 +16,7 @@ import type { RestoringView } from '../../backup/snapshots/restoring-view.ts'
 import { StoreError } from '../../backup/stores/store-error.ts'
 import { FileSystem } from '../../filesystem/file-system.ts'
 import { VolumeError } from '../../protocol/errors.ts'
+import type { LeaseTerms } from '../../protocol/lease-terms.ts'
 import { type Lsn, lsn } from '../../protocol/lsn.ts'
 import { OverlayStore } from '../../volume/reading/overlay-store.ts'
 import { type LeaseHolder, readerLease, type StorageLease } from '../../volume/reading/storage-lease.ts'
@@ -204,9 +206,9 @@ class ReaderFiles implements ServedFiles {
     return this.#budget.level === 'full' || this.#isRestored ? 'in-turn' : 'without-sessions'
   }
 
-  createLease(holder: LeaseHolder): Promise<StorageLease> {
+  createLease(holder: LeaseHolder, terms: LeaseTerms): Promise<StorageLease> {
     const { served, view } = this.#parts
-    return readerLease(served.fleet.dependencies, served.volume, view.readPoint, holder)
+    return readerLease(served.fleet.dependencies, served.volume, view.readPoint, holder, terms)
   }
 
   readAhead(): void {

@@ -2,6 +2,7 @@
 
 import type { CacheUse } from '../../engine/interface/engine-memory.ts'
 import type { FileRules } from '../../engine/interface/file-rules.ts'
+import type { LeaseTerms } from '../../protocol/lease-terms.ts'
 import type { Lsn, VolumeId } from '../../protocol/lsn.ts'
 import type { LeaseHolder, StorageLease } from '../../volume/reading/storage-lease.ts'
 import type { Fleet } from '../../volume/tcp-fleet.ts'
@@ -23,7 +24,7 @@ export interface ServedFiles {
   readonly rebuildWhen: RebuildWhen
   readonly opening?: LeaseRenewal['opening']
   /** @throws VolumeError */
-  createLease(holder: LeaseHolder): Promise<StorageLease>
+  createLease(holder: LeaseHolder, terms: LeaseTerms): Promise<StorageLease>
   /** Starts to read, in the background, what a recovery of the engine will need. */
   readAhead(): void
   readonly cacheUse: CacheUse

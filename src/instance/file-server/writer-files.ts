@@ -55,7 +55,7 @@ export async function openWriter(served: ServedVolume): Promise<ServedFiles> {
     rebuild: null,
     rebuildWhen: 'at-once',
     opening,
-    createLease: (holder) => writerLease(fleet.dependencies, writer, holder),
+    createLease: (holder, terms) => writerLease(fleet.dependencies, writer, holder, terms),
     readAhead: () => readAhead(rules, attached.files, cacheBytes),
     get cacheUse() {
       return writer.cacheUse

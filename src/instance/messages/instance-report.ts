@@ -37,6 +37,10 @@ export interface InstanceReport {
   readonly serverPid: number | null
   /** Why the instance is recovering or has failed. */
   readonly reason: string | null
+  /** Whether it has failed for a reason that passes without the user. */
+  readonly isTransient?: boolean
+  /** Whether it follows the region's preset for failure detection. false: it is of an earlier version. */
+  readonly hasPresets?: boolean
   readonly replacements: Replacements
   /** The volume's; null until it is open. A reader's `vdl` is the LSN of its view. */
   readonly epoch: number | null
@@ -133,6 +137,8 @@ export function reportOf(state: InstanceState, status: InstanceStatus): Instance
     enginePid: 'enginePid' in state ? state.enginePid : null,
     serverPid,
     reason: 'reason' in state ? state.reason : null,
+    isTransient: state.name === 'failed' && state.isTransient === true,
+    hasPresets: true,
     replacements,
     epoch,
     vdl: server.figures?.vdl ?? null,
@@ -209,6 +215,8 @@ export function readReport(raw: unknown): InstanceReport | undefined {
     enginePid: numberOrNull(raw.enginePid),
     serverPid: numberOrNull(raw.serverPid),
     reason: textOrNull(raw.reason),
+    isTransient: raw.isTransient === true,
+    hasPresets: raw.hasPresets === true,
     replacements: {
       count: numberOrNull(replacements.count) ?? 0,
       pauseMs: numberOrNull(replacements.pauseMs),

@@ -12,6 +12,8 @@
  * Each of them can also be followed by `stopping`, `fenced` (another instance has opened the volume) or `failed`. Whether the
  * storage quorum answers is not a state: without a quorum, operations wait.
  */
+import { messageOf } from '../../system/user-error.ts'
+
 export type InstanceState =
   /** The volume is opened, which recovers its log and fences the previous writer, and its files are mounted. */
   | { readonly name: 'opening' }
@@ -29,7 +31,8 @@ export type InstanceState =
   | { readonly name: 'stopping' }
   | { readonly name: 'stopped' }
   | { readonly name: 'fenced' }
-  | { readonly name: 'failed'; readonly reason: string }
+  /** `isTransient`: the cause is a timeout or a lost lease, so the next start may well succeed. */
+  | { readonly name: 'failed'; readonly reason: string; readonly isTransient?: boolean }
 
 export type InstanceStateName = InstanceState['name']
 
@@ -61,3 +64,20 @@ export type StorageState = 'ok' | 'waiting'
 
 /** Ends an operation because the state of the instance has changed. This is not reported as an error. */
 export class Interrupted extends Error {}
+
+/** Ends an instance for a reason that passes without the user. */
+export class TransientFailure extends Error {}
+
+/** Whether an error, or one of its causes, says only that something was too slow or out of reach. */
+export function isTransient(error: unknown): boolean {
+  if (!(error instanceof Error)) return false
+  const { code, retryable } = error as { readonly code?: unknown; readonly retryable?: unknown }
+  const passes = code === 'TimedOut' || (retryable === true && code !== 'DiskFull' && code !== 'KeyUnavailable')
+  return passes || error instanceof TransientFailure || isTransient(error.cause)
+}
+
+export const failedBy = (error: unknown): InstanceState => ({
+  name: 'failed',
+  reason: messageOf(error),
+  isTransient: isTransient(error),
+})

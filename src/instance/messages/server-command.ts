@@ -57,6 +57,10 @@ export interface FileServerSettings {
   readonly writesBack: boolean
   /** Whether the instance was started with a storage lease. */
   readonly hasLease: boolean
+  /** The root of the home. Missing if the supervisor is of an earlier version. */
+  readonly home?: string
+  /** The supervisor's descriptor of a writer's board (`lease-board.ts`). Missing as above. */
+  readonly leaseBoard?: number
 }
 
 /**
@@ -104,10 +108,12 @@ export const fileServerSettings = (
     engine = DEFAULT_ENGINE.name,
     version,
     lease,
+    home,
     ...rest
   }: InstanceSettingsFile,
   scratchBytesMax: number,
   keys: LocalKeys,
+  leaseBoard?: number,
 ) => ({
   role,
   registryPath: registry,
@@ -121,6 +127,8 @@ export const fileServerSettings = (
   cachesPages: cachesPages({ engine, version }),
   writesBack: writesBack({ ...rest, role, engine, version }),
   hasLease: lease !== undefined,
+  home,
+  ...(leaseBoard === undefined ? {} : { leaseBoard }),
   ...(account === undefined ? {} : { account }),
   ...(readPoint === undefined ? {} : { readPoint }),
 })
@@ -156,5 +164,7 @@ export function parseFileServerSettings(raw: unknown): FileServerSettings {
     cachesPages: given.cachesPages === true,
     writesBack: given.writesBack === true,
     hasLease: given.hasLease === true,
+    ...(given.home !== undefined && { home: text(given.home, 'settings.home') }),
+    ...(given.leaseBoard !== undefined && { leaseBoard: integer(given.leaseBoard, 'settings.leaseBoard', 0) }),
   }
 }

@@ -65,7 +65,7 @@ export type FileServerMessage =
   | { readonly fenced: true }
   | { readonly head: HeadAnswer }
   /** The reason why the file server ends. */
-  | { readonly failed: string }
+  | { readonly failed: string; readonly isTransient?: boolean }
 
 /** Commands from the supervisor. */
 export type FileServerCommand =

@@ -4,6 +4,7 @@
  * On the base, each of the two is restarted without the other: commits need only the adjudicator. A processor is disposable. When
  * either part ends, so does the instance, and the control plane starts it again on a new view of the base.
  */
+
 import type {
   DatabaseEngine,
   EngineAddress,
@@ -16,6 +17,7 @@ import type {
 import type { EngineKind } from '../../engine/interface/engine.ts'
 import { EngineError } from '../../engine/interface/engine-error.ts'
 import { onHeartbeat } from '../../system/heartbeat.ts'
+import { hostTimeouts } from '../failure-detection/host-stage.ts'
 import type { DsqlReport, DsqlSettings, ProgramSettings } from '../messages/dsql-messages.ts'
 import type { InstanceSettingsFile } from '../messages/settings-file.ts'
 import { DsqlProgram } from './dsql-program.ts'
@@ -24,10 +26,6 @@ import { DsqlProgram } from './dsql-program.ts'
 const RENEWAL_MS = 6 * 3_600_000
 /** Clients of its own endpoint may always have sessions. Those that began before the renewal was due have reached their limit by then. */
 const DRAINING_MS_MAX = 3_660_000
-/** The adjudicator reports twice a second. The same time ends an agent that hangs. */
-const SILENT_MS_MAX = 10_000
-/** Loading the program may take longer on a busy machine. */
-const START_SILENT_MS_MAX = 30_000
 /** The pause before an adjudicator is restarted that has ended without having been ready. */
 const FAILED_START_PAUSE_MS = 500
 
@@ -36,6 +34,7 @@ type DsqlInstance = InstanceSettingsFile & { readonly dsql: DsqlSettings }
 
 export class DsqlEngine implements DatabaseEngine {
   readonly #isBase: boolean
+  readonly #home: string
   readonly #events: EngineEvents
   readonly #openedAtMs = performance.now()
   readonly #endHeartbeats: () => void
@@ -49,9 +48,10 @@ export class DsqlEngine implements DatabaseEngine {
   #isStopped = false
   #wake = (): void => {}
 
-  private constructor({ run, registry, dsql }: DsqlInstance, instance: EngineInstance, events: EngineEvents) {
+  private constructor({ run, home, registry, dsql }: DsqlInstance, instance: EngineInstance, events: EngineEvents) {
     const { name, role, volume, paths, address, source, credentials, authorityCertificate } = instance
     this.#isBase = role === 'writer'
+    this.#home = home
     this.#events = events
     this.#settings = {
       ...{ ...dsql, name, run, registry, volume, address, credentials, authorityCertificate },
@@ -102,7 +102,8 @@ export class DsqlEngine implements DatabaseEngine {
 
   #checkAdjudicator(): void {
     const { report, reportedAtMs } = this.#program
-    const isSilent = performance.now() - reportedAtMs > (report === undefined ? START_SILENT_MS_MAX : SILENT_MS_MAX)
+    const { startHungMs, serviceHungMs } = hostTimeouts(this.#home)
+    const isSilent = performance.now() - reportedAtMs > (report === undefined ? startHungMs : serviceHungMs)
     this.#silentChecks = this.#isBase && isSilent ? this.#silentChecks + 1 : 0
     if (this.#silentChecks !== 2) return
     this.#program.kill()

@@ -31,7 +31,7 @@ import { messageOf } from '../../system/user-error.ts'
 import { InstanceCapacity } from '../capacity/instance-capacity.ts'
 import type { InstanceCommand } from '../messages/instance-command.ts'
 import { type InstanceReport, NO_REPLACEMENTS, type Replacements, reportOf } from '../messages/instance-report.ts'
-import { type InstanceState, Interrupted, isOver, mayBecome } from '../messages/instance-state.ts'
+import { failedBy, type InstanceState, Interrupted, isOver, mayBecome } from '../messages/instance-state.ts'
 import { LimitNotices } from '../messages/limit-notices.ts'
 import { fileServerSettings, serverCommand } from '../messages/server-command.ts'
 import {
@@ -56,6 +56,7 @@ import { LeaseGuard } from './lease-guard.ts'
 import { waitForDiskSpace } from './local-disk-space.ts'
 import { prepareLocalFiles } from './local-files.ts'
 import { ReportSchedule } from './report-schedule.ts'
+import { lostMount, reportedFailure, silentFailure } from './server-failure.ts'
 
 /** How long an interrupted start may take to end. */
 const SETTLE_MS = 15_000
@@ -78,7 +79,7 @@ export class Instance {
   #filesReportedAtMs = performance.now()
   #replacements: Replacements = NO_REPLACEMENTS
   /** The file server's last error. */
-  #serverError: string | undefined
+  #serverError: Error | undefined
   #hasServed = false
   #endHeartbeats = (): void => {}
   readonly #schedule = new ReportSchedule()
@@ -114,9 +115,10 @@ export class Instance {
     this.#capacity = InstanceCapacity.of(settings, { ...this.#engineEvents, ...server })
     this.#topology = new EngineTopology(settings, this.#engineEvents)
     this.#lease = new LeaseGuard(settings, {
-      expired: (reason) => void this.#fail(new Error(reason)),
+      expired: (error) => void this.#fail(error),
       fenced: () => void this.#endWith({ name: 'fenced' }),
       tookOver: () => this.#sendReport(),
+      onError,
     })
   }
 
@@ -242,7 +244,7 @@ export class Instance {
     const keeper = await DescriptorKeeper.start({
       path: place,
       command: serverCommand(home),
-      settings: fileServerSettings(this.#settings, scratch.bytesMax, newLocalKeys()),
+      settings: fileServerSettings(this.#settings, scratch.bytesMax, newLocalKeys(), this.#lease.board),
       descriptors: [scratch.fd, this.#lock.fd, ...temporary.descriptors],
       spare: this.#spare,
       onActivated: () => this.#sendReport(),
@@ -253,9 +255,7 @@ export class Instance {
     void keeper.ended.then(() => {
       closeSync(scratch.fd)
       temporary.close()
-      const reason = this.#serverError ?? 'they were unmounted'
-      if (this.#state.name !== 'stopping')
-        void this.#fail(new Error(`the files of the instance are no longer served: ${reason}`))
+      if (this.#state.name !== 'stopping') void this.#fail(lostMount(this.#serverError))
     })
     this.#sendReport()
     if (this.#isEnding || this.#state.name !== 'opening') await keeper.abort()
@@ -269,8 +269,9 @@ export class Instance {
     for (;;) {
       await this.#waitForLocalDisk()
       this.#proceed({ name: 'starting' })
-      const reason = await this.#runEngine(engine)
-      if (!restartsInPlace(this.#settings)) throw new Error(reason)
+      const cause = await this.#runEngine(engine)
+      const reason = messageOf(cause)
+      if (!restartsInPlace(this.#settings)) throw new Error(reason, { cause })
       this.#proceed({ name: 'recovering', reason })
       this.#onError('the engine ended', reason)
       const pauseMs = budget.recordCrash(performance.now())
@@ -280,15 +281,15 @@ export class Instance {
     }
   }
 
-  /** Runs the engine until it ends. @returns the reason */
-  async #runEngine(engine: DatabaseEngine): Promise<string> {
+  /** Runs the engine until it ends. @returns the reason, or the error of its start */
+  async #runEngine(engine: DatabaseEngine): Promise<unknown> {
     const ended = new Promise<string>((resolve) => {
       this.#onEngineEnded = resolve
     })
     try {
       await engine.start(this.#lease.takeover)
     } catch (error) {
-      return messageOf(error)
+      return error
     }
     const { state } = engine
     if (state.name !== 'running') return ended
@@ -314,7 +315,7 @@ export class Instance {
     if ('fenced' in message) void this.#endWith({ name: 'fenced' })
     else if ('lease' in message) this.#lease.renew(message.lease)
     else if ('head' in message) this.#head.receive(message.head)
-    else if ('failed' in message) this.#serverError = message.failed
+    else if ('failed' in message) this.#serverError = reportedFailure(message)
     else {
       const { storage, rebuild } = this.#files
       this.#filesReportedAtMs = performance.now()
@@ -333,13 +334,10 @@ export class Instance {
   }
 
   /** @returns whether another file server can continue: all acknowledged changes are durable */
-  #canReplaceDead({ isClean, served, status, signal }: Death): boolean {
-    if (isClean || (!served && this.#hasServed)) return true
-    if (status === STATUS_FENCED) void this.#endWith({ name: 'fenced' })
-    else {
-      const end = signal === null ? `ended with status ${status}` : `was killed by ${signal}`
-      void this.#fail(new Error(this.#serverError ?? `the file server ${end}`))
-    }
+  #canReplaceDead(death: Death): boolean {
+    if (death.isClean || (!death.served && this.#hasServed)) return true
+    if (death.status === STATUS_FENCED) void this.#endWith({ name: 'fenced' })
+    else void this.#fail(this.#serverError ?? silentFailure(death))
     return false
   }
 
@@ -482,7 +480,7 @@ export class Instance {
   async #fail(error: unknown): Promise<void> {
     if (this.#isEnding) return
     this.#onError('the instance has failed', error)
-    return this.#endWith({ name: 'failed', reason: messageOf(error) })
+    return this.#endWith(failedBy(error))
   }
 
   /** Ends an instance that failed or was fenced. Epochs prevent a fenced one from writing; this also stops it from answering. */

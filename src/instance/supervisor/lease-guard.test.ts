@@ -1,7 +1,12 @@
 import assert from 'node:assert/strict'
-import { describe, it } from 'node:test'
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, describe, it } from 'node:test'
 import { TAKEOVER_MS } from '../../protocol/lease-terms.ts'
 import { bootTimeMs } from '../../system/boot-clock.ts'
+import { writeHostStage } from '../failure-detection/host-stage.ts'
+import { TIMEOUTS } from '../failure-detection/timeouts.ts'
 import type { LeaseSettings } from '../messages/lease-messages.ts'
 import { LeaseGuard } from './lease-guard.ts'
 
@@ -9,11 +14,20 @@ const volume = 'vol-0000002a'
 /** The end of a lease kills this process. */
 const DAY_MS = 86_400_000
 
+const home = mkdtempSync(join(tmpdir(), 'borealis-guard-'))
+mkdirSync(join(home, 'region'))
+after(() => rmSync(home, { recursive: true }))
+
 function openedGuard(lease: LeaseSettings, previousEpoch: number, endedAtMs = bootTimeMs() + DAY_MS) {
   const events: string[] = []
   const guard = new LeaseGuard(
-    { role: 'writer', volume, lease },
-    { expired: () => events.push('expired'), fenced: () => events.push('fenced'), tookOver: () => events.push('sole') },
+    { role: 'writer', home, volume, lease },
+    {
+      expired: () => events.push('expired'),
+      fenced: () => events.push('fenced'),
+      tookOver: () => events.push('sole'),
+      onError: (_, error) => assert.ifError(error),
+    },
   )
   guard.renew({ untilMs: bootTimeMs() + DAY_MS, opening: { epoch: 9, previousEpoch, endedAtMs } })
   return { guard, events }
@@ -40,6 +54,19 @@ describe('a new writer', () => {
     const { guard } = openedGuard({}, 7, bootTimeMs() - TAKEOVER_MS)
     context.mock.timers.tick(1)
     assert(guard.isSole)
+  })
+
+  it('waits for a long lease with the preset `shared`, and during a change', (context) => {
+    context.mock.timers.enable({ apis: ['setTimeout'] })
+    context.after(() => writeHostStage(home, 'dedicated'))
+    for (const stage of ['shared', 'changing'] as const) {
+      writeHostStage(home, stage)
+      const { guard } = openedGuard({}, 7, bootTimeMs() + DAY_MS)
+      context.mock.timers.tick(DAY_MS + TAKEOVER_MS + 1000)
+      assert(!guard.isSole)
+      context.mock.timers.tick(TIMEOUTS.shared.writerTakeoverMs - TAKEOVER_MS)
+      assert(guard.isSole)
+    }
   })
 })
 

@@ -4,22 +4,31 @@
  * ends with it.
  */
 
-import { KILL_AFTER_MS, READER_TERMS, TAKEOVER_MS, WRITER_TERMS } from '../../protocol/lease-terms.ts'
-import { bootTimeMs, KillTimer } from '../../system/boot-clock.ts'
+import { KILL_AFTER_MS } from '../../protocol/lease-terms.ts'
+import { bootTimeMs } from '../../system/boot-clock.ts'
+import { LeaseThread } from '../../system/lease-thread.ts'
+import { SharedLease } from '../../system/shared-lease.ts'
+import { hostTimeouts } from '../failure-detection/host-stage.ts'
+import { createBoard, readRenewal } from '../failure-detection/lease-board.ts'
+import { TransientFailure } from '../messages/instance-state.ts'
 import type { LeaseRenewal, LeaseSettings } from '../messages/lease-messages.ts'
 import type { InstanceSettingsFile } from '../messages/settings-file.ts'
+import type { BoardRenewal } from './lease-worker.ts'
 
 export interface LeaseListener {
-  expired(reason: string): void
+  expired(error: Error): void
   /** Another writer had the volume between two file servers of this one. */
   fenced(): void
   /** `isSole` has become true. */
   tookOver(): void
+  onError(what: string, error: unknown): void
 }
 
 export class LeaseGuard {
+  /** The descriptor of the board for a writer's renewals; undefined for a reader. */
+  readonly board: number | undefined
+  readonly #home: string
   readonly #volume: string
-  readonly #leaseMs: number
   readonly #listener: LeaseListener
   readonly #takeover = Promise.withResolvers<void>()
   #settings: LeaseSettings | undefined
@@ -27,19 +36,27 @@ export class LeaseGuard {
   #isSole: boolean
   #isClosed = false
   /** undefined: the instance has no lease that could end. */
-  #untilMs: number | undefined
+  #lease: SharedLease | undefined
   #expiry: NodeJS.Timeout | undefined
-  #killTimer: KillTimer | undefined
+  #thread: LeaseThread<BoardRenewal> | undefined
+  /** The epoch whose renewals the thread applies. */
+  #assignedEpoch: number | undefined
 
   constructor(
-    { role, volume, lease }: Pick<InstanceSettingsFile, 'role' | 'volume' | 'lease'>,
+    { role, home, volume, lease }: Pick<InstanceSettingsFile, 'role' | 'home' | 'volume' | 'lease'>,
     listener: LeaseListener,
   ) {
     this.#volume = volume
-    this.#leaseMs = (role === 'writer' ? WRITER_TERMS : READER_TERMS).leaseMs
+    this.#home = home
+    this.board = role === 'writer' ? createBoard() : undefined
     this.#listener = listener
     this.#settings = lease
     this.#isSole = role === 'reader' || lease === undefined
+    this.#startThread()
+  }
+
+  get #leaseMs(): number {
+    return hostTimeouts(this.#home)[this.board === undefined ? 'readerLeaseMs' : 'writerLeaseMs']
   }
 
   /** Whether the instance needs a lease. */
@@ -60,13 +77,14 @@ export class LeaseGuard {
   /** @param settings undefined: the region has a single host */
   configure(settings: LeaseSettings | undefined): void {
     this.#settings = settings
+    this.#startThread()
     if (settings === undefined) this.#cancel()
     if (settings === undefined || this.#hasPreviousEnded) this.#takeOver()
   }
 
   /** Call it while the files are served. A lease that was switched on ends in time, even if it is never renewed. */
   requireRenewal(): void {
-    if (this.#untilMs === undefined) this.#extend(bootTimeMs() + this.#leaseMs)
+    if (this.#lease === undefined && this.isOn) this.#extend(bootTimeMs() + this.#leaseMs)
   }
 
   renew({ untilMs, opening }: LeaseRenewal): void {
@@ -78,8 +96,10 @@ export class LeaseGuard {
     this.#opening = opening
     this.#extend(untilMs)
     if (opening === undefined || before !== undefined || this.#isSole) return
+    // The wait is read after the opening, so it covers every lease that an earlier writer can have got.
+    const { writerTakeoverMs } = hostTimeouts(this.#home)
     if (this.#hasPreviousEnded) this.#takeOver()
-    else setTimeout(() => this.#takeOver(), opening.endedAtMs + TAKEOVER_MS - bootTimeMs()).unref()
+    else setTimeout(() => this.#takeOver(), opening.endedAtMs + writerTakeoverMs - bootTimeMs()).unref()
   }
 
   /** Call it when the engine has ended for ever. */
@@ -100,24 +120,55 @@ export class LeaseGuard {
     if (!this.#isClosed) this.#listener.tookOver()
   }
 
-  #extend(untilMs: number): void {
-    if (!this.isOn || this.#isClosed || untilMs <= (this.#untilMs ?? 0)) return
-    this.#untilMs = untilMs
-    this.#killTimer ??= new KillTimer()
-    this.#killTimer.set(untilMs + KILL_AFTER_MS)
-    clearTimeout(this.#expiry)
-    // A renewal may be waiting to be read, if this process was late.
-    this.#expiry = setTimeout(() => setImmediate(() => this.#expire(untilMs)), untilMs - bootTimeMs()).unref()
+  /** A reader needs no thread, as its lease is as long as a main thread may be blocked. */
+  #startThread(): void {
+    if (this.board === undefined || !this.isOn) return
+    const onError = (error: unknown): void =>
+      this.#listener.onError('the thread for the storage lease has failed', error)
+    this.#thread ??= new LeaseThread({
+      program: new URL('lease-worker.ts', import.meta.url),
+      onError,
+      isDeferred: true,
+    })
   }
 
-  #expire(untilMs: number): void {
-    if (this.#untilMs !== untilMs) return
-    this.#listener.expired(`it has not reached a quorum of its storage for ${this.#leaseMs / 1000} s`)
+  #extend(untilMs: number): void {
+    if (!this.isOn || this.#isClosed) return
+    const lease = this.#lease ?? SharedLease.create(KILL_AFTER_MS)
+    this.#lease = lease
+    // Messages that were waiting while this thread was blocked are older than the board.
+    lease.extend(Math.max(untilMs, this.#postedUntilMs))
+    const { board } = this
+    const epoch = this.#opening?.epoch
+    if (board !== undefined && epoch !== this.#assignedEpoch && epoch !== undefined)
+      this.#thread?.assign(lease, { board, epoch })
+    this.#assignedEpoch = epoch
+    this.#watch(lease)
+  }
+
+  get #postedUntilMs(): number {
+    return this.board === undefined || this.#opening === undefined ? 0 : readRenewal(this.board, this.#opening.epoch)
+  }
+
+  #watch(lease: SharedLease): void {
+    const check = (): void => {
+      if (lease.isEnded) return
+      lease.extend(this.#postedUntilMs)
+      if (lease.untilMs > bootTimeMs()) this.#watch(lease)
+      else
+        this.#listener.expired(
+          new TransientFailure(`it has not reached a quorum of its storage for ${this.#leaseMs / 1000} s`),
+        )
+    }
+    clearTimeout(this.#expiry)
+    // A renewal may be waiting to be read, if this process was late.
+    this.#expiry = setTimeout(() => setImmediate(check), lease.untilMs - bootTimeMs()).unref()
   }
 
   #cancel(): void {
-    this.#untilMs = undefined
     clearTimeout(this.#expiry)
-    this.#killTimer?.cancel()
+    this.#lease?.end()
+    this.#lease = undefined
+    this.#assignedEpoch = undefined
   }
 }

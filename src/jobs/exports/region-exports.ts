@@ -8,7 +8,7 @@
 import { randomInt } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import { isS3, openStore } from '../../backup/repository/store-location.ts'
-import { START_FAILURES_MAX } from '../../cluster/decisions/start-failures.ts'
+import { isStuck } from '../../cluster/decisions/start-failures.ts'
 import type { ExportResult } from '../../export/export-messages.ts'
 import { ExportError, type ExportRun } from '../../host/export-process.ts'
 import { accountDatabase } from '../../records/accounts/account.ts'
@@ -386,7 +386,7 @@ export class RegionExports implements Exports {
   #startProblem(instance: InstanceRecord): string | undefined {
     const step = this.#options.clusters.failingStep(instance)
     if (step !== undefined && performance.now() - step.sinceMs > STEP_FAILING_MS_MAX) return step.message
-    return instance.run - instance.availableRun > START_FAILURES_MAX ? instance.failure : undefined
+    return isStuck(instance) ? instance.failure : undefined
   }
 
   async #runOnce(record: ExportRecord, signal: AbortSignal): Promise<ExportResult> {

@@ -5,7 +5,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import type { SourceCluster } from '../../backup/secondary/piece-source.ts'
 import { fenceVolume, promoteVolume, rejoinVolume } from '../../backup/secondary/takeover.ts'
-import { SILENT_MS_MAX, silentMs } from '../../cluster/decisions/availability.ts'
+import { isSilent } from '../../cluster/decisions/availability.ts'
 import { volumesOf } from '../../cluster/decisions/backtrack.ts'
 import { isReceiving, type SecondaryDecision } from '../../cluster/decisions/secondary.ts'
 import type { InstanceObserver } from '../../cluster/reconcile/instance-observer.ts'
@@ -249,7 +249,7 @@ export class RegionSecondaries extends SecondaryCommands {
     const observation = observer.observe()
     const seen = observation.seen.get(writer ?? '')
     // It still writes its last checkpoint. One that does not answer is fenced.
-    if (seen?.phase === 'running' && silentMs(seen, observation) <= SILENT_MS_MAX) return
+    if (seen?.phase === 'running' && !isSilent(seen, observation)) return
     await provideKey(cluster)
     this.#decideIn(cluster, { kind: 'writing-stopped', end: await fenceVolume(volumes, cluster.volume) })
   }

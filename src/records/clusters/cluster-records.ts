@@ -285,6 +285,8 @@ export interface InstanceRecord {
   readonly wasAvailable: boolean
   /** The last run that was available; 0 when none was. */
   readonly availableRun: number
+  /** How many runs since `availableRun` were ended by a timeout, a failover or a move, and not by an error. Default: 0. */
+  readonly interruptedStarts?: number
   /** Parameter groups with changes that take effect at the next start. */
   readonly pendingReboot: readonly GroupKind[]
   /** Why the last run failed; undefined once a run is available. */

@@ -11,6 +11,7 @@ import { usesExternalEtcd } from '../../host/peers/open-etcd.ts'
 import { differingSettings } from '../../host/peers/shared-settings.ts'
 import { type ClusterRecord, machineOf as machineOfInstance } from '../../records/clusters/cluster-records.ts'
 import { ControlPlaneError } from '../../records/control-plane-error.ts'
+import { stageOf } from '../../records/machines/detection-setting.ts'
 import { addInvitation, isInvited, type MachineRecord, machineOf } from '../../records/machines/machine-records.ts'
 import { integer, oneOf, record, text } from '../../system/json-fields.ts'
 import { UserError } from '../../system/user-error.ts'
@@ -66,9 +67,14 @@ export class HostCommands {
       ...machine,
       state: stage !== 'joining' && machines.isSilent(machine.name) ? 'silent' : stage,
       manager: machine.name === machines.self ? 'active' : isManager ? 'standby' : null,
-      ...this.#loop.describe(machine.name),
+      ...this.#describe(machine.name),
       ...this.#contentOf(machine.name),
     }))
+  }
+
+  #describe(name: string): Pick<HostStatus, 'version' | 'problems'> {
+    const { version, problems } = this.#loop.describe(name)
+    return { version, problems: [...problems, ...this.#region.failureDetection.problemsOf(name)] }
   }
 
   #contentOf(name: string): Pick<HostStatus, 'instances' | 'storageNodes'> {
@@ -129,6 +135,10 @@ export class HostCommands {
       throw new UserError(
         `this machine cannot mount the region's volumes: ${text(request.mountProblem, 'mountProblem')}`,
       )
+    if (request.hasPresets !== true && stageOf(this.#region.failureDetection.setting) !== 'dedicated')
+      throw new UserError(
+        "this machine runs an older version of Borealis, which lacks the region's preset for failure detection: upgrade it",
+      )
     const settings = differingSettings(record(request.settings, 'settings'))
     if ((request.isEtcdExternal === true) !== usesExternalEtcd(this.#region.home)) settings.push('BOREALIS_ETCD_URLS')
     if (settings.length > 0)
@@ -161,7 +171,8 @@ export class HostCommands {
     const { version, machines } = this.#loop.list
     const membership = { version, self: machine.name, machines: machines.map(machineOf) }
     const isInFolders = this.#region.databases !== undefined
-    return { membership, certificate, authorityCertificate, isInFolders, notes: this.#whatStays() }
+    const stage = stageOf(this.#region.failureDetection.setting)
+    return { membership, certificate, authorityCertificate, isInFolders, stage, notes: this.#whatStays() }
   }
 
   #whatStays(): string[] {

@@ -1,4 +1,5 @@
 /** Reaches the active manager from any host, wherever it is at the moment. */
+
 import type { Duplex } from 'node:stream'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Home } from '../../host/home/home.ts'
@@ -6,15 +7,15 @@ import { readCredentials, readMembership } from '../../host/peers/membership.ts'
 import { openEtcd } from '../../host/peers/open-etcd.ts'
 import { connectToPeer } from '../../host/peers/peer-connection.ts'
 import { serviceSocket } from '../../host/peers/peer-protocol.ts'
+import { hostTimeouts } from '../../instance/failure-detection/host-stage.ts'
 import type { EtcdClient } from '../../system/etcd-client.ts'
 import { connectLocally } from '../../system/local-stream.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
 import { askOver, type Command, type CommandOrigin, type Commands, NotRunning } from '../control-socket.ts'
 import { activeManager } from '../managers/leadership.ts'
 
-/** Covers a takeover on a busy machine. Callers do not wait again while the outage lasts. */
-const OUTAGE_MS_MAX = 20_000
-const ATTEMPT = { timeoutMs: 2000 }
+/** An attempt may take this part of the time for which callers wait. */
+const ATTEMPT_SHARE = 0.1
 /** A writer that is still on a host then is replaced as after a failure. */
 const HAND_OVER_MS_MAX = 30_000
 const RETRY_MS = 100
@@ -28,6 +29,7 @@ const REPEATABLE: readonly Command[] = [
   'joined',
   'drainHost',
   'removeHost',
+  'changeFailureDetection',
 ]
 const TRIES_MAX = 4
 
@@ -45,13 +47,14 @@ export class ManagerConnection {
   }
 
   async #attempt(service: 'commands' | 'api'): Promise<Duplex> {
-    const name = await activeManager(this.#etcd, ATTEMPT)
+    const limit = { timeoutMs: ATTEMPT_SHARE * hostTimeouts(this.#home.root).managerOutageMs }
+    const name = await activeManager(this.#etcd, limit)
     const { self, machines = [] } = readMembership(this.#home) ?? {}
     const machine = machines.find((each) => each.name === name)
     if (machine === undefined) throw new Error('none is elected')
     if (name === self) return connectLocally(serviceSocket(this.#home, service))
     return connectToPeer(readCredentials(this.#home), machine, service, {
-      ...ATTEMPT,
+      ...limit,
       allowHalfOpen: service === 'api',
     })
   }
@@ -65,10 +68,12 @@ export class ManagerConnection {
         return stream
       } catch (cause) {
         const lastMs = performance.now()
+        // Callers do not wait again while the outage lasts.
+        const { managerOutageMs } = hostTimeouts(this.#home.root)
         const before = this.#outage
-        const sinceMs = before !== undefined && lastMs - before.lastMs < OUTAGE_MS_MAX ? before.sinceMs : lastMs
+        const sinceMs = before !== undefined && lastMs - before.lastMs < managerOutageMs ? before.sinceMs : lastMs
         this.#outage = { sinceMs, lastMs }
-        if (lastMs - sinceMs < OUTAGE_MS_MAX) continue
+        if (lastMs - sinceMs < managerOutageMs) continue
         const advice = 'more than half of the managers must run: see borealis host list'
         throw new NoManager(`no manager of the region answers (${messageOf(cause)}); ${advice}`, { cause })
       }

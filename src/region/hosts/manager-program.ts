@@ -1,4 +1,5 @@
 /** Runs the region as its active manager, once this host is elected. */
+
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -11,15 +12,18 @@ import { openEtcd } from '../../host/peers/open-etcd.ts'
 import { connectToPeer } from '../../host/peers/peer-connection.ts'
 import { serviceSocket } from '../../host/peers/peer-protocol.ts'
 import { RemoteAgent, type RemoteAgentOptions } from '../../host/remote/remote-agent.ts'
+import { hostTimeouts } from '../../instance/failure-detection/host-stage.ts'
 import { ControlStore } from '../../records/clusters/control-store.ts'
 import { machineList, machineOf } from '../../records/machines/machine-records.ts'
+import { saveCompiledCode } from '../../system/compile-cache.ts'
 import { waitForLock } from '../../system/folder-lock.ts'
 import { connectLocally } from '../../system/local-stream.ts'
-import { UserError } from '../../system/user-error.ts'
+import { messageOf, UserError } from '../../system/user-error.ts'
 import { regionHandlers } from '../command-handlers.ts'
 import { serveCommands } from '../control-socket.ts'
 import { ControlReplica } from '../managers/control-replica.ts'
 import { Leadership } from '../managers/leadership.ts'
+import { startLeaseThread } from '../managers/renewal-thread.ts'
 import { Region } from '../region.ts'
 import { RegionCommands } from '../region-commands.ts'
 import { nameSettings } from '../region-names.ts'
@@ -44,13 +48,34 @@ function readMachines(home: Home, self: string): MachinesOptions['machines'] {
   throw new UserError(`${self} is not a manager any more`)
 }
 
+/** @returns what is not available, and why */
+async function waitUntilReady({ machines }: Region, commands: RegionCommands): Promise<string[]> {
+  const problems = await Promise.race([commands.waitForInstances(), pause(READY_MS_MAX, undefined, { ref: false })])
+  if (problems !== undefined) return problems
+  // Hosts are often started one after the other. `up` then only warns.
+  return machines.list().some(({ name }) => machines.isSilent(name)) ? [] : commands.closedClusters()
+}
+
+/** Loads what a region only imports when it starts, so that a takeover does not wait for it. */
+async function preloadRegion(): Promise<void> {
+  await import('../../volume/registry/real-etcd-registry.ts')
+  await import('../../api/rds-db/login-server.ts')
+  saveCompiledCode()
+}
+
 async function lead(settings: ManagerSettings, leadership: Leadership, signal: AbortSignal, say: Say): Promise<void> {
   const home = homeAt(settings.home)
   const self = leadership.machine
   const replica = await ControlReplica.restore(leadership, home)
   const machines = readMachines(home, self)
+  const silentAfterMs = (): number => hostTimeouts(home.root).hostSilentMs
   const client = (name: string, options: RemoteAgentOptions): RemoteAgent =>
-    new RemoteAgent({ ...options, term: leadership.term, onRefused: ({ message }) => say(`host ${name}: ${message}`) })
+    new RemoteAgent({
+      ...options,
+      silentAfterMs,
+      term: leadership.term,
+      onRefused: ({ message }) => say(`host ${name}: ${message}`),
+    })
   const agent = client(self, { connect: () => connectLocally(serviceSocket(home, 'agent')) })
   const connect: MachinesOptions['connect'] = (machine, removed) =>
     machine.name === self
@@ -71,7 +96,7 @@ async function lead(settings: ManagerSettings, leadership: Leadership, signal: A
   const handlers = {
     ...regionHandlers(region, commands),
     ...new HostCommands(region, loop).handlers(),
-    ready: () => Promise.race([commands.waitForInstances(), pause(READY_MS_MAX, [], { ref: false })]),
+    ready: () => waitUntilReady(region, commands),
   }
   const socket = serviceSocket(home, 'commands')
   const server = await serveCommands({ socket }, handlers, () => region.state, replica.barrier)
@@ -92,8 +117,13 @@ export async function runManager(settings: ManagerSettings, signal: AbortSignal,
   const machine = readMembership(home)?.self
   if (machine === undefined) throw new UserError(`${home.root} is not a host of a region with several`)
   void mirrorEtcd(home, signal, say)
+  const renewElsewhere = startLeaseThread(home, (error) =>
+    say(`manager: the thread for its lease has failed: ${messageOf(error)}`),
+  )
+  await preloadRegion()
   const leadership = await Leadership.acquire({
-    ...{ etcd: openEtcd(home), machine, signal },
+    ...{ etcd: openEtcd(home), machine, signal, renewElsewhere },
+    timeouts: () => hostTimeouts(home.root),
     onWaiting: (reason) => say(`manager: standing by, as ${reason}`),
     onLost: (reason) => {
       say(`${machine} is no longer the active manager: ${reason}`)

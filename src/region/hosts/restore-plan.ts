@@ -34,7 +34,7 @@ const SILENT_AFTER_MS = 15_000
 
 async function askHost(home: Home, machine: Machine): Promise<Inventory | undefined> {
   const connect = () => connectToPeer(readCredentials(home), machine, 'agent')
-  const agent = new RemoteAgent({ connect, silentAfterMs: SILENT_AFTER_MS })
+  const agent = new RemoteAgent({ connect, silentAfterMs: () => SILENT_AFTER_MS })
   try {
     return await agent.request('readInventory', {})
   } catch (error) {

@@ -6,7 +6,14 @@ import { DatabaseSync } from 'node:sqlite'
 import { after, before, beforeEach, describe, it } from 'node:test'
 import fc from 'fast-check'
 import { EtcdCluster } from '../../../test/etcd-cluster.ts'
-import { contentOf, contentOfFile, runIgnoringErrors, sqlStatements, TABLES } from '../../../test/manager-state.ts'
+import {
+  contentOf,
+  contentOfFile,
+  leaseOf,
+  runIgnoringErrors,
+  sqlStatements,
+  TABLES,
+} from '../../../test/manager-state.ts'
 import { until } from '../../../test/waiting.ts'
 import { createHome, type Home, homeAt } from '../../host/home/home.ts'
 import { type EtcdClient, EtcdError } from '../../system/etcd-client.ts'
@@ -45,7 +52,7 @@ describe('the replica of the control plane in etcd', () => {
   beforeEach(convert)
 
   const elect = (client = etcd, onLost = (_: string) => {}) =>
-    Leadership.acquire({ etcd: client, machine: 'host-1', leaseMs: 600_000, onLost })
+    Leadership.acquire({ etcd: client, machine: 'host-1', timeouts: leaseOf(600_000), onLost })
 
   async function startManager(limits?: CompactionLimits, client = etcd) {
     const home = newHome()

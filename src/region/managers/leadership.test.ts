@@ -6,10 +6,14 @@ import { createInterface } from 'node:readline'
 import { DatabaseSync } from 'node:sqlite'
 import { after, before, beforeEach, describe, it } from 'node:test'
 import { EtcdCluster } from '../../../test/etcd-cluster.ts'
+import { leaseOf } from '../../../test/manager-state.ts'
 import { until } from '../../../test/waiting.ts'
+import { writeHostStage } from '../../instance/failure-detection/host-stage.ts'
 import { type EtcdClient, EtcdError } from '../../system/etcd-client.ts'
+import type { SharedLease } from '../../system/shared-lease.ts'
 import { ControlReplica, fillEtcd } from './control-replica.ts'
-import { activeManager, Leadership, type LeadershipOptions } from './leadership.ts'
+import { activeManager, HEARTBEAT, Leadership, type LeadershipOptions } from './leadership.ts'
+import { startLeaseThread } from './renewal-thread.ts'
 
 const CANDIDATE = join(import.meta.dirname, '../../../test/manager-candidate.ts')
 const NEVER_MS = 600_000
@@ -27,7 +31,7 @@ describe('the lease of managers', () => {
   beforeEach(empty)
 
   const acquire = (machine: string, options: Partial<LeadershipOptions> = {}) =>
-    Leadership.acquire({ etcd, machine, leaseMs: NEVER_MS, onLost: assert.fail, ...options })
+    Leadership.acquire({ etcd, machine, timeouts: leaseOf(NEVER_MS), onLost: assert.fail, ...options })
 
   it('goes to one candidate, and to the next when that resigns', async () => {
     assert.equal(await activeManager(etcd), undefined)
@@ -85,12 +89,44 @@ describe('the lease of managers', () => {
   it('is given up by a manager that is cut off, before another one has it', async () => {
     const client = cluster.client()
     const order: string[] = []
-    await acquire('host-1', { etcd: client, leaseMs: 2000, onLost: () => order.push('lost') })
+    await acquire('host-1', { etcd: client, timeouts: leaseOf(2000), onLost: () => order.push('lost') })
     client.txn = () => new Promise(() => {})
-    const next = await acquire('host-2', { leaseMs: 2000, onLost: () => {} })
+    const next = await acquire('host-2', { timeouts: leaseOf(2000), onLost: () => {} })
     order.push('acquired')
     await next.resign()
     assert.deepEqual(order, ['lost', 'acquired'])
+  })
+
+  it('is renewed while the main thread is blocked, until that counts as hung', async () => {
+    const home = cluster.home(0)
+    const revision = async () => (await etcd.get(HEARTBEAT, { timeoutMs: PATIENT_MS }))?.modRevision
+    const block = (ms: number) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms)
+    writeHostStage(home.root, 'shared')
+    for (const [stallMsMax, isRenewed] of [
+      [NEVER_MS, true],
+      [0, false],
+    ] as const) {
+      const thread = startLeaseThread(home, assert.ifError, stallMsMax)
+      let lease: SharedLease | undefined
+      // Only the thread reaches etcd.
+      const client = cluster.client()
+      const leadership = await acquire('host-1', {
+        etcd: client,
+        timeouts: leaseOf(10_000),
+        onLost: () => {},
+        renewElsewhere: (shared, heartbeat) => {
+          client.txn = () => new Promise(() => {})
+          lease = shared
+          thread(shared, heartbeat)
+        },
+      })
+      const [claimedUntilMs, claimed] = [lease?.untilMs, await revision()]
+      for (let ms = 0; ms < (isRenewed ? PATIENT_MS : 2000) && lease?.untilMs === claimedUntilMs; ms += 50) block(50)
+      assert.equal(lease?.untilMs !== claimedUntilMs, isRenewed)
+      if (!isRenewed) assert.equal(await revision(), claimed)
+      leadership.abandon('the test is over')
+      await empty()
+    }
   })
 
   it('allows nothing to a manager whose clock has not noticed its end', async () => {

@@ -1,10 +1,13 @@
 /**
- * Elects the active manager (docs/spec/managers.md). The holder of the lease rewrites a key in etcd twice a second. A standby
- * takes over when it has seen that key unchanged for `LEASE_MS`, and the holder gives up earlier than that. Each measures with its
+ * Elects the active manager (docs/spec/managers.md). The holder of the lease rewrites a key in etcd regularly. A standby
+ * takes over when it has seen that key unchanged for `managerTakeoverMs`, and the holder gives up earlier than that. Each measures with its
  * own monotonic clock. A lease of etcd would start anew after each election there, which the loss of a host often causes.
  */
+
 import { randomUUID } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
+import type { Timeouts } from '../../instance/failure-detection/timeouts.ts'
+import { bootTimeMs } from '../../system/boot-clock.ts'
 import {
   type CallOptions,
   type Condition,
@@ -14,6 +17,7 @@ import {
   type TransactionResult,
 } from '../../system/etcd-client.ts'
 import { integer, parseJson, record } from '../../system/json-fields.ts'
+import { SharedLease } from '../../system/shared-lease.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
 
 const PREFIX = 'manager/'
@@ -22,12 +26,11 @@ const HOLDER = `${PREFIX}holder`
 /** Has the name of the active manager's machine. It is deleted when that resigns. */
 export const HEARTBEAT = `${PREFIX}heartbeat`
 
-/** Longer than an election in etcd, which takes up to 2.5 s. */
-export const LEASE_MS = 4000
-/** The holder gives up after this part of the lease. The rest is for its exit, and for clocks that run at different rates. */
-const HELD_SHARE = 0.95
-const RENEW_MS = 500
-const POLL_MS = 100
+/** Long leases are renewed and polled less often, which relieves a busy etcd. */
+const RENEWALS_PER_LEASE = 8
+const POLLS_PER_LEASE = 40
+/** Bounds both intervals, so that a lease that becomes short is renewed in time. */
+const PAUSE_MS_MAX = 2000
 
 /** Holds as long as no manager has ever been elected. */
 export const NEVER_ELECTED: Condition = { key: HOLDER, createRevision: 0 }
@@ -42,8 +45,10 @@ export interface LeadershipOptions {
   readonly onWaiting?: (reason: string) => void
   /** Ends the waiting. */
   readonly signal?: AbortSignal
-  /** Replaces `LEASE_MS` in tests. All managers must have the same value. */
-  readonly leaseMs?: number
+  /** Returns the host's present limits. */
+  readonly timeouts: () => Pick<Timeouts, 'managerLeaseMs' | 'managerTakeoverMs'>
+  /** Lets another thread send the heartbeat, and extend the lease, while this one is blocked. */
+  readonly renewElsewhere?: (lease: SharedLease, heartbeat: Transaction) => void
 }
 
 export class LeadershipLost extends UserError {}
@@ -60,12 +65,12 @@ interface Claim {
   readonly term: number
   /** The value of `HOLDER`, which no other claim has. */
   readonly value: string
-  /** No standby has seen the claim before this time. */
-  readonly sentMs: number
+  /** The end of the lease, counted from before any standby has seen the claim. */
+  readonly untilMs: number
 }
 
 /** Waits until the lease is free, and takes it. */
-async function claimLease({ etcd, machine, onWaiting, signal, leaseMs = LEASE_MS }: LeadershipOptions): Promise<Claim> {
+async function claimLease({ etcd, machine, onWaiting, signal, timeouts }: LeadershipOptions): Promise<Claim> {
   let seen = { revision: 0, sinceMs: 0 }
   const id = randomUUID()
   let reason: string | undefined
@@ -73,7 +78,8 @@ async function claimLease({ etcd, machine, onWaiting, signal, leaseMs = LEASE_MS
     if (now !== reason) onWaiting?.(now)
     reason = now
   }
-  for (; ; await pause(POLL_MS, undefined, { signal })) {
+  const pollMs = (): number => Math.min(timeouts().managerTakeoverMs / POLLS_PER_LEASE, PAUSE_MS_MAX)
+  for (; ; await pause(pollMs(), undefined, { signal })) {
     try {
       const { entries } = await etcd.range({ prefix: PREFIX })
       const [holder, heartbeat] = [HOLDER, HEARTBEAT].map((key) => entries.find((each) => each.key === key))
@@ -81,14 +87,16 @@ async function claimLease({ etcd, machine, onWaiting, signal, leaseMs = LEASE_MS
       if (revision !== seen.revision) seen = { revision, sinceMs: performance.now() }
       // Our own claim has taken effect without an answer.
       const isOwn = holder?.value.includes(id) ?? false
-      if (heartbeat !== undefined && !isOwn && performance.now() - seen.sinceMs < leaseMs) {
+      if (heartbeat !== undefined && !isOwn && performance.now() - seen.sinceMs < timeouts().managerTakeoverMs) {
         waitFor(`${heartbeat.value} is the active manager`)
         continue
       }
       signal?.throwIfAborted()
       // With the time, terms also rise after etcd was restored from a backup.
       const term = Math.max(termOf(holder?.value) + 1, Date.now())
-      const claim = { term, value: JSON.stringify({ machine, term, id }), sentMs: performance.now() }
+      const sentMs = bootTimeMs()
+      const { managerLeaseMs } = timeouts()
+      const claim = { term, value: JSON.stringify({ machine, term, id }), untilMs: sentMs + managerLeaseMs }
       const { outcome } = await etcd.txn({
         when: [
           { key: HOLDER, modRevision: holder?.modRevision ?? 0 },
@@ -100,7 +108,7 @@ async function claimLease({ etcd, machine, onWaiting, signal, leaseMs = LEASE_MS
         ],
       })
       // After a slow answer, too little of the lease is left.
-      if (outcome === 'applied' && performance.now() - claim.sentMs < leaseMs / 2) return claim
+      if (outcome === 'applied' && bootTimeMs() - sentMs < managerLeaseMs / 2) return claim
     } catch (error) {
       if (!(error instanceof EtcdError) || error.code === 'Closed') throw error
       waitFor(error.code === 'Unreachable' ? 'etcd does not answer, or has no quorum' : error.message)
@@ -108,7 +116,7 @@ async function claimLease({ etcd, machine, onWaiting, signal, leaseMs = LEASE_MS
   }
 }
 
-type State = { readonly is: 'held'; readonly untilMs: number } | { readonly is: 'ended'; readonly reason: string }
+type State = { readonly is: 'held' } | { readonly is: 'ended'; readonly reason: string }
 
 export class Leadership {
   readonly etcd: EtcdClient
@@ -117,22 +125,33 @@ export class Leadership {
   readonly term: number
   readonly #isHolder: { readonly key: string; readonly value: string }
   readonly #onLost: (reason: string) => void
-  readonly #heldMs: number
-  readonly #renewals: NodeJS.Timeout
+  readonly #timeouts: LeadershipOptions['timeouts']
+  readonly #lease = SharedLease.create()
+  #renewals: NodeJS.Timeout | undefined
   #expiry: NodeJS.Timeout | undefined
-  #state: State = { is: 'held', untilMs: 0 }
+  #state: State = { is: 'held' }
   #renewalProblem = 'etcd has not answered'
 
-  private constructor({ etcd, machine, onLost, leaseMs = LEASE_MS }: LeadershipOptions, claim: Claim) {
+  private constructor({ etcd, machine, onLost, timeouts, renewElsewhere }: LeadershipOptions, claim: Claim) {
     this.etcd = etcd
     this.machine = machine
     this.term = claim.term
     this.#isHolder = { key: HOLDER, value: claim.value }
     this.#onLost = onLost
-    this.#heldMs = leaseMs * HELD_SHARE
-    this.#extend(claim.sentMs)
-    // A renewal does not wait for the one before it, which may have gone to a member that is silent.
-    this.#renewals = setInterval(() => void this.#renew(), Math.min(RENEW_MS, leaseMs / 4))
+    this.#timeouts = timeouts
+    this.#lease.extend(claim.untilMs)
+    this.#watch()
+    renewElsewhere?.(this.#lease, { when: [this.#isHolder], apply: [{ put: HEARTBEAT, value: machine }] })
+    this.#renewLater()
+  }
+
+  /** A renewal does not wait for the one before it, which may have gone to a member that is silent. */
+  #renewLater(): void {
+    const pauseMs = Math.min(this.#timeouts().managerLeaseMs / RENEWALS_PER_LEASE, PAUSE_MS_MAX)
+    this.#renewals = setTimeout(() => {
+      this.#renewLater()
+      void this.#renew()
+    }, pauseMs)
   }
 
   /** Resolves when this process is the active manager, however long etcd is away. @throws the reason of the signal */
@@ -142,7 +161,7 @@ export class Leadership {
 
   /** Asks the clock, because after a suspension other code may run before the timer. */
   get isHeld(): boolean {
-    if (this.#state.is === 'held' && performance.now() >= this.#state.untilMs) this.#expire()
+    if (this.#state.is === 'held' && bootTimeMs() >= this.#lease.untilMs) this.#expire()
     return this.#state.is === 'held'
   }
 
@@ -151,12 +170,8 @@ export class Leadership {
       throw new LeadershipLost(`${this.machine} is no longer the active manager: ${this.#state.reason}`)
   }
 
-  #extend(sentMs: number): void {
-    const untilMs = sentMs + this.#heldMs
-    if (this.#state.is !== 'held' || untilMs <= this.#state.untilMs) return
-    this.#state = { is: 'held', untilMs }
-    clearTimeout(this.#expiry)
-    this.#expiry = setTimeout(() => this.#expire(), untilMs - performance.now())
+  #watch(): void {
+    this.#expiry = setTimeout(() => this.isHeld && this.#watch(), this.#lease.untilMs - bootTimeMs())
   }
 
   #expire(): void {
@@ -164,23 +179,27 @@ export class Leadership {
   }
 
   async #renew(): Promise<void> {
-    const sentMs = performance.now()
+    const sentMs = bootTimeMs()
+    const { managerLeaseMs } = this.#timeouts()
     try {
-      await this.#attempt({ apply: [{ put: HEARTBEAT, value: this.machine }] })
-      this.#extend(sentMs)
+      await this.#attempt({ apply: [{ put: HEARTBEAT, value: this.machine }] }, { timeoutMs: managerLeaseMs })
+      this.#lease.extend(sentMs + managerLeaseMs)
       this.#renewalProblem = 'etcd has not answered'
     } catch (error) {
       this.#renewalProblem = messageOf(error)
     }
   }
 
-  async #attempt({ when = [], apply, otherwise = [] }: Transaction): Promise<TransactionResult> {
+  async #attempt({ when = [], apply, otherwise = [] }: Transaction, options?: CallOptions): Promise<TransactionResult> {
     this.#checkHeld()
-    const result = await this.etcd.txn({
-      when: [this.#isHolder, ...when],
-      apply,
-      otherwise: [{ get: HOLDER }, ...otherwise],
-    })
+    const result = await this.etcd.txn(
+      {
+        when: [this.#isHolder, ...when],
+        apply,
+        otherwise: [{ get: HOLDER }, ...otherwise],
+      },
+      options,
+    )
     const holder = result.entries.find(({ key }) => key === HOLDER)
     if (result.outcome !== 'applied' && holder?.value.toString() !== this.#isHolder.value)
       this.abandon('another manager has taken over')
@@ -211,7 +230,8 @@ export class Leadership {
   #end(reason: string): boolean {
     if (this.#state.is === 'ended') return false
     this.#state = { is: 'ended', reason }
-    clearInterval(this.#renewals)
+    this.#lease.end()
+    clearTimeout(this.#renewals)
     clearTimeout(this.#expiry)
     return true
   }
@@ -226,6 +246,8 @@ export class Leadership {
     if (!this.#end('it has resigned')) return
     // Another value makes renewals fail that are still under way.
     const apply = [{ put: HOLDER, value: JSON.stringify({ term: this.term }) }, { delete: HEARTBEAT }]
-    await this.etcd.txn({ when: [this.#isHolder], apply }, { timeoutMs: this.#heldMs }).catch(() => {})
+    await this.etcd
+      .txn({ when: [this.#isHolder], apply }, { timeoutMs: this.#timeouts().managerLeaseMs })
+      .catch(() => {})
   }
 }

@@ -7,14 +7,14 @@
  *
  * A read quorum alone proves nothing: another one may have replaced its members, and may serve the next writer.
  */
-import type { Calls } from '../../protocol/calls.ts'
+
 import { VolumeError } from '../../protocol/errors.ts'
-import { type GroupConfig, readQuorum, withoutChange, writeQuorum } from '../../protocol/group.ts'
+import type { GroupConfig } from '../../protocol/group.ts'
 import { type LeaseTerms, READER_TERMS } from '../../protocol/lease-terms.ts'
 import { groupIndex, type Lsn, type VolumeId } from '../../protocol/lsn.ts'
-import { isSatisfied } from '../../protocol/quorum.ts'
 import { readVolume } from '../records/registry-cells.ts'
 import { checkLive } from '../records/volume-changes.ts'
+import { probeGroup, type Round } from './lease-round.ts'
 import { GroupLocator } from './read-blocks.ts'
 import type { VolumeDependencies } from './volume-dependencies.ts'
 
@@ -42,16 +42,6 @@ export interface LeasedVolume {
   refresh(): Promise<void>
 }
 
-/** The members that have answered one probe, by index. */
-interface Round {
-  readonly sentAtMs: number
-  readonly config: GroupConfig
-  readonly intact: Set<number>
-  /** The intact members that have the membership epoch of `config`. */
-  readonly current: Set<number>
-  needsRegistry: boolean
-}
-
 export class StorageLease {
   readonly #dependencies: VolumeDependencies
   readonly #volume: LeasedVolume
@@ -77,37 +67,28 @@ export class StorageLease {
     this.#isStopped = true
   }
 
-  #probe(): void {
-    const { volume, config } = this.#volume.group()
-    const needsRegistry = this.#missedRounds++ >= MISSED_ROUNDS_MAX
-    const round: Round = { sentAtMs: this.#holder.now(), config, intact: new Set(), current: new Set(), needsRegistry }
-    // The members may have changed.
-    if (needsRegistry) this.#volume.refresh().catch((error: unknown) => this.#failed(error))
-    for (const [index, { address }] of config.members.entries()) {
-      this.#dependencies.client.probe(address, volume, this.#terms.leaseMs).then(
-        ({ value }) => this.#answered(round, index, value),
-        () => {},
-      )
-    }
+  /** The group that the next round probes, with the holder's epoch. */
+  get target(): Pick<Round, 'volume' | 'config' | 'epoch'> {
+    return { ...this.#volume.group(), epoch: this.#volume.epoch }
   }
 
-  #answered(round: Round, index: number, { epoch, segments }: Calls['head']['value']): void {
-    const { config, intact, current } = round
-    if (epoch > this.#volume.epoch) {
-      this.#fence()
-      return
-    }
-    const report = segments.find(({ group }) => group === config.group)
-    if (report === undefined || report.suspect || report.incarnation !== config.members[index]?.incarnation) return
-    intact.add(index)
-    if (report.membershipEpoch === config.epoch) current.add(index)
-    if (isSatisfied(writeQuorum(config), (member) => current.has(member))) {
-      this.#missedRounds = 0
-      this.#renew(round)
-    } else if (round.needsRegistry && isSatisfied(readQuorum(withoutChange(config)), (member) => intact.has(member))) {
-      round.needsRegistry = false
-      this.#confirm(round).catch((error: unknown) => this.#failed(error))
-    }
+  #probe(): void {
+    let needsRegistry = this.#missedRounds++ >= MISSED_ROUNDS_MAX
+    // The length of the lease can change, and must be read after the clock.
+    const round: Round = { ...this.target, sentAtMs: this.#holder.now(), leaseMs: this.#terms.leaseMs }
+    // The members may have changed.
+    if (needsRegistry) this.#volume.refresh().catch((error: unknown) => this.#failed(error))
+    probeGroup(this.#dependencies.client, round, {
+      onWriteQuorum: () => {
+        this.#missedRounds = 0
+        this.#renew(round)
+      },
+      onReadQuorum: () => {
+        if (needsRegistry) this.#confirm(round).catch((error: unknown) => this.#failed(error))
+        needsRegistry = false
+      },
+      onFenced: () => this.#fence(),
+    })
   }
 
   /** An opening claims its epoch in the registry first, so one that is not there yet will end after the round was sent. */
@@ -118,8 +99,8 @@ export class StorageLease {
     else this.#renew(round)
   }
 
-  #renew({ sentAtMs }: Round): void {
-    const untilMs = sentAtMs + this.#terms.leaseMs
+  #renew({ sentAtMs, leaseMs }: Round): void {
+    const untilMs = sentAtMs + leaseMs
     if (this.#isStopped || untilMs <= this.#untilMs) return
     this.#untilMs = untilMs
     this.#holder.renewed(untilMs)
@@ -143,6 +124,7 @@ export async function readerLease(
   id: VolumeId,
   at: Lsn,
   holder: LeaseHolder,
+  terms = READER_TERMS,
 ): Promise<StorageLease> {
   const locate = async () => {
     const location = await (await GroupLocator.load(dependencies, id)).locate(dependencies, LEASE_GROUP, at)
@@ -154,5 +136,5 @@ export async function readerLease(
     location = await locate()
   }
   const volume = { id, epoch: Number.POSITIVE_INFINITY, group: () => location, refresh }
-  return new StorageLease(dependencies, volume, READER_TERMS, holder)
+  return new StorageLease(dependencies, volume, terms, holder)
 }

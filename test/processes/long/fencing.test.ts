@@ -19,6 +19,8 @@ const ANSWER_MS_MAX = 60_000
 /** Longer than a lease, and than the wait for its end. */
 const LONGER_THAN_LEASE_MS = 4000
 
+process.env.NODE_OPTIONS = `${process.env.NODE_OPTIONS ?? ''} --import=${new URL('../../blocked-thread.ts', import.meta.url)}`
+
 interface Session {
   query(statement: string): Promise<unknown>
 }
@@ -149,6 +151,26 @@ for (const [name, { skip, table, connect }] of Object.entries(ENGINES)) {
         await next.remove()
       })
     }
+
+    it('keeps its lease while its main threads are blocked, but not after the next one has opened the volume', async () => {
+      const { pid, serverPid } = await writer.available()
+      const session = await connect(writer)
+      const both = identities([pid, serverPid])
+      // The threads start in the background.
+      await pause(LONGER_THAN_LEASE_MS)
+      for (const blocked of name === 'postgres' ? [both.slice(0, 1), both.slice(1)] : [both]) {
+        signalAll(blocked, 'SIGWINCH')
+        await pause(LONGER_THAN_LEASE_MS)
+        await session.query(`INSERT INTO ${table} VALUES (1)`)
+        const { reports } = writer
+        await until('it reports again', () => writer.reports > reports)
+      }
+      const lastMs = lastAnswerMs(session)
+      const blocking = setInterval(() => signalAll(both, 'SIGWINCH'), 100)
+      const writtenMs = await replaceWriter().finally(() => clearInterval(blocking))
+      assert((await lastMs) < writtenMs)
+      await next.remove()
+    })
 
     it('ends after its whole host was frozen', async (context) => {
       const session = await connect(writer)

@@ -180,7 +180,7 @@ describe('the agent of a host', { skip: whyNoMount() ?? false }, () => {
     const [running, paths] = [pids(), homeAt(home.root)]
     const agent = new RemoteAgent({
       connect: () => connectLocally(agentFiles(paths).socket),
-      silentAfterMs: WAIT_MS_MAX,
+      silentAfterMs: () => WAIT_MS_MAX,
     })
     try {
       const region = await Region.open({
