@@ -23,5 +23,5 @@ export const SEED_MUTANTS: readonly Mutant[] = [
   bySeeds('pins collected', 197, 5),
   bySeeds('sync resolved too early', 1, 10),
   bySeeds('trimmed block stays in the cache', 8, 8),
-  bySeeds('lease from one member', 254, 2),
+  bySeeds('lease from one member', 1118, 2),
 ]
