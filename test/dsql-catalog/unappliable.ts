@@ -75,8 +75,8 @@ export function unappliableTests(c: Context): void {
   })
 
   it('a row whose text is too large to decode is refused', async () => {
-    await c.a.ddl('CREATE TABLE quotes (doubled text)')
-    const insert = `INSERT INTO quotes VALUES (repeat(repeat('"', 1024), 65 * 1024))`
+    await c.a.ddl('CREATE TABLE huge_numbers (j jsonb)')
+    const insert = `INSERT INTO huge_numbers SELECT jsonb_agg(1e131071) FROM generate_series(1, 1030)`
     await c.a.session.begin()
     await assert.rejects(c.a.session.query(insert), { code: '54000', message: /transaction size/ })
     await c.a.session.rollback()
@@ -103,22 +103,22 @@ export function unappliableTests(c: Context): void {
   })
 
   it('an index fails everywhere because of a row that was committed after its trial', async () => {
-    await c.a.ddl('CREATE TABLE late (url text)')
+    await c.a.ddl('CREATE TABLE raced (url text)')
     for (const key of ['url', internalError('url')]) {
-      const prepared = await c.a.prepare(`CREATE INDEX ASYNC ON late (${key})`)
-      await c.b.run(`INSERT INTO late VALUES (repeat('/a/b', 800))`)
+      const prepared = await c.a.prepare(`CREATE INDEX ASYNC ON raced (${key})`)
+      await c.b.run(`INSERT INTO raced VALUES (repeat('/a/b', 800))`)
       await prepared.commit()
       await bothReturn(c, `SELECT status FROM sys.jobs WHERE job_id = '${prepared.jobId}'`, ['failed'])
-      await c.b.run('DELETE FROM late')
+      await c.b.run('DELETE FROM raced')
     }
   })
 
   it('DDL whose trial was blocked fails at its commit, whatever the class of its error', async () => {
     const writer = await c.cluster.connect(0)
     await writer.session.begin()
-    await writer.session.query(`INSERT INTO late VALUES ('blocks the trial')`)
+    await writer.session.query(`INSERT INTO raced VALUES ('blocks the trial')`)
     const before = c.cluster.cluster.adjudicator.position
-    const prepared = await c.a.prepare(`CREATE INDEX ASYNC ON late ((length(url) + ${internalError(`'?'`)}))`)
+    const prepared = await c.a.prepare(`CREATE INDEX ASYNC ON raced ((length(url) + ${internalError(`'?'`)}))`)
     await assert.rejects(prepared.commit(), { code: 'XX000', message: /unrecognized object type/ })
     assert.equal(c.cluster.cluster.adjudicator.position, before)
     assert.equal(writer.session.doomedBy?.code, 'SchemaChanged')
