@@ -87,7 +87,7 @@ export function clusterStatus(
 }
 
 /** A secondary that is reseeded after a major upgrade of its source accepts the same commands as an available one. */
-function shownStatus(cluster: ClusterRecord, status: ClusterStatus): ClusterStatus {
+export function shownStatus(cluster: ClusterRecord, status: ClusterStatus): ClusterStatus {
   return status === 'available' && cluster.secondary !== undefined && isBehindUpgrade(cluster) ? 'upgrading' : status
 }
 

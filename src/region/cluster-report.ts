@@ -5,7 +5,7 @@ import { resumesOnDemand } from '../cluster/decisions/pause.ts'
 import { engineProxy } from '../cluster/endpoints/engine-proxy.ts'
 import { publishedAddress } from '../cluster/endpoints/instance-address.ts'
 import { memberStatuses } from '../cluster/multi-master/member-status.ts'
-import { clusterStatus } from '../cluster/resource-descriptions.ts'
+import { clusterStatus, shownStatus } from '../cluster/resource-descriptions.ts'
 import type { StorageMaintenance } from '../cluster/volumes/storage-maintenance.ts'
 import { sourceOf } from '../control/branches.ts'
 import type { RegionControl } from '../control/region-control.ts'
@@ -64,7 +64,7 @@ export function clusterOf(
   const seen = region.hosts.seen()
   const writer = instances.find(({ name }) => name === cluster.writer)
   const observation = region.control.observer.observe()
-  const status = clusterStatus(cluster, instances, observation)
+  const status = shownStatus(cluster, clusterStatus(cluster, instances, observation))
   const machines = region.hosts.machines()
   const members = isMultiMaster(cluster) ? memberStatuses({ ...observation, cluster, instances, machines }) : undefined
   const volumeWriter = members?.find(({ isBackupSource }) => isBackupSource)?.instance ?? writer?.name

@@ -26,12 +26,13 @@ export type IsReachable = (region: string) => boolean
 export const lacksUpgrade = (record: GlobalRecord, { facts }: GlobalMember, other = primaryOf(record)): boolean =>
   other !== undefined && isLaterMajor({ ...facts, engine: record.definition.engine }, other.facts.engineVersion)
 
-/** Whether a member is the primary of the highest term, or follows it with a complete copy. */
-export function isSynchronized(record: GlobalRecord, member: GlobalMember): boolean {
-  const { role, facts } = member
-  const isFollowing = role.is === 'secondary' && facts.isReady && !facts.isReseeding && !lacksUpgrade(record, member)
-  return isSameTerm(role.term, record.term) && (role.is === 'primary' || isFollowing)
-}
+/** Whether a member is the primary of the highest term, or follows it and has had a complete copy. */
+const hasRole = (record: GlobalRecord, { role, facts }: GlobalMember): boolean =>
+  isSameTerm(role.term, record.term) && (role.is === 'primary' || (role.is === 'secondary' && facts.isReady))
+
+/** Whether a member has its role in the highest term, and does not need another copy. */
+export const isSynchronized = (record: GlobalRecord, member: GlobalMember): boolean =>
+  hasRole(record, member) && !member.facts.isReseeding && !lacksUpgrade(record, member)
 
 export const hasNoWriter = (record: GlobalRecord): boolean => primaryOf(record)?.facts.hasInstances === false
 
@@ -66,7 +67,7 @@ export function roleChangeOf(record: GlobalRecord, isReachable: IsReachable): Ro
   const from = memberWith(term.formerPrimary)
   const isStarting = isPromotionPending(record) || !primary.facts.isReady
   if (term.cause === 'failover') return isStarting ? { status: 'failing-over', from, to: primary } : undefined
-  const isRejoining = from !== undefined && isReachable(from.region) && !isSynchronized(record, from)
+  const isRejoining = from !== undefined && isReachable(from.region) && !hasRole(record, from)
   return isStarting || isRejoining ? { status: 'switching-over', from, to: primary } : undefined
 }
 

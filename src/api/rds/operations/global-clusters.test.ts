@@ -8,7 +8,7 @@ import { NAMES } from '../../../../test/cluster-records.ts'
 import { MemoryLinks } from '../../../../test/memory-links.ts'
 import type { Signing } from '../../../../test/signed-request.ts'
 import { until } from '../../../../test/waiting.ts'
-import { failoverLoss } from '../../../cluster/global-clusters/global-status.ts'
+import { failoverLoss, globalStatus } from '../../../cluster/global-clusters/global-status.ts'
 import type { ClusterRecord } from '../../../records/clusters/cluster-records.ts'
 import { primaryOf, secondariesOf } from '../../../records/global/global-records.ts'
 
@@ -215,6 +215,16 @@ describe('global clusters', () => {
     assert.match(
       failoverLoss(record, secondariesOf(record)[0] ?? assert.fail(), primaryOf(record), 1000),
       /after 1970-01-01T00:00:01.000Z, .* since the upgrade to 17.10: major-west still has version 16/,
+    )
+    const term = {
+      ...(record.term ?? assert.fail()),
+      cause: 'switchover',
+      formerPrimary: secondariesOf(record)[0]?.id ?? null,
+    } as const
+    assert.equal(
+      globalStatus({ ...record, term }, () => true),
+      'upgrading',
+      'also as the primary before the last switchover',
     )
     await west.failoverGlobalCluster({ ...global, TargetDbClusterIdentifier: secondary, AllowDataLoss: true })
   })
