@@ -15,6 +15,7 @@ import type { BackendConnection } from '../src/dsql/processor/backend-connection
 import { Base } from '../src/dsql/processor/base.ts'
 import { BASE_SETTINGS, PROCESSOR_SETTINGS } from '../src/dsql/processor/postgres-settings.ts'
 import { Processor } from '../src/dsql/processor/processor.ts'
+import { saveJournal } from '../src/dsql/processor/saved-entries.ts'
 import { LIMITS } from '../src/dsql/rules/limits.ts'
 import type { VolumeId } from '../src/protocol/lsn.ts'
 import type { Volumes } from '../src/volume/volumes.ts'
@@ -53,6 +54,7 @@ export const PLAIN_CATALOG: CatalogHooks = {
   install: async () => {},
   inspect: () => ({}),
   apply: async (sql, connection) => void (await connection.query(`SET LOCAL search_path = public; ${sql}`)),
+  statementsOf: (sql) => [String(sql)],
 }
 
 /** A connection to a processor's PostgreSQL, with transactions of the commit path. */
@@ -208,13 +210,27 @@ export class DsqlCluster<Catalog extends CatalogHooks = CatalogHooks> implements
   /** Continues with the data of the base and a new journal, as a restored cluster does. */
   async restore(): Promise<void> {
     await this.base.catchUp()
+    await this.#restore(() => this.#startBase())
+  }
+
+  /** Restores a cluster whose base has failed. @returns the errors of the starts that the replay has interrupted */
+  async rescue(): Promise<Error[]> {
+    await saveJournal(this.#serverOptions(this.baseServer), () => {})
+    const errors: Error[] = []
+    const startBase = (): Promise<void> =>
+      this.#startBase().catch((error: Error) => (errors.push(error) < 10 ? startBase() : Promise.reject(error)))
+    await this.#restore(startBase)
+    return errors
+  }
+
+  async #restore(startBase: () => Promise<void>): Promise<void> {
     for (const { processor, server } of this.processors) {
       processor.close()
       await server.remove()
     }
     this.base.close()
     this.adjudicator.close()
-    await this.#startJournal()
+    await this.#startJournal(startBase)
     await this.#addProcessors([...this.processors.keys()])
   }
 
@@ -249,9 +265,9 @@ export class DsqlCluster<Catalog extends CatalogHooks = CatalogHooks> implements
     return { postgres: server.address, connect: () => connect(socketPath), journalId, catalog: catalog(), faults, log }
   }
 
-  async #startJournal(): Promise<void> {
+  async #startJournal(startBase = () => this.#startBase()): Promise<void> {
     this.#journalId = await this.#volumes().create()
-    await Promise.all([this.#startAdjudicator(), this.#startBase()])
+    await Promise.all([this.#startAdjudicator(), startBase()])
     if (!this.#listener.listening) await once(this.#listener.listen(this.socketPath), 'listening')
   }
 

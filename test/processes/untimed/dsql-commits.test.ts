@@ -331,5 +331,29 @@ describe('the commits of a DSQL cluster', () => {
       await a.run(increment(18))
       assert.deepEqual([await countOf(18), cluster.adjudicator.position], [1, 1])
     })
+
+    it('are replayed from the snapshot of a failed base, around an entry that crashes its applier', async () => {
+      const onBase = async (sql: string) => (await cluster.baseServer.connect()).query(sql)
+      await cluster.base.catchUp()
+      await onBase(`CREATE ROLE admin;
+        CREATE FUNCTION crash() RETURNS boolean RETURN pg_terminate_backend(pg_backend_pid()) AND pg_sleep(60) IS NULL;
+        ALTER TABLE counts ADD CONSTRAINT crashes CHECK (CASE WHEN n = -1 THEN crash() END) NOT VALID`)
+      const before = await Promise.all([17, 18, 19].map((id) => countOf(id)))
+      cluster.base.close()
+      await a.run(increment(17))
+      await b.run('UPDATE counts SET n = -1 WHERE id = 18')
+      await a.run(increment(19))
+      await b.run('UPDATE counts SET n = 7 WHERE id = 18')
+
+      assert.equal((await cluster.rescue()).length, 2)
+      await openSessions()
+      const added = await Promise.all([17, 18, 19].map(async (id, i) => (await countOf(id)) - (before[i] ?? 0)))
+      assert.deepEqual([added, cluster.base.unapplied], [[1, 0, 1], 2])
+      const script = (await onBase('SELECT sql FROM dsql_commit.unapplied ORDER BY position')).join('\n')
+      assert.match(
+        script,
+        /^-- entry 3 of the journal crashes PostgreSQL.*"n" = '-1'.*-- entry 5 .* must follow.*"n" = '7'/s,
+      )
+    })
   })
 })
