@@ -134,6 +134,7 @@ class Replay {
 export async function replaySaved(options: BaseOptions, connection: SqlConnection): Promise<void> {
   if (!(await hasTable(connection, SAVED_TABLE)) || (await readJournalId(connection)) === options.journalId) return
   options.log?.('replaying the commits that the cluster of the snapshot had not applied')
+  await options.catalog.upgrade?.(connection)
   const life = new ServerLife(options)
   try {
     const own = await life.connect({ session_replication_role: 'replica', synchronous_commit: 'off' })
