@@ -83,6 +83,9 @@ export class SimRegion {
     if (cluster === undefined || cluster.secondary !== undefined || !this.isMember) this.writer?.stop()
     else if (phase === 'ended' || phase === 'silent')
       this.writer = new EngineWriter(this, cluster.volume, this.#writerTerm)
+    // A writer that runs has detached the data from the replication of its origin.
+    else if (phase === 'running' && cluster.detachment?.is === 'pending')
+      this.records.cluster = { ...cluster, detachment: { is: 'done', stopped: [] } }
   }
 
   crashControl(): void {
