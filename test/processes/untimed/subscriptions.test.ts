@@ -4,9 +4,12 @@
  */
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
+import { truncateSync } from 'node:fs'
+import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { promisify } from 'node:util'
 import type pg from 'pg'
+import { mayHaveSubscriptions } from '../../../src/engine/postgres/files/subscription-catalog.ts'
 import { detachSubscriptions } from '../../../src/engine/postgres/process/detach-subscriptions.ts'
 import { withSession } from '../../../src/engine/postgres/sql/session.ts'
 import { installed, MASTER, PostgresInstance } from '../../postgres-instance.ts'
@@ -118,6 +121,28 @@ for (const version of versions)
       assert.deepEqual(await onSocket(copy, SUBSCRIPTIONS), [{ subname: 'own', subenabled: true, subslotname: 'own' }])
       await copy.engine.kill()
       assert.deepEqual((await detach('second'))?.stopped, ['subscription own in database postgres (slot own)'])
+    })
+
+    it('is recognised without a start, also if only the WAL has the subscription, or the catalog has moved', async () => {
+      const other = await PostgresInstance.running('other', publisher.place.binaries)
+      const { dataDirectory } = other.place
+      try {
+        await onSocket(other, 'CREATE TABLE public.t AS SELECT generate_series(1, 100000)')
+        assert.equal(await mayHaveSubscriptions(dataDirectory), false)
+        await onSocket(other, 'VACUUM FULL pg_subscription')
+        await onSocket(other, 'CHECKPOINT')
+        assert.equal(await mayHaveSubscriptions(dataDirectory), false)
+        await onSocket(other, 'UPDATE public.t SET generate_series = 0')
+        await onSocket(other, 'SELECT pg_switch_wal()')
+        await onSocket(other, `CREATE SUBSCRIPTION s CONNECTION '' PUBLICATION p WITH (connect = false)`)
+        const [{ path } = {}] = await onSocket(other, `SELECT pg_relation_filepath('pg_subscription') AS path`)
+        await other.engine.kill()
+        assert.equal(await mayHaveSubscriptions(dataDirectory), true)
+        truncateSync(join(dataDirectory, `${path}`))
+        assert.equal(await mayHaveSubscriptions(dataDirectory), true)
+      } finally {
+        await other.remove()
+      }
     })
 
     it('is detached by the next writer if the first one crashes', async () => {

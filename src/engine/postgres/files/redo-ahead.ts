@@ -15,8 +15,15 @@ const WAL_READ_BYTES = 16 * WAL_PAGE_BYTES
 /** Enough to keep a storage node busy, and few enough for PostgreSQL's own reads to get through. */
 const READS_MAX = 32
 
+type ReadableFile = Pick<DataFile, 'read'>
+
+/** The control file and the WAL. */
+export interface WalFiles extends Pick<DataFiles, 'names'> {
+  file(path: string): ReadableFile | undefined
+}
+
 /** Reads up to `length` bytes; fewer only at the end of the file. */
-async function readBytes(file: DataFile, offset: number, length: number): Promise<Buffer> {
+async function readBytes(file: ReadableFile, offset: number, length: number): Promise<Buffer> {
   const into = Buffer.alloc(length)
   return into.subarray(0, await file.read(offset, into))
 }
@@ -42,7 +49,7 @@ export async function readAheadOfRecovery(files: DataFiles, bytesMax: number): P
 }
 
 /** All pages that were changed since the last checkpoint, which may not be in their files yet. */
-export async function readLoggedPages(files: DataFiles): Promise<readonly PageReference[]> {
+export async function readLoggedPages(files: WalFiles): Promise<readonly PageReference[]> {
   const controlFile = files.file(CONTROL_FILE)
   const control = controlFile && (await readBytes(controlFile, 0, PAGE_BYTES))
   const redo = control && redoStart(control)
@@ -52,7 +59,7 @@ export async function readLoggedPages(files: DataFiles): Promise<readonly PageRe
 
 /** Reads the WAL from the start of the recovery to its end, or until it refers to as many pages as can be cached. */
 async function readWal(
-  files: DataFiles,
+  files: WalFiles,
   redo: number,
   fileBytes: number,
   pagesMax: number,
@@ -74,7 +81,7 @@ async function readWal(
 }
 
 /** WAL files by number, each from the latest timeline that contains it. */
-function walFiles(files: DataFiles, fileBytes: number): ReadonlyMap<number, DataFile | undefined> {
+function walFiles(files: WalFiles, fileBytes: number): ReadonlyMap<number, ReadableFile | undefined> {
   // A reader's WAL folder is a link; the WAL of its view is next to the data directory (`reader-wal.ts`).
   const folder = [`../${WAL_FOLDER}`, WAL_FOLDER].find((each) => files.names(each) !== undefined) ?? WAL_FOLDER
   const names = (files.names(folder) ?? []).filter((name) => WAL_FILE.test(name)).sort()

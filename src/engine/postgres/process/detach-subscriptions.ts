@@ -1,14 +1,15 @@
 /**
  * Detaches the subscriptions in a copy from the replication slots on their publishers, which belong to the original.
  *
- * Apply workers start as soon as a recovery ends, and their number is fixed at the start. So the server first runs without workers
- * and without clients. A file in the data directory then records the id of the copy: a writer that starts after a crash or failover
+ * Apply workers start as soon as a recovery ends, and their number is fixed at the start. So a server that may have subscriptions
+ * first runs without workers and without clients. A file in the data directory then records the id of the copy: a writer that starts after a crash or failover
  * repeats the work if the file is missing, and otherwise leaves alone what users have set up since.
  */
 import { below, errorCode, readText } from '../../../system/confined-files.ts'
 import { replaceOwned } from '../../../system/owned-files.ts'
 import type { EngineInstance } from '../../interface/database-engine.ts'
 import { type Detached, listStopped, readDetached } from '../../interface/detachment.ts'
+import { mayHaveSubscriptions } from '../files/subscription-catalog.ts'
 import type { Configuration } from '../parameters/configuration.ts'
 import { type SessionAddress, withSession } from '../sql/session.ts'
 import type { PostgresServer } from './postgres-server.ts'
@@ -73,9 +74,17 @@ export async function detachSubscriptions(
   if (origin?.is !== 'copy') return undefined
   const earlier = await readResult(paths.data)
   if (earlier?.id === origin.id) return earlier
-  await server.start({ ...configuration, address: '', parameters: { ...configuration.parameters, ...WITHOUT_WORKERS } })
-  const stopped = listStopped(await detachAll(server, { folder: paths.run, port: configuration.port }))
-  await server.stop('fast', STEP_MS_MAX)
+  let stopped: string[] = []
+  // The server has the last word on files that cannot be read here.
+  if (await mayHaveSubscriptions(paths.data).catch(() => true)) {
+    await server.start({
+      ...configuration,
+      address: '',
+      parameters: { ...configuration.parameters, ...WITHOUT_WORKERS },
+    })
+    stopped = listStopped(await detachAll(server, { folder: paths.run, port: configuration.port }))
+    await server.stop('fast', STEP_MS_MAX)
+  }
   const detached = { id: origin.id, stopped }
   await replaceOwned(below(paths.data, DETACHED_FILE), JSON.stringify(detached), account)
   return detached
