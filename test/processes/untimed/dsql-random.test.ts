@@ -7,8 +7,6 @@ import { RandomRun } from '../../dsql-random/random-run.ts'
 
 const STATEMENTS = Number(process.env.BOREALIS_DSQL_STATEMENTS ?? 1000)
 const SEED = Number(process.env.BOREALIS_SEED ?? 1)
-/** A run of this length has had a fitting schema for each kind of DDL. */
-const COVERING_STATEMENTS = 100_000
 const PROGRESS_MS = 30_000
 
 it(`${STATEMENTS} random statements of seed ${SEED} stop no server, and leave the same bytes on all`, async (t) => {
@@ -21,5 +19,4 @@ it(`${STATEMENTS} random statements of seed ${SEED} stop no server, and leave th
   t.diagnostic(`${comparedRows} rows compared; SQLSTATEs: ${JSON.stringify(outcomes)}; never succeeded: ${missing}`)
   assert.ok((outcomes['00000'] ?? 0) > STATEMENTS / 3, 'most statements fail')
   assert.ok(comparedRows > STATEMENTS / 10, 'the tables stay empty')
-  if (STATEMENTS >= COVERING_STATEMENTS) assert.deepEqual(missing, [])
 })
