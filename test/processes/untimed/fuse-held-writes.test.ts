@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
+import { totalmem } from 'node:os'
 import { describe, it } from 'node:test'
 import type { Eventual } from '../../../src/filesystem/interface/eventual.ts'
 import { type Ino, ROOT_INO } from '../../../src/filesystem/interface/file-operations.ts'
@@ -108,6 +109,12 @@ class PageFiles extends MemoryFiles {
   }
 }
 
+/** Writes as an engine does: the kernel never writes through for a process with CAP_FSETID. */
+function writeZeros({ path }: Place, file: string, mebibytes: number) {
+  const dd = ['dd', 'if=/dev/zero', `of=${file}`, 'bs=1M', `count=${mebibytes}`, 'conv=notrunc']
+  return runProgram('setpriv', ['--bounding-set', '-fsetid', '--', ...dd], { cwd: path })
+}
+
 describe('a mount that writes back', { skip: whyNoMount() ?? false }, () => {
   const succeeds = async (script: string, cwd: string): Promise<void> => {
     const { status, output } = await runProgram('sh', ['-c', script], { cwd })
@@ -130,9 +137,7 @@ describe('a mount that writes back', { skip: whyNoMount() ?? false }, () => {
       let areClosed = false
       const writers = succeeds(`for i in $(seq 0 99); do ${each} done; wait`, place.path).then(() => (areClosed = true))
       await until('the background requests are used up', () => files.waitingBytes >= 64 * 2 * PAGE_BYTES)
-      const endless = runProgram('dd', ['if=/dev/zero', 'of=large', 'bs=1M', 'count=400', 'conv=notrunc'], {
-        cwd: place.path,
-      })
+      const endless = writeZeros(place, 'large', 400)
       let hasRead = false
       const reader = succeeds('cmp other ../content', place.path).then(() => (hasRead = true))
       await until('a file is read, and the others are closed', () => hasRead && areClosed, 30_000)
@@ -140,7 +145,13 @@ describe('a mount that writes back', { skip: whyNoMount() ?? false }, () => {
 
       await succeeds(`dd if=t7 iflag=nocache count=0 status=none && cmp -n ${2 * PAGE_BYTES} t7 ../content`, place.path)
       assert.equal(files.getattr(tables[7]!).size, 0)
-      assert(files.waitingBytes < 200 * MIB, 'the process that goes on writing is blocked')
+      await until('no more writes arrive', async () => {
+        const { waitingBytes } = files
+        await pause(500)
+        return files.waitingBytes === waitingBytes
+      })
+      // The kernel's share of dirty pages for this mount is about 0.2 % of the memory.
+      assert(files.waitingBytes < 100 * MIB + totalmem() / 250, `${files.waitingBytes} bytes were accepted`)
 
       files.resume()
       assert.equal((await endless).status, 0)
@@ -170,9 +181,7 @@ describe('a mount that writes back', { skip: whyNoMount() ?? false }, () => {
     files.isFull = true
     const mount = await files.mountAt(place.path)
     try {
-      const { output } = await runProgram('dd', ['if=/dev/zero', 'of=table', 'bs=8k', 'count=4', 'conv=notrunc'], {
-        cwd: place.path,
-      })
+      const { output } = await writeZeros(place, 'table', 1)
       assert.match(output, /No space left on device/)
       assert.equal(files.getattr(table).size, 0)
     } finally {
