@@ -181,6 +181,24 @@ export function testAwsExtensions(instance: () => PostgresInstance): void {
       await fails(`SELECT aws_s3.borealis_export('files', 'x', NULL, NULL, NULL)`, /query_export_to_s3/)
     })
 
+    it('do not let ANALYZE run the checks of domains as the superuser, and leave no role', async () => {
+      await client.query(`CREATE FUNCTION tell() RETURNS boolean LANGUAGE plpgsql AS $$BEGIN
+          IF current_user = 'postgres' THEN RETURN true; END IF;
+          RAISE 'checked by superuser: %', (SELECT rolsuper FROM pg_roles WHERE rolname = current_user);
+        END$$;
+        CREATE DOMAIN telling AS text CHECK (public.tell());
+        CREATE TABLE sampled (name telling);
+        CREATE FUNCTION sample() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN
+          EXECUTE (SELECT 'ANALYZE ' || ftrelid::regclass FROM pg_foreign_table);
+          RETURN NULL;
+        END$$;
+        CREATE TRIGGER sample AFTER INSERT ON sampled EXECUTE FUNCTION sample()`)
+      await writeFile(join(folder, 'files', 'c'), 'x\n')
+      await fails(`SELECT aws_s3.table_import_from_s3('sampled', '', '', ${uri('files', 'c')})`, /checked by superuser: f$/)
+      await client.query('DROP TABLE sampled; DROP DOMAIN telling; DROP FUNCTION tell(), sample()')
+      assert.equal(await row(`SELECT FROM pg_roles WHERE rolname ^@ 'borealis_s3_'`), undefined)
+    })
+
     it('refuse options that could change the statement', async () => {
       for (const options of [
         `format csv); DROP TABLE goods; --`,

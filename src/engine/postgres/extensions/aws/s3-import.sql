@@ -8,16 +8,21 @@
  * Each import has a schema, so that the foreign table can have the name of the target, which errors show. It exists only within
  * the transaction, and has a sequence `pg_row`: the number of the row being inserted, or 0 before and after the rows.
  *
- * Functions that run as the superuser never read the foreign table, and never parse an expression of a user.
+ * Functions that run as the superuser never read the foreign table, and never parse an expression of a user. ANALYZE reads it as its
+ * owner, which runs the checks of domains, so it belongs to a role without privileges that has the name of the schema.
  */
 CREATE OR REPLACE FUNCTION aws_s3.borealis_file_handler() RETURNS fdw_handler
   LANGUAGE c STRICT AS '$libdir/file_fdw', 'file_fdw_handler';
+
+/** Keeps the owner of a foreign table from naming another file. */
+CREATE OR REPLACE FUNCTION aws_s3.borealis_file_validator(text[], oid) RETURNS void
+  LANGUAGE c STRICT AS '$libdir/file_fdw', 'file_fdw_validator';
 
 /** Only the superuser can use this server. */
 DO $borealis$
 BEGIN
   IF NOT EXISTS (SELECT FROM pg_catalog.pg_foreign_data_wrapper WHERE fdwname OPERATOR(pg_catalog.=) 'borealis_s3_import') THEN
-    CREATE FOREIGN DATA WRAPPER borealis_s3_import HANDLER aws_s3.borealis_file_handler;
+    CREATE FOREIGN DATA WRAPPER borealis_s3_import HANDLER aws_s3.borealis_file_handler VALIDATOR aws_s3.borealis_file_validator;
     CREATE SERVER borealis_s3_import FOREIGN DATA WRAPPER borealis_s3_import;
   END IF;
 END
@@ -88,6 +93,7 @@ BEGIN
         WHERE o.name IN ('format', 'header', 'delimiter', 'null', 'default', 'quote', 'escape', 'encoding')))
     FROM unnest(names) WITH ORDINALITY AS n (name, i)
       JOIN pg_attribute a ON a.attrelid = target AND a.attname = n.name, format_type(a.atttypid, a.atttypmod) AS type);
+  EXECUTE format('CREATE ROLE %1$I; ALTER FOREIGN TABLE %2$s OWNER TO %1$I', schema, relation);
   EXECUTE format('CREATE SEQUENCE %1$I.pg_row MINVALUE 0 CACHE 1000000; GRANT USAGE ON SCHEMA %1$I TO %2$I;
     GRANT USAGE, UPDATE ON SEQUENCE %1$I.pg_row TO %2$I; GRANT SELECT ON %3$s TO %2$I', schema, reader, relation);
 END
@@ -107,7 +113,7 @@ BEGIN
   IF NOT EXISTS (SELECT FROM pg_class WHERE oid = to_regclass(schema || '.pg_row') AND relowner = to_regrole(current_user)) THEN
     RAISE EXCEPTION 'call aws_s3.table_import_from_s3 instead' USING ERRCODE = 'object_not_in_prerequisite_state';
   END IF;
-  EXECUTE format('DROP SCHEMA %I CASCADE', schema);
+  EXECUTE format('DROP SCHEMA %1$I CASCADE; DROP ROLE %1$I', schema);
   IF failure IS NOT NULL AND (pg_stat_file(aws_s3.borealis_import_file(id), true)).size > 0 THEN
     BEGIN
       EXECUTE format('CREATE SCHEMA %1$I; CREATE SEQUENCE %1$I.pg_row CACHE 1000000;
