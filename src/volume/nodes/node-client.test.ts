@@ -97,6 +97,18 @@ describe('a call', () => {
     assert.equal((await other).value as unknown, requests[2])
   })
 
+  it('that was never sent ends with its timeout, although the node is sending again', async () => {
+    const { transport, client, time } = setUp()
+    transport.unreachable.add('a')
+    const call = client.call('a', 'status', {})
+    for (; client.isWaiting; client.tick()) {
+      time.ms += 100
+      transport.acknowledge('a', volumeId(1), {})
+    }
+    await assert.rejects(call, hasCode('TimedOut'))
+    assert.equal(time.ms, 1000)
+  })
+
   it('to an unreachable node ends with its timeout, so that callers do not retry without a pause', async () => {
     const { transport, client, time } = setUp()
     transport.unreachable.add('a')

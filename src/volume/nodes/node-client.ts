@@ -149,8 +149,10 @@ export class NodeClient {
         reject,
       }
       this.#calls.set(request, pending)
-      // A dropped message ends with the timeout: an immediate error would make callers retry without a pause.
-      this.transport.send(address, encodeCall(request, method, argument, undefined, proof))
+      if (this.transport.send(address, encodeCall(request, method, argument, undefined, proof))) return
+      // A dropped message ends with a fixed timeout: an immediate error would make callers retry without a pause.
+      if (this.#calls.has(request))
+        this.#calls.set(request, { ...pending, timeoutMs: pending.timeoutMs ?? SILENT_MS_MAX })
     })
   }
 
