@@ -21,6 +21,7 @@ import { describeInstance, instanceStatus } from '../resource-descriptions.ts'
 import { restartPauseMs } from './cluster-plan.ts'
 import type { ClusterState, DesiredState } from './cluster-state.ts'
 import { stateAfter } from './decision.ts'
+import { isStuck } from './start-failures.ts'
 
 const cluster = clusterRecord()
 const BAD: RefusedParameter = { name: 'shared_buffers', value: '999', reason: 'it takes too much' }
@@ -126,6 +127,12 @@ describe('an instance whose start is slow', () => {
       assert.deepEqual(failingRuns(instance, 4), [...Array(3).fill('creating creating'), 'failed failed'])
     })
   }
+
+  it('is stuck for commands after many interruptions, until the user reboots it', () => {
+    let instance = created
+    for (let runs = 0; runs < 5; runs++) instance = restarted(instance, seenInstance(starting(instance)))
+    assert.deepEqual([isStuck(instance), isStuck({ ...instance, reason: 'rebooted' })], [true, false])
+  })
 
   it('does not count failovers and moves as failed starts', () => {
     let state: DesiredState = { cluster, instances: [created] }

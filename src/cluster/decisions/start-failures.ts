@@ -12,15 +12,18 @@ export const START_FAILURES_MAX = 3
 export const countedStarts = ({ run, availableRun, interruptedStarts = 0 }: InstanceRecord): number =>
   run - availableRun - interruptedStarts
 
+/** Whether the current run follows one that did not come up, and not a change by the user. */
+const isRetry = ({ reason }: InstanceRecord): boolean => reason === 'failed' || reason === 'rebuilt'
+
 /** Also true during the next attempt, so that the status does not change back and forth. */
 export const failsToStart = (instance: InstanceRecord): boolean =>
-  (instance.reason === 'failed' || instance.reason === 'rebuilt') && countedStarts(instance) > START_FAILURES_MAX
+  isRetry(instance) && countedStarts(instance) > START_FAILURES_MAX
 
 const INTERRUPTED_STARTS_MAX = 4
 
 /** Whether commands, upgrades and moves should stop waiting for an instance. Its starts continue, and it may not be `failed`. */
 export const isStuck = (instance: InstanceRecord): boolean =>
-  failsToStart(instance) || (instance.interruptedStarts ?? 0) > INTERRUPTED_STARTS_MAX
+  failsToStart(instance) || (isRetry(instance) && (instance.interruptedStarts ?? 0) > INTERRUPTED_STARTS_MAX)
 
 /** The kernel kills an instance whose lease has ended, which leaves no report. The signal of an adopted one is not known. */
 const KILLED = /SIGKILL$|^it ended$/
