@@ -48,6 +48,8 @@ export class MembershipLoop {
   readonly #delivered = new Map<string, Delivery>()
   /** The last failure of each machine, until its step succeeds. */
   readonly #failures = new Map<string, string>()
+  /** The managers whose member of etcd was restarted, and has not been seen to work since. */
+  readonly #restarting = new Set<string>()
   /** The managers that are known to vote in etcd. */
   readonly #voters = new Set<string>()
   /** The deliveries whose removed machines the receiver's member of etcd is known to refuse. */
@@ -188,8 +190,9 @@ export class MembershipLoop {
       if (!delivery?.canRevoke || delivery.removed.length === 0 || this.#enforced.has(delivery)) continue
       try {
         await this.#barrier()
-        if (await machines.agent(name).request('renewEtcdTrust', {}))
-          await untilMemberWorks(home, machineOf(record), ETCD_CHANGE)
+        if (await machines.agent(name).request('renewEtcdTrust', {})) this.#restarting.add(name)
+        if (this.#restarting.has(name)) await untilMemberWorks(home, machineOf(record), ETCD_CHANGE)
+        this.#restarting.delete(name)
         this.#enforced.add(delivery)
         this.#failures.delete(name)
       } catch (error) {
