@@ -169,13 +169,17 @@ export class RegionMaintenance {
     const seen = hosts.seen()
     storage.recordInstanceLimits(seen)
     await topology.refresh()
-    const clusters = control.store.clusters().map(({ name, writer }) => ({
+    const clusters = control.store.clusters().map(({ name, writer, volume }) => ({
       names: control.store.instancesOf(name).map((instance) => instance.name),
       writer,
+      volume,
     }))
     await this.#faults.handleRequests(clusters, seen)
-    const isWaiting = clusters.some(({ names }) => names.some((name) => seen.get(name)?.waitingSinceMs != null))
-    const answers = isWaiting && (await storageAnswers(fleet, this.#unready ?? []))
+    const working = clusters.filter(({ names }) => names.every((name) => seen.get(name)?.waitingSinceMs == null))
+    // A copy that is being repaired must not delay the failover of another cluster.
+    const unaffected = new Set(working.map(({ volume }) => volume))
+    const unready = (this.#unready ?? []).filter(({ volume }) => !unaffected.has(volume))
+    const answers = working.length < clusters.length && (await storageAnswers(fleet, unready))
     observer.storageAnswersSinceMs = answers ? (observer.storageAnswersSinceMs ?? performance.now()) : null
   }
 
