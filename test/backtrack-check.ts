@@ -58,7 +58,8 @@ export async function checkBacktrack(
   const startedMs = performance.now()
   const { status, output } = await home.borealis('backtrack', 'demo', bad.toISOString())
   assert.equal(status, 0, output)
-  assert.match(output, /^cluster demo has its data of .+\nto undo this: \S+ backtrack demo \d{4}-/)
+  // The cluster of MySQL's test has an external source.
+  assert.match(output, /^cluster demo has its data of .+\n(warning: Replication .+ was stopped.+\n)?to undo this: \S+ backtrack demo \d{4}-/)
   assert.deepEqual([await exists('later'), await exists('dropped')], [true, false])
   console.log(`backtracked and queried in ${Math.round(performance.now() - startedMs)} ms`)
 }
