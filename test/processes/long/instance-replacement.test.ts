@@ -202,6 +202,8 @@ describe('the file server of an instance', { skip }, () => {
 
   it('keeps deleted files exactly as long as they are open', async () => {
     await mkdir(mounted('tried'), { recursive: true })
+    // A new file server calculates the size at once. The last one may include the temporary table of the test before.
+    await patchWhenStorageAnswers()
     const used = await bytesAtRest()
     const files = [await openDeleted('tried', 'file'), await openDeleted('data', 'pg_stat_tmp', 'file')]
     // This file is opened under the first server and deleted under the second one.
