@@ -128,27 +128,30 @@ describe('the history of a block', () => {
     assert.equal(readOn(a, branch, 3), 99)
   })
 
-  it('can be exchanged between a detached and an attached copy if no other copy is available', async () => {
-    using fleet = await LocalFleet.start({ node: NO_SCRUB })
-    const { volumes } = fleet.client()
-    const { writer: parent } = await withBlocks(fleet)
-    const branch = await volumes.open(await volumes.branch(parent.volume.volume))
-    await writeDurably(branch, put(3, 99), put(4, 98))
-    const [a, b, c] = copiesOf(fleet, branch)
-    a.node.work.requestMaterialise(segmentOn(a, branch))
-    await fleet.until('the first copy is detached', () => segmentOn(a, branch).below === null)
-    for (const node of [a, b]) await flushOn(fleet, node, branch)
-    spoilBlock(a, branch, 5)
-    spoilBlock(b, branch, 3)
-    c.kill()
-    assert.deepEqual([readOn(a, branch, 5), readOn(b, branch, 3)], ['Corrupt', 'Corrupt'])
-    await fleet.until('both copies are repaired', () => [a, b].every((node) => segmentOn(node, branch).isWhole))
-    for (const node of [a, b])
-      assert.deepEqual(
-        [3, 4, 5].map((block) => readOn(node, branch, block)),
-        [99, 98, 6],
-      )
-  })
+  for (const when of ['together', 'first by the attached one'])
+    it(`can be exchanged between a detached and an attached copy whose damage is found ${when}`, async () => {
+      using fleet = await LocalFleet.start({ node: NO_SCRUB })
+      const { volumes } = fleet.client()
+      const { writer: parent } = await withBlocks(fleet)
+      const branch = await volumes.open(await volumes.branch(parent.volume.volume))
+      await writeDurably(branch, put(3, 99), put(4, 98))
+      const [a, b, c] = copiesOf(fleet, branch)
+      a.node.work.requestMaterialise(segmentOn(a, branch))
+      await fleet.until('the first copy is detached', () => segmentOn(a, branch).below === null)
+      for (const node of [a, b]) await flushOn(fleet, node, branch)
+      spoilBlock(a, branch, 5)
+      spoilBlock(b, branch, 3)
+      c.kill()
+      assert.equal(readOn(b, branch, 3), 'Corrupt')
+      if (when !== 'together') await fleet.until('that copy is repaired', () => segmentOn(b, branch).isWhole)
+      assert.equal(readOn(a, branch, 5), 'Corrupt')
+      await fleet.until('both copies are repaired', () => [a, b].every((node) => segmentOn(node, branch).isWhole))
+      for (const node of [a, b])
+        assert.deepEqual(
+          [3, 4, 5].map((block) => readOn(node, branch, block)),
+          [99, 98, 6],
+        )
+    })
 
   it('is only provided by full copies, for valid block numbers', async () => {
     using fleet = await LocalFleet.start({ node: NO_SCRUB })
