@@ -10,7 +10,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     file: 'src/backup/archive/log-replay.ts',
     find: 'this.#trims.push({ first, count })',
     replace: 'void first',
-    runner: seeds(468, 1),
+    runner: seeds(996, 1),
   },
   {
     name: 'log skipped after an error',
@@ -19,6 +19,6 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     find: `so it has to be read again.
       this.#collector = undefined`,
     replace: 'so it has to be read again.',
-    runner: seeds(36, 1),
+    runner: seeds(156, 1),
   },
 ]
