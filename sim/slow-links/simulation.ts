@@ -2,7 +2,7 @@
  * Transfers to a zone whose link is slow, or whose machine is busy. Each seed runs one kind of transfer, which must end in a time
  * that fits the link, and use at most 1.3 times the bytes that it needs.
  */
-import { blockNumber, nodeId } from '../../src/protocol/lsn.ts'
+import { blockNumber } from '../../src/protocol/lsn.ts'
 import { RECORD_HEADER_BYTES } from '../../src/protocol/record.ts'
 import { FleetHealth } from '../../src/volume/fleet/fleet-health.ts'
 import type { SimClient } from '../client.ts'
@@ -221,13 +221,14 @@ class Run {
     return async () => {
       const { dependencies, membership } = this.#client
       const health = new FleetHealth(dependencies, membership)
+      const incarnations = this.#region.zone(SLOW).map((host) => this.#region.nodeOf(host).incarnation)
+      // A node that responds late is replaced in a later round than its neighbour.
       const isChanged = async (): Promise<boolean> =>
-        (await membership.listGroups()).every(({ config: { sets, members } }) => {
-          const { incarnation } = this.#region.nodeOf(this.#region.zone(SLOW)[0]!)
-          return (
-            sets.length === 1 && members.some((each) => each.node === nodeId('c1') && each.incarnation === incarnation)
-          )
-        })
+        (await membership.listGroups()).every(
+          ({ config: { sets, members } }) =>
+            sets.length === 1 &&
+            incarnations.every((wanted) => members.some(({ incarnation }) => incarnation === wanted)),
+        )
       for (await health.heal(); !(await isChanged()); await health.heal()) await dependencies.pause(2000)
       await this.#caughtUp()
       return layerBytes
