@@ -333,7 +333,7 @@ export const EVENTS = {
     'BOREALIS-EVENT-0420',
     'db-cluster',
     'notification',
-    'Replication into the DB cluster was stopped, because its data is a copy or an earlier state: {stopped}. Nothing was changed on the other servers. To replicate again, set it up anew.',
+    'Replication into the DB cluster was stopped, because its data is a copy or an earlier state: {stopped}. Nothing was changed on the other servers. To resume replication, configure it again.',
   ),
   secondaryCopying: event(
     'BOREALIS-EVENT-0150',
