@@ -194,7 +194,10 @@ export function testAwsExtensions(instance: () => PostgresInstance): void {
         END$$;
         CREATE TRIGGER sample AFTER INSERT ON sampled EXECUTE FUNCTION sample()`)
       await writeFile(join(folder, 'files', 'c'), 'x\n')
-      await fails(`SELECT aws_s3.table_import_from_s3('sampled', '', '', ${uri('files', 'c')})`, /checked by superuser: f$/)
+      await fails(
+        `SELECT aws_s3.table_import_from_s3('sampled', '', '', ${uri('files', 'c')})`,
+        /checked by superuser: f$/,
+      )
       await client.query('DROP TABLE sampled; DROP DOMAIN telling; DROP FUNCTION tell(), sample()')
       assert.equal(await row(`SELECT FROM pg_roles WHERE rolname ^@ 'borealis_s3_'`), undefined)
     })

@@ -59,7 +59,10 @@ export async function checkBacktrack(
   const { status, output } = await home.borealis('backtrack', 'demo', bad.toISOString())
   assert.equal(status, 0, output)
   // The cluster of MySQL's test has an external source.
-  assert.match(output, /^cluster demo has its data of .+\n(warning: Replication .+ was stopped.+\n)?to undo this: \S+ backtrack demo \d{4}-/)
+  assert.match(
+    output,
+    /^cluster demo has its data of .+\n(warning: Replication .+ was stopped.+\n)?to undo this: \S+ backtrack demo \d{4}-/,
+  )
   assert.deepEqual([await exists('later'), await exists('dropped')], [true, false])
   console.log(`backtracked and queried in ${Math.round(performance.now() - startedMs)} ms`)
 }
