@@ -1,7 +1,7 @@
 /** What continuous backup costs, the time until the first query of restored clusters, and the space of backups */
 import { parseArgs } from 'node:util'
-import { whyNoMount } from '../test/fuse-mounts.ts'
-import type { EngineName } from '../test/timed-load.ts'
+import { whyNoMount } from '../test/support/filesystem/fuse-mounts.ts'
+import type { EngineName } from '../test/support/load/timed-load.ts'
 import { measureCost } from './backup/cost.ts'
 import { measureFirstQueries } from './backup/first-query.ts'
 import { measureStoredBytes } from './backup/stored-bytes.ts'

@@ -1,7 +1,7 @@
 /** Time to the console's first paint and to its first page in Chromium, and the bytes that it loads */
 import type { BrowserContext } from 'playwright-core'
-import { chromiumProblem, launchChromium } from '../test/chromium.ts'
-import { RegionHome } from '../test/region-home.ts'
+import { chromiumProblem, launchChromium } from '../test/support/console/chromium.ts'
+import { RegionHome } from '../test/support/region/region-home.ts'
 import type { Bench } from './table.ts'
 
 const LOADS = 20

@@ -9,8 +9,8 @@ import { volumeKeyId } from '../src/protocol/volume-key.ts'
 import { askZone } from '../src/storage/zone/real-zone-client.ts'
 import { openFleet } from '../src/volume/tcp-fleet.ts'
 import type { VolumeWriter } from '../src/volume/writing/writer.ts'
-import { MemoryRegistry } from '../test/memory-registry.ts'
-import { type StorageProcess, startStorageProcesses } from '../test/storage-processes.ts'
+import { MemoryRegistry } from '../test/support/fakes/memory-registry.ts'
+import { type StorageProcess, startStorageProcesses } from '../test/support/storage/storage-processes.ts'
 import type { Bench, BenchTable } from './table.ts'
 
 const SLICE_MS = 2500

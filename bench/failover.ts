@@ -1,5 +1,5 @@
 /** Time without writes after a writer was killed or frozen under full load, its phases, and lost commits */
-import { whyNoMount } from '../test/fuse-mounts.ts'
+import { whyNoMount } from '../test/support/filesystem/fuse-mounts.ts'
 import { type ReaderRounds, readerRounds } from './failover/reader-rounds.ts'
 import { borealisOutages, type Outages, plainOutages } from './failover/rounds.ts'
 import { type FailoverSettings, settingsOf } from './failover/settings.ts'

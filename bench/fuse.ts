@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { unmountHere } from '../src/fuse/real-mount.ts'
-import { whyNoMount } from '../test/fuse-mounts.ts'
+import { whyNoMount } from '../test/support/filesystem/fuse-mounts.ts'
 import type { Bench, BenchRow, BenchTable } from './table.ts'
 
 const KINDS = ['round trip', 'random read', 'write', 'write O_DSYNC'] as const

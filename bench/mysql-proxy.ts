@@ -1,10 +1,10 @@
 /** A MySQL server through the proxy of clusters with IAM roles, and without it */
 import { readFileSync } from 'node:fs'
 import { MYSQL_PROXY } from '../src/engine/mysql/proxy/proxy-settings.ts'
-import { MysqlClient } from '../test/mysql-client.ts'
-import { MysqlInstance, SERVER_NAME } from '../test/mysql-instance.ts'
-import { proxyOf } from '../test/mysql-s3.ts'
-import { until } from '../test/waiting.ts'
+import { MysqlClient } from '../test/support/engines/mysql-client.ts'
+import { MysqlInstance, SERVER_NAME } from '../test/support/engines/mysql-instance.ts'
+import { proxyOf } from '../test/support/engines/mysql-s3.ts'
+import { until } from '../test/support/harness/waiting.ts'
 import type { Bench } from './table.ts'
 
 const SLICES = 10

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import type pg from 'pg'
 import { type PlanNode, planHints } from '../src/engine/postgres/plans/plan-hints.ts'
-import { installed, PostgresInstance } from '../test/postgres-instance.ts'
+import { installed, PostgresInstance } from '../test/support/engines/postgres-instance.ts'
 import type { Bench, BenchTable } from './table.ts'
 
 const RELEASE = '17.12'

@@ -1,9 +1,9 @@
 /** Commits of a writer while the copies of a lost zone are rebuilt on other hosts, relative to before */
 import { parseArgs } from 'node:util'
 import type { RegionStatus } from '../src/region/region-status.ts'
-import { isComplete, type RegionHost } from '../test/hosts/hosts-region.ts'
-import { WriterSessions } from '../test/hosts/writer-sessions.ts'
-import { pause } from '../test/waiting.ts'
+import { pause } from '../test/support/harness/waiting.ts'
+import { isComplete, type RegionHost } from '../test/support/hosts/hosts-region.ts'
+import { WriterSessions } from '../test/support/hosts/writer-sessions.ts'
 import { createHosts, startRegion } from './hosts/three-hosts.ts'
 import { whole } from './options.ts'
 import type { Bench } from './table.ts'

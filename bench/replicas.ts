@@ -1,5 +1,5 @@
 /** Readers compared with standbys: lag, effect on the writer, and the time to add one */
-import { whyNoMount } from '../test/fuse-mounts.ts'
+import { whyNoMount } from '../test/support/filesystem/fuse-mounts.ts'
 import { findPgbench } from './pgbench/load.ts'
 import { attachments } from './replicas/attach.ts'
 import { loadedReplicas } from './replicas/loaded.ts'

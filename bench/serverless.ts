@@ -1,7 +1,7 @@
 /** Serverless instances: time from load to capacity, throughput while scaling, and the time to resume */
 import { parseArgs } from 'node:util'
-import { whyNoMount } from '../test/fuse-mounts.ts'
-import { ENGINES } from '../test/serverless-cluster.ts'
+import { whyNoMount } from '../test/support/filesystem/fuse-mounts.ts'
+import { ENGINES } from '../test/support/region/serverless-cluster.ts'
 import { someOf, whole } from './options.ts'
 import { resumeTimes } from './serverless/resume-times.ts'
 import { scalingTables } from './serverless/scaling-runs.ts'

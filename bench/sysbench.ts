@@ -1,5 +1,5 @@
 /** MySQL on the volume, compared with the same programs on ext4 and with semi-synchronous replicas; failover under load */
-import { whyNoMount } from '../test/fuse-mounts.ts'
+import { whyNoMount } from '../test/support/filesystem/fuse-mounts.ts'
 import { mysqlOutages } from './sysbench/outages.ts'
 import { findSysbench } from './sysbench/program.ts'
 import { settingsOf } from './sysbench/settings.ts'

@@ -33,7 +33,7 @@ function startHost(kind: Kind, folder: string, zone: string): ChildProcess {
       ? [path('./wire/event-loop-host.ts'), ...nodes]
       : [
           path('../src/storage/zone/zone-main.ts'),
-          ...['--zone', zone, '--module', new URL('../test/echo-node.ts', import.meta.url).href],
+          ...['--zone', zone, '--module', new URL('../test/support/storage/echo-node.ts', import.meta.url).href],
           ...nodes.flatMap((node) => ['--node', `${node}:0`]),
         ]
   return spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] })

@@ -1,6 +1,6 @@
 /**
  * Makes sure that two runs of a seed are equal: real clocks, timers and random numbers throw inside a run.
- * `test/modules.test.ts` checks our sources for them; this also catches libraries.
+ * `test/rules/modules.test.ts` checks our sources for them; this also catches libraries.
  */
 import { performance } from 'node:perf_hooks'
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { availableParallelism } from 'node:os'
 import { describe, it } from 'node:test'
-import { someOf } from '../test/cases.ts'
+import { someOf } from '../test/support/harness/cases.ts'
 import { MUTANTS } from './mutants/catalogue.ts'
 import { runMutant } from './mutants/run-mutant.ts'
 import { firstNewSeed } from './new-seeds.ts'

@@ -4,7 +4,7 @@
  */
 import { VolumeError } from '../src/protocol/errors.ts'
 import type { Cell, CellChanges, Registry } from '../src/volume/registry/registry.ts'
-import { changesIn } from '../test/memory-registry.ts'
+import { changesIn } from '../test/support/fakes/memory-registry.ts'
 import type { EventQueue } from './events.ts'
 import type { Random } from './random.ts'
 import type { Trace } from './trace.ts'

@@ -1,6 +1,6 @@
 /** Repeats a signed request over open connections, to measure only the server. */
 import { type Agent, request } from 'node:http'
-import { type Signing, signedHeaders } from '../../test/signed-request.ts'
+import { type Signing, signedHeaders } from '../../test/support/api/signed-request.ts'
 
 export interface Repeated {
   /** @returns the latency in milliseconds @throws Error if the status is not 200 */

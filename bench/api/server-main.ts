@@ -1,6 +1,6 @@
 /** Runs the API of a region on fake hosts: `server-main.ts CLUSTERS INSTANCES`. */
 
-import { startApi } from '../../test/api-server.ts'
+import { startApi } from '../../test/support/api/api-server.ts'
 
 const [clusters = 0, instances = 0] = process.argv.slice(2).map(Number)
 const api = await startApi({ writesData: false })

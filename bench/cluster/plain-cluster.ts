@@ -1,8 +1,8 @@
 /** For comparison: PostgreSQL on a local disk with streaming standbys, with the same binaries. */
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { EndpointClient } from '../../test/chaos/endpoint-client.ts'
-import { engineProcesses, signalAll } from '../../test/instance-processes.ts'
+import { EndpointClient } from '../../test/support/chaos/endpoint-client.ts'
+import { engineProcesses, signalAll } from '../../test/support/region/instance-processes.ts'
 import { DiskServer } from '../pgbench/disk-server.ts'
 import type { Reach } from '../pgbench/load.ts'
 import { diskPlace } from '../pgbench/sides.ts'

@@ -1,7 +1,7 @@
 /** Runs pgbench's TPC-B on the current writer, and restarts it after a failover. */
 import { type ChildProcess, spawn } from 'node:child_process'
-import { endWithUs } from '../../test/child-processes.ts'
-import { pause } from '../../test/waiting.ts'
+import { endWithUs } from '../../test/support/harness/child-processes.ts'
+import { pause } from '../../test/support/harness/waiting.ts'
 import { findPgbench, type Reach } from '../pgbench/load.ts'
 
 const AGAIN_MS = 100

@@ -2,7 +2,7 @@
  * Clients that write small rows, reconnect after errors and record acknowledgements, to measure the time without successful
  * writes and the number of lost rows.
  */
-import { pause } from '../../test/waiting.ts'
+import { pause } from '../../test/support/harness/waiting.ts'
 
 /** A connection with any database. */
 export interface Probed {

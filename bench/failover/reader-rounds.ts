@@ -2,10 +2,10 @@
  * Kills the writers of idle clusters with few and with many readers in turn, to measure how the number of readers affects a
  * failover. The other clusters are stopped meanwhile.
  */
-import { EndpointNames } from '../../test/chaos/endpoint-client.ts'
-import { identities, signalAll } from '../../test/instance-processes.ts'
-import { RegionHome } from '../../test/region-home.ts'
-import { pause, until } from '../../test/waiting.ts'
+import { EndpointNames } from '../../test/support/chaos/endpoint-client.ts'
+import { pause, until } from '../../test/support/harness/waiting.ts'
+import { identities, signalAll } from '../../test/support/region/instance-processes.ts'
+import { RegionHome } from '../../test/support/region/region-home.ts'
 import { LITTLE, PROBE_ANSWER_MS_MAX, PROBE_SCHEMA, WriteProbe } from '../cluster/write-probe.ts'
 import type { FailoverSettings } from './settings.ts'
 import { FailoverWatch, type Timeline } from './timeline.ts'

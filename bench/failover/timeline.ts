@@ -1,8 +1,8 @@
 /** Records the phases of a failover by polling the region's status. */
 import { isAlive, type ProcessIdentity } from '../../src/system/process-identity.ts'
-import { instanceProcesses } from '../../test/instance-processes.ts'
-import type { RegionHome } from '../../test/region-home.ts'
-import { pause } from '../../test/waiting.ts'
+import { pause } from '../../test/support/harness/waiting.ts'
+import { instanceProcesses } from '../../test/support/region/instance-processes.ts'
+import type { RegionHome } from '../../test/support/region/region-home.ts'
 
 /** The phases in their order. */
 export const PHASES = ['decided', 'old ended', 'started', 'opening', 'starting', 'available', 'written'] as const

@@ -9,8 +9,8 @@ import { FileSystem } from '../../src/filesystem/file-system.ts'
 import type { FileOperations, Timestamp } from '../../src/filesystem/interface/file-operations.ts'
 import { mountFiles } from '../../src/fuse/fuse-mount.ts'
 import type { Lsn } from '../../src/protocol/lsn.ts'
-import { MemoryDevice } from '../../test/filesystem/memory-device.ts'
-import { MemoryFiles } from '../../test/memory-files.ts'
+import { MemoryDevice } from '../../test/support/filesystem/memory-device.ts'
+import { MemoryFiles } from '../../test/support/filesystem/memory-files.ts'
 
 const MESSAGE_BYTES = 1024
 

@@ -1,7 +1,8 @@
 /** Finds the moment at which the writer's endpoint accepts commits again. */
-import { type RegionHost, SETTLE_MS_MAX } from '../../test/hosts/hosts-region.ts'
-import { WriterSessions } from '../../test/hosts/writer-sessions.ts'
-import { pause } from '../../test/waiting.ts'
+
+import { pause } from '../../test/support/harness/waiting.ts'
+import { type RegionHost, SETTLE_MS_MAX } from '../../test/support/hosts/hosts-region.ts'
+import { WriterSessions } from '../../test/support/hosts/writer-sessions.ts'
 
 /** An attempt starts at this interval, whether or not earlier ones have ended, so time-outs add nothing to the result. */
 export const ATTEMPT_INTERVAL_MS = 100

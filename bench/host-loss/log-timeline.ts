@@ -1,7 +1,7 @@
 /** Notes when lines appear in the logs of hosts, which have no times of their own. */
 import { readFileSync, statSync, watch } from 'node:fs'
 import { homeAt, logFile } from '../../src/host/home/home.ts'
-import type { RegionHost } from '../../test/hosts/hosts-region.ts'
+import type { RegionHost } from '../../test/support/hosts/hosts-region.ts'
 
 export interface LoggedLine {
   readonly atMs: number

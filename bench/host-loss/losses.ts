@@ -1,8 +1,8 @@
 /** Powers off the writer's host under the load of the ledger test, and takes it back. */
 import type { RegionStatus } from '../../src/region/region-status.ts'
-import { HostsLedger } from '../../test/hosts/hosts-ledger.ts'
-import { type HostsRegion, isComplete, type RegionHost } from '../../test/hosts/hosts-region.ts'
-import { pause, until } from '../../test/waiting.ts'
+import { pause, until } from '../../test/support/harness/waiting.ts'
+import { HostsLedger } from '../../test/support/hosts/hosts-ledger.ts'
+import { type HostsRegion, isComplete, type RegionHost } from '../../test/support/hosts/hosts-region.ts'
 import { createHosts, type EngineName, processesOn, startRegion } from '../hosts/three-hosts.ts'
 import { prepareFirstCommit } from './first-commit.ts'
 import { followLogs, type LoggedLine } from './log-timeline.ts'

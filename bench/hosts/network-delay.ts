@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { ipIn, type Network, type NetworkHost, runIn } from '../../test/hosts/network.ts'
+import { ipIn, type Network, type NetworkHost, runIn } from '../../test/support/hosts/network.ts'
 import { median } from '../volume/samples.ts'
 
 const PROGRAM = join(import.meta.dirname, 'switch-main.ts')

@@ -1,9 +1,9 @@
 /** A region on three network namespaces, with the cluster `demo`. */
 import { readFileSync } from 'node:fs'
-import { whyNoMount } from '../../test/fuse-mounts.ts'
-import { HostsRegion, isComplete } from '../../test/hosts/hosts-region.ts'
-import { type NetworkHost, networkProblem } from '../../test/hosts/network.ts'
-import { mysqlProblem } from '../../test/mysql-packages.ts'
+import { mysqlProblem } from '../../test/support/engines/mysql-packages.ts'
+import { whyNoMount } from '../../test/support/filesystem/fuse-mounts.ts'
+import { HostsRegion, isComplete } from '../../test/support/hosts/hosts-region.ts'
+import { type NetworkHost, networkProblem } from '../../test/support/hosts/network.ts'
 
 export const ENGINES = ['postgres', 'mysql'] as const
 export type EngineName = (typeof ENGINES)[number]

@@ -1,7 +1,7 @@
 /** Removes files from the kernel's page cache, without touching those of other programs. */
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { runProgram } from '../../test/fuse-mounts.ts'
+import { runProgram } from '../../test/support/filesystem/fuse-mounts.ts'
 
 /** Files below `folder`, sorted by nothing in particular. Links and other kinds of files are not followed. */
 function filesBelow(folder: string): string[] {

@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { endWithUs } from '../../test/child-processes.ts'
+import { endWithUs } from '../../test/support/harness/child-processes.ts'
 
 const PROGRAM = join(import.meta.dirname, 'delay-main.ts')
 

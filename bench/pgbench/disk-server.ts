@@ -10,9 +10,9 @@ import { ensureTemplate } from '../../src/engine/postgres/installation/template.
 import { SUPERUSER } from '../../src/engine/postgres/sql/role-names.ts'
 import { LargeBuffers } from '../../src/instance/supervisor/large-buffers.ts'
 import { engineAccount } from '../../src/system/account.ts'
-import { endWithUs } from '../../test/child-processes.ts'
-import { runProgram } from '../../test/fuse-mounts.ts'
-import type { Namespace } from '../../test/hosts/namespace.ts'
+import { runProgram } from '../../test/support/filesystem/fuse-mounts.ts'
+import { endWithUs } from '../../test/support/harness/child-processes.ts'
+import type { Namespace } from '../../test/support/hosts/namespace.ts'
 import { settingLine, settingsOnDisk } from './engine-settings.ts'
 import type { Reach } from './load.ts'
 

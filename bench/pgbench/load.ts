@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process'
 import { existsSync, globSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
-import { endWithUs } from '../../test/child-processes.ts'
+import { endWithUs } from '../../test/support/harness/child-processes.ts'
 
 /** The Unix socket of a server, so that neither TLS nor authentication is measured. */
 export interface Reach {

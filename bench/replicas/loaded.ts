@@ -1,8 +1,8 @@
 /** A fully loaded writer with and without readers, compared with a server on a local disk with standbys. */
 import { join } from 'node:path'
 import { SUPERUSER } from '../../src/engine/postgres/sql/role-names.ts'
-import { RegionHome } from '../../test/region-home.ts'
-import { until } from '../../test/waiting.ts'
+import { until } from '../../test/support/harness/waiting.ts'
+import { RegionHome } from '../../test/support/region/region-home.ts'
 import { connectTo, PlainCluster } from '../cluster/plain-cluster.ts'
 import { bulkLoad, type Reach, runLoad } from '../pgbench/load.ts'
 import { BEAT_SCHEMA, readerLag } from './lag.ts'

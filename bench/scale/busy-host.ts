@@ -3,7 +3,7 @@
 import type { EngineActivity } from '../../src/engine/interface/engine-activity.ts'
 import type { HostEvent } from '../../src/host/interface/host-agent.ts'
 import type { InstanceReport } from '../../src/instance/messages/instance-report.ts'
-import { FakeHost } from '../../test/fake-hosts.ts'
+import { FakeHost } from '../../test/support/fakes/fake-hosts.ts'
 
 const STARTED_MS = Date.now()
 

@@ -11,9 +11,9 @@ import { createHome, homeAt } from '../../src/host/home/home.ts'
 import type { CopyCount } from '../../src/protocol/group.ts'
 import { accessKeys } from '../../src/records/accounts/account.ts'
 import { Region } from '../../src/region/region.ts'
-import { machinesWith } from '../../test/fake-machines.ts'
-import { engineHome, installed } from '../../test/postgres-instance.ts'
-import { signedHeaders } from '../../test/signed-request.ts'
+import { signedHeaders } from '../../test/support/api/signed-request.ts'
+import { engineHome, installed } from '../../test/support/engines/postgres-instance.ts'
+import { machinesWith } from '../../test/support/fakes/fake-machines.ts'
 import { BusyHost } from './busy-host.ts'
 
 /** The zone of each host. Hosts that are five apart are in different zones. */

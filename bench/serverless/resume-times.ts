@@ -1,8 +1,8 @@
 /** The time from connecting to a paused cluster until the answer to the first query, for `npm run bench -- serverless`. */
 import { setTimeout as pause } from 'node:timers/promises'
-import { mysqlProblem } from '../../test/mysql-packages.ts'
-import { PausingCluster, type PausingEngine } from '../../test/pausing-cluster.ts'
-import { RegionHome } from '../../test/region-home.ts'
+import { mysqlProblem } from '../../test/support/engines/mysql-packages.ts'
+import { PausingCluster, type PausingEngine } from '../../test/support/region/pausing-cluster.ts'
+import { RegionHome } from '../../test/support/region/region-home.ts'
 import type { BenchRow, BenchTable } from '../table.ts'
 
 export interface ResumeOptions {

@@ -2,8 +2,8 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { hostSize } from '../../src/instance/capacity/capacity-bounds.ts'
 import { ACU_VCPUS } from '../../src/instance/resources/capacity-units.ts'
-import { RegionHome } from '../../test/region-home.ts'
-import { type Engine, ServerlessCluster, type Session } from '../../test/serverless-cluster.ts'
+import { RegionHome } from '../../test/support/region/region-home.ts'
+import { type Engine, ServerlessCluster, type Session } from '../../test/support/region/serverless-cluster.ts'
 import type { BenchRow, BenchTable } from '../table.ts'
 
 export interface ScalingOptions {

@@ -8,8 +8,8 @@ import { makeTemporaryFolder, moveIntoPlace } from '../../src/engine/installatio
 import { PackageClient } from '../../src/engine/packages/package-client.ts'
 import { HOST_REPOSITORIES } from '../../src/engine/packages/package-source.ts'
 import { PrivatePrograms } from '../../src/engine/packages/private-programs.ts'
-import { endWithUs } from '../../test/child-processes.ts'
-import { engineHome } from '../../test/postgres-instance.ts'
+import { engineHome } from '../../test/support/engines/postgres-instance.ts'
+import { endWithUs } from '../../test/support/harness/child-processes.ts'
 
 const PROGRAM = 'usr/bin/sysbench'
 const SCRIPTS = 'usr/share/sysbench'

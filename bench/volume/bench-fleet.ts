@@ -5,7 +5,7 @@ import type { NodeStatus } from '../../src/protocol/calls.ts'
 import { SqliteRegistry } from '../../src/volume/registry/sqlite-registry.ts'
 import { type Fleet, openFleet } from '../../src/volume/tcp-fleet.ts'
 import type { Volumes } from '../../src/volume/volumes.ts'
-import { type StorageProcesses, startStorageProcesses } from '../../test/storage-processes.ts'
+import { type StorageProcesses, startStorageProcesses } from '../../test/support/storage/storage-processes.ts'
 import { type ProcessorTime, processorTime, residentBytes } from './processor-time.ts'
 
 export class BenchFleet {

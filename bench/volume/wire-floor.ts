@@ -1,11 +1,11 @@
 /** The minimum latency of a sync, without work in driver and nodes: a message to six nodes, and four answers. */
 import { SocketTransport } from '../../src/volume/nodes/real-socket-transport.ts'
-import { StorageProcess } from '../../test/storage-processes.ts'
+import { StorageProcess } from '../../test/support/storage/storage-processes.ts'
 import { Rounds } from '../wire/rounds.ts'
 import { processorTime, since } from './processor-time.ts'
 import { median, quantile, type Round } from './samples.ts'
 
-const MODULE = new URL('../../test/echo-node.ts', import.meta.url).href
+const MODULE = new URL('../../test/support/storage/echo-node.ts', import.meta.url).href
 
 export class WireFloor {
   readonly #hosts: readonly StorageProcess[]

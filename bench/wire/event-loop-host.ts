@@ -8,7 +8,7 @@ import { FrameDecoder, partsBytes, preamble, writeFrame } from '../../src/protoc
 import { nodeId } from '../../src/protocol/lsn.ts'
 import { RealDisk } from '../../src/storage/disk/real-disk.ts'
 import { defaultSockets, formatAddress, listenAs } from '../../src/system/socket.ts'
-import { createStorageNode } from '../../test/echo-node.ts'
+import { createStorageNode } from '../../test/support/storage/echo-node.ts'
 
 async function host(args: readonly string[]): Promise<void> {
   const nodes = await Promise.all(

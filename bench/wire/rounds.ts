@@ -1,6 +1,6 @@
-/** Sends a message to all echo nodes (`test/echo-node.ts`), and waits until enough have answered. */
+/** Sends a message to all echo nodes (`test/support/storage/echo-node.ts`), and waits until enough have answered. */
 import type { SocketTransport } from '../../src/volume/nodes/real-socket-transport.ts'
-import { Echo } from '../../test/echo-node.ts'
+import { Echo } from '../../test/support/storage/echo-node.ts'
 
 /** The number of answers that complete a round. */
 const NEEDED = 4

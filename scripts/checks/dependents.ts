@@ -1,6 +1,6 @@
 /** Finds the files that a change can affect: by imports, and by names of programs and data files in the code. */
 import { basename, dirname, join } from 'node:path'
-import type { SourceFile } from '../../test/source-file.ts'
+import type { SourceFile } from '../../test/rules/source-file.ts'
 
 /** A text that ends with the name of a file, as in `join(folder, '..', 'zone-main.ts')`. */
 const NAMED_FILE = /['"`]([\w./-]+\.\w+)['"`]/g

@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto'
 import { existsSync, globSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { parseSource } from '../../test/source-file.ts'
+import { parseSource } from '../../test/rules/source-file.ts'
 import { findDependents, findUses } from './dependents.ts'
 
 /** `npm ci` deletes it, so new packages begin like a fresh clone. */

@@ -28,7 +28,7 @@ function readArguments(): { stages: readonly Stage[] } & Omit<Selection, 'due'> 
   const names = parsed.values.only?.flatMap((text) => text.split(','))
   const unknown = names?.find((name) => !STAGES.some((stage) => stage.name === name))
   if (unknown !== undefined) wrongUsage(`unknown stage ${unknown}`)
-  // Why: test/cases.ts.
+  // Why: test/support/harness/cases.ts.
   if (parsed.values.all) process.env.BOREALIS_TEST_ALL = '1'
   const only = parsed.positionals
   const tests = parsed.values.all ? 'all' : names === undefined && only.length === 0 ? 'due' : 'named'
@@ -57,7 +57,7 @@ async function runStage(stage: Stage, selection: Selection): Promise<Result> {
 }
 
 const { stages, tests, only } = readArguments()
-const due = new DueTests(process.cwd(), (path) => !path.startsWith('test/processes/'))
+const due = new DueTests(process.cwd(), (path) => !/^test\/(e2e|external)\//.test(path))
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => process.exit(1))
 
 const results: Result[] = []

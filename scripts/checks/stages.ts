@@ -17,16 +17,16 @@ const NEAR_STEPS_MAX = 2
 
 /** Test files that always run: those that read the whole repository, and one for each engine and for the storage. */
 const SMOKE = [
-  'test/api-reference.test.ts',
-  'test/docs.test.ts',
-  'test/engine-independence.test.ts',
-  'test/modules.test.ts',
-  'test/spec.test.ts',
+  'test/rules/api-reference.test.ts',
+  'test/rules/docs.test.ts',
+  'test/rules/engine-independence.test.ts',
+  'test/rules/modules.test.ts',
+  'test/rules/spec.test.ts',
   'sim/mutants.test.ts',
-  'test/processes/untimed/mysql-region.test.ts',
-  'test/processes/untimed/cluster.test.ts',
-  'test/processes/untimed/kill.test.ts',
-  'test/processes/three-hosts.test.ts',
+  'test/e2e/mysql/mysql-region.test.ts',
+  'test/e2e/cluster/cluster.test.ts',
+  'test/e2e/storage/kill.test.ts',
+  'test/e2e/hosts/three-hosts.test.ts',
 ]
 
 export interface Selection {
@@ -138,7 +138,7 @@ export const STAGES: readonly Stage[] = [
   tool('lint', 'the formatter and linter', ['node_modules/.bin/biome', 'check', '--error-on-warnings']),
   tests('unit', 'unit and property tests', {
     include: ['{src,test,sim,bench,scripts}/**/*.test.ts'],
-    exclude: ['sim/mutants.test.ts', 'test/processes/**'],
+    exclude: ['sim/mutants.test.ts', 'test/{e2e,external}/**'],
     sharesProcesses: true,
     // Some wait now and then.
     atOnce: availableParallelism() + 1,

@@ -9,7 +9,7 @@ const npmTest = (...args: readonly string[]) => checkWithTally(['npm', 'test', '
 
 /** In a process of its own: the helpers of tests set environment variables, which `npm test` must not inherit. */
 async function packHomes(version: string): Promise<void> {
-  const { failed } = await checkWithTool([process.execPath, 'test/released-homes/pack.ts', version], LIMIT_MS)
+  const { failed } = await checkWithTool([process.execPath, 'test/support/released-homes/pack.ts', version], LIMIT_MS)
   if (failed > 0) throw new UserError('the homes of this version could not be packed')
 }
 

@@ -1,7 +1,7 @@
 /** The rules that must hold at the end of a run. */
 import type { Entry } from '../../src/dsql/interface/entry.ts'
 import { decodeEntry } from '../../src/dsql/journal/entry-encoding.ts'
-import { type Anomaly, listAppendAnomalies } from '../../test/histories/list-append.ts'
+import { type Anomaly, listAppendAnomalies } from '../../test/support/histories/list-append.ts'
 import { Violation } from '../oracle.ts'
 import type { DsqlCluster } from './cluster.ts'
 import type { Workload } from './workload.ts'

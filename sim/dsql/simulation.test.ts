@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Faults } from '../../src/dsql/interface/server-options.ts'
-import type { AnomalyName } from '../../test/histories/list-append.ts'
+import type { AnomalyName } from '../../test/support/histories/list-append.ts'
 import { anomaliesWith, runSeed } from './simulation.ts'
 
 /** The search ends at the first seed that completes the list. */

@@ -3,7 +3,7 @@
  * commits and at random. Then the faults stop, and all servers must reach the journal's end. `checks.ts` has the rules.
  */
 import type { Faults } from '../../src/dsql/interface/server-options.ts'
-import type { Anomaly } from '../../test/histories/list-append.ts'
+import type { Anomaly } from '../../test/support/histories/list-append.ts'
 import { Timeline } from '../global/timeline.ts'
 import { Violation } from '../oracle.ts'
 import { createRunSeed, type ScenarioDependencies } from '../scenario.ts'

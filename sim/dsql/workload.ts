@@ -1,8 +1,8 @@
 /** Clients that append to lists, lock them and change the schema, and record what they were told. */
 import { DsqlError } from '../../src/dsql/interface/dsql-error.ts'
 import type { Request } from '../../src/dsql/interface/entry.ts'
-import type { Operation, Transaction } from '../../test/histories/list-append.ts'
-import { ListPlanner } from '../../test/histories/list-planner.ts'
+import type { Operation, Transaction } from '../../test/support/histories/list-append.ts'
+import { ListPlanner } from '../../test/support/histories/list-planner.ts'
 import type { DsqlCluster } from './cluster.ts'
 import { encodeRows, type List } from './model-postgres.ts'
 import type { SimServer } from './server.ts'

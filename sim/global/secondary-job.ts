@@ -5,7 +5,7 @@ import { RegionSecondaries, type RegionSecondariesOptions } from '../../src/jobs
 import { VolumeError } from '../../src/protocol/errors.ts'
 import type { VolumeId } from '../../src/protocol/lsn.ts'
 import type { BranchPoint, ClusterRecord } from '../../src/records/clusters/cluster-records.ts'
-import { observationOf, reportOf, seenInstance } from '../../test/cluster-records.ts'
+import { observationOf, reportOf, seenInstance } from '../../test/support/fakes/cluster-records.ts'
 import { SimFollower } from './follower.ts'
 import { GEOMETRY } from './model-volume.ts'
 import type { SimRegion } from './region.ts'

@@ -13,14 +13,14 @@ const of =
 
 const column = of('layers/column.ts', 'src/storage/layers/column.test.ts')
 const history = of('layers/history.ts', 'src/storage/layers/column.test.ts')
-const source = of('repair/column-source.ts', 'test/features/history.test.ts')
-const repair = of('repair/column-repair.ts', 'test/features/history.test.ts')
-const detaching = of('repair/detached-source.ts', 'test/features/history.test.ts')
-const copy = of('repair/layer-copy.ts', 'test/features/damage.test.ts')
-const segment = of('segment/segment.ts', 'test/features/damage.test.ts')
-const repairs = of('repair/repairs.ts', 'test/features/damage.test.ts')
-const work = of('writing/background-work.ts', 'test/features/damage.test.ts')
-const damage = of('layers/layer-damage.ts', 'test/features/damage.test.ts')
+const source = of('repair/column-source.ts', 'test/integration/storage/history.test.ts')
+const repair = of('repair/column-repair.ts', 'test/integration/storage/history.test.ts')
+const detaching = of('repair/detached-source.ts', 'test/integration/storage/history.test.ts')
+const copy = of('repair/layer-copy.ts', 'test/integration/storage/damage.test.ts')
+const segment = of('segment/segment.ts', 'test/integration/storage/damage.test.ts')
+const repairs = of('repair/repairs.ts', 'test/integration/storage/damage.test.ts')
+const work = of('writing/background-work.ts', 'test/integration/storage/damage.test.ts')
+const damage = of('layers/layer-damage.ts', 'test/integration/storage/damage.test.ts')
 
 export const DAMAGE_MUTANTS: readonly Mutant[] = [
   column({

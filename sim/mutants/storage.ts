@@ -18,19 +18,19 @@ const nodeVolume = of('segment/node-volume.ts', 'src/storage/segment/node-volume
 const calls = of('node/node-calls.ts', 'src/storage/node/epochs.test.ts')
 const reads = of('node/reads.ts', 'src/storage/node/epochs.test.ts')
 const appends = of('writing/appends.ts', 'src/storage/writing/appends.test.ts')
-const entry = of('layers/entry.ts', 'test/features/reading.test.ts')
+const entry = of('layers/entry.ts', 'test/integration/storage/reading.test.ts')
 const image = of('layers/entry.ts', 'src/storage/layers/compaction.test.ts')
 const layerChain = of('layers/chain.ts', 'src/storage/layers/read-block.test.ts')
-const collect = of('layers/collect.ts', 'test/features/retention.test.ts')
+const collect = of('layers/collect.ts', 'test/integration/storage/retention.test.ts')
 const rounds = of('repair/gossip.ts', 'src/storage/repair/gossip.test.ts')
-const suspects = of('repair/gossip.ts', 'test/features/suspect-copies.test.ts')
+const suspects = of('repair/gossip.ts', 'test/integration/storage/suspect-copies.test.ts')
 const deleted = of('segment/segment-table.ts', 'src/storage/segment/segment-table.test.ts')
 const wantOfLog = of('repair/repairs.ts', 'src/storage/repair/gossip.test.ts')
 const ended = of('repair/layer-copy.ts', 'src/storage/repair/gossip.test.ts')
-const retention = of('segment/segment.ts', 'test/features/retention.test.ts')
+const retention = of('segment/segment.ts', 'test/integration/storage/retention.test.ts')
 const cuts = of('segment/segment.ts', 'src/storage/node/truncations.test.ts')
 
-const retired = of('segment/node-volume.ts', 'test/features/retirement.test.ts')
+const retired = of('segment/node-volume.ts', 'test/integration/storage/retirement.test.ts')
 
 export const STORAGE_MUTANTS: readonly Mutant[] = [
   retention({

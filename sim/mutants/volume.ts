@@ -12,22 +12,22 @@ const of =
   })
 
 const record = of('records/volume-record.ts', 'src/volume/records/volume-record.test.ts')
-const past = of('records/volume-record.ts', 'test/features/retention.test.ts')
+const past = of('records/volume-record.ts', 'test/integration/storage/retention.test.ts')
 const retention = of('records/volume-retention.ts', 'src/volume/records/volume-retention.test.ts')
 const group = of('writing/replica-group.ts', 'src/volume/writing/replica-group.test.ts')
 const replication = of('writing/replication.ts', 'src/volume/writing/replication.test.ts')
-const open = of('writing/volume-opening.ts', 'test/features/suspect-copies.test.ts')
-const membership = of('fleet/membership.ts', 'test/features/membership.test.ts')
-const changes = of('fleet/membership.ts', 'test/features/membership-fencing.test.ts')
+const open = of('writing/volume-opening.ts', 'test/integration/storage/suspect-copies.test.ts')
+const membership = of('fleet/membership.ts', 'test/integration/storage/membership.test.ts')
+const changes = of('fleet/membership.ts', 'test/integration/storage/membership-fencing.test.ts')
 const cellCache = of('registry/cell-cache.ts', 'src/volume/registry/cell-cache.test.ts')
-const renewal = of('writing/volume-opening.ts', 'test/features/membership-fencing.test.ts')
-const writer = of('writing/writer.ts', 'test/features/writing.test.ts')
-const pendingReads = of('writing/pending-reads.ts', 'test/features/writing.test.ts')
-const lease = of('reading/storage-lease.ts', 'test/features/storage-leases.test.ts')
-const leaseRound = of('reading/lease-round.ts', 'test/features/storage-leases.test.ts')
-const abandoned = of('reading/abandoned-leases.ts', 'test/features/absent-registry.test.ts')
+const renewal = of('writing/volume-opening.ts', 'test/integration/storage/membership-fencing.test.ts')
+const writer = of('writing/writer.ts', 'test/integration/storage/writing.test.ts')
+const pendingReads = of('writing/pending-reads.ts', 'test/integration/storage/writing.test.ts')
+const lease = of('reading/storage-lease.ts', 'test/integration/storage/storage-leases.test.ts')
+const leaseRound = of('reading/lease-round.ts', 'test/integration/storage/storage-leases.test.ts')
+const abandoned = of('reading/abandoned-leases.ts', 'test/integration/storage/absent-registry.test.ts')
 
-const retirement = of('records/volume-changes.ts', 'test/features/retirement.test.ts')
+const retirement = of('records/volume-changes.ts', 'test/integration/storage/retirement.test.ts')
 
 export const VOLUME_MUTANTS: readonly Mutant[] = [
   abandoned({

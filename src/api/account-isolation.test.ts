@@ -12,9 +12,9 @@ import {
   SERVICES,
   type ServiceName,
   signingOf,
-} from '../../test/account-fixture.ts'
-import { requestsFor, WITHOUT_RESOURCES } from '../../test/account-requests.ts'
-import { suiteApi, type TestApi } from '../../test/api-server.ts'
+} from '../../test/support/api/account-fixture.ts'
+import { requestsFor, WITHOUT_RESOURCES } from '../../test/support/api/account-requests.ts'
+import { suiteApi, type TestApi } from '../../test/support/api/api-server.ts'
 import { type OperationShape, operationShapes, type Shape, type Structure } from './query/shapes.ts'
 
 type Input = Readonly<Record<string, unknown>>

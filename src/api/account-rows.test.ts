@@ -1,9 +1,9 @@
 /** Accounts share their tables. `account-isolation.test.ts` compares the answers of the API; this test compares a member's rows. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { AccountClients, createResources, type ServiceName, signingOf } from '../../test/account-fixture.ts'
-import { requestsFor } from '../../test/account-requests.ts'
-import { suiteApi } from '../../test/api-server.ts'
+import { AccountClients, createResources, type ServiceName, signingOf } from '../../test/support/api/account-fixture.ts'
+import { requestsFor } from '../../test/support/api/account-requests.ts'
+import { suiteApi } from '../../test/support/api/api-server.ts'
 import { accountTables } from '../records/database/account-database.ts'
 
 describe('the rows of a member account', () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { startApi } from '../../test/api-server.ts'
-import { beginRequest } from '../../test/unfinished-request.ts'
+import { startApi } from '../../test/support/api/api-server.ts'
+import { beginRequest } from '../../test/support/api/unfinished-request.ts'
 
 it('the API stops although a client never completes its request, and keeps its address', async (t) => {
   await using api = await startApi()

@@ -5,8 +5,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import * as rds from '@aws-sdk/client-rds'
-import { suiteApi } from '../../test/api-server.ts'
-import { Ec2Client } from '../../test/ec2-client.ts'
+import { suiteApi } from '../../test/support/api/api-server.ts'
+import { Ec2Client } from '../../test/support/api/ec2-client.ts'
 
 const NAME = 'shop'
 const TAGS = [{ Key: 'Terraform', Value: 'true' }]

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { MemoryStore } from '../../test/memory-store.ts'
+import { MemoryStore } from '../../test/support/fakes/memory-store.ts'
 import { newRecoveryKey } from './repository/recovery-key.ts'
 import { Repository } from './repository/repository.ts'
 import { RepositoryOwner } from './repository/repository-owner.ts'

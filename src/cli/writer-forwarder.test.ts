@@ -3,8 +3,8 @@ import { once } from 'node:events'
 import { type AddressInfo, connect, createServer } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { it } from 'node:test'
-import { clientHosts } from '../../test/client-hosts.ts'
-import { freePort } from '../../test/process-fleet.ts'
+import { clientHosts } from '../../test/support/region/client-hosts.ts'
+import { freePort } from '../../test/support/storage/process-fleet.ts'
 import { forwardFromHost } from './writer-forwarder.ts'
 
 it('--listen on a host follows the latest target and its security groups, without a manager', async (context) => {

@@ -7,7 +7,7 @@ import {
   observationOf,
   reportOf,
   seenInstance,
-} from '../../test/cluster-records.ts'
+} from '../../test/support/fakes/cluster-records.ts'
 import type { ObservedInstance } from '../host/interface/observed-instance.ts'
 import type { ClusterRecord, InstanceRecord } from '../records/clusters/cluster-records.ts'
 import {

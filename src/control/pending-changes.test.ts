@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { AWS_SERVICES } from '../../test/support/api/control-tables.ts'
 import {
   clusterRecord,
   instanceRecord,
@@ -11,9 +12,8 @@ import {
   reportOf,
   seenInstance,
   VERSION,
-} from '../../test/cluster-records.ts'
-import { AWS_SERVICES } from '../../test/control-tables.ts'
-import fc from '../../test/properties.ts'
+} from '../../test/support/fakes/cluster-records.ts'
+import fc from '../../test/support/harness/properties.ts'
 import { type Decision, decisionAfterRemoval } from '../cluster/decisions/decision.ts'
 import { recordDecision } from '../cluster/reconcile/record-decision.ts'
 import { ControlStore } from '../records/clusters/control-store.ts'

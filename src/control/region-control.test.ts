@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { AWS_SERVICES } from '../../test/support/api/control-tables.ts'
 import {
   clusterRecord,
   instanceRecord,
@@ -8,8 +9,7 @@ import {
   PORT,
   reportOf,
   seenInstance,
-} from '../../test/cluster-records.ts'
-import { AWS_SERVICES } from '../../test/control-tables.ts'
+} from '../../test/support/fakes/cluster-records.ts'
 import type { ObservedInstance } from '../host/interface/observed-instance.ts'
 import { ControlStore } from '../records/clusters/control-store.ts'
 import { RegionControl, type RegionControlOptions } from './region-control.ts'

@@ -1,8 +1,8 @@
 /** The control plane with its loops, on hosts without processes. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { FakeRegion } from '../../test/fake-region.ts'
-import { until } from '../../test/waiting.ts'
+import { FakeRegion } from '../../test/support/fakes/fake-region.ts'
+import { until } from '../../test/support/harness/waiting.ts'
 
 describe('the loops of a region', () => {
   it('start a writer with a database, and readers that follow it', async () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { before, describe, it } from 'node:test'
-import { MemoryDevice } from '../../test/filesystem/memory-device.ts'
+import { MemoryDevice } from '../../test/support/filesystem/memory-device.ts'
 import type { BlockNumber } from '../protocol/lsn.ts'
 import { FileSystem } from './file-system.ts'
 import { type Ino, ROOT_INO, type Timestamp } from './interface/file-operations.ts'

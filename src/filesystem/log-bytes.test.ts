@@ -1,7 +1,7 @@
 /** Bytes of log per operation, calculated like in a volume's writer. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { MemoryDevice } from '../../test/filesystem/memory-device.ts'
+import { MemoryDevice } from '../../test/support/filesystem/memory-device.ts'
 import { diff } from '../protocol/delta.ts'
 import { recordBytes } from '../protocol/record.ts'
 import { FileSystem } from './file-system.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { MemoryDevice } from '../../test/filesystem/memory-device.ts'
+import { MemoryDevice } from '../../test/support/filesystem/memory-device.ts'
 import { FileSystem } from './file-system.ts'
 import { FileType, ROOT_INO, type Timestamp } from './interface/file-operations.ts'
 import { readBytes } from './read-bytes.ts'

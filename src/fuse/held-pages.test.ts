@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it, mock } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
-import fc from '../../test/properties.ts'
+import fc from '../../test/support/harness/properties.ts'
 import { ino } from '../filesystem/interface/file-operations.ts'
 import { FsError } from '../filesystem/interface/fs-error.ts'
 import { HeldPages, type SavedPage } from './held-pages.ts'

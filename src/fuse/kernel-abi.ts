@@ -6,7 +6,7 @@
 /** The newest supported version of the protocol. 7.41 has FUSE_NOTIFY_RESEND and FUSE_DIRECT_IO_ALLOW_MMAP. */
 export const MAJOR = 7
 export const MINOR = 41
-/** Linux 5.10, the oldest kernel that is tested (`test/old-kernel.ts`). Newer features are used only if offered. */
+/** Linux 5.10, the oldest kernel that is tested (`test/external/old-kernel.test.ts`). Newer features are used only if offered. */
 export const MINOR_MIN = 32
 export const LINUX_MIN = '5.10'
 

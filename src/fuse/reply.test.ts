@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { expectedAnswer, message, plainBytes, recordedRequest } from '../../test/fuse-messages.ts'
+import { expectedAnswer, message, plainBytes, recordedRequest } from '../../test/support/filesystem/fuse-messages.ts'
 import { type Attributes, FileType, ino } from '../filesystem/interface/file-operations.ts'
 import { negotiate } from './init.ts'
 import { Opcode, OpenReplyFlag } from './kernel-abi.ts'

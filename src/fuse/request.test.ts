@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { message, plainBytes, recordedNames, recordedRequest } from '../../test/fuse-messages.ts'
+import { message, plainBytes, recordedNames, recordedRequest } from '../../test/support/filesystem/fuse-messages.ts'
 import { Opcode, opcodeName } from './kernel-abi.ts'
 import { MalformedRequest, Request } from './request.ts'
 import { allocateMode, attributeChange, renameMode } from './request-values.ts'

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import { afterEach, beforeEach, describe, it } from 'node:test'
-import { until } from '../../test/waiting.ts'
+import { until } from '../../test/support/harness/waiting.ts'
 import { Balancer } from './balancer.ts'
 import type { SocketAddress } from './socket-address.ts'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type DecodedPacket, decode, encode, type OptAnswer, type Packet, RECURSION_DESIRED } from 'dns-packet'
-import fc from '../../test/properties.ts'
+import fc from '../../test/support/harness/properties.ts'
 import { answerQuery, type DnsTransport, type DnsZone } from './dns-answer.ts'
 
 const DOMAIN = 'rds.borealis.internal'

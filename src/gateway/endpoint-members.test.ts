@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from '../../test/properties.ts'
+import fc from '../../test/support/harness/properties.ts'
 import { type CustomMembership, customMembers, type EndpointInstance, readerMembers } from './endpoint-members.ts'
 
 const instance = (name: string, role: EndpointInstance['role'], available = true): EndpointInstance => ({

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { domainToASCII } from 'node:url'
-import fc from '../../test/properties.ts'
+import fc from '../../test/support/harness/properties.ts'
 import { type EndpointType, endpointName, namespaceProblem } from './endpoint-name.ts'
 
 const NAMESPACE = { hash: 'k3j9x0q2m4zt', region: 'local-1', domain: 'rds.borealis.internal' }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from '../../test/properties.ts'
+import fc from '../../test/support/harness/properties.ts'
 import { type NamedAddress, replaceBlock } from './hosts-block.ts'
 
 const OWNER = { hash: 'k3j9x0q2m4zt', home: '/root/.borealis' }

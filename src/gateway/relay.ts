@@ -3,7 +3,7 @@
  *
  * Hot path: Node's streams move the bytes, and no code looks at them. Back pressure works as between two sockets, so a relay
  * holds at most what fits into its four buffers, and only while one end is slow. Measured in
- * `test/processes/gateway.test.ts`.
+ * `test/e2e/proxy/gateway.test.ts`.
  */
 import type { Socket, TcpNetConnectOpts } from 'node:net'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { machinesWith } from '../../test/fake-machines.ts'
+import { machinesWith } from '../../test/support/fakes/fake-machines.ts'
 import { Broadcast } from './broadcast.ts'
 import type { HostAgent, HostEvent } from './interface/host-agent.ts'
 import { AgentUnreachable } from './remote/remote-agent.ts'

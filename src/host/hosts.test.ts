@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { machinesWith } from '../../test/fake-machines.ts'
+import { machinesWith } from '../../test/support/fakes/fake-machines.ts'
 import { Hosts } from './hosts.ts'
 import type { HostAgent, StartRequest } from './interface/host-agent.ts'
 import { ADDRESSES } from './machine/addresses.ts'

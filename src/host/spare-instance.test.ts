@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, it } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
-import { until } from '../../test/waiting.ts'
+import { until } from '../../test/support/harness/waiting.ts'
 import { SpareInstance } from './spare-instance.ts'
 
 /** Says that it is ready, and ends with its channel. */

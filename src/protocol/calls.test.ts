@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from '../../test/properties.ts'
+import fc from '../../test/support/harness/properties.ts'
 import { checkAnswer } from './call-values.ts'
 import { checkArgument, isMethod } from './calls.ts'
 import { VolumeError } from './errors.ts'

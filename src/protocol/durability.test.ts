@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { Random } from '../../sim/random.ts'
-import { someLog, type Written } from '../../test/generated-log.ts'
+import { someLog, type Written } from '../../test/support/storage/generated-log.ts'
 import { Durability } from './durability.ts'
 import { type GroupIndex, groupIndex, type Lsn, lsn, maxLsn } from './lsn.ts'
 

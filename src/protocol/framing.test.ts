@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from '../../test/properties.ts'
+import fc from '../../test/support/harness/properties.ts'
 import { VolumeError } from './errors.ts'
 import { FRAME_HEADER_BYTES, FrameDecoder, partsBytes, preamble, WIRE_VERSION, writeFrame } from './framing.ts'
 

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { RDS } from '@aws-sdk/client-rds'
-import { startApi } from '../../test/api-server.ts'
+import { startApi } from '../../test/support/api/api-server.ts'
 import { connectLocally } from '../system/local-stream.ts'
 import { forwardApi } from './api-forwarder.ts'
 

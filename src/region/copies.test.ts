@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { MemoryRegistry } from '../../test/memory-registry.ts'
+import { MemoryRegistry } from '../../test/support/fakes/memory-registry.ts'
 import { nodeId } from '../protocol/lsn.ts'
 import { registerNode } from '../volume/fleet/fleet-nodes.ts'
 import { chooseCopies } from './copies.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { MemoryRegistry } from '../../test/memory-registry.ts'
+import { MemoryRegistry } from '../../test/support/fakes/memory-registry.ts'
 import { endpointName, namespaceProblem } from '../gateway/endpoint-name.ts'
 import { UserError } from '../system/user-error.ts'
 import { nameSettings, regionIdentity } from './region-names.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { machinesWith } from '../../test/fake-machines.ts'
-import { MemoryRegistry } from '../../test/memory-registry.ts'
+import { machinesWith } from '../../test/support/fakes/fake-machines.ts'
+import { MemoryRegistry } from '../../test/support/fakes/memory-registry.ts'
 import type {
   HostAgent,
   HostEvent,

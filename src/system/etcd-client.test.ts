@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
-import { EtcdCluster } from '../../test/etcd-cluster.ts'
-import { until } from '../../test/waiting.ts'
+import { until } from '../../test/support/harness/waiting.ts'
+import { EtcdCluster } from '../../test/support/region/etcd-cluster.ts'
 import type { EtcdClient } from './etcd-client.ts'
 
 const patient = { timeoutMs: 60_000 }

@@ -5,7 +5,7 @@ import { mkdtempDisposableSync, readdirSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { it } from 'node:test'
-import { until } from '../../test/waiting.ts'
+import { until } from '../../test/support/harness/waiting.ts'
 import { childrenOf, isAlive, killAll } from './processes.ts'
 
 it('processes are killed before they can notice that their parent has ended', async () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { describe, it } from 'node:test'
-import fc from '../../test/properties.ts'
+import fc from '../../test/support/harness/properties.ts'
 import { KEY_BYTES, SALT_BYTES, seal, unseal } from './sealing.ts'
 
 const key = fc.uint8Array({ minLength: KEY_BYTES, maxLength: KEY_BYTES })

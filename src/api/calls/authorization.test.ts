@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
-import { FakeRegion } from '../../../test/fake-region.ts'
+import { FakeRegion } from '../../../test/support/fakes/fake-region.ts'
 import type { ControlPlane } from '../../control/interface/control-plane.ts'
 import { putIdentity } from '../../services/iam/identity-records.ts'
 import { ApiError } from '../errors/api-error.ts'

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { CreateDBClusterCommand, DeleteDBClusterCommand, DescribeDBClustersCommand } from '@aws-sdk/client-rds'
 import { GetSecretValueCommand, PutSecretValueCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager'
-import { suiteApi } from '../../../test/api-server.ts'
+import { suiteApi } from '../../../test/support/api/api-server.ts'
 
 const PASSWORD = 'correct-horse-battery'
 const CLUSTER = {

@@ -3,7 +3,7 @@ import { after, before, describe, it } from 'node:test'
 import * as logs from '@aws-sdk/client-cloudwatch-logs'
 import * as iam from '@aws-sdk/client-iam'
 import * as rds from '@aws-sdk/client-rds'
-import { suiteApi } from '../../../test/api-server.ts'
+import { suiteApi } from '../../../test/support/api/api-server.ts'
 
 const GROUP = '/aws/rds/cluster/demo/postgresql'
 const START = Date.parse('2026-12-20T10:00:00Z')

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { AlarmHistoryItem, MetricAlarm, PutMetricAlarmInput } from '@aws-sdk/client-cloudwatch'
-import { AccountClients, userWithPolicy } from '../../../test/account-fixture.ts'
-import { suiteApi } from '../../../test/api-server.ts'
-import { type Signing, send } from '../../../test/signed-request.ts'
+import { AccountClients, userWithPolicy } from '../../../test/support/api/account-fixture.ts'
+import { suiteApi } from '../../../test/support/api/api-server.ts'
+import { type Signing, send } from '../../../test/support/api/signed-request.ts'
 import { evaluateAlarms } from '../../services/alarms/alarm-monitor.ts'
 import { MetricHistory, MINUTE_MS } from '../../services/metrics/metric-history.ts'
 

@@ -8,8 +8,8 @@ import {
   paginateListMetrics,
 } from '@aws-sdk/client-cloudwatch'
 import { SmithyRpcV2CborProtocol } from '@smithy/core/cbor'
-import { startApi, type TestApi } from '../../../test/api-server.ts'
-import { answered, send, signedHeaders } from '../../../test/signed-request.ts'
+import { startApi, type TestApi } from '../../../test/support/api/api-server.ts'
+import { answered, send, signedHeaders } from '../../../test/support/api/signed-request.ts'
 
 const MINUTE_MS = 60_000
 const NOW = Date.parse('2026-11-20T15:00:00Z')

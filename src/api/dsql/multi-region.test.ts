@@ -1,12 +1,12 @@
-/** The API of three paired regions on fake hosts, where no journal is opened. Real ones are in `test/dsql-regions.ts`. */
+/** The API of three paired regions on fake hosts, where no journal is opened. Real ones are in `test/e2e/dsql/dsql-regions.test.ts`. */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { DSQL, type MultiRegionProperties } from '@aws-sdk/client-dsql'
-import { signingOf, userWithPolicy } from '../../../test/account-fixture.ts'
-import { startApi, type TestApi } from '../../../test/api-server.ts'
-import { NAMES } from '../../../test/cluster-records.ts'
-import { MemoryLinks } from '../../../test/memory-links.ts'
-import { until } from '../../../test/waiting.ts'
+import { signingOf, userWithPolicy } from '../../../test/support/api/account-fixture.ts'
+import { startApi, type TestApi } from '../../../test/support/api/api-server.ts'
+import { NAMES } from '../../../test/support/fakes/cluster-records.ts'
+import { MemoryLinks } from '../../../test/support/fakes/memory-links.ts'
+import { until } from '../../../test/support/harness/waiting.ts'
 import type { StartCopy } from '../../control/dsql/journal-copies.ts'
 import { peeringId, peeringOf } from '../../records/clusters/dsql-peering.ts'
 

@@ -1,9 +1,9 @@
 /** Each operation of EC2 needs its right, and reaches only the caller's account. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { signingOf, userWithPolicy } from '../../../test/account-fixture.ts'
-import { suiteApi } from '../../../test/api-server.ts'
-import { Ec2Client, type Ec2Parameters, filter } from '../../../test/ec2-client.ts'
+import { signingOf, userWithPolicy } from '../../../test/support/api/account-fixture.ts'
+import { suiteApi } from '../../../test/support/api/api-server.ts'
+import { Ec2Client, type Ec2Parameters, filter } from '../../../test/support/api/ec2-client.ts'
 import { EC2_OPERATIONS } from './ec2-operations.ts'
 
 const RANDOM_ID = /(?<=-)[0-9a-f]{17}\b/g

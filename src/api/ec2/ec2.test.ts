@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { suiteApi } from '../../../test/api-server.ts'
-import { send } from '../../../test/signed-request.ts'
+import { suiteApi } from '../../../test/support/api/api-server.ts'
+import { send } from '../../../test/support/api/signed-request.ts'
 
 describe('EC2', () => {
   const api = suiteApi()

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { before, describe, it } from 'node:test'
-import { suiteApi } from '../../../test/api-server.ts'
-import { Ec2Client, type Ec2Parameters, elementsOf, filter } from '../../../test/ec2-client.ts'
+import { suiteApi } from '../../../test/support/api/api-server.ts'
+import { Ec2Client, type Ec2Parameters, elementsOf, filter } from '../../../test/support/api/ec2-client.ts'
 
 const EVERYWHERE = { DestinationCidrBlock: '0.0.0.0/0' }
 

@@ -5,8 +5,8 @@ import * as kms from '@aws-sdk/client-kms'
 import * as rds from '@aws-sdk/client-rds'
 import * as sm from '@aws-sdk/client-secrets-manager'
 import * as sts from '@aws-sdk/client-sts'
-import { suiteApi } from '../../../test/api-server.ts'
-import { signer } from '../../../test/signed-request.ts'
+import { suiteApi } from '../../../test/support/api/api-server.ts'
+import { signer } from '../../../test/support/api/signed-request.ts'
 
 interface Keys {
   readonly accessKeyId: string

@@ -6,8 +6,8 @@ import type { AccessKey } from '@aws-sdk/client-iam'
 import type { GrantListEntry, KeyMetadata } from '@aws-sdk/client-kms'
 import type { Event } from '@aws-sdk/client-rds'
 import type { Credentials } from '@aws-sdk/client-sts'
-import { AccountClients, signingOf } from '../../../test/account-fixture.ts'
-import { suiteApi } from '../../../test/api-server.ts'
+import { AccountClients, signingOf } from '../../../test/support/api/account-fixture.ts'
+import { suiteApi } from '../../../test/support/api/api-server.ts'
 import { RegionAccounts, type RegionAccountsOptions } from '../../control/accounts/region-accounts.ts'
 
 const DENIED = /is not authorized/

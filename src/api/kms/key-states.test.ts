@@ -1,8 +1,8 @@
 /** AWS's table of key states: https://docs.aws.amazon.com/kms/latest/developerguide/key-state.html */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { AccountClients } from '../../../test/account-fixture.ts'
-import { suiteApi } from '../../../test/api-server.ts'
+import { AccountClients } from '../../../test/support/api/account-fixture.ts'
+import { suiteApi } from '../../../test/support/api/api-server.ts'
 
 const OK = 'succeeds'
 const DISABLED = 'DisabledException'

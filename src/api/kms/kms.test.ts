@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import * as kms from '@aws-sdk/client-kms'
-import { startApi, suiteApi } from '../../../test/api-server.ts'
+import { startApi, suiteApi } from '../../../test/support/api/api-server.ts'
 import { RegionDataKeys } from '../../services/keys/data-keys.ts'
 
 const text = (bytes: Uint8Array | undefined): string => Buffer.from(bytes ?? []).toString()

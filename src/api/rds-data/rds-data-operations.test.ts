@@ -1,10 +1,10 @@
 /** What the Data API decides before it connects. Its clusters have no instances, so a call that is allowed finds no database. */
 import assert from 'node:assert/strict'
 import { before, describe, it } from 'node:test'
-import { AccountClients, signingOf, userWithPolicy } from '../../../test/account-fixture.ts'
-import { startApi, suiteApi } from '../../../test/api-server.ts'
-import { postJson } from '../../../test/data-api.ts'
-import type { Signing } from '../../../test/signed-request.ts'
+import { AccountClients, signingOf, userWithPolicy } from '../../../test/support/api/account-fixture.ts'
+import { startApi, suiteApi } from '../../../test/support/api/api-server.ts'
+import { postJson } from '../../../test/support/api/data-api.ts'
+import type { Signing } from '../../../test/support/api/signed-request.ts'
 
 const ALLOWED = 'DatabaseNotFoundException'
 const DENIED = 'AccessDeniedException'

@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, it } from 'node:test'
 import { RDS } from '@aws-sdk/client-rds'
-import { signingOf, userWithPolicy } from '../../../test/account-fixture.ts'
-import { startApi, type TestApi } from '../../../test/api-server.ts'
-import { NAMES } from '../../../test/cluster-records.ts'
-import { MemoryLinks } from '../../../test/memory-links.ts'
-import type { Signing } from '../../../test/signed-request.ts'
-import { until } from '../../../test/waiting.ts'
+import { signingOf, userWithPolicy } from '../../../test/support/api/account-fixture.ts'
+import { startApi, type TestApi } from '../../../test/support/api/api-server.ts'
+import type { Signing } from '../../../test/support/api/signed-request.ts'
+import { NAMES } from '../../../test/support/fakes/cluster-records.ts'
+import { MemoryLinks } from '../../../test/support/fakes/memory-links.ts'
+import { until } from '../../../test/support/harness/waiting.ts'
 import {
   COMMAND,
   DESCRIBE_PRIMARY,

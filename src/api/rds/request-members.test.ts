@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
-import { FakeRegion } from '../../../test/fake-region.ts'
+import { FakeRegion } from '../../../test/support/fakes/fake-region.ts'
 import { OPERATION_SHAPES, type Shape } from '../query/shapes.ts'
 import { OPERATIONS } from './operation-table.ts'
 import { refuseUnsupportedMembers } from './unsupported-members.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { CreateDBClusterCommand, CreateDBInstanceCommand } from '@aws-sdk/client-rds'
-import { suiteApi } from '../../../test/api-server.ts'
+import { suiteApi } from '../../../test/support/api/api-server.ts'
 
 describe('requests as people write them', () => {
   const api = suiteApi()

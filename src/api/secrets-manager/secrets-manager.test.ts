@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import * as sm from '@aws-sdk/client-secrets-manager'
-import { suiteApi } from '../../../test/api-server.ts'
+import { suiteApi } from '../../../test/support/api/api-server.ts'
 
 const token = (letter: string): string => letter.repeat(32)
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { DescribeDBClustersCommand, RDSClient } from '@aws-sdk/client-rds'
-import { startApi, suiteApi } from '../../../test/api-server.ts'
-import { answered, send, signedHeaders, signer } from '../../../test/signed-request.ts'
+import { startApi, suiteApi } from '../../../test/support/api/api-server.ts'
+import { answered, send, signedHeaders, signer } from '../../../test/support/api/signed-request.ts'
 import { accountDatabase, createAccessKey } from '../../records/accounts/account.ts'
 
 const FORM = 'Action=DescribeDBClusters&Version=2014-10-31'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { MemoryStore } from '../../../test/memory-store.ts'
+import { MemoryStore } from '../../../test/support/fakes/memory-store.ts'
 import { newRecoveryKey } from './recovery-key.ts'
 import { listSnapshotKeys, Repository } from './repository.ts'
 import { RepositoryOwner } from './repository-owner.ts'

@@ -8,7 +8,7 @@ import {
   observationOf,
   reportOf,
   seenInstance,
-} from '../../../test/cluster-records.ts'
+} from '../../../test/support/fakes/cluster-records.ts'
 import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import { TIMEOUTS } from '../../instance/failure-detection/timeouts.ts'
 import { describeInstance, instanceStatus } from '../resource-descriptions.ts'

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { Random } from '../../../sim/random.ts'
-import { ClusterModel, SETTLED_MS_MAX } from '../../../test/cluster-model.ts'
 import {
   clusterRecord,
   clusterStateOf,
@@ -10,7 +9,8 @@ import {
   plannedSteps,
   reportOf,
   seenInstance,
-} from '../../../test/cluster-records.ts'
+} from '../../../test/support/fakes/cluster-records.ts'
+import { ClusterModel, SETTLED_MS_MAX } from '../../../test/support/models/cluster-model.ts'
 import type { VolumeId } from '../../protocol/lsn.ts'
 import type { BacktrackState, ClusterRecord } from '../../records/clusters/cluster-records.ts'
 import { clusterStatus, instanceStatus } from '../resource-descriptions.ts'

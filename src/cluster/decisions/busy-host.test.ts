@@ -8,7 +8,7 @@ import {
   plannedSteps,
   reportOf,
   seenInstance,
-} from '../../../test/cluster-records.ts'
+} from '../../../test/support/fakes/cluster-records.ts'
 import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import { TIMEOUTS } from '../../instance/failure-detection/timeouts.ts'
 import type { InstanceReport } from '../../instance/messages/instance-report.ts'

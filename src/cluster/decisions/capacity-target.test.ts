@@ -1,6 +1,12 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { clusterRecord, instanceRecord, observationOf, reportOf, seenInstance } from '../../../test/cluster-records.ts'
+import {
+  clusterRecord,
+  instanceRecord,
+  observationOf,
+  reportOf,
+  seenInstance,
+} from '../../../test/support/fakes/cluster-records.ts'
 import { capacityTarget, changedTargets, needsResizing } from './capacity-target.ts'
 import { readerToPromote } from './cluster-plan.ts'
 

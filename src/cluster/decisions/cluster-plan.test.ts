@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { Random } from '../../../sim/random.ts'
-import { ClusterModel, SETTLED_MS_MAX } from '../../../test/cluster-model.ts'
 import {
   clusterRecord,
   clusterStateOf,
@@ -10,9 +9,10 @@ import {
   plannedSteps,
   reportOf,
   seenInstance,
-} from '../../../test/cluster-records.ts'
-import { EVENTS, event, index } from '../../../test/model-events.ts'
-import fc from '../../../test/properties.ts'
+} from '../../../test/support/fakes/cluster-records.ts'
+import fc from '../../../test/support/harness/properties.ts'
+import { ClusterModel, SETTLED_MS_MAX } from '../../../test/support/models/cluster-model.ts'
+import { EVENTS, event, index } from '../../../test/support/models/model-events.ts'
 import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import { TIMEOUTS } from '../../instance/failure-detection/timeouts.ts'
 import type { InstanceReport } from '../../instance/messages/instance-report.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { clusterRecord, instanceRecord } from '../../../test/cluster-records.ts'
+import { clusterRecord, instanceRecord } from '../../../test/support/fakes/cluster-records.ts'
 import { nextRun, stateAfter } from './decision.ts'
 
 const NOW_MS = 5000

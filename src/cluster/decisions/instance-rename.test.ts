@@ -8,7 +8,7 @@ import {
   plannedSteps,
   reportOf,
   seenInstance,
-} from '../../../test/cluster-records.ts'
+} from '../../../test/support/fakes/cluster-records.ts'
 import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import type { InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import { decisionAfterRemoval, stateAfter } from './decision.ts'

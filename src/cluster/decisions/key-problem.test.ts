@@ -7,7 +7,7 @@ import {
   plannedSteps,
   reportOf,
   seenInstance,
-} from '../../../test/cluster-records.ts'
+} from '../../../test/support/fakes/cluster-records.ts'
 import type { KeyProblem } from '../../records/clusters/cluster-records.ts'
 import type { KeyErrorCode } from '../../records/sealing/key-error.ts'
 import { stateAfter } from './decision.ts'

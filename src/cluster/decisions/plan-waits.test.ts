@@ -7,7 +7,7 @@ import {
   PORT,
   reportOf,
   seenInstance,
-} from '../../../test/cluster-records.ts'
+} from '../../../test/support/fakes/cluster-records.ts'
 import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import type { InstanceReport } from '../../instance/messages/instance-report.ts'
 import type { VolumeId } from '../../protocol/lsn.ts'

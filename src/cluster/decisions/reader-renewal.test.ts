@@ -1,6 +1,12 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { clusterRecord, instanceRecord, observationOf, reportOf, seenInstance } from '../../../test/cluster-records.ts'
+import {
+  clusterRecord,
+  instanceRecord,
+  observationOf,
+  reportOf,
+  seenInstance,
+} from '../../../test/support/fakes/cluster-records.ts'
 import type { InstanceReport } from '../../instance/messages/instance-report.ts'
 import type { InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import { drainingReader, isRenewalPostponed } from './reader-renewal.ts'

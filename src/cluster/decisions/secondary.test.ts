@@ -7,7 +7,7 @@ import {
   plannedSteps,
   reportOf,
   seenInstance,
-} from '../../../test/cluster-records.ts'
+} from '../../../test/support/fakes/cluster-records.ts'
 import { lsn, volumeId } from '../../protocol/lsn.ts'
 import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
 import { dataOrigin } from '../../records/clusters/detachment.ts'

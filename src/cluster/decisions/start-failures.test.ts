@@ -9,7 +9,7 @@ import {
   plannedSteps,
   reportOf,
   seenInstance,
-} from '../../../test/cluster-records.ts'
+} from '../../../test/support/fakes/cluster-records.ts'
 import type { RefusedParameter } from '../../engine/interface/parameter-definition.ts'
 import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import { TIMEOUTS } from '../../instance/failure-detection/timeouts.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { reportOf } from '../../../test/cluster-records.ts'
+import { reportOf } from '../../../test/support/fakes/cluster-records.ts'
 import type { InstanceReport } from '../../instance/messages/instance-report.ts'
 import {
   isStranded,

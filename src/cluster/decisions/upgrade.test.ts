@@ -9,7 +9,7 @@ import {
   reportOf,
   seenInstance,
   VERSION,
-} from '../../../test/cluster-records.ts'
+} from '../../../test/support/fakes/cluster-records.ts'
 import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import { TIMEOUTS } from '../../instance/failure-detection/timeouts.ts'
 import type { InstanceReport } from '../../instance/messages/instance-report.ts'

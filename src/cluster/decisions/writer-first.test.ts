@@ -8,7 +8,7 @@ import {
   plannedSteps,
   reportOf,
   seenInstance,
-} from '../../../test/cluster-records.ts'
+} from '../../../test/support/fakes/cluster-records.ts'
 import type { Failover } from '../../records/clusters/cluster-records.ts'
 import { WRITER_FIRST_MS_MAX } from './cluster-plan.ts'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { clusterRecord, instanceRecord } from '../../../test/cluster-records.ts'
+import { clusterRecord, instanceRecord } from '../../../test/support/fakes/cluster-records.ts'
 import type { InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import type { Decision } from '../decisions/decision.ts'
 import { eventsOfDecision } from './decision-events.ts'

@@ -1,9 +1,15 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { Random } from '../../../sim/random.ts'
-import { clusterRecord, clusterStateOf, instanceRecord, reportOf, seenInstance } from '../../../test/cluster-records.ts'
-import { GroupModel } from '../../../test/group-model.ts'
-import fc from '../../../test/properties.ts'
+import {
+  clusterRecord,
+  clusterStateOf,
+  instanceRecord,
+  reportOf,
+  seenInstance,
+} from '../../../test/support/fakes/cluster-records.ts'
+import fc from '../../../test/support/harness/properties.ts'
+import { GroupModel } from '../../../test/support/models/group-model.ts'
 import type { GroupReport } from '../../engine/interface/writer-group.ts'
 import { TIMEOUTS } from '../../instance/failure-detection/timeouts.ts'
 import { readGroupReport } from '../../instance/messages/group-messages.ts'

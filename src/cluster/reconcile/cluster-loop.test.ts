@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
+import { createControlTables } from '../../../test/support/api/control-tables.ts'
 import {
   clusterRecord,
   instanceRecord,
   observedMachine,
   reportOf,
   seenInstance,
-} from '../../../test/cluster-records.ts'
-import { createControlTables } from '../../../test/control-tables.ts'
-import { until } from '../../../test/waiting.ts'
+} from '../../../test/support/fakes/cluster-records.ts'
+import { until } from '../../../test/support/harness/waiting.ts'
 import { ADDRESS_IN_USE, type InstanceHosts, type StartRequest } from '../../host/interface/host-agent.ts'
 import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import type { InstanceCommand } from '../../instance/messages/instance-command.ts'

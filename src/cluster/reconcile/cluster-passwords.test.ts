@@ -1,7 +1,13 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { clusterRecord, instanceRecord, observationOf, reportOf, seenInstance } from '../../../test/cluster-records.ts'
-import { createControlTables } from '../../../test/control-tables.ts'
+import { createControlTables } from '../../../test/support/api/control-tables.ts'
+import {
+  clusterRecord,
+  instanceRecord,
+  observationOf,
+  reportOf,
+  seenInstance,
+} from '../../../test/support/fakes/cluster-records.ts'
 import type { InstanceCommand } from '../../instance/messages/instance-command.ts'
 import type { InstanceReport } from '../../instance/messages/instance-report.ts'
 import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'

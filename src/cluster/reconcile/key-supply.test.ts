@@ -1,8 +1,14 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { clusterRecord, instanceRecord, observationOf, reportOf, seenInstance } from '../../../test/cluster-records.ts'
-import { createControlTables } from '../../../test/control-tables.ts'
-import { MemoryRootKey } from '../../../test/memory-root-key.ts'
+import { createControlTables } from '../../../test/support/api/control-tables.ts'
+import {
+  clusterRecord,
+  instanceRecord,
+  observationOf,
+  reportOf,
+  seenInstance,
+} from '../../../test/support/fakes/cluster-records.ts'
+import { MemoryRootKey } from '../../../test/support/fakes/memory-root-key.ts'
 import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import { volumeKeyId } from '../../protocol/volume-key.ts'
 import { ControlStore } from '../../records/clusters/control-store.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { clusterRecord, instanceRecord } from '../../../test/cluster-records.ts'
+import { clusterRecord, instanceRecord } from '../../../test/support/fakes/cluster-records.ts'
 import type { HostAgent, HostEvent } from '../../host/interface/host-agent.ts'
 import { updateObserved } from '../../host/interface/observed-instance.ts'
 import { SINGLE_MACHINE } from '../../host/peers/machine.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { clusterRecord } from '../../../test/cluster-records.ts'
+import { clusterRecord } from '../../../test/support/fakes/cluster-records.ts'
 import type { VolumeId } from '../../protocol/lsn.ts'
 import { ControlStore } from '../../records/clusters/control-store.ts'
 import { checkDeletable } from './cluster-deletion.ts'

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { clusterRecord } from '../../../test/cluster-records.ts'
-import { openNew, put, valueIn, writeDurably } from '../../../test/features/blocks.ts'
-import { LocalFleet } from '../../../test/local-fleet.ts'
+import { clusterRecord } from '../../../test/support/fakes/cluster-records.ts'
+import { openNew, put, valueIn, writeDurably } from '../../../test/support/storage/blocks.ts'
+import { LocalFleet } from '../../../test/support/storage/local-fleet.ts'
 import type { VolumeId } from '../../protocol/lsn.ts'
 import { ControlStore } from '../../records/clusters/control-store.ts'
 import {

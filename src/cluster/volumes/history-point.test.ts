@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { openNew, put, valueIn, writeDurably } from '../../../test/features/blocks.ts'
-import { LocalFleet } from '../../../test/local-fleet.ts'
+import { openNew, put, valueIn, writeDurably } from '../../../test/support/storage/blocks.ts'
+import { LocalFleet } from '../../../test/support/storage/local-fleet.ts'
 import { MessageType } from '../../protocol/message.ts'
 import { openHistoryView } from './history-point.ts'
 

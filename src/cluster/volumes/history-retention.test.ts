@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { hasCode, openNew, put, valueIn, writeDurably } from '../../../test/features/blocks.ts'
-import { LocalFleet } from '../../../test/local-fleet.ts'
+import { hasCode, openNew, put, valueIn, writeDurably } from '../../../test/support/storage/blocks.ts'
+import { LocalFleet } from '../../../test/support/storage/local-fleet.ts'
 import { collectHistoryBefore, shortenedHistoryStart } from './history-retention.ts'
 
 const DAY_MS = 86_400_000

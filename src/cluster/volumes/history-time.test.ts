@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from '../../../test/properties.ts'
+import fc from '../../../test/support/harness/properties.ts'
 import { parseTime } from './history-time.ts'
 
 const NOW_MS = Date.UTC(2026, 11, 20, 12)

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { put, writeDurably } from '../../../test/features/blocks.ts'
-import { LocalFleet, SMALL } from '../../../test/local-fleet.ts'
-import { until } from '../../../test/waiting.ts'
+import { until } from '../../../test/support/harness/waiting.ts'
+import { put, writeDurably } from '../../../test/support/storage/blocks.ts'
+import { LocalFleet, SMALL } from '../../../test/support/storage/local-fleet.ts'
 import { blockNumber } from '../../protocol/lsn.ts'
 import { ReleasedVolumes } from './released-volumes.ts'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from '../../../test/properties.ts'
+import fc from '../../../test/support/harness/properties.ts'
 import type { Entry, Request, Verdict } from '../interface/entry.ts'
 import { type Adjudication, adjudicate, recoverAdjudication } from './adjudication.ts'
 import { Retention } from './retention.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { isolated, LocalFleet } from '../../../test/local-fleet.ts'
-import fc from '../../../test/properties.ts'
+import fc from '../../../test/support/harness/properties.ts'
+import { isolated, LocalFleet } from '../../../test/support/storage/local-fleet.ts'
 import { blockNumber } from '../../protocol/lsn.ts'
 import { VolumeJournal } from './volume-journal.ts'
 

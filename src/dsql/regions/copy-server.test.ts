@@ -1,10 +1,10 @@
-/** Three copies in one process, with the real adjudicator and its clients. `test/dsql-regions.ts` has real regions. */
+/** Three copies in one process, with the real adjudicator and its clients. `test/e2e/dsql/dsql-regions.test.ts` has real regions. */
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { type Duplex, duplexPair } from 'node:stream'
 import { describe, it } from 'node:test'
-import { MemoryJournal } from '../../../test/memory-journal.ts'
-import { until } from '../../../test/waiting.ts'
+import { MemoryJournal } from '../../../test/support/fakes/memory-journal.ts'
+import { until } from '../../../test/support/harness/waiting.ts'
 import { AdjudicatorClient } from '../adjudicator/adjudicator-client.ts'
 import { reportFailure } from '../adjudicator/apply-failures.ts'
 import type { DsqlError } from '../interface/dsql-error.ts'

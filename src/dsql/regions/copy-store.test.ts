@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { MemoryJournal } from '../../../test/memory-journal.ts'
-import fc from '../../../test/properties.ts'
+import { MemoryJournal } from '../../../test/support/fakes/memory-journal.ts'
+import fc from '../../../test/support/harness/properties.ts'
 import { CopyStore } from './copy-store.ts'
 import { FIRST_HISTORY } from './term-history.ts'
 

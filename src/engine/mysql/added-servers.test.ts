@@ -1,4 +1,4 @@
-/** Servers that `borealis engine add` refuses. Real servers are added in `test/processes/long/added-servers.test.ts`. */
+/** Servers that `borealis engine add` refuses. Real servers are added in `test/e2e/mysql/added-servers.test.ts`. */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import {
@@ -17,7 +17,7 @@ import {
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { after, describe, it } from 'node:test'
-import { pack, writeServer } from '../../../test/mysql-archive.ts'
+import { pack, writeServer } from '../../../test/support/engines/mysql-archive.ts'
 import { enginesFolder } from '../installation/engines-folder.ts'
 import { MYSQL_SERVERS } from './added-servers.ts'
 import { presentRelease } from './installation/added-installation.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { LocalFleet, SMALL } from '../../../test/local-fleet.ts'
+import { LocalFleet, SMALL } from '../../../test/support/storage/local-fleet.ts'
 import { blockNumber } from '../../protocol/lsn.ts'
 import { MergingDevice } from './merging-device.ts'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
-import { EtcdCluster } from '../../../test/etcd-cluster.ts'
+import { EtcdCluster } from '../../../test/support/region/etcd-cluster.ts'
 import { putCell } from '../../volume/registry/etcd-cells.ts'
 import { putState } from '../../volume/registry/real-registry-move.ts'
 import { etcdClientUrl } from '../peers/machine.ts'

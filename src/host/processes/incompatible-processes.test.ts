@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, it } from 'node:test'
-import { endWithUs } from '../../../test/child-processes.ts'
+import { endWithUs } from '../../../test/support/harness/child-processes.ts'
 import { serveControl } from '../../system/control-socket.ts'
 import { identify, isAlive, type ProcessIdentity } from '../../system/process-identity.ts'
 import { createHome, homeAt, instanceFolder } from '../home/home.ts'

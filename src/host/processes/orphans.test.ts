@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { runProgram } from '../../../test/fuse-mounts.ts'
-import { until } from '../../../test/waiting.ts'
+import { runProgram } from '../../../test/support/filesystem/fuse-mounts.ts'
+import { until } from '../../../test/support/harness/waiting.ts'
 import { statusOf } from '../../system/processes.ts'
 import { reapOrphans } from './orphans.ts'
 

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, describe, it } from 'node:test'
-import { endWithUs } from '../../../test/child-processes.ts'
+import { endWithUs } from '../../../test/support/harness/child-processes.ts'
 import { ProcessList } from './process-list.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'borealis-list-'))

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Duplex } from 'node:stream'
 import { describe, it, type TestContext } from 'node:test'
-import { pause, until } from '../../../test/waiting.ts'
+import { pause, until } from '../../../test/support/harness/waiting.ts'
 import { connectLocally } from '../../system/local-stream.ts'
 import { UsageError, UserError } from '../../system/user-error.ts'
 import {

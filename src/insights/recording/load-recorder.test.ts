@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { session } from '../../../test/sampled-load.ts'
+import { session } from '../../../test/support/fakes/sampled-load.ts'
 import { DEFAULT_ENGINE } from '../../engine/engines.ts'
 import type { SessionSample } from '../../engine/interface/session-sampling.ts'
 import { BlockStore } from '../history/block-store.ts'

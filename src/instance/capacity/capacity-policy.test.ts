@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from '../../../test/properties.ts'
+import fc from '../../../test/support/harness/properties.ts'
 import { resizablePoolBytes } from '../../engine/mysql/parameters/serverless-settings.ts'
 import { ACU_BYTES, ACU_VCPUS } from '../resources/capacity-units.ts'
 import { fileCacheBytes, memoryLimits, processorLimit } from './capacity-limits.ts'

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { ENGINE_RULES } from '../../../test/engine-rules.ts'
-import { LocalFleet } from '../../../test/local-fleet.ts'
-import { MemoryDisk } from '../../../test/memory-disk.ts'
-import { until } from '../../../test/waiting.ts'
+import { ENGINE_RULES } from '../../../test/support/fakes/engine-rules.ts'
+import { until } from '../../../test/support/harness/waiting.ts'
+import { LocalFleet } from '../../../test/support/storage/local-fleet.ts'
+import { MemoryDisk } from '../../../test/support/storage/memory-disk.ts'
 import { type Ino, ROOT_INO } from '../../filesystem/interface/file-operations.ts'
 import { openWriter } from './writer-files.ts'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { until } from '../../../test/waiting.ts'
+import { until } from '../../../test/support/harness/waiting.ts'
 import { GLOBAL_RPO } from '../../engine/interface/global-database.ts'
 import { EngineTopology } from './engine-topology.ts'
 import { mustHoldCommits, nextReplication, type Replication } from './loss-limit.ts'

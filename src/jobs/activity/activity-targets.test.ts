@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { after, describe, it } from 'node:test'
-import { storedRecords } from '../../../test/decrypted-activity.ts'
+import { storedRecords } from '../../../test/support/api/decrypted-activity.ts'
 import { configuredTarget } from './configured-target.ts'
 import { FolderTarget } from './folder-target.ts'
 

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { FakeArchives } from '../../../test/fake-archives.ts'
-import { until } from '../../../test/waiting.ts'
+import { FakeArchives } from '../../../test/support/fakes/fake-archives.ts'
+import { until } from '../../../test/support/harness/waiting.ts'
 import { PIECE_LIMITS } from '../../backup/archive/log-collector.ts'
 import { volumeId } from '../../protocol/lsn.ts'
 

@@ -1,9 +1,9 @@
 /** `RegionArchives` with many clusters. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { FakeArchives } from '../../../test/fake-archives.ts'
-import { until } from '../../../test/waiting.ts'
-import { WorkByTurn } from '../../../test/work-by-turn.ts'
+import { FakeArchives } from '../../../test/support/fakes/fake-archives.ts'
+import { until } from '../../../test/support/harness/waiting.ts'
+import { WorkByTurn } from '../../../test/support/harness/work-by-turn.ts'
 import { PIECE_LIMITS } from '../../backup/archive/log-collector.ts'
 import { volumeId, volumeName } from '../../protocol/lsn.ts'
 

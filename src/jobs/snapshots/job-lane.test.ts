@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { until } from '../../../test/waiting.ts'
+import { until } from '../../../test/support/harness/waiting.ts'
 import { JobLane } from './job-lane.ts'
 
 describe('jobs', () => {

@@ -3,7 +3,7 @@ import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { after, describe, it } from 'node:test'
-import { createControlTables } from '../../../test/control-tables.ts'
+import { createControlTables } from '../../../test/support/api/control-tables.ts'
 import { putTags, tagsOf } from '../resources/tags.ts'
 import { AccountDatabase, accountTables, deleteAccountRows } from './account-database.ts'
 

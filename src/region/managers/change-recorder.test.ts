@@ -5,8 +5,14 @@ import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { after, describe, it } from 'node:test'
 import fc from 'fast-check'
-import { createControlTables } from '../../../test/control-tables.ts'
-import { contentOf, contentOfFile, runIgnoringErrors, sqlStatements, TABLES } from '../../../test/manager-state.ts'
+import { createControlTables } from '../../../test/support/api/control-tables.ts'
+import {
+  contentOf,
+  contentOfFile,
+  runIgnoringErrors,
+  sqlStatements,
+  TABLES,
+} from '../../../test/support/region/manager-state.ts'
 import { createHome, homeAt } from '../../host/home/home.ts'
 import { ControlStore } from '../../records/clusters/control-store.ts'
 import { ChangeRecorder, unrecordableParts } from './change-recorder.ts'

@@ -5,7 +5,8 @@ import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { after, before, beforeEach, describe, it } from 'node:test'
 import fc from 'fast-check'
-import { EtcdCluster } from '../../../test/etcd-cluster.ts'
+import { until } from '../../../test/support/harness/waiting.ts'
+import { EtcdCluster } from '../../../test/support/region/etcd-cluster.ts'
 import {
   contentOf,
   contentOfFile,
@@ -13,8 +14,7 @@ import {
   runIgnoringErrors,
   sqlStatements,
   TABLES,
-} from '../../../test/manager-state.ts'
-import { until } from '../../../test/waiting.ts'
+} from '../../../test/support/region/manager-state.ts'
 import { createHome, type Home, homeAt } from '../../host/home/home.ts'
 import { type EtcdClient, EtcdError } from '../../system/etcd-client.ts'
 import { type CompactionLimits, ControlReplica, fillEtcd } from './control-replica.ts'

@@ -5,9 +5,9 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { DatabaseSync } from 'node:sqlite'
 import { after, before, beforeEach, describe, it } from 'node:test'
-import { EtcdCluster } from '../../../test/etcd-cluster.ts'
-import { leaseOf } from '../../../test/manager-state.ts'
-import { until } from '../../../test/waiting.ts'
+import { until } from '../../../test/support/harness/waiting.ts'
+import { EtcdCluster } from '../../../test/support/region/etcd-cluster.ts'
+import { leaseOf } from '../../../test/support/region/manager-state.ts'
 import { writeHostStage } from '../../instance/failure-detection/host-stage.ts'
 import { type EtcdClient, EtcdError } from '../../system/etcd-client.ts'
 import type { SharedLease } from '../../system/shared-lease.ts'
@@ -15,7 +15,7 @@ import { ControlReplica, fillEtcd } from './control-replica.ts'
 import { activeManager, HEARTBEAT, Leadership, type LeadershipOptions } from './leadership.ts'
 import { startLeaseThread } from './renewal-thread.ts'
 
-const CANDIDATE = join(import.meta.dirname, '../../../test/manager-candidate.ts')
+const CANDIDATE = join(import.meta.dirname, '../../../test/support/region/manager-candidate.ts')
 const NEVER_MS = 600_000
 const PATIENT_MS = 120_000
 

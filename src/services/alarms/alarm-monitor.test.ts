@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { FakeRegion } from '../../../test/fake-region.ts'
+import { FakeRegion } from '../../../test/support/fakes/fake-region.ts'
 import { ServiceSchedule } from '../../control/accounts/service-schedule.ts'
 import { nextSlice } from '../../system/time-slices.ts'
 import { MINUTE_MS } from '../metrics/metric-history.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { after, before, describe, it } from 'node:test'
-import { S3_CREDENTIALS, S3Server } from '../../../test/s3-server.ts'
+import { S3_CREDENTIALS, S3Server } from '../../../test/support/fakes/s3-server.ts'
 import { parseS3Location } from '../../backup/s3/s3-location.ts'
 import { MissingObject } from './bucket.ts'
 import { S3Bucket } from './s3-bucket.ts'

@@ -1,7 +1,7 @@
 /** The rules and examples of AWS's IAM and RDS user guides. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from '../../../test/properties.ts'
+import fc from '../../../test/support/harness/properties.ts'
 import { type ApplicablePolicies, evaluateAccess, type Principal } from './evaluation.ts'
 import { type PolicyType, parsePolicy } from './policy-document.ts'
 

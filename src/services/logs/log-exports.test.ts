@@ -3,7 +3,7 @@ import { appendFileSync, mkdirSync, mkdtempSync, renameSync, rmSync, utimesSync 
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, it } from 'node:test'
-import { clusterRecord, instanceRecord } from '../../../test/cluster-records.ts'
+import { clusterRecord, instanceRecord } from '../../../test/support/fakes/cluster-records.ts'
 import { listLogFiles, readLogFile } from '../../host/engine-logs.ts'
 import { accountDatabase, createAccount } from '../../records/accounts/account.ts'
 import { ControlStore } from '../../records/clusters/control-store.ts'

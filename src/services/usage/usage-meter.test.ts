@@ -1,8 +1,8 @@
 /** The meter on the real control plane, with its own clock. */
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
-import { FakeRegion } from '../../../test/fake-region.ts'
-import { until } from '../../../test/waiting.ts'
+import { FakeRegion } from '../../../test/support/fakes/fake-region.ts'
+import { until } from '../../../test/support/harness/waiting.ts'
 import { addUsage, NO_USAGE } from './daily-usage.ts'
 import { UsageMeter } from './usage-meter.ts'
 import { meteredClusters } from './usage-records.ts'

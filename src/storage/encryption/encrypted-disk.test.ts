@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { createSecretKey, randomFillSync } from 'node:crypto'
 import { describe, it } from 'node:test'
-import { MemoryDisk } from '../../../test/memory-disk.ts'
-import fc from '../../../test/properties.ts'
+import fc from '../../../test/support/harness/properties.ts'
+import { MemoryDisk } from '../../../test/support/storage/memory-disk.ts'
 import type { DiskFile } from '../disk/disk.ts'
 import { CHUNK_BYTES, EncryptedDisk } from './encrypted-disk.ts'
 

@@ -1,6 +1,6 @@
 import { equal, ok, throws } from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from '../../../test/properties.ts'
+import fc from '../../../test/support/harness/properties.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { lsn } from '../../protocol/lsn.ts'
 import { Compaction } from './compaction.ts'

@@ -1,6 +1,6 @@
 import { equal, ok } from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from '../../../test/properties.ts'
+import fc from '../../../test/support/harness/properties.ts'
 import { lsn } from '../../protocol/lsn.ts'
 import { flush } from './flush.ts'
 import { Memtable } from './memtable.ts'

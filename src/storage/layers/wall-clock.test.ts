@@ -1,6 +1,6 @@
 import { deepEqual, equal } from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from '../../../test/properties.ts'
+import fc from '../../../test/support/harness/properties.ts'
 import { lsn } from '../../protocol/lsn.ts'
 import { Compaction } from './compaction.ts'
 import { Dice, Workload } from './test/workload.ts'

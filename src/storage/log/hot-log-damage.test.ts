@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { CrashDisk, PAGE, PowerLoss, randomOf } from '../../../test/crash-disk.ts'
-import { entryOf, OPTIONS, openLog, PAGES_OF_FILE } from '../../../test/hot-log-crashes.ts'
-import fc from '../../../test/properties.ts'
+import fc from '../../../test/support/harness/properties.ts'
+import { CrashDisk, PAGE, PowerLoss, randomOf } from '../../../test/support/storage/crash-disk.ts'
+import { entryOf, OPTIONS, openLog, PAGES_OF_FILE } from '../../../test/support/storage/hot-log-crashes.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import type { Damage, HotLog, LogPosition } from './hot-log.ts'
 

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
 import { describe, it } from 'node:test'
 import { crc32 } from 'node:zlib'
-import { CrashDisk, PAGE } from '../../../test/crash-disk.ts'
+import fc from '../../../test/support/harness/properties.ts'
+import { CrashDisk, PAGE } from '../../../test/support/storage/crash-disk.ts'
 import {
   entryOf,
   FIXTURE_OPTIONS,
@@ -12,8 +13,7 @@ import {
   OPTIONS,
   openLog,
   PAGES_OF_FILE,
-} from '../../../test/hot-log-crashes.ts'
-import fc from '../../../test/properties.ts'
+} from '../../../test/support/storage/hot-log-crashes.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { HotLog } from './hot-log.ts'
 

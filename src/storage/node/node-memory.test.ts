@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { LoneNode, recordAfter, STATE } from '../../../test/single-node.ts'
+import { LoneNode, recordAfter, STATE } from '../../../test/support/storage/single-node.ts'
 import { groupIndex, type Lsn, ZERO_LSN } from '../../protocol/lsn.ts'
 import type { Segment } from '../segment/segment.ts'
 

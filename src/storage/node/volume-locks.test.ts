@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { createSecretKey, randomFillSync } from 'node:crypto'
 import { describe, it } from 'node:test'
-import { LoneNode, recordAfter, STATE } from '../../../test/single-node.ts'
+import { LoneNode, recordAfter, STATE } from '../../../test/support/storage/single-node.ts'
 import { groupIndex, type Lsn, lsn, ZERO_LSN } from '../../protocol/lsn.ts'
 import { volumeKeyId } from '../../protocol/volume-key.ts'
 import type { VolumeKeys } from '../encryption/volume-keys.ts'

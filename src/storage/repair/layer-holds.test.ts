@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { MemoryDisk } from '../../../test/memory-disk.ts'
+import { MemoryDisk } from '../../../test/support/storage/memory-disk.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import type { Segment } from '../segment/segment.ts'
 import { LayerHolds } from './layer-holds.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { LoneNode, recordAfter, STATE } from '../../../test/single-node.ts'
+import { LoneNode, recordAfter, STATE } from '../../../test/support/storage/single-node.ts'
 import { groupIndex, ZERO_LSN } from '../../protocol/lsn.ts'
 
 const first = recordAfter(ZERO_LSN, 3, 9)

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { sixMembers } from '../../../test/six-member-group.ts'
+import { sixMembers } from '../../../test/support/storage/six-member-group.ts'
 import type { NodeStatus } from '../../protocol/calls.ts'
 import { groupIndex, lsn, volumeId } from '../../protocol/lsn.ts'
 import type { Truncation } from '../../protocol/truncation.ts'

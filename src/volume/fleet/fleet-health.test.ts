@@ -1,9 +1,9 @@
-/** The cost of `FleetHealth` in a large region. `test/features/membership.test.ts` tests its repairs. */
+/** The cost of `FleetHealth` in a large region. `test/integration/storage/membership.test.ts` tests its repairs. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { IdleFleet } from '../../../test/idle-fleet.ts'
-import { MemoryRegistry } from '../../../test/memory-registry.ts'
-import { WorkByTurn } from '../../../test/work-by-turn.ts'
+import { IdleFleet } from '../../../test/support/fakes/idle-fleet.ts'
+import { MemoryRegistry } from '../../../test/support/fakes/memory-registry.ts'
+import { WorkByTurn } from '../../../test/support/harness/work-by-turn.ts'
 import { volumeId } from '../../protocol/lsn.ts'
 import { FleetHealth } from './fleet-health.ts'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { MemoryRegistry } from '../../../test/memory-registry.ts'
+import { MemoryRegistry } from '../../../test/support/fakes/memory-registry.ts'
 import { lsn, volumeId, volumeName } from '../../protocol/lsn.ts'
 import type { VolumeDependencies } from '../reading/volume-dependencies.ts'
 import { changeVolume, createVolume, readVolume } from '../records/registry-cells.ts'

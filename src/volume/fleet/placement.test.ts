@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from '../../../test/properties.ts'
+import fc from '../../../test/support/harness/properties.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { checkSet, type Member, newGroup } from '../../protocol/group.ts'
 import { groupIndex, nodeId, volumeId } from '../../protocol/lsn.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { ScriptedTransport } from '../../../test/scripted-transport.ts'
+import { ScriptedTransport } from '../../../test/support/fakes/scripted-transport.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { groupIndex, lsn, volumeId } from '../../protocol/lsn.ts'
 import {

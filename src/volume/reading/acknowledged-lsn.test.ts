@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { hasCode, openNew, put, writeDurably } from '../../../test/features/blocks.ts'
-import { LocalFleet } from '../../../test/local-fleet.ts'
+import { hasCode, openNew, put, writeDurably } from '../../../test/support/storage/blocks.ts'
+import { LocalFleet } from '../../../test/support/storage/local-fleet.ts'
 import { MessageType } from '../../protocol/message.ts'
 
 describe('the acknowledged head of a volume', () => {

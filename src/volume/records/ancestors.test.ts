@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { MemoryRegistry } from '../../../test/memory-registry.ts'
+import { MemoryRegistry } from '../../../test/support/fakes/memory-registry.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { type GroupIndex, groupIndex, lsn, volumeId } from '../../protocol/lsn.ts'
 import { ancestorOf, inheritedGroups, readAncestors } from './ancestors.ts'

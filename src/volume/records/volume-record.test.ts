@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { describe, it } from 'node:test'
-import { MemoryRegistry } from '../../../test/memory-registry.ts'
+import { MemoryRegistry } from '../../../test/support/fakes/memory-registry.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { beginChange, newGroup } from '../../protocol/group.ts'
 import { groupIndex, lsn, nodeId, volumeId } from '../../protocol/lsn.ts'

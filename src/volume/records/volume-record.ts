@@ -187,7 +187,7 @@ function parseGroups(value: unknown, path: string): Map<GroupIndex, GroupStage> 
 
 function parseTruncations(value: unknown, path: string): Truncation[] {
   const truncations = list(value, path, (each, at): Truncation => {
-    // In normal quotes, `test/source-file.ts` would take `from` and the next string for an import.
+    // In normal quotes, `test/rules/source-file.ts` would take `from` and the next string for an import.
     const raw = fields(each, at, ['epoch', `from`, 'to'])
     const from = lsnField(raw.from, `${at}.from`)
     const to = lsnField(raw.to, `${at}.to`)

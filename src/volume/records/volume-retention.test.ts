@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from '../../../test/properties.ts'
+import fc from '../../../test/support/harness/properties.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { lsn, volumeId } from '../../protocol/lsn.ts'
 import { newVolume, type Pin, type VolumeRecord } from './volume-record.ts'

@@ -6,9 +6,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { after, describe, it } from 'node:test'
-import { EtcdCluster } from '../../../test/etcd-cluster.ts'
-import { MemoryRegistry } from '../../../test/memory-registry.ts'
-import fc from '../../../test/properties.ts'
+import { MemoryRegistry } from '../../../test/support/fakes/memory-registry.ts'
+import fc from '../../../test/support/harness/properties.ts'
+import { EtcdCluster } from '../../../test/support/region/etcd-cluster.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { groupIndex, volumeId } from '../../protocol/lsn.ts'
 import { EtcdRegistry } from './real-etcd-registry.ts'
@@ -158,7 +158,7 @@ describe('update', () => {
 describe('a registry in SQLite', () => {
   it('can be changed by several processes at the same time', async () => {
     const file = newFile()
-    const racer = join(import.meta.dirname, '../../../test/registry-racer.ts')
+    const racer = join(import.meta.dirname, '../../../test/support/storage/registry-racer.ts')
     const processes = [0, 1].map(() =>
       spawn(process.execPath, [racer, file, '60'], { stdio: ['ignore', 'inherit', 'inherit'] }),
     )

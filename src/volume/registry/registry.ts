@@ -1,6 +1,6 @@
 /**
  * The registry holds the records of volumes, placements and nodes in cells that are changed by compare-and-set.
- * `sqlite-registry.ts` implements it for one machine, `real-etcd-registry.ts` for several, `test/memory-registry.ts` for tests.
+ * `sqlite-registry.ts` implements it for one machine, `real-etcd-registry.ts` for several, `test/support/fakes/memory-registry.ts` for tests.
  *
  * Every change of a cell gets a version that is higher than all versions in the registry before, also when a deleted
  * cell is created again. A call that throws may have taken effect.

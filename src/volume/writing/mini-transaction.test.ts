@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { Random } from '../../../sim/random.ts'
-import { sixMembers } from '../../../test/six-member-group.ts'
+import { sixMembers } from '../../../test/support/storage/six-member-group.ts'
 import { applyRecord } from '../../protocol/delta.ts'
 import { CONTROL_BLOCK, type GroupIndex, type Lsn, lsn } from '../../protocol/lsn.ts'
 import { APPEND_HEADER_BYTES } from '../../protocol/message.ts'

@@ -10,8 +10,8 @@ import {
   type StartActivityStreamCommandInput,
   StopActivityStreamCommand,
 } from '@aws-sdk/client-rds'
-import { suiteApi } from '../../../../test/api-server.ts'
-import { until } from '../../../../test/waiting.ts'
+import { suiteApi } from '../../../../test/support/api/api-server.ts'
+import { until } from '../../../../test/support/harness/waiting.ts'
 
 describe('activity streams', () => {
   const api = suiteApi()

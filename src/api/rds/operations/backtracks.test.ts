@@ -8,7 +8,7 @@ import {
   DescribeDBClustersCommand,
   ModifyDBClusterCommand,
 } from '@aws-sdk/client-rds'
-import { suiteApi } from '../../../../test/api-server.ts'
+import { suiteApi } from '../../../../test/support/api/api-server.ts'
 
 const HOUR_MS = 3_600_000
 

@@ -21,7 +21,7 @@ import {
   DownloadDBLogFilePortionCommand,
   paginateDescribeOrderableDBInstanceOptions,
 } from '@aws-sdk/client-rds'
-import { suiteApi } from '../../../../test/api-server.ts'
+import { suiteApi } from '../../../../test/support/api/api-server.ts'
 import { instanceClass } from '../../../instance/resources/instance-classes.ts'
 import { FAULT_SHAPES } from '../../query/shapes.ts'
 

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { X509Certificate } from 'node:crypto'
 import { it } from 'node:test'
 import * as rds from '@aws-sdk/client-rds'
-import { suiteApi } from '../../../../test/api-server.ts'
-import { until } from '../../../../test/waiting.ts'
+import { suiteApi } from '../../../../test/support/api/api-server.ts'
+import { until } from '../../../../test/support/harness/waiting.ts'
 
 const [FIRST, SECOND] = ['rds-ca-ecc256-g1', 'rds-ca-ecc256-g2']
 const api = suiteApi()

@@ -26,8 +26,8 @@ import {
   waitUntilDBInstanceAvailable,
   waitUntilDBInstanceDeleted,
 } from '@aws-sdk/client-rds'
-import { suiteApi } from '../../../../test/api-server.ts'
-import { until } from '../../../../test/waiting.ts'
+import { suiteApi } from '../../../../test/support/api/api-server.ts'
+import { until } from '../../../../test/support/harness/waiting.ts'
 
 const WAIT = { maxWaitTime: 60, minDelay: 0.05, maxDelay: 0.1 }
 

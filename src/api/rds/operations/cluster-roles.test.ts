@@ -6,7 +6,7 @@ import {
   DescribeDBClustersCommand,
   RemoveRoleFromDBClusterCommand,
 } from '@aws-sdk/client-rds'
-import { suiteApi } from '../../../../test/api-server.ts'
+import { suiteApi } from '../../../../test/support/api/api-server.ts'
 import { accountDatabase } from '../../../records/accounts/account.ts'
 import { putIdentity } from '../../../services/iam/identity-records.ts'
 

@@ -18,7 +18,7 @@ import {
   waitUntilDBClusterSnapshotAvailable,
   waitUntilDBClusterSnapshotDeleted,
 } from '@aws-sdk/client-rds'
-import { suiteApi } from '../../../../test/api-server.ts'
+import { suiteApi } from '../../../../test/support/api/api-server.ts'
 
 describe('snapshots of a cluster', () => {
   const api = suiteApi()

@@ -8,7 +8,7 @@ import {
   ListTagsForResourceCommand,
   RDSClient,
 } from '@aws-sdk/client-rds'
-import { startApi } from '../../../../test/api-server.ts'
+import { startApi } from '../../../../test/support/api/api-server.ts'
 
 const made = (DBClusterIdentifier: string) =>
   new CreateDBClusterCommand({

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { before, describe, it } from 'node:test'
 import { CancelExportTaskCommand, DescribeExportTasksCommand, StartExportTaskCommand } from '@aws-sdk/client-rds'
-import { suiteApi } from '../../../../test/api-server.ts'
+import { suiteApi } from '../../../../test/support/api/api-server.ts'
 
 describe('exports', () => {
   const api = suiteApi()

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { CreateDBParameterGroupCommand, DescribeDBParameterGroupsCommand } from '@aws-sdk/client-rds'
-import { suiteApi } from '../../../../test/api-server.ts'
+import { suiteApi } from '../../../../test/support/api/api-server.ts'
 
 describe('when the region’s disk is full', () => {
   const api = suiteApi()

@@ -23,8 +23,8 @@ import {
   paginateDescribeDBClusterParameters,
   ResetDBClusterParameterGroupCommand,
 } from '@aws-sdk/client-rds'
-import { suiteApi } from '../../../../test/api-server.ts'
-import { until } from '../../../../test/waiting.ts'
+import { suiteApi } from '../../../../test/support/api/api-server.ts'
+import { until } from '../../../../test/support/harness/waiting.ts'
 
 describe('groups', () => {
   const api = suiteApi()

@@ -6,8 +6,8 @@ import {
   DescribeDBInstancesCommand,
   DescribeEventsCommand,
 } from '@aws-sdk/client-rds'
-import { suiteApi } from '../../../../test/api-server.ts'
-import { clusterRecord, instanceRecord } from '../../../../test/cluster-records.ts'
+import { suiteApi } from '../../../../test/support/api/api-server.ts'
+import { clusterRecord, instanceRecord } from '../../../../test/support/fakes/cluster-records.ts'
 import { recordEvent } from '../../../records/events/event-log.ts'
 
 /** `db1-a` sorts between `db1` and `db10`. */

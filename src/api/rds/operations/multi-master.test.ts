@@ -10,7 +10,7 @@ import {
   FailoverDBClusterCommand,
   ModifyDBClusterCommand,
 } from '@aws-sdk/client-rds'
-import { suiteApi } from '../../../../test/api-server.ts'
+import { suiteApi } from '../../../../test/support/api/api-server.ts'
 
 describe('the API of a multi-master cluster', () => {
   const api = suiteApi({ hosts: 1, writesData: false })

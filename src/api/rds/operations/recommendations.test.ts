@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict'
 import { before, describe, it } from 'node:test'
 import { RDS } from '@aws-sdk/client-rds'
-import { signingOf } from '../../../../test/account-fixture.ts'
-import { suiteApi } from '../../../../test/api-server.ts'
-import { until } from '../../../../test/waiting.ts'
+import { signingOf } from '../../../../test/support/api/account-fixture.ts'
+import { suiteApi } from '../../../../test/support/api/api-server.ts'
+import { until } from '../../../../test/support/harness/waiting.ts'
 
 const GIB = 2 ** 30
 

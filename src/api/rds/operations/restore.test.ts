@@ -8,7 +8,7 @@ import {
   DescribeDBClustersCommand,
   RestoreDBClusterToPointInTimeCommand,
 } from '@aws-sdk/client-rds'
-import { suiteApi } from '../../../../test/api-server.ts'
+import { suiteApi } from '../../../../test/support/api/api-server.ts'
 import { archiveRecords, deleteArchiveRecord, putArchiveRecord } from '../../../jobs/snapshots/archive-records.ts'
 import type { VolumeId } from '../../../protocol/lsn.ts'
 

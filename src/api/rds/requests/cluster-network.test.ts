@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { before, describe, it } from 'node:test'
 import * as rds from '@aws-sdk/client-rds'
-import { suiteApi } from '../../../../test/api-server.ts'
-import { Ec2Client, filter } from '../../../../test/ec2-client.ts'
+import { suiteApi } from '../../../../test/support/api/api-server.ts'
+import { Ec2Client, filter } from '../../../../test/support/api/ec2-client.ts'
 
 const DEFAULT_SUBNETS = ['subnet-local-1a', 'subnet-local-1b']
 const Engine = 'aurora-postgresql'

@@ -8,8 +8,8 @@ import {
   type ModifyDBClusterMessage,
 } from '@aws-sdk/client-rds'
 import * as sm from '@aws-sdk/client-secrets-manager'
-import { suiteApi } from '../../../../test/api-server.ts'
-import { until } from '../../../../test/waiting.ts'
+import { suiteApi } from '../../../../test/support/api/api-server.ts'
+import { until } from '../../../../test/support/harness/waiting.ts'
 
 /** MySQL accepts the previous password for a while. */
 const CLUSTER = { Engine: 'aurora-mysql', MasterUsername: 'app' }

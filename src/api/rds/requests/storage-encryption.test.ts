@@ -13,8 +13,8 @@ import {
   RestoreDBClusterFromSnapshotCommand,
   RestoreDBClusterToPointInTimeCommand,
 } from '@aws-sdk/client-rds'
-import { startApi, suiteApi } from '../../../../test/api-server.ts'
-import { until } from '../../../../test/waiting.ts'
+import { startApi, suiteApi } from '../../../../test/support/api/api-server.ts'
+import { until } from '../../../../test/support/harness/waiting.ts'
 
 const Engine = 'aurora-postgresql'
 const PLAIN = { StorageEncrypted: false, StorageEncryptionType: 'none' }

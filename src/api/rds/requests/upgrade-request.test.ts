@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import type { ModifyDBClusterMessage } from '@aws-sdk/client-rds'
-import { FakeRegion } from '../../../../test/fake-region.ts'
+import { FakeRegion } from '../../../../test/support/fakes/fake-region.ts'
 import { POSTGRES } from '../../../engine/postgres/engine-kind.ts'
 import { ApiError } from '../../errors/api-error.ts'
 import { OPERATIONS } from '../operation-table.ts'

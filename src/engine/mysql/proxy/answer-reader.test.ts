@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from '../../../../test/properties.ts'
+import fc from '../../../../test/support/harness/properties.ts'
 import { packet } from '../sql/packets.ts'
 import { type AnswerEnd, AnswerReader } from './answer-reader.ts'
 import { CAPABILITY, errorPacket } from './client-protocol.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from '../../../../test/properties.ts'
+import fc from '../../../../test/support/harness/properties.ts'
 import { normalize } from './statement-text.ts'
 
 const normalized = (text: string, isTruncated = false): string => normalize({ text, isTruncated })

@@ -187,7 +187,7 @@ const storage = (options: SettingsOptions): Setting[] => [
  * idle one.
  *
  * Since 18, PostgreSQL prefetches into its own buffers. Only reads are asynchronous, so all methods are equally safe for writes
- * (`test/processes/untimed/fuse-engines.test.ts`). With workers, cold scans on the volume were faster than without: 1.4 times
+ * (`test/e2e/filesystem/fuse-engines.test.ts`). With workers, cold scans on the volume were faster than without: 1.4 times
  * for sequential scans and twice for index scans (a busy machine with 2 cores, three rounds each).
  */
 function readAhead(options: SettingsOptions): Setting[] {

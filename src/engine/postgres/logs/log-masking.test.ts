@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from '../../../../test/properties.ts'
+import fc from '../../../../test/support/harness/properties.ts'
 import { CsvMasking, JsonMasking, type LogMasking, StderrMasking, TEXT_MAX } from './log-entries.ts'
 
 const PREFIX = '2026-11-20 10:00:00.000 UTC:127.0.0.1(40000):app@shop:[13]:'

@@ -1,0 +1,140 @@
+/** Three paired regions in temporary homes, with a relay between each two of them that delays and cuts. */
+import { once } from 'node:events'
+import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
+import { NetworkRelay } from '../../support/faults/network-relay.ts'
+import { succeeds } from '../../support/global/paired-regions.ts'
+import { until } from '../../support/harness/waiting.ts'
+import { RegionHome } from '../../support/region/region-home.ts'
+import { freePort } from '../../support/storage/process-fleet.ts'
+
+export const REGION_NAMES = ['local-1', 'local-2', 'local-3'] as const
+export type RegionName = (typeof REGION_NAMES)[number]
+
+const START_MS_MAX = 120_000
+
+/** Whether a process has opened a connection on the loopback interface. */
+function isClient(pid: number, { remotePort = 0, localPort = 0 }: Socket): boolean {
+  const hex = (port: number): string => port.toString(16).toUpperCase().padStart(4, '0')
+  const rows = readFileSync('/proc/net/tcp', 'utf8').split('\n')
+  const row = rows.find((each) => each.includes(`0100007F:${hex(remotePort)} 0100007F:${hex(localPort)}`))
+  const target = `socket:[${row?.trim().split(/\s+/)[9]}]`
+  const attempt = <T>(read: () => T): T | undefined => {
+    try {
+      return read()
+    } catch {
+      // The process or its descriptor is gone.
+      return undefined
+    }
+  }
+  const descriptors = attempt(() => readdirSync(`/proc/${pid}/fd`)) ?? []
+  return descriptors.some((fd) => attempt(() => readlinkSync(`/proc/${pid}/fd/${fd}`)) === target)
+}
+
+export class ThreeRegions implements AsyncDisposable {
+  readonly #homes = new Map<RegionName, RegionHome>()
+  readonly #pids = new Map<RegionName, number>()
+  /** Relays by the names of two regions, sorted. */
+  readonly #relays = new Map<string, NetworkRelay>()
+  readonly #cleanUp = new AsyncDisposableStack()
+
+  static async start(upArguments: readonly string[], roundTripMs: number): Promise<ThreeRegions> {
+    const regions = new ThreeRegions()
+    try {
+      for (const name of REGION_NAMES) {
+        const home = regions.#cleanUp.use(await RegionHome.make(upArguments))
+        home.environment.BOREALIS_REGION = name
+        regions.#homes.set(name, home)
+      }
+      const started = await Promise.allSettled(REGION_NAMES.map((name) => regions.up(name)))
+      for (const each of started) if (each.status === 'rejected') throw each.reason
+      await regions.#pair(roundTripMs)
+      return regions
+    } catch (error) {
+      await regions[Symbol.asyncDispose]()
+      throw error
+    }
+  }
+
+  home(name: RegionName): RegionHome {
+    return this.#homes.get(name) as RegionHome
+  }
+
+  async up(name: RegionName): Promise<void> {
+    const home = this.home(name)
+    await until(`${name} starts`, () => home.up().catch(() => false as const), START_MS_MAX)
+    this.#pids.set(name, (await home.status()).pid)
+  }
+
+  /** Kills the process of a region. Its instances and its storage go on. */
+  kill(name: RegionName): void {
+    process.kill(this.#pids.get(name) as number, 'SIGKILL')
+  }
+
+  #relayBetween(a: RegionName, b: RegionName): NetworkRelay {
+    return this.#relays.getOrInsertComputed([a, b].sort().join(), () => this.#cleanUp.use(new NetworkRelay()))
+  }
+
+  /** A region has one address for all others, so its connections are sorted by the process that has opened them. */
+  async #optionsOf(name: RegionName, roundTripMs: number): Promise<string[]> {
+    const port = await freePort()
+    const relayed = new Map<RegionName, number>()
+    for (const other of REGION_NAMES.filter((each) => each !== name)) {
+      const relay = this.#relayBetween(name, other)
+      relay.roundTripMs = roundTripMs
+      relayed.set(other, await relay.forward(port))
+    }
+    const server = createServer({ noDelay: true }, (client) => {
+      const [, relayPort] = relayed.entries().find(([other]) => isClient(this.#pids.get(other) ?? 0, client)) ?? []
+      if (relayPort === undefined) return void client.destroy()
+      const relay = connect({ host: '127.0.0.1', port: relayPort, noDelay: true })
+      client.on('error', () => {}).once('close', () => relay.destroy())
+      relay.on('error', () => {}).once('close', () => client.destroy())
+      client.pipe(relay).pipe(client)
+    })
+    this.#cleanUp.defer(() => void server.close())
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    return ['--port', `${port}`, '--advertise', `127.0.0.1:${(server.address() as AddressInfo).port}`]
+  }
+
+  async #pair(roundTripMs: number): Promise<void> {
+    const options = new Map<RegionName, string[]>()
+    for (const name of REGION_NAMES) options.set(name, await this.#optionsOf(name, roundTripMs))
+    for (const [index, inviting] of REGION_NAMES.entries())
+      for (const joining of REGION_NAMES.slice(index + 1)) {
+        const invited = await succeeds(this.home(inviting), 'region', 'invite', ...(options.get(inviting) ?? []))
+        const token = /borealis-region1-\S+/.exec(invited)?.[0] ?? ''
+        await succeeds(this.home(joining), 'region', 'join', token, ...(options.get(joining) ?? []))
+      }
+  }
+
+  /** Cuts a region off from both others. */
+  isolate(name: RegionName, how: 'refusing' | 'silent'): void {
+    for (const other of REGION_NAMES) if (other !== name) this.#relayBetween(name, other).cut(how)
+  }
+
+  /** Limits each direction of the connections to each region. */
+  limit(bytesPerSecond: number): void {
+    for (const relay of this.#relays.values()) relay.bytesPerSecond = bytesPerSecond
+  }
+
+  heal(): void {
+    for (const relay of this.#relays.values()) relay.heal()
+  }
+
+  /** Runs a step, and prints the state and the logs of all regions if it fails. */
+  async explaining<T>(step: () => Promise<T>): Promise<T> {
+    try {
+      return await step()
+    } catch (error) {
+      console.log(error)
+      for (const [name, home] of this.#homes)
+        console.log(`${name}:\n${(await home.borealis('status')).output}\n${home.logs().slice(-12_000)}`)
+      throw error
+    }
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#cleanUp.disposeAsync()
+  }
+}

@@ -1,0 +1,57 @@
+/** A DSQL cluster with one peer in a region of three hosts. The other peer and the witness are on a machine each. */
+import assert from 'node:assert/strict'
+import { after, afterEach, before, describe, it, type TestContext } from 'node:test'
+import { until } from '../../support/harness/waiting.ts'
+import { HostsRegion, type RegionHost, SETTLE_MS_MAX } from '../../support/hosts/hosts-region.ts'
+import { hostsProblem } from '../../support/hosts/loaded-hosts.ts'
+
+describe('a DSQL cluster in two regions, one of which has several hosts', { skip: await hostsProblem() }, () => {
+  let machines: HostsRegion
+  const west = () => machines.host(4)
+
+  before(async () => {
+    machines = await HostsRegion.create(5)
+    const regions = [machines.host(1), west(), machines.host(5)] as const
+    for (const [index, { home }] of regions.entries()) home.environment.BOREALIS_REGION = `local-${index + 1}`
+    await Promise.all(regions.map((each, index) => each.up('--no-demo', ...(index === 0 ? [] : ['--copies', '1']))))
+    for (const [index, inviting] of regions.entries())
+      for (const joining of regions.slice(index + 1)) {
+        const token = await inviting.borealis('region', 'invite', '--address', inviting.machine.address)
+        await joining.borealis('region', 'join', token, '--address', joining.machine.address)
+      }
+    await machines.grow([machines.host(2), machines.host(3)])
+  })
+  afterEach((test) => void ((test as TestContext).passed || console.log(machines.logs())))
+  after(() => machines?.[Symbol.asyncDispose]())
+
+  const ask = (host: RegionHost, sql: string, expected: RegExp) =>
+    until(
+      `${sql} on ${host.machine.name}`,
+      async () => expected.test(await host.borealis('dsql', 'psql', 'shop', '-Atc', sql).catch(String)),
+      SETTLE_MS_MAX,
+    )
+
+  /** Writes a row in each region, and reads all in both. */
+  async function writeInBoth(east: RegionHost, round: number): Promise<void> {
+    for (const [index, host] of [east, west()].entries())
+      await ask(host, `INSERT INTO numbers VALUES (${2 * round - index}) ON CONFLICT DO NOTHING`, /^INSERT/)
+    for (const host of [east, west()])
+      assert.equal(await host.borealis('dsql', 'psql', 'shop', '-Atc', 'SELECT count(*) FROM numbers'), `${2 * round}`)
+  }
+
+  it('accepts writes in both regions', async () => {
+    const east = machines.host(1)
+    const create = async (host: RegionHost, ...more: readonly string[]): Promise<string> =>
+      /arn:\S+/.exec(await host.borealis('dsql', 'create', 'shop', '--witness', 'local-3', ...more))?.[0] ?? ''
+    await east.borealis('dsql', 'peer', 'shop', await create(west(), '--peer', await create(east)))
+    await ask(east, 'CREATE TABLE IF NOT EXISTS numbers (id int PRIMARY KEY)', /CREATE TABLE/)
+    await writeInBoth(east, 1)
+  })
+
+  it('goes on with the next active manager', async () => {
+    const status = await machines.host(1).home.status()
+    const lost = machines.host(status.machines.find(({ manager }) => manager === 'active')?.name)
+    await lost.machine.powerOff()
+    await writeInBoth(machines.others(lost)[0] ?? assert.fail(), 2)
+  })
+})

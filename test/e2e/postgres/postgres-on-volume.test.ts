@@ -1,0 +1,240 @@
+/**
+ * PostgreSQL on the volume, started with the command line, while parts of the region are killed. All acknowledged
+ * transactions must exist afterwards.
+ */
+import assert from 'node:assert/strict'
+import { after, before, describe, it } from 'node:test'
+import { parseVolumeName } from '../../../src/protocol/lsn.ts'
+import type { RegionStatus } from '../../../src/region/region-status.ts'
+import { childrenOf, isAlive, signal, statusOf, titleOf } from '../../../src/system/processes.ts'
+import { SqliteRegistry } from '../../../src/volume/registry/sqlite-registry.ts'
+import { openFleet } from '../../../src/volume/tcp-fleet.ts'
+import { freezeRecovery } from '../../support/engines/frozen-recovery.ts'
+import { whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
+import { pause, until } from '../../support/harness/waiting.ts'
+import { checkInserts, createLedger, Inserts } from '../../support/load/ledger-inserts.ts'
+import { RegionHome } from '../../support/region/region-home.ts'
+
+const skip = whyNoMount() ?? false
+
+/** Small sizes, so that nodes flush, merge and recycle during the test. A log file must hold a write of 1 MiB. */
+const NODE_SETTINGS = ['logFileBytes=4194304', 'logRetainBytes=8388608', 'flushBytes=1048576', 'layerBytes=4194304']
+
+describe('PostgreSQL on the volume', { skip }, () => {
+  let home: RegionHome
+  const acknowledged: number[] = []
+
+  before(async () => {
+    home = await RegionHome.make(['--memory-mib', '128', ...NODE_SETTINGS.flatMap((setting) => ['--set', setting])])
+  })
+  after(async () => {
+    await home?.[Symbol.asyncDispose]()
+  })
+
+  const checkLedger = () => checkInserts(home, acknowledged)
+
+  async function checkVolume(): Promise<void> {
+    const { status, output } = await home.borealis('volume', 'check', 'demo')
+    assert.equal(status, 0, output)
+    assert.match(output, /^\d+ files: 0 problems\n\d+ blocks in [3-9]\d* copies at LSN \d+: 0 differences\n$/)
+  }
+
+  const available = () =>
+    until('the writer is available', async () => {
+      const writer = await home.writer()
+      return writer.state === 'available' && writer
+    })
+
+  it('is started with one command, and accepts connections over TLS', async () => {
+    const startedMs = performance.now()
+    const output = await home.up()
+    const client = await home.connect()
+    const { rows } = await client.query('SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()')
+    console.log(`from an empty home to the first query: ${Math.round(performance.now() - startedMs)} ms`)
+    assert.deepEqual(rows, [{ ssl: true }])
+    assert.match(output, /cluster demo, PostgreSQL 17\.\d+, available/)
+    await client.end()
+    await createLedger(home)
+  })
+
+  it('has a status with all documented fields', async () => {
+    const { status: code, output } = await home.borealis('status', '--json')
+    assert.equal(code, 0, output)
+    const { api, clusters, instances, storageNodes, endpoints } = JSON.parse(output) as RegionStatus
+    assert.match(api ?? '', /^127\.0\.0\.1:\d+$/)
+    assert.deepEqual(
+      clusters.map(({ name, engine, status, volume }) => [name, engine, status, typeof volume.vdl]),
+      [['demo', 'postgres', 'available', 'number']],
+    )
+    assert.deepEqual(
+      instances.map(({ name, cluster, role, lagMs }) => [name, cluster, role, lagMs]),
+      [['demo-1', 'demo', 'writer', 0]],
+    )
+    assert.deepEqual(
+      storageNodes.map(({ id, zone, state }) => `${id} ${zone} ${state}`),
+      ['a1 a running', 'a2 a running', 'b1 b running', 'b2 b running', 'c1 c running', 'c2 c running'],
+    )
+    assert.deepEqual(
+      endpoints.map(({ type }) => type),
+      ['writer', 'reader', 'instance'],
+    )
+  })
+
+  it('continues while a zone is down, which restarts by itself', async () => {
+    const inserts = await Inserts.start(home, 4)
+    await inserts.progress()
+    const killed = await home.zonePid('b')
+    process.kill(killed, 'SIGKILL')
+    await inserts.progress(200)
+    await until('the zone has restarted', async () => {
+      const nodes = (await home.status()).storageNodes.filter(({ zone }) => zone === 'b')
+      return nodes.every(({ state, pid }) => state === 'running' && pid !== killed)
+    })
+    await inserts.stop()
+    console.log(`slowest insert while a zone was killed: ${Math.round(inserts.slowestMs)} ms`)
+    assert.equal(inserts.failures, 0)
+    acknowledged.push(...inserts.acknowledged)
+    await checkLedger()
+  })
+
+  it('waits while two zones are frozen, and reports it', async () => {
+    const inserts = await Inserts.start(home, 2)
+    await inserts.progress()
+    const superuser = await home.superuser()
+    const frozen = [await home.zonePid('a'), await home.zonePid('c')]
+    for (const pid of frozen) process.kill(pid, 'SIGSTOP')
+    let slot: Promise<unknown> | undefined
+    try {
+      await until('the storage is waiting', async () => (await home.status()).clusters[0]?.storage === 'waiting')
+      const before = inserts.acknowledged.length
+      // No WAL is flushed afterwards, so durability depends on the `fsync` alone.
+      slot = superuser.query("SELECT pg_create_physical_replication_slot('waits')")
+      assert.equal(await Promise.race([slot, pause(300)]), undefined)
+      assert.equal(inserts.acknowledged.length, before)
+    } finally {
+      for (const pid of frozen) process.kill(pid, 'SIGCONT')
+    }
+    await slot
+    await superuser.query("SELECT pg_drop_replication_slot('waits')")
+    await superuser.end()
+    await inserts.progress()
+    await inserts.stop()
+    assert.equal(inserts.failures, 0)
+    assert.equal((await home.writer()).state, 'available')
+    acknowledged.push(...inserts.acknowledged)
+  })
+
+  it('keeps all acknowledged rows when instance and engine are killed under load', async () => {
+    for (let round = 0; round < 3; round++) {
+      const inserts = await Inserts.start(home, 4)
+      await inserts.progress(100)
+      const { pid, enginePid } = await home.writer()
+      assert(pid !== null && enginePid !== null)
+      // Kills both, only the instance, and only the engine, which the instance restarts.
+      if (round !== 2) process.kill(pid, 'SIGKILL')
+      // The engine may already have ended with its instance.
+      if (round !== 1) signal(enginePid, 'SIGKILL')
+      await inserts.stop()
+      acknowledged.push(...inserts.acknowledged)
+      const startedMs = performance.now()
+      await until('another engine runs', async () => {
+        const writer = await home.writer()
+        return writer.state === 'available' && writer.enginePid !== enginePid
+      })
+      console.log(`available ${Math.round(performance.now() - startedMs)} ms after the connections had ended`)
+      await checkLedger()
+    }
+    await checkVolume()
+  })
+
+  it('keeps acknowledged replication slots when its file server is killed immediately afterwards', async () => {
+    const slots: string[] = []
+    for (let round = 0; round < 3; round++) {
+      const client = await home.superuser()
+      client.on('error', () => {})
+      const { serverPid, enginePid } = await home.writer()
+      assert(serverPid !== null)
+      slots.push(`slot_${round}`)
+      await client.query(`SELECT pg_create_physical_replication_slot('slot_${round}')`)
+      process.kill(serverPid, 'SIGKILL')
+      await until('another engine runs', async () => {
+        const writer = await home.writer()
+        return writer.state === 'available' && writer.enginePid !== enginePid
+      })
+    }
+    const client = await home.superuser()
+    const { rows } = await client.query('SELECT slot_name FROM pg_replication_slots ORDER BY slot_name')
+    await client.query('SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots')
+    await client.end()
+    assert.deepEqual(
+      rows.map(({ slot_name: name }) => name),
+      slots,
+    )
+  })
+
+  it('leaves no process of a recovering engine when the instance is killed', async () => {
+    const { pid, enginePid } = await home.writer()
+    assert(pid !== null && enginePid !== null)
+    process.kill(enginePid, 'SIGKILL')
+    const next = () => childrenOf(pid).find((child) => child !== enginePid && /postgres -D/.test(titleOf(child)))
+    const recovery = await freezeRecovery(next)
+    const engine = next()
+    assert(engine !== undefined)
+    await until('the postmaster is frozen', () => statusOf(engine)?.[0] === 'T')
+    process.kill(pid, 'SIGKILL')
+    await until('both processes have ended', () => !isAlive(engine) && !isAlive(recovery.pid))
+    await available()
+    await checkLedger()
+  })
+
+  it('is fenced when another process opens its volume', async () => {
+    const { clusters, instances } = await home.status()
+    const volume = parseVolumeName(clusters[0]?.volume.id ?? '')
+    assert(volume !== undefined)
+    const registry = SqliteRegistry.open(`${home.root}/region/registry.sqlite`)
+    const fleet = openFleet(registry)
+    const inserts = await Inserts.start(home, 1)
+    try {
+      await inserts.progress(1)
+      await fleet.volumes.open(volume)
+      const { reason } = await until('the instance is fenced', async () => {
+        const writer = await home.writer()
+        return writer.state === 'fenced' && writer
+      })
+      await inserts.stop()
+      acknowledged.push(...inserts.acknowledged)
+      assert.throws(() => process.kill(instances[0]?.enginePid ?? 0, 0), { code: 'ESRCH' })
+      assert.equal(home.mounts, 0)
+      assert.match(reason ?? '', /another instance opened its volume/)
+    } finally {
+      fleet.close()
+      registry.close()
+    }
+  })
+
+  it('opens its volume again after a while', async () => {
+    await available()
+    await checkLedger()
+  })
+
+  it('has its data again after the region was stopped and started', async () => {
+    await home.down()
+    assert.deepEqual([home.processes(), home.mounts], [[], 0])
+    const startedMs = performance.now()
+    await home.up()
+    console.log(`up again after ${Math.round(performance.now() - startedMs)} ms`)
+    await checkLedger()
+  })
+
+  it('restarts after all processes were killed at once', async () => {
+    const { pid, agentPid, instances, storageNodes } = await home.status()
+    const all = [pid, agentPid, ...instances.map((each) => each.pid), ...storageNodes.map((each) => each.pid)]
+    for (const each of new Set(all)) process.kill(each ?? 0, 'SIGKILL')
+    await home.up()
+    await available()
+    await checkLedger()
+    await checkVolume()
+    await home.down()
+    assert.deepEqual([home.processes(), home.mounts], [[], 0])
+  })
+})

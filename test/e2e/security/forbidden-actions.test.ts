@@ -1,0 +1,146 @@
+/** Tries the tables of `test/e2e/security/forbidden` with one version of each engine, and with every version under `--all`. */
+import assert from 'node:assert/strict'
+import { chmodSync, existsSync, globSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs'
+import { join } from 'node:path'
+import { after, before, describe, it, type TestContext } from 'node:test'
+import { waitForExport } from '../../../src/cli/api-progress.ts'
+import { ENGINES } from '../../../src/engine/engines.ts'
+import type { EngineKind } from '../../../src/engine/interface/engine.ts'
+import { EngineError } from '../../../src/engine/interface/engine-error.ts'
+import { readParquet } from '../../support/api/parquet-rows.ts'
+import { MysqlClient } from '../../support/engines/mysql-client.ts'
+import { engineHome } from '../../support/engines/postgres-instance.ts'
+import { whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
+import { TESTS_ALL } from '../../support/harness/cases.ts'
+import { until } from '../../support/harness/waiting.ts'
+import { RegionHome } from '../../support/region/region-home.ts'
+import { foreignUser } from '../../support/security/foreign-user.ts'
+import type { Action, MasterUser, Rows, Target } from './forbidden/action.ts'
+import { IAM_USER } from './forbidden/iam-user.ts'
+import { LOCAL_ACCOUNT } from './forbidden/local-account.ts'
+import { MYSQL_MASTER } from './forbidden/mysql-master.ts'
+import { POSTGRES_MASTER } from './forbidden/postgres-master.ts'
+
+const PATIENCE_MS = 120_000
+const UP_ARGUMENTS = ['--no-demo', '--memory-mib', '256', '--copies', '1']
+
+interface Session {
+  query(statement: string): Promise<Rows>
+  end(): unknown
+}
+
+async function postgresSession({ home, cluster }: Target): Promise<Session> {
+  const client = await home.connect(cluster)
+  // A text with several statements has a list of results.
+  return { query: async (text) => [await client.query(text)].flat().at(-1)?.rows ?? [], end: () => client.end() }
+}
+
+async function mysqlSession({ home, cluster }: Target): Promise<Session> {
+  const { clusters, endpoints } = await home.status()
+  const endpoint = endpoints.find((each) => each.cluster === cluster && each.type === 'writer')
+  assert(endpoint?.address)
+  const client = await MysqlClient.connect({
+    ...{ host: endpoint.address, port: endpoint.port, serverName: endpoint.dnsName },
+    user: clusters.find(({ name }) => name === cluster)?.master ?? '',
+    password: await home.passwordOf(cluster),
+    ca: readFileSync(join(home.root, 'authority.crt'), 'utf8'),
+    ...{ connectMsMax: PATIENCE_MS, answerMsMax: PATIENCE_MS },
+  })
+  return { query: (text) => client.query(text), end: () => client.drop() }
+}
+
+const MASTER_USERS = new Map([
+  ['postgres', { actions: POSTGRES_MASTER, connect: postgresSession }],
+  ['mysql', { actions: MYSQL_MASTER, connect: mysqlSession }],
+])
+
+function masterUserOf(target: Target, connect: (target: Target) => Promise<Session>): MasterUser {
+  const run = async (...statements: readonly string[]): Promise<Rows> => {
+    if (statements.length === 0) return []
+    const session = await connect(target)
+    try {
+      let rows: Rows = []
+      for (const statement of statements) rows = await session.query(statement)
+      return rows
+    } finally {
+      await session.end()
+    }
+  }
+  return { ...target, run }
+}
+
+async function tryAll<Actor>(t: TestContext, who: string, actor: Actor, actions: readonly Action<Actor>[]) {
+  for (const { name, check } of actions) await t.test(`${who} cannot ${name}`, () => check(actor))
+}
+
+/** @returns why this machine cannot run the version; undefined once it is installed */
+async function install(engine: EngineKind, version: string): Promise<string | undefined> {
+  try {
+    await engine.programs.install(engineHome, version)
+    return undefined
+  } catch (error) {
+    if (error instanceof EngineError && ['NotInstalled', 'MachineNotReady'].includes(error.code)) return error.message
+    throw error
+  }
+}
+
+describe('forbidden actions', { skip: whyNoMount() ?? false }, () => {
+  let home: RegionHome
+  before(async () => {
+    home = await RegionHome.make(UP_ARGUMENTS)
+    // The mode of a home that the region creates; that of a temporary folder would keep other accounts out by itself.
+    chmodSync(home.root, 0o755)
+    mkdirSync(join(home.root, 'exports'))
+    symlinkSync(home.root, join(home.root, 'exports', 'link'))
+    await succeeds('up', '--detach', ...UP_ARGUMENTS, '--export-folder', join(home.root, 'exports'))
+  })
+  after(() => home?.[Symbol.asyncDispose]())
+
+  const succeeds = async (...args: string[]): Promise<void> => {
+    const { status, output } = await home.borealis(...args)
+    assert.equal(status, 0, output)
+  }
+
+  it('exports go into a listed folder through the API, and into any folder by the command, but never through links', async () => {
+    const at = (path: string): string => join(home.root, path)
+    await succeeds('cluster', 'create', 'source')
+    const client = await home.connect('source')
+    await client.query('CREATE TABLE numbers AS SELECT 7 AS n').finally(() => client.end())
+    for (const folder of ['unlisted', 'exports/daily']) mkdirSync(at(folder))
+    const linked = await home.borealis('export', 'source', '--to', at('exports/link/unlisted'))
+    assert.match(linked.output, /exports\/link must be a folder, not a link/)
+    await succeeds('export', 'source', '--to', at('unlisted'), '--name', 'Any')
+    const files = globSync(at('unlisted/any/postgres/public.numbers/1/*.parquet')).map((path) => readFileSync(path))
+    assert.deepEqual((await readParquet(files)).rows, [{ n: 7 }])
+    assert(!existsSync(at('unlisted/any/.unfinished')))
+    await home.api(async (rds) => {
+      const SourceArn = (await rds.describeExportTasks({ ExportTaskIdentifier: 'any' })).ExportTasks?.[0]?.SourceArn
+      const task = { ExportTaskIdentifier: 'listed', SourceArn, IamRoleArn: '', KmsKeyId: '' }
+      await assert.rejects(rds.startExportTask({ ...task, S3BucketName: at('unlisted') }), /--export-folder/)
+      await rds.startExportTask({ ...task, S3BucketName: at('exports'), S3Prefix: 'daily' })
+      await waitForExport(rds, 'listed')
+      await until('its temporary cluster is gone', async () => (await home.status()).clusters.length === 1, PATIENCE_MS)
+    })
+    assert(existsSync(at('exports/daily/listed/export_info_listed.json')))
+    await succeeds('cluster', 'delete', 'source')
+  })
+
+  for (const engine of ENGINES)
+    for (const version of TESTS_ALL ? engine.versions.available() : [engine.versions.select()])
+      it(`${engine.productName} ${version.name}`, async (t) => {
+        const problem = await install(engine, version.name)
+        if (problem !== undefined) return t.skip(problem)
+        const cluster = `${engine.shortName}-${version.name.replace(/\W|_/g, '-')}`
+        await succeeds('cluster', 'create', cluster, '--engine', engine.shortName, '--engine-version', version.name)
+        t.after(() => succeeds('cluster', 'delete', cluster))
+        const target = { home, cluster, version }
+
+        const uid = foreignUser()
+        if (uid === undefined) await t.test('another local account', { skip: 'we are not root' })
+        else await tryAll(t, 'another local account', { ...target, uid }, LOCAL_ACCOUNT)
+        await tryAll(t, 'an IAM user', target, IAM_USER)
+        const master = MASTER_USERS.get(engine.shortName)
+        assert(master !== undefined, `${engine.shortName} has no table`)
+        await tryAll(t, 'the master user', masterUserOf(target, master.connect), master.actions)
+      })
+})

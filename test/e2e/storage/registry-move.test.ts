@@ -1,0 +1,77 @@
+/** The registry of a region moves to etcd and back, while its instances and zones keep running under load. */
+import assert from 'node:assert/strict'
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { after, before, describe, it } from 'node:test'
+import { moveRegistryToEtcd, moveRegistryToFile } from '../../../src/host/etcd/registry-place.ts'
+import { homeAt } from '../../../src/host/home/home.ts'
+import { peerFiles } from '../../../src/host/peers/membership.ts'
+import { readEtcdAccessFile } from '../../../src/system/etcd-access-file.ts'
+import { whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
+import { until } from '../../support/harness/waiting.ts'
+import { checkInserts, createLedger } from '../../support/load/ledger-inserts.ts'
+import { SteadyInserts } from '../../support/load/steady-inserts.ts'
+import { EtcdCluster } from '../../support/region/etcd-cluster.ts'
+import { RegionHome } from '../../support/region/region-home.ts'
+
+describe('a region whose registry moves', { skip: whyNoMount() ?? false }, () => {
+  let home: RegionHome
+  let etcd: EtcdCluster
+  let load: SteadyInserts
+  before(async () => {
+    etcd = await EtcdCluster.start()
+    home = await RegionHome.make(['--memory-mib', '128', '--readers', '1'])
+    await home.up()
+    await createLedger(home)
+    load = new SteadyInserts(home, 1)
+    await load.progress()
+  })
+  after(async () => {
+    await load?.stop()
+    await home?.[Symbol.asyncDispose]()
+    await etcd?.close()
+  })
+
+  /** The new writer opens the volume, which changes its record. */
+  async function failOver(): Promise<void> {
+    const isAvailable = async () => {
+      const { clusters, instances } = await home.status()
+      return clusters[0]?.status === 'available' && instances.filter(({ state }) => state === 'available').length === 2
+    }
+    await until('both instances', isAvailable, 120_000)
+    const { name } = await home.writer()
+    await home.api((rds) => rds.failoverDBCluster({ DBClusterIdentifier: 'demo' }))
+    await until(
+      'another writer',
+      () =>
+        home.writer().then(
+          (now) => now.name !== name,
+          () => false,
+        ),
+      120_000,
+    )
+    await load.progress()
+  }
+
+  it('fails over with the registry in etcd', async () => {
+    const region = homeAt(home.root)
+    mkdirSync(region.peers)
+    writeFileSync(peerFiles(region).etcd, JSON.stringify(readEtcdAccessFile(peerFiles(etcd.home()).etcd)))
+    await moveRegistryToEtcd(region)
+    await failOver()
+  })
+
+  it('fails over without etcd after the move back', async () => {
+    const region = homeAt(home.root)
+    await moveRegistryToFile(region)
+    await etcd.killMember(0)
+    rmSync(region.peers, { recursive: true })
+    await failOver()
+  })
+
+  it('has all acknowledged rows, and all copies are the same', async () => {
+    await load.stop()
+    await checkInserts(home, load.acknowledged)
+    const { status, output } = await home.borealis('volume', 'check', 'demo')
+    assert.equal(status, 0, output)
+  })
+})

@@ -1,0 +1,172 @@
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { get, type IncomingMessage } from 'node:http'
+import { get as getSecurely } from 'node:https'
+import { connect } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { buffer } from 'node:stream/consumers'
+import { after, before, describe, it } from 'node:test'
+import { createSecureContext } from 'node:tls'
+import type { ApiServer } from '../../../src/api/server.ts'
+import { listPageFiles } from '../../../src/console/files/page-modules.ts'
+import { type BorealisOperation, borealisRequest, type InputOf } from '../../../src/console/protocol/borealis-api.ts'
+import { requestOfLink, signInLink } from '../../../src/console/protocol/sign-in-link.ts'
+import { type AccessKey, signingDate, signRequest } from '../../../src/console/protocol/signature.ts'
+import { forwardApi } from '../../../src/region/api-forwarder.ts'
+import { createAuthority, issueServer } from '../../../src/system/certificates.ts'
+import { signingOf, userWithPolicy } from '../../support/api/account-fixture.ts'
+import { suiteApi } from '../../support/api/api-server.ts'
+import { send } from '../../support/api/signed-request.ts'
+import { startConsoleServer } from './console-server.ts'
+
+describe('the console at the address of the API', () => {
+  const api = suiteApi()
+  const validity = { nowMs: Date.now(), days: 1 }
+  const authority = createAuthority('test', validity)
+  const { key, certificate: cert } = issueServer(authority, ['127.0.0.1'], validity)
+  let server: ApiServer
+  let address: URL
+  let member: AccessKey
+
+  before(async () => {
+    server = await startConsoleServer(api, () => createSecureContext({ key, cert }))
+    address = new URL(`http://${server.address}`)
+    member = signingOf(api, api.plane.accounts.create('member', Date.now()).id).credentials
+    const cluster = 'DBClusterIdentifier=shop&Engine=aurora-postgresql&MasterUsername=me&MasterUserPassword=password1'
+    assert.equal((await send(api, `Action=CreateDBCluster&Version=2014-10-31&${cluster}`)).status, 200)
+  })
+  after(() => server.stop())
+
+  async function read(path: string, headers: Record<string, string> = {}, request = get, port = address.port) {
+    const options = { host: '127.0.0.1', port, path, headers, agent: false, ca: authority.certificate }
+    const [response] = (await once(request(options), 'response')) as [IncomingMessage]
+    return { status: response.statusCode, headers: response.headers, body: await buffer(response) }
+  }
+
+  const post = async (request: { headers: Record<string, string>; body: string } | undefined) =>
+    JSON.parse(await (await fetch(address, { method: 'POST', ...request })).text())
+
+  async function call<Name extends BorealisOperation>(as: AccessKey, name: Name, input: InputOf<Name>) {
+    const request = borealisRequest(name, input)
+    const scope = { host: address.host, region: api.region, date: signingDate(Date.now()) }
+    return post({ headers: await signRequest(request, scope, as), body: request.body })
+  }
+
+  const linkFor = async (as: AccessKey): Promise<URL> =>
+    new URL(await signInLink(address, api.region, as, (await call(as, 'CreateSignInTicket', {})).Ticket))
+
+  async function signIn(as: AccessKey): Promise<AccessKey & { readonly seconds: number }> {
+    const { Credentials } = await post(requestOfLink(await linkFor(as), api.region))
+    const { AccessKeyId: accessKeyId, SecretAccessKey: secretAccessKey, SessionToken: sessionToken } = Credentials
+    return { accessKeyId, secretAccessKey, sessionToken, seconds: Credentials.Expiration - Date.now() / 1000 }
+  }
+
+  describe('files', () => {
+    it('are under 150 KB compressed, and each has the content security policy', async () => {
+      let bytes = 0
+      for (const path of ['', ...listPageFiles().keys()]) {
+        const { status, headers, body } = await read(`/console/${path}`, { 'accept-encoding': 'gzip' })
+        assert.deepEqual([status, headers['content-encoding']], [200, 'gzip'], path)
+        assert.match(String(headers['content-security-policy']), /^default-src 'none'; (?!.*unsafe)/)
+        bytes += body.length
+      }
+      console.log(`the console has ${bytes} bytes`)
+      assert.ok(bytes < 150_000)
+    })
+
+    it('are not sent again while they are unchanged', async () => {
+      const { etag = '' } = (await read('/console/')).headers
+      assert.equal((await read('/console/', { 'if-none-match': etag })).status, 304)
+    })
+
+    it('do not include the code of the server, tests or settings', async () => {
+      const paths = [
+        'region-console.ts',
+        'page/../region-console.ts',
+        'page/tsconfig.json',
+        'page/sql/statement-kind.test.ts',
+      ]
+      for (const path of paths) assert.equal((await read(`/console/${path}`)).status, 404, path)
+    })
+
+    it('need HTTPS under the name of another machine', async () => {
+      assert.equal((await read('/console')).headers.location, '/console/')
+      const host = 'db.example.test:8200'
+      assert.equal((await read('/console', { host })).headers.location, `https://${host}/console/`)
+      assert.equal((await read('/console/', { host, 'x-forwarded-proto': 'https' })).status, 200)
+      assert.equal((await read('/console/', {}, getSecurely as typeof get)).status, 200)
+    })
+
+    it('are served over HTTPS through the forwarder of another host', async (context) => {
+      const folder = mkdtempSync(join(tmpdir(), 'borealis-console-'))
+      const socket = join(folder, 'api.sock')
+      const manager = await startConsoleServer(api, () => createSecureContext({ key, cert }), { socket })
+      const forwarder = await forwardApi({ host: '127.0.0.1', port: 0 }, async () => connect(socket))
+      context.after(async () => {
+        forwarder.close()
+        await manager.stop()
+        rmSync(folder, { recursive: true })
+      })
+      const { port } = new URL(`http://${forwarder.address}`)
+      assert.equal((await read('/console/', {}, getSecurely as typeof get, port)).status, 200)
+    })
+  })
+
+  describe('a link', () => {
+    it('contains no secret, and signs in once', async () => {
+      const link = await linkFor(api.credentials)
+      assert.ok(!decodeURIComponent(link.href).includes(api.credentials.secretAccessKey))
+      assert.match((await post(requestOfLink(link, api.region))).Credentials.AccessKeyId, /^ASIA/)
+      assert.equal((await post(requestOfLink(link, api.region))).__type, 'InvalidTicketException')
+    })
+
+    it('gives credentials for an hour, which cannot prolong themselves', async () => {
+      const session = await signIn(api.credentials)
+      assert.ok(session.seconds > 3000 && session.seconds <= 3600)
+      assert.equal((await call(session, 'DescribeBranches', {})).Branches.length, 1)
+      assert.equal((await call(session, 'CreateSignInTicket', {})).__type, 'AccessDeniedException')
+    })
+  })
+
+  describe('the service borealis', () => {
+    const shop = { DBClusterIdentifier: 'Shop' }
+
+    it('needs a signature', async () => {
+      const { headers, body } = borealisRequest('DescribeBranches', {})
+      assert.equal((await fetch(address, { method: 'POST', headers, body })).status, 403)
+    })
+
+    it("applies the policies of the session's user", async () => {
+      const Resource = `arn:aws:rds:${api.region}:${api.plane.account}:cluster:shop`
+      const user = await userWithPolicy(api, 'viewer', [{ Effect: 'Allow', Action: 'borealis:Describe*', Resource }])
+      const session = await signIn(user.credentials)
+      assert.deepEqual((await call(session, 'DescribeClusterTopology', shop)).Warnings, ['shop', 'true'])
+      for (const refused of [
+        await call(session, 'DescribeClusterTopology', { DBClusterIdentifier: 'absent' }),
+        await call(session, 'ListChangedTables', { ...shop, StartTime: 1 }),
+        await call(session, 'DescribeBranches', {}),
+        await call(session, 'DescribeEngines', {}),
+      ])
+        assert.equal(refused.__type, 'AccessDeniedException')
+    })
+
+    it('shows nothing of another account', async () => {
+      assert.equal((await call(member, 'DescribeClusterTopology', shop)).__type, 'DBClusterNotFoundFault')
+      assert.equal(
+        (await call(member, 'ListChangedTables', { ...shop, StartTime: 1 })).__type,
+        'DBClusterNotFoundFault',
+      )
+      assert.deepEqual(await call(await signIn(member), 'DescribeBranches', {}), { Branches: [] })
+    })
+
+    it('refuses times in the future, and in the wrong order', async () => {
+      for (const times of [{ StartTime: Date.now() / 1000 + 600 }, { StartTime: 9, EndTime: 8 }])
+        assert.equal(
+          (await call(api.credentials, 'ListChangedTables', { ...shop, ...times })).__type,
+          'ValidationException',
+        )
+    })
+  })
+})

@@ -1,0 +1,45 @@
+/** The API with the console, for a region on fake hosts. */
+import { devNull } from 'node:os'
+import { AWS_SERVICES } from '../../../src/api/aws-services.ts'
+import { type ApiListenAddress, ApiServer, type ApiServerOptions } from '../../../src/api/server.ts'
+import { regionConsole } from '../../../src/console/region-console.ts'
+import type { ClusterInspector } from '../../../src/console/service/cluster-inspector.ts'
+import type { TestApi } from '../../support/api/api-server.ts'
+
+/** Fake hosts have no storage, so this only repeats what it was asked. */
+const INSPECTOR: ClusterInspector = {
+  topology: async (name, showsHosts) => ({
+    AvailabilityZones: [],
+    Instances: [],
+    Waits: [],
+    Warnings: [name, `${showsHosts}`],
+  }),
+  branches: (names) =>
+    names.map((name) => ({
+      DBClusterIdentifier: name,
+      SourceDBClusterIdentifier: '',
+      SourceExists: false,
+      CreateTime: 0,
+    })),
+  changedTables: async () => [],
+}
+
+/** Starts a second server for the region of `api`. */
+export function startConsoleServer(
+  { plane, fake }: TestApi,
+  secureContext?: ApiServerOptions['secureContext'],
+  listen: ApiListenAddress = { host: '127.0.0.1', port: 0 },
+): Promise<ApiServer> {
+  const { service, files } = regionConsole(plane.region, INSPECTOR)
+  return ApiServer.start({
+    ...{ plane, parameters: fake.parameters, accounts: plane.accounts, services: [...AWS_SERVICES, service] },
+    ...{ files, secureContext, log: console.error, logCall: () => {} },
+    databases: {
+      stopped: AbortSignal.abort(),
+      logFile: devNull,
+      findWriter: () => 'unavailable',
+      openEarlier: () => Promise.reject(new Error('fake hosts keep no data')),
+    },
+    ...listen,
+  })
+}

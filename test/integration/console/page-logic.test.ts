@@ -1,0 +1,100 @@
+/** The pure modules of the console's page. They are tested here, because the page's own folder has no types of Node. */
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { consoleAddress } from '../../../src/cli/console-address.ts'
+import { awsCommand } from '../../../src/console/page/actions/aws-command.ts'
+import { encodeForm } from '../../../src/console/page/api/query-input.ts'
+import { peakRange, periodSeconds } from '../../../src/console/page/load/time-range.ts'
+import { statementKind } from '../../../src/console/page/sql/statement-kind.ts'
+
+describe('the equivalent command', () => {
+  const command = (input: Parameters<typeof encodeForm>[0]) =>
+    awsCommand({ operation: 'ModifyDBCluster', input })
+      .replaceAll(' \\\n ', '')
+      .replace('aws rds modify-db-cluster ', '')
+
+  it("has the names of AWS's command line", () => {
+    assert.equal(
+      command({
+        EnableIAMDatabaseAuthentication: false,
+        Port: undefined,
+        ServerlessV2ScalingConfiguration: { MinCapacity: 0 },
+      }),
+      `--no-enable-iam-database-authentication --serverless-v2-scaling-configuration '{"MinCapacity":0}'`,
+    )
+  })
+
+  it('quotes values for the shell, and shows no password', () => {
+    assert.equal(command({ Name: "it's $(x)" }), `--name 'it'\\''s $(x)'`)
+    assert.equal(command({ Name: '-1', MasterUserPassword: 'secret' }), '--name=-1 --master-user-password "$PASSWORD"')
+  })
+})
+
+describe('a form of the query protocol', () => {
+  it('numbers the items of lists, and omits what is undefined', () => {
+    const form = encodeForm({ A: undefined, Filters: [{ Name: 'a b', Values: ['&'] }] })
+    assert.equal(form, 'Filters.member.1.Name=a+b&Filters.member.1.Values.member.1=%26')
+  })
+})
+
+describe('the SQL editor', () => {
+  const cases = {
+    begin: ['BEGIN', ' -- first\n start  transaction ;', '/* a */ begin work'],
+    commit: ['commit;', 'END'],
+    rollback: ['Rollback', 'abort'],
+    unsupported: [
+      'BEGIN ISOLATION LEVEL SERIALIZABLE',
+      'COMMIT AND CHAIN',
+      'SET autocommit = 0',
+      'begin; delete from t',
+    ],
+    session: ['SET search_path = app', 'use shop'],
+    other: ['ROLLBACK TO SAVEPOINT a', "SELECT 'begin'", 'SET GLOBAL x = 1', 'UPDATE t SET autocommit = 0'],
+  }
+  for (const [kind, statements] of Object.entries(cases))
+    it(`recognises the kind ${kind}`, () => {
+      for (const sql of statements) assert.equal(statementKind(sql), kind, sql)
+    })
+})
+
+describe('the load chart', () => {
+  it('uses the shortest period that fits, and that is still kept', () => {
+    const [HOUR, NOW] = [3_600_000, 2e12]
+    const period = (agoMs: number, lengthMs: number) =>
+      periodSeconds({ fromMs: NOW - agoMs, toMs: NOW - agoMs + lengthMs }, NOW)
+    assert.deepEqual([period(HOUR, HOUR / 4), period(HOUR, HOUR), period(24 * HOUR, 24 * HOUR)], [1, 60, 300])
+    assert.deepEqual([period(200 * HOUR, HOUR / 4), period(2000 * HOUR, HOUR)], [60, 3600])
+  })
+
+  it('finds the whole peak', () => {
+    const ends = [1, 2, 3, 4, 5].map((minute) => minute * 60_000)
+    assert.deepEqual(peakRange(ends, [1, 6, 9, null, 8], 60_000), { fromMs: 60_000, toMs: 180_000 })
+    assert.equal(peakRange(ends, [0, 0, null, 0, 0], 60_000), undefined)
+  })
+})
+
+describe('the address in a link', () => {
+  it('has HTTPS unless it is of this machine', () => {
+    const given = [
+      '127.0.0.1:8200',
+      '0.0.0.0:8200',
+      '[::1]:1',
+      '10.0.0.5:8200',
+      'http://db:8200/console',
+      'ftp://db',
+      'a b',
+    ]
+    assert.deepEqual(
+      given.map((text) => consoleAddress(text)?.origin),
+      [
+        'http://127.0.0.1:8200',
+        'http://127.0.0.1:8200',
+        'http://[::1]:1',
+        'https://10.0.0.5:8200',
+        'https://db:8200',
+        undefined,
+        undefined,
+      ],
+    )
+  })
+})

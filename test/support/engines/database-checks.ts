@@ -1,0 +1,80 @@
+/**
+ * Checks the consistency of a database: indexes and tables with PostgreSQL's own checkers, and the invariants of the
+ * load.
+ */
+import type pg from 'pg'
+import { checkMaintenanceLoad } from '../load/maintenance-load.ts'
+import { checkBalances } from '../load/tpcb.ts'
+
+/** Excludes temporary tables of other sessions, which cannot be read. */
+const INDEXES = `
+  SELECT c.oid::int AS oid, c.oid::regclass::text AS name, i.indexrelid >= 16384 AS ours
+  FROM pg_index i JOIN pg_class c ON c.oid = i.indexrelid JOIN pg_am a ON a.oid = c.relam
+  WHERE a.amname = 'btree' AND i.indisvalid AND i.indisready AND c.relpersistence <> 't' AND c.relkind = 'i'`
+const TABLES = `
+  SELECT c.oid::int AS oid, c.oid::regclass::text AS name
+  FROM pg_class c JOIN pg_am a ON a.oid = c.relam
+  WHERE a.amname = 'heap' AND c.relkind IN ('r', 't', 'm') AND c.relpersistence <> 't'`
+
+/** What the checks of relations use of a session. */
+export interface RelationSession {
+  query(text: string): Promise<{ readonly rows: readonly Readonly<Record<string, unknown>>[] }>
+}
+
+interface Relation {
+  readonly oid: number
+  readonly name: string
+  readonly ours?: boolean
+}
+
+async function checkIndex(client: RelationSession, { oid, name, ours }: Relation): Promise<string[]> {
+  try {
+    // The indexes of the load are checked level by level, with a search for each table row from the root.
+    if (ours === true) await client.query(`SELECT bt_index_parent_check(${oid}, true, true)`)
+    else await client.query(`SELECT bt_index_check(${oid}, true)`)
+    return []
+  } catch (error) {
+    return [`index ${name}: ${error instanceof Error ? error.message : error}`]
+  }
+}
+
+async function checkTable(client: RelationSession, { oid, name }: Relation): Promise<string[]> {
+  try {
+    const { rows } = await client.query(`SELECT * FROM verify_heapam(${oid}, check_toast => true)`)
+    return rows.map(({ blkno, offnum, msg }) => `table ${name}, block ${blkno}, item ${offnum}: ${msg}`)
+  } catch (error) {
+    return [`table ${name}: ${error instanceof Error ? error.message : error}`]
+  }
+}
+
+export interface DatabaseReport {
+  readonly indexes: number
+  readonly tables: number
+  readonly problems: readonly string[]
+}
+
+/** @param client a session of the superuser; the database must not change meanwhile */
+export async function checkDatabase(client: pg.Client): Promise<DatabaseReport> {
+  const { problems, ...counts } = await checkRelations(client)
+  return {
+    ...counts,
+    problems: [...problems, ...(await checkBalances(client)), ...(await checkMaintenanceLoad(client))],
+  }
+}
+
+/**
+ * Checks tables and indexes, whatever their content. @param client a session of the superuser; the database must not
+ * change meanwhile
+ */
+export async function checkRelations(client: RelationSession): Promise<DatabaseReport> {
+  await client.query('CREATE EXTENSION IF NOT EXISTS amcheck')
+  const problems: string[] = []
+  const indexes = (await client.query(INDEXES)).rows as unknown as readonly Relation[]
+  for (const index of indexes) problems.push(...(await checkIndex(client, index)))
+  const tables = (await client.query(TABLES)).rows as unknown as readonly Relation[]
+  for (const table of tables) problems.push(...(await checkTable(client, table)))
+  const { rows } = await client.query('SELECT sum(checksum_failures)::int AS failures FROM pg_stat_database')
+  const failures = Number(rows[0]?.failures)
+  if (failures > 0) problems.push(`${failures} pages had a wrong checksum`)
+  return { indexes: indexes.length, tables: tables.length, problems }
+}

@@ -1,0 +1,21 @@
+/** Tests of MySQL install the server from packages of the distribution, once for all tests. */
+
+import { engineNamed } from '../../../src/engine/engines.ts'
+import { EngineError } from '../../../src/engine/interface/engine-error.ts'
+import { engineHome } from './postgres-instance.ts'
+
+const mysql = engineNamed('mysql')
+
+/** @returns why tests of MySQL are skipped, which is also printed; undefined when it is installed */
+export async function mysqlProblem(): Promise<string | undefined> {
+  try {
+    await mysql.programs.install(engineHome, mysql.versions.select().name)
+    return undefined
+  } catch (error) {
+    const cannotInstall = error instanceof EngineError && ['NotInstalled', 'MachineNotReady'].includes(error.code)
+    if (!cannotInstall) throw error
+    const problem = `SKIPPED, since MySQL cannot be installed: ${error.message}`
+    console.log(problem)
+    return problem
+  }
+}
