@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
-import { childrenOf, statusOf } from '../src/system/processes.ts'
+import { childrenOf, statusOf } from '../src/system/process/processes.ts'
 import { whyNoMount } from '../test/support/filesystem/fuse-mounts.ts'
 import { RegionHome } from '../test/support/region/region-home.ts'
 import { someOf, whole } from './options.ts'

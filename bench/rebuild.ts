@@ -1,6 +1,6 @@
 /** Commits of a writer while the copies of a lost zone are rebuilt on other hosts, relative to before */
 import { parseArgs } from 'node:util'
-import type { RegionStatus } from '../src/region/region-status.ts'
+import type { RegionStatus } from '../src/region/status/region-status.ts'
 import { pause } from '../test/support/harness/waiting.ts'
 import { isComplete, type RegionHost } from '../test/support/hosts/hosts-region.ts'
 import { WriterSessions } from '../test/support/hosts/writer-sessions.ts'

@@ -10,7 +10,7 @@ import { parameterListFile, parameterListText } from '../src/engine/parameters/p
 import { installPostgres } from '../src/engine/postgres/installation/binaries.ts'
 import { engineParameters } from '../src/engine/postgres/parameters/parameter-catalog.ts'
 import { selectVersion } from '../src/engine/postgres/versions/versions.ts'
-import { engineAccount } from '../src/system/account.ts'
+import { engineAccount } from '../src/system/process/account.ts'
 
 /** Defaults that name files, or the machine on which the list is written. */
 const OF_MACHINE = /^\/|^\S*\.(?:log|pid)$|relay-bin/

@@ -135,7 +135,7 @@ export function handOver(program, args, { cwd = root } = {}) {
     void import(pathToFileURL(path).href)
     return
   }
-  // Why: src/cli/region-memory.ts.
+  // Why: src/cli/up/region-memory.ts.
   if (args[0] === 'up' && env.GLIBC_TUNABLES === inherited.GLIBC_TUNABLES)
     env.GLIBC_TUNABLES += ':glibc.malloc.mmap_threshold=1048576'
   const child = spawn(node, [path, ...args], { cwd, env, stdio: 'inherit' })

@@ -1,5 +1,5 @@
 /** Records the phases of a failover by polling the region's status. */
-import { isAlive, type ProcessIdentity } from '../../src/system/process-identity.ts'
+import { isAlive, type ProcessIdentity } from '../../src/system/process/process-identity.ts'
 import { pause } from '../../test/support/harness/waiting.ts'
 import { instanceProcesses } from '../../test/support/region/instance-processes.ts'
 import type { RegionHome } from '../../test/support/region/region-home.ts'

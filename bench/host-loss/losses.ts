@@ -1,5 +1,5 @@
 /** Powers off the writer's host under the load of the ledger test, and takes it back. */
-import type { RegionStatus } from '../../src/region/region-status.ts'
+import type { RegionStatus } from '../../src/region/status/region-status.ts'
 import { pause, until } from '../../test/support/harness/waiting.ts'
 import { HostsLedger } from '../../test/support/hosts/hosts-ledger.ts'
 import { type HostsRegion, isComplete, type RegionHost } from '../../test/support/hosts/hosts-region.ts'

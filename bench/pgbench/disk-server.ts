@@ -9,7 +9,7 @@ import type { PostgresBinaries } from '../../src/engine/postgres/installation/bi
 import { ensureTemplate } from '../../src/engine/postgres/installation/template.ts'
 import { SUPERUSER } from '../../src/engine/postgres/sql/role-names.ts'
 import { LargeBuffers } from '../../src/instance/supervisor/large-buffers.ts'
-import { engineAccount } from '../../src/system/account.ts'
+import { engineAccount } from '../../src/system/process/account.ts'
 import { runProgram } from '../../test/support/filesystem/fuse-mounts.ts'
 import { endWithUs } from '../../test/support/harness/child-processes.ts'
 import type { Namespace } from '../../test/support/hosts/namespace.ts'

@@ -10,7 +10,7 @@ import { type InstanceReport, parseReport } from '../../src/instance/messages/in
 import { SERVER_MEMORY_MIB, writeSettings } from '../../src/instance/messages/settings-file.ts'
 import type { CopyCount } from '../../src/protocol/group.ts'
 import { nodeId, volumeName } from '../../src/protocol/lsn.ts'
-import { createAuthority, issueServer } from '../../src/system/certificates.ts'
+import { createAuthority, issueServer } from '../../src/system/crypto/certificates.ts'
 import { registerNode } from '../../src/volume/fleet/fleet-nodes.ts'
 import { SqliteRegistry } from '../../src/volume/registry/sqlite-registry.ts'
 import { type Fleet, openFleet } from '../../src/volume/tcp-fleet.ts'

@@ -3,9 +3,9 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { MetricSampler } from '../../src/cluster/metric-sampler.ts'
 import { TIMEOUTS } from '../../src/instance/failure-detection/timeouts.ts'
-import { buildStatus } from '../../src/region/region-report.ts'
+import { buildStatus } from '../../src/region/commands/region-report.ts'
 import { MINUTE_MS } from '../../src/services/metrics/metric-history.ts'
-import { nextSlice } from '../../src/system/time-slices.ts'
+import { nextSlice } from '../../src/system/time/time-slices.ts'
 import { clusterName, type ScaleRegion, waitUntil } from './scale-region.ts'
 import { queuedMs, threadMs } from './turn-meter.ts'
 

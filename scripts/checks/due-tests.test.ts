@@ -7,7 +7,7 @@ import { DueTests } from './due-tests.ts'
 
 const FILES = {
   'src/cli/main.ts': "await import('./up.ts')",
-  'src/cli/up.ts': "spawn(join(import.meta.dirname, '..', 'zone', 'zone-main.ts'))",
+  'src/cli/up/up.ts': "spawn(join(import.meta.dirname, '..', 'zone', 'zone-main.ts'))",
   'src/zone/zone-main.ts': "import { read } from './log.ts'",
   'src/zone/log.ts': "readSql(import.meta.dirname, 'entries.sql')",
   'src/zone/entries.sql': '',

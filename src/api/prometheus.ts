@@ -4,7 +4,7 @@ import { Counter, Gauge, Histogram, Registry } from 'prom-client'
 import type { RegionPlane } from '../control/interface/control-plane.ts'
 import type { AverageLoad } from '../insights/recording/load-recorder.ts'
 import { SPACE_LEVELS } from '../protocol/calls.ts'
-import { forEachInSlices } from '../system/time-slices.ts'
+import { forEachInSlices } from '../system/time/time-slices.ts'
 import type { NodeLag } from '../volume/fleet/copy-survey.ts'
 
 /** Seconds. A `Describe` request takes one or two milliseconds; a second is too long. */

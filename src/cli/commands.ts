@@ -2,7 +2,7 @@
 import type { Home } from '../host/home/home.ts'
 import { UsageError } from '../system/user-error.ts'
 import type { definition as helpDefinition } from './definitions/help.ts'
-import { print } from './print.ts'
+import { print } from './output/print.ts'
 import type {
   CommandDefinition,
   Definition,
@@ -46,42 +46,42 @@ const group = <G extends GroupDefinition>(
 // biome-ignore format: a line for each command
 const SECTIONS: readonly { readonly title: string; readonly commands: readonly Command[] }[] = [
   { title: 'Region', commands: [
-    command('doctor', () => import('./definitions/doctor.ts'), () => import('./doctor.ts')),
-    command('up', () => import('./definitions/up.ts'), () => import('./up.ts')),
-    command('down', () => import('./definitions/down.ts'), () => import('./down.ts')),
-    command('status', () => import('./definitions/status.ts'), () => import('./status.ts')),
-    command('console', () => import('./definitions/console.ts'), () => import('./console.ts')),
-    group('host', () => import('./definitions/host.ts'), () => import('./host.ts')),
-    command('failure-detection', () => import('./definitions/failure-detection.ts'), () => import('./failure-detection.ts')),
-    group('region', () => import('./definitions/region.ts'), () => import('./region.ts')),
-    group('engine', () => import('./definitions/engine.ts'), () => import('./engine.ts')),
+    command('doctor', () => import('./definitions/doctor.ts'), () => import('./up/doctor.ts')),
+    command('up', () => import('./definitions/up.ts'), () => import('./up/up.ts')),
+    command('down', () => import('./definitions/down.ts'), () => import('./up/down.ts')),
+    command('status', () => import('./definitions/status.ts'), () => import('./status/status.ts')),
+    command('console', () => import('./definitions/console.ts'), () => import('./accounts/console.ts')),
+    group('host', () => import('./definitions/host.ts'), () => import('./hosts/host.ts')),
+    command('failure-detection', () => import('./definitions/failure-detection.ts'), () => import('./hosts/failure-detection.ts')),
+    group('region', () => import('./definitions/region.ts'), () => import('./hosts/region.ts')),
+    group('engine', () => import('./definitions/engine.ts'), () => import('./hosts/engine.ts')),
   ] },
   { title: 'Clusters and instances', commands: [
-    group('cluster', () => import('./definitions/cluster.ts'), () => import('./cluster.ts')),
-    group('instance', () => import('./definitions/instance.ts'), () => import('./instance.ts')),
-    command('top', () => import('./definitions/top.ts'), () => import('./top.ts')),
-    command('failover', () => import('./definitions/failover.ts'), () => import('./failover.ts')),
-    group('global', () => import('./definitions/global.ts'), () => import('./global.ts')),
-    group('dsql', () => import('./definitions/dsql.ts'), () => import('./dsql.ts')),
-    command('recommendations', () => import('./definitions/recommendations.ts'), () => import('./recommendations.ts')),
-    command('cost', () => import('./definitions/cost.ts'), () => import('./cost.ts')),
-    command('patch', () => import('./definitions/patch.ts'), () => import('./patch.ts')),
-    group('certificate', () => import('./definitions/certificate.ts'), () => import('./certificate.ts')),
+    group('cluster', () => import('./definitions/cluster.ts'), () => import('./clusters/cluster.ts')),
+    group('instance', () => import('./definitions/instance.ts'), () => import('./clusters/instance.ts')),
+    command('top', () => import('./definitions/top.ts'), () => import('./status/top.ts')),
+    command('failover', () => import('./definitions/failover.ts'), () => import('./clusters/failover.ts')),
+    group('global', () => import('./definitions/global.ts'), () => import('./clusters/global.ts')),
+    group('dsql', () => import('./definitions/dsql.ts'), () => import('./clusters/dsql.ts')),
+    command('recommendations', () => import('./definitions/recommendations.ts'), () => import('./clusters/recommendations.ts')),
+    command('cost', () => import('./definitions/cost.ts'), () => import('./clusters/cost.ts')),
+    command('patch', () => import('./definitions/patch.ts'), () => import('./clusters/patch.ts')),
+    group('certificate', () => import('./definitions/certificate.ts'), () => import('./clusters/certificate.ts')),
   ] },
   { title: 'Backups and earlier states', commands: [
-    group('snapshot', () => import('./definitions/snapshot.ts'), () => import('./snapshot.ts')),
-    command('restore', () => import('./definitions/restore.ts'), () => import('./restore.ts')),
-    command('backtrack', () => import('./definitions/backtrack.ts'), () => import('./backtrack.ts')),
-    command('diff', () => import('./definitions/diff.ts'), () => import('./diff.ts')),
-    command('export', () => import('./definitions/export.ts'), () => import('./export.ts')),
+    group('snapshot', () => import('./definitions/snapshot.ts'), () => import('./backups/snapshot.ts')),
+    command('restore', () => import('./definitions/restore.ts'), () => import('./backups/restore.ts')),
+    command('backtrack', () => import('./definitions/backtrack.ts'), () => import('./backups/backtrack.ts')),
+    command('diff', () => import('./definitions/diff.ts'), () => import('./backups/diff.ts')),
+    command('export', () => import('./definitions/export.ts'), () => import('./backups/export.ts')),
   ] },
   { title: 'Accounts', commands: [
-    command('credentials', () => import('./definitions/credentials.ts'), () => import('./credentials.ts')),
-    group('account', () => import('./definitions/account.ts'), () => import('./account.ts')),
+    command('credentials', () => import('./definitions/credentials.ts'), () => import('./client/credentials.ts')),
+    group('account', () => import('./definitions/account.ts'), () => import('./accounts/account.ts')),
   ] },
   { title: 'Storage and faults', commands: [
-    group('volume', () => import('./definitions/volume.ts'), () => import('./volume.ts')),
-    group('fault', () => import('./definitions/fault.ts'), () => import('./fault.ts')),
+    group('volume', () => import('./definitions/volume.ts'), () => import('./storage/volume.ts')),
+    group('fault', () => import('./definitions/fault.ts'), () => import('./storage/fault.ts')),
   ] },
   { title: 'Help', commands: [
     command('help', () => import('./definitions/help.ts'), async () => ({ run: help })),
@@ -97,7 +97,7 @@ async function clientCommands(): Promise<Command[]> {
     command(
       program,
       async () => ({ definition: defineClient(engine, program) }),
-      async () => ({ run: (await import('./database-client.ts')).clientHandler(engine.client, program) }),
+      async () => ({ run: (await import('./clusters/database-client.ts')).clientHandler(engine.client, program) }),
     ),
   )
 }

@@ -4,9 +4,9 @@
  */
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Home } from '../host/home/home.ts'
-import { ask } from '../region/control-socket.ts'
+import { ask } from '../region/commands/control-socket.ts'
 import { loadSections } from './commands.ts'
-import { print } from './print.ts'
+import { print } from './output/print.ts'
 import type { Resource } from './usage/definition.ts'
 import { type Candidate, nextWord } from './usage/next-word.ts'
 
@@ -15,7 +15,7 @@ const REGION_MS_MAX = 3000
 
 async function namesOf(home: Home, resource: Resource): Promise<string[]> {
   if (resource === 'snapshot') {
-    const { listSnapshots, withApi } = await import('./rds-api.ts')
+    const { listSnapshots, withApi } = await import('./client/rds-api.ts')
     const snapshots = await withApi(home, (rds) => listSnapshots(rds, undefined))
     return snapshots.map(({ DBClusterSnapshotIdentifier: name = '' }) => name)
   }

@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { promisify } from 'node:util'
 import { createHome, homeAt } from '../host/home/home.ts'
-import { type Handlers, serveCommands } from '../region/control-socket.ts'
+import { type Handlers, serveCommands } from '../region/commands/control-socket.ts'
 import { loadSections } from './commands.ts'
 import { nextWord } from './usage/next-word.ts'
 

@@ -5,7 +5,7 @@
 import type { Home } from '../host/home/home.ts'
 import { UsageError } from '../system/user-error.ts'
 import { type definition, SHELLS } from './definitions/completion.ts'
-import { print } from './print.ts'
+import { print } from './output/print.ts'
 import type { Input } from './usage/definition.ts'
 import { choiceText } from './usage/suggestion.ts'
 

@@ -77,7 +77,7 @@ describe('modules that a command loads', () => {
   })
 
   it('up: the region, without AWS schemas and database drivers, which would delay the start of storage', () => {
-    const loaded = [...loadedBy('up', '--no-demo'), ...loadedFrom('src/cli/up-foreground.ts')]
+    const loaded = [...loadedBy('up', '--no-demo'), ...loadedFrom('src/cli/up/up-foreground.ts')]
     assert.ok(loaded.includes('src/region/region.ts'))
     assert.deepEqual(
       loaded.filter((path) => /^node_modules\/(@aws-sdk|@smithy|pg|prom-client)\//.test(path)),

@@ -5,7 +5,7 @@ import { currentHome } from '../host/home/home.ts'
 import { ignoreClosedPipe } from '../system/log-line.ts'
 import { messageOf, UsageError } from '../system/user-error.ts'
 import { findCommand, findSubcommand } from './commands.ts'
-import { print, untilPrinted } from './print.ts'
+import { print, untilPrinted } from './output/print.ts'
 import { type Definition, isGroup } from './usage/definition.ts'
 import { asksForHelp, isHelpOption, parseInput } from './usage/parse-input.ts'
 

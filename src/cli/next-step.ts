@@ -1,8 +1,8 @@
 /** `borealis` without a command: says what to do next. */
 import { type Home, homeAt } from '../host/home/home.ts'
-import { ask, NotRunning } from '../region/control-socket.ts'
-import { COMMAND } from './command-name.ts'
-import { print } from './print.ts'
+import { ask, NotRunning } from '../region/commands/control-socket.ts'
+import { COMMAND } from './output/command-name.ts'
+import { print } from './output/print.ts'
 
 const STOPPED = (home: string): string => `Borealis is an open, self-hosted Amazon Aurora. No region runs in ${home}.
 

@@ -1,5 +1,5 @@
 /** `borealis --version`. */
 import { ownVersion } from '../system/own-version.ts'
-import { print } from './print.ts'
+import { print } from './output/print.ts'
 
 export const run = async (): Promise<void> => print(`borealis ${ownVersion()}`)

@@ -5,7 +5,7 @@ import { largestSize } from '../instance/resources/instance-classes.ts'
 import type { Cluster, Descriptions, Instance } from '../records/clusters/descriptions.ts'
 import type { SecondaryProgress } from '../records/clusters/secondary.ts'
 import { DAY_MS, type Measured, type MetricHistory } from '../services/metrics/metric-history.ts'
-import { forEachInSlices } from '../system/time-slices.ts'
+import { forEachInSlices } from '../system/time/time-slices.ts'
 import type { ChangeRecords, StorageReport } from './decisions/storage-space.ts'
 
 type MetricSource = Pick<Descriptions, 'clustersFrom' | 'instancesOf'> & {

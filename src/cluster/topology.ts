@@ -10,7 +10,7 @@ import { type EndpointNamespace, endpointName } from '../gateway/endpoint-name.t
 import type { InstanceHosts } from '../host/interface/host-agent.ts'
 import type { ClusterRecord, InstanceRecord } from '../records/clusters/cluster-records.ts'
 import { isMultiMaster } from '../records/clusters/writer-group.ts'
-import { forEachInSlices } from '../system/time-slices.ts'
+import { forEachInSlices } from '../system/time/time-slices.ts'
 import type { Observation } from './decisions/availability.ts'
 import { changedTargets } from './decisions/capacity-target.ts'
 import type { WatchedClusters } from './decisions/watched-clusters.ts'

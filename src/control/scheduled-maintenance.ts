@@ -2,7 +2,7 @@
 
 import { STOPPED_MS_MAX } from '../cluster/resource-descriptions.ts'
 import { isInWindow } from '../records/settings/maintenance-window.ts'
-import { forEachInSlices } from '../system/time-slices.ts'
+import { forEachInSlices } from '../system/time/time-slices.ts'
 import { deleteExpiredBranches } from './branches.ts'
 import type { RegionControl } from './region-control.ts'
 

@@ -6,7 +6,7 @@ import { once } from 'node:events'
 import type { Duplex } from 'node:stream'
 import { connect, createServer, type SecureContext } from 'node:tls'
 import type { EngineAddress } from '../engine/interface/database-engine.ts'
-import { replicationName } from '../system/certificates.ts'
+import { replicationName } from '../system/crypto/certificates.ts'
 import type { Program } from './program.ts'
 
 /** Both ends answer within milliseconds, unless their host is lost or overloaded. */

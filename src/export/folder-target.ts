@@ -15,9 +15,9 @@ import {
   removeEntry,
   syncFolder,
   withFolder,
-} from '../system/confined-files.ts'
-import { createOwned } from '../system/owned-files.ts'
-import { sizeText } from '../system/size-text.ts'
+} from '../system/files/confined-files.ts'
+import { createOwned } from '../system/files/owned-files.ts'
+import { sizeText } from '../system/text/size-text.ts'
 import { messageOf } from '../system/user-error.ts'
 import type { ExportTarget } from './export-target.ts'
 import { UNFINISHED } from './layout.ts'

@@ -1,6 +1,6 @@
 /** The clients on other machines that the security groups of a cluster allow. */
-import { includesAddress, isPrivateAddress } from '../system/address-ranges.ts'
-import { fields, flag, list, text } from '../system/json-fields.ts'
+import { includesAddress, isPrivateAddress } from '../system/network/address-ranges.ts'
+import { fields, flag, list, text } from '../system/text/json-fields.ts'
 
 export interface Admission {
   /** Address ranges in CIDR notation; null: all addresses. */

@@ -6,7 +6,7 @@
  * Each host has a range of its own and its DNS server names only that, so hosts need not agree on anything.
  */
 import { isIPv4 } from 'node:net'
-import { canonicalRange, includesAddress, prefixOf } from '../system/address-ranges.ts'
+import { canonicalRange, includesAddress, prefixOf } from '../system/network/address-ranges.ts'
 import { UserError } from '../system/user-error.ts'
 import { parseAddressAndPort, type SocketAddress } from './socket-address.ts'
 

@@ -1,5 +1,5 @@
 /** The settings and reports of front ends: the gateway's listeners in front of instances that can pause. */
-import { fields, oneOf, text } from '../system/json-fields.ts'
+import { fields, oneOf, text } from '../system/text/json-fields.ts'
 import { parseSocketAddress, type SocketAddress } from './socket-address.ts'
 
 const MODES = ['open', 'draining', 'holding'] as const

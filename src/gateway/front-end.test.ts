@@ -7,7 +7,7 @@ import pg from 'pg'
 import { until } from '../../test/support/harness/waiting.ts'
 import { engineNamed } from '../engine/engines.ts'
 import { packet } from '../engine/mysql/sql/packets.ts'
-import { createAuthority, issueServer } from '../system/certificates.ts'
+import { createAuthority, issueServer } from '../system/crypto/certificates.ts'
 import { FrontEnd } from './front-end.ts'
 import { type FrontEndSettings, frontAddress } from './front-end-messages.ts'
 

@@ -1,5 +1,5 @@
 /** The messages of the gateway process: lines of JSON on its control socket. */
-import { fields, list, oneOf, record, text } from '../system/json-fields.ts'
+import { fields, list, oneOf, record, text } from '../system/text/json-fields.ts'
 import { type Admission, parseAdmission } from './admission.ts'
 import { type FrontEndReport, type FrontEndSettings, parseFrontEnd } from './front-end-messages.ts'
 import { parseSocketAddress, type SocketAddress } from './socket-address.ts'

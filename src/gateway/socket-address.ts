@@ -1,6 +1,6 @@
 import { isIPv4, isIPv6 } from 'node:net'
 
-import { fields, integer, text } from '../system/json-fields.ts'
+import { fields, integer, text } from '../system/text/json-fields.ts'
 
 export interface SocketAddress {
   /** IPv4 or IPv6. */

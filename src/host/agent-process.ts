@@ -5,10 +5,10 @@
 
 import { readFileSync, readlinkSync, rmSync } from 'node:fs'
 import { hostTimeouts } from '../instance/failure-detection/host-stage.ts'
-import { HEARTBEAT_MS, onHeartbeat } from '../system/heartbeat.ts'
 import { connectLocally } from '../system/local-stream.ts'
-import { endAll, type ProcessIdentity } from '../system/process-identity.ts'
-import { signal } from '../system/processes.ts'
+import { endAll, type ProcessIdentity } from '../system/process/process-identity.ts'
+import { signal } from '../system/process/processes.ts'
+import { HEARTBEAT_MS, onHeartbeat } from '../system/time/heartbeat.ts'
 import { messageOf, UserError } from '../system/user-error.ts'
 import { type AgentInput, agentCommand } from './agent-settings.ts'
 import { agentFiles, type Home, logFile } from './home/home.ts'

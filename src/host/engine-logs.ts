@@ -2,7 +2,7 @@
 
 import type { Stats } from 'node:fs'
 import { basename } from 'node:path'
-import { below, errorCode, listNames, openFile, statEntry } from '../system/confined-files.ts'
+import { below, errorCode, listNames, openFile, statEntry } from '../system/files/confined-files.ts'
 import type { HostLogFile } from './interface/host-agent.ts'
 
 /** A new file may get the inode of a deleted one. */

@@ -21,8 +21,8 @@ import {
   temporaryFolder,
 } from '../instance/resources/instance-folder.ts'
 import { endProcessesBelow, killProcessesBelow } from '../instance/resources/leftover-processes.ts'
-import { below, removeEntry } from '../system/confined-files.ts'
-import { endAll, isAlive } from '../system/process-identity.ts'
+import { below, removeEntry } from '../system/files/confined-files.ts'
+import { endAll, isAlive } from '../system/process/process-identity.ts'
 import { messageOf } from '../system/user-error.ts'
 import { type Home, instanceFolder, instanceOfFolder, instanceSocket, logFile, mountFolder } from './home/home.ts'
 import type { MountingCommand } from './home/mount-check.ts'

@@ -3,7 +3,7 @@
 import { randomUUID } from 'node:crypto'
 import { join } from 'node:path'
 import { hostTimeouts } from '../instance/failure-detection/host-stage.ts'
-import { isAlive } from '../system/process-identity.ts'
+import { isAlive } from '../system/process/process-identity.ts'
 import { type Home, logFile, relaySocket } from './home/home.ts'
 import type { Membership } from './peers/membership.ts'
 import { type Routes, writeRoutes } from './peers/routes.ts'

@@ -2,7 +2,7 @@
 
 import type { Home } from '../host/home/home.ts'
 import { endIncompatibleProcesses } from '../host/processes/incompatible-processes.ts'
-import { type FolderLock, lockFolder } from '../system/folder-lock.ts'
+import { type FolderLock, lockFolder } from '../system/files/folder-lock.ts'
 import { SystemError } from '../system/system-error.ts'
 import { UserError } from '../system/user-error.ts'
 

@@ -23,11 +23,11 @@ import { messageOf } from '../system/user-error.ts'
 import type { UnreadyCopy } from '../volume/fleet/copy-survey.ts'
 import { FleetHealth } from '../volume/fleet/fleet-health.ts'
 import type { Fleet } from '../volume/tcp-fleet.ts'
+import type { MissedSettings } from './agents/missed-settings.ts'
 import { limitHeapGrowth } from './heap-growth.ts'
-import type { MissedSettings } from './missed-settings.ts'
 import type { RegionSecrets } from './region-secrets.ts'
-import type { RegionStorage } from './region-storage.ts'
-import type { StorageZones } from './storage-zones.ts'
+import type { RegionStorage } from './storage/region-storage.ts'
+import type { StorageZones } from './storage/storage-zones.ts'
 
 /** Nodes that come back have missed little; a check costs each of them one message. */
 const HEAL_EVERY_MS = 2000

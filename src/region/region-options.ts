@@ -3,8 +3,8 @@ import type { Home } from '../host/home/home.ts'
 import type { Machines, MachinesOptions } from '../host/machines.ts'
 import type { RemoteAgent } from '../host/remote/remote-agent.ts'
 import type { CopyCount } from '../protocol/group.ts'
+import type { NameSettings } from './endpoints/region-names.ts'
 import type { ControlReplica } from './managers/control-replica.ts'
-import type { NameSettings } from './region-names.ts'
 
 export interface RegionOptions {
   readonly home: Home

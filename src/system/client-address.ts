@@ -6,8 +6,8 @@
  * (`host/machine/local-routes.ts`). Otherwise it sees a substitute: 127.22.C.D for an address that ends in C.D.
  */
 import { isIPv4, Socket } from 'node:net'
-import { addressBytes } from './der.ts'
-import { isDeliveredLocally } from './routing.ts'
+import { addressBytes } from './crypto/der.ts'
+import { isDeliveredLocally } from './network/routing.ts'
 import { SystemError } from './system-error.ts'
 import { socketFrom } from './tcp-options.ts'
 

@@ -1,6 +1,6 @@
 /** Options of TCP sockets that Node does not offer. */
 import { Socket } from 'node:net'
-import { addressBytes } from './der.ts'
+import { addressBytes } from './crypto/der.ts'
 import { errno, libc, libcFailure, NativeBytes } from './libc.ts'
 import { descriptorOf } from './local-stream.ts'
 

@@ -6,7 +6,7 @@ import { enginesFolder } from '../engine/installation/engines-folder.ts'
 import { reportInstallations } from '../engine/installation/installation-reports.ts'
 import type { EngineKind, EngineVersion } from '../engine/interface/engine.ts'
 import type { Home } from '../host/home/home.ts'
-import { waitForLock } from '../system/folder-lock.ts'
+import { waitForLock } from '../system/files/folder-lock.ts'
 
 /** The engines of root run as other users, which have no access to root's own folder. */
 function cacheFolder(): string {

@@ -19,7 +19,7 @@ import { logFolder, prepareInstanceFolder, runFolder, temporaryFolder } from '..
 import { volumeId, volumeName } from '../protocol/lsn.ts'
 import { lockHome } from '../region/home-lock.ts'
 import { Authority } from '../services/certificates/authority.ts'
-import type { FolderLock } from '../system/folder-lock.ts'
+import type { FolderLock } from '../system/files/folder-lock.ts'
 import { UserError } from '../system/user-error.ts'
 import { engineParameters } from './cluster-parameters.ts'
 import { installCached } from './engine-cache.ts'

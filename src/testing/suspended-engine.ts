@@ -5,7 +5,7 @@
 import { readdirSync } from 'node:fs'
 import { realpath } from 'node:fs/promises'
 import { setTimeout as pause } from 'node:timers/promises'
-import { childrenOf, isAlive, processesIn, signal, statusOf } from '../system/processes.ts'
+import { childrenOf, isAlive, processesIn, signal, statusOf } from '../system/process/processes.ts'
 import { UserError } from '../system/user-error.ts'
 
 const POLL_MS = 2

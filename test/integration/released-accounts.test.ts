@@ -23,7 +23,7 @@ import { DatabaseSync } from 'node:sqlite'
 import { after, describe, it } from 'node:test'
 import { zstdDecompressSync } from 'node:zlib'
 import { AWS_SERVICES } from '../../src/api/aws-services.ts'
-import { readAccessKey } from '../../src/cli/credentials.ts'
+import { readAccessKey } from '../../src/cli/client/credentials.ts'
 import { addAccountColumn, removeExpiredCopy } from '../../src/control/database/account-column.ts'
 import { type Home, homeAt } from '../../src/host/home/home.ts'
 import { type AccessKey, accountDatabase, recordedRegion } from '../../src/records/accounts/account.ts'
@@ -36,7 +36,7 @@ import { RegionDataKeys } from '../../src/services/keys/data-keys.ts'
 import { deleteKey, keyRecords, materialsOf } from '../../src/services/keys/key-records.ts'
 import { KeyService } from '../../src/services/keys/key-service.ts'
 import { CURRENT, SecretService } from '../../src/services/secrets/secret-service.ts'
-import { emptyLog } from '../../src/system/sqlite-statements.ts'
+import { emptyLog } from '../../src/system/files/sqlite-statements.ts'
 
 interface Account {
   readonly name: string

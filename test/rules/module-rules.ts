@@ -115,8 +115,6 @@ export const coreProblems = (file: SourceFile): string[] => [
 export const isShell = (path: string): boolean =>
   /(?:^|\/)(?:[^/]*-node|real-[^/]*|tcp-[^/]*|(?:[^/]*-)?main|[^/]*worker[^/]*|[^/]*sqlite[^/]*)\.ts$/.test(path)
 
-export const LINES_MAX = 500
-
 const NO_SUBJECT = /(?:^|[-_.])(?:utils?|helpers?|common|misc)(?:[-_.]|$)/i
 
 /** Parts of a path that name no subject. */

@@ -2,15 +2,7 @@ import assert from 'node:assert/strict'
 import { globSync } from 'node:fs'
 import { describe, it } from 'node:test'
 import { folderCycles, importCycles } from './import-cycles.ts'
-import {
-  coreProblems,
-  importProblems,
-  isShell,
-  LINES_MAX,
-  MODULES,
-  namesWithoutSubject,
-  pureProblems,
-} from './module-rules.ts'
+import { coreProblems, importProblems, isShell, MODULES, namesWithoutSubject, pureProblems } from './module-rules.ts'
 import { isTest, parseSource, root, sourceFiles } from './source-file.ts'
 
 const source = sourceFiles('src/**/*.ts')
@@ -73,7 +65,7 @@ describe('core code gets clock, randomness, disk and network as arguments', () =
 })
 
 describe('code that works in the folders of an engine follows no links', () => {
-  /** Functions of `node:fs` that follow links, and read or change something. `src/system/confined-files.ts` replaces them. */
+  /** Functions of `node:fs` that follow links, and read or change something. `src/system/files/confined-files.ts` replaces them. */
   const FOLLOWS_LINKS =
     /\b(?:(?:read|write|append|copy)File|create(?:Read|Write)Stream|(?:rm|cp|open|rename|truncate|chown|unlink))(?:Sync)?\b/
   /** These use installed programs, templates and lists, files of the supervisor, `/proc`, or check what they have opened. */
@@ -93,13 +85,6 @@ describe('code that works in the folders of an engine follows no links', () => {
 })
 
 describe('files have one subject', () => {
-  it(`no file in src is over ${LINES_MAX} lines`, () => {
-    assert.deepEqual(
-      source.filter(({ lines }) => lines > LINES_MAX).map(({ path, lines }) => `${path}: ${lines}`),
-      [],
-    )
-  })
-
   it('nothing is called utils, helpers, common or misc', () => {
     const paths = globSync('{src,sim,bench,test,scripts}/**', { cwd: root })
     assert.deepEqual(

@@ -1,5 +1,5 @@
 /** Members of requests that contain a policy. Clients send the text of a file as it is. */
-import { withoutByteOrderMark } from '../../system/user-text.ts'
+import { withoutByteOrderMark } from '../../system/text/user-text.ts'
 
 type Input = Readonly<Record<string, unknown>>
 

@@ -1,5 +1,5 @@
 /** The input of a request in AWS's REST-JSON protocol: members are in its path, its query, its headers and its body. */
-import { decodeUserText } from '../../system/user-text.ts'
+import { decodeUserText } from '../../system/text/user-text.ts'
 import { malformed } from '../errors/api-error.ts'
 import type { Shape, Structure } from '../query/shapes.ts'
 import { checkValueCount, outlineJson } from './document-size.ts'

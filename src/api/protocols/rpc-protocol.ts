@@ -1,6 +1,6 @@
 /** Two protocols with the input as a document: AWS JSON names the operation in a header, Smithy RPC v2 with CBOR in the path. */
 import { cbor, dateToTag } from '@smithy/core/cbor'
-import { decodeUserText } from '../../system/user-text.ts'
+import { decodeUserText } from '../../system/text/user-text.ts'
 import { withPlainPolicies } from '../calls/policy-members.ts'
 import type { HttpResponse, RequestContext } from '../calls/service.ts'
 import { ApiError, malformed } from '../errors/api-error.ts'

@@ -8,7 +8,7 @@ import { rmSync } from 'node:fs'
 import { createServer, type Server, type Socket } from 'node:net'
 import { createSecureContext, type SecureContext, TLSSocket } from 'node:tls'
 import { LOGIN_ANSWER_SECONDS_MAX, LOGIN_SERVER_HOST } from '../../engine/logins/login-server-address.ts'
-import type { Certified } from '../../system/certificates.ts'
+import type { Certified } from '../../system/crypto/certificates.ts'
 import { isOurs, listenLocally } from '../../system/local-stream.ts'
 import { messageOf } from '../../system/user-error.ts'
 import {

@@ -3,7 +3,7 @@ import { hash, timingSafeEqual } from 'node:crypto'
 import type { IncomingHttpHeaders } from 'node:http'
 import { SignatureV4 } from '@smithy/signature-v4'
 import type { CallerIdentity, CredentialProblem } from '../../services/iam/identity-service.ts'
-import { Sha256 } from '../../system/sha256.ts'
+import { Sha256 } from '../../system/crypto/sha256.ts'
 import { ApiError } from '../errors/api-error.ts'
 import { readSignature, type Signature, withoutSignature } from './credentials.ts'
 

@@ -1,7 +1,7 @@
 /** Collects the log of a volume into pieces that are worth an object in a backup store. */
 import type { Lsn } from '../../protocol/lsn.ts'
 import { controlWallClockMs, RecordKind, type RedoRecord } from '../../protocol/record.ts'
-import { clockDistanceMs } from '../../system/wall-clock.ts'
+import { clockDistanceMs } from '../../system/time/wall-clock.ts'
 import type { VolumeLog } from '../../volume/reading/volume-log.ts'
 import type { ArchivePoint } from './archive-objects.ts'
 import { encodeLog } from './archived-log.ts'

@@ -1,5 +1,5 @@
 /** The continuous backup of one volume in a backup store. `archive-objects.ts` describes its objects. */
-import { parseJson, record } from '../../system/json-fields.ts'
+import { parseJson, record } from '../../system/text/json-fields.ts'
 import type { Repository, SealedObject } from '../repository/repository.ts'
 import { parseSnapshotContents, type SnapshotContents } from '../snapshots/snapshot-contents.ts'
 import { StoreError } from '../stores/store-error.ts'

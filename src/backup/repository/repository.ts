@@ -9,7 +9,7 @@
  * Objects never change, except that damaged content is replaced by the same content. All are encrypted, except for owners, which are
  * empty.
  */
-import { parseJson } from '../../system/json-fields.ts'
+import { parseJson } from '../../system/text/json-fields.ts'
 import type { ObjectStore } from '../stores/object-store.ts'
 import { StoreError } from '../stores/store-error.ts'
 import { ObjectSeal, type Seal } from './object-seal.ts'

@@ -3,7 +3,7 @@
  * writer changes it (`restoring-volume.ts`), and readers need it to find missing blocks (`restoring-view.ts`).
  */
 import { VolumeError } from '../../protocol/errors.ts'
-import { fields, integer, list, parseJson, text } from '../../system/json-fields.ts'
+import { fields, integer, list, parseJson, text } from '../../system/text/json-fields.ts'
 import type { Repository } from '../repository/repository.ts'
 import { StoreError } from '../stores/store-error.ts'
 import { decodeIndex, parseSnapshotContents, type SnapshotContents } from './snapshot-contents.ts'

@@ -5,7 +5,7 @@
  */
 import { createHash } from 'node:crypto'
 import type { BlockDigest } from '../../protocol/message.ts'
-import { fields, integer, list, parseJson, text } from '../../system/json-fields.ts'
+import { fields, integer, list, parseJson, text } from '../../system/text/json-fields.ts'
 import { StoreError } from '../stores/store-error.ts'
 
 const FORMAT = 1

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { SpaceLevel } from '../../protocol/calls.ts'
-import { sizeText } from '../../system/size-text.ts'
+import { sizeText } from '../../system/text/size-text.ts'
 import { INITIAL_REPORTED_SPACE, nextReportedSpace, spaceAdvice, storageSpace } from './storage-space.ts'
 
 const levelOf = (...levels: readonly SpaceLevel[]): SpaceLevel | undefined =>

@@ -6,7 +6,7 @@
  */
 
 import { SPACE_LEVELS, type SpaceLevel } from '../../protocol/calls.ts'
-import { sizeText } from '../../system/size-text.ts'
+import { sizeText } from '../../system/text/size-text.ts'
 import type { NodeLag } from '../../volume/fleet/copy-survey.ts'
 
 export interface NodeSpace {

@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { EndpointNamespace } from '../../gateway/endpoint-name.ts'
 import { onGroupChange } from '../../records/network/group-changes.ts'
-import { forEachInSlices } from '../../system/time-slices.ts'
+import { forEachInSlices } from '../../system/time/time-slices.ts'
 import type { WatchedClusters } from '../decisions/watched-clusters.ts'
 import { type NetworkScope, type PublishedEndpoint, withAdmissions } from './endpoint-admission.ts'
 import { clusterEndpoints, type RegionEndpoint } from './region-endpoints.ts'

@@ -1,7 +1,7 @@
 /** The request with which a secondary's region reports its instances, and gets the status of the global database. */
 import type { GlobalClusterStatus, GlobalInstanceStatus, GlobalStatus } from '../../engine/interface/global-database.ts'
 import type { RequestType } from '../../link/interface/region-links.ts'
-import { integer, list, oneOf, record, text } from '../../system/json-fields.ts'
+import { integer, list, oneOf, record, text } from '../../system/text/json-fields.ts'
 
 export interface StatusArgument {
   /** The ids of the two members. */

@@ -14,7 +14,7 @@ import { type ClusterRecord, type InstanceRecord, machineOf } from '../../record
 import { needsConversion } from '../../records/clusters/inherited.ts'
 import { isMultiMaster } from '../../records/clusters/writer-group.ts'
 import { recordResourceEvent } from '../../records/events/resource-events.ts'
-import { nextSlice } from '../../system/time-slices.ts'
+import { nextSlice } from '../../system/time/time-slices.ts'
 import { messageOf } from '../../system/user-error.ts'
 import type { Volumes } from '../../volume/volumes.ts'
 import { isAvailable } from '../decisions/availability.ts'

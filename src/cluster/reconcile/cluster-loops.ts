@@ -1,5 +1,5 @@
 /** The loops of all clusters of a region. Each exists as long as its cluster. */
-import { nextSlice } from '../../system/time-slices.ts'
+import { nextSlice } from '../../system/time/time-slices.ts'
 import { ClusterLoop, type ClusterLoopDependencies, configureInstance, type FailingStep } from './cluster-loop.ts'
 import type { ClusterWait } from './cluster-waits.ts'
 

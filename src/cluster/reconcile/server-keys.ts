@@ -5,7 +5,7 @@
 import type { KeyObject } from 'node:crypto'
 import type { InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import type { CertificateAuthority } from '../../services/certificates/authority.ts'
-import { createKey } from '../../system/certificates.ts'
+import { createKey } from '../../system/crypto/certificates.ts'
 
 export class ServerKeys {
   /** Keys by the names of instances. `owner` tells apart instances that had the same name, and their authorities. */

@@ -1,5 +1,5 @@
 /** Runs the scheduled work of all AWS services for all accounts. An error or a slow run delays no other service. */
-import { forEachInSlices } from '../../system/time-slices.ts'
+import { forEachInSlices } from '../../system/time/time-slices.ts'
 import { messageOf } from '../../system/user-error.ts'
 import type { ScheduledWork } from '../interface/service-definition.ts'
 import type { RegionAccounts } from './region-accounts.ts'

@@ -20,7 +20,7 @@ import { putUserKey, userKeys } from '../../services/iam/identity-records.ts'
 import { sealSessionKey } from '../../services/iam/session-tokens.ts'
 import type { DataKey, EncryptedDataKey } from '../../services/keys/data-key.ts'
 import type { DataKeys } from '../../services/keys/data-keys.ts'
-import { emptyLog } from '../../system/sqlite-statements.ts'
+import { emptyLog } from '../../system/files/sqlite-statements.ts'
 
 /** The encryption context for key policies and logs of another KMS. */
 const CONTEXT = { 'borealis:purpose': 'secrets of the region' }

@@ -1,6 +1,6 @@
 /** Checks that hosts have the memory for new instances of a DSQL cluster. Pure. */
 import type { HostHeadroom } from '../../host/interface/host-headroom.ts'
-import { sizeText } from '../../system/size-text.ts'
+import { sizeText } from '../../system/text/size-text.ts'
 
 /** Twice the memory that supervisor, file server, program and database server occupy together while they are idle. */
 export const INSTANCE_BYTES_MIN = 384 << 20

@@ -2,7 +2,7 @@
 import { parseRegionName } from '../../link/interface/paired-region.ts'
 import type { RequestType } from '../../link/interface/region-links.ts'
 import type { PeerCluster } from '../../records/clusters/dsql-peering.ts'
-import { flag, invalidField, record, text } from '../../system/json-fields.ts'
+import { flag, invalidField, record, text } from '../../system/text/json-fields.ts'
 
 export interface PeerDescription {
   /** null: the cluster is in one region. */

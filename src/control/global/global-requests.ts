@@ -3,7 +3,7 @@ import type { RequestType } from '../../link/interface/region-links.ts'
 import type { GlobalRecord } from '../../records/global/global-records.ts'
 import { parseGlobalRecord, parseIdentifier, parseTag, parseWord } from '../../records/global/parse-global.ts'
 import type { Tag } from '../../records/resources/tags.ts'
-import { flag, invalidField, list, oneOf, record, text } from '../../system/json-fields.ts'
+import { flag, invalidField, list, oneOf, record, text } from '../../system/text/json-fields.ts'
 
 /** Sends a region's copy, and returns the merged one. */
 export const EXCHANGE: RequestType<GlobalRecord, GlobalRecord> = {

@@ -78,7 +78,7 @@ import type { InstanceChange } from '../../records/settings/instance-settings.ts
 import { withInheritedMonitoring, withMonitoringOf } from '../../records/settings/monitoring-settings.ts'
 import type { CandidateHost } from '../../services/auto-scaling/reader-placement.ts'
 import { AWS_AUTHORITIES } from '../../services/certificates/authority.ts'
-import { createKey } from '../../system/certificates.ts'
+import { createKey } from '../../system/crypto/certificates.ts'
 import { measureCandidates } from './candidate-hosts.ts'
 import { pinAuthorities } from './pinned-authorities.ts'
 import { VisibleResources, type VisibleResourcesOptions } from './visible-resources.ts'

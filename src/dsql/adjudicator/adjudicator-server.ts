@@ -1,7 +1,7 @@
 /** The adjudicator: connects its reducer to the journal, and to the processors and bases that follow it. */
 import type { Duplex } from 'node:stream'
 import { setTimeout as pause } from 'node:timers/promises'
-import { bootTimeMs } from '../../system/boot-clock.ts'
+import { bootTimeMs } from '../../system/time/boot-clock.ts'
 import type { ApplyFailure, Entry, RecordedFailure, Request } from '../interface/entry.ts'
 import type { Journal, Position } from '../interface/journal.ts'
 import type { Faults } from '../interface/server-options.ts'

@@ -1,6 +1,6 @@
 /** The SQL that makes a new base a DSQL database, and that upgrades the catalog of an existing server. */
 import { join } from 'node:path'
-import { readSql, type SqlValue } from '../../system/sql-file.ts'
+import { readSql, type SqlValue } from '../../system/files/sql-file.ts'
 import { DECODED_BYTES_MAX } from '../processor/pgoutput.ts'
 import { DSQL_ERRORS } from '../rules/errors.ts'
 import { ADMIN_ROLE, LIMITS, VERSION_TEXT } from '../rules/limits.ts'

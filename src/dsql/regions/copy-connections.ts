@@ -3,7 +3,7 @@
  * are those of the adjudicator, with the entries as attachments. The receiver only sends single bytes back, as signs of life.
  */
 import type { Duplex } from 'node:stream'
-import { flag, integer, invalidField, list, oneOf, record } from '../../system/json-fields.ts'
+import { flag, integer, invalidField, list, oneOf, record } from '../../system/text/json-fields.ts'
 import { encodeMessage, readMessages } from '../adjudicator/messages.ts'
 import type { Message } from './replication.ts'
 import type { TermHistory } from './term-history.ts'

@@ -6,7 +6,6 @@
 import { constants } from 'node:fs'
 import { chmod, open, readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { Account } from '../../system/account.ts'
 import {
   below,
   type ConfinedPath,
@@ -16,8 +15,9 @@ import {
   withEntry,
   withFile,
   withFolder,
-} from '../../system/confined-files.ts'
-import { createOwned, makeOwnedFolder } from '../../system/owned-files.ts'
+} from '../../system/files/confined-files.ts'
+import { createOwned, makeOwnedFolder } from '../../system/files/owned-files.ts'
+import type { Account } from '../../system/process/account.ts'
 import { EngineError } from '../interface/engine-error.ts'
 
 /**

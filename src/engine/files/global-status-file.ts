@@ -1,8 +1,8 @@
 /** Writes the status of a global database to a file, from which Aurora's SQL functions and tables read it. */
 import { join } from 'node:path'
-import type { Account } from '../../system/account.ts'
-import { inItsFolder, removeEntry } from '../../system/confined-files.ts'
-import { replaceOwned } from '../../system/owned-files.ts'
+import { inItsFolder, removeEntry } from '../../system/files/confined-files.ts'
+import { replaceOwned } from '../../system/files/owned-files.ts'
+import type { Account } from '../../system/process/account.ts'
 import type { GlobalStatus } from '../interface/global-database.ts'
 
 /** The file contains a `GlobalStatus`, and only exists in members of a global database. */

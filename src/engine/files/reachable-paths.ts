@@ -1,4 +1,4 @@
-import { type Account, closedFolders } from '../../system/account.ts'
+import { type Account, closedFolders } from '../../system/process/account.ts'
 import { EngineError } from '../interface/engine-error.ts'
 
 /** @throws EngineError `MachineNotReady` if the account cannot pass through a folder above one of the paths */

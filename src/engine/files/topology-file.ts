@@ -1,7 +1,7 @@
 /** Writes the members of the cluster to a file, from which Aurora's SQL functions and tables read them. */
 import { join } from 'node:path'
-import type { Account } from '../../system/account.ts'
-import { replaceOwned } from '../../system/owned-files.ts'
+import { replaceOwned } from '../../system/files/owned-files.ts'
+import type { Account } from '../../system/process/account.ts'
 import type { ClusterMember } from '../interface/database-engine.ts'
 
 export const topologyFile = (runFolder: string): string => join(runFolder, 'topology.json')

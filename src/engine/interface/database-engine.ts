@@ -4,8 +4,8 @@
  * writer on the volume.
  */
 
-import type { Account } from '../../system/account.ts'
-import type { Cgroup } from '../../system/cgroup.ts'
+import type { Account } from '../../system/process/account.ts'
+import type { Cgroup } from '../../system/sandbox/cgroup.ts'
 import type { Execution, WantedStatement } from './database-advisor.ts'
 import type { DataOrigin, Detached } from './detachment.ts'
 import type { EngineActivity } from './engine-activity.ts'

@@ -2,7 +2,7 @@
  * The parser of all requests that an engine or its proxy sends. A program that has taken over an engine can send anything, and
  * supervisor and region have more rights. So only values that were checked here are passed on, never the sender's object.
  */
-import { fields, integer, invalidField, list, oneOf, record } from '../../system/json-fields.ts'
+import { fields, integer, invalidField, list, oneOf, record } from '../../system/text/json-fields.ts'
 import { UserError } from '../../system/user-error.ts'
 import { CRASHES, type RequestedFault } from './fault-request.ts'
 import { SERVICES, type SqlRequest } from './sql-request.ts'

@@ -4,9 +4,9 @@
  */
 
 import { basename, join } from 'node:path'
-import type { Account } from '../../system/account.ts'
-import { createLink, inItsFolder, moveEntry, removeEntry } from '../../system/confined-files.ts'
-import { makeOwnedFolder, replaceOwned } from '../../system/owned-files.ts'
+import { createLink, inItsFolder, moveEntry, removeEntry } from '../../system/files/confined-files.ts'
+import { makeOwnedFolder, replaceOwned } from '../../system/files/owned-files.ts'
+import type { Account } from '../../system/process/account.ts'
 
 const KEYS = 'keys'
 

@@ -1,7 +1,7 @@
 /** Asks the region whether a token of IAM is valid, as PostgreSQL does: by a simple bind of LDAP (RFC 4511) after StartTLS. */
 import { connect } from 'node:net'
 import { connect as connectTls, type SecureContext } from 'node:tls'
-import { element, integer, octets, sequence, tagged } from '../../system/der.ts'
+import { element, integer, octets, sequence, tagged } from '../../system/crypto/der.ts'
 import { LOGIN_ANSWER_SECONDS_MAX, LOGIN_SERVER_HOST } from './login-server-address.ts'
 
 const SEQUENCE = 0x30

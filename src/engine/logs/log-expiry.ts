@@ -1,5 +1,5 @@
 /** Deletes old log files of an engine. */
-import { below, listNames, removeEntry, statEntry } from '../../system/confined-files.ts'
+import { below, listNames, removeEntry, statEntry } from '../../system/files/confined-files.ts'
 
 /** RDS's default for `rds.log_retention_period`. */
 export const KEEP_LOGS_MS = 3 * 86_400_000

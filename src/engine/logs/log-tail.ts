@@ -1,5 +1,5 @@
 /** Reads the end of an engine's log file, which says why the engine ended. */
-import { inItsFolder, readTail } from '../../system/confined-files.ts'
+import { inItsFolder, readTail } from '../../system/files/confined-files.ts'
 
 const TAIL_BYTES = 64 * 1024
 

@@ -6,8 +6,8 @@ import { execFile } from 'node:child_process'
 import { closeSync, constants, fchmodSync, fchownSync, fstatSync, openSync, readSync, writeSync } from 'node:fs'
 import { Socket } from 'node:net'
 import { promisify } from 'node:util'
-import type { Account } from '../../system/account.ts'
-import { inItsFolder, removeEntry, statEntry } from '../../system/confined-files.ts'
+import { inItsFolder, removeEntry, statEntry } from '../../system/files/confined-files.ts'
+import type { Account } from '../../system/process/account.ts'
 
 /**
  * The number of pending bytes above which the pipe is not read, so that the engine waits for the disk as it would without a

@@ -1,7 +1,7 @@
 /** Prepares the data directory and the local folders of an instance for its first server process. */
 import { join } from 'node:path'
-import { below, listNames, removeEntry } from '../../system/confined-files.ts'
-import { makeOwnedFolder } from '../../system/owned-files.ts'
+import { below, listNames, removeEntry } from '../../system/files/confined-files.ts'
+import { makeOwnedFolder } from '../../system/files/owned-files.ts'
 import { copyDatabase, UNFINISHED } from '../files/database-copy.ts'
 import type { EngineInstance } from '../interface/database-engine.ts'
 import { EngineError } from '../interface/engine-error.ts'

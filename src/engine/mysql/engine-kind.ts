@@ -36,7 +36,7 @@ const toEngineVersion = ({ series, name }: MysqlVersion): EngineVersion => ({
 async function ensureInstalled(home: string, version: string) {
   const [{ installMysql }, { engineAccount }] = await Promise.all([
     import('./installation/installation.ts'),
-    import('../../system/account.ts'),
+    import('../../system/process/account.ts'),
   ])
   return installMysql(home, version, engineAccount())
 }

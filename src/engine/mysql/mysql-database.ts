@@ -1,6 +1,6 @@
 /** The MySQL server of an instance: a writer's creates the database when there is none; a reader's replicates from the writer. */
 
-import { below, listNames } from '../../system/confined-files.ts'
+import { below, listNames } from '../../system/files/confined-files.ts'
 import { TopologyFile } from '../files/topology-file.ts'
 import type {
   ClusterMember,

@@ -34,7 +34,7 @@ const toEngineVersion = ({ major, name, packages }: PostgresVersion): EngineVers
 async function ensureInstalled(home: string, version: string) {
   const [{ installPostgres }, { engineAccount }] = await Promise.all([
     import('./installation/binaries.ts'),
-    import('../../system/account.ts'),
+    import('../../system/process/account.ts'),
   ])
   return installPostgres(home, selectVersion(version), engineAccount())
 }
@@ -65,7 +65,7 @@ export const POSTGRES: EngineKind = {
     async prepareUpgrade(home, versions, runFolder, port) {
       const [{ prepareUpgrade }, { engineAccount }] = await Promise.all([
         import('./upgrade/prepare-upgrade.ts'),
-        import('../../system/account.ts'),
+        import('../../system/process/account.ts'),
       ])
       await prepareUpgrade(home, versions, { folder: runFolder, port }, engineAccount())
     },

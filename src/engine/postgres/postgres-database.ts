@@ -5,7 +5,7 @@
 
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { makeOwnedFolder } from '../../system/owned-files.ts'
+import { makeOwnedFolder } from '../../system/files/owned-files.ts'
 import { TopologyFile } from '../files/topology-file.ts'
 import type { Execution, WantedStatement } from '../interface/database-advisor.ts'
 import type {

@@ -2,7 +2,7 @@
  * A PostgreSQL server that clients never reach directly: a program of its instance connects to its Unix socket, as any role. It is
  * always a primary, and has no master user and none of Aurora's functions. On a reader's overlay, its changes are lost when it ends.
  */
-import { makeOwnedFolder } from '../../system/owned-files.ts'
+import { makeOwnedFolder } from '../../system/files/owned-files.ts'
 import type {
   DatabaseEngine,
   EngineChanges,

@@ -4,7 +4,7 @@
  */
 import { userInfo } from 'node:os'
 import { dirname } from 'node:path'
-import { resolveLinks, type Sandbox } from '../../system/sandbox-layout.ts'
+import { resolveLinks, type Sandbox } from '../../system/sandbox/sandbox-layout.ts'
 
 export interface EngineFiles {
   /** The region's home, which is hidden except for the paths below. */

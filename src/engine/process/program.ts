@@ -1,6 +1,6 @@
 /** Runs a program until it ends, and returns its output. */
 import { spawn } from 'node:child_process'
-import type { Account } from '../../system/account.ts'
+import type { Account } from '../../system/process/account.ts'
 import { EngineError } from '../interface/engine-error.ts'
 
 export interface ProgramOptions {

@@ -7,8 +7,8 @@
  */
 import { VolumeError } from '../../protocol/errors.ts'
 import { type BlockNumber, type Lsn, lsn } from '../../protocol/lsn.ts'
-import type { BlockCipher } from '../../system/block-cipher.ts'
-import type { SparseFile } from '../../system/sparse-file.ts'
+import type { BlockCipher } from '../../system/crypto/block-cipher.ts'
+import type { SparseFile } from '../../system/files/sparse-file.ts'
 import { checkChanges } from '../../volume/records/change.ts'
 import type { BlockDevice, Change } from '../interface/block-device.ts'
 

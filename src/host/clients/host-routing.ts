@@ -4,8 +4,8 @@
  */
 import { networkInterfaces } from 'node:os'
 import { configuredExternalRange } from '../../gateway/external-range.ts'
-import { includesAddress } from '../../system/address-ranges.ts'
 import { isLocalClient } from '../../system/client-address.ts'
+import { includesAddress } from '../../system/network/address-ranges.ts'
 import { SystemError } from '../../system/system-error.ts'
 import { socketFrom } from '../../system/tcp-options.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'

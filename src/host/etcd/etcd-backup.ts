@@ -1,7 +1,7 @@
 /** Backups of the content of etcd in files: the registry, and the state of the control plane with its keys. */
 import { readFile } from 'node:fs/promises'
-import type { EtcdClient } from '../../system/etcd-client.ts'
-import { writeDurably } from '../../system/secret-file.ts'
+import type { EtcdClient } from '../../system/etcd/etcd-client.ts'
+import { writeDurably } from '../../system/files/secret-file.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
 import { STATE_KEY } from '../../volume/registry/etcd-cells.ts'
 import {

@@ -1,6 +1,6 @@
 /** The health of the members of etcd, as each of them reports it. */
-import { readEtcdAccessFile } from '../../system/etcd-access-file.ts'
-import type { EtcdClient } from '../../system/etcd-client.ts'
+import { readEtcdAccessFile } from '../../system/etcd/etcd-access-file.ts'
+import type { EtcdClient } from '../../system/etcd/etcd-client.ts'
 import { messageOf } from '../../system/user-error.ts'
 import type { Home } from '../home/home.ts'
 import { etcdClientUrl } from '../peers/machine.ts'

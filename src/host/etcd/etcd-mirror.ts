@@ -4,8 +4,8 @@
  */
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { type EtcdClient, EtcdError } from '../../system/etcd-client.ts'
-import { writeDurably } from '../../system/secret-file.ts'
+import { type EtcdClient, EtcdError } from '../../system/etcd/etcd-client.ts'
+import { writeDurably } from '../../system/files/secret-file.ts'
 import { messageOf } from '../../system/user-error.ts'
 import { packBackup, readBackup } from '../../volume/registry/real-etcd-backup.ts'
 import type { Home } from '../home/home.ts'

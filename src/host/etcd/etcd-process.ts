@@ -4,9 +4,9 @@
  */
 import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
-import type { EtcdMember } from '../../system/etcd-client.ts'
-import { titleOf } from '../../system/processes.ts'
-import { writeDurably } from '../../system/secret-file.ts'
+import type { EtcdMember } from '../../system/etcd/etcd-client.ts'
+import { writeDurably } from '../../system/files/secret-file.ts'
+import { titleOf } from '../../system/process/processes.ts'
 import { placeOfCells } from '../../volume/registry/sqlite-pointer.ts'
 import { type Home, logFile } from '../home/home.ts'
 import {

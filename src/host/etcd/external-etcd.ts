@@ -1,6 +1,6 @@
 /** Checks an etcd that the user runs, before a region depends on it. */
-import { etcdAccessOf } from '../../system/etcd-access-file.ts'
-import { EtcdClient, EtcdError } from '../../system/etcd-client.ts'
+import { etcdAccessOf } from '../../system/etcd/etcd-access-file.ts'
+import { EtcdClient, EtcdError } from '../../system/etcd/etcd-client.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
 import { STATE_KEY } from '../../volume/registry/etcd-cells.ts'
 import { externalEtcdSettings } from '../peers/etcd-access.ts'

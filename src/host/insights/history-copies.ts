@@ -2,7 +2,7 @@
 import type { Assignment } from '../../insights/assignment.ts'
 import type { StoredBlock } from '../../insights/history/block-format.ts'
 import { TIER_INDEXES } from '../../insights/history/load-block.ts'
-import { integer } from '../../system/json-fields.ts'
+import { integer } from '../../system/text/json-fields.ts'
 import type { Home } from '../home/home.ts'
 import type { Answers, HostAgent } from '../interface/host-agent.ts'
 import { readCredentials, readMembership } from '../peers/membership.ts'

@@ -5,7 +5,7 @@
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { basename, join, relative } from 'node:path'
-import { type CgroupV1, cgroupField, cgroupFolders } from '../../system/cgroup.ts'
+import { type CgroupV1, cgroupField, cgroupFolders } from '../../system/sandbox/cgroup.ts'
 
 /** The weight of one process. */
 const PROCESS_SHARES = 1024

@@ -10,8 +10,8 @@
  */
 import { existsSync, readdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Account } from '../../system/account.ts'
-import { STORED_ENGINE_ID } from '../../system/account.ts'
+import type { Account } from '../../system/process/account.ts'
+import { STORED_ENGINE_ID } from '../../system/process/account.ts'
 import { UserError } from '../../system/user-error.ts'
 import type { Home } from '../home/home.ts'
 

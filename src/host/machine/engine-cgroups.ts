@@ -14,7 +14,7 @@ import { accessSync, constants, existsSync, mkdirSync, readFileSync, rmdirSync, 
 import { availableParallelism, totalmem } from 'node:os'
 import { dirname, join } from 'node:path'
 import { instanceClass } from '../../instance/resources/instance-classes.ts'
-import type { Cgroup } from '../../system/cgroup.ts'
+import type { Cgroup } from '../../system/sandbox/cgroup.ts'
 import { messageOf } from '../../system/user-error.ts'
 import { createGroupV1, groupFoldersV1, removeGroupV1 } from './cgroups-v1.ts'
 

@@ -23,7 +23,7 @@ import {
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { libc } from '../../system/libc.ts'
-import { BOOT_ID } from '../../system/process-identity.ts'
+import { BOOT_ID } from '../../system/process/process-identity.ts'
 import { UserError } from '../../system/user-error.ts'
 
 /** A kind of setting that can be changed: how it is read, written and described to users. */

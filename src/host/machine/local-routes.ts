@@ -4,7 +4,7 @@
  */
 import { readlinkSync } from 'node:fs'
 import { rangeAddresses } from '../../gateway/external-range.ts'
-import { isDeliveredLocally, LOCAL_TABLE, setLocalRoute, setSourceRule } from '../../system/routing.ts'
+import { isDeliveredLocally, LOCAL_TABLE, setLocalRoute, setSourceRule } from '../../system/network/routing.ts'
 import type { HostSetting } from './host-changes.ts'
 
 export const CLIENT_RULES = 'client-rules'

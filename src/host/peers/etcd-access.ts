@@ -1,8 +1,8 @@
 /** Decides which etcd the processes of a host use: the members on the managers, or an external one that settings name. */
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { type EtcdAccessFile, readEtcdAccessFile } from '../../system/etcd-access-file.ts'
-import { writeDurably } from '../../system/secret-file.ts'
+import { type EtcdAccessFile, readEtcdAccessFile } from '../../system/etcd/etcd-access-file.ts'
+import { writeDurably } from '../../system/files/secret-file.ts'
 import { UserError } from '../../system/user-error.ts'
 
 /** @returns undefined unless `BOREALIS_ETCD_URLS` is set @throws UserError */

@@ -1,8 +1,8 @@
 /** The folder of a machine's member of etcd. It is also the member's working directory. */
 import { existsSync, realpathSync } from 'node:fs'
 import { join } from 'node:path'
-import { endAll, identify, type ProcessIdentity } from '../../system/process-identity.ts'
-import { processesIn, titleOf } from '../../system/processes.ts'
+import { endAll, identify, type ProcessIdentity } from '../../system/process/process-identity.ts'
+import { processesIn, titleOf } from '../../system/process/processes.ts'
 import type { Home } from '../home/home.ts'
 
 /** A leader hands over first. A kill loses nothing. */

@@ -1,7 +1,7 @@
 /** The authority of hosts and the certificates that it signs. A host's private key never leaves it. */
 import { createHash, createPublicKey, type KeyObject, X509Certificate } from 'node:crypto'
-import { type Certified, certifyPeer, createAuthority, createDefaultKey } from '../../system/certificates.ts'
-import { invalidField } from '../../system/json-fields.ts'
+import { type Certified, certifyPeer, createAuthority, createDefaultKey } from '../../system/crypto/certificates.ts'
+import { invalidField } from '../../system/text/json-fields.ts'
 import type { Machine } from './machine.ts'
 
 /** The authority is never replaced. */

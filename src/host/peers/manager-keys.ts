@@ -1,6 +1,6 @@
 /** The keys that only managers have. They are not in etcd, which every host can read. */
 import { existsSync, readFileSync } from 'node:fs'
-import { writeDurably } from '../../system/secret-file.ts'
+import { writeDurably } from '../../system/files/secret-file.ts'
 import { UserError } from '../../system/user-error.ts'
 import type { Home } from '../home/home.ts'
 import { peerFiles } from './membership.ts'

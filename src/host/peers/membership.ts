@@ -4,8 +4,8 @@
  */
 import { existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { fields, flag, integer, list, oneOf, parseJson, text } from '../../system/json-fields.ts'
-import { writeDurably } from '../../system/secret-file.ts'
+import { writeDurably } from '../../system/files/secret-file.ts'
+import { fields, flag, integer, list, oneOf, parseJson, text } from '../../system/text/json-fields.ts'
 import { UserError } from '../../system/user-error.ts'
 import type { Home } from '../home/home.ts'
 import { writeEtcdAccess } from './etcd-access.ts'
@@ -34,7 +34,7 @@ export const peerFiles = ({ peers }: Pick<Home, 'peers'>) => ({
   membership: join(peers, 'membership.json'),
   /** A separate file, because earlier versions refuse unknown fields in the membership. */
   removed: join(peers, 'removed.json'),
-  /** Derived from the membership, for the modules below this one (`system/etcd-access-file.ts`). */
+  /** Derived from the membership, for the modules below this one (`system/etcd/etcd-access-file.ts`). */
   etcd: join(peers, 'etcd.json'),
   certificate: join(peers, 'host.crt'),
   key: join(peers, 'host.key'),

@@ -3,7 +3,7 @@
  * these would accept a removed host until the active manager has sent the membership.
  */
 import { text as readText } from 'node:stream/consumers'
-import { integer, list, parseJson, record, text } from '../../system/json-fields.ts'
+import { integer, list, parseJson, record, text } from '../../system/text/json-fields.ts'
 import type { Home } from '../home/home.ts'
 import type { Machine } from './machine.ts'
 import { type Membership, readCredentials, readMembership, readRemovedHosts, writeMembership } from './membership.ts'

@@ -1,5 +1,5 @@
-import { etcdAccessFrom } from '../../system/etcd-access-file.ts'
-import { EtcdClient } from '../../system/etcd-client.ts'
+import { etcdAccessFrom } from '../../system/etcd/etcd-access-file.ts'
+import { EtcdClient } from '../../system/etcd/etcd-client.ts'
 import type { Home } from '../home/home.ts'
 import { isEtcdExternal } from './etcd-access.ts'
 import { peerFiles } from './membership.ts'

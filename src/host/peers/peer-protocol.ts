@@ -6,7 +6,7 @@ import { isIP } from 'node:net'
 import { join } from 'node:path'
 import type { Duplex } from 'node:stream'
 import { CodedError } from '../../system/coded-error.ts'
-import { integer, invalidField, oneOf, parseJson, record, text } from '../../system/json-fields.ts'
+import { integer, invalidField, oneOf, parseJson, record, text } from '../../system/text/json-fields.ts'
 import type { Home } from '../home/home.ts'
 
 /** Hosts whose versions differ by one work together, so that a region can be upgraded one host at a time. */

@@ -4,8 +4,8 @@
  */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { integer, invalidField, list, parseJson, record, text } from '../../system/json-fields.ts'
-import { writeDurably } from '../../system/secret-file.ts'
+import { writeDurably } from '../../system/files/secret-file.ts'
+import { integer, invalidField, list, parseJson, record, text } from '../../system/text/json-fields.ts'
 import type { Home } from '../home/home.ts'
 
 export interface NodeRoute {

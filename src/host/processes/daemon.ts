@@ -8,8 +8,8 @@ import { closeSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { createInterface } from 'node:readline'
 import { connectLocally } from '../../system/local-stream.ts'
-import { identify, isAlive, type ProcessIdentity } from '../../system/process-identity.ts'
-import { openLog } from '../../system/process-log.ts'
+import { identify, isAlive, type ProcessIdentity } from '../../system/process/process-identity.ts'
+import { openLog } from '../../system/process/process-log.ts'
 
 export interface DaemonConnection {
   readonly socket: string

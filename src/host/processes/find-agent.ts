@@ -1,5 +1,5 @@
 /** Finds the agent that an earlier holder of the home's lock has left running. */
-import { isAlive, type ProcessIdentity } from '../../system/process-identity.ts'
+import { isAlive, type ProcessIdentity } from '../../system/process/process-identity.ts'
 import { agentFiles, type Home } from '../home/home.ts'
 import { ProcessList } from './process-list.ts'
 import { findListener } from './unlisted-process.ts'

@@ -4,7 +4,7 @@
  */
 import { existsSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { isAlive } from '../../system/process-identity.ts'
+import { isAlive } from '../../system/process/process-identity.ts'
 import { type Home, instanceFolder } from '../home/home.ts'
 import { endLeftovers } from './leftovers.ts'
 import { ProcessList } from './process-list.ts'

@@ -3,7 +3,7 @@ import { existsSync, readdirSync, rmSync } from 'node:fs'
 import { countMounts, resolveMountPoint, unmountHere } from '../../fuse/real-mount.ts'
 import { temporaryFolder } from '../../instance/resources/instance-folder.ts'
 import { endProcessesBelow } from '../../instance/resources/leftover-processes.ts'
-import { endAll } from '../../system/process-identity.ts'
+import { endAll } from '../../system/process/process-identity.ts'
 import {
   agentFiles,
   gatewaySocket,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { runProgram } from '../../../test/support/filesystem/fuse-mounts.ts'
 import { until } from '../../../test/support/harness/waiting.ts'
-import { statusOf } from '../../system/processes.ts'
+import { statusOf } from '../../system/process/processes.ts'
 import { reapOrphans } from './orphans.ts'
 
 it('zombies of orphaned processes are removed, and the ends of own children are still reported', async () => {

@@ -3,7 +3,7 @@
  * does that, but that of a container often does not.
  */
 import { libc } from '../../system/libc.ts'
-import { childrenOf, isAlive } from '../../system/processes.ts'
+import { childrenOf, isAlive } from '../../system/process/processes.ts'
 
 const PR_SET_CHILD_SUBREAPER = 36
 const WNOHANG = 1

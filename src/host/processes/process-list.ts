@@ -1,7 +1,7 @@
 /** A file with the processes that the region has started, by which the next region finds them if this one is killed. */
 import { readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { ownVersion } from '../../system/own-version.ts'
-import { identify, isAlive, type ProcessIdentity } from '../../system/process-identity.ts'
+import { identify, isAlive, type ProcessIdentity } from '../../system/process/process-identity.ts'
 
 /** `server`: the file server of an instance. The instance starts it; the next region ends it if both were killed. */
 export type ProcessKind = 'agent' | 'instance' | 'server' | 'zone' | 'gateway' | 'relay' | 'etcd'

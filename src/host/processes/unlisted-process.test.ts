@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, describe, it } from 'node:test'
 import { serveControl } from '../../system/control-socket.ts'
-import { identify } from '../../system/process-identity.ts'
+import { identify } from '../../system/process/process-identity.ts'
 import { endListener, findListener } from './unlisted-process.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'borealis-unlisted-'))

@@ -6,11 +6,12 @@
  * It prints a line when its control socket is open, and begins to relay with the first request (`relay-control.ts`). After that
  * it depends on no other process. SIGTERM ends it and all of its connections.
  */
-import { saveCompiledCode } from '../../system/compile-cache.ts'
+
 import { parseLine } from '../../system/control-socket.ts'
-import { list, record, text } from '../../system/json-fields.ts'
 import { sendLine, serveLines } from '../../system/json-line-server.ts'
 import { writeLogLine } from '../../system/log-line.ts'
+import { saveCompiledCode } from '../../system/process/compile-cache.ts'
+import { list, record, text } from '../../system/text/json-fields.ts'
 import { messageOf } from '../../system/user-error.ts'
 import { homeAt, relaySocket } from '../home/home.ts'
 import { readCredentials, readMembership } from '../peers/membership.ts'

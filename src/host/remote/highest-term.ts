@@ -1,7 +1,7 @@
 /** The highest term of a manager that has connected to this host. A file keeps it across restarts of the agent. */
 import { existsSync, readFileSync } from 'node:fs'
+import { writeDurably } from '../../system/files/secret-file.ts'
 import { writeLogLine } from '../../system/log-line.ts'
-import { writeDurably } from '../../system/secret-file.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
 
 export class HighestTerm {

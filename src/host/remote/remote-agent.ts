@@ -12,8 +12,8 @@ import { randomUUID } from 'node:crypto'
 import type { Duplex } from 'node:stream'
 import { TIMEOUTS } from '../../instance/failure-detection/timeouts.ts'
 import { parseLine } from '../../system/control-socket.ts'
-import { HEARTBEAT_MS, onHeartbeat } from '../../system/heartbeat.ts'
 import { onLines } from '../../system/local-stream.ts'
+import { HEARTBEAT_MS, onHeartbeat } from '../../system/time/heartbeat.ts'
 import type { Answers, HostAgent, HostEvent, HostOperation, Takes } from '../interface/host-agent.ts'
 import {
   AGENT_PROTOCOL,

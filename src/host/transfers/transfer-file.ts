@@ -8,9 +8,16 @@ import { join } from 'node:path'
 import { isRequestId } from '../../engine/interface/engine-messages.ts'
 import { TRANSFER_FOLDER } from '../../engine/interface/sql-request.ts'
 import { runFolder } from '../../instance/resources/instance-folder.ts'
-import type { Account } from '../../system/account.ts'
-import { below, type ConfinedPath, openFile, statEntry, withEntry, withFolder } from '../../system/confined-files.ts'
-import { createOwned } from '../../system/owned-files.ts'
+import {
+  below,
+  type ConfinedPath,
+  openFile,
+  statEntry,
+  withEntry,
+  withFolder,
+} from '../../system/files/confined-files.ts'
+import { createOwned } from '../../system/files/owned-files.ts'
+import type { Account } from '../../system/process/account.ts'
 import { UserError } from '../../system/user-error.ts'
 import { type Home, instanceFolder } from '../home/home.ts'
 import type { Transfer, TransferContent } from '../interface/transfer-operations.ts'

@@ -1,7 +1,7 @@
 /** The stored form of a block: JSON, compressed with zstd, and sealed if the cluster is encrypted. */
 import { zstdCompressSync, zstdDecompressSync } from 'node:zlib'
 import type { StatementTotals } from '../../engine/interface/session-sampling.ts'
-import { seal, unseal } from '../../system/sealing.ts'
+import { seal, unseal } from '../../system/crypto/sealing.ts'
 import {
   ACTIVITY_FIELDS,
   type Activity,

@@ -4,7 +4,7 @@
  */
 import { closeSync, openSync } from 'node:fs'
 import { DatabaseSync } from 'node:sqlite'
-import { inTransaction, statement } from '../../system/sqlite-statements.ts'
+import { inTransaction, statement } from '../../system/files/sqlite-statements.ts'
 import type { StoredBlock } from './block-format.ts'
 import { TIER_INDEXES, TIERS, type TierIndex } from './load-block.ts'
 

@@ -1,5 +1,5 @@
 /** Reads and condenses the history of an instance, with its key. */
-import { nextSlice } from '../../system/time-slices.ts'
+import { nextSlice } from '../../system/time/time-slices.ts'
 import { decodeBlock, encodeBlock } from './block-format.ts'
 import type { BlockHeader, BlockStore } from './block-store.ts'
 import { floorTo, LoadBlock, type Slot, TIERS, type TierIndex } from './load-block.ts'

@@ -1,6 +1,6 @@
 /** Enhanced Monitoring of one instance: the documents for the log group `RDSOSMetrics`. */
 import { readdirSync, readFileSync } from 'node:fs'
-import { statusOf, titleOf } from '../../system/processes.ts'
+import { statusOf, titleOf } from '../../system/process/processes.ts'
 import { type HostReading, hostFigures, readHost, twoDigits } from './host-reading.ts'
 
 /** Documents wait for the control plane, which fetches them every few seconds. */

@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { type Cgroup, type CgroupV1, cgroupFolders } from '../../system/cgroup.ts'
+import { type Cgroup, type CgroupV1, cgroupFolders } from '../../system/sandbox/cgroup.ts'
 
 export interface CgroupCounters {
   readonly processorUs: number

@@ -3,7 +3,7 @@
  * settings and the file server's cache. No decision waits for the engine, which is slowest when it most needs capacity.
  */
 import type { EngineMemory } from '../../engine/interface/engine-memory.ts'
-import { onHeartbeat } from '../../system/heartbeat.ts'
+import { onHeartbeat } from '../../system/time/heartbeat.ts'
 import type { CapacityTarget } from '../messages/capacity-messages.ts'
 import type { FileCacheReport } from '../messages/server-report.ts'
 import { ACU_BYTES } from '../resources/capacity-units.ts'

@@ -4,7 +4,7 @@
  */
 import { readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { writeDurably } from '../../system/secret-file.ts'
+import { writeDurably } from '../../system/files/secret-file.ts'
 import { STAGES, type Stage, TIMEOUTS, type Timeouts } from './timeouts.ts'
 
 const fileOf = (home: string): string => join(home, 'region', 'failure-detection')

@@ -1,8 +1,8 @@
 /** The thread that renews a writer's storage lease while the file server's main thread is blocked. It needs a write quorum. */
 import type { GroupConfig } from '../../protocol/group.ts'
 import type { VolumeId } from '../../protocol/lsn.ts'
-import { bootTimeMs } from '../../system/boot-clock.ts'
-import { renewWhenLate } from '../../system/lease-thread.ts'
+import { bootTimeMs } from '../../system/time/boot-clock.ts'
+import { renewWhenLate } from '../../system/time/lease-thread.ts'
 import { NodeClient } from '../../volume/nodes/node-client.ts'
 import { SocketTransport } from '../../volume/nodes/real-socket-transport.ts'
 import { probeGroup } from '../../volume/reading/lease-round.ts'

@@ -1,9 +1,9 @@
 /** A log folder on the local disk, not encrypted: where the engine looks for copies if its supervisor is of an earlier version. */
 
 import type { LogFolder } from '../../engine/interface/file-rules.ts'
-import type { Account } from '../../system/account.ts'
-import { below, listNames, removeEntry } from '../../system/confined-files.ts'
-import { makeOwnedFolder, replaceOwned } from '../../system/owned-files.ts'
+import { below, listNames, removeEntry } from '../../system/files/confined-files.ts'
+import { makeOwnedFolder, replaceOwned } from '../../system/files/owned-files.ts'
+import type { Account } from '../../system/process/account.ts'
 
 export class OwnedLogFolder implements LogFolder {
   readonly #path: string

@@ -3,7 +3,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import type { RestoringVolume } from '../../backup/snapshots/restoring-volume.ts'
 import { MergingDevice } from '../../filesystem/devices/merging-device.ts'
-import { bootTimeMs } from '../../system/boot-clock.ts'
+import { bootTimeMs } from '../../system/time/boot-clock.ts'
 import { untilAnswered } from '../../volume/registry/registry-absence.ts'
 import type { Fleet } from '../../volume/tcp-fleet.ts'
 import type { VolumeWriter } from '../../volume/writing/writer.ts'

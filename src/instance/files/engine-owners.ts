@@ -4,7 +4,7 @@
  * owner, for example from the home of another user, belong to the engine too.
  */
 import type { FileOwners, IdMap } from '../../fuse/file-owners.ts'
-import { type Account, STORED_ENGINE_ID } from '../../system/account.ts'
+import { type Account, STORED_ENGINE_ID } from '../../system/process/account.ts'
 
 const ROOT_ID = 0
 

@@ -1,6 +1,7 @@
 /** Messages between the control plane and a serverless instance about its capacity. */
-import { record } from '../../system/json-fields.ts'
+
 import { SystemError } from '../../system/system-error.ts'
+import { record } from '../../system/text/json-fields.ts'
 import { ACU_MAX, ACU_STEP, type CapacityRange } from '../resources/capacity-units.ts'
 
 export interface CapacityTarget extends CapacityRange {

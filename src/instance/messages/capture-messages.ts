@@ -3,7 +3,7 @@
  * answer, which only the client that asks receives: reports reach the control plane, and must not contain data.
  */
 import type { Execution, WantedStatement } from '../../engine/interface/database-advisor.ts'
-import { fields, integer, list, text } from '../../system/json-fields.ts'
+import { fields, integer, list, text } from '../../system/text/json-fields.ts'
 
 export interface CaptureRequest {
   readonly capture: readonly WantedStatement[]

@@ -3,7 +3,7 @@
  * cluster's writer is its base, whose program is the adjudicator. Each reader is a query processor.
  */
 import type { EngineAddress, EngineCredentials } from '../../engine/interface/database-engine.ts'
-import { integer, record, text } from '../../system/json-fields.ts'
+import { integer, record, text } from '../../system/text/json-fields.ts'
 
 /** The settings that come from the control plane. */
 export interface DsqlSettings {

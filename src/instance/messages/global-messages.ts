@@ -1,6 +1,6 @@
 /** The state of a global database, as the region sends it to the instances of a member with each topology. */
 import type { GlobalStatus } from '../../engine/interface/global-database.ts'
-import { integer, list, record } from '../../system/json-fields.ts'
+import { integer, list, record } from '../../system/text/json-fields.ts'
 
 export interface GlobalUpdate {
   readonly status: GlobalStatus

@@ -1,6 +1,6 @@
 /** Reads the orders and reports of the members of a multi-master cluster. */
 import type { GroupCommand, GroupOrder, GroupReport, ViewMember } from '../../engine/interface/writer-group.ts'
-import { fields, integer, list, oneOf, record, text } from '../../system/json-fields.ts'
+import { fields, integer, list, oneOf, record, text } from '../../system/text/json-fields.ts'
 
 const ORDERS = ['stand-by', 'fetch', 'found', 'join', 'write', 'pause', 'write-alone'] as const
 const PORT_MAX = 65_535

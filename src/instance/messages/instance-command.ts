@@ -4,7 +4,7 @@ import type { ClusterMember, EngineCredentials } from '../../engine/interface/da
 import { CRASHES, type Crash, type ReplicationStall } from '../../engine/interface/fault-request.ts'
 import type { SqlAnswer } from '../../engine/interface/sql-request.ts'
 import type { GroupCommand } from '../../engine/interface/writer-group.ts'
-import { fields, integer, list, oneOf, record, text } from '../../system/json-fields.ts'
+import { fields, integer, list, oneOf, record, text } from '../../system/text/json-fields.ts'
 import { type CapacityTarget, capacityField } from './capacity-messages.ts'
 import { type DsqlSettings, dsqlField } from './dsql-messages.ts'
 import { type GlobalUpdate, globalField } from './global-messages.ts'

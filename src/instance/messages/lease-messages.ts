@@ -1,5 +1,5 @@
 /** The storage lease of an instance in a region with several hosts, as settings, commands and reports contain it. */
-import { fields, integer, text } from '../../system/json-fields.ts'
+import { fields, integer, text } from '../../system/text/json-fields.ts'
 
 /** One opening of a volume for writing. */
 export interface WriterEpoch {

@@ -4,10 +4,10 @@
  */
 
 import { readFileSync, renameSync, writeFileSync } from 'node:fs'
-import { type Account, engineAccount } from '../../system/account.ts'
-import { type Cgroup, cgroupField } from '../../system/cgroup.ts'
-import { fields, integer, oneOf, parseJson, record, text } from '../../system/json-fields.ts'
-import { replaceSecretFile } from '../../system/secret-file.ts'
+import { replaceSecretFile } from '../../system/files/secret-file.ts'
+import { type Account, engineAccount } from '../../system/process/account.ts'
+import { type Cgroup, cgroupField } from '../../system/sandbox/cgroup.ts'
+import { fields, integer, oneOf, parseJson, record, text } from '../../system/text/json-fields.ts'
 import { volumeField } from '../../volume/records/record-fields.ts'
 import { type CapacityTarget, capacityField } from './capacity-messages.ts'
 import { type DsqlSettings, dsqlField } from './dsql-messages.ts'

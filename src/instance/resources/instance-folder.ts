@@ -5,8 +5,8 @@ import { type FileHandle, lstat, mkdir, open, readdir, readlink } from 'node:fs/
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import { type Account, letThrough } from '../../system/account.ts'
-import { type FolderLock, lockFolder } from '../../system/folder-lock.ts'
+import { type FolderLock, lockFolder } from '../../system/files/folder-lock.ts'
+import { type Account, letThrough } from '../../system/process/account.ts'
 import { SystemError } from '../../system/system-error.ts'
 
 /** The data directory, in the root of the file system. */

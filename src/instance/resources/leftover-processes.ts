@@ -1,7 +1,7 @@
 /** Kills processes of an engine whose instance was killed. Most of them end by themselves; this is for those that do not. */
 import { readdirSync, readlinkSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
-import { isAlive, killAll } from '../../system/processes.ts'
+import { isAlive, killAll } from '../../system/process/processes.ts'
 
 const POLL_MS = 10
 /** The time for processes to end. They cannot wait for files any longer, as the file server has ended. */

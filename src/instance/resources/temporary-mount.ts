@@ -6,7 +6,7 @@ import { randomBytes } from 'node:crypto'
 import { closeSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
 import { clearMounts, openAndMount, resolveMountPoint, unmountHere } from '../../fuse/real-mount.ts'
-import { BLOCK_KEY_BYTES } from '../../system/block-cipher.ts'
+import { BLOCK_KEY_BYTES } from '../../system/crypto/block-cipher.ts'
 import { openTemporaryFile, temporaryFolder } from './instance-folder.ts'
 
 /** Keys in base64. They are only in the memory of the supervisor and its file servers, and new at each start. */

@@ -16,7 +16,7 @@ import type {
 } from '../../engine/interface/database-engine.ts'
 import type { EngineKind } from '../../engine/interface/engine.ts'
 import { EngineError } from '../../engine/interface/engine-error.ts'
-import { onHeartbeat } from '../../system/heartbeat.ts'
+import { onHeartbeat } from '../../system/time/heartbeat.ts'
 import { hostTimeouts } from '../failure-detection/host-stage.ts'
 import type { DsqlReport, DsqlSettings, ProgramSettings } from '../messages/dsql-messages.ts'
 import type { InstanceSettingsFile } from '../messages/settings-file.ts'

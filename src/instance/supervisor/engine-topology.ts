@@ -2,7 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import type { DatabaseEngine, EngineChanges, EngineEvents } from '../../engine/interface/database-engine.ts'
 import { rpoSecondsOf } from '../../engine/interface/global-database.ts'
-import { bootTimeMs } from '../../system/boot-clock.ts'
+import { bootTimeMs } from '../../system/time/boot-clock.ts'
 import type { InstanceCommand } from '../messages/instance-command.ts'
 import type { InstanceSettingsFile } from '../messages/settings-file.ts'
 import { mustHoldCommits, nextReplication, type Replication } from './loss-limit.ts'

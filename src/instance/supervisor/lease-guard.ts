@@ -5,9 +5,9 @@
  */
 
 import { KILL_AFTER_MS } from '../../protocol/lease-terms.ts'
-import { bootTimeMs } from '../../system/boot-clock.ts'
-import { LeaseThread } from '../../system/lease-thread.ts'
-import { SharedLease } from '../../system/shared-lease.ts'
+import { bootTimeMs } from '../../system/time/boot-clock.ts'
+import { LeaseThread } from '../../system/time/lease-thread.ts'
+import { SharedLease } from '../../system/time/shared-lease.ts'
 import { hostTimeouts } from '../failure-detection/host-stage.ts'
 import { createBoard, readRenewal } from '../failure-detection/lease-board.ts'
 import { TransientFailure } from '../messages/instance-state.ts'

@@ -1,5 +1,5 @@
 /** The thread that applies the file server's renewals of the storage lease while the supervisor's main thread gets none. */
-import { renewWhenLate } from '../../system/lease-thread.ts'
+import { renewWhenLate } from '../../system/time/lease-thread.ts'
 import { readRenewal } from '../failure-detection/lease-board.ts'
 
 export interface BoardRenewal {

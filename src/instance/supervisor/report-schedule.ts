@@ -1,6 +1,6 @@
 /** Decides at each heartbeat whether an instance reports: twice a second, or once if it answers, has no clients, and wrote nothing. */
 import type { EngineReport } from '../../engine/interface/database-engine.ts'
-import { HEARTBEAT_MS } from '../../system/heartbeat.ts'
+import { HEARTBEAT_MS } from '../../system/time/heartbeat.ts'
 
 /** The engine and the file server of an instance without clients answer every second. */
 const QUIET_ANSWER_MS_MAX = 1300

@@ -7,7 +7,7 @@ import { openSync } from 'node:fs'
 import { ENGINES } from '../../engine/engines.ts'
 import { redirectOutput } from '../../fuse/real-descriptors.ts'
 import { ServerProcess } from '../../fuse/server-process.ts'
-import { record, text } from '../../system/json-fields.ts'
+import { record, text } from '../../system/text/json-fields.ts'
 import { serverCommand } from '../messages/server-command.ts'
 
 /** Sent once by the parent. */

@@ -26,7 +26,7 @@ import {
 } from '../../records/resources/activity-records.ts'
 import { isInWindow } from '../../records/settings/maintenance-window.ts'
 import type { DataKeys } from '../../services/keys/data-keys.ts'
-import { sizeText } from '../../system/size-text.ts'
+import { sizeText } from '../../system/text/size-text.ts'
 import { messageOf } from '../../system/user-error.ts'
 import { type ActivityKey, packActivity } from './activity-message.ts'
 import { type ActivityStreams, streamName } from './activity-streams.ts'

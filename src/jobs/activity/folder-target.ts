@@ -1,7 +1,7 @@
 /** Writes records into files, one a line: `aws-rds-das-cluster-ID/2026-12-21-14.jsonl`, a file for each hour in UTC. */
 import { mkdir, open, readdir, rm, stat, statfs } from 'node:fs/promises'
 import { join } from 'node:path'
-import { sizeText } from '../../system/size-text.ts'
+import { sizeText } from '../../system/text/size-text.ts'
 import type { ActivityTarget } from './activity-target.ts'
 
 /** The free space that databases need on the same disk. */

@@ -12,7 +12,7 @@ import {
 } from '@aws-sdk/client-kinesis'
 import { NodeHttpHandler } from '@smithy/node-http-handler'
 import { type AwsCredentials, credentialOptions } from '../../system/aws-credentials.ts'
-import { TransferDeadline } from '../../system/transfer-deadline.ts'
+import { TransferDeadline } from '../../system/time/transfer-deadline.ts'
 import type { ActivityTarget } from './activity-target.ts'
 
 export interface KinesisSettings {

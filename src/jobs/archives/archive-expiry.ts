@@ -4,7 +4,7 @@ import { VolumeArchive } from '../../backup/archive/volume-archive.ts'
 import { volumeName } from '../../protocol/lsn.ts'
 import { isRestoredFrom } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
-import { forEachInSlices } from '../../system/time-slices.ts'
+import { forEachInSlices } from '../../system/time/time-slices.ts'
 import {
   type ArchiveRecord,
   type ArchiveSummary,

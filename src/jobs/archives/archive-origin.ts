@@ -4,7 +4,7 @@
  */
 import type { VolumeArchive } from '../../backup/archive/volume-archive.ts'
 import { type Lsn, lsn, type VolumeId, volumeId } from '../../protocol/lsn.ts'
-import { integer, record } from '../../system/json-fields.ts'
+import { integer, record } from '../../system/text/json-fields.ts'
 import type { Volumes } from '../../volume/volumes.ts'
 import type { ArchiveRecord } from '../snapshots/archive-records.ts'
 

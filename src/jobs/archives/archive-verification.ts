@@ -3,7 +3,7 @@ import { checkArchive } from '../../backup/archive/archive-check.ts'
 import type { VolumeArchive } from '../../backup/archive/volume-archive.ts'
 import { StoreError } from '../../backup/stores/store-error.ts'
 import { VolumeError } from '../../protocol/errors.ts'
-import { clockDistanceMs } from '../../system/wall-clock.ts'
+import { clockDistanceMs } from '../../system/time/wall-clock.ts'
 import type { ArchiveRecord, ArchiveSummary } from '../snapshots/archive-records.ts'
 import type { ArchiveState } from './wanted-base.ts'
 

@@ -12,8 +12,8 @@ import { type ClusterRecord, isRdsCluster } from '../../records/clusters/cluster
 import type { ControlStore } from '../../records/clusters/control-store.ts'
 import type { EventKind } from '../../records/events/event-catalog.ts'
 import type { ArnScope } from '../../records/names/arn.ts'
-import { forEachInSlices, nextSlice } from '../../system/time-slices.ts'
-import { clockDistanceMs } from '../../system/wall-clock.ts'
+import { forEachInSlices, nextSlice } from '../../system/time/time-slices.ts'
+import { clockDistanceMs } from '../../system/time/wall-clock.ts'
 import type { Volumes } from '../../volume/volumes.ts'
 import {
   type ArchiveRecord,

@@ -10,8 +10,8 @@ import { FolderStore } from '../../backup/stores/folder-store.ts'
 import type { ObjectStore } from '../../backup/stores/object-store.ts'
 import { StoreError } from '../../backup/stores/store-error.ts'
 import { parseVolumeName, type VolumeId } from '../../protocol/lsn.ts'
-import { sizeText } from '../../system/size-text.ts'
-import { forEachInSlices } from '../../system/time-slices.ts'
+import { sizeText } from '../../system/text/size-text.ts'
+import { forEachInSlices } from '../../system/time/time-slices.ts'
 
 /** The log of an hour at 1 MiB a second. */
 const BYTES_MAX = 4 * 2 ** 30

@@ -1,6 +1,6 @@
 /** The folders of the host into which exports may be written. Users of the API must not choose where the region's user creates files. */
 import { isAbsolute, join, relative, resolve } from 'node:path'
-import { errorCode, fromRoot, listNames, withFolder } from '../../system/confined-files.ts'
+import { errorCode, fromRoot, listNames, withFolder } from '../../system/files/confined-files.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
 
 export const EXPORT_FOLDERS = 'BOREALIS_EXPORT_FOLDERS'

@@ -1,8 +1,8 @@
 /** The records of exports. They have tables in the control plane's database. */
 import type { DatabaseSync } from 'node:sqlite'
 import type { ExportedTable } from '../../export/export-messages.ts'
-import { parseJson } from '../../system/json-fields.ts'
-import { statement } from '../../system/sqlite-statements.ts'
+import { statement } from '../../system/files/sqlite-statements.ts'
+import { parseJson } from '../../system/text/json-fields.ts'
 import type { ExportTask, NewExport } from './export-task.ts'
 
 export interface ExportRecord extends NewExport, Pick<ExportTask, 'snapshotMs' | 'startedMs' | 'endedMs' | 'warning'> {

@@ -1,7 +1,7 @@
 /** Turns measurements of tables and statements into findings. Pure. */
 import type { IndexGain, Measurement } from '../../engine/advice/statement-trial.ts'
 import type { BloatedTable } from '../../engine/interface/database-advisor.ts'
-import { sizeText } from '../../system/size-text.ts'
+import { sizeText } from '../../system/text/size-text.ts'
 import type { Finding, KnownStatement } from './finding.ts'
 
 /** A statement with its average number of active sessions in the last hour. */

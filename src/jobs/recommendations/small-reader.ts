@@ -1,5 +1,5 @@
 /** Finds out whether the reader that a failover would promote could do the writer's work. Pure. */
-import { sizeText } from '../../system/size-text.ts'
+import { sizeText } from '../../system/text/size-text.ts'
 import type { Finding } from './finding.ts'
 
 /** An instance with the most that it can get: for `db.serverless`, the cluster's maximum capacity. */

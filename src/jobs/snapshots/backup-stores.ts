@@ -18,8 +18,8 @@ import type { Home } from '../../host/home/home.ts'
 import { FIRST_MACHINE } from '../../host/peers/machine.ts'
 import { openSecret, sealSecret } from '../../records/sealing/secret-texts.ts'
 import type { Barrier } from '../../system/barrier.ts'
+import { clockDistanceMs } from '../../system/time/wall-clock.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
-import { clockDistanceMs } from '../../system/wall-clock.ts'
 import { recordStoreMove } from './store-move.ts'
 
 /** The location in records of snapshots in the home, which can be moved. With several hosts, it is the first one's home. */

@@ -14,7 +14,7 @@ import { type ClusterRecord, isRdsCluster, isRestoredFrom } from '../../records/
 import type { ControlStore } from '../../records/clusters/control-store.ts'
 import { ControlPlaneError } from '../../records/control-plane-error.ts'
 import type { ArnScope } from '../../records/names/arn.ts'
-import { forEachInSlices } from '../../system/time-slices.ts'
+import { forEachInSlices } from '../../system/time/time-slices.ts'
 import { messageOf } from '../../system/user-error.ts'
 import type { Volumes } from '../../volume/volumes.ts'
 import type { BackupStores } from './backup-stores.ts'

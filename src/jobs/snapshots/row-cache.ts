@@ -1,7 +1,7 @@
 /** Keeps the rows of a table in memory: 1,000 clusters have thousands of backups, and periodic work looks at all of them. */
 import type { DatabaseSync } from 'node:sqlite'
 import { secretsKeyOf } from '../../records/sealing/secret-texts.ts'
-import { statement } from '../../system/sqlite-statements.ts'
+import { statement } from '../../system/files/sqlite-statements.ts'
 
 export interface CachedTable<Row> {
   keys(database: DatabaseSync): readonly string[]

@@ -1,7 +1,7 @@
 /** The manifest of a snapshot in a backup store: what the cluster was, and where its data is. */
 import { parseSnapshotContents, type SnapshotContents } from '../../backup/snapshots/snapshot-contents.ts'
 import { StoreError } from '../../backup/stores/store-error.ts'
-import { fields, integer, oneOf, record, text } from '../../system/json-fields.ts'
+import { fields, integer, oneOf, record, text } from '../../system/text/json-fields.ts'
 import type { SnapshotCluster, SnapshotDetails } from './snapshot.ts'
 
 const FORMAT = 1

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { describe, it, type TestContext } from 'node:test'
-import { inTransaction } from '../../system/sqlite-statements.ts'
+import { inTransaction } from '../../system/files/sqlite-statements.ts'
 import {
   createSnapshotTable,
   deleteSnapshotRecord,

@@ -1,7 +1,7 @@
 /** Changes the records of a backup store that is found at another location. */
 
 import type { DatabaseSync } from 'node:sqlite'
-import { inTransaction } from '../../system/sqlite-statements.ts'
+import { inTransaction } from '../../system/files/sqlite-statements.ts'
 import { archiveRecord, archiveRecords, deleteArchiveRecord, putArchiveRecord } from './archive-records.ts'
 import { putSnapshotRecord, snapshotRecords } from './snapshot-records.ts'
 

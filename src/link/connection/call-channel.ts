@@ -3,8 +3,8 @@
  * and an attachment. Both ends send an empty object every second, and close a connection on which nothing arrives.
  */
 import type { Duplex } from 'node:stream'
-import { integer, parseJson, record, text } from '../../system/json-fields.ts'
 import { SystemError } from '../../system/system-error.ts'
+import { integer, parseJson, record, text } from '../../system/text/json-fields.ts'
 import { messageOf } from '../../system/user-error.ts'
 import { LINK_ERROR_CODES, LinkError } from '../interface/link-error.ts'
 

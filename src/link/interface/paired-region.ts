@@ -1,7 +1,7 @@
 /** The description that a region gives to its paired regions. */
 import { X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
-import { integer, invalidField, list, record, text } from '../../system/json-fields.ts'
+import { integer, invalidField, list, record, text } from '../../system/text/json-fields.ts'
 
 export interface LinkAddress {
   /** An IP address or a host name. */

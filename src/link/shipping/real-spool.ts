@@ -3,8 +3,8 @@ import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statfsSync, s
 import { readFile, writeFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { lsn } from '../../protocol/lsn.ts'
-import { integer, record } from '../../system/json-fields.ts'
-import { SEAL_BYTES, seal, unseal } from '../../system/sealing.ts'
+import { SEAL_BYTES, seal, unseal } from '../../system/crypto/sealing.ts'
+import { integer, record } from '../../system/text/json-fields.ts'
 import type { KeptPositions, Spool, SpoolFile } from './spool.ts'
 
 const POSITIONS = 'positions.json'

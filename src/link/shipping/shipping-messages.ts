@@ -1,7 +1,7 @@
 /** The calls of a secondary as messages between regions, for both ends. Each checks all that the other one sends. */
 import type { CopyNeeded, SourceCluster, SourcePoint } from '../../backup/secondary/piece-source.ts'
 import { type BlockNumber, blockNumber, lsn, volumeId } from '../../protocol/lsn.ts'
-import { integer, record, text } from '../../system/json-fields.ts'
+import { integer, record, text } from '../../system/text/json-fields.ts'
 import { BLOCKS_MAX } from '../../volume/records/change.ts'
 import { type Answer, type CallHandler, printable } from '../connection/call-channel.ts'
 import { LinkError } from '../interface/link-error.ts'

@@ -2,7 +2,7 @@
 
 import { randomBytes, randomInt } from 'node:crypto'
 import type { DatabaseSync } from 'node:sqlite'
-import { statement } from '../../system/sqlite-statements.ts'
+import { statement } from '../../system/files/sqlite-statements.ts'
 import { AccountDatabase } from '../database/account-database.ts'
 import { DEFAULT_REGION } from '../names/region-name.ts'
 import { openSecret, sealSecret } from '../sealing/secret-texts.ts'

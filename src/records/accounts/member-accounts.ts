@@ -1,6 +1,6 @@
 /** The records of member accounts: all accounts of a region but the first one. They have a table in the control plane's database. */
 import type { DatabaseSync } from 'node:sqlite'
-import { statement } from '../../system/sqlite-statements.ts'
+import { statement } from '../../system/files/sqlite-statements.ts'
 
 export interface MemberAccount {
   /** Twelve digits. */

@@ -3,7 +3,7 @@
  * which each of its keys begins. Functions for such a table take an `AccountDatabase`, whose statements must name the account.
  */
 import type { DatabaseSync, SQLInputValue, SQLOutputValue } from 'node:sqlite'
-import { statement } from '../../system/sqlite-statements.ts'
+import { statement } from '../../system/files/sqlite-statements.ts'
 
 /** A statement for the rows of one account. Its other parameters are `?` without a number, as `:account` takes a number too. */
 type AccountSql = `${string} WHERE account = :account${string}` | `INSERT ${string} VALUES (:account, ${string}`

@@ -1,6 +1,6 @@
 /** The global clusters that a region knows, including those without a member here. */
 import type { DatabaseSync } from 'node:sqlite'
-import { statement } from '../../system/sqlite-statements.ts'
+import { statement } from '../../system/files/sqlite-statements.ts'
 import { accountId } from '../accounts/account.ts'
 import { memberAccounts } from '../accounts/member-accounts.ts'
 import { AccountDatabase } from '../database/account-database.ts'

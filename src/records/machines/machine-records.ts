@@ -1,7 +1,7 @@
 /** The machines of a region with several hosts, and the invitations with which others join. A region that has never had several has no tables. */
 import type { DatabaseSync } from 'node:sqlite'
 import { type Machine, SINGLE_MACHINE } from '../../host/peers/machine.ts'
-import { statement } from '../../system/sqlite-statements.ts'
+import { statement } from '../../system/files/sqlite-statements.ts'
 
 export interface MachineRecord extends Omit<Machine, 'state'> {
   /** `joining`: its agent has never answered. */

@@ -1,8 +1,8 @@
 /** The regions that this one is paired with, and its own end of the links. A region that was never paired has no tables. */
 import type { DatabaseSync } from 'node:sqlite'
 import { isFullPair, type LinkAddress, type PairedRegion } from '../../link/interface/paired-region.ts'
-import type { Certified } from '../../system/certificates.ts'
-import { statement } from '../../system/sqlite-statements.ts'
+import type { Certified } from '../../system/crypto/certificates.ts'
+import { statement } from '../../system/files/sqlite-statements.ts'
 
 /** Created by the first `region invite` or `region join`. */
 export interface LinkSettings {

@@ -1,7 +1,7 @@
 /** Activity streams, and how much of each log file they contain. They have tables in the control plane's database. */
 import type { DatabaseSync } from 'node:sqlite'
-import { parseJson } from '../../system/json-fields.ts'
-import { statement } from '../../system/sqlite-statements.ts'
+import { statement } from '../../system/files/sqlite-statements.ts'
+import { parseJson } from '../../system/text/json-fields.ts'
 
 /**
  *     waiting -> starting -> started -> stopping -> (no record)

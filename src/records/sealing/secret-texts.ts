@@ -5,8 +5,8 @@
  * when a region opens them.
  */
 import type { DatabaseSync } from 'node:sqlite'
-import { seal, unseal } from '../../system/sealing.ts'
-import { statement } from '../../system/sqlite-statements.ts'
+import { seal, unseal } from '../../system/crypto/sealing.ts'
+import { statement } from '../../system/files/sqlite-statements.ts'
 import { KeyError } from './key-error.ts'
 
 /** The purpose of a secret. It is authenticated, so that none can take the place of another one. */

@@ -1,6 +1,6 @@
 /** The lines of JSON between the region and the process of a copy. The process answers with `CopyStatus`. */
 import type { CopyRequest } from '../../control/dsql/journal-copies.ts'
-import type { Certified } from '../../system/certificates.ts'
+import type { Certified } from '../../system/crypto/certificates.ts'
 
 /** The address and certificates with which a copy connects to the base of its cluster, as a processor does. */
 export interface BaseAccess {

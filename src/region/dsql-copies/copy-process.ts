@@ -13,7 +13,7 @@ import type { ControlStore } from '../../records/clusters/control-store.ts'
 import { peeringId } from '../../records/clusters/dsql-peering.ts'
 import type { Authority } from '../../services/certificates/authority.ts'
 import type { Barrier } from '../../system/barrier.ts'
-import { openLog } from '../../system/process-log.ts'
+import { openLog } from '../../system/process/process-log.ts'
 import { messageOf } from '../../system/user-error.ts'
 import type { BaseAccess, CopySettings } from './copy-messages.ts'
 

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { ProcessList } from '../../host/processes/process-list.ts'
-import { identify } from '../../system/process-identity.ts'
+import { identify } from '../../system/process/process-identity.ts'
 import { checkProcesses } from './conversion.ts'
 
 describe('the conversion to several hosts', () => {

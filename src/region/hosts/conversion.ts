@@ -24,8 +24,8 @@ import {
   saveMachineList,
   singleMachine,
 } from '../../records/machines/machine-records.ts'
-import { isAlive } from '../../system/process-identity.ts'
-import { writeDurably } from '../../system/secret-file.ts'
+import { writeDurably } from '../../system/files/secret-file.ts'
+import { isAlive } from '../../system/process/process-identity.ts'
 import { UserError } from '../../system/user-error.ts'
 import { fillEtcd } from '../managers/control-replica.ts'
 import { checkPorts } from './own-address.ts'

@@ -1,6 +1,6 @@
 /** Decisions about the machines of a region: the zone of a new one, and which of them are managers. Pure. */
 import type { MachineList, MachineRecord } from '../../records/machines/machine-records.ts'
-import { ZONES } from '../storage-layout.ts'
+import { ZONES } from '../storage/storage-layout.ts'
 
 /** Two managers would stop when either is lost, so there is one until there can be three. */
 const MANAGERS = 3

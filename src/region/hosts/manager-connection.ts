@@ -8,10 +8,10 @@ import { openEtcd } from '../../host/peers/open-etcd.ts'
 import { connectToPeer } from '../../host/peers/peer-connection.ts'
 import { serviceSocket } from '../../host/peers/peer-protocol.ts'
 import { hostTimeouts } from '../../instance/failure-detection/host-stage.ts'
-import type { EtcdClient } from '../../system/etcd-client.ts'
+import type { EtcdClient } from '../../system/etcd/etcd-client.ts'
 import { connectLocally } from '../../system/local-stream.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
-import { askOver, type Command, type CommandOrigin, type Commands, NotRunning } from '../control-socket.ts'
+import { askOver, type Command, type CommandOrigin, type Commands, NotRunning } from '../commands/control-socket.ts'
 import { activeManager } from '../managers/leadership.ts'
 
 /** An attempt may take this part of the time for which callers wait. */

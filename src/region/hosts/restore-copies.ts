@@ -5,7 +5,7 @@ import { type GroupConfig, readQuorum, withoutChange, writeQuorum } from '../../
 import type { GroupIndex, VolumeId } from '../../protocol/lsn.ts'
 import { isSatisfied } from '../../protocol/quorum.ts'
 import type { FleetNode } from '../../volume/fleet/placement.ts'
-import { machineOf } from '../storage-layout.ts'
+import { machineOf } from '../storage/storage-layout.ts'
 
 export interface HostDisks {
   /** The incarnations of its storage nodes. */

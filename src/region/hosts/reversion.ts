@@ -8,7 +8,7 @@ import { moveRegistryToFile } from '../../host/etcd/registry-place.ts'
 import type { Home } from '../../host/home/home.ts'
 import { ControlStore } from '../../records/clusters/control-store.ts'
 import { machineList } from '../../records/machines/machine-records.ts'
-import { writeDurably } from '../../system/secret-file.ts'
+import { writeDurably } from '../../system/files/secret-file.ts'
 
 const markerOf = ({ peers }: Home): string => join(peers, 'reverting')
 

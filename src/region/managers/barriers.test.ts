@@ -12,7 +12,7 @@ import { BackupStores } from '../../jobs/snapshots/backup-stores.ts'
 import { ControlStore } from '../../records/clusters/control-store.ts'
 import type { Barrier } from '../../system/barrier.ts'
 import { SqliteRegistry } from '../../volume/registry/sqlite-registry.ts'
-import { ask, type Handlers, serveCommands } from '../control-socket.ts'
+import { ask, type Handlers, serveCommands } from '../commands/control-socket.ts'
 import { agentWithBarrier, registryWithBarrier } from './barriers.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'borealis-barriers-'))

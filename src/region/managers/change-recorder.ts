@@ -3,7 +3,7 @@
  * a changeset of SQLite's session extension. Whatever a changeset cannot describe needs a new image of everything.
  */
 import type { DatabaseSync, Session } from 'node:sqlite'
-import { statement } from '../../system/sqlite-statements.ts'
+import { statement } from '../../system/files/sqlite-statements.ts'
 import type { ManagerFiles } from './manager-files.ts'
 import { type StateImage, VALUE_BYTES_MAX } from './state-image.ts'
 

@@ -16,7 +16,7 @@ import {
   TABLES,
 } from '../../../test/support/region/manager-state.ts'
 import { createHome, type Home, homeAt } from '../../host/home/home.ts'
-import { type EtcdClient, EtcdError } from '../../system/etcd-client.ts'
+import { type EtcdClient, EtcdError } from '../../system/etcd/etcd-client.ts'
 import { type CompactionLimits, ControlReplica, fillEtcd } from './control-replica.ts'
 import { Leadership } from './leadership.ts'
 import { unpackImage } from './state-image.ts'

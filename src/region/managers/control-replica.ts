@@ -5,7 +5,7 @@
 import { DatabaseSync } from 'node:sqlite'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Barrier } from '../../system/barrier.ts'
-import type { EtcdClient } from '../../system/etcd-client.ts'
+import type { EtcdClient } from '../../system/etcd/etcd-client.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
 import { ChangeRecorder, type Changes } from './change-recorder.ts'
 import { type Leadership, NEVER_ELECTED } from './leadership.ts'

@@ -7,7 +7,6 @@
 import { randomUUID } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Timeouts } from '../../instance/failure-detection/timeouts.ts'
-import { bootTimeMs } from '../../system/boot-clock.ts'
 import {
   type CallOptions,
   type Condition,
@@ -15,9 +14,10 @@ import {
   EtcdError,
   type Transaction,
   type TransactionResult,
-} from '../../system/etcd-client.ts'
-import { integer, parseJson, record } from '../../system/json-fields.ts'
-import { SharedLease } from '../../system/shared-lease.ts'
+} from '../../system/etcd/etcd-client.ts'
+import { integer, parseJson, record } from '../../system/text/json-fields.ts'
+import { bootTimeMs } from '../../system/time/boot-clock.ts'
+import { SharedLease } from '../../system/time/shared-lease.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
 
 const PREFIX = 'manager/'

@@ -1,9 +1,9 @@
 /** The thread that renews the lease of the active manager while its main thread is blocked. */
 import { hostTimeouts } from '../../instance/failure-detection/host-stage.ts'
-import { bootTimeMs } from '../../system/boot-clock.ts'
-import { etcdAccessFrom } from '../../system/etcd-access-file.ts'
-import { EtcdClient, type Transaction } from '../../system/etcd-client.ts'
-import { renewWhenLate } from '../../system/lease-thread.ts'
+import { etcdAccessFrom } from '../../system/etcd/etcd-access-file.ts'
+import { EtcdClient, type Transaction } from '../../system/etcd/etcd-client.ts'
+import { bootTimeMs } from '../../system/time/boot-clock.ts'
+import { renewWhenLate } from '../../system/time/lease-thread.ts'
 
 export interface ManagerRenewal {
   /** The root of the home. */

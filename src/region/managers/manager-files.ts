@@ -6,7 +6,7 @@ import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Home } from '../../host/home/home.ts'
 import { KEY_FILE } from '../../services/certificates/authority.ts'
-import { writeDurably } from '../../system/secret-file.ts'
+import { writeDurably } from '../../system/files/secret-file.ts'
 
 export interface ManagerFiles {
   /** The content of `authority.crt`; null before there is an authority. */

@@ -1,6 +1,6 @@
 import type { Home } from '../../host/home/home.ts'
 import { peerFiles } from '../../host/peers/membership.ts'
-import { LeaseThread } from '../../system/lease-thread.ts'
+import { LeaseThread } from '../../system/time/lease-thread.ts'
 import type { LeadershipOptions } from './leadership.ts'
 import type { ManagerRenewal } from './lease-worker.ts'
 

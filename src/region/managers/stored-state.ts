@@ -3,8 +3,8 @@
  * change replaces the head on the condition that it is the expected one, so a repeated request changes nothing.
  */
 import { randomUUID } from 'node:crypto'
-import type { EtcdClient, EtcdEntry, Operation, Transaction, TransactionResult } from '../../system/etcd-client.ts'
-import { integer, parseJson, record, text } from '../../system/json-fields.ts'
+import type { EtcdClient, EtcdEntry, Operation, Transaction, TransactionResult } from '../../system/etcd/etcd-client.ts'
+import { integer, parseJson, record, text } from '../../system/text/json-fields.ts'
 import { UserError } from '../../system/user-error.ts'
 import { packImage, type StateImage, unpackImage } from './state-image.ts'
 

@@ -8,8 +8,8 @@ import { accountId } from '../../records/accounts/account.ts'
 import { memberAccounts } from '../../records/accounts/member-accounts.ts'
 import type { LinkSettings } from '../../records/regions/paired-regions.ts'
 import { openSecret, sealSecret } from '../../records/sealing/secret-texts.ts'
-import { type Certified, createAuthority, issuePeer } from '../../system/certificates.ts'
-import { clockDistanceMs } from '../../system/wall-clock.ts'
+import { type Certified, createAuthority, issuePeer } from '../../system/crypto/certificates.ts'
+import { clockDistanceMs } from '../../system/time/wall-clock.ts'
 
 export interface LinkIdentityOptions {
   readonly database: DatabaseSync

@@ -9,7 +9,7 @@ import {
   parsePairedRegion,
 } from '../../link/interface/paired-region.ts'
 import type { RequestType } from '../../link/interface/region-links.ts'
-import { oneOf, record, text } from '../../system/json-fields.ts'
+import { oneOf, record, text } from '../../system/text/json-fields.ts'
 import type { LinkState } from './paired-links.ts'
 
 export const REGION_TOKEN: TokenKind = {

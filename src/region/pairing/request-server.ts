@@ -9,7 +9,7 @@ import {
   type RegionAccount,
 } from '../../link/interface/paired-region.ts'
 import type { Caller, LinkCall, RequestType } from '../../link/interface/region-links.ts'
-import { record } from '../../system/json-fields.ts'
+import { record } from '../../system/text/json-fields.ts'
 import { messageOf } from '../../system/user-error.ts'
 
 export interface RequestServerOptions {

@@ -8,7 +8,7 @@ import type { ControlStore } from '../../records/clusters/control-store.ts'
 import { recordResourceEvent } from '../../records/events/resource-events.ts'
 import type { ArnScope } from '../../records/names/arn.ts'
 import type { StorageKeys } from '../../services/keys/storage-keys.ts'
-import { KEY_BYTES } from '../../system/sealing.ts'
+import { KEY_BYTES } from '../../system/crypto/sealing.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
 
 export interface ShipmentsOptions extends ArnScope {

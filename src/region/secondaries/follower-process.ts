@@ -8,7 +8,7 @@ import type { Readable, Writable } from 'node:stream'
 import { type Home, logFile } from '../../host/home/home.ts'
 import type { FollowerReport, StartFollower } from '../../jobs/secondaries/follower.ts'
 import type { Barrier } from '../../system/barrier.ts'
-import { openLog } from '../../system/process-log.ts'
+import { openLog } from '../../system/process/process-log.ts'
 import { messageOf } from '../../system/user-error.ts'
 
 const PROGRAM = join(import.meta.dirname, 'follower-main.ts')

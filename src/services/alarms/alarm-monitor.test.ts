@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { FakeRegion } from '../../../test/support/fakes/fake-region.ts'
 import { ServiceSchedule } from '../../control/accounts/service-schedule.ts'
-import { nextSlice } from '../../system/time-slices.ts'
+import { nextSlice } from '../../system/time/time-slices.ts'
 import { MINUTE_MS } from '../metrics/metric-history.ts'
 import { type AlarmDefinition, defineAlarm, findAlarm } from './alarm-records.ts'
 

@@ -1,7 +1,7 @@
 /** Evaluates the alarms of an account with its metrics, and records the states that change. */
 
 import type { AccountDatabase } from '../../records/database/account-database.ts'
-import { forEachInSlices } from '../../system/time-slices.ts'
+import { forEachInSlices } from '../../system/time/time-slices.ts'
 import { METRICS_NAMESPACE, type MetricHistory, MINUTE_MS, STATISTICS } from '../metrics/metric-history.ts'
 import { type DataPoint, evaluateAlarm, evaluationRange } from './alarm-evaluation.ts'
 import { type Alarm, alarmNames, changeAlarmState, findAlarm } from './alarm-records.ts'

@@ -11,7 +11,7 @@ import { ServerKeys } from '../../cluster/reconcile/server-keys.ts'
 import { RegionControl, type RegionControlOptions } from '../../control/region-control.ts'
 import { createHome, type Home, homeAt } from '../../host/home/home.ts'
 import { ControlStore } from '../../records/clusters/control-store.ts'
-import { keyTypeOf } from '../../system/certificates.ts'
+import { keyTypeOf } from '../../system/crypto/certificates.ts'
 import { Authority, AWS_AUTHORITIES } from './authority.ts'
 
 const [FIRST, SECOND, THIRD] = ['rds-ca-ecc256-g1', 'rds-ca-ecc256-g2', 'rds-ca-ecc256-g3']

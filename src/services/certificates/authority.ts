@@ -19,8 +19,8 @@ import {
   type KeyType,
   keyTypeOf,
   replicationName,
-} from '../../system/certificates.ts'
-import { replaceSecretFile, writeDurably } from '../../system/secret-file.ts'
+} from '../../system/crypto/certificates.ts'
+import { replaceSecretFile, writeDurably } from '../../system/files/secret-file.ts'
 import { UserError } from '../../system/user-error.ts'
 
 const AUTHORITY_DAYS = 3650

@@ -13,8 +13,8 @@ import {
   moveEntry,
   removeEntry,
   withEntry,
-} from '../../system/confined-files.ts'
-import { createOwned } from '../../system/owned-files.ts'
+} from '../../system/files/confined-files.ts'
+import { createOwned } from '../../system/files/owned-files.ts'
 import { UserError } from '../../system/user-error.ts'
 import { type Bucket, MissingObject, type ObjectContent } from './bucket.ts'
 

@@ -1,8 +1,8 @@
 /** Calls a configured function: a URL gets the payload by POST, a program on its standard input. */
 import { spawn } from 'node:child_process'
 import type { IncomingHttpHeaders } from 'node:http'
+import { decodeUserText } from '../../system/text/user-text.ts'
 import { UserError } from '../../system/user-error.ts'
-import { decodeUserText } from '../../system/user-text.ts'
 import type { ConfiguredFunction } from './function-list.ts'
 
 export interface FunctionResult {

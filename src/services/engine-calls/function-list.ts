@@ -6,9 +6,9 @@
  */
 import { readFile } from 'node:fs/promises'
 import { isAbsolute } from 'node:path'
-import { parseJson } from '../../system/json-fields.ts'
+import { parseJson } from '../../system/text/json-fields.ts'
+import { decodeUserText } from '../../system/text/user-text.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
-import { decodeUserText } from '../../system/user-text.ts'
 
 export type ConfiguredFunction =
   | { readonly url: string }

@@ -2,9 +2,9 @@
  * The objects of Aurora MySQL's statements `LOAD DATA FROM S3` and `SELECT ... INTO OUTFILE S3`: which ones a URI means, and how they
  * become one file for the server. The role of the cluster must allow each access.
  */
-import { fields, flag, list, oneOf, parseJson, record, text } from '../../system/json-fields.ts'
+import { fields, flag, list, oneOf, parseJson, record, text } from '../../system/text/json-fields.ts'
+import { decodeUserText } from '../../system/text/user-text.ts'
 import { UserError } from '../../system/user-error.ts'
-import { decodeUserText } from '../../system/user-text.ts'
 import { type Bucket, MissingObject, type ObjectContent } from './bucket.ts'
 
 export interface ObjectAddress {

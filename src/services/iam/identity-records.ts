@@ -3,7 +3,7 @@
 import type { DatabaseSync } from 'node:sqlite'
 import type { AccountDatabase } from '../../records/database/account-database.ts'
 import { readSecret, sealSecret } from '../../records/sealing/secret-texts.ts'
-import { parseJson } from '../../system/json-fields.ts'
+import { parseJson } from '../../system/text/json-fields.ts'
 import type { PrincipalIds } from './named-principals.ts'
 
 export type IdentityKind = 'user' | 'group' | 'role'

@@ -1,5 +1,5 @@
 /** Parses policies in AWS's policy language. Pure. */
-import { invalidJsonText } from '../../system/json-error.ts'
+import { invalidJsonText } from '../../system/text/json-error.ts'
 import { CONDITION_OPERATORS, parseOperator } from './condition-operators.ts'
 import { hasWildcardMarks } from './policy-matching.ts'
 

@@ -8,7 +8,7 @@ import { deflateRawSync, inflateRawSync } from 'node:zlib'
 import { newAccessKey } from '../../records/accounts/account.ts'
 import type { AccountDatabase } from '../../records/database/account-database.ts'
 import { openSecret, sealSecret } from '../../records/sealing/secret-texts.ts'
-import { KEY_BYTES, seal, unseal } from '../../system/sealing.ts'
+import { KEY_BYTES, seal, unseal } from '../../system/crypto/sealing.ts'
 
 export interface Session {
   readonly accessKeyId: string

@@ -1,7 +1,7 @@
 /** The keys of the histories of instances. They are derived from the data key of the cluster, and are only in memory. */
 import { hkdfSync } from 'node:crypto'
 import type { ClusterRecord, InstanceRecord } from '../../records/clusters/cluster-records.ts'
-import { KEY_BYTES } from '../../system/sealing.ts'
+import { KEY_BYTES } from '../../system/crypto/sealing.ts'
 import { UserError } from '../../system/user-error.ts'
 import type { StorageKeys } from '../keys/storage-keys.ts'
 

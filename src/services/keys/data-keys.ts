@@ -5,7 +5,7 @@
 
 import { randomBytes } from 'node:crypto'
 import { awsCredentials, NEEDS_CREDENTIALS } from '../../system/aws-credentials.ts'
-import { KEY_BYTES } from '../../system/sealing.ts'
+import { KEY_BYTES } from '../../system/crypto/sealing.ts'
 import { UserError } from '../../system/user-error.ts'
 import type { DataKey, EncryptedDataKey } from './data-key.ts'
 import type { ExternalKms } from './external-kms.ts'

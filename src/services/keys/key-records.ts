@@ -2,8 +2,8 @@
 
 import type { DatabaseSync } from 'node:sqlite'
 import type { AccountDatabase } from '../../records/database/account-database.ts'
-import { parseJson } from '../../system/json-fields.ts'
-import { statement } from '../../system/sqlite-statements.ts'
+import { statement } from '../../system/files/sqlite-statements.ts'
+import { parseJson } from '../../system/text/json-fields.ts'
 import type { PrincipalIds } from '../iam/named-principals.ts'
 
 export interface Rotation {

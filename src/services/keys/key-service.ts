@@ -6,8 +6,8 @@ import { AccountDatabase } from '../../records/database/account-database.ts'
 import type { ArnScope } from '../../records/names/arn.ts'
 import { replaceTags } from '../../records/resources/tags.ts'
 import { KeyError } from '../../records/sealing/key-error.ts'
-import { KEY_BYTES, SEAL_BYTES, seal, unseal } from '../../system/sealing.ts'
-import { emptyLog } from '../../system/sqlite-statements.ts'
+import { KEY_BYTES, SEAL_BYTES, seal, unseal } from '../../system/crypto/sealing.ts'
+import { emptyLog } from '../../system/files/sqlite-statements.ts'
 import {
   alias,
   deleteKey,

@@ -7,9 +7,9 @@ import { randomBytes } from 'node:crypto'
 import { closeSync, fsyncSync, linkSync, mkdirSync, openSync, readFileSync, unlinkSync, writeFileSync } from 'node:fs'
 import { dirname, isAbsolute } from 'node:path'
 import { KeyError } from '../../records/sealing/key-error.ts'
-import { KEY_BYTES } from '../../system/sealing.ts'
+import { KEY_BYTES } from '../../system/crypto/sealing.ts'
+import { decodeUserText } from '../../system/text/user-text.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
-import { decodeUserText } from '../../system/user-text.ts'
 
 export interface RootKey {
   /** @returns the key, which the caller erases @throws KeyError `KeyUnavailableException` */

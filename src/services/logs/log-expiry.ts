@@ -1,6 +1,6 @@
 /** Deletes events: those of deleted groups, those older than the retention of their group, and the oldest when space runs out. */
 import { setImmediate as turn } from 'node:timers/promises'
-import { statement } from '../../system/sqlite-statements.ts'
+import { statement } from '../../system/files/sqlite-statements.ts'
 import type { LogStore } from './log-store.ts'
 
 /** The limit for the database with all logs. */

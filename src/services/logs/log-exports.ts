@@ -11,7 +11,7 @@ import { accountDatabase } from '../../records/accounts/account.ts'
 import type { ClusterRecord, InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
 import { eventsOfInstance } from '../../records/events/event-log.ts'
-import { forEachInSlices } from '../../system/time-slices.ts'
+import { forEachInSlices } from '../../system/time/time-slices.ts'
 import { splitEntries } from './log-entries.ts'
 import type { LogStore } from './log-store.ts'
 

@@ -1,5 +1,5 @@
 /** Reads the events of log groups in the order of their times. */
-import { statement } from '../../system/sqlite-statements.ts'
+import { statement } from '../../system/files/sqlite-statements.ts'
 import type { LogGroupRecord, LogStore, LogStreamRecord } from './log-store.ts'
 
 /** Events of the same time are in the order in which they were added. */

@@ -5,7 +5,7 @@
 
 import { chmodSync, existsSync, rmSync, writeFileSync } from 'node:fs'
 import { DatabaseSync } from 'node:sqlite'
-import { inTransaction, statement } from '../../system/sqlite-statements.ts'
+import { inTransaction, statement } from '../../system/files/sqlite-statements.ts'
 
 export interface LogGroupRecord {
   readonly id: number

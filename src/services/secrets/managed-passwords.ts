@@ -13,7 +13,7 @@
 
 import { setTimeout as pause } from 'node:timers/promises'
 import { generatePassword } from '../../engine/logins/generated-password.ts'
-import { forEachInSlices } from '../../system/time-slices.ts'
+import { forEachInSlices } from '../../system/time/time-slices.ts'
 import { messageOf } from '../../system/user-error.ts'
 import { DEFAULT_SCHEDULE, periodMs } from './rotation-schedule.ts'
 import { SecretError } from './secret-error.ts'

@@ -2,7 +2,7 @@
 
 import type { DatabaseSync } from 'node:sqlite'
 import type { AccountDatabase } from '../../records/database/account-database.ts'
-import { parseJson } from '../../system/json-fields.ts'
+import { parseJson } from '../../system/text/json-fields.ts'
 import type { PrincipalIds } from '../iam/named-principals.ts'
 
 export interface SecretRecord {

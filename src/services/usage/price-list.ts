@@ -1,5 +1,5 @@
 /** The prices of Aurora in one region of AWS: the built-in list, and the format of others. */
-import { fields, invalidField, record, text } from '../../system/json-fields.ts'
+import { fields, invalidField, record, text } from '../../system/text/json-fields.ts'
 
 export const STORAGE_TYPES = ['standard', 'ioOptimized'] as const
 export type StorageType = (typeof STORAGE_TYPES)[number]

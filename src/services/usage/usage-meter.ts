@@ -2,7 +2,7 @@
 import type { EngineActivity } from '../../engine/interface/engine-activity.ts'
 import type { Cluster, Descriptions, Instance } from '../../records/clusters/descriptions.ts'
 import type { AccountDatabase } from '../../records/database/account-database.ts'
-import { forEachInSlices } from '../../system/time-slices.ts'
+import { forEachInSlices } from '../../system/time/time-slices.ts'
 import { DAY_MS } from '../metrics/metric-history.ts'
 import { addUsage, type DailyUsage, dayOf, extendDay, NO_USAGE, type Usage } from './daily-usage.ts'
 import { deleteUsage, meteredClusters, storedUsage, storeUsage, usageUpTo } from './usage-records.ts'

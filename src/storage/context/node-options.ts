@@ -1,6 +1,6 @@
 /** Settings of a storage node, with the reasons for their defaults. Sizes in bytes, times in milliseconds. */
 import { VolumeError } from '../../protocol/errors.ts'
-import { parseBytes } from '../../system/size-text.ts'
+import { parseBytes } from '../../system/text/size-text.ts'
 
 export interface NodeOptions {
   /** Size of a file of the hot log. Large enough that beginning the next one is rare. */

@@ -18,7 +18,7 @@ import {
 } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { VolumeError } from '../../protocol/errors.ts'
-import { type FolderLock, lockFolder } from '../../system/folder-lock.ts'
+import { type FolderLock, lockFolder } from '../../system/files/folder-lock.ts'
 import type { Disk, DiskFile } from './disk.ts'
 import { diskFailure, onDisk, RealFile } from './real-file.ts'
 import type { SharedFlush } from './real-shared-flush.ts'

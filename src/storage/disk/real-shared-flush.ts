@@ -12,8 +12,8 @@
  * See `docs/spec/storage-node.md`.
  */
 import { fdatasyncSync } from 'node:fs'
+import { flushesOneDevice, mountOf } from '../../system/files/mounts.ts'
 import { EINTR, errno, ffi, libc, libcFailure, NativeBytes } from '../../system/libc.ts'
-import { flushesOneDevice, mountOf } from '../../system/mounts.ts'
 import { alignedBuffer } from './aligned.ts'
 
 interface AioCalls {

@@ -1,6 +1,6 @@
 /** The number of copies that a region's volumes have, in the registry. Without a record there are six. */
 import { type CopyCount, isCopyCount } from '../../protocol/group.ts'
-import { fields, integer, invalidField } from '../../system/json-fields.ts'
+import { fields, integer, invalidField } from '../../system/text/json-fields.ts'
 import { parseRecord } from '../records/record-fields.ts'
 import { type Registry, update } from '../registry/registry.ts'
 

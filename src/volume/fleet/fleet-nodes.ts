@@ -1,7 +1,7 @@
 /** The registry's list of storage nodes. */
 import { VolumeError } from '../../protocol/errors.ts'
 import { nodeId } from '../../protocol/lsn.ts'
-import { fields, oneOf, text } from '../../system/json-fields.ts'
+import { fields, oneOf, text } from '../../system/text/json-fields.ts'
 import { parseRecord } from '../records/record-fields.ts'
 import { nodeKey, type Registry, update } from '../registry/registry.ts'
 import type { FleetNode } from './placement.ts'

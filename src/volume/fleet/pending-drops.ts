@@ -1,7 +1,7 @@
 /** Deleted volumes whose segments are still on nodes that were away. These nodes drop them when they return. */
 import { VolumeError } from '../../protocol/errors.ts'
 import { parseVolumeName, volumeName } from '../../protocol/lsn.ts'
-import { fields, list, text } from '../../system/json-fields.ts'
+import { fields, list, text } from '../../system/text/json-fields.ts'
 import type { VolumeDependencies } from '../reading/volume-dependencies.ts'
 import { parseRecord } from '../records/record-fields.ts'
 import type { VolumeRecord } from '../records/volume-record.ts'

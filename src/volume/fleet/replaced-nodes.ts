@@ -2,7 +2,7 @@
  * The highest number of a storage node that was replaced, by zone. Later nodes get higher ones: the folder of a lost node may
  * still exist, with data that must not be used.
  */
-import { fields, integer, record } from '../../system/json-fields.ts'
+import { fields, integer, record } from '../../system/text/json-fields.ts'
 import { parseRecord } from '../records/record-fields.ts'
 import { type Registry, update } from '../registry/registry.ts'
 

@@ -5,7 +5,7 @@
 import { VolumeError } from '../../protocol/errors.ts'
 import type { BlockNumber } from '../../protocol/lsn.ts'
 import type { DiskFile } from '../../storage/disk/disk.ts'
-import type { BlockCipher } from '../../system/block-cipher.ts'
+import type { BlockCipher } from '../../system/crypto/block-cipher.ts'
 
 /** Stands for the slot of a trimmed block, which needs none. */
 const ZEROS = -1

@@ -1,7 +1,7 @@
 /** The membership of a protection group as a registry record, in JSON. Format 1. */
 import { type GroupConfig, isCopyCount, type Member } from '../../protocol/group.ts'
 import { groupIndex, nodeId } from '../../protocol/lsn.ts'
-import { fields, integer, invalidField, list, oneOf, text } from '../../system/json-fields.ts'
+import { fields, integer, invalidField, list, oneOf, text } from '../../system/text/json-fields.ts'
 import { parseRecord } from './record-fields.ts'
 
 const FORMAT = 1

@@ -1,12 +1,12 @@
 /** Parses registry records, which are JSON, and fields that only records of volumes have. */
 import { VolumeError } from '../../protocol/errors.ts'
 import { type Lsn, lsn, parseVolumeName, type VolumeId } from '../../protocol/lsn.ts'
-import { integer, invalidField, parseJson, text } from '../../system/json-fields.ts'
 import { SystemError } from '../../system/system-error.ts'
+import { integer, invalidField, parseJson, text } from '../../system/text/json-fields.ts'
 
 /**
  * Parses a record with a field `format`.
- * @param parse validates the fields with the functions of `system/json-fields.ts`
+ * @param parse validates the fields with the functions of `system/text/json-fields.ts`
  * @throws VolumeError `Corrupt` for an invalid record, `UnsupportedFormat` for another format number
  */
 export function parseRecord<T>(json: string, what: string, format: number, parse: (document: unknown) => T): T {

@@ -5,7 +5,7 @@
 import type { Ancestor, VolumeState } from '../../protocol/calls.ts'
 import { type GroupIndex, groupIndex, type Lsn, type VolumeId, volumeName, ZERO_LSN } from '../../protocol/lsn.ts'
 import type { Truncation } from '../../protocol/truncation.ts'
-import { fields, integer, invalidField, list, oneOf, record, text } from '../../system/json-fields.ts'
+import { fields, integer, invalidField, list, oneOf, record, text } from '../../system/text/json-fields.ts'
 import { lsnField, parseRecord, volumeField } from './record-fields.ts'
 
 const FORMAT = 1

@@ -8,7 +8,7 @@
  * from before the cells were loaded, so every earlier version is lower than all present ones, and matches no cell.
  */
 import { VolumeError } from '../../protocol/errors.ts'
-import type { EtcdEntry, Operation } from '../../system/etcd-client.ts'
+import type { EtcdEntry, Operation } from '../../system/etcd/etcd-client.ts'
 import type { KeyedCell } from './registry.ts'
 
 export const STATE_KEY = 'registry/state'

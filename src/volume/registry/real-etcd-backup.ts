@@ -5,8 +5,8 @@
 import { promisify } from 'node:util'
 import { gunzip, gzip } from 'node:zlib'
 import { VolumeError } from '../../protocol/errors.ts'
-import type { EtcdClient } from '../../system/etcd-client.ts'
-import { fields, integer, list, parseJson, text } from '../../system/json-fields.ts'
+import type { EtcdClient } from '../../system/etcd/etcd-client.ts'
+import { fields, integer, list, parseJson, text } from '../../system/text/json-fields.ts'
 import { formatState, inBatches, parseState, STATE_KEY } from './etcd-cells.ts'
 import { applyIfUnchanged, putState } from './real-registry-move.ts'
 

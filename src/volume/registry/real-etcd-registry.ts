@@ -4,8 +4,8 @@
  */
 import { randomBytes } from 'node:crypto'
 import { type ErrorCode, VolumeError } from '../../protocol/errors.ts'
-import type { EtcdClient, EtcdEntry, Operation, RangePage } from '../../system/etcd-client.ts'
-import { EtcdError, type EtcdErrorCode } from '../../system/etcd-connection.ts'
+import type { EtcdClient, EtcdEntry, Operation, RangePage } from '../../system/etcd/etcd-client.ts'
+import { EtcdError, type EtcdErrorCode } from '../../system/etcd/etcd-connection.ts'
 import { CELL_PREFIX, changeIdOf, LOADED_AT_ONCE, parseCell, parseState, putCell, STATE_KEY } from './etcd-cells.ts'
 import { type Cell, type CellChanges, type Registry, RegistryMoved } from './registry.ts'
 

@@ -5,7 +5,7 @@
 import { resolve } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
 import { VolumeError } from '../../protocol/errors.ts'
-import type { EtcdClient } from '../../system/etcd-client.ts'
+import type { EtcdClient } from '../../system/etcd/etcd-client.ts'
 import { etcdAccessBeside } from './real-etcd-location.ts'
 import { type Cell, type CellChanges, type Registry, RegistryMoved } from './registry.ts'
 import {
@@ -27,8 +27,8 @@ interface InEtcd {
 
 async function connect(path: string): Promise<InEtcd> {
   const [{ etcdAccessFrom }, { EtcdClient }, { EtcdRegistry }] = await Promise.all([
-    import('../../system/etcd-access-file.ts'),
-    import('../../system/etcd-client.ts'),
+    import('../../system/etcd/etcd-access-file.ts'),
+    import('../../system/etcd/etcd-client.ts'),
     import('./real-etcd-registry.ts'),
   ])
   const client = new EtcdClient(etcdAccessFrom(etcdAccessBeside(path)))

@@ -7,8 +7,8 @@
  */
 import { setTimeout as pause } from 'node:timers/promises'
 import { VolumeError } from '../../protocol/errors.ts'
-import type { EtcdClient, EtcdEntry, Operation } from '../../system/etcd-client.ts'
-import { type FolderLock, lockFolder } from '../../system/folder-lock.ts'
+import type { EtcdClient, EtcdEntry, Operation } from '../../system/etcd/etcd-client.ts'
+import { type FolderLock, lockFolder } from '../../system/files/folder-lock.ts'
 import { SystemError } from '../../system/system-error.ts'
 import {
   CELL_PREFIX,

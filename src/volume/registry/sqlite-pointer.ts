@@ -9,7 +9,7 @@
 import { chmodSync } from 'node:fs'
 import type { DatabaseSync } from 'node:sqlite'
 import { VolumeError } from '../../protocol/errors.ts'
-import { inTransaction } from '../../system/sqlite-statements.ts'
+import { inTransaction } from '../../system/files/sqlite-statements.ts'
 import { checkSchema, openDatabase, POINTER_VERSION, SCHEMA, schemaVersionOf, translated } from './sqlite-registry.ts'
 
 export type CellPlace = 'here' | 'leaving' | 'away' | 'returning'

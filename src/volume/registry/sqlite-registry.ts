@@ -9,7 +9,7 @@ import { existsSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { DatabaseSync, type StatementSync } from 'node:sqlite'
 import { type ErrorCode, VolumeError } from '../../protocol/errors.ts'
-import { inTransaction } from '../../system/sqlite-statements.ts'
+import { inTransaction } from '../../system/files/sqlite-statements.ts'
 import { type Cell, type CellChanges, type KeyedCell, pageOfChanges, type Registry, RegistryMoved } from './registry.ts'
 
 const SCHEMA_VERSION = 1

@@ -10,7 +10,7 @@ import { CreateDBClusterEndpointCommand, DeleteDBClusterEndpointCommand, RDSClie
 import pg from 'pg'
 import { cacheKeepsPagesWhole } from '../../../src/fuse/page-cache.ts'
 import { homeAt } from '../../../src/host/home/home.ts'
-import type { InstanceStatus, RegionStatus } from '../../../src/region/region-status.ts'
+import type { InstanceStatus, RegionStatus } from '../../../src/region/status/region-status.ts'
 import { whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
 import { someOf, TESTS_ALL } from '../../support/harness/cases.ts'
 import { pause, until } from '../../support/harness/waiting.ts'

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import type { TextRow } from '../../../src/dsql/interface/transaction.ts'
 import { BackendConnection } from '../../../src/dsql/processor/backend-connection.ts'
 import { SUPERUSER } from '../../../src/engine/postgres/sql/role-names.ts'
-import { signal } from '../../../src/system/processes.ts'
+import { signal } from '../../../src/system/process/processes.ts'
 import type { RegionDsqlCluster } from '../../support/dsql/dsql-region.ts'
 
 const SOCKET = /^\.s\.PGSQL\.\d+$/

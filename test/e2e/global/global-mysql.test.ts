@@ -1,7 +1,7 @@
 /** A global database of MySQL in two real regions. `test/e2e/global/global-switchovers.test.ts` is the long form. */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
-import { readAccessKey } from '../../../src/cli/credentials.ts'
+import { readAccessKey } from '../../../src/cli/client/credentials.ts'
 import { homeAt } from '../../../src/host/home/home.ts'
 import { loginToken } from '../../support/api/login-token.ts'
 import { mysqlProblem } from '../../support/engines/mysql-packages.ts'

@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { availableParallelism } from 'node:os'
 import { describe, it } from 'node:test'
-import type { RegionStatus } from '../../../src/region/region-status.ts'
+import type { RegionStatus } from '../../../src/region/status/region-status.ts'
 import { pause } from '../../support/harness/waiting.ts'
 import { hostsProblem, LoadedHosts, writerOf } from '../../support/hosts/loaded-hosts.ts'
 

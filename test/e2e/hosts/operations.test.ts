@@ -4,7 +4,7 @@ import { chmodSync, cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, syml
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, afterEach, before, describe, it } from 'node:test'
-import type { RegionStatus } from '../../../src/region/region-status.ts'
+import type { RegionStatus } from '../../../src/region/status/region-status.ts'
 import { whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
 import { until } from '../../support/harness/waiting.ts'
 import { HostsLedger } from '../../support/hosts/hosts-ledger.ts'

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { mkdirSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { it } from 'node:test'
-import type { RegionStatus } from '../../../src/region/region-status.ts'
+import type { RegionStatus } from '../../../src/region/status/region-status.ts'
 import { HostsRegion } from '../../support/hosts/hosts-region.ts'
 import { networkProblem } from '../../support/hosts/network.ts'
 

@@ -1,7 +1,7 @@
 /** Hosts that are cut off or suspended never lose a row, and never show an earlier state (docs/operate/several-hosts.md). */
 import assert from 'node:assert/strict'
 import { before, describe, it } from 'node:test'
-import type { RegionStatus } from '../../../src/region/region-status.ts'
+import type { RegionStatus } from '../../../src/region/status/region-status.ts'
 import { mysqlProblem } from '../../support/engines/mysql-packages.ts'
 import { pause } from '../../support/harness/waiting.ts'
 import { hostsProblem, LoadedHosts } from '../../support/hosts/loaded-hosts.ts'

@@ -1,7 +1,7 @@
 /** A cluster pauses and resumes in a region with three hosts (docs/use/pausing.md). */
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, it } from 'node:test'
-import type { RegionStatus } from '../../../src/region/region-status.ts'
+import type { RegionStatus } from '../../../src/region/status/region-status.ts'
 import { HostsRegion, type RegionHost } from '../../support/hosts/hosts-region.ts'
 import { hostsProblem, writerOf } from '../../support/hosts/loaded-hosts.ts'
 import { eventually } from '../../support/hosts/outside-machine.ts'

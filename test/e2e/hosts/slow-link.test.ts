@@ -1,7 +1,7 @@
 /** A host that returns behind a slow link catches up, and counts for the loss of another host only then. */
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, it, type TestContext } from 'node:test'
-import type { RegionStatus } from '../../../src/region/region-status.ts'
+import type { RegionStatus } from '../../../src/region/status/region-status.ts'
 import { HostsRegion, isComplete } from '../../support/hosts/hosts-region.ts'
 import { hostsProblem } from '../../support/hosts/loaded-hosts.ts'
 

@@ -9,7 +9,7 @@
  */
 import { parseArgs } from 'node:util'
 import { Random } from '../../../sim/random.ts'
-import { findVolume } from '../../../src/cli/find-volume.ts'
+import { findVolume } from '../../../src/cli/client/find-volume.ts'
 import { homeAt } from '../../../src/host/home/home.ts'
 import { type Lsn, lsn } from '../../../src/protocol/lsn.ts'
 import { SqliteRegistry } from '../../../src/volume/registry/sqlite-registry.ts'

@@ -1,7 +1,7 @@
 /** MySQL keeps what it has acknowledged, whatever is killed, and recovers from any point of the volume log. */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
-import { isAlive } from '../../../src/system/processes.ts'
+import { isAlive } from '../../../src/system/process/processes.ts'
 import { mysqlProblem } from '../../support/engines/mysql-packages.ts'
 import { someOf, TESTS_ALL } from '../../support/harness/cases.ts'
 import { until } from '../../support/harness/waiting.ts'

@@ -1,6 +1,6 @@
 /** The proxy of MySQL as a choice of its own, in a region whose cluster `demo` has a reader and no proxy. */
 import assert from 'node:assert/strict'
-import type { InstanceStatus } from '../../../src/region/region-status.ts'
+import type { InstanceStatus } from '../../../src/region/status/region-status.ts'
 import type { RegionHome } from '../../support/region/region-home.ts'
 
 /** @param run runs statements, on the writer by default */

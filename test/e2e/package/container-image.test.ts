@@ -17,7 +17,7 @@ import { dirname, join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { enginesFolder } from '../../../src/engine/installation/engines-folder.ts'
-import { childrenOf } from '../../../src/system/processes.ts'
+import { childrenOf } from '../../../src/system/process/processes.ts'
 import { engineHome } from '../../support/engines/postgres-instance.ts'
 import { endWithUs } from '../../support/harness/child-processes.ts'
 

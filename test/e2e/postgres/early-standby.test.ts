@@ -9,7 +9,7 @@ import { appendFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { after, describe, it } from 'node:test'
 import { promisify } from 'node:util'
-import { childrenOf, signal, titleOf } from '../../../src/system/processes.ts'
+import { childrenOf, signal, titleOf } from '../../../src/system/process/processes.ts'
 import { freezeRecovery } from '../../support/engines/frozen-recovery.ts'
 import { installed, PostgresInstance } from '../../support/engines/postgres-instance.ts'
 

@@ -8,7 +8,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { it } from 'node:test'
-import type { InstanceStatus } from '../../../src/region/region-status.ts'
+import type { InstanceStatus } from '../../../src/region/status/region-status.ts'
 import { connectAsSuperuser } from '../../support/engines/postgres-instance.ts'
 import { whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
 import { until } from '../../support/harness/waiting.ts'

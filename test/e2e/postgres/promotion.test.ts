@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict'
 import { after, describe, it } from 'node:test'
-import { statusOf } from '../../../src/system/processes.ts'
+import { statusOf } from '../../../src/system/process/processes.ts'
 import { freezeRecovery } from '../../support/engines/frozen-recovery.ts'
 import type { PostgresInstance as Instance } from '../../support/engines/postgres-instance.ts'
 import { installed, PostgresInstance } from '../../support/engines/postgres-instance.ts'

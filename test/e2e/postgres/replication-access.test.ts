@@ -9,7 +9,7 @@ import {
   issueClient,
   issueServer,
   replicationName,
-} from '../../../src/system/certificates.ts'
+} from '../../../src/system/crypto/certificates.ts'
 import { authority, installed, MASTER, PostgresInstance, VOLUME } from '../../support/engines/postgres-instance.ts'
 import { until } from '../../support/harness/waiting.ts'
 

@@ -7,7 +7,7 @@ import { chmodSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { homeAt, instanceFolder } from '../../../src/host/home/home.ts'
-import type { InstanceStatus } from '../../../src/region/region-status.ts'
+import type { InstanceStatus } from '../../../src/region/status/region-status.ts'
 import { runProgram, whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
 import { RegionHome } from '../../support/region/region-home.ts'
 

@@ -13,7 +13,7 @@ import { PostgresMemory } from '../../../src/engine/postgres/supervision/postgre
 import { EngineCgroups, removeCgroup } from '../../../src/host/machine/engine-cgroups.ts'
 import { cgroupFiles } from '../../../src/instance/capacity/cgroup-files.ts'
 import { InstanceCapacity } from '../../../src/instance/capacity/instance-capacity.ts'
-import { type Cgroup, cgroupFolders } from '../../../src/system/cgroup.ts'
+import { type Cgroup, cgroupFolders } from '../../../src/system/sandbox/cgroup.ts'
 import { PostgresInstance } from '../../support/engines/postgres-instance.ts'
 import { pause, until } from '../../support/harness/waiting.ts'
 import { LARGE_STATEMENT, log, MIB, RANGE, untilLimits, WAIT_MS } from './scaling-checks.ts'

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Cgroup } from '../../../src/system/cgroup.ts'
+import type { Cgroup } from '../../../src/system/sandbox/cgroup.ts'
 import { until } from '../../support/harness/waiting.ts'
 
 export const MIB = 1 << 20

@@ -1,7 +1,7 @@
 /** The pure modules of the console's page. They are tested here, because the page's own folder has no types of Node. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { consoleAddress } from '../../../src/cli/console-address.ts'
+import { consoleAddress } from '../../../src/cli/accounts/console-address.ts'
 import { awsCommand } from '../../../src/console/page/actions/aws-command.ts'
 import { encodeForm } from '../../../src/console/page/api/query-input.ts'
 import { peakRange, periodSeconds } from '../../../src/console/page/load/time-range.ts'

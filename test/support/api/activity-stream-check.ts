@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { CreateKeyCommand, DecryptCommand, KMSClient } from '@aws-sdk/client-kms'
-import { readAccessKey } from '../../../src/cli/credentials.ts'
+import { readAccessKey } from '../../../src/cli/client/credentials.ts'
 import type { ActivityEvent } from '../../../src/engine/interface/activity-log.ts'
 import { homeAt } from '../../../src/host/home/home.ts'
 import { until } from '../harness/waiting.ts'

@@ -1,5 +1,5 @@
 import { SignatureV4 } from '@smithy/signature-v4'
-import { Sha256 } from '../../../src/system/sha256.ts'
+import { Sha256 } from '../../../src/system/crypto/sha256.ts'
 
 export interface Credentials {
   readonly accessKeyId: string

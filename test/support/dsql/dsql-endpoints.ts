@@ -9,7 +9,7 @@ import { verifyRequest } from '../../../src/api/signature/verify.ts'
 import { Catalog } from '../../../src/dsql/catalog/catalog.ts'
 import { Endpoint } from '../../../src/dsql/session/endpoint.ts'
 import type { EndpointOptions, Login, LoginDecision } from '../../../src/dsql/session/endpoint-options.ts'
-import { createAuthority, issueServer } from '../../../src/system/certificates.ts'
+import { createAuthority, issueServer } from '../../../src/system/crypto/certificates.ts'
 import { WireClient } from '../engines/postgres-wire.ts'
 import { DsqlCluster } from './dsql-cluster.ts'
 

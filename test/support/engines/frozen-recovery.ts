@@ -1,5 +1,5 @@
 /** Makes the recovery of an engine last as long as a test needs, by stopping the process that replays its log. */
-import { childrenOf, signal, titleOf } from '../../../src/system/processes.ts'
+import { childrenOf, signal, titleOf } from '../../../src/system/process/processes.ts'
 import { pause } from '../harness/waiting.ts'
 
 const WAIT_MS_MAX = 30_000

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { findVolume } from '../../../src/cli/find-volume.ts'
+import { findVolume } from '../../../src/cli/client/find-volume.ts'
 import { installMysql } from '../../../src/engine/mysql/installation/installation.ts'
 import { selectVersion } from '../../../src/engine/mysql/versions/versions.ts'
 import { PrivatePrograms } from '../../../src/engine/packages/private-programs.ts'

@@ -13,8 +13,8 @@ import { serverSettings } from '../../../src/engine/mysql/parameters/settings.ts
 import { MysqlServer } from '../../../src/engine/mysql/process/mysql-server.ts'
 import { type Query, withSession } from '../../../src/engine/mysql/sql/session.ts'
 import { selectVersion } from '../../../src/engine/mysql/versions/versions.ts'
-import { engineAccount } from '../../../src/system/account.ts'
-import { makeOwnedFolder } from '../../../src/system/owned-files.ts'
+import { makeOwnedFolder } from '../../../src/system/files/owned-files.ts'
+import { engineAccount } from '../../../src/system/process/account.ts'
 import { whenWeEnd } from '../harness/child-processes.ts'
 import { engineHome } from './postgres-instance.ts'
 

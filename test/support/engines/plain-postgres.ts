@@ -10,7 +10,7 @@ import type { PostgresAddress } from '../../../src/dsql/interface/server-options
 import { BackendConnection } from '../../../src/dsql/processor/backend-connection.ts'
 import { ensureTemplate } from '../../../src/engine/postgres/installation/template.ts'
 import { SUPERUSER } from '../../../src/engine/postgres/sql/role-names.ts'
-import { engineAccount } from '../../../src/system/account.ts'
+import { engineAccount } from '../../../src/system/process/account.ts'
 import { whenWeEnd } from '../harness/child-processes.ts'
 import { until } from '../harness/waiting.ts'
 import { installed } from './postgres-instance.ts'

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import type { RegionStatus } from '../../../src/region/region-status.ts'
+import type { RegionStatus } from '../../../src/region/status/region-status.ts'
 import { until } from '../harness/waiting.ts'
 import { testEtcdProgram } from '../region/etcd-cluster.ts'
 import { RegionHome } from '../region/region-home.ts'

@@ -1,6 +1,6 @@
 /** A suite whose tests share a region of several hosts, with the ledger running on its cluster `demo`. */
 import { after, afterEach, before, type TestContext } from 'node:test'
-import type { RegionStatus } from '../../../src/region/region-status.ts'
+import type { RegionStatus } from '../../../src/region/status/region-status.ts'
 import { whyNoMount } from '../filesystem/fuse-mounts.ts'
 import { HostsLedger } from './hosts-ledger.ts'
 import { HostsRegion, isComplete, type RegionHost } from './hosts-region.ts'

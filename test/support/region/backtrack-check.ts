@@ -1,6 +1,6 @@
 /** Rewinds a cluster with a reader, with either engine, while its region is killed, and brings it forward again. */
 import assert from 'node:assert/strict'
-import type { InstanceStatus } from '../../../src/region/region-status.ts'
+import type { InstanceStatus } from '../../../src/region/status/region-status.ts'
 import { pause, until } from '../harness/waiting.ts'
 import type { RegionHome } from './region-home.ts'
 

@@ -12,8 +12,8 @@ import { createHome, type Home, homeAt } from '../../../src/host/home/home.ts'
 import { etcdClientUrl, etcdPeerUrl, type Machine } from '../../../src/host/peers/machine.ts'
 import { peerFiles, writeCredentials, writeMembership } from '../../../src/host/peers/membership.ts'
 import { openEtcd } from '../../../src/host/peers/open-etcd.ts'
-import { createAuthority, issuePeer } from '../../../src/system/certificates.ts'
-import type { EtcdClient } from '../../../src/system/etcd-client.ts'
+import { createAuthority, issuePeer } from '../../../src/system/crypto/certificates.ts'
+import type { EtcdClient } from '../../../src/system/etcd/etcd-client.ts'
 import { until } from '../harness/waiting.ts'
 
 export interface TestHost {

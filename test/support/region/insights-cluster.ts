@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict'
 import { type DimensionKeyDescription, PI } from '@aws-sdk/client-pi'
 import mysql from 'mysql2/promise'
-import { readAccessKey } from '../../../src/cli/credentials.ts'
+import { readAccessKey } from '../../../src/cli/client/credentials.ts'
 import { homeAt } from '../../../src/host/home/home.ts'
-import type { InstanceStatus } from '../../../src/region/region-status.ts'
+import type { InstanceStatus } from '../../../src/region/status/region-status.ts'
 import { until } from '../harness/waiting.ts'
 import type { RegionHome } from './region-home.ts'
 

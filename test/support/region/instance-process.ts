@@ -20,7 +20,7 @@ import {
   writeSettings,
 } from '../../../src/instance/messages/settings-file.ts'
 import { mountPath, runFolder, temporaryFolder } from '../../../src/instance/resources/instance-folder.ts'
-import { issueClient, issueServer, replicationName } from '../../../src/system/certificates.ts'
+import { issueClient, issueServer, replicationName } from '../../../src/system/crypto/certificates.ts'
 import { authority, connectAsSuperuser, engineHome, MASTER } from '../engines/postgres-instance.ts'
 import { endWithUs } from '../harness/child-processes.ts'
 import { pause } from '../harness/waiting.ts'

@@ -1,7 +1,7 @@
 /** Finds the processes of an instance, so that tests can kill or stop them. */
 import { readdirSync, readFileSync } from 'node:fs'
-import type { InstanceStatus } from '../../../src/region/region-status.ts'
-import { identify, isAlive, type ProcessIdentity } from '../../../src/system/process-identity.ts'
+import type { InstanceStatus } from '../../../src/region/status/region-status.ts'
+import { identify, isAlive, type ProcessIdentity } from '../../../src/system/process/process-identity.ts'
 
 /** All running processes. */
 export const identities = (pids: readonly (number | null)[]): ProcessIdentity[] =>

@@ -1,7 +1,7 @@
 /** A region with a MySQL cluster under load: transactions of several sessions, changes of tables, and optional crashes. */
 
 import { Random } from '../../../sim/random.ts'
-import { findVolume } from '../../../src/cli/find-volume.ts'
+import { findVolume } from '../../../src/cli/client/find-volume.ts'
 import { homeAt } from '../../../src/host/home/home.ts'
 import type { VolumeId } from '../../../src/protocol/lsn.ts'
 import { checkVolume } from '../../../src/volume/reading/volume-check.ts'

@@ -1,5 +1,5 @@
 /** Kills parts of a region with SIGKILL, and waits until everything is available again. */
-import { childrenOf, isAlive, signal } from '../../../src/system/processes.ts'
+import { childrenOf, isAlive, signal } from '../../../src/system/process/processes.ts'
 import { until } from '../harness/waiting.ts'
 import type { RegionHome } from './region-home.ts'
 

@@ -3,7 +3,7 @@
  * so later versions must read both the base and the journal.
  */
 import assert from 'node:assert/strict'
-import { childrenOf, signal } from '../../../src/system/processes.ts'
+import { childrenOf, signal } from '../../../src/system/process/processes.ts'
 import { RegionDsqlCluster } from '../dsql/dsql-region.ts'
 import { until } from '../harness/waiting.ts'
 import { RegionHome } from '../region/region-home.ts'

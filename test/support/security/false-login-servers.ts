@@ -5,7 +5,7 @@ import { createServer, type Socket } from 'node:net'
 import { createSecureContext, TLSSocket } from 'node:tls'
 import { bindResponse, ResultCode, startTlsResponse } from '../../../src/api/rds-db/ldap-message.ts'
 import { LOGIN_SERVER_HOST } from '../../../src/engine/logins/login-server-address.ts'
-import { type Certified, createAuthority, issueServer } from '../../../src/system/certificates.ts'
+import { type Certified, createAuthority, issueServer } from '../../../src/system/crypto/certificates.ts'
 import { TESTS_ALL } from '../harness/cases.ts'
 
 const DAY_MS = 86_400_000

@@ -1,7 +1,7 @@
 /** Compares the tables of `docs/operate/security.md` with a running region, as seen by another user of the machine. */
 import { lstatSync, readdirSync, readFileSync, type Stats } from 'node:fs'
 import { join, relative } from 'node:path'
-import { childrenOf } from '../../../src/system/processes.ts'
+import { childrenOf } from '../../../src/system/process/processes.ts'
 import type { RegionHome } from '../region/region-home.ts'
 import { type Ability, abilitiesOf, type Target } from './foreign-user.ts'
 import { type ListeningSocket, listeningSockets } from './listening-sockets.ts'

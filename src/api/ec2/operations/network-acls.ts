@@ -7,7 +7,7 @@ import {
   type Subnet,
 } from '../../../records/network/network-resources.ts'
 import { defaultAclId } from '../../../records/network/vpc-defaults.ts'
-import { canonicalRange, familyOf } from '../../../system/address-ranges.ts'
+import { canonicalRange, familyOf } from '../../../system/network/address-ranges.ts'
 import { invalidValue, missingParameter, refuse } from '../../errors/api-error.ts'
 import type { FormNode } from '../../query/form.ts'
 import { checkSameVpc, dependencyViolation, type Ec2Call, type Ec2Operation } from '../requests/ec2-call.ts'

@@ -6,7 +6,7 @@ import {
   type Route,
   type RouteTable,
 } from '../../../records/network/network-resources.ts'
-import { canonicalRange, familyOf, includesRange } from '../../../system/address-ranges.ts'
+import { canonicalRange, familyOf, includesRange } from '../../../system/network/address-ranges.ts'
 import { invalidCombination, invalidValue, refuse } from '../../errors/api-error.ts'
 import type { FormNode } from '../../query/form.ts'
 import { checkSameVpc, dependencyViolation, type Ec2Call, type Ec2Operation } from '../requests/ec2-call.ts'

@@ -8,7 +8,7 @@ import {
 } from '../../../records/network/network-resources.ts'
 import { DEFAULT_VPC, defaultGroupId, everythingOut } from '../../../records/network/vpc-defaults.ts'
 import { securityGroupIds } from '../../../services/network/connection-rules.ts'
-import type { AddressFamily } from '../../../system/address-ranges.ts'
+import type { AddressFamily } from '../../../system/network/address-ranges.ts'
 import { ApiError, invalidValue, refuse } from '../../errors/api-error.ts'
 import { type FormNode, formValue } from '../../query/form.ts'
 import { dependencyViolation, type Ec2Call, type Ec2Operation } from '../requests/ec2-call.ts'

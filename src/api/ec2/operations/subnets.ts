@@ -3,7 +3,7 @@
 import type { Subnet } from '../../../records/network/network-resources.ts'
 import { newSubnet } from '../../../records/network/vpc-defaults.ts'
 import { subnetGroups } from '../../../records/resources/subnet-groups.ts'
-import { includesRange, overlap, prefixOf } from '../../../system/address-ranges.ts'
+import { includesRange, overlap, prefixOf } from '../../../system/network/address-ranges.ts'
 import { refuse } from '../../errors/api-error.ts'
 import { dependencyViolation, type Ec2Call, type Ec2Operation } from '../requests/ec2-call.ts'
 import { choiceOf, flagOf, needValue, refuseParameters } from '../requests/ec2-input.ts'

@@ -2,7 +2,7 @@
 
 import { newNetworkId, type Vpc, type VpcRange } from '../../../records/network/network-resources.ts'
 import { DEFAULT_VPC, defaultAclId, defaultGroupId, newVpc } from '../../../records/network/vpc-defaults.ts'
-import { includesRange, overlap } from '../../../system/address-ranges.ts'
+import { includesRange, overlap } from '../../../system/network/address-ranges.ts'
 import { invalidCombination, refuse } from '../../errors/api-error.ts'
 import { dependencyViolation, type Ec2Call, type Ec2Operation } from '../requests/ec2-call.ts'
 import { choiceOf, flagOf, needValue, refuseParameters } from '../requests/ec2-input.ts'

@@ -1,7 +1,7 @@
 /** Reads and checks the parameters of EC2's requests. */
 
 import type { Tag } from '../../../records/resources/tags.ts'
-import { type AddressFamily, cidrProblem } from '../../../system/address-ranges.ts'
+import { type AddressFamily, cidrProblem } from '../../../system/network/address-ranges.ts'
 import { tagProblem } from '../../calls/tag-rules.ts'
 import { invalidValue, refuse } from '../../errors/api-error.ts'
 import { type FormNode, formValue } from '../../query/form.ts'

@@ -1,6 +1,6 @@
 /** The IPv4 ranges of new VPCs and subnets. */
 
-import { canonicalRange, prefixOf } from '../../../system/address-ranges.ts'
+import { canonicalRange, prefixOf } from '../../../system/network/address-ranges.ts'
 import { refuse } from '../../errors/api-error.ts'
 import type { FormNode } from '../../query/form.ts'
 import { checkRange, needValue, refuseParameters } from './ec2-input.ts'

@@ -1,7 +1,7 @@
 /** The definitions of all tables of a server. */
 
 import { createHash } from 'node:crypto'
-import { readSql } from '../../../system/sql-file.ts'
+import { readSql } from '../../../system/files/sql-file.ts'
 import type { StateServer } from '../../interface/table-changes.ts'
 import { withSession } from '../sql/session.ts'
 

@@ -1,5 +1,5 @@
 /** The server of an instance as a member of a multi-master cluster, through all its processes (docs/spec/multi-master.md). */
-import { below, removeEntry } from '../../../system/confined-files.ts'
+import { below, removeEntry } from '../../../system/files/confined-files.ts'
 import { messageOf } from '../../../system/user-error.ts'
 import type { EngineEvents, EngineInstance, EngineState } from '../../interface/database-engine.ts'
 import { EngineError } from '../../interface/engine-error.ts'

@@ -1,5 +1,5 @@
 /** The statements with which a member reads its state and carries out orders. */
-import { replicationName } from '../../../system/certificates.ts'
+import { replicationName } from '../../../system/crypto/certificates.ts'
 import type { EngineAddress } from '../../interface/database-engine.ts'
 import { EngineError } from '../../interface/engine-error.ts'
 import type { GroupReport } from '../../interface/writer-group.ts'

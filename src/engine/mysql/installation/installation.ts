@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs'
 import { mkdir, readdir, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import type { Account } from '../../../system/account.ts'
+import type { Account } from '../../../system/process/account.ts'
 import { checkReachable } from '../../files/reachable-paths.ts'
 import { makeTemporaryFolder, moveIntoPlace } from '../../installation/installation-folder.ts'
 import { EngineError } from '../../interface/engine-error.ts'

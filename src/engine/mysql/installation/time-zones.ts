@@ -1,6 +1,6 @@
 /** Fills MySQL's tables of time zones from those of the host, so that names such as `Europe/Berlin` work. */
 import { existsSync } from 'node:fs'
-import { engineAccount } from '../../../system/account.ts'
+import { engineAccount } from '../../../system/process/account.ts'
 import { runProgram } from '../../process/program.ts'
 import type { MysqlInstallation } from './installation.ts'
 

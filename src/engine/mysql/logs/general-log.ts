@@ -5,8 +5,8 @@
 
 import { constants } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
-import { inItsFolder, removeEntry, withFile } from '../../../system/confined-files.ts'
-import { openOwnedLog } from '../../../system/owned-files.ts'
+import { inItsFolder, removeEntry, withFile } from '../../../system/files/confined-files.ts'
+import { openOwnedLog } from '../../../system/files/owned-files.ts'
 import type { EngineInstance } from '../../interface/database-engine.ts'
 import { AuditLog, type AuditSettings, type GeneralLogEntry } from './audit-log.ts'
 import { auditLog, discardedLog } from './log-files.ts'

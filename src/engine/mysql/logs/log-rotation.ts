@@ -1,7 +1,7 @@
 /** Renames the log files of a server each hour, as RDS does, and deletes old ones. */
 
 import { setTimeout as pause } from 'node:timers/promises'
-import { below, moveEntry, statEntry } from '../../../system/confined-files.ts'
+import { below, moveEntry, statEntry } from '../../../system/files/confined-files.ts'
 import { deleteExpiredLogs } from '../../logs/log-expiry.ts'
 import { withSession } from '../sql/session.ts'
 import { CURRENT_LOGS, EARLIER_LOG } from './log-files.ts'

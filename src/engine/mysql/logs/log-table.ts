@@ -10,7 +10,6 @@
 
 import { type FileHandle, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { Account } from '../../../system/account.ts'
 import {
   below,
   type ConfinedPath,
@@ -22,8 +21,9 @@ import {
   removeEntry,
   statEntry,
   withEntry,
-} from '../../../system/confined-files.ts'
-import { createOwned, replaceOwned } from '../../../system/owned-files.ts'
+} from '../../../system/files/confined-files.ts'
+import { createOwned, replaceOwned } from '../../../system/files/owned-files.ts'
+import type { Account } from '../../../system/process/account.ts'
 import type { EnginePaths } from '../../interface/database-engine.ts'
 
 /** Lets the server open the file again. Sessions that read the table delay it, but not other sessions. */

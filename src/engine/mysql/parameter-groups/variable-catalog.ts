@@ -5,8 +5,8 @@
 
 import { readFile, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { engineAccount, letThrough } from '../../../system/account.ts'
-import { makeOwnedFolder } from '../../../system/owned-files.ts'
+import { makeOwnedFolder } from '../../../system/files/owned-files.ts'
+import { engineAccount, letThrough } from '../../../system/process/account.ts'
 import { copyDatabase } from '../../files/database-copy.ts'
 import { makeTemporaryFolder, moveIntoPlace } from '../../installation/installation-folder.ts'
 import { runProgram } from '../../process/program.ts'

@@ -5,7 +5,7 @@
 
 import { createHash } from 'node:crypto'
 import { join, relative } from 'node:path'
-import { makeOwnedFolder, replaceOwned } from '../../../system/owned-files.ts'
+import { makeOwnedFolder, replaceOwned } from '../../../system/files/owned-files.ts'
 import type { EngineChanges, EngineInstance, EnginePaths } from '../../interface/database-engine.ts'
 import { EngineError } from '../../interface/engine-error.ts'
 import { TRANSFER_FOLDER } from '../../interface/sql-request.ts'

@@ -1,5 +1,5 @@
 /** Asks the server whether it accepts values, without starting it on any data. */
-import { engineAccount } from '../../../system/account.ts'
+import { engineAccount } from '../../../system/process/account.ts'
 import type { InvalidValue } from '../../interface/parameter-definition.ts'
 import { runProgram } from '../../process/program.ts'
 import type { MysqlInstallation } from '../installation/installation.ts'

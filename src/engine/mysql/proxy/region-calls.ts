@@ -2,7 +2,7 @@
 
 import { randomUUID } from 'node:crypto'
 import { join } from 'node:path'
-import { below, listNames, removeEntry, statEntry } from '../../../system/confined-files.ts'
+import { below, listNames, removeEntry, statEntry } from '../../../system/files/confined-files.ts'
 import { globalStatusFile } from '../../files/global-status-file.ts'
 import { topologyFile } from '../../files/topology-file.ts'
 import type { RequestedFault } from '../../interface/fault-request.ts'

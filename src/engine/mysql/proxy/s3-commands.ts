@@ -5,7 +5,7 @@
 
 import { statfs } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { inItsFolder, statEntry } from '../../../system/confined-files.ts'
+import { inItsFolder, statEntry } from '../../../system/files/confined-files.ts'
 import { messageOf } from '../../../system/user-error.ts'
 import { checkUsage } from '../../supervision/temporary-usage.ts'
 import { literal, type Query } from '../sql/session.ts'

@@ -1,6 +1,6 @@
 /** Reads the counters of a server for metrics, in a session of its own: what this waits for does not count as a hang. */
 
-import { processorMsOf } from '../../../system/processor-time.ts'
+import { processorMsOf } from '../../../system/process/processor-time.ts'
 import type { EngineActivity } from '../../interface/engine-activity.ts'
 import { repeat } from '../../supervision/repeat.ts'
 import { countTransactions } from '../sql/open-transactions.ts'

@@ -7,7 +7,7 @@
 import { readdirSync, readlinkSync } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { below, listNames, statEntry } from '../../../system/confined-files.ts'
+import { below, listNames, statEntry } from '../../../system/files/confined-files.ts'
 import { listClients } from '../sql/process-list.ts'
 import type { Query, Row } from '../sql/session.ts'
 

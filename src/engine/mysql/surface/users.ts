@@ -1,5 +1,5 @@
 /** The master user, and the login of readers. The accounts of the service exist before (`account-repair.ts`). */
-import { replicationName } from '../../../system/certificates.ts'
+import { replicationName } from '../../../system/crypto/certificates.ts'
 import type { EngineLogin } from '../../interface/database-engine.ts'
 import { EngineError } from '../../interface/engine-error.ts'
 import { identifier, literal, type Query } from '../sql/session.ts'

@@ -6,7 +6,7 @@
 import { spawnSync } from 'node:child_process'
 import { closeSync, existsSync, openSync, readFileSync, readSync, statSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
-import type { Account } from '../../../system/account.ts'
+import type { Account } from '../../../system/process/account.ts'
 import { homeOfAddedServers } from '../../interface/added-servers.ts'
 import { EngineError } from '../../interface/engine-error.ts'
 import { type Distribution, parseDistribution } from '../../packages/package-source.ts'

@@ -1,5 +1,5 @@
 /** The tables of a server, and the files that each one has with its indexes and large values (TOAST). */
-import { readSql } from '../../../system/sql-file.ts'
+import { readSql } from '../../../system/files/sql-file.ts'
 import type { StateServer } from '../../interface/table-changes.ts'
 import { withSession } from '../sql/session.ts'
 

@@ -2,7 +2,7 @@
  * Reads all tables of a PostgreSQL server as the superuser, whatever their owners and policies say. Sessions have fixed settings, as
  * owners of databases could have chosen other formats. No functions of users are called: only columns are read.
  */
-import { readSql } from '../../../system/sql-file.ts'
+import { readSql } from '../../../system/files/sql-file.ts'
 import type { CsvRows, ExportColumn, ExportTable, ExportTables, TableReader } from '../../interface/table-reader.ts'
 import { newClient, type SessionAddress } from '../sql/session.ts'
 import { copyOut } from './copy-out.ts'

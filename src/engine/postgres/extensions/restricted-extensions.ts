@@ -3,7 +3,7 @@
  * superuser or the files of the machine. All can be repeated by an update of the extension.
  */
 
-import { readSql } from '../../../system/sql-file.ts'
+import { readSql } from '../../../system/files/sql-file.ts'
 import { block, grantObjects, safeBlock } from '../sql/extension-scripts.ts'
 import { MASTER_GROUP } from '../sql/role-names.ts'
 

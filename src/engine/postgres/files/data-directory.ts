@@ -6,7 +6,6 @@
 import { randomBytes } from 'node:crypto'
 import { constants } from 'node:fs'
 import { realpath } from 'node:fs/promises'
-import type { Account } from '../../../system/account.ts'
 import {
   below,
   listNames,
@@ -15,9 +14,10 @@ import {
   removeEntry,
   statEntry,
   withFile,
-} from '../../../system/confined-files.ts'
-import { createOwned } from '../../../system/owned-files.ts'
-import { isAlive, processesIn } from '../../../system/processes.ts'
+} from '../../../system/files/confined-files.ts'
+import { createOwned } from '../../../system/files/owned-files.ts'
+import type { Account } from '../../../system/process/account.ts'
+import { isAlive, processesIn } from '../../../system/process/processes.ts'
 import { copyDatabase, UNFINISHED } from '../../files/database-copy.ts'
 import { EngineError } from '../../interface/engine-error.ts'
 import type { PostgresVersion } from '../versions/versions.ts'

@@ -6,7 +6,6 @@
 
 import { symlink } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
-import type { Account } from '../../../system/account.ts'
 import {
   below,
   type ConfinedPath,
@@ -16,8 +15,9 @@ import {
   moveEntry,
   statEntry,
   withFolder,
-} from '../../../system/confined-files.ts'
-import { makeOwnedFolder } from '../../../system/owned-files.ts'
+} from '../../../system/files/confined-files.ts'
+import { makeOwnedFolder } from '../../../system/files/owned-files.ts'
+import type { Account } from '../../../system/process/account.ts'
 import type { EnginePaths } from '../../interface/database-engine.ts'
 import { WAL_FOLDER } from './data-directory-names.ts'
 

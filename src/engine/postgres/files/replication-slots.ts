@@ -1,5 +1,5 @@
 /** Reads which replication slots a data directory contains, while no server uses it. */
-import { below, listEntries, readBytes } from '../../../system/confined-files.ts'
+import { below, listEntries, readBytes } from '../../../system/files/confined-files.ts'
 
 /** `ReplicationSlotOnDisk.slotdata.database` and `.persistency` of slot.c, at the same offsets in 14 to 18. */
 const DATABASE_AT = 80

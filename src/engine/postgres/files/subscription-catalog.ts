@@ -1,6 +1,6 @@
 /** Tells from the files of a stopped server that it has no subscriptions, which saves most copies a start. */
 import { constants } from 'node:fs'
-import { below, listNames, readBytes, statEntry, withFile } from '../../../system/confined-files.ts'
+import { below, listNames, readBytes, statEntry, withFile } from '../../../system/files/confined-files.ts'
 import { lastCheckpoint } from './control-file.ts'
 import { CONTROL_FILE, WAL_FOLDER } from './data-directory-names.ts'
 import { readLoggedPages, type WalFiles } from './redo-ahead.ts'

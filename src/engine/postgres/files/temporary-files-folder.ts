@@ -6,9 +6,9 @@
 
 import { readlink, statfs } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
-import type { Account } from '../../../system/account.ts'
-import { below, createLink, pathText, removeEntry, withEntry } from '../../../system/confined-files.ts'
-import { makeOwnedFolder } from '../../../system/owned-files.ts'
+import { below, createLink, pathText, removeEntry, withEntry } from '../../../system/files/confined-files.ts'
+import { makeOwnedFolder } from '../../../system/files/owned-files.ts'
+import type { Account } from '../../../system/process/account.ts'
 import type { EnginePaths } from '../../interface/database-engine.ts'
 import { WAL_FOLDER } from './data-directory-names.ts'
 

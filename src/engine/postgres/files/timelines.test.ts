@@ -3,7 +3,7 @@ import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
-import { below } from '../../../system/confined-files.ts'
+import { below } from '../../../system/files/confined-files.ts'
 import { isAbandoned, removeAbandonedTimelines } from './timelines.ts'
 
 const HISTORY = '1\t0/2000000\tno recovery target specified\n\n2\t1/A0\tno recovery target specified\n'

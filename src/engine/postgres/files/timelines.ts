@@ -10,7 +10,7 @@ import {
   readText,
   removeEntry,
   statEntry,
-} from '../../../system/confined-files.ts'
+} from '../../../system/files/confined-files.ts'
 import type { LastCheckpoint } from './control-file.ts'
 
 const HISTORY_FILE = /^([0-9A-F]{8})\.history$/

@@ -1,5 +1,5 @@
 /** Finds out whether a data directory contains unlogged relations. Each has an *init fork*, with which a recovery resets it. */
-import { below, type ConfinedPath, listNames } from '../../../system/confined-files.ts'
+import { below, type ConfinedPath, listNames } from '../../../system/files/confined-files.ts'
 
 const DATABASE = /^\d+$/
 const INIT_FORK = /^\d+_init$/

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { Account } from '../../../system/account.ts'
+import type { Account } from '../../../system/process/account.ts'
 import { checkReachable } from '../../files/reachable-paths.ts'
 import { enginesFolder } from '../../installation/engines-folder.ts'
 import { makeTemporaryFolder } from '../../installation/installation-folder.ts'

@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs'
 import { glob, link, mkdir, readdir, readFile, realpath, rename, rm, symlink, writeFile } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
-import { waitForLock } from '../../../system/folder-lock.ts'
+import { waitForLock } from '../../../system/files/folder-lock.ts'
 import { makeTemporaryFolder, moveIntoPlace } from '../../installation/installation-folder.ts'
 import { EngineError } from '../../interface/engine-error.ts'
 import { PackageClient, packageNames } from '../../packages/package-client.ts'

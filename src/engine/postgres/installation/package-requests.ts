@@ -3,9 +3,9 @@
  * in the data directory, so that branches and restored clusters have their libraries as well.
  */
 
-import type { Account } from '../../../system/account.ts'
-import { below, type ConfinedPath, readText } from '../../../system/confined-files.ts'
-import { replaceOwned } from '../../../system/owned-files.ts'
+import { below, type ConfinedPath, readText } from '../../../system/files/confined-files.ts'
+import { replaceOwned } from '../../../system/files/owned-files.ts'
+import type { Account } from '../../../system/process/account.ts'
 import { messageOf } from '../../../system/user-error.ts'
 import { PACKAGE_REQUESTS } from '../sql/extension-scripts.ts'
 import { Mailbox } from '../sql/mailbox.ts'

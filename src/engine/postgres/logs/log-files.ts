@@ -1,8 +1,8 @@
 /** Writes PostgreSQL's log into files with the names that RDS uses, and rotates them by age and size. */
 import type { FileHandle } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { Account } from '../../../system/account.ts'
-import { openOwnedLog } from '../../../system/owned-files.ts'
+import { openOwnedLog } from '../../../system/files/owned-files.ts'
+import type { Account } from '../../../system/process/account.ts'
 
 export interface LogRotation {
   /** 0: no limit; the same applies to `bytes`. */

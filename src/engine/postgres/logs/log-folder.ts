@@ -1,7 +1,7 @@
 /** Finds the reason why an engine ended in its log files, and deletes old ones. */
 
 import { join } from 'node:path'
-import { below, listNames } from '../../../system/confined-files.ts'
+import { below, listNames } from '../../../system/files/confined-files.ts'
 import { deleteExpiredLogs } from '../../logs/log-expiry.ts'
 import { lastLines } from '../../logs/log-tail.ts'
 

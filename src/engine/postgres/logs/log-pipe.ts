@@ -3,7 +3,7 @@
  * pipes, one for each format. This process reads them, masks the text and writes the files (`log-files.ts`).
  */
 import { join, relative } from 'node:path'
-import type { Account } from '../../../system/account.ts'
+import type { Account } from '../../../system/process/account.ts'
 import { NamedPipe } from '../../logs/named-pipe.ts'
 import type { PlanEntry } from '../plans/captured-plan.ts'
 import type { CaptureListener } from './captured-entries.ts'

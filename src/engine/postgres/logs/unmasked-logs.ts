@@ -9,8 +9,8 @@ import {
   openFile,
   removeEntry,
   statEntry,
-} from '../../../system/confined-files.ts'
-import { createOwned, replaceOwned } from '../../../system/owned-files.ts'
+} from '../../../system/files/confined-files.ts'
+import { createOwned, replaceOwned } from '../../../system/files/owned-files.ts'
 import { CsvMasking, JsonMasking, StderrMasking } from './log-entries.ts'
 import { LOG_FILE } from './log-folder.ts'
 import type { LogPaths } from './log-pipe.ts'

@@ -2,7 +2,7 @@
  * Keeps parameters at the values without which PostgreSQL refuses the data of a writer. A clone or a restored cluster has the slots
  * and prepared transactions of its source, but may have another parameter group.
  */
-import { below, listNames } from '../../../system/confined-files.ts'
+import { below, listNames } from '../../../system/files/confined-files.ts'
 import { readControlFile } from '../files/data-directory.ts'
 import { storedSlots } from '../files/replication-slots.ts'
 import { DEFAULT_SLOTS, primarySettings } from '../parameters/primary-settings.ts'

@@ -1,7 +1,7 @@
 /** Tests the parameters of an instance in a trial engine with an empty database, and with the same version and memory. */
 
 import { join } from 'node:path'
-import { below, listNames } from '../../../system/confined-files.ts'
+import { below, listNames } from '../../../system/files/confined-files.ts'
 import type { EngineInstance } from '../../interface/database-engine.ts'
 import { engineSettings } from '../defaults/settings.ts'
 import { readControlFile } from '../files/data-directory.ts'

@@ -6,8 +6,8 @@
 
 import { chmod, mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { letThrough } from '../../../system/account.ts'
-import { below, removeEntry } from '../../../system/confined-files.ts'
+import { below, removeEntry } from '../../../system/files/confined-files.ts'
+import { letThrough } from '../../../system/process/account.ts'
 import { EngineError } from '../../interface/engine-error.ts'
 import { createDataDirectory } from '../files/data-directory.ts'
 import { ensureTemplate } from '../installation/template.ts'

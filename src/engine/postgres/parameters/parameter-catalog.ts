@@ -5,7 +5,7 @@
  */
 import { chmod, chown, cp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { type Account, letThrough, namedAccount } from '../../../system/account.ts'
+import { type Account, letThrough, namedAccount } from '../../../system/process/account.ts'
 import { checkReachable } from '../../files/reachable-paths.ts'
 import { makeTemporaryFolder } from '../../installation/installation-folder.ts'
 import { EngineError } from '../../interface/engine-error.ts'

@@ -2,7 +2,7 @@
  * Lets PostgreSQL check the values of parameters, for example whether a time zone or locale exists on this machine. `postgres -C`
  * prints one setting after it has read all of them, without starting a server, which takes 20 ms.
  */
-import { namedAccount } from '../../../system/account.ts'
+import { namedAccount } from '../../../system/process/account.ts'
 import { EngineError } from '../../interface/engine-error.ts'
 import { runProgram } from '../../process/program.ts'
 import type { PostgresBinaries } from '../installation/binaries.ts'

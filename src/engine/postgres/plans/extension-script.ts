@@ -1,5 +1,5 @@
 /** Scripts of the extensions for query plan management. */
-import { readSql } from '../../../system/sql-file.ts'
+import { readSql } from '../../../system/files/sql-file.ts'
 import { DEFINER_SETTINGS } from '../sql/definer-settings.ts'
 import { REQUIRE_MEMBERSHIP } from '../sql/extension-scripts.ts'
 import { CAPTURE_MARK, MARK_VALUES } from './captured-plan.ts'

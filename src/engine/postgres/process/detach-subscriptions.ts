@@ -5,8 +5,8 @@
  * first runs without workers and without clients. A file in the data directory then records the id of the copy: a writer that starts after a crash or failover
  * repeats the work if the file is missing, and otherwise leaves alone what users have set up since.
  */
-import { below, errorCode, readText } from '../../../system/confined-files.ts'
-import { replaceOwned } from '../../../system/owned-files.ts'
+import { below, errorCode, readText } from '../../../system/files/confined-files.ts'
+import { replaceOwned } from '../../../system/files/owned-files.ts'
 import type { EngineInstance } from '../../interface/database-engine.ts'
 import { type Detached, listStopped, readDetached } from '../../interface/detachment.ts'
 import { mayHaveSubscriptions } from '../files/subscription-catalog.ts'

@@ -6,7 +6,7 @@
  */
 
 import { setTimeout as pause } from 'node:timers/promises'
-import { below, listNames, readText } from '../../../system/confined-files.ts'
+import { below, listNames, readText } from '../../../system/files/confined-files.ts'
 import type { Configuration } from '../parameters/configuration.ts'
 import type { PostgresServer } from './postgres-server.ts'
 

@@ -2,10 +2,10 @@
 
 import { dirname, join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import type { Account } from '../../../system/account.ts'
-import type { Cgroup } from '../../../system/cgroup.ts'
-import { below, inItsFolder, removeEntry, resolveFolder } from '../../../system/confined-files.ts'
 import { privateSocketPath } from '../../../system/confined-socket.ts'
+import { below, inItsFolder, removeEntry, resolveFolder } from '../../../system/files/confined-files.ts'
+import type { Account } from '../../../system/process/account.ts'
+import type { Cgroup } from '../../../system/sandbox/cgroup.ts'
 import { messageOf } from '../../../system/user-error.ts'
 import { checkReachable } from '../../files/reachable-paths.ts'
 import { EngineError } from '../../interface/engine-error.ts'

@@ -11,9 +11,9 @@
  * The same holds clients back while an earlier writer may still serve some: the postmaster stays suspended, and so does not learn
  * that the recovery has ended.
  */
-import { below, statEntry } from '../../../system/confined-files.ts'
-import { createOwned } from '../../../system/owned-files.ts'
-import { childrenOf, isAlive, signal, titleOf } from '../../../system/processes.ts'
+import { below, statEntry } from '../../../system/files/confined-files.ts'
+import { createOwned } from '../../../system/files/owned-files.ts'
+import { childrenOf, isAlive, signal, titleOf } from '../../../system/process/processes.ts'
 import type { Major } from '../versions/versions.ts'
 import type { Postmaster } from './postmaster.ts'
 import { findStartupProcess } from './startup-process.ts'

@@ -1,5 +1,5 @@
 /** PostgreSQL's startup process, which replays WAL. */
-import { childrenOf, signal, titleOf } from '../../../system/processes.ts'
+import { childrenOf, signal, titleOf } from '../../../system/process/processes.ts'
 
 /** The title of the process. In Debian's builds, the command line of the loader comes first. */
 const TITLE = /(?:^| )postgres: .*: startup\b/

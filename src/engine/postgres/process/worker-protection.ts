@@ -3,8 +3,8 @@
  * lack the settings of service roles (`service-settings.ts`) is first started without libraries and without clients. A file in the
  * data directory shows that it has them: the volume keeps the order of writes, so no copy has the file without the settings.
  */
-import { below, readText } from '../../../system/confined-files.ts'
-import { replaceOwned } from '../../../system/owned-files.ts'
+import { below, readText } from '../../../system/files/confined-files.ts'
+import { replaceOwned } from '../../../system/files/owned-files.ts'
 import { listItems } from '../../interface/parameter-definition.ts'
 import type { Configuration } from '../parameters/configuration.ts'
 import { ensureServiceSettings, SERVICE_SETTINGS_TEXT } from '../roles/service-settings.ts'

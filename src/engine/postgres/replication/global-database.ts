@@ -2,7 +2,7 @@
  * PostgreSQL's part in a global database. Commits are held by making them wait for synchronous standbys that do not exist. So
  * queries, checkpoints and recoveries go on, and sessions show the wait event `IPC:SyncRep`.
  */
-import type { Account } from '../../../system/account.ts'
+import type { Account } from '../../../system/process/account.ts'
 import { GlobalStatusFile } from '../../files/global-status-file.ts'
 import { GLOBAL_RPO, type GlobalDatabaseSupport, type GlobalStatus } from '../../interface/global-database.ts'
 

@@ -1,5 +1,5 @@
 /** Keeps Aurora's predefined roles. */
-import { readSql } from '../../../system/sql-file.ts'
+import { readSql } from '../../../system/files/sql-file.ts'
 import type { Query } from '../sql/session.ts'
 
 const ENSURE_ROLES = readSql(import.meta.dirname, 'predefined-roles.sql')

@@ -4,9 +4,9 @@
  */
 
 import { join } from 'node:path'
-import type { Account } from '../../../system/account.ts'
-import { below, readText } from '../../../system/confined-files.ts'
-import { replaceOwned } from '../../../system/owned-files.ts'
+import { below, readText } from '../../../system/files/confined-files.ts'
+import { replaceOwned } from '../../../system/files/owned-files.ts'
+import type { Account } from '../../../system/process/account.ts'
 import { messageOf } from '../../../system/user-error.ts'
 import { EngineError } from '../../interface/engine-error.ts'
 import { type Query, type SessionAddress, withSession } from './session.ts'

@@ -4,7 +4,6 @@
  * atomically. Unlike NOTIFY, this also works on readers.
  */
 import { type FSWatcher, watch } from 'node:fs'
-import type { Account } from '../../../system/account.ts'
 import {
   below,
   type ConfinedPath,
@@ -12,8 +11,9 @@ import {
   readText,
   removeEntry,
   withFolder,
-} from '../../../system/confined-files.ts'
-import { makeOwnedFolder, replaceOwned } from '../../../system/owned-files.ts'
+} from '../../../system/files/confined-files.ts'
+import { makeOwnedFolder, replaceOwned } from '../../../system/files/owned-files.ts'
+import type { Account } from '../../../system/process/account.ts'
 import { messageOf } from '../../../system/user-error.ts'
 import { isRequestId, REQUEST_BYTES_MAX } from '../../interface/engine-messages.ts'
 

@@ -3,7 +3,7 @@
  * engine that waits for them must not look as if it hung (`engine-watch.ts`).
  */
 
-import { processorMsOf } from '../../../system/processor-time.ts'
+import { processorMsOf } from '../../../system/process/processor-time.ts'
 import { type EngineActivity, readActivity } from '../../interface/engine-activity.ts'
 import { repeat } from '../../supervision/repeat.ts'
 import { PersistentSession, type Row, type SessionAddress } from '../sql/session.ts'

@@ -3,7 +3,7 @@
  * there are no clients), and every second with a probe of the postmaster, which shows whether new connections are accepted.
  */
 
-import { HEARTBEAT_MS, nextHeartbeat } from '../../../system/heartbeat.ts'
+import { HEARTBEAT_MS, nextHeartbeat } from '../../../system/time/heartbeat.ts'
 import { AnswerDeadline } from '../../supervision/answer-deadline.ts'
 import { repeat } from '../../supervision/repeat.ts'
 import { parseWalLsn, walFileAt } from '../files/wal-position.ts'

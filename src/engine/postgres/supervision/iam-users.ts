@@ -1,10 +1,10 @@
 /** Watches which users log in with tokens of IAM (`parameters/iam-logins.ts`). */
 
 import { isDeepStrictEqual } from 'node:util'
-import { below, readText } from '../../../system/confined-files.ts'
-import { list, text } from '../../../system/json-fields.ts'
-import { replaceOwned } from '../../../system/owned-files.ts'
-import { readSql } from '../../../system/sql-file.ts'
+import { below, readText } from '../../../system/files/confined-files.ts'
+import { replaceOwned } from '../../../system/files/owned-files.ts'
+import { readSql } from '../../../system/files/sql-file.ts'
+import { list, text } from '../../../system/text/json-fields.ts'
 import type { EngineInstance } from '../../interface/database-engine.ts'
 import { repeat } from '../../supervision/repeat.ts'
 import { type IamLogins, iamLogins } from '../parameters/iam-logins.ts'

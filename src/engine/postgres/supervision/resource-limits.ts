@@ -4,7 +4,7 @@
  */
 import { statfsSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
-import { nextHeartbeat } from '../../../system/heartbeat.ts'
+import { nextHeartbeat } from '../../../system/time/heartbeat.ts'
 import type { EngineEvents } from '../../interface/database-engine.ts'
 import { checkUsage, FreeSpaceWatch, type TemporaryUsage } from '../../supervision/temporary-usage.ts'
 import { pruneLogs } from '../logs/log-folder.ts'

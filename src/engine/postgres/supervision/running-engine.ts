@@ -2,7 +2,7 @@
  * A PostgreSQL that answers queries: its health, progress and limits are watched, and requests that arrive by SQL are
  * handled. A reader that gets no WAL from its writer is given copies from the volume.
  */
-import type { Account } from '../../../system/account.ts'
+import type { Account } from '../../../system/process/account.ts'
 import type { ClusterMember, EngineEvents, EnginePaths } from '../../interface/database-engine.ts'
 import type { EngineActivity } from '../../interface/engine-activity.ts'
 import type { SqlAnswer, SqlRequest } from '../../interface/sql-request.ts'

@@ -3,7 +3,7 @@
  * separately, and parallel queries have many: without a limit for all of them, one query could fill the disk that the storage
  * nodes use.
  */
-import { below, type ConfinedPath, listNames, statEntry } from '../../../system/confined-files.ts'
+import { below, type ConfinedPath, listNames, statEntry } from '../../../system/files/confined-files.ts'
 
 /** `pgsql_tmp1234.0`, and folders of parallel queries `pgsql_tmp1234.0.fileset`: the number is that of the leading process. */
 const OWNER = /^pgsql_tmp(\d+)\./

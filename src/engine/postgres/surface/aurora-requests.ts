@@ -1,8 +1,9 @@
 /** The mailbox for requests of SQL functions to the instance's supervisor (`fault-functions.sql`, `region-call.sql`), in JSON. */
-import type { Account } from '../../../system/account.ts'
-import { below, type ConfinedPath, removeEntry } from '../../../system/confined-files.ts'
-import { invalidField, parseJson } from '../../../system/json-fields.ts'
-import { makeOwnedFolder } from '../../../system/owned-files.ts'
+
+import { below, type ConfinedPath, removeEntry } from '../../../system/files/confined-files.ts'
+import { makeOwnedFolder } from '../../../system/files/owned-files.ts'
+import type { Account } from '../../../system/process/account.ts'
+import { invalidField, parseJson } from '../../../system/text/json-fields.ts'
 import { parseSqlRequest } from '../../interface/engine-messages.ts'
 import { type SqlAnswer, type SqlRequest, TRANSFER_FOLDER } from '../../interface/sql-request.ts'
 import { Mailbox, removeLater } from '../sql/mailbox.ts'

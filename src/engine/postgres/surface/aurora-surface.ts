@@ -5,7 +5,7 @@
  */
 
 import { createHash } from 'node:crypto'
-import { readSql } from '../../../system/sql-file.ts'
+import { readSql } from '../../../system/files/sql-file.ts'
 import { TRANSFER_FOLDER } from '../../interface/sql-request.ts'
 import { s3Update } from '../extensions/aws/extension-files.ts'
 import { SERVER_SETTING, settingsView } from '../parameters/aurora-settings.ts'

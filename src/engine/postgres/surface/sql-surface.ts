@@ -3,7 +3,7 @@
  * they request. The instance injects crashes itself; other faults are reported to the control plane.
  */
 
-import type { Account } from '../../../system/account.ts'
+import type { Account } from '../../../system/process/account.ts'
 import type { EngineEvents } from '../../interface/database-engine.ts'
 import { checkRoomFor } from '../../interface/engine-messages.ts'
 import type { SqlAnswer, SqlRequest } from '../../interface/sql-request.ts'

@@ -2,7 +2,7 @@
  * Collects the planner's statistics after an upgrade to another major version, which does not carry all of them over. First rough
  * ones, which take little time for each table, and then complete ones.
  */
-import { below, removeEntry, statEntry } from '../../../system/confined-files.ts'
+import { below, removeEntry, statEntry } from '../../../system/files/confined-files.ts'
 import { type SessionAddress, withSession } from '../sql/session.ts'
 import { databaseNames } from './upgrade-check.ts'
 

@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs'
 import { chmod, mkdir, rm, symlink, writeFile } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
-import type { Account } from '../../../system/account.ts'
+import type { Account } from '../../../system/process/account.ts'
 import { makeTemporaryFolder, moveIntoPlace } from '../../installation/installation-folder.ts'
 import { installPostgres, type PostgresBinaries } from '../installation/binaries.ts'
 import { availableVersions, type Major, type PostgresVersion, selectVersion } from '../versions/versions.ts'

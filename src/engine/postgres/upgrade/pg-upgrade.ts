@@ -1,7 +1,7 @@
 /** Converts a data directory with `initdb` and `pg_upgrade` of the new release. */
 
 import { dirname, join, relative } from 'node:path'
-import { below, readText } from '../../../system/confined-files.ts'
+import { below, readText } from '../../../system/files/confined-files.ts'
 import { EngineError } from '../../interface/engine-error.ts'
 import type { PostgresBinaries } from '../installation/binaries.ts'
 import { SUPERUSER } from '../sql/role-names.ts'

@@ -4,8 +4,8 @@
  */
 
 import { relative } from 'node:path'
-import { below } from '../../../system/confined-files.ts'
-import { replaceOwned } from '../../../system/owned-files.ts'
+import { below } from '../../../system/files/confined-files.ts'
+import { replaceOwned } from '../../../system/files/owned-files.ts'
 import { EngineError } from '../../interface/engine-error.ts'
 import type { PostgresBinaries } from '../installation/binaries.ts'
 import { SUPERUSER } from '../sql/role-names.ts'

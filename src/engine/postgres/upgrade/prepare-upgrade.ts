@@ -1,5 +1,5 @@
 /** Prepares an upgrade to another major version while the database is used. */
-import type { Account } from '../../../system/account.ts'
+import type { Account } from '../../../system/process/account.ts'
 import type { VersionChange } from '../../interface/engine.ts'
 import { completeInstallation, installPostgres } from '../installation/binaries.ts'
 import { addDebianPackages } from '../installation/debian-build.ts'

@@ -18,8 +18,8 @@ import {
   readBytes,
   readText,
   removeEntry,
-} from '../../../system/confined-files.ts'
-import { createOwned, makeOwnedFolder, replaceOwned } from '../../../system/owned-files.ts'
+} from '../../../system/files/confined-files.ts'
+import { createOwned, makeOwnedFolder, replaceOwned } from '../../../system/files/owned-files.ts'
 import { enginesFolder } from '../../installation/engines-folder.ts'
 import type { EngineInstance } from '../../interface/database-engine.ts'
 import { EngineError } from '../../interface/engine-error.ts'

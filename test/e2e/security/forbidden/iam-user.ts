@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import type { AccessKey } from '@aws-sdk/client-iam'
-import { readAccessKey } from '../../../../src/cli/credentials.ts'
+import { readAccessKey } from '../../../../src/cli/client/credentials.ts'
 import { homeAt } from '../../../../src/host/home/home.ts'
 import { AccountClients, type ServiceName } from '../../../support/api/account-fixture.ts'
 import { type Action, cannot, type Target } from './action.ts'

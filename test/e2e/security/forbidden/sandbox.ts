@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import type { InstanceStatus } from '../../../../src/region/region-status.ts'
+import type { InstanceStatus } from '../../../../src/region/status/region-status.ts'
 import type { RegionHome } from '../../../support/region/region-home.ts'
 import { type Action, cannot, type MasterUser } from './action.ts'
 

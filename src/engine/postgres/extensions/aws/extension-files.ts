@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs'
 import { readFile, rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { readSql } from '../../../../system/sql-file.ts'
+import { readSql } from '../../../../system/files/sql-file.ts'
 import { TRANSFER_FOLDER } from '../../../interface/sql-request.ts'
 import { planManagementScript } from '../../plans/extension-script.ts'
 import { DEFINER_SETTINGS, SCRIPT_SETTINGS } from '../../sql/definer-settings.ts'

@@ -1,0 +1,144 @@
+/** `borealis restore`: lists the backups in a store, and restores clusters, also in a region that has never seen them. */
+
+import { openStore } from '../../backup/repository/store-location.ts'
+import { parseTime } from '../../cluster/volumes/history-time.ts'
+import { findEngine } from '../../engine/engines.ts'
+import type { Home } from '../../host/home/home.ts'
+import { listStoredArchives, type StoredArchive } from '../../jobs/archives/stored-archives.ts'
+import { readStoredSnapshots, type StoredSnapshot } from '../../jobs/snapshots/foreign-snapshots.ts'
+import type { SnapshotCluster } from '../../jobs/snapshots/snapshot.ts'
+import { ask } from '../../region/commands/control-socket.ts'
+import type { StoreRestore } from '../../region/commands/store-restore.ts'
+import { sizeText } from '../../system/text/size-text.ts'
+import { UsageError, UserError } from '../../system/user-error.ts'
+import { findWriter } from '../client/cluster-writer.ts'
+import { readRecoveryKey } from '../client/recovery-key.ts'
+import type { definition } from '../definitions/restore.ts'
+import { parseNewClusterName } from '../input/arguments.ts'
+import { parseName, parseStore } from '../input/typed-values.ts'
+import { COMMAND } from '../output/command-name.ts'
+import { printDetachment } from '../output/detachment.ts'
+import { print } from '../output/print.ts'
+import { formatTable } from '../output/table.ts'
+import type { Input } from '../usage/definition.ts'
+
+interface StoredBackups {
+  /** Oldest first. */
+  readonly snapshots: readonly StoredSnapshot[]
+  /** The archives, sorted by their end. */
+  readonly archives: readonly StoredArchive[]
+}
+
+/** @throws UserError when the key opens none of them */
+async function readBackups(location: string, key: string): Promise<StoredBackups> {
+  const store = await openStore(location)
+  const unopened: { readonly region: string; readonly error: Error }[] = []
+  const note = (region: string, error: Error): void => void unopened.push({ region, error })
+  const { snapshots, count } = await readStoredSnapshots(store, key, note)
+  const archives = await listStoredArchives(store, key, note)
+  // A region has one key. Without the warning, an older backup would pass for the newest one.
+  const regions = new Set([...snapshots, ...archives].map(({ region }) => region))
+  for (const { region, error } of unopened)
+    if (regions.has(region)) print(`warning: a backup is left out: ${error.message}`)
+  if (snapshots.length === 0 && archives.length === 0 && count > 0)
+    throw new UserError(
+      `the recovery key opens none of the ${count} snapshots in ${location}: use the key of the region that created them`,
+    )
+  return { snapshots, archives }
+}
+
+const timeText = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+/, '')
+
+const engineText = ({ engine, engineVersion }: SnapshotCluster): string =>
+  `${findEngine(engine)?.shortName ?? engine} ${engineVersion}`
+
+function listText({ snapshots, archives }: StoredBackups): string {
+  const tables: string[] = []
+  if (archives.length > 0)
+    tables.push(
+      formatTable([
+        ['CLUSTER', 'ANY TIME FROM', 'TO', 'ENGINE'],
+        ...archives.flatMap(({ cluster, ranges }) =>
+          ranges.map(({ fromMs, toMs }) => [cluster.name, timeText(fromMs), timeText(toMs), engineText(cluster)]),
+        ),
+      ]),
+    )
+  if (snapshots.length > 0)
+    tables.push(
+      formatTable([
+        ['CLUSTER', 'SNAPSHOT', 'CREATED', 'ENGINE', 'SIZE'],
+        ...snapshots.map(({ details: { name, createdMs, cluster }, contents }) => [
+          cluster.name,
+          name,
+          timeText(createdMs),
+          engineText(cluster),
+          sizeText(contents.blocks * contents.blockBytes),
+        ]),
+      ]),
+    )
+  return tables.join('\n\n')
+}
+
+type ChosenBackup = Pick<StoreRestore, 'region' | 'id' | 'archive'> & { readonly text: string }
+
+const fromSnapshot = ({ region, id, details }: StoredSnapshot): ChosenBackup => ({
+  ...{ region, id },
+  text: `snapshot ${details.name} of ${timeText(details.createdMs)}`,
+})
+
+/** @returns undefined when there is no such backup */
+function chooseBackup(
+  { snapshots, archives }: StoredBackups,
+  cluster: string,
+  { snapshot, timeMs }: { readonly snapshot: string | undefined; readonly timeMs: number | undefined },
+): ChosenBackup | undefined {
+  const newest = snapshots.findLast(
+    ({ details }) => details.cluster.name === cluster && (snapshot ?? details.name) === details.name,
+  )
+  if (snapshot !== undefined) return newest && fromSnapshot(newest)
+  const archive = archives.findLast(
+    ({ cluster: { name }, ranges }) =>
+      name === cluster &&
+      ranges.some(({ fromMs, toMs }) => timeMs === undefined || (fromMs <= timeMs && timeMs <= toMs)),
+  )
+  const endMs = archive?.ranges.at(-1)?.toMs ?? 0
+  if (timeMs === undefined && newest !== undefined && newest.details.createdMs > endMs) return fromSnapshot(newest)
+  if (archive === undefined) return undefined
+  const { region, volume } = archive
+  return { region, id: volume, archive: { timeMs: timeMs ?? null }, text: `its state of ${timeText(timeMs ?? endMs)}` }
+}
+
+/** @throws UsageError */
+function parseRestoreTime(at: string | undefined): number | undefined {
+  if (at === undefined) return undefined
+  const timeMs = parseTime(at, Date.now())
+  if (timeMs === undefined)
+    throw new UsageError(`--at "${at}" is not a time such as ${timeText(Date.now())} or "10 minutes ago"`)
+  return timeMs
+}
+
+export async function run(home: Home, { values, positionals }: Input<typeof definition>): Promise<number> {
+  if (values.at !== undefined && values.snapshot !== undefined)
+    throw new UsageError('--at and --snapshot exclude each other: a snapshot has one time')
+  const timeMs = parseRestoreTime(values.at)
+  const from = parseStore(values.from)
+  const key = await readRecoveryKey(home, values['key-file'])
+  const backups = await readBackups(from, key)
+  const [cluster, given = cluster] = positionals
+  if (cluster === undefined) {
+    print(listText(backups) || `there are no backups in ${from}`)
+    return 0
+  }
+  const name = parseNewClusterName(given)
+  const snapshot = values.snapshot === undefined ? undefined : parseName(values.snapshot)
+  const chosen = chooseBackup(backups, cluster, { snapshot, timeMs })
+  if (chosen === undefined)
+    throw new UserError(`${from} has no such backup of ${cluster}: borealis restore --from ${from} lists all`)
+  const { text: what, ...backup } = chosen
+  print(`restoring ${name} from ${what}`)
+  await ask(home, 'restore', { name, store: from, key, ...backup }, print)
+  const { engine, host, port } = await findWriter(home, name)
+  print(`cluster ${name} is available at ${host}:${port}: ${COMMAND} ${engine.client.name} ${name}`)
+  await printDetachment(home, name)
+  return 0
+}

@@ -1,0 +1,101 @@
+/** `borealis host join`: makes an empty home a host of a region, and starts it. */
+
+import { existsSync, mkdirSync } from 'node:fs'
+import { text } from 'node:stream/consumers'
+import { DEFAULT_ENGINE } from '../../engine/engines.ts'
+import { checkRoutingSettings } from '../../host/clients/host-routing.ts'
+import { installEtcd } from '../../host/etcd/etcd-program.ts'
+import { checkExternalEtcd } from '../../host/etcd/external-etcd.ts'
+import { createRegistryPointer } from '../../host/etcd/registry-place.ts'
+import { createHome, type Home } from '../../host/home/home.ts'
+import { mountingCommand } from '../../host/home/mount-check.ts'
+import { checkSpace } from '../../host/home/space-check.ts'
+import { createHostKey } from '../../host/peers/host-certificates.ts'
+import { type Invitation, parseToken } from '../../host/peers/invitation.ts'
+import { readMembership, writeCredentials, writeMembership } from '../../host/peers/membership.ts'
+import { connectToJoin } from '../../host/peers/peer-connection.ts'
+import { settingHashes } from '../../host/peers/shared-settings.ts'
+import { writeHostStage } from '../../instance/failure-detection/host-stage.ts'
+import { ask, askOver } from '../../region/commands/control-socket.ts'
+import { lockHome } from '../../region/home-lock.ts'
+import { checkPorts } from '../../region/hosts/own-address.ts'
+import type { JoinAnswer, JoinRequest } from '../../region/messages/host-messages.ts'
+import { ZONES } from '../../region/storage/storage-layout.ts'
+import { messageOf, UsageError, UserError } from '../../system/user-error.ts'
+import type { definition } from '../definitions/host.ts'
+import { parseListenAddress, parseMemory } from '../input/arguments.ts'
+import { COMMAND } from '../output/command-name.ts'
+import { print } from '../output/print.ts'
+import { startDetached } from '../up/up-detached.ts'
+import type { Inputs } from '../usage/definition.ts'
+import { parseHostPlace } from './host-place.ts'
+
+function parseZone(zone: string | undefined): string | null {
+  if (zone === undefined || ZONES.some((each) => each === zone)) return zone ?? null
+  throw new UsageError(`--zone ${zone}: the value must be a, b or c`)
+}
+
+function checkEmpty(home: Home): void {
+  const self = readMembership(home)?.self
+  if (self === undefined && !existsSync(home.control)) return
+  const content = self === undefined ? 'a region' : `the data of ${self}`
+  throw new UserError(`${home.root} has ${content} already: choose another BOREALIS_HOME, or delete that folder`)
+}
+
+/** Asks the region to admit this machine, and stores what it needs to start. */
+async function register(
+  home: Home,
+  invitation: Invitation,
+  place: Pick<JoinRequest, 'address' | 'port' | 'zone' | 'isEtcdExternal'>,
+): Promise<JoinAnswer> {
+  const mountProblem = await mountingCommand(home).then(() => null, messageOf)
+  const { key, publicKey } = createHostKey()
+  const region = await connectToJoin(invitation.authorityHash, invitation).catch((cause: unknown) => {
+    throw new UserError(`the region cannot be reached: ${messageOf(cause)}`, { cause })
+  })
+  const { secret } = invitation
+  const request = {
+    ...place,
+    secret,
+    publicKey,
+    mountProblem,
+    hasPresets: true,
+    nowMs: Date.now(),
+    settings: settingHashes(),
+  }
+  const answer = await askOver(region, 'join', request, print, 'the region has not answered: try again')
+  region.destroy()
+  if (answer.isInFolders) mkdirSync(home.databases, { mode: 0o711, recursive: true })
+  createRegistryPointer(home)
+  writeHostStage(home.root, answer.stage ?? 'dedicated')
+  writeCredentials(home, { key, certificate: answer.certificate, authorityCertificate: answer.authorityCertificate })
+  writeMembership(home, answer.membership)
+  return answer
+}
+
+export async function join(home: Home, { positionals: [token], values }: Inputs<typeof definition>['join']) {
+  checkRoutingSettings(home)
+  const invitation = parseToken(token === '-' ? await text(process.stdin) : token)
+  const place = { ...parseHostPlace(values.address, values.port), zone: parseZone(values.zone) }
+  const listen = values.listen === undefined ? undefined : parseListenAddress(values.listen)
+  const memoryMib = parseMemory(values['memory-mib'])
+  checkEmpty(home)
+  await checkPorts(place)
+  const isEtcdExternal = await checkExternalEtcd('joining')
+  createHome(home)
+  checkSpace(home, [])
+  const lock = lockHome(home)
+  const { membership, notes } = await Promise.resolve(isEtcdExternal || installEtcd(home.root))
+    .then(() => register(home, invitation, { ...place, isEtcdExternal }))
+    .finally(() => lock.release())
+  if (values['no-start']) {
+    for (const note of notes) print(`note: ${note}`)
+    return print(`${membership.self} is registered, and joins when it starts: ${COMMAND} up`)
+  }
+  print(`starting ${membership.self}`)
+  const demo = { demo: false, engine: DEFAULT_ENGINE.shortName, readers: 0 }
+  await startDetached({ home, ...demo, copies: undefined, listen, nodeSettings: [], memoryMib })
+  await ask(home, 'joined', { host: membership.self }, print)
+  print(`${membership.self} has joined; copies of the data and readers move to it while databases run`)
+  for (const note of notes) print(`note: ${note}`)
+}

@@ -1,0 +1,113 @@
+/** `borealis host`: grows a region to several machines, and shrinks it. */
+import { setTimeout as pause } from 'node:timers/promises'
+import type { Home } from '../../host/home/home.ts'
+import { INVITATION_MS } from '../../host/peers/invitation.ts'
+import { type Membership, ownMachine, readMembership } from '../../host/peers/membership.ts'
+import { ask, type Commands, NotRunning } from '../../region/commands/control-socket.ts'
+import { UsageError, UserError } from '../../system/user-error.ts'
+import type { definition } from '../definitions/host.ts'
+import { COMMAND } from '../output/command-name.ts'
+import { print } from '../output/print.ts'
+import { formatTable } from '../output/table.ts'
+import { hostsText } from '../status/host-text.ts'
+import type { Inputs } from '../usage/definition.ts'
+import { parseHostPlace } from './host-place.ts'
+
+type Input = Inputs<typeof definition>
+
+const SINGLE = `the region runs on a single machine: ${COMMAND} host invite --address ADDRESS lets others join`
+/** The process of `borealis up` starts again when it is converted. */
+const RESTART_MS_MAX = 30_000
+const POLL_MS = 50
+
+/** Only the token goes to stdout, so that scripts can take it. */
+const tell = (line: string): void => void process.stderr.write(`${line}\n`)
+
+async function askAfterRestart<C extends 'invite' | 'ready'>(home: Home, command: C): Promise<Commands[C]['result']> {
+  for (const endMs = performance.now() + RESTART_MS_MAX; ; await pause(POLL_MS)) {
+    try {
+      return await ask(home, command, {})
+    } catch (error) {
+      if (!(error instanceof NotRunning) || performance.now() > endMs) throw error
+    }
+  }
+}
+
+async function invite(home: Home, { values: { address, port } }: Input['invite']): Promise<void> {
+  const place = address === undefined ? undefined : parseHostPlace(address, port)
+  const membership = readMembership(home)
+  if (membership === undefined) {
+    if (place === undefined)
+      throw new UsageError('the first invitation needs --address, the IP address of this machine')
+    await ask(home, 'convert', place, tell)
+    print(await askAfterRestart(home, 'invite'))
+  } else {
+    const own = ownMachine(membership)
+    const differs =
+      (place !== undefined && place.address !== own?.address) || (port !== undefined && Number(port) !== own?.port)
+    if (own !== undefined && differs)
+      throw new UserError(`${own.name} has the address ${own.address} and port ${own.port}, which cannot be changed`)
+    print(await ask(home, 'invite', {}))
+  }
+  tell(`on each new machine, within ${INVITATION_MS / 60_000} minutes: borealis host join TOKEN --address ADDRESS`)
+}
+
+/** Shows what this host finds out by itself, for an operator who has to bring a quorum back. */
+async function tellManagers(home: Home): Promise<void> {
+  const health = await (await import('../../host/etcd/etcd-health.ts')).etcdHealth(home)
+  const rows = (readMembership(home)?.machines ?? []).map(({ name, zone, address }) => [
+    ...[name, zone, address],
+    health.find(({ machine }) => machine === name)?.state ?? null,
+  ])
+  if (rows.length > 0) tell(formatTable([['HOST', 'ZONE', 'ADDRESS', 'ETCD'], ...rows]))
+}
+
+async function list(home: Home, { values: { json } }: Input['list']): Promise<void> {
+  const { machines = [], hostLossWarning } = await ask(home, 'status', {}).catch(async (error: unknown) => {
+    if (readMembership(home) !== undefined) await tellManagers(home)
+    throw error
+  })
+  if (json) return print(JSON.stringify(machines, undefined, 2))
+  print(machines.length === 0 ? SINGLE : hostsText(machines))
+  if (hostLossWarning) print(hostLossWarning)
+}
+
+function requireSeveral(home: Home): Membership {
+  const membership = readMembership(home)
+  if (membership === undefined) throw new UserError(SINGLE)
+  return membership
+}
+
+async function drain(home: Home, { positionals: [host], values: { cancel } }: Input['drain']): Promise<void> {
+  requireSeveral(home)
+  const name = await ask(home, 'drainHost', { host, isCancelled: cancel }, print)
+  print(cancel ? `${name} is used again` : `${name} is empty: ${COMMAND} host remove ${name} removes it`)
+}
+
+async function remove(home: Home, { positionals: [host] }: Input['remove']): Promise<void> {
+  requireSeveral(home)
+  const name = await ask(home, 'removeHost', { host }, print)
+  print(`${name} is removed; its home may still have keys of the region: delete it`)
+}
+
+async function single(home: Home): Promise<void> {
+  requireSeveral(home)
+  await ask(home, 'revert', {})
+  if (readMembership(home) !== undefined) throw new UserError('a machine has joined meanwhile: remove it first')
+  const [problem] = await askAfterRestart(home, 'ready')
+  if (problem !== undefined) throw new UserError(`${problem}; the region is up: see ${home.logs}`)
+  print('the region runs on a single machine again, without etcd')
+}
+
+const join = async (home: Home, input: Input['join']): Promise<void> =>
+  (await import('./host-join.ts')).join(home, input)
+
+async function backup(home: Home, input: Input['backup']): Promise<void> {
+  requireSeveral(home)
+  await (await import('./host-restore.ts')).backUp(home, input)
+}
+
+const restore = async (home: Home, input: Input['restore']): Promise<void> =>
+  (await import('./host-restore.ts')).restore(home, requireSeveral(home), input)
+
+export const subcommands = { invite, join, list, drain, remove, single, backup, restore }

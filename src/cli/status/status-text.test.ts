@@ -1,0 +1,72 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import type { RegionStatus } from '../../region/status/region-status.ts'
+import { copiesWarning } from '../../region/storage/copies.ts'
+import { connectionText } from '../up/connection-text.ts'
+import { statusText } from './status-text.ts'
+
+const STATUS: RegionStatus = {
+  api: null,
+  home: '/home',
+  agentPid: 2,
+  pid: 1,
+  state: 'running',
+  machines: [],
+  clusters: [],
+  instances: [],
+  copies: 6,
+  copiesWarning: null,
+  hostLossWarning: null,
+  backupStore: null,
+  snapshotsWarning: null,
+  snapshotsProblem: null,
+  secretsProblem: null,
+  storageNodes: [],
+  storage: null,
+  endpoints: [],
+  names: { domain: 'x', hostsFile: null, dns: null, advice: null },
+  external: null,
+  networkProblems: [],
+  hostChanges: [],
+  durabilityProblem: null,
+}
+
+it('`up` and `status` warn when a power cut may lose committed data', () => {
+  const problem = '/home is on tmpfs in memory: all databases are lost when this machine stops'
+  for (const text of [connectionText, statusText]) {
+    assert.equal(text(STATUS).includes('null'), false)
+    assert(
+      text({ ...STATUS, durabilityProblem: problem })
+        .split('\n')
+        .includes(problem),
+    )
+  }
+})
+
+it('`up` and `status` say what one copy does not protect from', () => {
+  assert(statusText(STATUS).includes('storage keeps 6 copies of all data'))
+  const warning = copiesWarning(1) ?? ''
+  assert.match(warning, /a lost disk loses all databases/)
+  for (const text of [connectionText, statusText])
+    assert(
+      text({ ...STATUS, copies: 1, copiesWarning: warning })
+        .split('\n')
+        .includes(warning),
+    )
+})
+
+it('`status` says what to do when storage is nearly full', () => {
+  const storage = { level: 'no-growth', freeBytes: 700 << 20, advice: 'storage is nearly full' } as const
+  assert(
+    statusText({ ...STATUS, storage })
+      .split('\n')
+      .includes('storage is nearly full'),
+  )
+})
+
+it('`up` and `status` say how to keep the key of backups', () => {
+  for (const text of [connectionText, statusText]) {
+    assert.match(text({ ...STATUS, backupStore: '/mnt/backup' }), /backed up to \/mnt\/backup.* snapshot key/s)
+    assert.doesNotMatch(text(STATUS), /backed up/)
+  }
+})

@@ -1,0 +1,153 @@
+/** The text that `borealis status` prints: a table for each kind of resource, then what needs attention. */
+
+import { waitText } from '../../cluster/reconcile/cluster-waits.ts'
+import type { NamesStatus } from '../../gateway/published-names.ts'
+import { FIRST_MACHINE } from '../../host/peers/machine.ts'
+import type { RegionStatus, StorageNodeFigures } from '../../region/status/region-status.ts'
+import { sizeText } from '../../system/text/size-text.ts'
+import { COMMAND } from '../output/command-name.ts'
+import { formatTable } from '../output/table.ts'
+import { remainingText } from './branches.ts'
+import { capacityTexts } from './capacity-text.ts'
+import { dsqlText, witnessText } from './dsql-text.ts'
+import { detectionText } from './failure-detection-text.ts'
+import { globalTexts } from './global-text.ts'
+import { hostsText } from './host-text.ts'
+import { memberTexts } from './member-text.ts'
+import { pauseText } from './pause-text.ts'
+import { secondaryText } from './secondary-text.ts'
+
+const MIB = 1 << 20
+
+function namesText({ hostsFile, dns, advice }: NamesStatus): string {
+  if (advice !== null) return advice
+  const file = hostsFile === null ? '' : ` (${hostsFile})`
+  return `names resolve on this machine${file}${dns === null ? '' : `; DNS server ${dns}`}`
+}
+
+export const externalText = ({ range, dns }: NonNullable<RegionStatus['external']>): string =>
+  `other machines reach the endpoints at addresses of ${range}${dns === null ? '' : `; DNS server ${dns}`}`
+
+export const hostChangesText = (changes: readonly string[]): string =>
+  ['changes to this machine, undone when the region stops:', ...changes.map((each) => `  ${each}`)].join('\n')
+
+export const backupText = (store: string): string =>
+  `all changes are backed up to ${store}; only the recovery key opens the backups when this machine is lost: ${COMMAND} snapshot key`
+
+/** Formats how far a node is behind: `4 MiB (1 copy behind)`, or `0 (2 copies full)`. */
+function lagText({ lagBytes = null, unreadyCopies = [] }: Omit<StorageNodeFigures, 'freeBytes'>): string | null {
+  if (lagBytes === null) return null
+  const problems = [...Map.groupBy(unreadyCopies, ({ problem }) => problem)].map(
+    ([problem, { length }]) => `${length} ${length === 1 ? 'copy' : 'copies'} ${problem}`,
+  )
+  const size = lagBytes === 0 ? '0' : lagBytes < MIB ? `${Math.ceil(lagBytes / 1024)} KiB` : sizeText(lagBytes)
+  return problems.length === 0 ? size : `${size} (${problems.join(', ')})`
+}
+
+export function statusText({
+  home,
+  pid,
+  state,
+  clusters,
+  instances,
+  storageNodes,
+  storage,
+  endpoints,
+  names,
+  // Missing in the status of a region that runs an earlier version.
+  globalClusters = [],
+  dsqlClusters = [],
+  dsqlWitnesses = [],
+  external = null,
+  networkProblems = [],
+  hostChanges = [],
+  durabilityProblem = null,
+  copies,
+  copiesWarning = null,
+  hostLossWarning = null,
+  machines = [],
+  failureDetection,
+  backupStore = null,
+  snapshotsWarning = null,
+  snapshotsProblem = null,
+  secretsProblem = null,
+}: RegionStatus): string {
+  const mebibytes = (bytes: number | null): string => (bytes === null ? '-' : `${Math.ceil(bytes / MIB)} MiB`)
+  const showsHosts = storageNodes.some(({ machine = FIRST_MACHINE }) => machine !== FIRST_MACHINE)
+  const tables = [
+    `region: ${state}, process ${pid}, ${home}`,
+    formatTable([
+      ['CLUSTER', 'ENGINE', 'STATUS', 'STORAGE', 'VOLUME', 'EPOCH', 'VDL', 'USED'],
+      ...clusters.map(({ name, engine, engineVersion, status, storage, volume }) => [
+        name,
+        `${engine} ${engineVersion}`,
+        status,
+        storage,
+        volume.id,
+        volume.epoch,
+        volume.vdl,
+        mebibytes(volume.bytesUsed),
+      ]),
+    ]),
+    formatTable([
+      ['INSTANCE', 'ROLE', 'TIER', 'ZONE', 'STATE', 'LAG MS', 'PID', 'SERVER', 'ENGINE', 'ADDRESS'],
+      ...instances.map(
+        ({ name, role, tier, zone, state: now, lagMs, pid: process, serverPid, enginePid, host, port }) => [
+          name,
+          role,
+          tier,
+          zone,
+          now,
+          role === 'writer' || lagMs === null ? null : Math.round(lagMs),
+          process,
+          serverPid,
+          enginePid,
+          `${host}:${port}`,
+        ],
+      ),
+    ]),
+    ...capacityTexts(instances),
+    ...memberTexts(clusters),
+    formatTable([['ENDPOINT', 'TYPE', 'NAME'], ...endpoints.map(({ name, type, dnsName }) => [name, type, dnsName])]),
+    formatTable([
+      ['STORAGE NODE', 'ZONE', ...(showsHosts ? ['HOST'] : []), 'STATE', 'FREE', 'PID', 'ADDRESS', 'BEHIND'],
+      ...storageNodes.map(({ id, zone, machine, state: now, freeBytes, pid: process, address, ...figures }) => [
+        id,
+        zone,
+        ...(showsHosts ? [machine] : []),
+        now,
+        freeBytes === null ? null : sizeText(freeBytes),
+        process,
+        address,
+        lagText(figures),
+      ]),
+    ]),
+  ]
+  tables.push(...globalTexts(globalClusters), ...dsqlClusters.map(dsqlText), ...dsqlWitnesses.map(witnessText))
+  if (machines.length > 0) tables.push(hostsText(machines))
+  if (copies !== undefined) tables.push(copiesWarning ?? `storage keeps ${copies} copies of all data`)
+  if (hostLossWarning !== null) tables.push(hostLossWarning)
+  tables.push(detectionText(failureDetection), namesText(names))
+  if (external !== null) tables.push(externalText(external))
+  tables.push(...networkProblems)
+  if (hostChanges.length > 0) tables.push(hostChangesText(hostChanges))
+  if (durabilityProblem !== null) tables.push(durabilityProblem)
+  if (storage?.advice != null) tables.push(storage.advice)
+  if (backupStore !== null) tables.push(backupText(backupStore))
+  if (backupStore !== null && snapshotsWarning !== null) tables.push(snapshotsWarning)
+  if (snapshotsProblem !== null) tables.push(snapshotsProblem)
+  if (secretsProblem !== null) tables.push(secretsProblem)
+  const nowMs = Date.now()
+  for (const cluster of clusters) {
+    const { keyProblem = null, waiting = [] } = cluster
+    if (waiting.length > 0) tables.push(waiting.map((wait) => `${cluster.name}: waiting ${waitText(wait)}`).join('\n'))
+    if (cluster.secondary !== undefined) tables.push(secondaryText(cluster.name, cluster.secondary))
+    if (cluster.pause != null) tables.push(pauseText(cluster.name, cluster.pause))
+    if (keyProblem !== null) tables.push(`${cluster.name} cannot be decrypted: ${keyProblem}`)
+    const left = remainingText(cluster, nowMs)
+    if (left === 'expired') tables.push(`${cluster.name} has expired, but is protected from deletion`)
+    else if (left !== null) tables.push(`${cluster.name} will be deleted in ${left}`)
+  }
+  const reasons = instances.flatMap(({ name, reason }) => (reason === null ? [] : [`${name}: ${reason}`]))
+  return [...tables, ...(reasons.length > 0 ? [reasons.join('\n')] : [])].join('\n\n')
+}

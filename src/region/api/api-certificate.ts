@@ -1,0 +1,61 @@
+/** The certificate for HTTPS at the API's address: the operator's, or one of the region's own authority. */
+import { createPrivateKey, X509Certificate } from 'node:crypto'
+import { readFileSync } from 'node:fs'
+import { hostname, networkInterfaces } from 'node:os'
+import type { SecureContext } from 'node:tls'
+import type { Authority } from '../../services/certificates/authority.ts'
+import { messageOf, UserError } from '../../system/user-error.ts'
+
+/** A renewed file, a new address and another default authority are used after this time. */
+const RENEWAL_MS = 60_000
+
+function readOwnCertificate(path: string): { readonly key: string; readonly certificate: string } {
+  try {
+    const text = readFileSync(path, 'utf8')
+    if (!new X509Certificate(text).checkPrivateKey(createPrivateKey(text)))
+      throw new Error('the key does not belong to the first certificate')
+    return { key: text, certificate: text }
+  } catch (cause) {
+    throw new UserError(
+      `BOREALIS_API_CERTIFICATE=${path}: it must be a PEM file with certificates and their private key (${messageOf(cause)})`,
+      { cause },
+    )
+  }
+}
+
+function ownNames(): string[] {
+  const addresses = Object.values(networkInterfaces()).flatMap((each) => each ?? [])
+  // Link-local addresses are ambiguous without their interface.
+  return [hostname(), ...addresses.filter(({ scopeid }) => !scopeid).map(({ address }) => address)]
+}
+
+/**
+ * @param hostAddresses returns the addresses of the region's hosts, which all forward connections to this server
+ * @returns a function for the current certificate, which throws `KeyError` while secrets are locked
+ * @throws UserError when `BOREALIS_API_CERTIFICATE` is unusable
+ */
+export function apiCertificate(
+  authority: Authority,
+  hostAddresses: () => readonly string[],
+  path = process.env.BOREALIS_API_CERTIFICATE?.trim() || undefined,
+): () => SecureContext {
+  if (path !== undefined) readOwnCertificate(path)
+  const issue = () => authority.issue(['localhost', ...new Set([...ownNames(), ...hostAddresses()].filter(Boolean))])
+  let kept: { readonly context: SecureContext; readonly untilMs: number } | undefined
+  let issued: { readonly identity: string; readonly certified: ReturnType<typeof issue> } | undefined
+  // Browsers remember an accepted warning by the certificate, so it only changes when it must.
+  const regionCertificate = () => {
+    const identity = JSON.stringify([authority.resolve('default').id, ownNames(), hostAddresses()])
+    if (issued?.identity !== identity || issued.certified.untilMs < Date.now() + 2 * RENEWAL_MS)
+      issued = { identity, certified: issue() }
+    return issued.certified
+  }
+  return () => {
+    if (kept === undefined || performance.now() > kept.untilMs) {
+      const { key, certificate } = path === undefined ? regionCertificate() : readOwnCertificate(path)
+      const context = process.getBuiltinModule('node:tls').createSecureContext({ key, cert: certificate })
+      kept = { context, untilMs: performance.now() + RENEWAL_MS }
+    }
+    return kept.context
+  }
+}

@@ -1,0 +1,114 @@
+/** The commands that a region answers in the same way on a single machine and as the active manager. */
+import { isAbsolute } from 'node:path'
+import { areSecretsLocked } from '../../records/sealing/secret-texts.ts'
+import { meterOf } from '../../services/usage/usage-meter.ts'
+import { UserError } from '../../system/user-error.ts'
+import type { Region } from '../region.ts'
+import { reportLoad } from '../status/load-report.ts'
+import { addAuthority, removeAuthority, useAuthority } from './authority-rotation.ts'
+import type { CommandOrigin, Handlers } from './control-socket.ts'
+import { needsSecrets, queryRecords } from './record-queries.ts'
+import type { RegionCommands } from './region-commands.ts'
+import { buildStatus } from './region-report.ts'
+
+/** @param location a folder or a bucket @throws UserError for a folder of another host, which this process cannot open */
+function checkLocation({ machines: { self } }: Region, location: string, origin: CommandOrigin | undefined): void {
+  if (origin === undefined || origin.machine === self || !isAbsolute(location)) return
+  throw new UserError(
+    `${location} is a folder of ${origin.machine}, but the active manager does this work, on ${self}: use a bucket (s3://), or give the command on ${self}`,
+  )
+}
+
+const loadDsql = () => import('./dsql-handlers.ts')
+
+export function regionHandlers(region: Region, commands: RegionCommands) {
+  return {
+    ...region.pairing.handlers,
+    secretsKey: async () => region.secrets.key(),
+    queryRecords: async ({ query, name }) => {
+      if (needsSecrets(query) && areSecretsLocked(region.store.database))
+        throw new UserError(`the passwords and keys of this region cannot be decrypted: ${region.secrets.problem}`)
+      return queryRecords(region.store, query, name)
+    },
+    status: (_, _say, _client, origin) => buildStatus(region, origin),
+    load: (request) => reportLoad(region.control, request),
+    published: async () => {
+      await region.endpoints.published()
+      return null
+    },
+    branch: async (branch) => {
+      await commands.createBranch(branch)
+      return null
+    },
+    reset: ({ name }) => commands.reset(name),
+    setTtl: async (ttl) => {
+      await commands.setTtl(ttl)
+      return null
+    },
+    openPast: async (point, _, client, origin) => commands.openPast(point, client, origin),
+    backtrack: (request) => commands.backtrack(request),
+    restore: async (restore, _, _client, origin) => {
+      checkLocation(region, restore.store, origin)
+      await commands.restoreFromStore(restore)
+      return null
+    },
+    followStore: async (following, _, _client, origin) => {
+      checkLocation(region, following.store, origin)
+      await commands.followStore(following)
+      return null
+    },
+    promote: (promotion, _, client) => commands.promote(promotion, client),
+    copySnapshot: async ({ name, ...source }, _, _client, origin) => {
+      checkLocation(region, source.store, origin)
+      await region.control.snapshots.copyStored(source, name)
+      return null
+    },
+    checkSnapshot: ({ name }) => region.control.snapshots.check(name),
+    usage: async ({ name }) => {
+      const cluster = region.store.cluster(name)
+      if (cluster === undefined) throw new UserError(`there is no cluster ${name}: see borealis cluster list`)
+      if (cluster.dsql !== undefined) throw new UserError('the use of DSQL clusters is not measured')
+      return meterOf(region.control.accounts.of(cluster.account)).daysOf(cluster.resourceId)
+    },
+    recommendations: async ({ name, analyzes, earlierMs }, say) => {
+      if (analyzes) await region.control.advisor.analyze(name, { earlierMs, say })
+      return region.control.advisor.recommendationsOf(name)
+    },
+    dsqlSnapshot: async (request, say) => (await loadDsql()).createSnapshot(region, request, say),
+    dsqlRestore: async (request) => (await loadDsql()).restoreSnapshot(region, request),
+    dsqlLogs: async (request) => (await loadDsql()).readLogs(region, request),
+    patch: ({ name }) => commands.patch(name),
+    pauseCluster: ({ name }) => region.pauses.pauseNow(name).then(() => null),
+    changeCopies: async (change) => {
+      await region.changeCopies(change.copies)
+      return null
+    },
+    changeFailureDetection: async ({ preset }, say, client) => {
+      await region.failureDetection.change(preset, region.hosts.seen().values(), say, client)
+      return null
+    },
+    changeZoneFaults: async ({ machine, ...request }) =>
+      region.machines.agent(machine).request('changeZoneFaults', request),
+    crashInstance: async ({ name, what }) => {
+      if (region.hosts.seen().get(name)?.phase !== 'running') throw new UserError(`instance ${name} is not running`)
+      return region.hosts.agentOf(name).request('commandInstance', { name, command: { do: 'crash', what } })
+    },
+    addAuthority: ({ keyType }) => addAuthority(region, keyType),
+    useAuthority: ({ id }) => useAuthority(region, id),
+    removeAuthority: async ({ id }) => {
+      await removeAuthority(region, id)
+      return null
+    },
+    permitExport: async (permit, _, _client, origin) => {
+      checkLocation(region, permit.folder, origin)
+      region.control.exports.folders.permit(permit)
+      return null
+    },
+    createAccount: async ({ name }) => region.control.accounts.create(name, Date.now()),
+    deleteAccount: ({ account }) => region.control.accounts.delete(account),
+    replaceNode: async ({ node, isLost }) => {
+      await region.storageNodes.replaceNode(node, isLost)
+      return null
+    },
+  } satisfies Partial<Handlers>
+}

@@ -1,0 +1,100 @@
+/** Decides on logins to databases with tokens of IAM, and logs those that it refuses. */
+import type { LoginDecision } from '../../api/rds-db/login-server.ts'
+import type { DatabaseLogin } from '../../api/rds-db/login-token.ts'
+import { isServerless } from '../../cluster/decisions/pause.ts'
+import { dsqlHosts } from '../../cluster/endpoints/dsql-endpoints.ts'
+import type { RegionControl } from '../../control/region-control.ts'
+import { engineNamed } from '../../engine/engines.ts'
+import { type EndpointNamespace, endpointName } from '../../gateway/endpoint-name.ts'
+import { frontAddress } from '../../gateway/front-end-messages.ts'
+import { type ClusterRecord, type DsqlCluster, isDsql } from '../../records/clusters/cluster-records.ts'
+import type { ControlStore } from '../../records/clusters/control-store.ts'
+import { exportRefusedLogin } from '../../services/logs/log-exports.ts'
+import type { Barrier } from '../../system/barrier.ts'
+import { messageOf } from '../../system/user-error.ts'
+import type { LoginListener } from './login-listener.ts'
+
+export interface IamLoginsOptions {
+  readonly listener: LoginListener
+  readonly control: RegionControl
+  readonly names: EndpointNamespace
+  readonly barrier?: Barrier | undefined
+  readonly say: (line: string) => void
+}
+
+/** Names and addresses for which tokens of a cluster are made. */
+function hostsOf(
+  store: ControlStore,
+  { name, readerAddress, engine }: ClusterRecord,
+  space: EndpointNamespace,
+): Set<string> {
+  const custom = store.endpointsOf(name)
+  const instances = store.instancesOf(name)
+  const { proxy } = engineNamed(engine)
+  return new Set([
+    endpointName('writer', name, space),
+    endpointName('reader', name, space),
+    readerAddress,
+    ...custom.flatMap((each) => [endpointName('custom', each.name, space), each.address]),
+    ...instances.flatMap((each) => [endpointName('instance', each.name, space), each.address]),
+    ...instances.filter(isServerless).map((each) => frontAddress(each.address)),
+    ...(proxy === undefined ? [] : instances.map((each) => proxy.address(each.address))),
+  ])
+}
+
+export class IamLogins {
+  readonly #options: IamLoginsOptions
+
+  constructor(options: IamLoginsOptions) {
+    this.#options = options
+    options.listener.onLogin((login) => this.#check(login))
+  }
+
+  /** Resumes the login server for engines that have continued to run. Call this when the region starts. */
+  resume(): void {
+    this.#resume().catch((error: unknown) => this.#options.say(`logins with IAM are not possible: ${messageOf(error)}`))
+  }
+
+  async #resume(): Promise<void> {
+    const { listener, control } = this.#options
+    const clusters = control.store.clusters().filter(({ settings }) => settings.iamAuthentication)
+    if (clusters.length === 0) return
+    const before = listener.recordedPort()
+    if ((await listener.port()) !== before) for (const { name } of clusters) await control.reconfigureInstances(name)
+  }
+
+  /** @see CheckLogin */
+  async #check(login: DatabaseLogin): Promise<LoginDecision> {
+    const { refusalOfLogin } = await import('../../api/rds-db/login-token.ts')
+    const { control, names } = this.#options
+    const cluster = control.store.clusterById(login.cluster)
+    if (cluster === undefined) return 'there is no such cluster'
+    if (isDsql(cluster)) return this.#checkDsql(cluster, login)
+    const { plane } = control.accounts.of(cluster.account)
+    const reason = await refusalOfLogin(plane, login, hostsOf(control.store, cluster, names), Date.now())
+    if (reason !== undefined) this.#logRefusal(cluster, login.user, reason)
+    // A manager that was replaced does not know which keys were deleted since.
+    await this.#options.barrier?.()
+    return reason
+  }
+
+  /** The processor logs refusals. */
+  async #checkDsql(cluster: DsqlCluster, login: DatabaseLogin): Promise<LoginDecision> {
+    const { decideDsqlLogin } = await import('../../api/dsql/login-token.ts')
+    const { control, names, barrier } = this.#options
+    const hosts = dsqlHosts(cluster, control.store.instancesOf(cluster.name), names)
+    const decision = await decideDsqlLogin(control.accounts, cluster, login, hosts, Date.now())
+    await barrier?.()
+    return decision
+  }
+
+  /** A login is answered all the same when the disk is full. */
+  #logRefusal(cluster: ClusterRecord, user: string, reason: string): void {
+    const { control, say } = this.#options
+    try {
+      exportRefusedLogin(control.accounts.of(cluster.account).logGroups, cluster, { user, reason }, Date.now())
+    } catch (error) {
+      say(`a refused login to ${cluster.name} is not logged: ${messageOf(error)}`)
+    }
+  }
+}

@@ -1,0 +1,115 @@
+/** The commands for DSQL clusters, and their fields in `borealis status --json`. Scripts use those: add fields, but rename none. */
+import type { ClusterWait } from '../../cluster/reconcile/cluster-waits.ts'
+
+export interface DsqlEndpointStatus {
+  /** The host for clients on this machine: the name in DNS where that resolves, otherwise the address. */
+  readonly host: string
+  readonly port: number
+  readonly dnsName: string
+}
+
+export interface DsqlInstanceStatus {
+  readonly name: string
+  readonly state: string
+  /** Why it is recovering or has failed. */
+  readonly reason: string | null
+  readonly zone: string
+  readonly machine: string
+  /** Counts its starts. */
+  readonly run: number
+  /** The process ids of its supervisor, file server and database server. */
+  readonly pid: number | null
+  readonly serverPid: number | null
+  readonly enginePid: number | null
+  /** The process id of the adjudicator for the base, and of the process that serves clients for a processor. */
+  readonly programPid: number | null
+  /** The position in the journal up to which it has applied all transactions. */
+  readonly applied: number | null
+  /** The entries of the journal that it had not applied at its last report, which can be a second old. */
+  readonly lag: number | null
+}
+
+export interface DsqlProcessorStatus extends DsqlInstanceStatus, DsqlEndpointStatus {
+  readonly sessions: number | null
+  /** The bytes that it has written on the local disk. */
+  readonly overlayBytes: number | null
+}
+
+/** The local copy of a journal that is in two regions and a witness. */
+export interface DsqlCopyStatus {
+  /** The region that decides on commits; null while this one knows of none. */
+  readonly leader: string | null
+  readonly term: number | null
+  /** The position of its last entry. */
+  readonly position: number | null
+  /** The number of entries that it keeps. */
+  readonly entries: number | null
+  /** The regions that do not answer this one, if it is the leader. */
+  readonly silent: readonly string[]
+  readonly pid: number | null
+  /** Why its process does not run. */
+  readonly problem: string | null
+}
+
+export interface DsqlMultiRegionStatus {
+  readonly witnessRegion: string
+  /** The ARN of the cluster in the other region; null until a request names it. */
+  readonly peer: string | null
+  /** The condition that the setup or the deletion waits for. */
+  readonly waitingFor: string | null
+  /** null during the setup. */
+  readonly copy: DsqlCopyStatus | null
+}
+
+export interface DsqlWitnessStatus {
+  readonly peers: readonly { readonly region: string; readonly identifier: string }[]
+  readonly volume: string
+  readonly copy: DsqlCopyStatus
+}
+
+export interface DsqlClusterStatus {
+  readonly identifier: string
+  readonly arn: string
+  /** The status in AWS's API: `ACTIVE`. */
+  readonly status: string
+  readonly endpoint: DsqlEndpointStatus
+  /** `position`: that of its last entry. */
+  readonly journal: { readonly volume: string; readonly position: number | null }
+  /** null at the end of a deletion. */
+  readonly base: (DsqlInstanceStatus & { readonly volume: string; readonly bytesUsed: number | null }) | null
+  readonly processors: readonly DsqlProcessorStatus[]
+  readonly kmsKey: string
+  /** Why it cannot be decrypted; null when it can. */
+  readonly keyProblem: string | null
+  /** Why it refuses commits; null unless a base cannot apply the journal. */
+  readonly failure: string | null
+  /** The number of commits that its restore could not replay, and has stored as SQL. */
+  readonly unappliedCommits: number
+  readonly waiting: readonly ClusterWait[]
+  /** null for a cluster in one region. */
+  readonly multiRegion: DsqlMultiRegionStatus | null
+}
+
+/** The commands of the control socket for DSQL clusters (`dsql-handlers.ts`). */
+export interface DsqlCommandTypes {
+  /** Answers when the snapshot is being created. It has all earlier commits, or with `isAsIs` a warning says that it may not. */
+  dsqlSnapshot: {
+    argument: { readonly identifier: string; readonly name: string; readonly isAsIs?: boolean }
+    result: null
+  }
+  /** Answers with the identifier of the new cluster, which is being created. */
+  dsqlRestore: {
+    argument: {
+      readonly snapshot: string
+      readonly processors: number
+      readonly tags: Readonly<Record<string, string>>
+      readonly kmsKey: string | null
+      readonly deletionProtection: boolean
+    }
+    result: string
+  }
+  dsqlLogs: {
+    argument: { readonly identifier: string }
+    result: readonly { readonly instance: string; readonly text: string }[]
+  }
+}

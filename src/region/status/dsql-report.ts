@@ -1,0 +1,122 @@
+/** Describes DSQL clusters for `borealis status`. */
+import { dsqlEndpoints, processorsOf } from '../../cluster/endpoints/dsql-endpoints.ts'
+import { dsqlStatus } from '../../control/dsql/dsql-status.ts'
+import { connectableHost } from '../../gateway/endpoint.ts'
+import type { EndpointNamespace } from '../../gateway/endpoint-name.ts'
+import type { HostDescription } from '../../host/interface/client-operations.ts'
+import { volumeName } from '../../protocol/lsn.ts'
+import { ownerOf } from '../../records/accounts/owner.ts'
+import {
+  type ClusterRecord,
+  type DsqlCluster,
+  type InstanceRecord,
+  isDsql,
+} from '../../records/clusters/cluster-records.ts'
+import { dsqlArnOf } from '../../records/clusters/dsql-records.ts'
+import type {
+  DsqlClusterStatus,
+  DsqlCopyStatus,
+  DsqlEndpointStatus,
+  DsqlInstanceStatus,
+  DsqlMultiRegionStatus,
+  DsqlWitnessStatus,
+} from '../messages/dsql-messages.ts'
+import { instanceOf, type ReportSources } from './cluster-report.ts'
+
+type Sources = ReportSources & { readonly names: { readonly namespace: EndpointNamespace } }
+
+function copyOf({ control }: Sources, cluster: ClusterRecord): DsqlCopyStatus {
+  const report = control.dsqlPeering.loaded?.copies.reportOf(cluster)
+  const { leader = null, term = null, trimmed = 0, end = null, silent = [], pid = null, problem = null } = report ?? {}
+  const entries = end === null ? null : end - trimmed
+  return { leader, term, position: end, entries, silent, pid, problem: cluster.keyProblem?.reason ?? problem }
+}
+
+function multiRegionOf(region: Sources, cluster: DsqlCluster): DsqlMultiRegionStatus | null {
+  if (cluster.dsql.multiRegion === undefined) return null
+  const { witnessRegion, peer, isPeered } = cluster.dsql.multiRegion
+  const waitingFor = region.control.dsqlPeering.loaded?.waitOf(cluster) ?? null
+  return { witnessRegion, peer: peer?.arn ?? null, waitingFor, copy: isPeered ? copyOf(region, cluster) : null }
+}
+
+export const dsqlWitnessesOf = (region: Sources): DsqlWitnessStatus[] =>
+  region.store.clusters().flatMap((each) => {
+    const peers = each.witnessOf?.peers
+    return peers === undefined ? [] : [{ peers, volume: volumeName(each.volume), copy: copyOf(region, each) }]
+  })
+
+function describe(region: Sources, cluster: DsqlCluster, resolved: HostDescription['resolved']): DsqlClusterStatus {
+  const { store, control, hosts, names } = region
+  const instances = store.instancesOf(cluster.name)
+  const reportOf = ({ name }: InstanceRecord) => {
+    const seen = hosts.seen().get(name)
+    return seen?.phase === 'running' ? seen.report : null
+  }
+  // The instances report at different times.
+  const positions = instances.flatMap((each) => {
+    const { applied = null, journalEnd = null } = reportOf(each)?.dsql ?? {}
+    return [applied, journalEnd].filter((position) => position !== null)
+  })
+  const endpoints = dsqlEndpoints(cluster, instances, control.observer.observe(), names.namespace)
+  const endpointOf = (name: string): DsqlEndpointStatus => {
+    const endpoint = endpoints.find((each) => each.name === name)!
+    return {
+      host: connectableHost(endpoint, resolved[endpoint.dnsName]),
+      port: endpoint.port,
+      dnsName: endpoint.dnsName,
+    }
+  }
+  const instanceStatus = (instance: InstanceRecord): DsqlInstanceStatus => {
+    const { name, state, reason, zone, machine, run, pid, serverPid, enginePid } = instanceOf(region, cluster, instance)
+    const { pid: programPid = null, applied = null, problem } = reportOf(instance)?.dsql ?? {}
+    const lag = applied === null ? null : Math.max(...positions) - applied
+    return {
+      name,
+      state,
+      reason: reason ?? problem ?? null,
+      zone,
+      machine,
+      run,
+      pid,
+      serverPid,
+      enginePid,
+      programPid,
+      applied,
+      lag,
+    }
+  }
+  const base = instances.find(({ name }) => name === cluster.writer)
+  const { health, unapplied } = (base && reportOf(base)?.dsql) ?? {}
+  return {
+    identifier: cluster.name,
+    arn: dsqlArnOf(ownerOf(control, store.database, cluster), cluster.name),
+    status: dsqlStatus(cluster, instances),
+    endpoint: endpointOf(cluster.name),
+    journal: {
+      volume: volumeName(cluster.dsql.journal),
+      position: positions.length === 0 ? null : Math.max(...positions),
+    },
+    base:
+      base === undefined
+        ? null
+        : { ...instanceStatus(base), volume: volumeName(cluster.volume), bytesUsed: reportOf(base)?.bytesUsed ?? null },
+    processors: processorsOf(cluster, instances).map((each) => ({
+      ...{ ...instanceStatus(each), ...endpointOf(each.name) },
+      sessions: reportOf(each)?.connections ?? null,
+      overlayBytes: reportOf(each)?.overlayBytes ?? null,
+    })),
+    kmsKey: cluster.storageKey.kmsKey,
+    keyProblem: cluster.keyProblem?.reason ?? null,
+    failure: health?.is === 'failed' ? health.reason : (cluster.dsql.failure ?? null),
+    unappliedCommits: cluster.dsql.unapplied ?? unapplied ?? 0,
+    waiting: control.loops.waits(cluster.name),
+    multiRegion: multiRegionOf(region, cluster),
+  }
+}
+
+/** @param resolved the addresses that names have on the client's host */
+export const dsqlClustersOf = (region: Sources, resolved: HostDescription['resolved'] = {}): DsqlClusterStatus[] =>
+  region.store
+    .clusters()
+    .filter(isDsql)
+    .map((cluster) => describe(region, cluster, resolved))

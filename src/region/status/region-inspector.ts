@@ -1,0 +1,150 @@
+/** Answers the console's questions about clusters, from the same sources as `borealis status`. It keeps no cluster awake. */
+import { spaceAdvice } from '../../cluster/decisions/storage-space.ts'
+import type {
+  Branch,
+  ChangedTable,
+  ClusterTopology,
+  PauseState,
+  VolumeTopology,
+} from '../../console/protocol/borealis-api.ts'
+import type { ClusterInspector } from '../../console/service/cluster-inspector.ts'
+import { copyStates } from '../../console/service/copy-states.ts'
+import { sourceOf } from '../../control/branches.ts'
+import type { Home } from '../../host/home/home.ts'
+import type { Machines } from '../../host/machines.ts'
+import { volumeName } from '../../protocol/lsn.ts'
+import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
+import { gather } from '../../volume/nodes/gather.ts'
+import type { Fleet } from '../../volume/tcp-fleet.ts'
+import { TableComparisons } from '../history/table-comparisons.ts'
+import type { PauseStatus, RegionPauses } from '../pausing/region-pauses.ts'
+import type { RegionStorage } from '../storage/region-storage.ts'
+import { clusterOf, instanceOf, type ReportSources } from './cluster-report.ts'
+
+/** A node that needs longer counts as missing, so that a frozen one does not delay the drawing. */
+const ANSWER_MS_MAX = 1500
+
+const seconds = (ms: number | undefined): number | undefined => (ms === undefined ? undefined : ms / 1000)
+
+const pauseState = ({ state, secondsUntilAutoPause, idleSeconds, keptAwakeBy }: PauseStatus): PauseState => ({
+  State: state,
+  SecondsUntilAutoPause: secondsUntilAutoPause,
+  IdleSeconds: idleSeconds ?? undefined,
+  KeptAwakeBy: keptAwakeBy,
+})
+
+interface InspectedRegion extends ReportSources {
+  readonly home: Home
+  readonly machines: Machines
+  readonly fleet: Fleet
+  readonly storageNodes: RegionStorage
+  readonly pauses: RegionPauses
+  /** The folder with the data of all databases; undefined: it is in volumes. */
+  readonly databases: string | undefined
+}
+
+export class RegionInspector implements ClusterInspector {
+  readonly #region: InspectedRegion
+  readonly #comparisons: TableComparisons
+
+  constructor(region: InspectedRegion, stopped: AbortSignal) {
+    this.#region = region
+    this.#comparisons = new TableComparisons(region.home, stopped)
+  }
+
+  async topology(name: string, mayShowHosts: boolean): Promise<ClusterTopology> {
+    const region = this.#region
+    const { control, machines, storage, storageNodes, store } = region
+    const cluster = store.cluster(name)
+    if (cluster === undefined) throw new TypeError(`there is no cluster ${name}`)
+    const showsHosts = mayShowHosts && machines.list().length > 1
+    const { volume, waiting, keyProblem, backup } = clusterOf(region, cluster)
+    const instances = store.instancesOf(name).map((each) => instanceOf(region, cluster, each))
+    const { space } = storage.report
+    const ofRegion = mayShowHosts ? [storageNodes.lossWarning, space && spaceAdvice(space)] : []
+    const ofCapacity = instances.map(({ name: own, capacity }) => capacity?.problem && `${own}: ${capacity.problem}`)
+    const [copies, pause] = await Promise.all([
+      region.databases === undefined ? this.#copies(cluster, showsHosts) : undefined,
+      region.pauses.statusOf(cluster),
+    ])
+    return {
+      AvailabilityZones: control.zones,
+      Instances: instances.map((each) => ({
+        DBInstanceIdentifier: each.name,
+        Role: each.role,
+        AvailabilityZone: this.#zoneName(each.zone),
+        Host: showsHosts ? each.machine : undefined,
+        State: each.state,
+        Reason: each.reason ?? undefined,
+        LagMs: each.role === 'reader' ? (each.lagMs ?? undefined) : undefined,
+        Connections: each.connections ?? undefined,
+        Capacity: each.capacity?.acu ?? undefined,
+      })),
+      Volume: copies && { ...copies, UsedBytes: volume.bytesUsed ?? undefined },
+      Pause: pause === null ? undefined : pauseState(pause),
+      Waits: waiting.map((wait) => ({ For: wait.for, WaitedMs: wait.waitedMs, Problem: wait.problem ?? undefined })),
+      Warnings: [keyProblem, backup?.problem, ...ofCapacity, ...ofRegion].filter((text) => typeof text === 'string'),
+    }
+  }
+
+  /** Returns the API's name of a zone: `local-1a` for `a`. */
+  #zoneName(zone: string): string {
+    const { region } = this.#region.control
+    return zone.startsWith(region) ? zone : region + zone
+  }
+
+  async #copies({ volume }: ClusterRecord, showsHosts: boolean): Promise<VolumeTopology> {
+    const { fleet, storageNodes } = this.#region
+    const groups = (await fleet.membership.listGroups()).flatMap((each) => (each.volume === volume ? each.config : []))
+    const addresses = new Set(groups.flatMap(({ members }) => members.map(({ address }) => address)))
+    const { client } = fleet.dependencies
+    const { answers } = await gather(
+      [...addresses],
+      async (address) => (await client.call(address, 'head', { volume }, ANSWER_MS_MAX)).value.segments,
+      () => false,
+    )
+    const { copies, hasWriteQuorum } = copyStates(groups, answers)
+    const hosts = new Map(showsHosts ? storageNodes.zones.status().map(({ id, machine }) => [id, machine]) : [])
+    return {
+      Id: volumeName(volume),
+      CopiesWanted: storageNodes.copies,
+      HasWriteQuorum: hasWriteQuorum,
+      Copies: copies.map(({ node, zone, kind, state, lagBytes }) => ({
+        Node: node,
+        AvailabilityZone: this.#zoneName(zone),
+        Host: hosts.get(node),
+        Kind: kind,
+        State: state,
+        LagBytes: lagBytes,
+      })),
+    }
+  }
+
+  branches(names: readonly string[]): readonly Branch[] {
+    const { store, storage } = this.#region
+    const clusters = names.flatMap((name) => store.cluster(name) ?? [])
+    return clusters.flatMap((cluster) => {
+      const { name, branchOf, createdMs, expiresMs } = cluster
+      if (branchOf === null) return []
+      const source = sourceOf(cluster, clusters)
+      return {
+        DBClusterIdentifier: name,
+        SourceDBClusterIdentifier: source?.name ?? branchOf.cluster,
+        SourceExists: source !== undefined,
+        SourceTime: seconds(branchOf.timeMs),
+        CreateTime: createdMs / 1000,
+        ExpireTime: seconds(expiresMs),
+        OwnBytes: storage.ownBytes(cluster) ?? undefined,
+      }
+    })
+  }
+
+  async changedTables(cluster: string, fromMs: number, toMs: number | undefined): Promise<readonly ChangedTable[]> {
+    return (await this.#comparisons.compare(cluster, fromMs, toMs)).map((each) => ({
+      Database: each.database,
+      Table: each.table ?? undefined,
+      Change: each.change,
+      WrittenBytes: each.writtenBytes,
+    }))
+  }
+}
