@@ -8,10 +8,10 @@
  */
 import { connect, createServer, type Socket } from 'node:net'
 import { createInterface } from 'node:readline'
+import { connectLocally } from '../../src/ipc/local-stream.ts'
+import { defaultSockets, formatAddress, listenAs, parseAddress, socketOf } from '../../src/ipc/socket.ts'
 import { libc as fuseLibc, NativeBytes } from '../../src/system/libc.ts'
-import { connectLocally } from '../../src/system/local-stream.ts'
 import { ReadableWatch } from '../../src/system/readable-watch.ts'
-import { defaultSockets, formatAddress, listenAs, parseAddress, socketOf } from '../../src/system/socket.ts'
 
 const ffi = process.getBuiltinModule('node:ffi')
 const libc = ffi.dlopen('libc.so.6', {

@@ -4,10 +4,10 @@
  */
 import { createServer } from 'node:net'
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads'
+import { defaultSockets, formatAddress, listenAs } from '../../src/ipc/socket.ts'
 import { FrameDecoder, partsBytes, preamble, writeFrame } from '../../src/protocol/framing.ts'
 import { nodeId } from '../../src/protocol/lsn.ts'
 import { RealDisk } from '../../src/storage/disk/real-disk.ts'
-import { defaultSockets, formatAddress, listenAs } from '../../src/system/socket.ts'
 import { createStorageNode } from '../../test/support/storage/echo-node.ts'
 
 async function host(args: readonly string[]): Promise<void> {

@@ -1,6 +1,8 @@
 /** HTTP and HTTPS on one port: the first byte of a connection tells them apart. */
+
 import type { Socket } from 'node:net'
 import type { SecureContext } from 'node:tls'
+import { acceptTls } from '../ipc/tls.ts'
 
 /** The type of the first record of a TLS client. No method of HTTP begins with this byte. */
 const HANDSHAKE = 0x16
@@ -24,7 +26,6 @@ export function detectTls(
     }
     const context = secureContext()
     if (context === undefined) return abandon()
-    const { TLSSocket } = process.getBuiltinModule('node:tls')
-    onConnection(new TLSSocket(socket, { isServer: true, secureContext: context }))
+    onConnection(acceptTls(socket, context))
   })
 }

@@ -1,26 +1,10 @@
 /** A connection that a front end has accepted. What the client sends is kept until a server takes over. */
-import { connect, type Socket } from 'node:net'
-import { connectFor } from '../system/client-address.ts'
-import { relay, SOCKET_OPTIONS } from './relay.ts'
-import type { SocketAddress } from './socket-address.ts'
+import type { Socket } from 'node:net'
+import { DEFAULT_SOURCE } from '../ipc/dial.ts'
+import { spliceTcp } from '../ipc/splice.ts'
 
 /** Clients wait for an answer long before they have sent this much. The largest are logins with tokens of IAM. */
 const KEPT_BYTES_MAX = 1 << 18
-/** The kernel chooses this source for all loopback addresses, and then has more ports to choose from. */
-export const DEFAULT_SOURCE = '127.0.0.1'
-
-/** Connects so that the server sees the address that the front end has seen. @returns undefined if that fails */
-export function connectFrom(source: string, { address: host, port }: SocketAddress): Promise<Socket | undefined> {
-  const socket = source.startsWith('127.')
-    ? connect({ ...SOCKET_OPTIONS, host, port, ...(source !== DEFAULT_SOURCE && { localAddress: source }) })
-    : connectFor(source, host, port)
-  // Errors reach the client by the way its own connection ends.
-  socket.on('error', () => {})
-  return new Promise((resolve) => {
-    socket.once('connect', () => resolve(socket))
-    socket.once('close', () => resolve(undefined))
-  })
-}
 
 export class AcceptedClient {
   readonly socket: Socket
@@ -90,7 +74,7 @@ export class AcceptedClient {
   relayTo(server: Socket, first: Buffer): void {
     this.#stopReading()
     if (first.length > 0) server.write(first)
-    relay(this.socket, server)
+    spliceTcp(this.socket, server)
   }
 
   /** Returns the socket as if nothing had been read from it. */

@@ -1,13 +1,13 @@
 /** One endpoint of the load balancer: accepts connections and passes each to a member. */
-import { connect, type Socket } from 'node:net'
-import { connectFor, isLocalClient } from '../system/client-address.ts'
+import type { Socket } from 'node:net'
+import { dial, isLocalClient, whenConnected } from '../ipc/dial.ts'
+import { Listener } from '../ipc/listener.ts'
+import { spliceTcp } from '../ipc/splice.ts'
 import { writeLogLine } from '../system/log-line.ts'
 import { type Admission, admits, RefusalLog } from './admission.ts'
 import { isCancelRequest, sendCancelRequest } from './cancel-request.ts'
 import type { BalancedEndpointReport, BalancedEndpointSettings } from './gateway-command.ts'
-import { Listener } from './listener.ts'
 import { type Candidate, chooseMember } from './member-choice.ts'
-import { relay, SOCKET_OPTIONS } from './relay.ts'
 import { isSameAddress, type SocketAddress } from './socket-address.ts'
 
 /** The kernel accepts connections for a live engine in less than a millisecond, even when the engine itself is busy. */
@@ -31,22 +31,14 @@ class Member implements Candidate {
 
   /** @param client its address, which the member sees @returns undefined when it does not accept the connection */
   async connect(client: string): Promise<Socket | undefined> {
-    const { address, port } = this.address
-    const socket = isLocalClient(client)
-      ? connect({ ...SOCKET_OPTIONS, host: address, port })
-      : connectFor(client, address, port)
+    const socket = dial(this.address, isLocalClient(client) ? undefined : client)
     this.sockets.add(socket)
     socket.once('close', () => this.sockets.delete(socket))
-    // Errors reach the client by the way its own connection ends.
-    socket.on('error', () => {})
     const timeout = setTimeout(() => socket.destroy(), CONNECT_MS_MAX)
-    const isConnected = await new Promise<boolean>((resolve) => {
-      socket.once('connect', () => resolve(true))
-      socket.once('close', () => resolve(false))
-    })
+    const connected = await whenConnected(socket)
     clearTimeout(timeout)
-    if (!isConnected) this.failedMs = performance.now()
-    return isConnected ? socket : undefined
+    if (connected === undefined) this.failedMs = performance.now()
+    return connected
   }
 }
 
@@ -66,7 +58,7 @@ export class BalancedEndpoint {
   constructor({ name, listen, members, admission }: BalancedEndpointSettings, onChange: () => void) {
     this.name = name
     this.admission = admission
-    this.#listener = new Listener(listen, (client) => void this.#serve(client), onChange)
+    this.#listener = new Listener(listen, (client) => void this.#serve(client), { onChange })
     this.setMembers(members)
   }
 
@@ -109,7 +101,7 @@ export class BalancedEndpoint {
         break
       }
       client.once('data', (firstBytes: Buffer) => this.#forwardCancelRequest(firstBytes, member))
-      relay(client, socket)
+      spliceTcp(client, socket)
       return
     }
     this.#refused++

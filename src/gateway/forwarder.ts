@@ -1,12 +1,14 @@
 /** Listens on one address and forwards each connection to the server that has the data at that moment. */
+
 import { once } from 'node:events'
-import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net'
-import { connectFor, isLocalClient } from '../system/client-address.ts'
-import { relay, SOCKET_OPTIONS } from './relay.ts'
+import { type AddressInfo, createServer, type Server, type Socket } from 'node:net'
+import { dial, isLocalClient } from '../ipc/dial.ts'
+import { spliceTcp } from '../ipc/splice.ts'
+import { SOCKET_OPTIONS } from '../ipc/tcp-options.ts'
 import type { SocketAddress } from './socket-address.ts'
 
 export interface ForwarderOptions {
-  /** Whether servers see that a client is on another machine (`client-address.ts`). Otherwise all clients look local. */
+  /** Whether servers see that a client is on another machine (`ipc/dial.ts`). Otherwise all clients look local. */
   readonly showsClients?: boolean
 }
 
@@ -45,14 +47,11 @@ export class Forwarder {
       client.resetAndDestroy()
       return
     }
-    const server =
-      this.#showsClients && !isLocalClient(address)
-        ? connectFor(address, target.address, target.port)
-        : connect({ ...SOCKET_OPTIONS, host: target.address, port: target.port })
+    const server = dial(target, this.#showsClients && !isLocalClient(address) ? address : undefined)
     this.#track(server)
     client.once('close', () => server.destroy())
     server.once('close', () => client.destroySoon())
-    server.once('connect', () => relay(client, server))
+    server.once('connect', () => spliceTcp(client, server))
   }
 
   /** Ends all connections. New ones are accepted. */

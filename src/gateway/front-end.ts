@@ -4,14 +4,16 @@
  *
  * Only a connection that sends something counts as a client. The checks of load balancers send nothing.
  */
+
 import { randomUUID } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { createSecureContext } from 'node:tls'
 import type { PauseSupport, ServerGreeting } from '../engine/interface/pause-support.ts'
-import { AcceptedClient, connectFrom, DEFAULT_SOURCE } from './accepted-client.ts'
+import { DEFAULT_SOURCE, dial, whenConnected } from '../ipc/dial.ts'
+import { Listener } from '../ipc/listener.ts'
+import { AcceptedClient } from './accepted-client.ts'
 import { isCancelRequest } from './cancel-request.ts'
 import { type FrontEndReport, type FrontEndSettings, RESUME_MS_MAX } from './front-end-messages.ts'
-import { Listener } from './listener.ts'
 import { connectAndGreet, type GreetedServer, openPromisedSessions } from './promised-sessions.ts'
 
 const LIMITS = {
@@ -48,7 +50,7 @@ export class FrontEnd {
     this.#protocol = protocol
     this.#onChange = onChange
     this.#limits = limits
-    this.#listener = new Listener(settings.listen, (socket) => this.#accept(socket), onChange)
+    this.#listener = new Listener(settings.listen, (socket) => this.#accept(socket), { onChange })
     this.configure(settings)
   }
 
@@ -144,7 +146,7 @@ export class FrontEnd {
 
   async #pass(client: AcceptedClient): Promise<void> {
     client.stage = 'passed'
-    const server = await connectFrom(client.address, this.#settings.target)
+    const server = await whenConnected(dial(this.#settings.target, client.address))
     if (server === undefined) this.#refuse(client, NOT_AVAILABLE)
     else if (client.socket.destroyed || client.stage !== 'passed') server.destroy()
     else client.relayTo(server, client.received)

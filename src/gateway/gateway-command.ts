@@ -1,4 +1,5 @@
 /** The messages of the gateway process: lines of JSON on its control socket. */
+import type { ListenerState } from '../ipc/listener.ts'
 import { fields, list, oneOf, record, text } from '../system/text/json-fields.ts'
 import { type Admission, parseAdmission } from './admission.ts'
 import { type FrontEndReport, type FrontEndSettings, parseFrontEnd } from './front-end-messages.ts'
@@ -20,9 +21,6 @@ export type GatewayCommand =
   /** Replaces all front ends. */
   | { readonly do: 'front-ends'; readonly frontEnds: readonly FrontEndSettings[] }
   | { readonly do: 'stop' }
-
-/** `failed`: the address is in use or not available; it tries again. */
-export type ListenerState = 'opening' | 'listening' | 'failed'
 
 export interface BalancedEndpointReport {
   readonly name: string

@@ -9,7 +9,7 @@
  * that it failed, for a reason on stderr; status 2, wrong usage.
  */
 import { parseArgs } from 'node:util'
-import { type ControlServer, serveControl } from '../system/control-socket.ts'
+import { type ControlServer, serveControl } from '../ipc/control-socket.ts'
 import { writeLogLine } from '../system/log-line.ts'
 import { messageOf } from '../system/user-error.ts'
 import { Balancer } from './balancer.ts'

@@ -2,9 +2,11 @@
  * Gives clients that were greeted for a paused server the session ids that they were told, by which they cancel their statements.
  * A server numbers its connections one after the other, so connections are opened and closed until it reaches each id.
  */
+
 import type { Socket } from 'node:net'
 import type { ServerGreeting } from '../engine/interface/pause-support.ts'
-import { type AcceptedClient, connectFrom } from './accepted-client.ts'
+import { dial, whenConnected } from '../ipc/dial.ts'
+import type { AcceptedClient } from './accepted-client.ts'
 import type { SocketAddress } from './socket-address.ts'
 
 /** A server greets within milliseconds. */
@@ -22,7 +24,7 @@ export async function connectAndGreet(
   source: string,
   target: SocketAddress,
 ): Promise<GreetedServer | undefined> {
-  const socket = await connectFrom(source, target)
+  const socket = await whenConnected(dial(target, source))
   if (socket === undefined) return undefined
   const late = setTimeout(() => socket.destroy(), GREETING_MS_MAX)
   try {

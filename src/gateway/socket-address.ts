@@ -1,12 +1,8 @@
 import { isIPv4, isIPv6 } from 'node:net'
-
+import type { TcpAddress } from '../ipc/tcp-options.ts'
 import { fields, integer, text } from '../system/text/json-fields.ts'
 
-export interface SocketAddress {
-  /** IPv4 or IPv6. */
-  readonly address: string
-  readonly port: number
-}
+export type SocketAddress = TcpAddress
 
 export const formatSocketAddress = ({ address, port }: SocketAddress): string =>
   `${address.includes(':') ? `[${address}]` : address}:${port}`

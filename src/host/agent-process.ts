@@ -5,7 +5,8 @@
 
 import { readFileSync, readlinkSync, rmSync } from 'node:fs'
 import { hostTimeouts } from '../instance/failure-detection/host-stage.ts'
-import { connectLocally } from '../system/local-stream.ts'
+import { connectLocally } from '../ipc/local-stream.ts'
+import { SupervisedProcess } from '../ipc/supervised-process.ts'
 import { endAll, type ProcessIdentity } from '../system/process/process-identity.ts'
 import { signal } from '../system/process/processes.ts'
 import { HEARTBEAT_MS, onHeartbeat } from '../system/time/heartbeat.ts'
@@ -16,7 +17,6 @@ import type { LocalAgentOptions } from './local-agent.ts'
 import { AGENT_STOP_MS_MAX, findAgent } from './processes/find-agent.ts'
 import { endLeftovers } from './processes/leftovers.ts'
 import { ProcessList } from './processes/process-list.ts'
-import { SupervisedProcess } from './processes/supervised-process.ts'
 import { RemoteAgent } from './remote/remote-agent.ts'
 
 export interface AgentProcessOptions extends LocalAgentOptions {
@@ -55,7 +55,6 @@ export class AgentProcess {
   readonly #process: SupervisedProcess
   readonly #stopWatching: () => void
   #hasAnswered = false
-  #quietMs = 0
 
   /** Starts or adopts the agent. The caller holds the lock of the home. */
   constructor({ home, mounting, databases, memoryMib, nodeSettings, say }: AgentProcessOptions) {
@@ -79,22 +78,17 @@ export class AgentProcess {
     let failures = 0
     this.#process = new SupervisedProcess({
       findRunning: () => this.#findSuitable(command),
-      onAdopted: () => {},
       command: () => command,
       input: () => JSON.stringify({ isRestart: this.#hasAnswered } satisfies AgentInput),
       log,
-      onLine: () => {},
       onStart: (pid) => {
         list.add('agent', NAME, pid, [])
-        this.#quietMs = 0
         launched.resolve()
       },
-      onEnd: () => {},
       onFailure: (reason) => {
         say(`agent: ${reason}; it is being restarted`)
         if (++failures >= FIRST_STARTS_MAX) ready.reject(new UserError(`the agent does not start: see ${log}`))
       },
-      onState: () => {},
     })
     this.#process.start()
     this.agent = new RemoteAgent({
@@ -120,15 +114,11 @@ export class AgentProcess {
     return undefined
   }
 
-  /** Counts heartbeats, so that the time in which this process did not run counts as one. */
   #killIfHung(): void {
-    const { state, pid } = this.#process
-    this.#quietMs = this.agent.isQuiet && pid !== undefined ? this.#quietMs + HEARTBEAT_MS : 0
+    if (!this.agent.isQuiet) return void this.#process.heard()
     const { serviceHungMs, startHungMs } = hostTimeouts(this.#home.root)
-    if (this.#quietMs <= (state === 'running' ? serviceHungMs : startHungMs)) return
-    this.#say(`agent: no answer for ${this.#quietMs / 1000} s; it is being killed`)
-    this.#quietMs = 0
-    this.#process.signal('SIGKILL')
+    const quietMs = this.#process.killIfHung(HEARTBEAT_MS, serviceHungMs, startHungMs)
+    if (quietMs !== undefined) this.#say(`agent: no answer for ${quietMs / 1000} s; it is being killed`)
   }
 
   /** Passes Ctrl-C on to the programs that install an engine, for which a stop would wait. They are in the agent's process group. */

@@ -7,7 +7,7 @@ import { createInterface } from 'node:readline'
 import type { Readable, Writable } from 'node:stream'
 import type { ExportedTable, ExportReport, ExportRequest, ExportResult } from '../export/export-messages.ts'
 import { runFolder } from '../instance/resources/instance-folder.ts'
-import { openLog } from '../system/process/process-log.ts'
+import { openLog } from '../ipc/child.ts'
 import { type Home, instanceFolder, logFile } from './home/home.ts'
 
 const PROGRAM = join(import.meta.dirname, '..', 'export', 'export-main.ts')

@@ -4,9 +4,9 @@ import { join } from 'node:path'
 import type { FrontEndReport, FrontEndSettings } from '../gateway/front-end-messages.ts'
 import type { BalancedEndpointSettings, GatewayReport } from '../gateway/gateway-command.ts'
 import { hostTimeouts } from '../instance/failure-detection/host-stage.ts'
+import { SupervisedProcess } from '../ipc/supervised-process.ts'
 import { isAlive } from '../system/process/process-identity.ts'
 import { gatewaySocket, type Home, logFile } from './home/home.ts'
-import { Daemon } from './processes/daemon.ts'
 import type { ListedProcess, ProcessList } from './processes/process-list.ts'
 import { findListener } from './processes/unlisted-process.ts'
 
@@ -48,23 +48,36 @@ interface Problem {
 export class GatewayProcess {
   readonly #options: GatewayProcessOptions
   readonly #limits: () => ReturnType<typeof limitsOf>
+  readonly #process: SupervisedProcess
   #state: 'started' | 'stopping' | 'stopped' = 'stopped'
   #stopping: Promise<void> = Promise.resolve()
-  #restarting: NodeJS.Timeout | undefined
-  #starting: Promise<void> = Promise.resolve()
-  #daemon: Daemon | undefined
   #endpoints: readonly BalancedEndpointSettings[] = []
   #frontEnds: readonly FrontEndSettings[] = []
   #hadFrontEnds = false
   readonly #problems = new Map<string, Problem>()
-  #reportedAtMs = 0
-  #hasReported = false
   #checkedMs = 0
   #timer: NodeJS.Timeout | undefined
 
   constructor(options: GatewayProcessOptions, limits = () => limitsOf(options.home)) {
     this.#options = options
     this.#limits = limits
+    const { home, list, remaining, say } = options
+    const socket = gatewaySocket(home)
+    this.#process = new SupervisedProcess({
+      // A process that is not listed was started by an agent that was killed before it had listed it.
+      findRunning: async () =>
+        remaining.find((each) => each.kind === 'gateway' && isAlive(each)) ?? (await findListener(socket)),
+      command: () => [process.execPath, PROGRAM, '--control', socket],
+      log: logFile(home, NAME),
+      channel: { socket, onMessage: (message) => this.#onReport(message as GatewayReport) },
+      restartPauseMs: RESTART_PAUSE_MS,
+      onStart: (pid) => {
+        list.add('gateway', NAME, pid, [])
+        this.#process.send({ do: 'endpoints', endpoints: this.#endpoints })
+        if (this.#frontEnds.length > 0) this.setFrontEnds(this.#frontEnds)
+      },
+      onFailure: (reason) => say(`gateway: ${reason}; it is being restarted`),
+    })
   }
 
   /** Starts or adopts the process unless it runs. @throws Error when it cannot be started */
@@ -73,44 +86,23 @@ export class GatewayProcess {
     this.#endpoints = endpoints
     if (this.#state === 'stopped') {
       this.#state = 'started'
-      this.#starting = this.#start(this.#options.remaining)
-    } else this.#daemon?.send({ do: 'endpoints', endpoints })
+      this.#process.start()
+      this.#timer = setInterval(() => this.#killIfHung(), this.#limits().checkMs).unref()
+    } else this.#process.send({ do: 'endpoints', endpoints })
     this.#options.onEndpoints?.(endpoints)
-    return this.#starting
+    return this.#process.launched
   }
 
   /** A gateway that does not run gets them when it starts. */
   setFrontEnds(frontEnds: readonly FrontEndSettings[]): void {
     this.#frontEnds = frontEnds
-    this.#daemon?.send({ do: 'front-ends', frontEnds })
-  }
-
-  async #start(remaining: readonly ListedProcess[]): Promise<void> {
-    const { home, list } = this.#options
-    const socket = gatewaySocket(home)
-    // A process that is not listed was started by an agent that was killed before it had listed it.
-    const running = remaining.find((each) => each.kind === 'gateway' && isAlive(each)) ?? (await findListener(socket))
-    const connection = {
-      socket,
-      onMessage: (message: unknown) => this.#onReport(message as GatewayReport),
-      onGone: (reason: string) => this.#onEnd(reason),
-    }
-    this.#daemon =
-      running === undefined
-        ? await Daemon.start([process.execPath, PROGRAM, '--control', socket], logFile(home, NAME), connection)
-        : Daemon.adopt(running, connection)
-    this.#reportedAtMs = performance.now()
-    this.#hasReported = false
-    this.#timer ??= setInterval(() => this.#killIfHung(), this.#limits().checkMs).unref()
-    list.add('gateway', NAME, this.#daemon.identity.pid, [])
-    this.#daemon.send({ do: 'endpoints', endpoints: this.#endpoints })
-    if (this.#frontEnds.length > 0) this.setFrontEnds(this.#frontEnds)
+    this.#process.send({ do: 'front-ends', frontEnds })
   }
 
   #onFrontEnds(reports: GatewayReport['frontEnds']): void {
     if (reports === undefined) {
       // The next gateway is of this version.
-      if (this.#frontEnds.length > 0) this.#daemon?.signal('SIGTERM')
+      if (this.#frontEnds.length > 0) this.#process.signal('SIGTERM')
       return
     }
     if (reports.length > 0 || this.#hadFrontEnds) this.#options.onFrontEnds?.(reports)
@@ -120,8 +112,7 @@ export class GatewayProcess {
   #onReport({ endpoints, frontEnds }: GatewayReport): void {
     this.#onFrontEnds(frontEnds)
     const nowMs = performance.now()
-    this.#reportedAtMs = nowMs
-    this.#hasReported = true
+    this.#process.ready()
     const solved = new Set(this.#problems.keys())
     for (const { name, listen, problem } of endpoints ?? []) {
       if (problem === null) continue
@@ -143,23 +134,11 @@ export class GatewayProcess {
     const { checkMs, silentMsMax, startSilentMsMax } = this.#limits()
     const nowMs = performance.now()
     // This process was suspended itself: it has not read the reports of that time yet.
-    if (nowMs - this.#checkedMs > 2 * checkMs) this.#reportedAtMs = nowMs
+    const isLate = nowMs - this.#checkedMs > 2 * checkMs
     this.#checkedMs = nowMs
-    const silentMs = nowMs - this.#reportedAtMs
-    if (this.#daemon === undefined || silentMs <= (this.#hasReported ? silentMsMax : startSilentMsMax)) return
-    this.#options.say(`gateway: no report for ${Math.round(silentMs)} ms; it is being restarted`)
-    this.#reportedAtMs = nowMs
-    this.#daemon.signal('SIGKILL')
-  }
-
-  #onEnd(reason: string): void {
-    this.#daemon = undefined
-    if (this.#state !== 'started') return
-    this.#options.say(`gateway: ${reason}; it is being restarted`)
-    this.#restarting = setTimeout(() => {
-      this.#starting = this.#start([])
-      this.#starting.catch((error: unknown) => this.#onEnd(String(error)))
-    }, RESTART_PAUSE_MS)
+    if (isLate) return void this.#process.heard()
+    const silentMs = this.#process.killIfHung(checkMs, silentMsMax, startSilentMsMax)
+    if (silentMs !== undefined) this.#options.say(`gateway: no report for ${silentMs} ms; it is being restarted`)
   }
 
   /** A later `configure` starts it again. */
@@ -174,17 +153,8 @@ export class GatewayProcess {
 
   async #stop(): Promise<void> {
     this.#state = 'stopping'
-    clearTimeout(this.#restarting)
-    // A process that is just being started would be left running.
-    await this.#starting.catch(() => {})
     clearInterval(this.#timer)
-    this.#timer = undefined
-    const daemon = this.#daemon
-    if (daemon === undefined) return
-    daemon.signal('SIGTERM')
-    const late = setTimeout(() => daemon.signal('SIGKILL'), STOP_MS_MAX)
-    await daemon.gone
-    clearTimeout(late)
+    await this.#process.stop(STOP_MS_MAX)
     this.#options.list.remove('gateway', NAME)
   }
 }

@@ -3,12 +3,12 @@
 import { randomUUID } from 'node:crypto'
 import { join } from 'node:path'
 import { hostTimeouts } from '../instance/failure-detection/host-stage.ts'
+import { SupervisedProcess } from '../ipc/supervised-process.ts'
 import { isAlive } from '../system/process/process-identity.ts'
 import { type Home, logFile, relaySocket } from './home/home.ts'
 import type { Membership } from './peers/membership.ts'
 import { type Routes, writeRoutes } from './peers/routes.ts'
 import type { ListedProcess, ProcessList } from './processes/process-list.ts'
-import { SupervisedProcess } from './processes/supervised-process.ts'
 import { findListener } from './processes/unlisted-process.ts'
 import { askRelay } from './relay/relay-control.ts'
 
@@ -32,7 +32,6 @@ export class RelayProcess {
   #timer: NodeJS.Timeout | undefined
   #revision = randomUUID()
   #port = 0
-  #missedChecks = 0
   #isCutOff = false
   #problems: ReadonlySet<string> = new Set()
 
@@ -86,14 +85,10 @@ export class RelayProcess {
       onAdopted: () => void this.#ask(),
       command: () => [process.execPath, PROGRAM, home.root],
       log: logFile(home, NAME),
-      onLine: () => void this.#ask(),
-      onStart: (pid) => {
-        this.#missedChecks = 0
-        list.add('relay', NAME, pid, [this.#port])
-      },
+      channel: { onLine: () => void this.#ask() },
+      onStart: (pid) => list.add('relay', NAME, pid, [this.#port]),
       onEnd: () => list.remove('relay', NAME),
       onFailure: (reason) => say(`relay: ${reason}; it is being restarted`),
-      onState: () => {},
     })
     this.#process.start()
     this.#timer = setInterval(() => this.#check(), CHECK_MS).unref()
@@ -110,21 +105,14 @@ export class RelayProcess {
     if (answer === undefined) return
     relay.ready()
     this.#isCutOff = answer.isCutOff === true
-    this.#missedChecks = 0
     for (const problem of answer.problems) if (!this.#problems.has(problem)) say(`relay: ${problem}`)
     this.#problems = new Set(answer.problems)
   }
 
-  /** Counts checks instead of time, so that an agent that was suspended does not blame the relay. */
   #check(): void {
-    const relay = this.#process
-    if (relay?.pid === undefined) return
     const { forwarderHungMs, startHungMs } = hostTimeouts(this.#options.home.root)
-    if (this.#missedChecks++ * CHECK_MS >= (relay.state === 'running' ? forwarderHungMs : startHungMs)) {
-      this.#missedChecks = 0
-      this.#options.say('relay: it hangs and is being restarted')
-      relay.signal('SIGKILL')
-    } else void this.#ask()
+    if (this.#process?.killIfHung(CHECK_MS, forwarderHungMs, startHungMs) === undefined) void this.#ask()
+    else this.#options.say('relay: it hangs and is being restarted')
   }
 
   async stop(): Promise<void> {

@@ -9,7 +9,7 @@ import { once } from 'node:events'
 import { closeSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { SpareAssignment } from '../instance/supervisor/spare.ts'
-import { openLog } from '../system/process/process-log.ts'
+import { openLog } from '../ipc/child.ts'
 
 /** A started instance has the machine to itself until it is available, or until the longer time is over. */
 const PREPARE_AFTER_MS = 1500

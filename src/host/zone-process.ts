@@ -1,6 +1,7 @@
 /** The process of a storage zone, with its storage nodes. */
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
+import { SupervisedProcess } from '../ipc/supervised-process.ts'
 import type { KeyTable } from '../storage/zone/key-board.ts'
 import type { NodeFault } from '../storage/zone/node-faults.ts'
 import { askZone } from '../storage/zone/real-zone-client.ts'
@@ -10,7 +11,6 @@ import { type Home, logFile, registrySocket, zoneSocket } from './home/home.ts'
 import type { ZoneRequest, ZoneStatus } from './interface/host-agent.ts'
 import { NODE_HOST } from './machine/addresses.ts'
 import type { ListedProcess, ProcessList } from './processes/process-list.ts'
-import { SupervisedProcess } from './processes/supervised-process.ts'
 import { findListener } from './processes/unlisted-process.ts'
 
 const PROGRAM = join(import.meta.dirname, 'zone-process-main.ts')
@@ -79,7 +79,7 @@ export class ZoneProcess {
         return JSON.stringify(this.#keys ?? {})
       },
       log: logFile(home, `zone-${zone}`),
-      onLine: (line) => this.#onReady((JSON.parse(line) as { readonly nodes: Nodes }).nodes),
+      channel: { onLine: (line) => this.#onReady((JSON.parse(line) as { readonly nodes: Nodes }).nodes) },
       onStart: (pid) => list.add('zone', zone, pid, this.#ports()),
       onEnd: () => list.remove('zone', zone),
       onFailure: (reason) => say(`zone ${zone}: ${reason}; it is being restarted`),

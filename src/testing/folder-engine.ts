@@ -5,7 +5,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import type { DatabaseEngine, EngineEvents, EngineInstance } from '../engine/interface/database-engine.ts'
 import type { EngineKind } from '../engine/interface/engine.ts'
-import { CrashBudget } from '../instance/supervisor/crash-budget.ts'
+import { CrashBudget } from '../ipc/backoff.ts'
 import { messageOf, UserError } from '../system/user-error.ts'
 import { whileSuspended } from './suspended-engine.ts'
 

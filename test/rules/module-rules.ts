@@ -7,6 +7,7 @@ const CONTROL_PLANE = ['records', 'services', 'cluster', 'jobs', 'control']
 /** The modules of `src`, lowest first. Each may only import from itself and from earlier ones (docs/architecture.md). */
 export const MODULES: readonly string[] = [
   'system',
+  'ipc',
   'protocol',
   'storage',
   'volume',

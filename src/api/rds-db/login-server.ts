@@ -4,12 +4,14 @@
  * can only ask whether a token is valid. While the region does not run, any program can take the port, so connections must begin with
  * StartTLS, and clients verify the certificate.
  */
+
 import { rmSync } from 'node:fs'
 import { createServer, type Server, type Socket } from 'node:net'
-import { createSecureContext, type SecureContext, TLSSocket } from 'node:tls'
+import { createSecureContext, type SecureContext } from 'node:tls'
 import { LOGIN_ANSWER_SECONDS_MAX, LOGIN_SERVER_HOST } from '../../engine/logins/login-server-address.ts'
+import { isOurs, listenLocally } from '../../ipc/local-stream.ts'
+import { acceptTls } from '../../ipc/tls.ts'
 import type { Certified } from '../../system/crypto/certificates.ts'
-import { isOurs, listenLocally } from '../../system/local-stream.ts'
 import { messageOf } from '../../system/user-error.ts'
 import {
   bindResponse,
@@ -111,7 +113,7 @@ export class LoginServer {
     try {
       const secureContext = this.#secureContext()
       socket.write(startTlsResponse(id))
-      this.#serve(new TLSSocket(socket, { isServer: true, secureContext }))
+      this.#serve(acceptTls(socket, secureContext))
     } catch (error) {
       this.#options.log(`logins with IAM are not possible: ${messageOf(error)}`)
       socket.destroy()
@@ -122,7 +124,6 @@ export class LoginServer {
     let received = Buffer.alloc(0)
     let answered = Promise.resolve()
     let requests = 0
-    socket.on('error', () => socket.destroy())
     socket.on('data', (bytes: Buffer) => {
       received = Buffer.concat([received, bytes])
       try {

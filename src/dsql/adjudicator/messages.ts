@@ -3,9 +3,9 @@
  * header (4 bytes), the header, and attachments, each behind its length (4 bytes).
  */
 import type { Duplex } from 'node:stream'
+import { FrameReader } from '../../ipc/frames.ts'
 import type { ApplyFailure, Verdict } from '../interface/entry.ts'
 import type { Position } from '../interface/journal.ts'
-import { FrameReader } from '../journal/frame-reader.ts'
 
 export const PROTOCOL_VERSION = 1
 

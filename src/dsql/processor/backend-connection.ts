@@ -2,12 +2,12 @@
  * A connection of the commit path to its PostgreSQL. Requests are pipelined, values are text, and a replication connection
  * can switch to a stream. Hot path: every commit makes several requests.
  */
-import { ConfinedSocket } from '../../system/confined-socket.ts'
+import { ConfinedSocket } from '../../ipc/confined-socket.ts'
+import { FrameReader } from '../../ipc/frames.ts'
 import type { SqlConnection } from '../interface/catalog-hooks.ts'
 import { BackendError, DsqlError } from '../interface/dsql-error.ts'
 import type { PostgresAddress } from '../interface/server-options.ts'
 import type { TextRow } from '../interface/transaction.ts'
-import { FrameReader } from '../journal/frame-reader.ts'
 import { MessageReader, MessageWriter } from './wire-message.ts'
 
 export interface Statement {

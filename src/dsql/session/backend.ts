@@ -3,7 +3,7 @@
  * with a second statement.
  */
 import type { Socket } from 'node:net'
-import { ConfinedSocket } from '../../system/confined-socket.ts'
+import { ConfinedSocket } from '../../ipc/confined-socket.ts'
 import { BackendError } from '../interface/dsql-error.ts'
 import type { TextRow, TransactionConnection } from '../interface/transaction.ts'
 import { SqlStateError } from '../rules/errors.ts'

@@ -1,8 +1,8 @@
 /** The first messages of a connection, up to the StartupMessage or a CancelRequest. */
 import type { Socket } from 'node:net'
 import type { SecureContext, TLSSocket } from 'node:tls'
-import { acceptTls } from '../../system/accept-tls.ts'
-import { readBytes } from '../../system/stream-bytes.ts'
+import { readBytes } from '../../ipc/frames.ts'
+import { acceptTls } from '../../ipc/tls.ts'
 import { CANCEL_REQUEST, GSS_REQUEST, SSL_REQUEST } from './messages.ts'
 
 /** The type of the first record of TLS. As the first byte of a length, it would be far above the limit. */

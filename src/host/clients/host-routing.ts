@@ -4,10 +4,10 @@
  */
 import { networkInterfaces } from 'node:os'
 import { configuredExternalRange } from '../../gateway/external-range.ts'
-import { isLocalClient } from '../../system/client-address.ts'
+import { isLocalClient } from '../../ipc/dial.ts'
+import { socketFrom } from '../../ipc/tcp-options.ts'
 import { includesAddress } from '../../system/network/address-ranges.ts'
 import { SystemError } from '../../system/system-error.ts'
-import { socketFrom } from '../../system/tcp-options.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
 import type { Home } from '../home/home.ts'
 import { openHostChanges } from '../machine/host-change-kinds.ts'

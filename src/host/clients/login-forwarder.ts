@@ -2,10 +2,12 @@
  * Listens where the engines of this host have IAM tokens verified, and forwards their connections to the active manager. TLS is
  * between engine and manager.
  */
+
 import type { Socket } from 'node:net'
 import { LOGIN_ANSWER_SECONDS_MAX, LOGIN_SERVER_HOST } from '../../engine/logins/login-server-address.ts'
-import { Listener } from '../../gateway/listener.ts'
-import { connectLocally } from '../../system/local-stream.ts'
+import { Listener } from '../../ipc/listener.ts'
+import { connectLocally } from '../../ipc/local-stream.ts'
+import { splice } from '../../ipc/splice.ts'
 import type { Home } from '../home/home.ts'
 import type { LoginRoute } from '../interface/client-operations.ts'
 import { readCredentials, readMembership } from '../peers/membership.ts'
@@ -43,10 +45,12 @@ export class LoginForwarder {
     const listener: Listener = new Listener(
       { address: LOGIN_SERVER_HOST, port },
       (engine) => void this.#forward(engine),
-      () => {
-        if (listener.problem !== null) this.#say(`logins with IAM are not possible: ${listener.problem}`)
+      {
+        connectionsMax: CONNECTIONS_MAX,
+        onChange: () => {
+          if (listener.problem !== null) this.#say(`logins with IAM are not possible: ${listener.problem}`)
+        },
       },
-      CONNECTIONS_MAX,
     )
     this.#listener = listener
   }
@@ -62,11 +66,7 @@ export class LoginForwarder {
       this.#engines.delete(engine)
     })
     const manager = await connectToManager(this.#home, this.#manager).catch(end)
-    if (manager === undefined) return
-    manager.on('error', end).once('close', () => engine.destroySoon())
-    if (engine.destroyed) return void manager.destroy()
-    engine.once('close', () => manager.destroy())
-    engine.pipe(manager).pipe(engine)
+    if (manager !== undefined) splice(engine, manager)
   }
 
   close(): void {

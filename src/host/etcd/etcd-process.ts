@@ -4,6 +4,7 @@
  */
 import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
+import { type ProcessState, SupervisedProcess } from '../../ipc/supervised-process.ts'
 import type { EtcdMember } from '../../system/etcd/etcd-client.ts'
 import { writeDurably } from '../../system/files/secret-file.ts'
 import { titleOf } from '../../system/process/processes.ts'
@@ -20,7 +21,6 @@ import { etcdClientPort, etcdClientUrl, etcdPeerPort, etcdPeerUrl, type Machine 
 import type { Membership } from '../peers/membership.ts'
 import { usesExternalEtcd, withEtcd } from '../peers/open-etcd.ts'
 import type { ProcessList } from '../processes/process-list.ts'
-import { type ProcessState, SupervisedProcess } from '../processes/supervised-process.ts'
 import { currentMembers, memberOf } from './etcd-members.ts'
 import { etcdArguments, type InitialCluster } from './etcd-options.ts'
 import { ETCD_ENVIRONMENT, installEtcd } from './etcd-program.ts'
@@ -63,10 +63,8 @@ class Member {
         else this.commandLine = titleOf(running.pid)
         return running
       },
-      onAdopted: () => {},
       command: () => this.#command,
       log,
-      onLine: () => {},
       onStart: (pid) => {
         list.add('etcd', 'etcd', pid, [etcdClientPort(machine), etcdPeerPort(machine)])
         void this.#askUntilReady(pid)
@@ -76,7 +74,6 @@ class Member {
         this.#hasFailed = true
         say(`etcd: ${reason}; it is being restarted (see ${log})`)
       },
-      onState: () => {},
     })
   }
 

@@ -1,6 +1,6 @@
 /**
  * Changes to the routing of a host: the rules with which instances see the addresses of clients on other machines
- * (`system/client-address.ts`), and the route for the host's external range (`gateway/external-range.ts`).
+ * (`ipc/dial.ts`), and the route for the host's external range (`gateway/external-range.ts`).
  */
 import { readlinkSync } from 'node:fs'
 import { rangeAddresses } from '../../gateway/external-range.ts'

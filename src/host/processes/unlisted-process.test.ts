@@ -4,7 +4,7 @@ import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, describe, it } from 'node:test'
-import { serveControl } from '../../system/control-socket.ts'
+import { serveControl } from '../../ipc/control-socket.ts'
 import { identify } from '../../system/process/process-identity.ts'
 import { endListener, findListener } from './unlisted-process.ts'
 

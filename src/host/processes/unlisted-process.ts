@@ -4,8 +4,8 @@
  */
 import type { Socket } from 'node:net'
 import { createInterface } from 'node:readline'
-import { parseLine } from '../../system/control-socket.ts'
-import { connectLocally } from '../../system/local-stream.ts'
+import { parseLine } from '../../ipc/control-socket.ts'
+import { connectLocally } from '../../ipc/local-stream.ts'
 import { endAll, identify, type ProcessIdentity } from '../../system/process/process-identity.ts'
 
 /** A process sends the first line at once, unless it hangs. */

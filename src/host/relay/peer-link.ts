@@ -7,7 +7,7 @@
  */
 import type { Socket } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
-import { resetConnection } from '../../system/tcp-options.ts'
+import { resetConnection } from '../../ipc/tcp-options.ts'
 import { messageOf } from '../../system/user-error.ts'
 import type { Machine } from '../peers/machine.ts'
 import type { PeerCredentials } from '../peers/membership.ts'

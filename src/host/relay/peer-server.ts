@@ -3,9 +3,10 @@ import type { X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
 import type { Socket } from 'node:net'
 import { createServer, type Server, type TLSSocket } from 'node:tls'
-import { connectFor } from '../../system/client-address.ts'
-import { connectLocally } from '../../system/local-stream.ts'
-import { socketOf } from '../../system/socket.ts'
+import { connectFor } from '../../ipc/dial.ts'
+import { connectLocally } from '../../ipc/local-stream.ts'
+import { socketOf } from '../../ipc/socket.ts'
+import { spliceToHost } from '../../ipc/splice.ts'
 import { SystemError } from '../../system/system-error.ts'
 import { messageOf } from '../../system/user-error.ts'
 import type { Home } from '../home/home.ts'
@@ -26,7 +27,6 @@ import { reissue } from './certificate-renewal.ts'
 import type { PeerLink } from './peer-link.ts'
 import { type RouteKey, routeKey } from './route-table.ts'
 import type { SocketSet } from './socket-set.ts'
-import { splice } from './splice.ts'
 
 export interface PeerServerDependencies {
   readonly home: Home
@@ -183,7 +183,7 @@ export class PeerServer {
   async #passOn(peer: Socket, target: LocalTarget): Promise<void> {
     const local = await this.#connect(target)
     peer.write(ACCEPTED_LINE)
-    splice(local, peer)
+    spliceToHost(local, peer)
   }
 
   /** @throws PeerError `NotListening`, or another error if that is not certain */

@@ -3,7 +3,7 @@
  * has just started or was adopted needs no special treatment, and one that hangs is noticed.
  */
 import { createInterface } from 'node:readline'
-import { connectLocally } from '../../system/local-stream.ts'
+import { connectLocally } from '../../ipc/local-stream.ts'
 import { type Home, relaySocket } from '../home/home.ts'
 
 export interface RelayRequest {

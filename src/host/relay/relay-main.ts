@@ -7,8 +7,7 @@
  * it depends on no other process. SIGTERM ends it and all of its connections.
  */
 
-import { parseLine } from '../../system/control-socket.ts'
-import { sendLine, serveLines } from '../../system/json-line-server.ts'
+import { parseLine, sendLine, serveLines } from '../../ipc/control-socket.ts'
 import { writeLogLine } from '../../system/log-line.ts'
 import { saveCompiledCode } from '../../system/process/compile-cache.ts'
 import { list, record, text } from '../../system/text/json-fields.ts'

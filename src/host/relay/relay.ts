@@ -4,24 +4,23 @@
  */
 
 import type { Socket } from 'node:net'
-import { Listener } from '../../gateway/listener.ts'
 import { isSameAddress } from '../../gateway/socket-address.ts'
 import { hostTimeouts } from '../../instance/failure-detection/host-stage.ts'
-import { isLocalClient } from '../../system/client-address.ts'
-import { socketOf } from '../../system/socket.ts'
-import { resetConnection } from '../../system/tcp-options.ts'
+import { isLocalClient } from '../../ipc/dial.ts'
+import { Listener } from '../../ipc/listener.ts'
+import { socketOf } from '../../ipc/socket.ts'
+import { spliceToHost } from '../../ipc/splice.ts'
+import { resetConnection, type TcpAddress } from '../../ipc/tcp-options.ts'
 import { messageOf } from '../../system/user-error.ts'
 import type { Home } from '../home/home.ts'
 import type { Machine } from '../peers/machine.ts'
 import { type Membership, type PeerCredentials, readCredentials } from '../peers/membership.ts'
 import type { Routes } from '../peers/routes.ts'
 import { renewCertificate } from './certificate-renewal.ts'
-import { NodeListener } from './node-listener.ts'
 import { BEAT_MS, PeerLink } from './peer-link.ts'
 import { PeerServer } from './peer-server.ts'
 import { type Route, type RouteKey, routeTable } from './route-table.ts'
 import { SocketSet } from './socket-set.ts'
-import { splice } from './splice.ts'
 
 export interface RelaySettings {
   readonly membership: Membership
@@ -35,10 +34,11 @@ interface OpenRoute {
   readonly machine: string
   readonly connections: SocketSet
   /** Undefined for a route to this host. */
-  readonly listener: Listener | NodeListener | undefined
+  readonly listener: Listener<TcpAddress | string> | undefined
 }
 
 const RENEWAL_CHECK_MS = 60_000
+const UNLIMITED = { connectionsMax: Number.POSITIVE_INFINITY }
 
 export class Relay {
   readonly #home: Home
@@ -88,7 +88,7 @@ export class Relay {
     this.#port?.close()
     const accept = (socket: Socket): void => this.#server.accept(socket)
     // A limit would let sessions keep out the connections of storage.
-    this.#port = self && new Listener(self, accept, () => {}, Number.POSITIVE_INFINITY)
+    this.#port = self && new Listener(self, accept, UNLIMITED)
   }
 
   #setMachines(machines: readonly Machine[]): void {
@@ -123,8 +123,8 @@ export class Relay {
     }
     const listener =
       destination.kind === 'node'
-        ? new NodeListener(socketOf(this.#home.sockets, destination.address), accept)
-        : new Listener(destination, accept, () => {})
+        ? new Listener(socketOf(this.#home.sockets, destination.address), accept, UNLIMITED)
+        : new Listener(destination, accept)
     return { machine, connections, listener }
   }
 
@@ -139,7 +139,7 @@ export class Relay {
       ? link.connect(destination)
       : link.connectSession({ ...destination, client: source }, client))
     connections.add(peer)
-    splice(client, peer)
+    spliceToHost(client, peer)
   }
 
   /** Renews the certificate of this host when a third of its lifetime has passed. It also does that by itself. */

@@ -1,6 +1,6 @@
 /** Connections that end together. A socket leaves the set when it closes. */
 import type { Socket } from 'node:net'
-import { resetConnection } from '../../system/tcp-options.ts'
+import { resetConnection } from '../../ipc/tcp-options.ts'
 
 export class SocketSet {
   readonly #sockets = new Set<Socket>()

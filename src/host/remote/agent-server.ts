@@ -3,8 +3,7 @@
 import type { Server, Socket } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
 import { TIMEOUTS } from '../../instance/failure-detection/timeouts.ts'
-import { parseLine } from '../../system/control-socket.ts'
-import { sendLine, serveLines } from '../../system/json-line-server.ts'
+import { parseLine, sendLine, serveLines } from '../../ipc/control-socket.ts'
 import { onHeartbeat } from '../../system/time/heartbeat.ts'
 import type { HostAgent } from '../interface/host-agent.ts'
 import {

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { Duplex } from 'node:stream'
 import { describe, it, type TestContext } from 'node:test'
 import { pause, until } from '../../../test/support/harness/waiting.ts'
-import { connectLocally } from '../../system/local-stream.ts'
+import { connectLocally } from '../../ipc/local-stream.ts'
 import { UsageError, UserError } from '../../system/user-error.ts'
 import {
   ADDRESS_IN_USE,

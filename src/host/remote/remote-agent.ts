@@ -11,8 +11,8 @@
 import { randomUUID } from 'node:crypto'
 import type { Duplex } from 'node:stream'
 import { TIMEOUTS } from '../../instance/failure-detection/timeouts.ts'
-import { parseLine } from '../../system/control-socket.ts'
-import { onLines } from '../../system/local-stream.ts'
+import { parseLine } from '../../ipc/control-socket.ts'
+import { onLines } from '../../ipc/local-stream.ts'
 import { HEARTBEAT_MS, onHeartbeat } from '../../system/time/heartbeat.ts'
 import type { Answers, HostAgent, HostEvent, HostOperation, Takes } from '../interface/host-agent.ts'
 import {

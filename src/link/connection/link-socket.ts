@@ -3,11 +3,13 @@
  * sends a line with the name of a region, and that of a tunnel if it wants one (`tunnels.ts`). It gets a line of JSON: `{}`, or
  * `{"error"}`. Later bytes belong to that region.
  */
+
 import { createServer, type Server, type Socket } from 'node:net'
 import { join } from 'node:path'
 import type { Home } from '../../host/home/home.ts'
 import { readFirstLine } from '../../host/peers/peer-protocol.ts'
-import { connectLocally, isOurs, listenLocally } from '../../system/local-stream.ts'
+import { connectLocally, isOurs, listenLocally } from '../../ipc/local-stream.ts'
+import { splice } from '../../ipc/splice.ts'
 import { parseJson, record } from '../../system/text/json-fields.ts'
 import { LinkError } from '../interface/link-error.ts'
 import { describeError, parseError } from './call-channel.ts'
@@ -28,9 +30,7 @@ async function passOn(client: Socket, connect: Connect): Promise<void> {
     const remote = await connect(region, tunnel)
     if (client.destroyed) return void remote.destroy()
     client.write('{}\n')
-    client.once('close', () => remote.destroy())
-    remote.once('close', () => client.destroy())
-    client.pipe(remote).pipe(client)
+    splice(client, remote)
   } catch (error) {
     const { code, message } = describeError(error)
     client.resume().end(`${JSON.stringify({ error: { code, message: message.slice(0, MESSAGE_CHARS_MAX) } })}\n`)

@@ -2,12 +2,14 @@
  * Tunnels: connections between processes of paired regions, whose bytes the links only pass on. A process listens on the socket of a
  * name, and reads the caller's region from the first line. It decides itself whether that region may call it.
  */
+
 import type { Socket } from 'node:net'
 import { join } from 'node:path'
 import type { Home } from '../../host/home/home.ts'
 import type { PeerCredentials } from '../../host/peers/membership.ts'
 import { readFirstLine } from '../../host/peers/peer-protocol.ts'
-import { connectLocally } from '../../system/local-stream.ts'
+import { connectLocally } from '../../ipc/local-stream.ts'
+import { splice } from '../../ipc/splice.ts'
 import { LinkError } from '../interface/link-error.ts'
 import type { PairedRegion } from '../interface/paired-region.ts'
 import { connectToRegion } from './link-tls.ts'
@@ -47,10 +49,8 @@ export async function acceptTunnel(
     if (!/^[0-9a-f]{32}$/.test(name)) throw new Error('it has not named a tunnel')
     if (!(await admits(name)) || remote.destroyed) throw new Error('it may not open that tunnel')
     const local = connectLocally(tunnelSocket(home, name))
-    local.on('error', () => local.destroy()).once('close', () => remote.destroy())
-    remote.once('close', () => local.destroy())
     local.write(`${region}\n`)
-    remote.pipe(local).pipe(remote)
+    splice(local, remote)
   } catch {
     remote.destroy()
   } finally {

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { RDS } from '@aws-sdk/client-rds'
 import { startApi } from '../../../test/support/api/api-server.ts'
-import { connectLocally } from '../../system/local-stream.ts'
+import { connectLocally } from '../../ipc/local-stream.ts'
 import { forwardApi } from './api-forwarder.ts'
 
 const ANY_PORT = { host: '127.0.0.1', port: 0 }

@@ -1,8 +1,10 @@
 /** The API on a host of a region with several: it listens at `BOREALIS_API`, and forwards connections to the active manager. */
+
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { clientLine } from '../../api/forwarded-connection.ts'
+import { splice } from '../../ipc/splice.ts'
 import { messageOf } from '../../system/user-error.ts'
 import { type ApiAddress, cannotListen } from './api-address.ts'
 
@@ -35,16 +37,8 @@ async function forward(client: Socket, connect: () => Promise<Duplex>): Promise<
   } catch (error) {
     return refuse(client, error)
   }
-  manager.on('error', () => client.destroy())
-  if (client.destroyed || manager.destroyed) {
-    client.destroy()
-    manager.destroy()
-    return
-  }
-  client.once('close', () => manager.destroy())
-  manager.once('close', () => client.destroySoon())
-  manager.write(clientLine(remoteAddress))
-  client.pipe(manager).pipe(client)
+  if (!client.destroyed) manager.write(clientLine(remoteAddress))
+  splice(client, manager)
 }
 
 /**

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, describe, it } from 'node:test'
 import { createHome, homeAt } from '../../host/home/home.ts'
-import { connectLocally } from '../../system/local-stream.ts'
+import { connectLocally } from '../../ipc/local-stream.ts'
 import { ask, type Handlers, NotRunning, serveCommands } from './control-socket.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'borealis-commands-'))

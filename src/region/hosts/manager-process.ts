@@ -1,7 +1,7 @@
 /** The manager of this host, as the host's `borealis up` sees it: it runs while the host is one of the region's managers. */
 import { join } from 'node:path'
 import { type Home, logFile } from '../../host/home/home.ts'
-import { SupervisedProcess } from '../../host/processes/supervised-process.ts'
+import { SupervisedProcess } from '../../ipc/supervised-process.ts'
 
 /** The argument of the manager's process. */
 export interface ManagerSettings {
@@ -23,16 +23,11 @@ export class ManagerProcess {
   constructor(home: Home, settings: Omit<ManagerSettings, 'home'>, say: (line: string) => void) {
     const log = logFile(home, 'manager')
     this.#process = new SupervisedProcess({
-      // An earlier one ends with its standard input.
-      findRunning: async () => undefined,
-      onAdopted: () => {},
+      // There is none to adopt: an earlier one ends with its standard input.
       command: () => [process.execPath, PROGRAM, JSON.stringify({ ...settings, home: home.root })],
       log,
-      onLine: say,
-      onStart: () => {},
-      onEnd: () => {},
+      channel: { onLine: say },
       onFailure: (reason) => say(`manager: ${reason}; it is being restarted (see ${log})`),
-      onState: () => {},
     })
   }
 

@@ -6,9 +6,9 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import type { Readable, Writable } from 'node:stream'
 import { type Home, logFile } from '../../host/home/home.ts'
+import { openLog } from '../../ipc/child.ts'
 import type { FollowerReport, StartFollower } from '../../jobs/secondaries/follower.ts'
 import type { Barrier } from '../../system/barrier.ts'
-import { openLog } from '../../system/process/process-log.ts'
 import { messageOf } from '../../system/user-error.ts'
 
 const PROGRAM = join(import.meta.dirname, 'follower-main.ts')

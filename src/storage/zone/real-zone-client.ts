@@ -1,6 +1,6 @@
 /** Sends a command to the control socket of a zone. */
 import { createInterface } from 'node:readline'
-import { connectLocally } from '../../system/local-stream.ts'
+import { connectLocally } from '../../ipc/local-stream.ts'
 import type { ZoneCommand, ZoneReport } from './real-zone-control.ts'
 
 /** Normally it answers within milliseconds. */

@@ -3,9 +3,9 @@
  * a file, so that a process that was ended by a fault has it again after a restart, until it expires.
  */
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { type ControlServer, serveControl } from '../../ipc/control-socket.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import type { NodeId } from '../../protocol/lsn.ts'
-import { type ControlServer, serveControl } from '../../system/control-socket.ts'
 import { type KeyBoard, type KeyTable, parseKeyTable } from './key-board.ts'
 import { type FaultBoard, type NodeFault, parseFault } from './node-faults.ts'
 

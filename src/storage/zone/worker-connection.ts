@@ -4,6 +4,8 @@
  * Hot path. A send copies the message once, into the buffer that the kernel reads. Measured: 0.05 us to frame 1 KiB, plus the
  * system call.
  */
+
+import { BROKEN, sendFrom, WOULD_BLOCK } from '../../ipc/socket.ts'
 import type { BufferBudget } from '../../protocol/buffer-budget.ts'
 import {
   FRAME_BYTES_MAX,
@@ -15,7 +17,6 @@ import {
   writeFrame,
 } from '../../protocol/framing.ts'
 import { libc, NativeBytes } from '../../system/libc.ts'
-import { BROKEN, sendFrom, WOULD_BLOCK } from '../../system/socket.ts'
 import type { HostedNode } from './hosted-node.ts'
 
 const OUT_BYTES_MIN = 64 << 10

@@ -6,11 +6,11 @@ import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { Echo } from '../../../test/support/storage/echo-node.ts'
 import { ECHO_MODULE } from '../../../test/support/storage/echo-thread.ts'
+import { connectLocally } from '../../ipc/local-stream.ts'
+import { socketOf } from '../../ipc/socket.ts'
 import { BufferBudget } from '../../protocol/buffer-budget.ts'
 import { FrameDecoder, preamble } from '../../protocol/framing.ts'
 import { nodeId } from '../../protocol/lsn.ts'
-import { connectLocally } from '../../system/local-stream.ts'
-import { socketOf } from '../../system/socket.ts'
 import { type NodeThread, startNodeThread } from './worker-thread.ts'
 
 const MIB = 1 << 20

@@ -13,6 +13,8 @@
  */
 
 import { randomBytes } from 'node:crypto'
+import { checkPeer } from '../../ipc/peer-identity.ts'
+import { acceptFrom, BROKEN, receiveInto, WOULD_BLOCK } from '../../ipc/socket.ts'
 import { BufferBudget } from '../../protocol/buffer-budget.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { MessageType } from '../../protocol/message.ts'
@@ -26,8 +28,6 @@ import {
 } from '../../protocol/shared-connection.ts'
 import { PAUSED, POLL_IN, POLL_OUT, PollSet } from '../../system/epoll.ts'
 import { EAGAIN, errno, errorName, libc, NativeBytes } from '../../system/libc.ts'
-import { checkPeer } from '../../system/peer-identity.ts'
-import { acceptFrom, BROKEN, receiveInto, WOULD_BLOCK } from '../../system/socket.ts'
 import { SystemError } from '../../system/system-error.ts'
 import type { NodeDependencies, NodePort } from '../context/node-port.ts'
 import type { SharedFlush } from '../disk/real-shared-flush.ts'

@@ -2,7 +2,7 @@
  * Connections from a node to its peers, by address. They are opened when there is something to send. After a failure there is a
  * pause, which doubles from 50 ms to 1 s; messages are dropped meanwhile.
  */
-import { dial } from '../../system/socket.ts'
+import { dial } from '../../ipc/socket.ts'
 import { SystemError } from '../../system/system-error.ts'
 import type { Connection } from './worker-connection.ts'
 

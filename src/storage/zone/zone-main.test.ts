@@ -6,9 +6,9 @@ import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { Echo } from '../../../test/support/storage/echo-node.ts'
+import { connectLocally } from '../../ipc/local-stream.ts'
+import { defaultSockets, socketOf } from '../../ipc/socket.ts'
 import { preamble, writeFrame } from '../../protocol/framing.ts'
-import { connectLocally } from '../../system/local-stream.ts'
-import { defaultSockets, socketOf } from '../../system/socket.ts'
 
 const program = fileURLToPath(new URL('./zone-main.ts', import.meta.url))
 const module = new URL('../../../test/support/storage/echo-node.ts', import.meta.url).href

@@ -1,13 +1,9 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { once } from 'node:events'
 import * as fs from 'node:fs'
-import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { text } from 'node:stream/consumers'
 import { afterEach, beforeEach, describe, it } from 'node:test'
-import { ConfinedSocket } from '../confined-socket.ts'
 import {
   below,
   type ConfinedPath,
@@ -88,17 +84,5 @@ describe('an operation below a folder', () => {
     for (const _ of [1, 2]) await removeEntry(below(at('run')))
     assert.deepEqual(fs.readdirSync(root), ['outside'])
     assertOutsideIsUnchanged()
-  })
-})
-
-describe('a confined socket', () => {
-  it('connects to a socket, but not through a link', async () => {
-    await using server = createServer((client) => client.end('answer')).listen(at('outside/socket'))
-    await once(server, 'listening')
-    fs.symlinkSync(at('outside/socket'), at('run/socket'))
-    const answerOf = (path: string) => text(new ConfinedSocket().connect(at(path)))
-    assert.equal(await answerOf('outside/socket'), 'answer')
-    await assert.rejects(answerOf('run/socket'), /must be a socket/)
-    await assert.rejects(answerOf('run/none'), { code: 'ENOENT' })
   })
 })

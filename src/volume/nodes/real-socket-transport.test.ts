@@ -7,9 +7,6 @@ import { after, afterEach, before, describe, it } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
 import { Echo } from '../../../test/support/storage/echo-node.ts'
 import { type EchoThread, startEcho } from '../../../test/support/storage/echo-thread.ts'
-import { FrameDecoder, PREAMBLE_BYTES, preamble } from '../../protocol/framing.ts'
-import { nodeId } from '../../protocol/lsn.ts'
-import { libc, NativeBytes } from '../../system/libc.ts'
 import {
   acceptFrom,
   defaultSockets,
@@ -18,7 +15,10 @@ import {
   parseAddress,
   receiveInto,
   sendFrom,
-} from '../../system/socket.ts'
+} from '../../ipc/socket.ts'
+import { FrameDecoder, PREAMBLE_BYTES, preamble } from '../../protocol/framing.ts'
+import { nodeId } from '../../protocol/lsn.ts'
+import { libc, NativeBytes } from '../../system/libc.ts'
 import { SocketTransport, type SocketTransportOptions } from './real-socket-transport.ts'
 
 /** A transport that records all events. */

@@ -1,5 +1,5 @@
 /**
- * The driver's connections to storage nodes: Unix sockets (`system/socket.ts`) in the program's event loop.
+ * The driver's connections to storage nodes: Unix sockets (`ipc/socket.ts`) in the program's event loop.
  *
  *   (none) --send--> connecting --preamble received--> up --connection lost--> waiting --after a pause--> connecting
  *                         \------error, timeout, other protocol---------------/    \--not used--> (none)
@@ -13,12 +13,12 @@
  * behind log, and each node's absence is noticed.
  */
 import { Socket } from 'node:net'
+import { defaultSockets, dial, parseAddress, sendFrom } from '../../ipc/socket.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { FRAME_HEADER_BYTES, FrameDecoder, partsBytes, preamble, writeFrame } from '../../protocol/framing.ts'
 import { MessageType } from '../../protocol/message.ts'
 import { decodeSeat, decodeShared, encodeShared, SEAT_REQUEST, type Seat } from '../../protocol/shared-connection.ts'
 import { NativeBytes } from '../../system/libc.ts'
-import { defaultSockets, dial, parseAddress, sendFrom } from '../../system/socket.ts'
 import { SystemError } from '../../system/system-error.ts'
 import type { NodeTransport } from './transport.ts'
 

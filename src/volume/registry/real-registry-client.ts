@@ -4,8 +4,8 @@
  */
 import type { Socket } from 'node:net'
 import { dirname } from 'node:path'
+import { connectLocally, onLines } from '../../ipc/local-stream.ts'
 import { type ErrorCode, VolumeError } from '../../protocol/errors.ts'
-import { connectLocally, onLines } from '../../system/local-stream.ts'
 import { LINE_CHARS_MAX, type RegistryAnswer, type RegistryRequest } from './real-registry-server.ts'
 import type { Cell, CellChanges, Registry } from './registry.ts'
 

@@ -3,8 +3,8 @@
  * Several processes can serve the same SQLite file, as each change is a transaction of its own.
  */
 import type { Socket } from 'node:net'
+import { sendLine, serveLines } from '../../ipc/control-socket.ts'
 import { VolumeError } from '../../protocol/errors.ts'
-import { sendLine, serveLines } from '../../system/json-line-server.ts'
 import type { Cell, CellChanges, Registry } from './registry.ts'
 
 export type RegistryRequest =

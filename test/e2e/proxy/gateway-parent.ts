@@ -1,5 +1,5 @@
 /** Starts a gateway like a region does, sends it its endpoints, prints its process id, and waits to be killed. */
-import { Daemon } from '../../../src/host/processes/daemon.ts'
+import { Daemon } from '../../../src/ipc/daemon.ts'
 
 const [program = '', control = '', log = '', endpoints = '[]'] = process.argv.slice(2)
 

@@ -1,10 +1,10 @@
 /** A connection to a storage node on which tests can send any bytes. */
 import type { Socket } from 'node:net'
+import { connectLocally } from '../../../src/ipc/local-stream.ts'
+import { defaultSockets, socketOf } from '../../../src/ipc/socket.ts'
 import { VolumeError } from '../../../src/protocol/errors.ts'
 import { FrameDecoder, partsBytes, preamble, writeFrame } from '../../../src/protocol/framing.ts'
 import { decodePage, decodeResult, encodeCall, MessageType } from '../../../src/protocol/message.ts'
-import { connectLocally } from '../../../src/system/local-stream.ts'
-import { defaultSockets, socketOf } from '../../../src/system/socket.ts'
 
 const ANSWER_MS_MAX = 10_000
 

@@ -16,7 +16,7 @@ import { ensureMaster, ensureReplicationRole, protectServerRoles } from '../../.
 import { SUPERUSER } from '../../../src/engine/postgres/sql/role-names.ts'
 import { selectVersion } from '../../../src/engine/postgres/versions/versions.ts'
 import { defaultHome } from '../../../src/host/home/home.ts'
-import { ConfinedSocket } from '../../../src/system/confined-socket.ts'
+import { ConfinedSocket } from '../../../src/ipc/confined-socket.ts'
 import { createAuthority, issueServer, replicationName } from '../../../src/system/crypto/certificates.ts'
 import { engineAccount } from '../../../src/system/process/account.ts'
 import { whenWeEnd } from '../harness/child-processes.ts'

@@ -11,7 +11,7 @@ import {
   readRow,
   typeOf,
 } from '../../../src/dsql/session/messages.ts'
-import { readBytes } from '../../../src/system/stream-bytes.ts'
+import { readBytes } from '../../../src/ipc/frames.ts'
 
 const NONE = Buffer.alloc(2)
 

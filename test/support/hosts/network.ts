@@ -14,8 +14,8 @@ import { type AddressInfo, createServer, isIPv6, type Server, type Socket } from
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { relay, SOCKET_OPTIONS } from '../../../src/gateway/relay.ts'
-import { socketFrom } from '../../../src/system/tcp-options.ts'
+import { spliceTcp } from '../../../src/ipc/splice.ts'
+import { SOCKET_OPTIONS, socketFrom } from '../../../src/ipc/tcp-options.ts'
 import { messageOf } from '../../../src/system/user-error.ts'
 import { whenWeEnd } from '../harness/child-processes.ts'
 import { until } from '../harness/waiting.ts'
@@ -154,7 +154,7 @@ export class NetworkHost {
     const server = createServer(SOCKET_OPTIONS, (client) => {
       client.on('error', () => client.destroy())
       try {
-        relay(client, this.connect(typeof address === 'string' ? address : address(), port))
+        spliceTcp(client, this.connect(typeof address === 'string' ? address : address(), port))
       } catch {
         client.resetAndDestroy()
       }

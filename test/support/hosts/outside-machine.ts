@@ -1,12 +1,14 @@
 /** A machine that is no host of the region: it has clients, and the servers that the region calls. */
+
 import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { type AddressInfo, connect, createServer } from 'node:net'
 import { join } from 'node:path'
 import { type Connection, createConnection } from 'mysql2/promise'
 import { readAccessKey } from '../../../src/cli/client/credentials.ts'
-import { relay, SOCKET_OPTIONS } from '../../../src/gateway/relay.ts'
 import { homeAt } from '../../../src/host/home/home.ts'
+import { spliceTcp } from '../../../src/ipc/splice.ts'
+import { SOCKET_OPTIONS } from '../../../src/ipc/tcp-options.ts'
 import type { Signing } from '../api/signed-request.ts'
 import { pause } from '../harness/waiting.ts'
 import { type RegionHost, SETTLE_MS_MAX } from './hosts-region.ts'
@@ -38,7 +40,7 @@ export async function offer(machine: NetworkHost, url: string): Promise<string> 
     const target = connect({ ...SOCKET_OPTIONS, host: '127.0.0.1', port: Number(new URL(url).port) })
     // The connection of a host that has lost power never ends.
     for (const socket of [client, target]) socket.unref().on('error', () => socket.destroy())
-    relay(client, target)
+    spliceTcp(client, target)
   })
   // With an address, Node would open the socket later, in the test's own network.
   await once(machine.namespace.inside(() => server.listen(0)).unref(), 'listening')

@@ -2,7 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync } from 'node:fs'
 import { join } from 'node:path'
-import { openLog } from '../../../system/process/process-log.ts'
+import { openLog } from '../../../ipc/child.ts'
 import type { DatabaseAccess } from '../../calls/database-access.ts'
 import type { RestInput } from '../../protocols/rest-json-input.ts'
 import type { OperationShape } from '../../query/shapes.ts'

@@ -1,7 +1,7 @@
 /** A session of the Data API with a MySQL server. */
 import { Socket } from 'node:net'
 import mysql from 'mysql2'
-import { ConfinedSocket } from '../../../system/confined-socket.ts'
+import { ConfinedSocket } from '../../../ipc/confined-socket.ts'
 import {
   CONNECT_MS_MAX,
   GOODBYE_MS_MAX,

@@ -1,7 +1,7 @@
 /** One statement whose rows are passed on as they arrive. Rows can be longer than a packet. */
 
 import type { Socket } from 'node:net'
-import { ConfinedSocket } from '../../../system/confined-socket.ts'
+import { ConfinedSocket } from '../../../ipc/confined-socket.ts'
 import { RowChunks } from '../../tables/row-chunks.ts'
 import { socketFile } from '../files/socket-file.ts'
 import { END, ERROR, errorIn, LoginReply, PACKET_BYTES_MAX, PacketReader, queryPacket } from '../sql/packets.ts'

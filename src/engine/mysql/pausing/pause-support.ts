@@ -1,7 +1,7 @@
 /** MySQL's part in pausing. */
 import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
-import { acceptTls } from '../../../system/accept-tls.ts'
+import { acceptTls } from '../../../ipc/tls.ts'
 import {
   OBSTACLES_MAX,
   OBSTACLES_MS_MAX,

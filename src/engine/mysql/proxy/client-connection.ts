@@ -6,7 +6,7 @@
 import { connect, type Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { connect as connectTls, type SecureContext, TLSSocket } from 'node:tls'
-import { connectFor } from '../../../system/client-address.ts'
+import { connectFor } from '../../../ipc/dial.ts'
 import type { RequestedFault } from '../../interface/fault-request.ts'
 import { packet } from '../sql/packets.ts'
 import {

@@ -1,6 +1,6 @@
 /** Reads single packets from a connection, and leaves what follows in its buffer, where TLS finds it. */
 import type { Duplex } from 'node:stream'
-import { readBytes } from '../../../system/stream-bytes.ts'
+import { readBytes } from '../../../ipc/frames.ts'
 
 const HEADER_BYTES = 4
 /** The limit for greetings and logins, which contain tokens and attributes of clients. */

@@ -1,6 +1,6 @@
 /** Sessions of the supervisor with its server, over the local socket, as the administrator and without a password. */
 
-import { ConfinedSocket } from '../../../system/confined-socket.ts'
+import { ConfinedSocket } from '../../../ipc/confined-socket.ts'
 import { socketFile } from '../files/socket-file.ts'
 import { Connection } from './connection.ts'
 import { LoginReply, MysqlError, PacketReader, type Row, type RowFilter } from './packets.ts'

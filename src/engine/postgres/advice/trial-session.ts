@@ -4,7 +4,7 @@
  */
 import { randomBytes } from 'node:crypto'
 import pg from 'pg'
-import { ConfinedSocket } from '../../../system/confined-socket.ts'
+import { ConfinedSocket } from '../../../ipc/confined-socket.ts'
 import {
   type AdvisorAddress,
   type Execution,

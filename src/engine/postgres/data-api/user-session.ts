@@ -2,7 +2,7 @@
 import { Socket } from 'node:net'
 import { join } from 'node:path'
 import pg from 'pg'
-import { ConfinedSocket } from '../../../system/confined-socket.ts'
+import { ConfinedSocket } from '../../../ipc/confined-socket.ts'
 import {
   CONNECT_MS_MAX,
   GOODBYE_MS_MAX,

@@ -1,8 +1,8 @@
 /** PostgreSQL's part in pausing. Its clients speak first, so the gateway only has to hold their bytes. */
 import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
-import { acceptTls } from '../../../system/accept-tls.ts'
-import { readBytes } from '../../../system/stream-bytes.ts'
+import { readBytes } from '../../../ipc/frames.ts'
+import { acceptTls } from '../../../ipc/tls.ts'
 import {
   OBSTACLES_MAX,
   OBSTACLES_MS_MAX,

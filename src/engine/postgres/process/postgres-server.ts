@@ -2,7 +2,7 @@
 
 import { dirname, join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { privateSocketPath } from '../../../system/confined-socket.ts'
+import { privateSocketPath } from '../../../ipc/confined-socket.ts'
 import { below, inItsFolder, removeEntry, resolveFolder } from '../../../system/files/confined-files.ts'
 import type { Account } from '../../../system/process/account.ts'
 import type { Cgroup } from '../../../system/sandbox/cgroup.ts'

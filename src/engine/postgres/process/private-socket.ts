@@ -4,7 +4,7 @@
  * a user mapping for peer authentication, and gets one after its socket has been renamed.
  */
 import { basename, dirname, join } from 'node:path'
-import { privateSocketPath } from '../../../system/confined-socket.ts'
+import { privateSocketPath } from '../../../ipc/confined-socket.ts'
 import { createLink, errorCode, inItsFolder, moveEntry, removeEntry } from '../../../system/files/confined-files.ts'
 import { postmasterStatus } from '../files/data-directory.ts'
 import { type Configuration, type InstanceFolders, socketFile, writeIdent } from '../parameters/configuration.ts'

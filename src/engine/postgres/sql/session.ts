@@ -5,7 +5,7 @@ import { createRequire } from 'node:module'
 import type { Socket } from 'node:net'
 import { join } from 'node:path'
 import type pg from 'pg'
-import { ConfinedSocket } from '../../../system/confined-socket.ts'
+import { ConfinedSocket } from '../../../ipc/confined-socket.ts'
 import { EngineError } from '../../interface/engine-error.ts'
 import { SUPERUSER } from './role-names.ts'
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import pg from 'pg'
-import { ConfinedSocket } from '../../../../src/system/confined-socket.ts'
+import { ConfinedSocket } from '../../../../src/ipc/confined-socket.ts'
 import { until } from '../../../support/harness/waiting.ts'
 import { type Action, cannot, type MasterUser, refused } from './action.ts'
 import { POSTGRES_SANDBOX } from './sandbox.ts'

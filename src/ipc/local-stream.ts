@@ -2,16 +2,16 @@
 import { rmSync, statSync } from 'node:fs'
 import { type Server, Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
+import { SystemError } from '../system/system-error.ts'
 import { checkPeer } from './peer-identity.ts'
 import { connectTo, listenAt } from './socket.ts'
-import { SystemError } from './system-error.ts'
 
 /** @returns a connected socket @throws SystemError as `connectTo` */
 export const connectLocally = (path: string): Socket => new Socket({ fd: connectTo(path) })
 
 /** Node has no public property for the descriptor of a socket. */
-export const descriptorOf = (socket: Socket): number =>
-  (socket as unknown as { _handle: { fd: number } | null })._handle?.fd ?? -1
+export const descriptorOf = (socket: Duplex): number =>
+  (socket as { _handle?: { fd: number } | null })._handle?.fd ?? -1
 
 /** Authenticates a client. One of another user is disconnected before anything is read from it. */
 export function isOurs(client: Socket): boolean {

@@ -10,8 +10,8 @@
  * instances. Then only the mode of the socket's folder (0700) protects the connection.
  */
 
-import { libc, libcFailure, NativeBytes } from './libc.ts'
-import { SystemError } from './system-error.ts'
+import { libc, libcFailure, NativeBytes } from '../system/libc.ts'
+import { SystemError } from '../system/system-error.ts'
 
 const SOL_SOCKET = 1
 const SO_PEERCRED = 17

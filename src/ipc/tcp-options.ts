@@ -1,8 +1,26 @@
-/** Options of TCP sockets that Node does not offer. */
-import { Socket } from 'node:net'
-import { addressBytes } from './crypto/der.ts'
-import { errno, libc, libcFailure, NativeBytes } from './libc.ts'
+/** Options of TCP sockets, including some that Node does not offer. */
+import { Socket, type TcpNetConnectOpts } from 'node:net'
+import type { Duplex } from 'node:stream'
+import { addressBytes } from '../system/crypto/der.ts'
+import { errno, libc, libcFailure, NativeBytes } from '../system/libc.ts'
 import { descriptorOf } from './local-stream.ts'
+
+export interface TcpAddress {
+  /** IPv4 or IPv6. */
+  readonly address: string
+  readonly port: number
+}
+
+/** The options of sockets that carry the sessions of clients. */
+export const SOCKET_OPTIONS = {
+  // Each direction is closed separately.
+  allowHalfOpen: true,
+  // Queries and results are small, and the other side waits for them.
+  noDelay: true,
+  // Detects peers whose machine is gone: Node sends ten more probes, one each second.
+  keepAlive: true,
+  keepAliveInitialDelay: 10_000,
+} as const satisfies Partial<TcpNetConnectOpts>
 
 const AF_INET = 2
 const AF_INET6 = 10
@@ -31,7 +49,7 @@ export function limitUnacknowledgedTime(socket: Socket, msMax: number): void {
 }
 
 /** Closes a connection and discards what it has not sent yet. Unlike `resetAndDestroy`, it accepts TLS and Unix sockets. */
-export function resetConnection(socket: Socket): void {
+export function resetConnection(socket: Duplex): void {
   if (!socket.destroyed) setOption(descriptorOf(socket), SO_LINGER, 1, 0)
   socket.destroy()
 }

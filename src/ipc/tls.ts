@@ -1,8 +1,10 @@
 import type { Socket } from 'node:net'
-import { type SecureContext, TLSSocket } from 'node:tls'
+import type { SecureContext, TLSSocket } from 'node:tls'
 
 /** Continues an accepted connection with TLS. Any failure closes it. @param protocols the names for ALPN */
 export function acceptTls(client: Socket, secureContext: SecureContext, protocols?: string[]): TLSSocket {
+  // TLS takes memory, and many processes never need it.
+  const { TLSSocket } = process.getBuiltinModule('node:tls')
   const socket = new TLSSocket(client, {
     isServer: true,
     secureContext,

@@ -18,9 +18,9 @@ import {
 import { isIPv4, isIPv6 } from 'node:net'
 import { endianness } from 'node:os'
 import { basename, dirname, join } from 'node:path'
-import { EAGAIN, EINTR, errno, errorName, libc, libcFailure, NativeBytes } from './libc.ts'
+import { EAGAIN, EINTR, errno, errorName, libc, libcFailure, NativeBytes } from '../system/libc.ts'
+import { SystemError } from '../system/system-error.ts'
 import { checkPeer } from './peer-identity.ts'
-import { SystemError } from './system-error.ts'
 
 const AF_UNIX = 1
 const SOCK_STREAM = 1

@@ -1,19 +1,26 @@
 /**
- * A process that outlives the region: the next region finds it by its identity in the process list, and reaches it by its
- * control socket (`system/control-socket.ts`). It makes no difference whether this region started or adopted it.
+ * A process in a session of its own, which can outlive this one. The next region finds it by its identity in the process list. It
+ * makes no difference whether this process started or adopted it.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { createInterface } from 'node:readline'
-import { connectLocally } from '../../system/local-stream.ts'
-import { identify, isAlive, type ProcessIdentity } from '../../system/process/process-identity.ts'
-import { openLog } from '../../system/process/process-log.ts'
+import { endAll, identify, isAlive, type ProcessIdentity } from '../system/process/process-identity.ts'
+import { signal } from '../system/process/processes.ts'
+import { openLog } from './child.ts'
+import { parseLine } from './control-socket.ts'
+import { connectLocally } from './local-stream.ts'
 
-export interface DaemonConnection {
-  readonly socket: string
-  readonly onMessage: (message: unknown) => void
+/** The way in which a daemon reports. */
+export type DaemonChannel =
+  /** A control socket (`control-socket.ts`). The daemon shares nothing with this process, and does not keep it running. */
+  | { readonly socket: string; readonly onMessage: (message: unknown) => void }
+  /** Lines on its stdout, unless it was adopted. If it gets no input, its stdin stays open until this process exits. */
+  | { readonly socket?: undefined; readonly onLine: (line: string) => void }
+
+export type DaemonConnection = DaemonChannel & {
   /** Called once, when the process has ended. */
   readonly onGone: (reason: string) => void
 }
@@ -28,6 +35,7 @@ export class Daemon {
   /** Resolves when it has ended. */
   readonly gone: Promise<void>
   readonly #connection: DaemonConnection
+  readonly #child: ChildProcess | undefined
   readonly #resolveGone: () => void
   readonly #watch: NodeJS.Timeout | undefined
   #socket: Socket | undefined
@@ -36,64 +44,74 @@ export class Daemon {
   #unsent: string[] = []
   #reconnecting: NodeJS.Timeout | undefined
 
-  private constructor(identity: ProcessIdentity, connection: DaemonConnection, isChild: boolean) {
+  private constructor(identity: ProcessIdentity, connection: DaemonConnection, child?: ChildProcess) {
     this.identity = identity
     this.#connection = connection
+    this.#child = child
     const { promise, resolve } = Promise.withResolvers<void>()
     this.gone = promise
     this.#resolveGone = resolve
     // The end of a child is reported by an event.
-    this.#watch = isChild ? undefined : setInterval(() => this.#checkAlive(), WATCH_MS).unref()
+    this.#watch = child ? undefined : setInterval(() => this.#checkAlive(), WATCH_MS).unref()
     this.#connect()
   }
 
   /** @param identity of a process that runs already */
   static adopt(identity: ProcessIdentity, connection: DaemonConnection): Daemon {
-    return new Daemon(identity, connection, false)
+    return new Daemon(identity, connection)
   }
 
-  /** @param input for its standard input @throws Error when it cannot be started */
+  /** @param input for its stdin, as arguments are visible to other users @throws Error when it cannot be started */
   static async start(
-    command: readonly [string, ...string[]],
+    [program, ...args]: readonly [string, ...string[]],
     logPath: string,
     connection: DaemonConnection,
     input?: string,
   ): Promise<Daemon> {
-    const [program, ...args] = command
     const log = openLog(logPath)
     let child: ChildProcess
     try {
-      // It has a session of its own, so that it does not get signals to our process group.
-      child = spawn(program, args, {
-        stdio: [input === undefined ? 'ignore' : 'pipe', log, log],
-        detached: true,
-        cwd: '/',
-      })
+      // In its own session, it does not get the terminal's Ctrl-C: the region shuts everything down cleanly.
+      child =
+        connection.socket === undefined
+          ? spawn(program, args, { detached: true, stdio: ['pipe', 'pipe', log] })
+          : spawn(program, args, {
+              detached: true,
+              stdio: [input === undefined ? 'ignore' : 'pipe', log, log],
+              cwd: '/',
+            })
       await once(child, 'spawn')
     } finally {
       closeSync(log)
     }
     child.stdin?.on('error', () => {})
-    child.stdin?.end(input)
+    if (input !== undefined) child.stdin?.end(input)
     return Daemon.ofChild(child, connection)
   }
 
-  /** @param child a child process that continues to run when we end */
   static ofChild(child: ChildProcess, connection: DaemonConnection): Daemon {
-    child.unref()
+    if (connection.socket !== undefined) child.unref()
+    else if (child.stdout !== null) createInterface({ input: child.stdout }).on('line', connection.onLine)
     // A process id is not used again before the parent has waited for the child.
     const identity = identify(child.pid as number) ?? { pid: child.pid as number, started: 'ended' }
-    const daemon = new Daemon(identity, connection, true)
-    child.once('exit', (status, signal) =>
-      daemon.#onEnd(signal === null ? `it ended with status ${status}` : `it was ended by ${signal}`),
-    )
+    const daemon = new Daemon(identity, connection, child)
+    const onEnd = (status: number | null, signal: string | null): void =>
+      daemon.#onEnd(signal === null ? `it ended with status ${status}` : `it was ended by ${signal}`)
+    // `close` follows the last line.
+    child.once(connection.socket === undefined ? 'close' : 'exit', onEnd)
     return daemon
   }
 
+  get hasEnded(): boolean {
+    return this.#state === 'ended'
+  }
+
   #connect(): void {
+    const connection = this.#connection
+    if (connection.socket === undefined) return
     let socket: Socket
     try {
-      socket = connectLocally(this.#connection.socket)
+      socket = connectLocally(connection.socket)
     } catch {
       this.#reconnect()
       return
@@ -103,7 +121,10 @@ export class Daemon {
     this.#socket = socket
     for (const line of this.#unsent.splice(0)) socket.write(line)
     createInterface({ input: socket })
-      .on('line', (line) => this.#onLine(line))
+      .on('line', (line) => {
+        const message = parseLine(line)
+        if (message !== undefined) connection.onMessage(message)
+      })
       .on('error', () => {})
     socket.once('close', () => {
       if (this.#socket === socket) this.#socket = undefined
@@ -114,16 +135,6 @@ export class Daemon {
   #reconnect(): void {
     this.#checkAlive()
     if (this.#state === 'running') this.#reconnecting = setTimeout(() => this.#connect(), CONNECT_PAUSE_MS).unref()
-  }
-
-  #onLine(line: string): void {
-    let message: unknown
-    try {
-      message = JSON.parse(line)
-    } catch {
-      return
-    }
-    this.#connection.onMessage(message)
   }
 
   #checkAlive(): void {
@@ -151,6 +162,7 @@ export class Daemon {
     }
   }
 
+  /** Sends a message on the control socket. */
   send(message: object): void {
     const line = `${JSON.stringify(message)}\n`
     if (this.#socket === undefined) this.#unsent.push(line)
@@ -158,15 +170,26 @@ export class Daemon {
   }
 
   signal(name: NodeJS.Signals): void {
-    if (!isAlive(this.identity)) return
-    try {
-      process.kill(this.identity.pid, name)
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error
-    }
+    if (this.#child !== undefined) this.#child.kill(name)
+    else if (isAlive(this.identity)) signal(this.identity.pid, name)
   }
 
-  /** The process continues to run. */
+  /** Shuts the process down cleanly, and kills it after `msMax`. Resolves when it is gone, or is adopted and cannot be killed. */
+  async stop(msMax: number): Promise<void> {
+    if (this.#child === undefined) {
+      await endAll([this.identity], msMax)
+      this.#checkAlive()
+      if (this.hasEnded) await this.gone
+      return
+    }
+    this.#child.ref()
+    this.signal('SIGTERM')
+    const late = setTimeout(() => this.signal('SIGKILL'), msMax)
+    await this.gone
+    clearTimeout(late)
+  }
+
+  /** Stops watching the process, which continues to run. */
   disconnect(): void {
     this.#state = 'disconnected'
     clearInterval(this.#watch)

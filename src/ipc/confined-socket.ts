@@ -4,7 +4,7 @@
  */
 import { closeSync, constants, existsSync, fstatSync, openSync } from 'node:fs'
 import { Socket } from 'node:net'
-import { descriptorPath, errorCode, O_PATH } from './files/confined-files.ts'
+import { descriptorPath, errorCode, O_PATH } from '../system/files/confined-files.ts'
 
 /** Returns the name to which a supervisor moves a socket so that the engine's own client libraries cannot connect to it. */
 export const privateSocketPath = (path: string): string => `${path}.private`

@@ -3,8 +3,8 @@ import { chmodSync, existsSync, mkdirSync, mkdtempSync, rmSync, statSync, writeF
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, describe, it } from 'node:test'
-import { POLL_IN, POLL_OUT, PollSet } from './epoll.ts'
-import { EAGAIN, errno, libc, NativeBytes } from './libc.ts'
+import { POLL_IN, POLL_OUT, PollSet } from '../system/epoll.ts'
+import { EAGAIN, errno, libc, NativeBytes } from '../system/libc.ts'
 import {
   acceptFrom,
   connectTo,

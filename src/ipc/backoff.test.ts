@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { CrashBudget } from './crash-budget.ts'
+import { CrashBudget } from './backoff.ts'
 
 describe('a process that keeps crashing', () => {
   it('is restarted after longer and longer pauses, and finally not at all', () => {
