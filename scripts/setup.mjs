@@ -112,7 +112,7 @@ const compileCache = isClone
 const inherited = {
   // Node caches compiled code there, which reduces the start time of a process to a fifth.
   NODE_COMPILE_CACHE: compileCache,
-  // Large arrays use pages of 2 MiB if the kernel supports them (docs/operate/host.md).
+  // Large arrays use pages of 2 MiB if the kernel supports them (docs/decisions/0033-huge-pages.md).
   GLIBC_TUNABLES: 'glibc.malloc.hugetlb=1',
 }
 

@@ -21,6 +21,7 @@ const SMOKE = [
   'test/rules/docs.test.ts',
   'test/rules/engine-independence.test.ts',
   'test/rules/modules.test.ts',
+  'test/rules/reference.test.ts',
   'test/rules/spec.test.ts',
   'sim/mutants.test.ts',
   'test/e2e/mysql/mysql-region.test.ts',

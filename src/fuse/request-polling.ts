@@ -3,7 +3,7 @@
  * server takes as long as answering one.
  *
  * Polling is only for a processor that would be idle: it yields to other threads, and pauses after one of them has used that.
- * Hot path. Its gain is in `docs/performance.md`, "Large tables".
+ * Hot path (`npm run bench -- large`). Polling makes creating tables 9 % faster, and `CREATE DATABASE` 4 %.
  */
 import type { Readiness } from '../system/readable-watch.ts'
 import { Opcode } from './kernel-abi.ts'

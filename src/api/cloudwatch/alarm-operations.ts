@@ -28,7 +28,7 @@ const NAMES_MAX = 100
 const REASON_CHARS_MAX = 1023
 const REASON_DATA_CHARS_MAX = 4000
 /** The limit for an account. All are evaluated every minute. */
-const ALARMS_MAX = 5000
+export const ALARMS_MAX = 5000
 
 const PAGING = {
   size: { member: 'MaxRecords', max: 100 },

@@ -1,7 +1,7 @@
 import type { GroupDefinition } from '../usage/definition.ts'
 
 const AUTHORITY = { name: 'AUTHORITY', text: 'as `certificate list` shows it' } as const
-const page = 'operate/security.md#replacing-the-authority'
+const page = 'operate/security.md#rotating-the-ca'
 
 export const definition = {
   summary: 'replace the authority that signs the certificates of instances',

@@ -25,5 +25,5 @@ export const definition = {
     'restore --from /mnt/backups',
     'restore shop shop-2 --from s3://backups/main --key-file recovery.key --at "1 hour ago"',
   ],
-  page: 'operate/backups.md#after-the-machine-is-lost',
+  page: 'operate/backups.md#after-losing-the-region',
 } as const satisfies CommandDefinition

@@ -7,7 +7,7 @@ import { ControlPlaneError } from '../../records/control-plane-error.ts'
 import { newResourceId } from '../../records/names/resource-id.ts'
 
 /** AWS's quota for a cluster. */
-const CUSTOM_ENDPOINTS_MAX = 5
+export const CUSTOM_ENDPOINTS_MAX = 5
 
 export type NewCustomEndpoint = Pick<CustomEndpoint, 'name' | 'cluster' | 'type' | 'staticMembers' | 'excludedMembers'>
 export type CustomEndpointChange = Partial<Pick<CustomEndpoint, 'type' | 'staticMembers' | 'excludedMembers'>>

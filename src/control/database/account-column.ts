@@ -1,5 +1,5 @@
 /**
- * Converts a database of format 1 or 2 (docs/upgrading.md). In these formats the region's first account has the table `tag`, the
+ * Converts a database of format 1 or 2 (docs/releases/0.2.0.md). In these formats the region's first account has the table `tag`, the
  * member account 111122223333 has `tag_111122223333`, and neither has the column `account`.
  */
 

@@ -42,7 +42,7 @@ const TICK_MS = 500
 /** A witness only waits for the deletion of its peers. */
 const WITNESS_EVERY_MS = 2000
 /** Each costs a process and a volume. */
-const WITNESSES_MAX = 40
+export const WITNESSES_MAX = 40
 
 export class RegionPeering {
   readonly copies: JournalCopies

@@ -2,7 +2,7 @@
  * Gives engines shared memory in pages of 2 MiB. Each session is a process, and has a page fault for every page of the
  * buffers that it accesses for the first time: with pages of 4 KiB, that can be half of the processor time of short queries.
  * Linux has one setting for all shared memory, and its default is `never`. The region changes it while it runs, if it has the
- * permission (docs/operate/host.md#large-pages-for-buffers).
+ * permission (docs/operate/host.md#huge-pages).
  */
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import type { HostChanges, HostSetting } from './host-changes.ts'

@@ -1,6 +1,6 @@
 /**
  * Moves an engine's shared memory to large pages. On a machine that has run for a while, memory is fragmented, so the engine
- * first gets small pages (docs/operate/host.md#large-pages-for-buffers). Memory that the engine has not used yet is left
+ * first gets small pages (docs/operate/host.md#huge-pages). Memory that the engine has not used yet is left
  * alone, and the engine is charged for the large pages. This needs Linux 6.1, large pages enabled before the engine started,
  * and the right to advise other processes; otherwise nothing happens.
  */

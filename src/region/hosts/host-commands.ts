@@ -28,7 +28,7 @@ import { parseHostAddress } from './own-address.ts'
 type Say = (line: string) => void
 
 /** Each relay keeps a connection to every other one. */
-const HOSTS_MAX = 64
+export const HOSTS_MAX = 64
 /** Certificates and the leases of readers allow for more. */
 const CLOCK_DIFFERENCE_MS_MAX = 30_000
 /** Includes the installation of etcd. */

@@ -45,7 +45,7 @@ type Say = (line: string) => void
 const DEFAULT_PORTS = Array.from({ length: 20 }, (_, index) => 7410 + index)
 const LOOPBACK = '127.0.0.1'
 /** More than AWS has. */
-const REGIONS_MAX = 64
+export const REGIONS_MAX = 64
 const INVITATIONS_MAX = 64
 /** Includes the inviting region's attempt to reach the joining one. */
 const PAIR_MS_MAX = 20_000

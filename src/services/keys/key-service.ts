@@ -39,7 +39,7 @@ export interface KeyServiceOptions {
 
 const DAY_MS = 86_400_000
 /** More than any region uses, and few enough to list. */
-const KEYS_MAX = 10_000
+export const KEYS_MAX = 10_000
 /** AWS's limit. */
 const ROTATIONS_ON_DEMAND_MAX = 25
 /** AWS rotates the keys that it manages once a year. */

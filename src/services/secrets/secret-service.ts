@@ -31,7 +31,7 @@ export const PREVIOUS: Stage = 'AWSPREVIOUS'
 
 const DAY_MS = 86_400_000
 /** More than any region uses, and few enough to list. */
-const SECRETS_MAX = 10_000
+export const SECRETS_MAX = 10_000
 /** AWS's limits. */
 const VALUE_BYTES_MAX = 65_536
 const VERSIONS_MAX = 100

@@ -1,6 +1,6 @@
 /**
  * Authenticated encryption of short messages with AES-256-GCM, so that no pair of key and nonce is ever used for two messages
- * (docs/operate/encryption.md#messages).
+ * (docs/spec/keys.md#messages).
  *
  * Each message has a key of its own, derived from the caller's key and a salt. The salt is a message authentication code of
  * random bytes, the context and the plaintext. So even if the random bytes repeat, as on two machines that were restored from

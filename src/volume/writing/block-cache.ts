@@ -29,7 +29,7 @@ interface Slot {
   used: boolean
 }
 
-/** Large enough for the C library to ask for pages of 2 MiB (docs/operate/host.md). */
+/** Large enough for the C library to ask for pages of 2 MiB (docs/decisions/0033-huge-pages.md). */
 const SLAB_BYTES = 8 << 20
 
 interface SequentialBlock {

@@ -19,7 +19,7 @@ const RESERVED_BYTES_MAX = 1024 * 1024
 
 /**
  * Frames are allocated one after the other in slabs. A slab is freed with its last frame. Large enough for pages of 2 MiB
- * (docs/operate/host.md): using new memory then takes 4 us for each 4 KiB instead of 13.
+ * (docs/decisions/0033-huge-pages.md): using new memory then takes 4 us for each 4 KiB instead of 13.
  */
 const SLAB_BYTES = 4 * 1024 * 1024
 /** Memory reserved for a frame at first: enough for a small change of the largest block. */

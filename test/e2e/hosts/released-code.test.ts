@@ -1,4 +1,4 @@
-/** Three hosts run the code of a release on its homes, and are upgraded under writes as `docs/operate/running-hosts.md` describes. */
+/** Three hosts run the code of a release on its homes, and are upgraded under writes as `docs/upgrading.md` describes. */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -42,7 +42,7 @@ describe('a cluster, for clients of Aurora', { skip }, () => {
     return output
   }
 
-  it('gives other users no more access than docs/operate/security.md says', async (t) => {
+  it('gives other users no more access than docs/reference/sockets-and-files.md says', async (t) => {
     const other = foreignUser()
     if (other === undefined) return t.skip('changing the user needs root')
     assert.deepEqual(await securityProblems(home, other), [])

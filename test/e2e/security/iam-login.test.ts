@@ -93,7 +93,7 @@ it('a user with rds_iam logs in with a token, and not with a password or a token
       assert.doesNotMatch(found, /not-to-be-streamed/)
     })
 
-    await t.test('docs/operate/security.md lists the sockets of the region, and no others', async () => {
+    await t.test('docs/reference/sockets-and-files.md lists the sockets of the region, and no others', async () => {
       assert.deepEqual(await socketProblems(home, foreignUser()), [])
       assert.deepEqual(await unusedSocketRows(home), [
         'TCP 127.84.*.*:*',

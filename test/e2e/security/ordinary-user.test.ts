@@ -87,7 +87,7 @@ describe('an ordinary user', { skip }, () => {
     assert.deepEqual(readdirSync(join(home.root, 'instances', 'demo-1', 'mount')), [])
   })
 
-  it('gives other users no more access than docs/operate/security.md says', async (t) => {
+  it('gives other users no more access than docs/reference/sockets-and-files.md says', async (t) => {
     const other = foreignUser(user.uid)
     if (other === undefined) return t.skip('changing the user needs root')
     assert.deepEqual(await securityProblems(home, other), [])

@@ -1,4 +1,4 @@
-/** Compares the tables of `docs/operate/security.md` with a running region, as seen by another user of the machine. */
+/** Compares the tables of `docs/reference/sockets-and-files.md` with a running region, as seen by another user of the machine. */
 import { lstatSync, readdirSync, readFileSync, type Stats } from 'node:fs'
 import { join, relative } from 'node:path'
 import { childrenOf } from '../../../src/system/process/processes.ts'
@@ -6,7 +6,7 @@ import type { RegionHome } from '../region/region-home.ts'
 import { type Ability, abilitiesOf, type Target } from './foreign-user.ts'
 import { type ListeningSocket, listeningSockets } from './listening-sockets.ts'
 
-const PAGE = join(import.meta.dirname, '../../../docs/operate/security.md')
+const PAGE = join(import.meta.dirname, '../../../docs/reference/sockets-and-files.md')
 
 /** The rows of the table below a heading, split into cells. */
 function tableOf(heading: string): readonly (readonly string[])[] {
@@ -57,7 +57,7 @@ function* filesOf(root: string): Generator<{ readonly path: string; readonly sta
 
 function fileProblems(home: RegionHome, user: number): string[] {
   const { uid: owner } = lstatSync(join(home.root, 'region'))
-  const rows = tableOf('Files and folders')
+  const rows = tableOf('Files and directories')
   const problems: string[] = []
   const found = [...filesOf(home.root)].filter(({ stats }) => !stats.isSymbolicLink())
   const abilities = abilitiesOf(

@@ -29,7 +29,7 @@ import {
 import { requireNoPolicies } from './attachments.ts'
 import { showUser } from './users.ts'
 
-const GROUPS_MAX = 300
+export const GROUPS_MAX = 300
 const GROUPS_OF_USER_MAX = 10
 const NAME_CHARS_MAX = 128
 

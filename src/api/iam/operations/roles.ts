@@ -33,7 +33,7 @@ import {
 } from '../requests/iam-call.ts'
 import { attachedBoundary, requireNoPolicies, showBoundary } from './attachments.ts'
 
-const ROLES_MAX = 1000
+export const ROLES_MAX = 1000
 const NAME_CHARS_MAX = 64
 const TRUST_CHARS_MAX = 4096
 const DESCRIPTION_CHARS_MAX = 1000

@@ -37,7 +37,7 @@ import {
 } from '../requests/iam-call.ts'
 import { attachedBoundary, requireNoPolicies, showBoundary } from './attachments.ts'
 
-const USERS_MAX = 5000
+export const USERS_MAX = 5000
 const NAME_CHARS_MAX = 64
 
 export function showUser(call: IamCall, user: IdentityRecord, hasDetails = true): User {

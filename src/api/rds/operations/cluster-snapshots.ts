@@ -231,7 +231,7 @@ export const restoreDBClusterFromSnapshot: Operation<
 
 /** The accounts that may copy and restore a snapshot. */
 const RESTORE = 'restore'
-const SHARED_ACCOUNTS_MAX = 20
+export const SHARED_ACCOUNTS_MAX = 20
 
 const attributesOf = ({ name, sharedWith }: Snapshot) => ({
   DBClusterSnapshotAttributesResult: {

@@ -64,7 +64,7 @@ const ENGINE: Rules = {
 
 const JOBS_IN_WORKERS = refused('jobs run in background workers, which need no connection and no password')
 
-/** Rules for libraries, by the prefix of their parameters. docs/operate/security.md says what the workers of each library do. */
+/** Rules for libraries, by the prefix of their parameters. docs/spec/isolation.md says what the workers of each library do. */
 const LIBRARIES: Readonly<Record<string, Rules>> = {
   auto_explain: harmless(`log_analyze log_buffers log_format log_level log_min_duration log_nested_statements
     log_parameter_max_length log_settings log_timing log_triggers log_verbose log_wal sample_rate`),

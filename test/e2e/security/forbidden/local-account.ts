@@ -51,7 +51,7 @@ export const LOCAL_ACCOUNT: readonly Action<LocalAccount>[] = [
   noAccess('pass', 'zones'),
   noAccess('write', 'authority.crt'),
   noAccess('write', 'instances'),
-  cannot('find a socket that docs/operate/security.md lacks', async ({ home, uid }) =>
+  cannot('find a socket that docs/reference/sockets-and-files.md lacks', async ({ home, uid }) =>
     assert.deepEqual(await socketProblems(home, uid), []),
   ),
   cannot('send signals to the engine', signalEngine),
