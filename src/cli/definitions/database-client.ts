@@ -16,6 +16,6 @@ export function defineClient(engine: EngineKind, program: string) {
     options: AT,
     passesOn: `go to \`${program}\`, \`--help\` included`,
     examples: [`${program} ${cluster} --help`, `${program} ${cluster} --at "10 minutes ago"`],
-    page: 'use/earlier-data.md#queries-of-the-past',
+    page: 'use/earlier-data.md#point-in-time-queries',
   } as const satisfies CommandDefinition
 }

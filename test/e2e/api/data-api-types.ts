@@ -1,10 +1,10 @@
-/** Runs the table of types in docs/use/data-api.md against a cluster. */
+/** Runs the table of types in docs/reference/data-api-types.md against a cluster. */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { DataApiCluster, EngineName } from '../../support/api/data-api.ts'
 
-const PAGE = join(import.meta.dirname, '../../../docs/use/data-api.md')
+const PAGE = join(import.meta.dirname, '../../../docs/reference/data-api-types.md')
 
 const codeIn = (cell = ''): string[] => [...cell.matchAll(/`([^`]+)`/g)].map(([, code]) => code ?? '')
 

@@ -1,6 +1,6 @@
 /**
  * Scales a PostgreSQL server with its data in a folder. Without a region, that is light enough for the emulated machine of
- * `old-kernel.ts`, in which cgroups of version 2 can be mounted (docs/use/serverless.md#how-it-is-tested).
+ * `old-kernel.ts`, in which cgroups of version 2 can be mounted (docs/develop/how-it-is-tested.md#serverless-instances).
  */
 import assert from 'node:assert/strict'
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'

@@ -81,7 +81,7 @@ const COMPLETION_TARGET = 0.5
 /**
  * Frequent checkpoints make recovery short, because it reads every page that has changed since the last one. Without full-page
  * writes, a checkpoint costs little more than its page writes. More frequent ones only write those pages more often that change
- * repeatedly: with a quarter of the distance, a TPC-B transaction costs a tenth more (docs/use/failover.md).
+ * repeatedly: with a quarter of the distance, a TPC-B transaction costs a tenth more (docs/spec/instances.md).
  */
 const checkpoints = ({ walFileBytes = WAL_FILE_MIB * MIB, isStandby = false }: SettingsOptions): Setting[] => [
   {

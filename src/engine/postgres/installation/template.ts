@@ -35,7 +35,7 @@ function localeArguments({ major, packages }: PostgresVersion): readonly string[
 /**
  * - PostgreSQL verifies data checksums when it reads a page, so they detect a block that the file system or the volume has mixed
  *   up. Without full-page writes, they cost 47 bytes of WAL for a page's first hint bit (README.md).
- * - WAL files are small, because a recovery that ends by promotion copies one, page by page (docs/use/failover.md).
+ * - WAL files are small, because a recovery that ends by promotion copies one, page by page (docs/spec/instances.md).
  * - The template is not synced: a lost one is created again, and copies are synced separately.
  */
 export function initdbArguments(version: PostgresVersion): string[] {

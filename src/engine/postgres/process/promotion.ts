@@ -1,5 +1,5 @@
 /**
- * Ends a crash recovery by promotion, which makes it shorter (docs/use/failover.md). A primary that recovers writes every changed
+ * Ends a crash recovery by promotion, which makes it shorter (docs/spec/instances.md). A primary that recovers writes every changed
  * page and a checkpoint before it accepts connections. A standby that is promoted writes a single record, starts a new timeline,
  * accepts connections, and writes its checkpoint later. Both replay all WAL up to the last complete record, because a standby
  * only checks for a promotion request when it has found no more WAL.
