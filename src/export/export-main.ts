@@ -1,19 +1,17 @@
-/**
- * The process of an export: it gets an `ExportRequest` as the first line of its input, and writes an `ExportReport` in each
- * line of its output. It ends with its parent, whose end closes the input.
- */
+/** The process of an export. It exits with its parent, after removing what is not complete. */
+
 import { mkdirSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
 import { setTimeout as pause } from 'node:timers/promises'
 import { isS3, s3Credentials } from '../backup/repository/store-location.ts'
 import { parseS3Location } from '../backup/s3/s3-location.ts'
 import { StoreError } from '../backup/stores/store-error.ts'
 import { engineNamed } from '../engine/engines.ts'
 import { EngineError } from '../engine/interface/engine-error.ts'
+import { connectToParent } from '../ipc/child.ts'
 import { messageOf, UserError } from '../system/user-error.ts'
 import { openDuckDb } from './duckdb.ts'
-import type { ExportReport, ExportRequest } from './export-messages.ts'
+import type { ExportCommand, ExportReport, ExportRequest } from './export-messages.ts'
 import { exportTables } from './export-tables.ts'
 import type { ExportTarget } from './export-target.ts'
 import { FolderTarget } from './folder-target.ts'
@@ -46,7 +44,12 @@ const canRetry = (error: unknown): boolean =>
 let cleanUp = async (): Promise<void> => {}
 const CLEAN_UP_MS_MAX = 10_000
 
-const report = (message: ExportReport): void => void process.stdout.write(`${JSON.stringify(message)}\n`)
+/** Resolves when all reports have been sent. */
+let sent = Promise.resolve()
+
+function report(message: ExportReport): void {
+  sent = new Promise((resolve) => send(message, resolve))
+}
 
 async function run(given: ExportRequest): Promise<void> {
   const [target, workFolder] = await openTarget(given)
@@ -83,10 +86,12 @@ async function abort(): Promise<void> {
   process.kill(process.pid, 'SIGKILL')
 }
 
-const lines = createInterface({ input: process.stdin })
-lines.once('line', (line) => {
-  run(JSON.parse(line) as ExportRequest)
-    .catch((error: unknown) => report({ error: messageOf(error), canRetry: canRetry(error) }))
-    .finally(() => process.exit())
-})
-lines.once('close', () => void abort())
+function onCommand(command: ExportCommand): void {
+  if ('abort' in command) void abort()
+  else
+    run(command)
+      .catch((error: unknown) => report({ error: messageOf(error), canRetry: canRetry(error) }))
+      .finally(() => sent.then(() => process.exit()))
+}
+
+const send = connectToParent<ExportCommand, ExportReport>(onCommand, () => void abort())

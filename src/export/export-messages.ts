@@ -1,4 +1,4 @@
-/** The input and output of the process of an export, as lines of JSON. */
+/** The messages between the region and the process of an export. */
 
 /** Only shown in the export's description. */
 export interface ExportDetails {
@@ -43,6 +43,9 @@ export interface ExportRequest {
   readonly exported: readonly ExportedTable[]
   readonly details: ExportDetails
 }
+
+/** The region sends the request first. */
+export type ExportCommand = ExportRequest | { readonly abort: true }
 
 export type ExportReport =
   /** How much has been read of all tables, from 0 to 1. */

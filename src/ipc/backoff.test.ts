@@ -1,6 +1,13 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { CrashBudget } from './backoff.ts'
+import { backoffMs, CrashBudget } from './backoff.ts'
+
+it('a pause doubles with each failure, up to its limit', () => {
+  assert.deepEqual(
+    [1, 2, 3, 4, 5000].map((failures) => backoffMs(failures, 100, 500)),
+    [100, 200, 400, 500, 500],
+  )
+})
 
 describe('a process that keeps crashing', () => {
   it('is restarted after longer and longer pauses, and finally not at all', () => {

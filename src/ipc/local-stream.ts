@@ -3,8 +3,7 @@ import { rmSync, statSync } from 'node:fs'
 import { type Server, Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { SystemError } from '../system/system-error.ts'
-import { checkPeer } from './peer-identity.ts'
-import { connectTo, listenAt } from './socket.ts'
+import { checkPeer, connectTo, listenAt } from './socket.ts'
 
 /** @returns a connected socket @throws SystemError as `connectTo` */
 export const connectLocally = (path: string): Socket => new Socket({ fd: connectTo(path) })

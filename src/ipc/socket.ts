@@ -1,5 +1,5 @@
 /**
- * Unix sockets without an event loop: non-blocking descriptors.
+ * Unix sockets without an event loop: non-blocking descriptors, and the authentication of their peers.
  *
  * A storage node has a permanent address, "127.0.0.1:PORT", which is in the registry and in the memberships of its groups. The
  * node listens on a Unix socket of that name in a folder that only its user may enter. No network port is open.
@@ -20,7 +20,6 @@ import { endianness } from 'node:os'
 import { basename, dirname, join } from 'node:path'
 import { EAGAIN, EINTR, errno, errorName, libc, libcFailure, NativeBytes } from '../system/libc.ts'
 import { SystemError } from '../system/system-error.ts'
-import { checkPeer } from './peer-identity.ts'
 
 const AF_UNIX = 1
 const SOCK_STREAM = 1
@@ -172,6 +171,40 @@ export function listenAs(folder: string, where: HostPort): NodeListener {
     address = { host: where.host, port: PORT_MIN + Math.floor(Math.random() * (PORT_MAX + 1 - PORT_MIN)) }
   const path = socketOf(folder, formatAddress(address))
   return { fd: listenAt(path), path, address }
+}
+
+const SO_PEERCRED = 17
+const ROOT = 0
+
+/** A `struct ucred`: process, user and group, 32 bits each. */
+const credentials = new NativeBytes(12)
+const credentialsLength = new NativeBytes(4)
+const credentialsView = new DataView(credentials.bytes.buffer)
+const lengthView = new DataView(credentialsLength.bytes.buffer)
+
+/** The process at the other end of a Unix socket. */
+export function peerOf(fd: number): { readonly pid: number; readonly user: number } {
+  lengthView.setInt32(0, credentials.bytes.length, true)
+  if (libc.getsockopt(fd, SOL_SOCKET, SO_PEERCRED, credentials.address, credentialsLength.address) !== 0)
+    throw libcFailure('SO_PEERCRED')
+  return { pid: credentialsView.getInt32(0, true), user: credentialsView.getUint32(4, true) }
+}
+
+/**
+ * Authenticates the other end of a connection by its user. Every server and client of the region does so before it sends or reads
+ * the first byte. Connections between machines use certificates instead (mutual TLS, `host/peers/`).
+ *
+ * In a user namespace the kernel translates user ids: our own is what `geteuid` returns, and users outside of the namespace
+ * appear as the overflow id, 65534. If the region runs as the user with that id, they cannot be distinguished inside its
+ * instances. Then only the mode of the socket's folder (0700) protects the connection.
+ * @param owner owner of the folder of the socket, for clients: root may use regions of other users
+ * @throws SystemError `Forbidden` unless the other process runs as the current user or as root
+ */
+export function checkPeer(fd: number, owner?: number): void {
+  const { user } = peerOf(fd)
+  const own = process.geteuid?.() ?? ROOT
+  if (user === own || user === ROOT || (own === ROOT && user === owner)) return
+  throw new SystemError('Forbidden', `the process at the other end runs as user ${user}, not as user ${own}`)
 }
 
 /**

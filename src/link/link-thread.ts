@@ -1,13 +1,16 @@
 /** The region's end of the thread of its links. The thread runs only while there is a configuration. */
+
 import { setTimeout as pause } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { Worker } from 'node:worker_threads'
+import { Rpc } from '../ipc/rpc.ts'
 import { messageOf, UserError } from '../system/user-error.ts'
+import { LinkError } from './interface/link-error.ts'
 import { addressText } from './interface/paired-region.ts'
 import {
+  LINK_ERRORS,
   type LinkConfiguration,
   type RegionMethods,
-  ThreadCalls,
   type ThreadMethods,
   type ThreadSettings,
 } from './thread-messages.ts'
@@ -17,7 +20,7 @@ const CLOSE_MS_MAX = 3000
 
 interface Running {
   readonly worker: Worker
-  readonly calls: ThreadCalls<RegionMethods, ThreadMethods>
+  readonly calls: Rpc<RegionMethods, ThreadMethods>
   applied?: LinkConfiguration | undefined
 }
 
@@ -35,11 +38,15 @@ export class LinkThread {
 
   #start(): Running {
     const worker = new Worker(new URL('link-worker.ts', import.meta.url), { name: 'links', workerData: this.#settings })
-    const calls = new ThreadCalls<RegionMethods, ThreadMethods>(worker, this.#methods)
+    const calls = new Rpc<RegionMethods, ThreadMethods>(
+      (message) => worker.postMessage(message),
+      this.#methods,
+      LINK_ERRORS,
+    )
     worker.on('message', (message) => void calls.receive(message))
     worker.on('error', (error) => this.#say(`links to other regions: ${messageOf(error)}; they are being restarted`))
     worker.on('exit', () => {
-      calls.end()
+      calls.end(new LinkError('NoAnswer', 'the links are being restarted'))
       if (this.#running?.worker === worker) this.#running = undefined
     })
     return { worker, calls }

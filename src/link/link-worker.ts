@@ -1,7 +1,9 @@
 /** The thread of a region's links. It listens, ships log, and hands other requests to the control plane. */
+
 import type { Server, Socket } from 'node:net'
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads'
 import { keptLogFolder } from '../host/home/home.ts'
+import { Rpc } from '../ipc/rpc.ts'
 import { messageOf } from '../system/user-error.ts'
 import { RegistryFile } from '../volume/registry/real-registry-file.ts'
 import { openFleet } from '../volume/tcp-fleet.ts'
@@ -15,9 +17,9 @@ import { addressText, isFullPair } from './interface/paired-region.ts'
 import { Shippers } from './shipping/real-shippers.ts'
 import { answerShippingCalls, isShippingCall } from './shipping/shipping-messages.ts'
 import {
+  LINK_ERRORS,
   type LinkConfiguration,
   type RegionMethods,
-  ThreadCalls,
   type ThreadMethods,
   type ThreadSettings,
 } from './thread-messages.ts'
@@ -27,7 +29,7 @@ const MAINTAIN_EVERY_MS = 1000
 
 class LinkWorker implements ThreadMethods {
   readonly #settings: ThreadSettings
-  readonly #region: ThreadCalls<ThreadMethods, RegionMethods>
+  readonly #region: Rpc<ThreadMethods, RegionMethods>
   readonly #registry: RegistryFile
   readonly #shippers: Shippers
   /** Connections of followers and tunnels, by the name of the region. */
@@ -41,7 +43,7 @@ class LinkWorker implements ThreadMethods {
   constructor(settings: ThreadSettings, port: MessagePort) {
     const { home, keptBytesMax } = settings
     this.#settings = settings
-    this.#region = new ThreadCalls<ThreadMethods, RegionMethods>(port, this)
+    this.#region = new Rpc<ThreadMethods, RegionMethods>((message) => port.postMessage(message), this, LINK_ERRORS)
     this.#registry = RegistryFile.open(home.registry)
     this.#shippers = new Shippers({
       ...{ folder: keptLogFolder(home), fleet: openFleet(this.#registry), keptBytesMax },

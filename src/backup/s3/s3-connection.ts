@@ -6,6 +6,7 @@
 import { createHash } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import { type GetObjectCommandInput, type PutObjectCommandInput, S3 } from '@aws-sdk/client-s3'
+import { backoffMs } from '../../ipc/backoff.ts'
 import { type AwsCredentials, credentialOptions } from '../../system/aws-credentials.ts'
 import { TransferDeadline } from '../../system/time/transfer-deadline.ts'
 import { messageOf } from '../../system/user-error.ts'
@@ -144,7 +145,7 @@ export class S3Connection {
         if (tries >= triesMax || (error instanceof S3Error && !error.isTemporary)) throw error
       }
       // Random, so that several clients do not return together.
-      await pause(pauseMs * 2 ** (tries - 1) * (0.5 + Math.random() / 2))
+      await pause(backoffMs(tries, pauseMs) * (0.5 + Math.random() / 2))
     }
   }
 

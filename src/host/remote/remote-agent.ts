@@ -13,6 +13,7 @@ import type { Duplex } from 'node:stream'
 import { TIMEOUTS } from '../../instance/failure-detection/timeouts.ts'
 import { parseLine } from '../../ipc/control-socket.ts'
 import { onLines } from '../../ipc/local-stream.ts'
+import { PendingCalls } from '../../ipc/rpc.ts'
 import { HEARTBEAT_MS, onHeartbeat } from '../../system/time/heartbeat.ts'
 import type { Answers, HostAgent, HostEvent, HostOperation, Takes } from '../interface/host-agent.ts'
 import {
@@ -63,12 +64,6 @@ export class AgentUnreachable extends Error {
   }
 }
 
-interface PendingRequest {
-  readonly line: string
-  readonly resolve: (answer: never) => void
-  readonly reject: (error: Error) => void
-}
-
 /** One attempt to connect, and the connection that results. */
 interface Connection {
   stream?: Duplex
@@ -79,7 +74,7 @@ export class RemoteAgent implements HostAgent {
   readonly #options: RemoteAgentOptions
   readonly #greeting: ClientGreeting
   readonly #listeners = new Set<(event: HostEvent) => void>()
-  readonly #pending = new Map<number, PendingRequest>()
+  readonly #pending = new PendingCalls<unknown>()
   readonly #latest = new LatestState()
   readonly #stopHeartbeats: () => void
   #state: 'connecting' | 'connected' | 'silent' | 'closed' = 'connecting'
@@ -154,8 +149,7 @@ export class RemoteAgent implements HostAgent {
   }
 
   #rejectPending(): void {
-    for (const { reject } of this.#pending.values()) reject(new AgentUnreachable(this.#refusal?.message))
-    this.#pending.clear()
+    this.#pending.rejectAll(new AgentUnreachable(this.#refusal?.message))
   }
 
   // -------------------------------------------------------------- messages
@@ -175,28 +169,26 @@ export class RemoteAgent implements HostAgent {
 
   #onMessage(connection: Connection, message: AgentMessage): void {
     const { protocol } = this.#greeting
-    if ('event' in message) this.#onEvent(connection, fromMessage(message))
+    if ('event' in message) this.#onEvent(fromMessage(message))
     else if ('id' in message) this.#onAnswer(message)
     else if ('refused' in message) this.#onRefusal(connection, message)
     else if ('protocol' in message && !isCompatible(protocol, message.protocol))
       this.#onRefusal(connection, { refused: 'protocol', message: describeMismatch(message.protocol, protocol) })
   }
 
-  #onEvent(connection: Connection, event: HostEvent): void {
+  #onEvent(event: HostEvent): void {
     if (event.event === 'state' && this.#state !== 'connected') {
       this.#state = 'connected'
       this.#refusal = undefined
-      for (const { line } of this.#pending.values()) connection.stream?.write(line)
+      this.#pending.resend()
     }
     this.#latest.apply(event)
     this.#emit(event)
   }
 
   #onAnswer(message: AnswerMessage): void {
-    const pending = this.#pending.get(message.id)
-    this.#pending.delete(message.id)
-    if ('error' in message) pending?.reject(fromErrorMessage(message.error))
-    else pending?.resolve(message.answer as never)
+    if ('error' in message) this.#pending.reject(message.id, fromErrorMessage(message.error))
+    else this.#pending.resolve(message.id, message.answer)
   }
 
   #onRefusal(connection: Connection, refusal: Refusal): void {
@@ -226,10 +218,9 @@ export class RemoteAgent implements HostAgent {
     const id = this.#nextId++
     const line = `${JSON.stringify({ id, operation, argument } satisfies RequestMessage<O>)}\n`
     if (line.length > LINE_CHARS_MAX) throw new RangeError(`${operation} is longer than ${LINE_CHARS_MAX} characters`)
-    const { promise, resolve, reject } = Promise.withResolvers<Answers<O>>()
-    this.#pending.set(id, { line, resolve, reject })
-    if (this.#state === 'connected') this.#connection?.stream?.write(line)
-    return promise
+    return this.#pending.call(id, () => {
+      if (this.#state === 'connected') this.#connection?.stream?.write(line)
+    }) as Promise<Answers<O>>
   }
 
   /** Calls back at once with the latest state if the agent has ever answered, and with `silent` if it does not answer now. */

@@ -1,5 +1,7 @@
 /** Reads the files at the head of the volume through the file server (`../file-server/head-view.ts`). */
+
 import type { FilePart, HeadFiles } from '../../engine/interface/head-files.ts'
+import { PendingCalls } from '../../ipc/rpc.ts'
 import type { HeadAnswer, HeadCall, HeadRequest, HeadResults } from '../messages/head-messages.ts'
 
 /** Longer than the file server waits for a change. */
@@ -7,7 +9,7 @@ const ANSWER_MS_MAX = 5000
 
 export class HeadRequests implements HeadFiles {
   readonly #send: (request: HeadRequest) => void
-  readonly #pending = new Map<number, { request: HeadRequest; resolve(answer: HeadAnswer): void }>()
+  readonly #pending = new PendingCalls<HeadAnswer>()
   #lastId = 0
   #lsn: number | null = null
 
@@ -16,24 +18,23 @@ export class HeadRequests implements HeadFiles {
   }
 
   receive(answer: HeadAnswer): void {
-    this.#pending.get(answer.id)?.resolve(answer)
+    this.#pending.resolve(answer.id, answer)
   }
 
   /** Asks a new file server what the previous one has not answered. */
   repeat(): void {
-    for (const { request } of this.#pending.values()) this.#send(request)
+    this.#pending.resend()
   }
 
   async #call<Call extends HeadCall>(call: Call): Promise<HeadResults[Call['do']]> {
     const id = ++this.#lastId
-    const { promise, resolve } = Promise.withResolvers<HeadAnswer>()
-    const late = setTimeout(resolve, ANSWER_MS_MAX, { id, problem: 'the file server does not answer' }).unref()
+    const late = setTimeout(
+      () => this.receive({ id, problem: 'the file server does not answer' }),
+      ANSWER_MS_MAX,
+    ).unref()
     const request = { id, after: this.#lsn, call }
-    this.#pending.set(id, { request, resolve })
-    this.#send(request)
-    const answer = await promise
+    const answer = await this.#pending.call(id, () => this.#send(request))
     clearTimeout(late)
-    this.#pending.delete(id)
     if ('problem' in answer) throw new Error(`the volume cannot be read: ${answer.problem}`)
     this.#lsn = Math.max(this.#lsn ?? 0, answer.lsn)
     return answer.result as HeadResults[Call['do']]

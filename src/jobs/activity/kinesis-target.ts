@@ -2,6 +2,7 @@
  * Writes records into Kinesis Data Streams, or a compatible service. A stream is created when it is missing. AWS's client takes
  * long to load: import this module at the first use.
  */
+
 import { setTimeout as pause } from 'node:timers/promises'
 import {
   Kinesis,
@@ -11,6 +12,7 @@ import {
   ResourceNotFoundException,
 } from '@aws-sdk/client-kinesis'
 import { NodeHttpHandler } from '@smithy/node-http-handler'
+import { backoffMs } from '../../ipc/backoff.ts'
 import { type AwsCredentials, credentialOptions } from '../../system/aws-credentials.ts'
 import { TransferDeadline } from '../../system/time/transfer-deadline.ts'
 import type { ActivityTarget } from './activity-target.ts'
@@ -80,7 +82,7 @@ export class KinesisTarget implements ActivityTarget {
       remaining = remaining.filter((_, index) => failures[index])
       if (remaining.length === 0) return
       if (tries === TRIES_MAX) throw new Error(`Kinesis refused ${remaining.length} records: ${failures.find(Boolean)}`)
-      await pause(RETRY_PAUSE_MS * 2 ** tries, undefined, { ref: false })
+      await pause(backoffMs(tries + 1, RETRY_PAUSE_MS), undefined, { ref: false })
     }
   }
 

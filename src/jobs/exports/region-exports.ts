@@ -11,6 +11,7 @@ import { isS3, openStore } from '../../backup/repository/store-location.ts'
 import { isStuck } from '../../cluster/decisions/start-failures.ts'
 import type { ExportResult } from '../../export/export-messages.ts'
 import { ExportError, type ExportRun } from '../../host/export-process.ts'
+import { backoffMs } from '../../ipc/backoff.ts'
 import { accountDatabase } from '../../records/accounts/account.ts'
 import {
   type BranchPoint,
@@ -353,7 +354,7 @@ export class RegionExports implements Exports {
         tables = count
         if (tries >= TRIES_MAX || !(error instanceof ExportError && error.canRetry)) throw error
         this.#options.logError(`export ${record.name}`, error)
-        await pause(Math.min(RETRY_MS_MIN * 2 ** (tries - 1), RETRY_MS_MAX), undefined, { signal })
+        await pause(backoffMs(tries, RETRY_MS_MIN, RETRY_MS_MAX), undefined, { signal })
       }
     }
   }

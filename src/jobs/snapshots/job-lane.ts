@@ -1,4 +1,5 @@
 /** Runs jobs one after the other, and repeats those that fail with growing pauses. */
+import { backoffMs } from '../../ipc/backoff.ts'
 import { messageOf } from '../../system/user-error.ts'
 
 export interface Job {
@@ -10,7 +11,7 @@ export interface Job {
 const RETRY_MS_MIN = 1000
 const RETRY_MS_MAX = 60_000
 
-export const retryPauseMs = (failures: number): number => Math.min(RETRY_MS_MIN * 2 ** (failures - 1), RETRY_MS_MAX)
+export const retryPauseMs = (failures: number): number => backoffMs(failures, RETRY_MS_MIN, RETRY_MS_MAX)
 
 export class JobLane {
   readonly #next: (isDue: (key: string) => boolean) => Job | undefined

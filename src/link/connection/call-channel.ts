@@ -2,7 +2,10 @@
  * Calls over one connection, several at a time. A frame has the sizes of its two parts (u32 each, little endian), a JSON object,
  * and an attachment. Both ends send an empty object every second, and close a connection on which nothing arrives.
  */
+
 import type { Duplex } from 'node:stream'
+import { FrameReader } from '../../ipc/frames.ts'
+import { PendingCalls } from '../../ipc/rpc.ts'
 import { SystemError } from '../../system/system-error.ts'
 import { integer, parseJson, record, text } from '../../system/text/json-fields.ts'
 import { messageOf } from '../../system/user-error.ts'
@@ -55,10 +58,8 @@ export function parseError(value: unknown): LinkError {
 export class CallChannel {
   readonly #stream: Duplex
   readonly #handler: CallHandler | undefined
-  readonly #pending = new Map<number, PromiseWithResolvers<Required<Answer>>>()
-  #chunks: Buffer[] = []
-  #bytes = 0
-  #wantedBytes = HEAD_BYTES
+  readonly #pending = new PendingCalls<Required<Answer>>()
+  readonly #frames = new FrameReader(HEAD_BYTES, (head) => this.#sizeOf(head))
   #silentBeats = 0
   #calls = 0
   #serving = 0
@@ -72,8 +73,7 @@ export class CallChannel {
     stream.once('end', () => this.close()).resume()
     stream.once('close', () => {
       clearInterval(beats)
-      const error = new LinkError('NoAnswer', stream.errored?.message ?? 'the connection was closed')
-      for (const { reject } of this.#pending.values()) reject(error)
+      this.#pending.rejectAll(new LinkError('NoAnswer', stream.errored?.message ?? 'the connection was closed'))
     })
     if (stream.destroyed) clearInterval(beats)
   }
@@ -105,37 +105,32 @@ export class CallChannel {
     if (attachment.length > 0) this.#stream.write(attachment)
   }
 
+  #sizeOf(head: Buffer): number {
+    const [jsonBytes, attachmentBytes] = [head.readUInt32LE(0), head.readUInt32LE(4)]
+    if (jsonBytes > JSON_BYTES_MAX || attachmentBytes > (this.#handler === undefined ? ATTACHMENT_BYTES_MAX : 0))
+      throw new Error('it has sent a frame that is too large')
+    return HEAD_BYTES + jsonBytes + attachmentBytes
+  }
+
   #receive(chunk: Buffer): void {
     this.#silentBeats = 0
-    this.#chunks.push(chunk)
-    this.#bytes += chunk.length
-    if (this.#bytes < this.#wantedBytes) return
-    let rest = Buffer.concat(this.#chunks)
+    this.#frames.add(chunk)
     try {
-      for (this.#wantedBytes = HEAD_BYTES; rest.length >= HEAD_BYTES; this.#wantedBytes = HEAD_BYTES) {
-        const [jsonBytes, attachmentBytes] = [rest.readUInt32LE(0), rest.readUInt32LE(4)]
-        if (jsonBytes > JSON_BYTES_MAX || attachmentBytes > (this.#handler === undefined ? ATTACHMENT_BYTES_MAX : 0))
-          throw new Error('it has sent a frame that is too large')
-        const jsonEnd = HEAD_BYTES + jsonBytes
-        this.#wantedBytes = jsonEnd + attachmentBytes
-        if (rest.length < this.#wantedBytes) break
-        const message = record(parseJson(rest.toString('utf8', HEAD_BYTES, jsonEnd), 'a message'), 'a message')
-        if (message.id !== undefined) this.#dispatch(message, rest.subarray(jsonEnd, this.#wantedBytes))
-        rest = rest.subarray(this.#wantedBytes)
+      for (let frame = this.#frames.next(); frame !== undefined; frame = this.#frames.next()) {
+        const jsonEnd = HEAD_BYTES + frame.readUInt32LE(0)
+        const message = record(parseJson(frame.toString('utf8', HEAD_BYTES, jsonEnd), 'a message'), 'a message')
+        if (message.id !== undefined) this.#dispatch(message, frame.subarray(jsonEnd))
       }
     } catch (error) {
       this.#stream.destroy(error as Error)
     }
-    this.#chunks = rest.length === 0 ? [] : [rest]
-    this.#bytes = rest.length
   }
 
   #dispatch(message: Record<string, unknown>, attachment: Uint8Array): void {
     const id = integer(message.id, 'id')
-    const pending = this.#pending.get(id)
     if (this.#handler !== undefined) void this.#serve(this.#handler, id, message)
-    else if (message.error !== undefined) pending?.reject(parseError(message.error))
-    else pending?.resolve({ result: message.result ?? null, attachment })
+    else if (message.error !== undefined) this.#pending.reject(id, parseError(message.error))
+    else this.#pending.resolve(id, { result: message.result ?? null, attachment })
   }
 
   async #serve(handler: CallHandler, id: number, message: Record<string, unknown>): Promise<void> {
@@ -161,15 +156,11 @@ export class CallChannel {
   async call(name: string, argument: unknown, signal?: AbortSignal): Promise<Required<Answer>> {
     if (this.isClosed || signal?.aborted) throw new LinkError('NoAnswer', 'the connection was closed')
     const id = ++this.#calls
-    const pending = Promise.withResolvers<Required<Answer>>()
-    const abort = (): void => pending.reject(new LinkError('NoAnswer', 'it has not answered in time'))
-    this.#pending.set(id, pending)
+    const abort = (): void => this.#pending.reject(id, new LinkError('NoAnswer', 'it has not answered in time'))
     signal?.addEventListener('abort', abort)
     try {
-      this.#send({ version: LINK_VERSION, id, call: name, argument })
-      return await pending.promise
+      return await this.#pending.call(id, () => this.#send({ version: LINK_VERSION, id, call: name, argument }))
     } finally {
-      this.#pending.delete(id)
       signal?.removeEventListener('abort', abort)
     }
   }

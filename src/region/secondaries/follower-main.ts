@@ -1,12 +1,10 @@
 /**
  * The follower of a secondary: copies its source if the volume is empty, and applies the source's log. It is a process of its own,
- * so that this work never delays the region. It reads one request from its input, and ends when that is closed. Each report is a
- * line of JSON that ends with a semicolon.
+ * so that this work never delays the region. It gets one request, and exits with its parent.
  *
  * It opens the volume once. After an error it ends, and the region decides whether another one starts.
  */
-import { once } from 'node:events'
-import { createInterface } from 'node:readline'
+
 import { setTimeout as pause } from 'node:timers/promises'
 import { Repository } from '../../backup/repository/repository.ts'
 import { openStore } from '../../backup/repository/store-location.ts'
@@ -14,6 +12,7 @@ import { copySource, followSource } from '../../backup/secondary/following.ts'
 import { PieceApplier } from '../../backup/secondary/piece-applier.ts'
 import type { PieceSource } from '../../backup/secondary/piece-source.ts'
 import { homeAt } from '../../host/home/home.ts'
+import { connectToParent } from '../../ipc/child.ts'
 import type { FollowerReport, FollowerRequest } from '../../jobs/secondaries/follower.ts'
 import { StoreSource } from '../../jobs/secondaries/store-source.ts'
 import { openRegionSource } from '../../link/region-source.ts'
@@ -22,8 +21,6 @@ import { RegistryFile } from '../../volume/registry/real-registry-file.ts'
 import { openFleet } from '../../volume/tcp-fleet.ts'
 
 type Request = FollowerRequest & { readonly home: string }
-
-const lineOf = (report: FollowerReport): string => `${JSON.stringify(report)};\n`
 
 async function openSource({ home, source, id, term }: Request): Promise<PieceSource> {
   switch (source.kind) {
@@ -40,8 +37,7 @@ async function follow(request: Request): Promise<FollowerReport> {
   const { home, volume, term, takeover, isReplacement = false } = request
   const { volumes } = openFleet(RegistryFile.open(homeAt(home).registry))
   const [source, writer] = await Promise.all([openSource(request), volumes.open(volume)])
-  const onEvent = (report: FollowerReport): void => void process.stdout.write(lineOf(report))
-  const dependencies = { source, pause, isReplacement, isWanted: () => writer.state === 'open', onEvent }
+  const dependencies = { source, pause, isReplacement, isWanted: () => writer.state === 'open', onEvent: send }
   const fenced = { is: 'failed', message: 'another process has opened its volume' } as const
   if ((await copySource(writer, term, dependencies)) === undefined) return fenced
   const applier = await PieceApplier.open(writer, { term })
@@ -52,10 +48,7 @@ async function follow(request: Request): Promise<FollowerReport> {
 
 // Ctrl-C reaches all processes of the terminal. The region ends this one.
 process.on('SIGINT', () => {})
-process.stdout.on('error', () => process.exit(0))
-const input = createInterface({ input: process.stdin }).on('close', () => process.exit(0))
-const [line] = await once(input, 'line')
-const last = await follow(JSON.parse(line) as Request).catch(
-  (error: unknown): FollowerReport => ({ is: 'failed', message: messageOf(error) }),
-)
-process.stdout.write(lineOf(last), () => process.exit(0))
+const send: (report: FollowerReport, onSent?: () => void) => void = connectToParent(async (request: Request) => {
+  const last = await follow(request).catch((error): FollowerReport => ({ is: 'failed', message: messageOf(error) }))
+  send(last, () => process.exit(0))
+})

@@ -13,8 +13,7 @@
  */
 
 import { randomBytes } from 'node:crypto'
-import { checkPeer } from '../../ipc/peer-identity.ts'
-import { acceptFrom, BROKEN, receiveInto, WOULD_BLOCK } from '../../ipc/socket.ts'
+import { acceptFrom, BROKEN, checkPeer, receiveInto, WOULD_BLOCK } from '../../ipc/socket.ts'
 import { BufferBudget } from '../../protocol/buffer-budget.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { MessageType } from '../../protocol/message.ts'

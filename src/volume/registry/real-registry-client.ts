@@ -2,9 +2,11 @@
  * The registry as other processes serve it (`real-registry-server.ts`). Any of the servers will do: when one does not answer,
  * the request goes to the next one.
  */
+
 import type { Socket } from 'node:net'
 import { dirname } from 'node:path'
 import { connectLocally, onLines } from '../../ipc/local-stream.ts'
+import { PendingCalls } from '../../ipc/rpc.ts'
 import { type ErrorCode, VolumeError } from '../../protocol/errors.ts'
 import { LINE_CHARS_MAX, type RegistryAnswer, type RegistryRequest } from './real-registry-server.ts'
 import type { Cell, CellChanges, Registry } from './registry.ts'
@@ -14,17 +16,12 @@ const READ_MS_MAX = 100
 /** A change waits for a flush of the disk. */
 const CHANGE_MS_MAX = 500
 
-interface Pending {
-  readonly resolve: (answer: unknown) => void
-  readonly reject: (error: Error) => void
-}
-
 /** No answer: the request may have been carried out. */
 class NoAnswer extends Error {}
 
 class Connection {
   readonly #socket: Socket
-  readonly #pending = new Map<number, Pending>()
+  readonly #pending = new PendingCalls<unknown>()
   #nextId = 0
 
   /** @throws Error when no server listens there */
@@ -33,9 +30,7 @@ class Connection {
     // A connection without requests does not keep the process running.
     this.#socket.unref()
     this.#socket.on('error', () => this.#socket.destroy())
-    this.#socket.once('close', () => {
-      for (const { reject } of this.#pending.values()) reject(new NoAnswer())
-    })
+    this.#socket.once('close', () => this.#pending.rejectAll(new NoAnswer()))
     onLines(this.#socket, LINE_CHARS_MAX, (line) => this.#onAnswer(JSON.parse(line) as RegistryAnswer))
   }
 
@@ -44,23 +39,19 @@ class Connection {
   }
 
   #onAnswer(answer: RegistryAnswer): void {
-    const pending = this.#pending.get(answer.id)
-    if ('error' in answer) pending?.reject(new VolumeError(answer.error.code as ErrorCode, answer.error.message))
-    else pending?.resolve(answer.answer)
+    if ('error' in answer)
+      this.#pending.reject(answer.id, new VolumeError(answer.error.code as ErrorCode, answer.error.message))
+    else this.#pending.resolve(answer.id, answer.answer)
   }
 
   /** @throws NoAnswer; VolumeError of the registry */
   async request(request: RegistryRequest): Promise<unknown> {
     const id = this.#nextId++
-    const { promise, resolve, reject } = Promise.withResolvers<unknown>()
-    this.#pending.set(id, { resolve, reject })
     const late = setTimeout(() => this.#socket.destroy(), request.do === 'cas' ? CHANGE_MS_MAX : READ_MS_MAX)
-    this.#socket.write(`${JSON.stringify({ id, ...request })}\n`)
     try {
-      return await promise
+      return await this.#pending.call(id, () => this.#socket.write(`${JSON.stringify({ id, ...request })}\n`))
     } finally {
       clearTimeout(late)
-      this.#pending.delete(id)
     }
   }
 

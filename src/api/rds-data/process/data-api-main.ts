@@ -1,4 +1,5 @@
 /** The process of the Data API (`messages.ts`). It has all sessions and transactions, and ends with the region. */
+import { connectToParent } from '../../../ipc/child.ts'
 import { ApiError } from '../../errors/api-error.ts'
 import { readRestInput } from '../../protocols/rest-json-input.ts'
 import type { OperationShape } from '../../query/shapes.ts'
@@ -16,8 +17,6 @@ interface Call {
 const sqlCalls = new SqlCalls(TIME_LIMITS)
 const calls = new Map<number, Call>()
 let shapes: ReadonlyMap<string, OperationShape> = new Map()
-
-const send = (message: ProcessMessage): void => void process.send?.(message, () => {})
 
 function ask(id: number, call: Call, target: CallTarget): Promise<Grant> {
   send({ is: 'question', id, target })
@@ -56,11 +55,10 @@ async function run({ id, operation, input }: Extract<RegionMessage, { is: 'call'
   }
 }
 
-process.on('message', (message: RegionMessage) => {
+const send: (message: ProcessMessage) => void = connectToParent((message: RegionMessage) => {
   if (message.is === 'shapes') shapes = message.shapes
   else if (message.is === 'call') void run(message)
   else if (message.is === 'grant') calls.get(message.id)?.answer?.(message.grant)
   else if (message.is === 'ping') send({ is: 'pong' })
   else calls.get(message.id)?.cancellation.abort()
 })
-process.once('disconnect', () => process.exit())

@@ -1,8 +1,6 @@
 /** Runs the process of the Data API (`data-api-main.ts`) from its first call on, and again after it has ended. */
-import { type ChildProcess, spawn } from 'node:child_process'
-import { closeSync } from 'node:fs'
 import { join } from 'node:path'
-import { openLog } from '../../../ipc/child.ts'
+import { type Child, startChild } from '../../../ipc/child.ts'
 import type { DatabaseAccess } from '../../calls/database-access.ts'
 import type { RestInput } from '../../protocols/rest-json-input.ts'
 import type { OperationShape } from '../../query/shapes.ts'
@@ -42,7 +40,7 @@ interface Call {
 }
 
 interface Running {
-  readonly child: ChildProcess
+  readonly child: Child<RegionMessage>
   readonly calls: Map<number, Call>
   /** Kills the process unless it sends a message. */
   watchdog?: NodeJS.Timeout | undefined
@@ -65,7 +63,7 @@ export class DataApiProcess {
     this.#shapes = shapes
     this.#limits = limits
     // Its sessions end with it, and the servers roll their transactions back.
-    place.stopped.addEventListener('abort', () => this.#running?.child.kill('SIGKILL'))
+    place.stopped.addEventListener('abort', () => this.#running?.child.kill())
   }
 
   /** @returns the body of the response @throws ApiError */
@@ -82,8 +80,8 @@ export class DataApiProcess {
     const id = this.#nextId++
     const call: Call = { response: Promise.withResolvers(), grant, release, state: 'parsing' }
     running.calls.set(id, call)
-    send(running.child, { is: 'call', id, operation, input })
-    cancelled.addEventListener('abort', () => send(running.child, { is: 'cancel', id }))
+    running.child.send({ is: 'call', id, operation, input })
+    cancelled.addEventListener('abort', () => running.child.send({ is: 'cancel', id }))
     const late = setTimeout(() => this.#abandon(running, id, call), this.#limits.responseMs)
     return call.response.promise.finally(() => clearTimeout(late))
   }
@@ -92,29 +90,28 @@ export class DataApiProcess {
   #abandon(running: Running, id: number, call: Call): void {
     const { child } = running
     fail(call, 'The call has taken too long.')
-    send(child, { is: 'cancel', id })
-    send(child, { is: 'ping' })
-    running.watchdog ??= setTimeout(() => child.kill('SIGKILL'), this.#limits.pingMs).unref()
+    child.send({ is: 'cancel', id })
+    child.send({ is: 'ping' })
+    running.watchdog ??= setTimeout(() => child.kill(), this.#limits.pingMs).unref()
   }
 
   #start(): Running {
-    const log = openLog(this.#place.logFile)
+    const log = this.#place.logFile
     // The drivers would take users, options and certificates from variables.
     const env = Object.fromEntries(
       Object.entries(process.env).filter(([name]) => /^(?:BOREALIS_|NODE_COMPILE)/.test(name)),
     )
-    // The argument only shows in `ps` which region the process belongs to.
-    const child = spawn(process.execPath, [`--max-old-space-size=${HEAP_MIB}`, PROGRAM, this.#place.logFile], {
+    const child = startChild<RegionMessage, ProcessMessage>({
+      // The last argument only shows in `ps` which region the process belongs to.
+      args: [`--max-old-space-size=${HEAP_MIB}`, PROGRAM, log],
       env,
-      stdio: ['ignore', log, log, 'ipc'],
+      log,
       serialization: 'advanced',
+      onMessage: (message) => void this.#receive(running, message),
     })
-    closeSync(log)
-    const running = { child, calls: new Map<number, Call>() }
-    child.on('message', (message: ProcessMessage) => void this.#receive(running, message))
-    child.on('error', () => this.#failCalls(running))
-    child.once('close', () => this.#failCalls(running))
-    send(child, { is: 'shapes', shapes: this.#shapes })
+    const running: Running = { child, calls: new Map() }
+    void child.exited.then(() => this.#failCalls(running))
+    child.send({ is: 'shapes', shapes: this.#shapes })
     return running
   }
 
@@ -126,7 +123,7 @@ export class DataApiProcess {
     const call = running.calls.get(id)
     if (call === undefined) return
     if (message.is === 'question')
-      return send(running.child, { is: 'grant', id, grant: await decide(call, message.target) })
+      return running.child.send({ is: 'grant', id, grant: await decide(call, message.target) })
     if (message.is === 'response') call.response.resolve(message.body)
     if (message.is === 'refusal') call.response.reject(fromRefusal(message.refusal))
     if (message.is === 'refusal' && message.continues) return
@@ -162,9 +159,4 @@ async function decide(call: Call, target: CallTarget): Promise<Grant | null> {
     call.response.reject(error)
     return null
   }
-}
-
-/** A message to a process that has ended is dropped: its end fails the calls. */
-function send(child: ChildProcess, message: RegionMessage): void {
-  if (child.connected) child.send(message, () => {})
 }

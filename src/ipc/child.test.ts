@@ -1,0 +1,74 @@
+import assert from 'node:assert/strict'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, describe, it } from 'node:test'
+import { until } from '../../test/support/harness/waiting.ts'
+import { isAlive } from '../system/process/processes.ts'
+import { type ChildOptions, describeExit, HangDetector, startChild } from './child.ts'
+
+const folder = mkdtempSync(join(tmpdir(), 'borealis-child-'))
+after(() => rmSync(folder, { recursive: true }))
+
+const argsFor = (code: string): string[] => [
+  '--input-type=module',
+  '-e',
+  `import { connectToParent, startChild } from '${import.meta.resolve('./child.ts')}'; ${code}`,
+]
+
+function start(code: string, options: Partial<ChildOptions<unknown>> = {}) {
+  const messages: unknown[] = []
+  return { messages, ...startChild({ args: argsFor(code), onMessage: (each) => messages.push(each), ...options }) }
+}
+
+describe('a child', () => {
+  it('gets messages that were sent while it loaded, and its last one precedes its exit', async () => {
+    const log = join(folder, 'log')
+    const { send, exited, messages } = start(
+      `console.error('started')
+      const send = connectToParent(({ chars }) => send('x'.repeat(chars), () => process.exit(3)))`,
+      { log },
+    )
+    send({ chars: 1 << 20 })
+    assert.equal(describeExit(await exited, 'LOG'), 'has ended (status 3): see LOG')
+    assert.deepEqual(messages, ['x'.repeat(1 << 20)])
+    assert.match(readFileSync(log, 'utf8'), /^started$/m)
+    send({ chars: 1 })
+  })
+
+  for (const [when, code] of Object.entries({
+    runs: 'connectToParent(() => {})(process.pid)',
+    loads: `process.send(process.pid)
+      await new Promise((resolve) => process.once('disconnect', resolve))
+      connectToParent(() => {})`,
+  }))
+    it(`exits when its parent is killed while it ${when}`, async (t) => {
+      const args = JSON.stringify(argsFor(`setInterval(() => {}, 1000); ${code}`))
+      const parent = start(`startChild({ args: ${args}, onMessage: connectToParent(() => {}) })`)
+      t.after(parent.kill)
+      await until('the child runs', () => parent.messages.length > 0, 60_000)
+      const pid = parent.messages[0] as number
+      assert.equal(isAlive(pid), true)
+      parent.kill()
+      await until('the child has exited', () => !isAlive(pid))
+    })
+
+  it('is killed when it sends nothing', async () => {
+    const { exited } = start('connectToParent(() => {})', { silentMsMax: 500 })
+    assert.deepEqual(await exited, { hasRun: true, how: 'SIGKILL' })
+  })
+
+  it('reports that it cannot be started', async () => {
+    const { send, exited } = start('', { wrapper: [join(folder, 'missing')] })
+    send({})
+    assert.match(describeExit(await exited, ''), /^cannot be started: .*ENOENT/)
+  })
+})
+
+it('a hang is detected by the first check above the limit, counted from the last sign of life', () => {
+  const detector = new HangDetector()
+  const checks = (count: number) => Array.from({ length: count }, () => detector.check(1000, 2000))
+  assert.deepEqual(checks(2), [undefined, undefined])
+  detector.reset()
+  assert.deepEqual(checks(4), [undefined, undefined, 3000, undefined])
+})
