@@ -1,3 +1,4 @@
+// e2e: 600 s, release
 /**
  * Runs the test suites of clients of the Data API, which their authors run against AWS, against clusters of both engines.
  *
@@ -5,12 +6,14 @@
  *
  * The folder has clones of the repositories in `SUITES`, under their names. Packages of npm are installed into a temporary folder,
  * or once into `--work`, which also keeps the output of each suite. `PYTHON` names a Python with boto3 and SQLAlchemy 2. With
- * `--proxy`, MySQL is reached through its proxy. Closes with `N passed, N failed`, which counts suites.
+ * `--proxy`, MySQL is reached through its proxy.
  */
+import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
+import { it } from 'node:test'
 import { parseArgs } from 'node:util'
 import { DataApiCluster, type EngineName } from '../support/api/data-api.ts'
 import { runProgram } from '../support/filesystem/fuse-mounts.ts'
@@ -148,44 +151,44 @@ async function useProxy(home: RegionHome, { name }: DataApiCluster): Promise<voi
 
 const text = { type: 'string' } as const
 const { values } = parseArgs({ options: { sources: text, only: text, work: text, proxy: { type: 'boolean' } } })
-if (values.sources === undefined) throw new Error('--sources FOLDER is missing')
+const { sources: clones = '' } = values
 const chosen = (values.only?.split(',') ?? Object.keys(SUITES)).map((name) => {
   const suite = SUITES[name]
   if (suite === undefined) throw new Error(`unknown suite ${name}: must be one of ${Object.keys(SUITES).join(', ')}`)
   return { name, suite }
 })
 
-const work = resolve(values.work ?? mkdtempSync(join(tmpdir(), 'borealis-data-api-')))
-let failed = 0
-try {
-  mkdirSync(work, { recursive: true })
-  install(work)
-  const clones = values.sources
-  const folders = chosen.map(({ name, suite }) => unpack(name, suite, clones, work))
-  await using home = await RegionHome.make(['--no-demo', '--copies', '1'])
-  await home.up()
-  const clusters = new Map<EngineName, DataApiCluster>()
-  for (const [index, { name, suite }] of chosen.entries()) {
-    const { engine } = suite
-    const cluster = clusters.get(engine) ?? (await DataApiCluster.create(home, engine.toLowerCase(), engine))
-    if (values.proxy && engine === 'MySQL' && !clusters.has(engine)) await useProxy(home, cluster)
-    clusters.set(engine, cluster)
-    const database = name.replaceAll('-', '_')
-    await cluster.execute(`CREATE DATABASE ${database}`)
-    const [program, ...args] = suite.command
-    const { status, output } = await runProgram(program, args, {
-      cwd: folders[index] ?? work,
-      env: environmentOf(cluster, database),
-    })
-    writeFileSync(join(work, `${name}.log`), output)
-    const summary = output.match(/^ *(?:Tests |Ran \d|OK\b|FAILED\b| FAIL |FAIL: |ERROR: test).*/gm) ?? []
-    console.log(
-      `${name}: ${status === 0 ? 'passed' : 'failed'}\n${summary.map((line) => `  ${line.trim()}`).join('\n')}`,
-    )
-    if (status !== 0) failed++
+it('the test suites of clients of the Data API pass', { skip: clones === '' && 'needs --sources' }, async () => {
+  const work = resolve(values.work ?? mkdtempSync(join(tmpdir(), 'borealis-data-api-')))
+  const failed: string[] = []
+  try {
+    mkdirSync(work, { recursive: true })
+    install(work)
+    const folders = chosen.map(({ name, suite }) => unpack(name, suite, clones, work))
+    await using home = await RegionHome.make(['--no-demo', '--copies', '1'])
+    await home.up()
+    const clusters = new Map<EngineName, DataApiCluster>()
+    for (const [index, { name, suite }] of chosen.entries()) {
+      const { engine } = suite
+      const cluster = clusters.get(engine) ?? (await DataApiCluster.create(home, engine.toLowerCase(), engine))
+      if (values.proxy && engine === 'MySQL' && !clusters.has(engine)) await useProxy(home, cluster)
+      clusters.set(engine, cluster)
+      const database = name.replaceAll('-', '_')
+      await cluster.execute(`CREATE DATABASE ${database}`)
+      const [program, ...args] = suite.command
+      const { status, output } = await runProgram(program, args, {
+        cwd: folders[index] ?? work,
+        env: environmentOf(cluster, database),
+      })
+      writeFileSync(join(work, `${name}.log`), output)
+      const summary = output.match(/^ *(?:Tests |Ran \d|OK\b|FAILED\b| FAIL |FAIL: |ERROR: test).*/gm) ?? []
+      console.log(
+        `${name}: ${status === 0 ? 'passed' : 'failed'}\n${summary.map((line) => `  ${line.trim()}`).join('\n')}`,
+      )
+      if (status !== 0) failed.push(name)
+    }
+  } finally {
+    if (values.work === undefined) rmSync(work, { recursive: true, force: true })
   }
-} finally {
-  if (values.work === undefined) rmSync(work, { recursive: true, force: true })
-}
-console.log(`${chosen.length - failed} passed, ${failed} failed`)
-process.exitCode = failed === 0 ? 0 : 1
+  assert.deepEqual(failed, [])
+})

@@ -1,3 +1,4 @@
+// e2e: 600 s, release
 /**
  * Runs AWS's tools for Prisma and its adapter for SQLAlchemy, with their own tests and examples, against a DSQL endpoint.
  *
@@ -5,7 +6,7 @@
  *
  * The folder has clones of awslabs/aurora-dsql-orms and awslabs/aurora-dsql-connectors. Packages of npm are installed into a
  * temporary folder, or once into `--work`, which also keeps the output. `PYTHON` names a Python with SQLAlchemy 2.0, psycopg,
- * psycopg-pool, psycopg2, boto3, pytest and python-dotenv. Closes with `N passed, N failed`, which counts suites.
+ * psycopg-pool, psycopg2, boto3, pytest and python-dotenv.
  */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
@@ -13,6 +14,7 @@ import { randomInt } from 'node:crypto'
 import { appendFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
+import { it } from 'node:test'
 import { parseArgs } from 'node:util'
 import { CREDENTIALS, DsqlEndpoints, REGION } from '../support/dsql/dsql-endpoints.ts'
 import { runProgram } from '../support/filesystem/fuse-mounts.ts'
@@ -183,20 +185,21 @@ async function runSuite(name: string, sources: string, work: string): Promise<bo
 
 const text = { type: 'string' } as const
 const { values } = parseArgs({ options: { sources: text, only: text, work: text } })
-if (values.sources === undefined) throw new Error('--sources FOLDER is missing')
+const { sources: clones = '' } = values
 const chosen = values.only?.split(',') ?? Object.keys(SUITES)
 for (const name of chosen)
   if (!Object.hasOwn(SUITES, name))
     throw new Error(`unknown suite ${name}: must be one of ${Object.keys(SUITES).join(', ')}`)
 
-const work = resolve(values.work ?? mkdtempSync(join(tmpdir(), 'borealis-dsql-clients-')))
-let failed = 0
-try {
-  mkdirSync(work, { recursive: true })
-  if (chosen.includes('prisma')) install(work)
-  for (const name of chosen) if (!(await runSuite(name, resolve(values.sources), work))) failed++
-} finally {
-  if (values.work === undefined) rmSync(work, { recursive: true, force: true })
-}
-console.log(`${chosen.length - failed} passed, ${failed} failed`)
-process.exitCode = failed === 0 ? 0 : 1
+it("the test suites of AWS's clients for DSQL pass", { skip: clones === '' && 'needs --sources' }, async () => {
+  const work = resolve(values.work ?? mkdtempSync(join(tmpdir(), 'borealis-dsql-clients-')))
+  const failed: string[] = []
+  try {
+    mkdirSync(work, { recursive: true })
+    if (chosen.includes('prisma')) install(work)
+    for (const name of chosen) if (!(await runSuite(name, resolve(clones), work))) failed.push(name)
+  } finally {
+    if (values.work === undefined) rmSync(work, { recursive: true, force: true })
+  }
+  assert.deepEqual(failed, [])
+})

@@ -1,19 +1,21 @@
+// e2e: 900 s, release, alone
 /**
  * Runs tests of MySQL's own suite on a volume and on a local disk, and compares the results:
  *
- *   node_modules/.bin/node test/external/mysql-suite.test.ts [--count 200] [--suite main,innodb] [--seed S] [--minutes 30] [--no-restarts]
- *   node_modules/.bin/node test/external/mysql-suite.test.ts --tests main.insert,innodb.innodb
- *   node_modules/.bin/node test/external/mysql-suite.test.ts --tests test/external/mysql-suite/compared-tests.txt
+ *   node test/external/mysql-suite.test.ts [--tests main.insert,innodb.innodb | --tests FILE] [--minutes 30]
+ *   node test/external/mysql-suite.test.ts --count 200 [--suite main,innodb] [--seed S] [--no-restarts]
  *
- * Chooses tests at random (with `--no-restarts` only those that leave their server running, which are faster), and ends after
- * `--minutes`. Each different result is printed with the output. The last line is `N passed, N failed`: a test passes when its
- * results on both sides are the same (docs/develop/how-it-is-tested.md#external-test-suites).
+ * By default, it runs the tests in `mysql-suite/compared-tests.txt`. `--count` chooses tests at random (with `--no-restarts` only
+ * those that leave their server running, which are faster). It stops after `--minutes`. It passes if the results on both sides are
+ * the same (docs/develop/how-it-is-tested.md#external-test-suites).
  */
+import assert from 'node:assert/strict'
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { it } from 'node:test'
 import { parseArgs } from 'node:util'
 import { Random } from '../../sim/random.ts'
 import { countMounts, unmountHere } from '../../src/fuse/real-mount.ts'
@@ -30,11 +32,11 @@ const NODES = { logFileBytes: 64 * MIB, logRetainBytes: 256 * MIB }
 
 const { values } = parseArgs({
   options: {
-    count: { type: 'string', default: '200' },
+    count: { type: 'string' },
     minutes: { type: 'string', default: '30' },
     suite: { type: 'string', default: SUITE_NAMES.join(',') },
     seed: { type: 'string', default: `${Date.now() % 0x7fff_ffff}` },
-    tests: { type: 'string' },
+    tests: { type: 'string', default: join(import.meta.dirname, 'mysql-suite/compared-tests.txt') },
     'no-restarts': { type: 'boolean', default: false },
     programs: { type: 'string', default: join(tmpdir(), 'borealis-mysql-testsuite') },
   },
@@ -82,47 +84,50 @@ const suites = values.suite.split(',').map((name) => {
   if (!SUITE_NAMES.includes(name as SuiteName)) throw new Error(`--suite must be some of ${SUITE_NAMES.join(', ')}`)
   return name as SuiteName
 })
-console.log(`seed ${values.seed}`)
-await installSuite(values.programs)
-const tests =
-  (existsSync(values.tests ?? '') ? readFileSync(values.tests!, 'utf8').trim() : values.tests)?.split(/[,\n]/) ??
-  new Random(Number(values.seed))
-    .shuffled(testsOf(values.programs, suites, !values['no-restarts']))
-    .slice(0, Number(values.count))
 
-const folder = mkdtempSync(join(tmpdir(), 'bms-'))
-const mounted = join(folder, 'mounted')
-mkdirSync(mounted)
-const forget = whenWeEnd(() => {
-  if (countMounts(mounted) > 0) unmountHere(mounted)
-  rmSync(folder, { recursive: true, force: true, maxRetries: 3 })
+it("MySQL's test suite has the same results on a volume as on a disk", async () => {
+  console.log(`seed ${values.seed}`)
+  await installSuite(values.programs)
+  const tests =
+    values.count === undefined
+      ? (existsSync(values.tests) ? readFileSync(values.tests, 'utf8').trim() : values.tests).split(/[,\n]/)
+      : new Random(Number(values.seed))
+          .shuffled(testsOf(values.programs, suites, !values['no-restarts']))
+          .slice(0, Number(values.count))
+
+  const folder = mkdtempSync(join(tmpdir(), 'bms-'))
+  const mounted = join(folder, 'mounted')
+  mkdirSync(mounted)
+  const forget = whenWeEnd(() => {
+    if (countMounts(mounted) > 0) unmountHere(mounted)
+    rmSync(folder, { recursive: true, force: true, maxRetries: 3 })
+  })
+  const disk = new LoopDisk(LOCAL_DISK)
+  const fleet = await ProcessFleet.start('zones', NODES)
+  try {
+    const close = await openVolume(fleet, mounted)
+    const sides = { disk: join(disk.folder, 'data'), volume: join(mounted, 'data') }
+    const [onDisk, onVolume] = await Promise.all(
+      Object.entries(sides).map(([name, path]) =>
+        runTests({
+          programs: values.programs,
+          folder: path,
+          temporary: join(folder, name[0]!),
+          tests,
+          minutes: Number(values.minutes),
+        }),
+      ),
+    )
+    compare(onDisk!, onVolume!)
+    await close()
+  } finally {
+    await fleet.stop()
+    disk.remove()
+    rmSync(folder, { recursive: true, force: true, maxRetries: 3 })
+    forget()
+  }
+  console.log(`tests: ${names.sort().join(' ')}`)
+  console.log(`on both sides ${counts.pass} pass, ${counts.fail} fail, ${counts.skipped} are skipped`)
+  assert.deepEqual(different, [])
+  assert.ok(counts.pass > 0)
 })
-const disk = new LoopDisk(LOCAL_DISK)
-const fleet = await ProcessFleet.start('zones', NODES)
-try {
-  const close = await openVolume(fleet, mounted)
-  const sides = { disk: join(disk.folder, 'data'), volume: join(mounted, 'data') }
-  const [onDisk, onVolume] = await Promise.all(
-    Object.entries(sides).map(([name, path]) =>
-      runTests({
-        programs: values.programs,
-        folder: path,
-        temporary: join(folder, name[0]!),
-        tests,
-        minutes: Number(values.minutes),
-      }),
-    ),
-  )
-  compare(onDisk!, onVolume!)
-  await close()
-} finally {
-  await fleet.stop()
-  disk.remove()
-  rmSync(folder, { recursive: true, force: true, maxRetries: 3 })
-  forget()
-}
-console.log(`tests: ${names.sort().join(' ')}`)
-console.log(`on both sides ${counts.pass} pass, ${counts.fail} fail, ${counts.skipped} are skipped`)
-if (different.length > 0) console.log(`different: ${different.join(' ')}`)
-console.log(`${counts.pass + counts.fail + counts.skipped} passed, ${different.length} failed`)
-process.exitCode = different.length === 0 ? 0 : 1

@@ -1,3 +1,4 @@
+// e2e: 1800 s, release, alone
 /**
  * Runs a command of this machine under another kernel, in qemu without hardware support:
  *
@@ -7,11 +8,13 @@
  * -c` in the checkout. The default runs the tests of the file system, and then a region whose writer and reader are
  * killed. Needs root, qemu-system-x86, busybox-static, kmod, cpio and squashfs-tools.
  */
+import assert from 'node:assert/strict'
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { homedir, tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
+import { it } from 'node:test'
 import { parseArgs } from 'node:util'
 import { enginesFolder } from '../../src/engine/installation/engines-folder.ts'
 import { ensureTemplate } from '../../src/engine/postgres/installation/template.ts'
@@ -30,10 +33,6 @@ const { values, positionals } = parseArgs({
   },
 })
 const unpacked = values.kernel ?? ''
-if (unpacked === '') {
-  console.error('usage: old-kernel.ts --kernel FOLDER [--memory-mib N] [--minutes N] [COMMAND]')
-  process.exit(2)
-}
 
 const DEFAULT_COMMAND = `
 set -e
@@ -65,81 +64,83 @@ cp /bin/busybox /root/run/busybox
 exec switch_root -c /dev/console /root /bin/bash -c '/bin/bash /command; echo "status $?"; /run/busybox poweroff -f'
 `
 
-const folder = mkdtempSync(join(process.env.TMPDIR ?? tmpdir(), 'borealis-kernel-'))
-process.on('exit', () => rmSync(folder, { recursive: true, force: true }))
-const kernels = join(unpacked, 'boot')
-const kernel = readdirSync(kernels).find((name) => name.startsWith('vmlinuz-')) ?? ''
-const release = kernel.slice('vmlinuz-'.length)
+it('Borealis runs under another kernel', { skip: unpacked === '' && 'needs --kernel' }, async () => {
+  const folder = mkdtempSync(join(process.env.TMPDIR ?? tmpdir(), 'borealis-kernel-'))
+  process.on('exit', () => rmSync(folder, { recursive: true, force: true }))
+  const kernels = join(unpacked, 'boot')
+  const kernel = readdirSync(kernels).find((name) => name.startsWith('vmlinuz-')) ?? ''
+  const release = kernel.slice('vmlinuz-'.length)
 
-function makeInitrd(): string {
-  const initrd = join(folder, 'initrd')
-  for (const name of ['bin', 'proc', 'sys', 'dev', 'low', 'up', 'root', 'modules'])
-    mkdirSync(join(initrd, name), { recursive: true })
-  copyFileSync('/bin/busybox', join(initrd, 'bin/busybox'))
-  writeFileSync(join(initrd, 'init'), INIT, { mode: 0o755 })
-  execFileSync('/sbin/depmod', ['-b', unpacked, release])
-  const files = MODULES.flatMap((name) =>
-    execFileSync('/sbin/modprobe', ['-d', unpacked, '-S', release, '--show-depends', name], { encoding: 'utf8' })
-      .split('\n')
-      .flatMap((line) => /^insmod (\S+)/.exec(line)?.[1] ?? []),
-  )
-  for (const [i, file] of [...new Set(files)].entries())
-    copyFileSync(file, join(initrd, 'modules', `${String(i).padStart(2, '0')}-${basename(file)}`))
-  execFileSync('sh', ['-c', `cd ${initrd} && find . | cpio -o -H newc --quiet > ../initrd.img`])
-  return join(folder, 'initrd.img')
-}
+  function makeInitrd(): string {
+    const initrd = join(folder, 'initrd')
+    for (const name of ['bin', 'proc', 'sys', 'dev', 'low', 'up', 'root', 'modules'])
+      mkdirSync(join(initrd, name), { recursive: true })
+    copyFileSync('/bin/busybox', join(initrd, 'bin/busybox'))
+    writeFileSync(join(initrd, 'init'), INIT, { mode: 0o755 })
+    execFileSync('/sbin/depmod', ['-b', unpacked, release])
+    const files = MODULES.flatMap((name) =>
+      execFileSync('/sbin/modprobe', ['-d', unpacked, '-S', release, '--show-depends', name], { encoding: 'utf8' })
+        .split('\n')
+        .flatMap((line) => /^insmod (\S+)/.exec(line)?.[1] ?? []),
+    )
+    for (const [i, file] of [...new Set(files)].entries())
+      copyFileSync(file, join(initrd, 'modules', `${String(i).padStart(2, '0')}-${basename(file)}`))
+    execFileSync('sh', ['-c', `cd ${initrd} && find . | cpio -o -H newc --quiet > ../initrd.img`])
+    return join(folder, 'initrd.img')
+  }
 
-function makeDisk(command: string): string {
-  writeFileSync(
-    join(folder, 'command'),
-    `export HOME=${homedir()} PATH=${ROOT}/node_modules/.bin:$(printf '%s:' /usr/lib/postgresql/*/bin)/usr/sbin:/usr/bin:/sbin:/bin\ncd ${ROOT}\n${command}\n`,
-  )
-  const disk = join(folder, 'disk')
-  const paths = [
-    '/bin',
-    '/sbin',
-    '/lib',
-    '/lib64',
-    '/etc',
-    '/usr/bin',
-    '/usr/sbin',
-    '/usr/lib64',
-    '/usr/lib/x86_64-linux-gnu',
-    '/usr/lib/locale',
-    // Debian's /usr/bin/psql is a script that needs Perl; this is the program itself.
-    '/usr/lib/postgresql',
-  ].filter((path) => existsSync(path))
-  const large = ['libLLVM*', 'dri', 'libicudata.a', 'qemu*', '.git'].map((name) => `--exclude='${name}'`).join(' ')
-  // mksquashfs drops hard links with absolute names. The status 1 only says that a file has changed meanwhile.
-  const tar = `{ tar -c -P --hard-dereference ${large} ${[...paths, ROOT, engineHome].join(' ')} -C ${folder} --transform 's,^command$,/command,' command || [ $? = 1 ]; }`
-  const squash = `mksquashfs - ${disk} -tar -quiet -no-progress -comp lz4 -processors 1`
-  execFileSync('bash', ['-c', `set -o pipefail; ${tar} | ${squash}`], { stdio: ['ignore', 'ignore', 'inherit'] })
-  return disk
-}
+  function makeDisk(command: string): string {
+    writeFileSync(
+      join(folder, 'command'),
+      `export HOME=${homedir()} PATH=${ROOT}/node_modules/.bin:$(printf '%s:' /usr/lib/postgresql/*/bin)/usr/sbin:/usr/bin:/sbin:/bin\ncd ${ROOT}\n${command}\n`,
+    )
+    const disk = join(folder, 'disk')
+    const paths = [
+      '/bin',
+      '/sbin',
+      '/lib',
+      '/lib64',
+      '/etc',
+      '/usr/bin',
+      '/usr/sbin',
+      '/usr/lib64',
+      '/usr/lib/x86_64-linux-gnu',
+      '/usr/lib/locale',
+      // Debian's /usr/bin/psql is a script that needs Perl; this is the program itself.
+      '/usr/lib/postgresql',
+    ].filter((path) => existsSync(path))
+    const large = ['libLLVM*', 'dri', 'libicudata.a', 'qemu*', '.git'].map((name) => `--exclude='${name}'`).join(' ')
+    // mksquashfs drops hard links with absolute names. The status 1 only says that a file has changed meanwhile.
+    const tar = `{ tar -c -P --hard-dereference ${large} ${[...paths, ROOT, engineHome].join(' ')} -C ${folder} --transform 's,^command$,/command,' command || [ $? = 1 ]; }`
+    const squash = `mksquashfs - ${disk} -tar -quiet -no-progress -comp lz4 -processors 1`
+    execFileSync('bash', ['-c', `set -o pipefail; ${tar} | ${squash}`], { stdio: ['ignore', 'ignore', 'inherit'] })
+    return disk
+  }
 
-await ensureTemplate(await installed())
-const machine = [
-  ...['-nodefaults', '-no-reboot', '-display', 'none', '-serial', 'stdio', '-smp', '2', '-cpu', 'Westmere'],
-  ...['-accel', 'tcg,thread=multi', '-m', values['memory-mib']],
-  ...[
-    '-kernel',
-    join(kernels, kernel),
-    '-initrd',
-    makeInitrd(),
-    '-append',
-    'console=ttyS0 quiet panic=-1 mitigations=off',
-  ],
-  ...['-drive', `file=${makeDisk(positionals.join(' ') || DEFAULT_COMMAND)},if=virtio,format=raw,readonly=on`],
-]
-console.log(`Linux ${release}, ${Number(values['memory-mib']) * MIB} bytes of memory`)
-const qemu = spawn('qemu-system-x86_64', machine, { stdio: ['ignore', 'pipe', 'inherit'] })
-process.on('exit', () => qemu.kill('SIGKILL'))
-const limit = setTimeout(() => qemu.kill('SIGKILL'), Number(values.minutes) * 60_000)
-let status = '1'
-qemu.stdout.setEncoding('utf8').on('data', (text: string) => {
-  process.stdout.write(text)
-  status = /^status (\d+)/m.exec(text)?.[1] ?? status
+  await ensureTemplate(await installed())
+  const machine = [
+    ...['-nodefaults', '-no-reboot', '-display', 'none', '-serial', 'stdio', '-smp', '2', '-cpu', 'Westmere'],
+    ...['-accel', 'tcg,thread=multi', '-m', values['memory-mib']],
+    ...[
+      '-kernel',
+      join(kernels, kernel),
+      '-initrd',
+      makeInitrd(),
+      '-append',
+      'console=ttyS0 quiet panic=-1 mitigations=off',
+    ],
+    ...['-drive', `file=${makeDisk(positionals.join(' ') || DEFAULT_COMMAND)},if=virtio,format=raw,readonly=on`],
+  ]
+  console.log(`Linux ${release}, ${Number(values['memory-mib']) * MIB} bytes of memory`)
+  const qemu = spawn('qemu-system-x86_64', machine, { stdio: ['ignore', 'pipe', 'inherit'] })
+  process.on('exit', () => qemu.kill('SIGKILL'))
+  const limit = setTimeout(() => qemu.kill('SIGKILL'), Number(values.minutes) * 60_000)
+  let status = '1'
+  qemu.stdout.setEncoding('utf8').on('data', (text: string) => {
+    process.stdout.write(text)
+    status = /^status (\d+)/m.exec(text)?.[1] ?? status
+  })
+  await once(qemu, 'close')
+  clearTimeout(limit)
+  assert.equal(status, '0')
 })
-await once(qemu, 'close')
-clearTimeout(limit)
-process.exitCode = Number(status)

@@ -1,15 +1,16 @@
+// e2e: 3600 s, release
 /**
  * Runs the test suites of object-relational mappers against a cluster, as its master user, and against a plain PostgreSQL server
  * with the same programs, as its superuser. Prints the tests whose results differ.
  *
  *   node test/external/orm-suites.test.ts --django FOLDER --sqlalchemy FOLDER --sequelize FOLDER [--version 17] [--only TEXT]
  *
- * Each folder is a source tree (docs/develop/how-it-is-tested.md#external-test-suites). Closes with `N passed, N failed`, where
- * a difference is a failure.
+ * Each folder is a source tree (docs/develop/how-it-is-tested.md#external-test-suites). A difference is a failure.
  */
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { it } from 'node:test'
 import { parseArgs } from 'node:util'
 import pg from 'pg'
 import { SUPERUSER } from '../../src/engine/postgres/sql/role-names.ts'
@@ -183,58 +184,60 @@ const chosen = Object.entries(SUITES).flatMap(([name, suite]) => {
   const folder = values[name as 'django' | 'sqlalchemy' | 'sequelize']
   return folder === undefined ? [] : [{ name, suite, folder }]
 })
-assert(chosen.length > 0, `name the folder of a suite: ${Object.keys(SUITES).map((name) => `--${name} FOLDER`)}`)
+const skip = chosen.length === 0 && 'needs --django, --sqlalchemy or --sequelize'
 
-const plain = await PostgresInstance.running('plain', await installed(values.version))
-let differences = 0
-let same = 0
-try {
-  const { run } = plain.place.folders
-  letEverybodyIn(run)
-  leaveDatabasesAsTheyAre(run)
-  await plain.query('SELECT 1')
-  const superuser = await plain.superuser()
-  await superuser.query('SELECT pg_reload_conf()')
-  await superuser.end()
-  await using home = await RegionHome.make(['--no-demo', '--memory-mib', '256', '--copies', '3'])
-  await home.up()
-  const created = await home.borealis(
-    'cluster',
-    'create',
-    'demo',
-    '--engine-version',
-    plain.place.binaries.version.name,
-  )
-  assert.equal(created.status, 0, created.output)
-  const { host, port } = await home.writer()
-  const password = (await home.borealis('cluster', 'password', 'demo')).output.trim()
-  const cluster: Server = { host, port, user: 'postgres', password, authority: join(home.root, 'authority.crt') }
-  const disk: Server = { host: run, port: plain.configuration.port, user: SUPERUSER, password: '' }
-  const connect = async (server: Server, database: string): Promise<pg.Client> => {
-    const ssl = server === cluster && { rejectUnauthorized: false }
-    const client = new pg.Client({ ...server, database, ssl })
-    await client.connect()
-    return client
-  }
-  for (const { name, suite, folder } of chosen) {
-    const results: Results[] = []
-    for (const server of [disk, cluster]) {
-      await prepare(suite, (database) => connect(server, database))
-      results.push(await runSuite(name, folder, server, values.only))
+it('the test suites of ORMs have the same results as on a plain server', { skip }, async () => {
+  const plain = await PostgresInstance.running('plain', await installed(values.version))
+  let differences = 0
+  let same = 0
+  try {
+    const { run } = plain.place.folders
+    letEverybodyIn(run)
+    leaveDatabasesAsTheyAre(run)
+    await plain.query('SELECT 1')
+    const superuser = await plain.superuser()
+    await superuser.query('SELECT pg_reload_conf()')
+    await superuser.end()
+    await using home = await RegionHome.make(['--no-demo', '--memory-mib', '256', '--copies', '3'])
+    await home.up()
+    const created = await home.borealis(
+      'cluster',
+      'create',
+      'demo',
+      '--engine-version',
+      plain.place.binaries.version.name,
+    )
+    assert.equal(created.status, 0, created.output)
+    const { host, port } = await home.writer()
+    const password = (await home.borealis('cluster', 'password', 'demo')).output.trim()
+    const cluster: Server = { host, port, user: 'postgres', password, authority: join(home.root, 'authority.crt') }
+    const disk: Server = { host: run, port: plain.configuration.port, user: SUPERUSER, password: '' }
+    const connect = async (server: Server, database: string): Promise<pg.Client> => {
+      const ssl = server === cluster && { rejectUnauthorized: false }
+      const client = new pg.Client({ ...server, database, ssl })
+      await client.connect()
+      return client
     }
-    const [onDisk = new Map(), onCluster = new Map()] = results
-    const tests = new Set([...onDisk.keys(), ...onCluster.keys()])
-    for (const test of tests) {
-      const [expected, actual] = [onDisk.get(test) ?? 'missing', onCluster.get(test) ?? 'missing']
-      if (expected === actual) same++
-      else {
-        differences++
-        console.log(`${name}: ${test}: ${expected} on the plain server, ${actual} on the cluster`)
+    for (const { name, suite, folder } of chosen) {
+      const results: Results[] = []
+      for (const server of [disk, cluster]) {
+        await prepare(suite, (database) => connect(server, database))
+        results.push(await runSuite(name, folder, server, values.only))
+      }
+      const [onDisk = new Map(), onCluster = new Map()] = results
+      const tests = new Set([...onDisk.keys(), ...onCluster.keys()])
+      for (const test of tests) {
+        const [expected, actual] = [onDisk.get(test) ?? 'missing', onCluster.get(test) ?? 'missing']
+        if (expected === actual) same++
+        else {
+          differences++
+          console.log(`${name}: ${test}: ${expected} on the plain server, ${actual} on the cluster`)
+        }
       }
     }
+  } finally {
+    await plain.remove()
   }
-} finally {
-  await plain.remove()
-}
-console.log(`${same} passed, ${differences} failed`)
-process.exitCode = differences === 0 ? 0 : 1
+  console.log(`${same} results are the same`)
+  assert.ok(same > 0 && differences === 0, `${differences} results differ`)
+})

@@ -1,16 +1,19 @@
+// e2e: 240 s, release
 /**
  * Rotates the managed passwords of a PostgreSQL and a MySQL cluster under load, and counts the logins that fail.
  *
  *   node_modules/.bin/node test/e2e/api/password-rotation.test.ts [--rotations 10] [--engine postgres|mysql]
  *
  * Three kinds of clients of the writer and a reader: one keeps its session, one reads the secret before each login, and one
- * uses a password for a while, and reads the secret earlier only when a login fails. Exits with 1 if a client sees an error that
+ * uses a password for a while, and reads the secret earlier only when a login fails. It fails if a client sees an error that
  * docs/use/secrets-manager.md does not describe.
  */
+import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { it } from 'node:test'
 import { parseArgs } from 'node:util'
 import { GetSecretValueCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager'
 import pg from 'pg'
@@ -89,7 +92,7 @@ interface Count {
   readonly failures: readonly string[]
 }
 
-async function check(engine: 'postgres' | 'mysql', rotations: number): Promise<boolean> {
+async function check(engine: 'postgres' | 'mysql', rotations: number): Promise<void> {
   await using home = await RegionHome.make(['--engine', engine, '--readers', '1', '--memory-mib', '256'])
   await home.up()
   const region = homeAt(home.root)
@@ -166,7 +169,7 @@ async function check(engine: 'postgres' | 'mysql', rotations: number): Promise<b
   isOver = true
   secrets.destroy()
   console.log(`${engine}: ${rotations} rotations, the slowest took ${Math.round(Math.max(...waits))} ms`)
-  let isGood = true
+  const unexpected: string[] = []
   for (const [name, running] of Object.entries(clients)) {
     const counts = await Promise.all(running)
     const failures = counts.flatMap((each) => each.failures)
@@ -174,13 +177,15 @@ async function check(engine: 'postgres' | 'mysql', rotations: number): Promise<b
     console.log(`  ${name}: ${logins} logins, ${failures.length} failures`, [...new Set(failures)].slice(0, 3))
     // With PostgreSQL, a password that was read before a rotation is refused after it, and the next one that is read works.
     const isExpected = engine === 'postgres' && name !== 'open sessions'
-    if (isExpected ? failures.some((each) => each.startsWith('AGAIN')) : failures.length > 0) isGood = false
+    unexpected.push(...new Set(failures.filter((each) => !isExpected || each.startsWith('AGAIN'))))
   }
-  return isGood
+  assert.deepEqual(unexpected, [])
 }
 
 const engines = (['postgres', 'mysql'] as const).filter((each) => values.engine === undefined || values.engine === each)
 for (const engine of engines) {
-  if (engine === 'mysql' && (await mysqlProblem()) !== undefined) continue
-  if (!(await check(engine, Number(values.rotations)))) process.exitCode = 1
+  const skip = engine === 'mysql' && ((await mysqlProblem()) ?? false)
+  it(`clients of ${engine} can log in while their password rotates`, { skip }, () =>
+    check(engine, Number(values.rotations)),
+  )
 }

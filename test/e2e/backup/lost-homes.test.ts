@@ -1,21 +1,25 @@
+// e2e: 300 s, release
 /**
  * The machine is lost under load, and its clusters are restored from the backup store alone:
  *
- *   node test/e2e/backup/lost-homes.test.ts [--rounds 10] [--engine postgres] [--engine mysql] [--seed S]
+ *   node test/e2e/backup/lost-homes.test.ts [--rounds 2] [--engine postgres] [--engine mysql] [--seed S]
  *
  * In each round, clients write to a cluster with continuous backup into a folder or an S3 service with faults. At a random time, all
  * processes are killed and the home is deleted. A new region restores the cluster from the store: its newest state, or a random time.
  * Every transaction that was acknowledged before must exist, and none that was sent later. The next round continues with the restored
- * cluster. The last line is `N passed, N failed`.
+ * cluster.
  */
+import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { it } from 'node:test'
 import { parseArgs } from 'node:util'
 import { Random } from '../../../sim/random.ts'
 import { openStore } from '../../../src/backup/repository/store-location.ts'
 import { listStoredArchives } from '../../../src/jobs/archives/stored-archives.ts'
 import { signal } from '../../../src/system/process/processes.ts'
+import { mysqlProblem } from '../../support/engines/mysql-packages.ts'
 import { S3_CREDENTIALS, S3Server } from '../../support/fakes/s3-server.ts'
 import { whenWeEnd } from '../../support/harness/child-processes.ts'
 import { pause, until } from '../../support/harness/waiting.ts'
@@ -176,36 +180,28 @@ class LostHomes {
   }
 }
 
-async function main(): Promise<boolean> {
-  const { values } = parseArgs({
-    options: {
-      rounds: { type: 'string', default: '10' },
-      engine: { type: 'string', multiple: true, default: ['postgres', 'mysql'] },
-      seed: { type: 'string', default: `${Date.now() % 0x7fff_ffff}` },
-    },
-  })
-  console.log(`seed ${values.seed}`)
-  let passed = 0
-  let failed = 0
-  for (const engine of values.engine as EngineName[]) {
+const { values } = parseArgs({
+  options: {
+    rounds: { type: 'string', default: '2' },
+    engine: { type: 'string', multiple: true, default: ['postgres', 'mysql'] },
+    seed: { type: 'string', default: `${Date.now() % 0x7fff_ffff}` },
+  },
+})
+console.log(`seed ${values.seed}`)
+
+for (const engine of values.engine as EngineName[]) {
+  const skip = engine === 'mysql' && ((await mysqlProblem()) ?? false)
+  it(`a cluster of ${engine} is restored from its store after the loss of its machine`, { skip }, async () => {
     const homes = new LostHomes(engine, new Random(Number(values.seed)).fork(engine))
     try {
       await homes.start()
       for (let round = 1; round <= Number(values.rounds); round++) {
         const report = await homes.round()
         console.log(JSON.stringify({ engine, round, ...report }))
-        if ((report.problems as readonly string[]).length > 0) throw new Error('the restored cluster is wrong')
-        passed++
+        assert.deepEqual(report.problems, [])
       }
-    } catch (error) {
-      failed++
-      console.log(error)
     } finally {
       await homes.stop()
     }
-  }
-  console.log(`${passed} passed, ${failed} failed`)
-  return failed === 0
+  })
 }
-
-if (import.meta.main) process.exitCode = (await main()) ? 0 : 1

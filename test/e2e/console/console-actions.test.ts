@@ -1,9 +1,11 @@
+// e2e: 420 s, release
 /**
  * Carries out every action of the console by clicks in Chromium, on a serverless cluster that it creates, and checks each result
  * outside of the page. `--engine MySQL` chooses the other engine; `--folder` receives screenshots.
  */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
+import { it } from 'node:test'
 import { parseArgs } from 'node:util'
 import { chromiumProblem, launchChromium } from '../../support/console/chromium.ts'
 import { ConsoleTab } from '../../support/console/console-tab.ts'
@@ -121,30 +123,16 @@ const SCENES: Readonly<Record<string, Scene>> = {
   resume: (tab) => sql(tab, 'SELECT count(*) + 42 FROM notes', '42'),
 }
 
-async function playAll(): Promise<number> {
+it(`the console carries out its actions with ${values.engine}`, { skip: await chromiumProblem() }, async (t) => {
   await using home = await RegionHome.make(['--no-demo', '--copies', '1'])
   await home.up()
   await using browser = await launchChromium()
   const [link = ''] = /^http\S+/m.exec((await home.borealis('console')).output) ?? []
   const tab = await ConsoleTab.open(browser, link)
-  let failed = 0
   for (const [name, play] of Object.entries(SCENES)) {
-    try {
-      await play(tab, home)
-      console.log(`${name}: passed`)
-    } catch (error) {
-      console.log(`${name}: ${(error as Error).stack}`)
-      failed++
-    }
+    await t.test(name, () => play(tab, home))
     if (values.folder !== undefined) await tab.page.screenshot({ path: join(values.folder, `action-${name}.png`) })
     await tab.page.keyboard.press('Escape')
   }
   await tab.close()
-  return failed
-}
-
-const problem = await chromiumProblem()
-if (problem !== false) throw new Error(problem)
-const failed = await playAll()
-console.log(`${Object.keys(SCENES).length - failed} passed, ${failed} failed`)
-process.exitCode = failed === 0 ? 0 : 1
+})

@@ -1,10 +1,12 @@
+// e2e: 420 s, release
 /**
- * Opens every page and dialog of the console in Chromium, light and dark and in three widths. It saves a screenshot of each, and
- * fails on findings of axe-core. `--only` and `--widths` take lists, with commas. With `--ordinary-user`, the region does not run as root.
+ * Opens every page and dialog of the console in Chromium, light and dark and in three widths. It fails on findings of
+ * axe-core. `--folder` receives screenshots. `--only` and `--widths` take lists, with commas. With `--ordinary-user`, the region does not run as root.
  */
-import { mkdirSync, mkdtempSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import assert from 'node:assert/strict'
+import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
+import { it } from 'node:test'
 import { parseArgs } from 'node:util'
 import { chromiumProblem, launchChromium } from '../../support/console/chromium.ts'
 import { ConsoleTab } from '../../support/console/console-tab.ts'
@@ -17,21 +19,21 @@ const text = { type: 'string' } as const
 const { values } = parseArgs({
   options: { folder: text, only: text, widths: text, 'ordinary-user': { type: 'boolean' } },
 })
-const folder = values.folder ?? mkdtempSync(join(tmpdir(), 'borealis-screenshots-'))
+const { folder } = values
 const widths = values.widths?.split(',').map(Number) ?? WIDTHS
 const isWanted = (name: string): boolean => values.only?.split(',').includes(name) ?? true
-const tally = { passed: 0, failed: 0 }
 
 async function examine(tab: ConsoleTab, name: string): Promise<void> {
+  const findings: string[] = []
   for (const width of widths)
     for (const scheme of SCHEMES) {
       await setLook(tab, width, scheme)
-      const findings = await tab.findings()
+      findings.push(...(await tab.findings()).map((finding) => `${width}, ${scheme}: ${finding}`))
+      if (folder === undefined) continue
       const fullPage = (await tab.page.locator('dialog[open]').count()) === 0
       await tab.page.screenshot({ path: join(folder, `${name}-${width}-${scheme}.png`), fullPage })
-      for (const finding of findings) console.log(`${name}, ${width}, ${scheme}: ${finding}`)
-      tally[findings.length === 0 ? 'passed' : 'failed']++
     }
+  assert.deepEqual(findings, [])
 }
 
 /** Lets the region find a missing index. */
@@ -44,8 +46,8 @@ async function provokeRecommendation(region: LoadedRegion): Promise<void> {
   console.log((await region.home.borealis('recommendations', 'demo', '--analyze')).output)
 }
 
-async function examineAll(): Promise<void> {
-  mkdirSync(folder, { recursive: true })
+it('every page of the console is accessible', { skip: await chromiumProblem() }, async (t) => {
+  if (folder !== undefined) mkdirSync(folder, { recursive: true })
   const found = values['ordinary-user'] ? await OrdinaryUser.find() : undefined
   if (typeof found === 'string') throw new Error(found)
   using user = found
@@ -59,18 +61,12 @@ async function examineAll(): Promise<void> {
   const link = await region.link()
   const tab = await ConsoleTab.open(browser, link.replace(/#.*/, ''))
   await tab.sees('Access key ID')
-  if (isWanted('sign-in')) await examine(tab, 'sign-in')
+  if (isWanted('sign-in')) await t.test('sign-in', () => examine(tab, 'sign-in'))
   await tab.page.goto(link)
   await tab.sees('Create cluster')
   if (isWanted('sql')) await setUpEditor(tab)
   for (const [name, open] of Object.entries(VIEWS).filter(([each]) => isWanted(each))) {
-    try {
-      await open(tab)
-      await examine(tab, name)
-    } catch (error) {
-      console.log(`${name}: ${(error as Error).message}`, tab.problems)
-      tally.failed++
-    }
+    await t.test(name, () => open(tab).then(() => examine(tab, name)))
     await tab.page.keyboard.press('Escape')
   }
   if (isWanted('recommendations')) {
@@ -83,10 +79,4 @@ async function examineAll(): Promise<void> {
     await tab.sees('Reactivate')
   }
   await tab.close()
-}
-
-const problem = await chromiumProblem()
-if (problem !== false) throw new Error(problem)
-await examineAll()
-console.log(`screenshots are in ${folder}\n${tally.passed} passed, ${tally.failed} failed`)
-process.exitCode = tally.failed === 0 ? 0 : 1
+})

@@ -1,9 +1,11 @@
+// e2e: 45 s, release
 /**
  * `node test/e2e/dsql/dsql-constraints.test.ts [--seconds N] [--seed S]` runs random transactions and DDL on two processors, on tables with
  * all kinds of keys and few values, so that most transactions meet. No server may stop, all must have the same rows, and no
- * duplicate or orphan may exist. The exit status is 1 otherwise.
+ * duplicate or orphan may exist.
  */
 import assert from 'node:assert/strict'
+import { it } from 'node:test'
 import { parseArgs } from 'node:util'
 import { whole } from '../../../bench/options.ts'
 import { Random } from '../../../sim/random.ts'
@@ -87,42 +89,45 @@ async function transact({ session }: CatalogSession, random: Random): Promise<vo
 }
 
 const { values } = parseArgs({ options: { seconds: { type: 'string' }, seed: { type: 'string' } } })
-const seed = whole('seed', values.seed, Date.now() % 0x7fff_ffff)
-const outcomes: Record<string, number> = {}
-console.log(`seed ${seed}`)
-const started = await CatalogCluster.start()
-try {
-  await (await started.connect(0)).ddl(...SCHEMA)
-  const endMs = performance.now() + 1000 * whole('seconds', values.seconds, 60)
-  const runClient = async (processor: number, random: Random): Promise<void> => {
-    let session = await started.connect(processor, AS_ENDPOINT)
-    while (performance.now() < endMs && started.cluster.failures.length === 0) {
-      const work = random.chance(DDL_CHANCE) ? session.ddl(randomDdl(random)) : transact(session, random)
-      const outcome = await work.then(
-        () => 'committed',
-        (error) => (EXPECTED.test(error.code) ? `${error.code}` : Promise.reject(error)),
-      )
-      outcomes[outcome] = (outcomes[outcome] ?? 0) + 1
-      if (outcome === '57P01' || outcome === 'Unavailable') session = await started.connect(processor, AS_ENDPOINT)
-      if (outcome !== 'committed') continue
-      // A later transaction could remove the violation.
-      const [violations = '0'] = await session.values(VIOLATIONS).catch(() => [])
-      assert.equal(violations, '0', 'there is an orphan or a duplicate')
-      await pause(random.below(5))
+
+it('random transactions and DDL leave no orphan, duplicate or different row', async () => {
+  const seed = whole('seed', values.seed, Date.now() % 0x7fff_ffff)
+  const outcomes: Record<string, number> = {}
+  console.log(`seed ${seed}`)
+  const started = await CatalogCluster.start()
+  try {
+    await (await started.connect(0)).ddl(...SCHEMA)
+    const endMs = performance.now() + 1000 * whole('seconds', values.seconds, 20)
+    const runClient = async (processor: number, random: Random): Promise<void> => {
+      let session = await started.connect(processor, AS_ENDPOINT)
+      while (performance.now() < endMs && started.cluster.failures.length === 0) {
+        const work = random.chance(DDL_CHANCE) ? session.ddl(randomDdl(random)) : transact(session, random)
+        const outcome = await work.then(
+          () => 'committed',
+          (error) => (EXPECTED.test(error.code) ? `${error.code}` : Promise.reject(error)),
+        )
+        outcomes[outcome] = (outcomes[outcome] ?? 0) + 1
+        if (outcome === '57P01' || outcome === 'Unavailable') session = await started.connect(processor, AS_ENDPOINT)
+        if (outcome !== 'committed') continue
+        // A later transaction could remove the violation.
+        const [violations = '0'] = await session.values(VIOLATIONS).catch(() => [])
+        assert.equal(violations, '0', 'there is an orphan or a duplicate')
+        await pause(random.below(5))
+      }
     }
+    await Promise.all(Array.from({ length: CLIENTS }, (_, i) => runClient(i % 2, new Random(seed + i))))
+    const [a, b] = [await started.connect(0), await started.connect(1)]
+    await started.cluster.base.catchUp()
+    const base = await started.cluster.baseServer.connect()
+    for (const table of TABLES) {
+      const rows = `SELECT t::text FROM public.${table} t ORDER BY 1`
+      const expected = await base.query(rows)
+      assert.deepEqual([await a.run(rows), await b.run(rows)], [expected, expected], table)
+    }
+    base.close()
+    assert.deepEqual(started.cluster.failures, [])
+  } finally {
+    console.log(outcomes)
+    await started.stop()
   }
-  await Promise.all(Array.from({ length: CLIENTS }, (_, i) => runClient(i % 2, new Random(seed + i))))
-  const [a, b] = [await started.connect(0), await started.connect(1)]
-  await started.cluster.base.catchUp()
-  const base = await started.cluster.baseServer.connect()
-  for (const table of TABLES) {
-    const rows = `SELECT t::text FROM public.${table} t ORDER BY 1`
-    const expected = await base.query(rows)
-    assert.deepEqual([await a.run(rows), await b.run(rows)], [expected, expected], table)
-  }
-  base.close()
-  assert.deepEqual(started.cluster.failures, [])
-} finally {
-  console.log(outcomes)
-  await started.stop()
-}
+})

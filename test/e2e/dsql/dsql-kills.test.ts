@@ -1,8 +1,11 @@
+// e2e: 240 s, release, alone
 /**
- * `node test/e2e/dsql/dsql-kills.test.ts --kills N [--minutes M] [--seed S] [--copies 1|3|6]` kills the processes of a DSQL cluster at the steps of commits
- * and at random, under transfers and list-append transactions on all endpoints. The exit status is 1 if a commit was lost or
+ * `node test/e2e/dsql/dsql-kills.test.ts [--kills 20] [--minutes M] [--seed S] [--copies 1|3|6]` kills the processes of a DSQL cluster at the steps of commits
+ * and at random, under transfers and list-append transactions on all endpoints. It fails if a commit was lost or
  * applied twice, the history breaks snapshot isolation, the processors differ, or the cluster does not recover.
  */
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
 import { parseArgs } from 'node:util'
 import { whole } from '../../../bench/options.ts'
 import { median } from '../../../bench/volume/samples.ts'
@@ -95,16 +98,18 @@ function report({ load }: LoadedDsql): void {
   )
 }
 
-console.error(`seed ${seed}`)
-await using home = await RegionHome.make(['--no-demo', '--copies', `${whole('copies', values.copies, 1)}`])
-enableSteps(home)
-await home.up()
-const loaded = await LoadedDsql.start(home, await RegionDsqlCluster.create(home), random.fork('load'), PAUSE_MS_MAX)
-const problems = await killRepeatedly(loaded).catch((error: Error) => [`the cluster does not recover: ${error.stack}`])
-await loaded.load.stop()
-problems.push(...(home.logs().match(BROKEN) ?? []))
-if (problems.length > 0) console.error(home.logs())
-report(loaded)
-for (const problem of problems.slice(0, SHOWN_PROBLEMS)) console.log(problem)
-console.log(`${killed} kills, ${problems.length} problems`)
-process.exitCode = problems.length > 0 ? 1 : 0
+it(`${kills} kills lose no commit and apply none twice`, async () => {
+  console.error(`seed ${seed}`)
+  await using home = await RegionHome.make(['--no-demo', '--copies', `${whole('copies', values.copies, 1)}`])
+  enableSteps(home)
+  await home.up()
+  const loaded = await LoadedDsql.start(home, await RegionDsqlCluster.create(home), random.fork('load'), PAUSE_MS_MAX)
+  const problems = await killRepeatedly(loaded).catch((error: Error) => [
+    `the cluster does not recover: ${error.stack}`,
+  ])
+  await loaded.load.stop()
+  problems.push(...(home.logs().match(BROKEN) ?? []))
+  if (problems.length > 0) console.error(home.logs())
+  report(loaded)
+  assert.deepEqual(problems.slice(0, SHOWN_PROBLEMS), [])
+})

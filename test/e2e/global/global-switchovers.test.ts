@@ -1,3 +1,4 @@
+// e2e: 600 s, release, alone
 /**
  * Switches a global database over 20 times under load, kills its regions during further switchovers, and fails it over:
  *

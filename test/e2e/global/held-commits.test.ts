@@ -1,3 +1,4 @@
+// e2e: 180 s, release, alone
 /**
  * `rds.global_db_rpo` and the status functions in real instances of both engines. The test plays the region, so it needs no waiting
  * for the limit. Run it with `node_modules/.bin/node --test test/e2e/global/held-commits.test.ts`.
@@ -110,7 +111,7 @@ for (const engine of ENGINES)
       assert.deepEqual(writer.report?.notices, [])
     })
 
-    it('shows the status', { skip: engine.name !== 'postgres' }, async () => {
+    it('shows the status', { skip: engine.name !== 'postgres' && 'only PostgreSQL has it' }, async () => {
       const select = async (name: string) => (await query(`SELECT * FROM ${name}()`)).map(Object.values)
       assert.deepEqual(await select('aurora_global_db_status'), [])
       tellLag(0)

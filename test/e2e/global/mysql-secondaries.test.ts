@@ -1,3 +1,4 @@
+// e2e: 480 s, release
 /**
  * `node test/e2e/global/mysql-secondaries.test.ts`: secondaries of MySQL through what is particular to its binary log: a failover within the
  * primary region, a purged log, a time without instances, and a backup store as the source. `--measure` only measures the lag of
@@ -7,8 +8,10 @@ import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { after, before, describe, it } from 'node:test'
 import { parseArgs } from 'node:util'
 import type { Query } from '../../../src/engine/mysql/sql/session.ts'
+import { mysqlProblem } from '../../support/engines/mysql-packages.ts'
 import { GlobalDatabase, PATIENCE_MS, type Side } from '../../support/global/global-database.ts'
 import { MYSQL } from '../../support/global/global-mysql.ts'
 import { EAST, succeeds } from '../../support/global/paired-regions.ts'
@@ -25,14 +28,11 @@ const upArguments = ['--no-demo', '--memory-mib', '256', '--copies', values.copi
 const store = mkdtempSync(join(tmpdir(), 'borealis-store-'))
 process.on('exit', () => rmSync(store, { recursive: true, force: true }))
 const environmentOf = (region: string) => (region === EAST ? { BOREALIS_BACKUP_STORE: store } : {})
-await using database = await GlobalDatabase.start(MYSQL, { upArguments, environmentOf, roundTripMs: 80 })
-const { primary, secondary } = database
+let database: GlobalDatabase
+let primary: Side
+let secondary: Side
 
-async function step(name: string, body: () => Promise<unknown>): Promise<void> {
-  const startedMs = performance.now()
-  await database.explaining(body)
-  console.log(`${name}: ${((performance.now() - startedMs) / 1000).toFixed(1)} s`)
-}
+const step = (name: string, body: () => Promise<void>): void => void it(name, () => database.explaining(body))
 
 let lastId = 0
 const insert = (): string => `INSERT INTO ledger VALUES (${--lastId}, '${'x'.repeat(200)}')`
@@ -94,7 +94,7 @@ async function failOverWithinRegion(): Promise<void> {
   await database.addInstance(primary, 2)
   const isReady = async () => (await primary.home.status()).instances.every(({ state }) => state === 'available')
   await until('the primary has a reader', isReady, PATIENCE_MS)
-  const before = await readerOf(secondary)
+  const earlier = await readerOf(secondary)
   const load = database.load(primary)
   try {
     await load.progress()
@@ -105,13 +105,13 @@ async function failOverWithinRegion(): Promise<void> {
   }
   console.log(`writes through the global endpoint were interrupted for ${load.longestGapMs} ms`)
   await database.untilHas(secondary, [...load.acknowledged.keys()])
-  assert.equal((await readerOf(secondary))?.enginePid, before?.enginePid)
+  assert.equal((await readerOf(secondary))?.enginePid, earlier?.enginePid)
 }
 
 async function purgeLog(): Promise<void> {
   const { home, cluster } = secondary
-  const before = await readerOf(secondary)
-  await onServer(home, (query) => query('STOP REPLICA'), before?.name)
+  const earlier = await readerOf(secondary)
+  await onServer(home, (query) => query('STOP REPLICA'), earlier?.name)
   const missed = await write()
   const purge = async (query: Query) => {
     await query('FLUSH BINARY LOGS')
@@ -126,10 +126,10 @@ async function purgeLog(): Promise<void> {
   }
   await until(`${cluster} has the purge`, async () => (await dataMs()) > purgedMs, PATIENCE_MS)
   // The engine restarts on its old view.
-  process.kill(before?.enginePid ?? assert.fail(), 'SIGKILL')
+  process.kill(earlier?.enginePid ?? assert.fail(), 'SIGKILL')
   await database.untilHas(secondary, [missed, await write()])
   assert.match(home.logs(), /binary log with the transactions that it lacks has been purged/)
-  assert.doesNotMatch((await database.eventsOf(secondary)).join('\n'), /copied anew/)
+  assert.deepEqual(await database.reseedsOf(secondary), [])
 }
 
 async function goHeadless(): Promise<void> {
@@ -158,11 +158,17 @@ async function followStore(): Promise<void> {
   await database.untilHas(follower, [last, lastId])
 }
 
-await step('a global database is created', () => database.create())
-if (values.measure) await step('its lag is measured', measure)
-else {
-  await step('its reader continues after a failover within the primary region', failOverWithinRegion)
-  await step('its reader restarts from the volume when its binary log has been purged', purgeLog)
-  await step('it stays current without instances', goHeadless)
-  await step('another secondary follows the backup store, and is promoted', followStore)
-}
+describe('a secondary of MySQL', { skip: (await mysqlProblem()) ?? false }, () => {
+  before(async () => {
+    database = await GlobalDatabase.start(MYSQL, { upArguments, environmentOf, roundTripMs: 80 })
+    ;({ primary, secondary } = database)
+    await database.explaining(() => database.create())
+  })
+  after(() => database[Symbol.asyncDispose]())
+
+  if (values.measure) return step('has its lag measured', measure)
+  step('keeps its reader through a failover within the primary region', failOverWithinRegion)
+  step('restarts its reader from the volume when the binary log has been purged', purgeLog)
+  step('stays current without instances', goHeadless)
+  step('can follow the backup store, and be promoted', followStore)
+})

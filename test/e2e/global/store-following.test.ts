@@ -1,3 +1,4 @@
+// e2e: 360 s, release
 /**
  * `node test/e2e/global/store-following.test.ts`: a secondary that follows the backup store of another home, through everything that can happen to
  * it and to its source. It takes some minutes, as each piece needs more than 10 s. `--measure` only measures its lag.
@@ -6,11 +7,13 @@ import assert from 'node:assert/strict'
 import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { after, it } from 'node:test'
 import { parseArgs } from 'node:util'
 import pg from 'pg'
 import { childrenOf, titleOf } from '../../../src/system/process/processes.ts'
 import { succeeds } from '../../support/global/paired-regions.ts'
 import { pause, until } from '../../support/harness/waiting.ts'
+import { clusterEvents } from '../../support/region/cluster-events.ts'
 import { RegionHome } from '../../support/region/region-home.ts'
 
 const PATIENCE_MS = 120_000
@@ -23,8 +26,9 @@ chmodSync(folder, 0o755)
 const store = mkdtempSync(join(folder, 'store-'))
 const keyFile = join(folder, 'recovery.key')
 
-await using source = await RegionHome.make(['--copies', '1'])
-await using home = await RegionHome.make(['--no-demo', '--copies', '1'])
+const source = await RegionHome.make(['--copies', '1'])
+const home = await RegionHome.make(['--no-demo', '--copies', '1'])
+after(() => Promise.all([home, source].map((each) => each[Symbol.asyncDispose]())))
 source.environment.BOREALIS_BACKUP_STORE = store
 
 /** Runs a statement on an instance of the cluster `demo`, with a new session. */
@@ -134,8 +138,7 @@ async function prove(): Promise<void> {
     await write('backtracked')
     await arrives('backtracked')
     assert.equal((await query(home, `SELECT FROM mark WHERE name = 'undone'`)).rowCount, 0)
-    const { Events = [] } = await home.api((rds) => rds.describeEvents({}))
-    assert(Events.some(({ Message = '' }) => /copied anew.*backtracked/.test(Message)))
+    assert.match((await clusterEvents(home, 'demo', 'secondaryCopying')).join(), /backtracked/)
   })
   await step('it is promoted with all that the store has', async () => {
     isLoaded = false
@@ -153,23 +156,34 @@ async function prove(): Promise<void> {
   })
 }
 
-await step('the source is backed up', begin)
-const load = (async () => {
-  for (; isLoaded; await pause(400)) await transfer()
-})()
-try {
-  await step('it is copied under load, and follows', async () => {
-    await refuses(/recovery key opens no backup/, 'cluster', 'follow', 'demo', '--from', store)
-    await refuses(/no continuous backup of other/, 'cluster', 'follow', 'other', '--from', store, '--key-file', keyFile)
-    console.log((await succeeds(home, 'cluster', 'follow', 'demo', '--from', store, '--key-file', keyFile)).trim())
-    await write('first')
-    await arrives('first')
-  })
-  await (values.measure ? measure() : prove())
-} catch (error) {
-  console.log(await succeeds(home, 'status'), home.logs())
-  throw error
-} finally {
-  isLoaded = false
-  await load
-}
+it('a secondary follows a backup store through kills and a backtrack, and is promoted', async () => {
+  await step('the source is backed up', begin)
+  const load = (async () => {
+    for (; isLoaded; await pause(400)) await transfer()
+  })()
+  try {
+    await step('it is copied under load, and follows', async () => {
+      await refuses(/recovery key opens no backup/, 'cluster', 'follow', 'demo', '--from', store)
+      await refuses(
+        /no continuous backup of other/,
+        'cluster',
+        'follow',
+        'other',
+        '--from',
+        store,
+        '--key-file',
+        keyFile,
+      )
+      console.log((await succeeds(home, 'cluster', 'follow', 'demo', '--from', store, '--key-file', keyFile)).trim())
+      await write('first')
+      await arrives('first')
+    })
+    await (values.measure ? measure() : prove())
+  } catch (error) {
+    console.log(await succeeds(home, 'status'), home.logs())
+    throw error
+  } finally {
+    isLoaded = false
+    await load
+  }
+})

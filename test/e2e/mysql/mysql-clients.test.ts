@@ -1,3 +1,4 @@
+// e2e: 900 s, release
 /**
  * Runs common clients, object-relational mappers and an application against a MySQL cluster. They are installed into a temporary folder.
  *
@@ -5,13 +6,15 @@
  *
  * With `--proxy`, the endpoints lead to the proxy, as in clusters with IAM authentication.
  *
- * Needs the registries of npm and PyPI, `python3` with `pip`, and what a region needs. Closes with `N passed, N failed`.
+ * Needs the registries of npm and PyPI, `python3` with `pip`, and what a region needs.
  */
 import { execFileSync } from 'node:child_process'
 import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { it } from 'node:test'
 import { parseArgs } from 'node:util'
+import { mysqlProblem } from '../../support/engines/mysql-packages.ts'
 import { checkWrapper } from '../../support/engines/wrapper-failover.ts'
 import { RegionHome } from '../../support/region/region-home.ts'
 import { useProxy } from '../../support/region/region-proxy.ts'
@@ -59,15 +62,22 @@ const run = (folder: string, timeout: number, program: string, args: readonly st
 /** Scripts would download programs that are not used here. */
 const NPM_OPTIONS = ['--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error']
 
-function install(folder: string, clients: readonly Client[]): void {
+/** @returns why the clients for Python are skipped, or false */
+function install(folder: string, clients: readonly Client[]): string | false {
   const packages = (isPython: boolean): readonly string[] => [
     ...new Set(clients.flatMap((client) => ((client.language === 'python') === isPython ? client.packages : []))),
   ]
   writeFileSync(join(folder, 'package.json'), '{ "name": "clients", "private": true }\n')
   const [forNode, forPython] = [packages(false), packages(true)]
   if (forNode.length > 0) run(folder, INSTALL_MS_MAX, 'npm', ['install', ...NPM_OPTIONS, ...forNode])
-  if (forPython.length > 0)
-    run(folder, INSTALL_MS_MAX, 'python3', ['-m', 'pip', 'install', '--quiet', '--target', 'python', ...forPython])
+  try {
+    if (forPython.length > 0)
+      run(folder, INSTALL_MS_MAX, 'python3', ['-m', 'pip', 'install', '--quiet', '--target', 'python', ...forPython])
+    return false
+  } catch (error) {
+    if (/ENOENT|No module named pip|from versions: none/.test(`${error}`)) return 'pip or PyPI is not available'
+    throw error
+  }
 }
 
 function installApplication(folder: string, name: string): void {
@@ -86,45 +96,40 @@ const chosen = names.map((name) => {
   return { name, client }
 })
 
-const folder = mkdtempSync(join(tmpdir(), 'borealis-clients-'))
-let failed = 0
-try {
-  cpSync(join(import.meta.dirname, 'clients'), folder, { recursive: true })
-  install(
-    folder,
-    chosen.map(({ client }) => client),
-  )
-  await using home = await RegionHome.make(['--engine', 'mysql', '--memory-mib', '256', '--readers', '1'])
-  await home.up()
-  const { output } = await home.borealis('cluster', 'password', 'demo')
-  await home.borealis('mysql', 'demo', '-e', 'CREATE DATABASE clients')
-  if (values.proxy) await useProxy(home)
-  // Another instance may have become the writer since the last client.
-  const environment = async (): Promise<NodeJS.ProcessEnv> => {
-    const { host, port } = await home.writer()
-    return {
-      MYSQL_HOST: host,
-      MYSQL_TCP_PORT: `${port}`,
-      MYSQL_USER: 'admin',
-      MYSQL_PASSWORD: output.trim(),
-      MYSQL_CA: join(home.root, 'authority.crt'),
-      PYTHONPATH: join(folder, 'python'),
+it('a MySQL cluster serves clients', { skip: (await mysqlProblem()) ?? false }, async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), 'borealis-clients-'))
+  try {
+    cpSync(join(import.meta.dirname, 'clients'), folder, { recursive: true })
+    const noPython = install(
+      folder,
+      chosen.map(({ client }) => client),
+    )
+    await using home = await RegionHome.make(['--engine', 'mysql', '--memory-mib', '256', '--readers', '1'])
+    await home.up()
+    const { output } = await home.borealis('cluster', 'password', 'demo')
+    await home.borealis('mysql', 'demo', '-e', 'CREATE DATABASE clients')
+    if (values.proxy) await useProxy(home)
+    // Another instance may have become the writer since the last client.
+    const environment = async (): Promise<NodeJS.ProcessEnv> => {
+      const { host, port } = await home.writer()
+      return {
+        MYSQL_HOST: host,
+        MYSQL_TCP_PORT: `${port}`,
+        MYSQL_USER: 'admin',
+        MYSQL_PASSWORD: output.trim(),
+        MYSQL_CA: join(home.root, 'authority.crt'),
+        PYTHONPATH: join(folder, 'python'),
+      }
     }
-  }
-  for (const { name, client } of chosen) {
-    try {
-      if (client.application !== undefined) installApplication(folder, client.application)
-      const program = client.language === 'node' ? process.execPath : 'python3'
-      if (client.language === 'wrapper') await checkWrapper(home, 'mysql', join(folder, 'node_modules'))
-      else run(folder, CLIENT_MS_MAX, program, [client.file], await environment())
-      console.log(`${name}: passed`)
-    } catch (error) {
-      failed++
-      console.log(`${name}: failed\n${error instanceof Error ? error.message : error}`)
+    for (const { name, client } of chosen) {
+      await t.test(name, { skip: client.language === 'python' && noPython }, async () => {
+        if (client.application !== undefined) installApplication(folder, client.application)
+        const program = client.language === 'node' ? process.execPath : 'python3'
+        if (client.language === 'wrapper') await checkWrapper(home, 'mysql', join(folder, 'node_modules'))
+        else run(folder, CLIENT_MS_MAX, program, [client.file], await environment())
+      })
     }
+  } finally {
+    rmSync(folder, { recursive: true, force: true })
   }
-} finally {
-  rmSync(folder, { recursive: true, force: true })
-}
-console.log(`${chosen.length - failed} passed, ${failed} failed`)
-process.exitCode = failed === 0 ? 0 : 1
+})

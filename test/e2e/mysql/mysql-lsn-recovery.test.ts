@@ -1,12 +1,15 @@
+// e2e: 300 s, release
 /**
  * Opens arbitrary LSNs of a MySQL cluster's history, as `lsn-recovery.ts` does for PostgreSQL:
  *
- *   node test/e2e/mysql/mysql-lsn-recovery.test.ts [--lsns 200] [--load-s 60] [--branch-every 5] [--minutes 60] [--seed S]
+ *   node test/e2e/mysql/mysql-lsn-recovery.test.ts [--lsns 20] [--load-s 30] [--branch-every 5] [--minutes 60] [--seed S]
  *
  * A cluster is under load while parts of it are killed. Then random LSNs are mounted, and `innochecksum` checks all pages of all
  * tablespaces. Some of them become branches: MySQL must recover, with every transaction that was acknowledged by then, and intact
- * tables. Ends after `--minutes`. The last line is `N passed, N failed`.
+ * tables. Ends after `--minutes`.
  */
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
 import { parseArgs } from 'node:util'
 import { Random } from '../../../sim/random.ts'
 import { findVolume } from '../../../src/cli/client/find-volume.ts'
@@ -15,6 +18,7 @@ import { type Lsn, lsn } from '../../../src/protocol/lsn.ts'
 import { SqliteRegistry } from '../../../src/volume/registry/sqlite-registry.ts'
 import { openFleet } from '../../../src/volume/tcp-fleet.ts'
 import { checkPages } from '../../support/engines/mysql-checks.ts'
+import { mysqlProblem } from '../../support/engines/mysql-packages.ts'
 import { pause } from '../../support/harness/waiting.ts'
 import { checkLoad, MysqlLoad, onServer } from '../../support/load/mysql-load.ts'
 import { crash, VICTIMS } from '../../support/region/region-crashes.ts'
@@ -50,59 +54,57 @@ async function notePoints(home: RegionHome, load: MysqlLoad, isWanted: () => boo
 
 const { values } = parseArgs({
   options: {
-    lsns: { type: 'string', default: '200' },
-    'load-s': { type: 'string', default: '60' },
+    lsns: { type: 'string', default: '20' },
+    'load-s': { type: 'string', default: '30' },
     'branch-every': { type: 'string', default: '5' },
     minutes: { type: 'string', default: '60' },
     seed: { type: 'string', default: `${Date.now() % 0x7fff_ffff}` },
   },
 })
-console.log(`seed ${values.seed}`)
-const random = new Random(Number(values.seed))
 
-await using home = await RegionHome.make(['--engine', 'mysql', '--memory-mib', '256'])
-await home.up()
-const load = await MysqlLoad.start(home)
-const endMs = performance.now() + Number(values['load-s']) * 1000
-let isLoaded = true
-const noting = notePoints(home, load, () => isLoaded)
-while (performance.now() < endMs) {
-  await pause(random.between(CRASH_AFTER_MS / 2, CRASH_AFTER_MS))
-  await crash(home, random.pick(VICTIMS.filter((victim) => victim !== 'everything')), random.pick(['a', 'b', 'c']))
-}
-isLoaded = false
-const points = await noting
-await load.stop()
-console.log(`${load.acknowledged.reduce((sum, each) => sum + each, 0)} transactions, ${points.length} points`)
+it('MySQL recovers at random LSNs of its history', { skip: (await mysqlProblem()) ?? false }, async () => {
+  console.log(`seed ${values.seed}`)
+  const random = new Random(Number(values.seed))
 
-const fleet = openFleet(SqliteRegistry.open(homeAt(home.root).registry))
-const volume = await findVolume(homeAt(home.root), 'demo')
-
-async function checkBranch({ at, acknowledged }: Point): Promise<void> {
-  const { status, output } = await home.borealis('cluster', 'branch', 'demo', 'past', '--at', `${at}`)
-  if (status !== 0) throw new Error(output)
-  try {
-    await onServer(home, (query) => checkLoad(query, acknowledged), 'past-1')
-  } finally {
-    await home.borealis('cluster', 'delete', 'past')
+  await using home = await RegionHome.make(['--engine', 'mysql', '--memory-mib', '256'])
+  await home.up()
+  const load = await MysqlLoad.start(home)
+  const endMs = performance.now() + Number(values['load-s']) * 1000
+  let isLoaded = true
+  const noting = notePoints(home, load, () => isLoaded)
+  while (performance.now() < endMs) {
+    await pause(random.between(CRASH_AFTER_MS / 2, CRASH_AFTER_MS))
+    await crash(home, random.pick(VICTIMS.filter((victim) => victim !== 'everything')), random.pick(['a', 'b', 'c']))
   }
-}
+  isLoaded = false
+  const points = await noting
+  await load.stop()
+  console.log(`${load.acknowledged.reduce((sum, each) => sum + each, 0)} transactions, ${points.length} points`)
 
-let [passed, failed] = [0, 0]
-const checkedUntilMs = performance.now() + Number(values.minutes) * 60_000
-for (let i = 0; i < Number(values.lsns) && performance.now() < checkedUntilMs; i++) {
-  const index = random.below(points.length - 1)
-  const [before, next] = [points[index]!, points[index + 1]!]
-  const point = { ...before, at: lsn(random.between(before.at, next.at)) }
-  const problems = [...(await checkPages(fleet, volume, point.at).catch((error: unknown) => [String(error)]))]
-  if (i % Number(values['branch-every']) === 0)
-    await checkBranch(point).catch((error: unknown) => problems.push(String(error)))
-  if (problems.length === 0) passed++
-  else {
-    failed++
-    console.log(`FAILED at ${point.at}: ${problems.slice(0, 5).join('\n')}`)
+  const fleet = openFleet(SqliteRegistry.open(homeAt(home.root).registry))
+  const volume = await findVolume(homeAt(home.root), 'demo')
+
+  async function checkBranch({ at, acknowledged }: Point): Promise<void> {
+    const { status, output } = await home.borealis('cluster', 'branch', 'demo', 'past', '--at', `${at}`)
+    if (status !== 0) throw new Error(output)
+    try {
+      await onServer(home, (query) => checkLoad(query, acknowledged), 'past-1')
+    } finally {
+      await home.borealis('cluster', 'delete', 'past')
+    }
   }
-}
-fleet.close()
-console.log(`${passed} passed, ${failed} failed`)
-process.exitCode = failed === 0 ? 0 : 1
+
+  const failures: string[] = []
+  const checkedUntilMs = performance.now() + Number(values.minutes) * 60_000
+  for (let i = 0; i < Number(values.lsns) && performance.now() < checkedUntilMs; i++) {
+    const index = random.below(points.length - 1)
+    const [before, next] = [points[index]!, points[index + 1]!]
+    const point = { ...before, at: lsn(random.between(before.at, next.at)) }
+    const problems = [...(await checkPages(fleet, volume, point.at).catch((error: unknown) => [String(error)]))]
+    if (i % Number(values['branch-every']) === 0)
+      await checkBranch(point).catch((error: unknown) => problems.push(String(error)))
+    failures.push(...problems.slice(0, 5).map((problem) => `at ${point.at}: ${problem}`))
+  }
+  fleet.close()
+  assert.deepEqual(failures, [])
+})

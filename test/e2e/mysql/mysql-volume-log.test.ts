@@ -1,3 +1,4 @@
+// e2e: 180 s, release
 /**
  * `node --test test/e2e/mysql/mysql-volume-log.test.ts`: a MySQL reader without a writer, as in a secondary cluster, replicates from the binary log
  * files in its volume.
@@ -119,7 +120,7 @@ describe('a MySQL reader without a writer', { skip: whyNoMount() ?? (await mysql
     await untilEqual()
   })
 
-  it('gets transactions with tags', { skip: Number.parseFloat(version) < 8.3 }, async () => {
+  it('gets transactions with tags', { skip: Number.parseFloat(version) < 8.3 && 'needs MySQL 8.3' }, async () => {
     const tagged = "SET SESSION gtid_next = 'AUTOMATIC:import'"
     await run(writer, tagged, insert(), 'FLUSH BINARY LOGS', insert("repeat('t', 300000)"))
     await untilEqual()

@@ -1,3 +1,4 @@
+// e2e: 900 s, release, alone
 /**
  * Builds the image of the `Dockerfile` and runs it, without a container engine: Debian's packages are the base, and namespaces
  * are the containers. They have the privileges that Docker gives by default.
@@ -6,14 +7,15 @@
  *
  * `--built` uses the image that an earlier run has kept.
  *
- * Needs root, `debootstrap`, and the registries of Debian and npm. Closes with `N passed, N failed`.
+ * Needs root, `debootstrap`, and the registries of Debian and npm.
  */
 import assert from 'node:assert/strict'
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
+import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { it } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { enginesFolder } from '../../../src/engine/installation/engines-folder.ts'
@@ -299,27 +301,21 @@ const CHECKS: Readonly<Record<string, (image: Image) => Promise<void>>> = {
 }
 
 const { values } = parseArgs({ options: { keep: { type: 'string' }, built: { type: 'boolean', default: false } } })
-const folder = values.keep ?? mkdtempSync(join(tmpdir(), 'borealis-image-'))
-let failed = 0
-try {
-  const image = build(folder, values.built)
-  // Containers have no network. They use the engines of this machine, as if they had downloaded them.
-  for (const home of ['var/lib/borealis', 'var/cache/borealis', PLAIN_HOME].map((path) => join(image.root, path))) {
-    rmSync(home, { recursive: true, force: true })
-    mkdirSync(home, { recursive: true })
-    run(['cp', '--archive', enginesFolder(engineHome), home])
-  }
-  for (const [name, check] of Object.entries(CHECKS)) {
-    try {
-      await check(image)
-      console.log(`${name}: passed`)
-    } catch (error) {
-      failed++
-      console.log(`${name}: failed: ${error instanceof Error ? error.message : error}`)
+const skip =
+  !values.built && spawnSync('debootstrap', ['--version']).error !== undefined && 'debootstrap is not installed'
+
+it('the container image', { skip }, async (t) => {
+  const folder = values.keep ?? mkdtempSync(join(tmpdir(), 'borealis-image-'))
+  try {
+    const image = build(folder, values.built)
+    // Containers have no network. They use the engines of this machine, as if they had downloaded them.
+    for (const home of ['var/lib/borealis', 'var/cache/borealis', PLAIN_HOME].map((path) => join(image.root, path))) {
+      rmSync(home, { recursive: true, force: true })
+      mkdirSync(home, { recursive: true })
+      run(['cp', '--archive', enginesFolder(engineHome), home])
     }
+    for (const [name, check] of Object.entries(CHECKS)) await t.test(name, () => check(image))
+  } finally {
+    if (values.keep === undefined) rmSync(folder, { recursive: true, force: true })
   }
-} finally {
-  if (values.keep === undefined) rmSync(folder, { recursive: true, force: true })
-}
-console.log(`${Object.keys(CHECKS).length - failed} passed, ${failed} failed`)
-process.exit(failed === 0 ? 0 : 1)
+})

@@ -1,3 +1,4 @@
+// e2e: 900 s, release, alone
 /**
  * Installs the package in the ways that users do, each time into an empty project, starts a region and asks its database.
  *
@@ -5,7 +6,7 @@
  *
  * `examples` runs the examples of docs/use/testing.md, each with its test runner, and `ci` the commands of those in docs/ci.
  *
- * Needs the npm registry, `psql`, and what a region needs. Closes with `N passed, N failed`.
+ * Needs the npm registry, `psql`, and what a region needs.
  */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
@@ -21,14 +22,15 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { it } from 'node:test'
 import { parseArgs } from 'node:util'
 
 const ROOT = join(import.meta.dirname, '../../..')
 
-/** Excludes this project's programs, and the settings that npm passes to the current script. */
+/** Excludes this project's programs, and the settings of npm and the test runner: with those, `node --test` would run nothing. */
 const environment = Object.fromEntries(
   Object.entries(process.env)
-    .filter(([name]) => !/^(?:npm_|INIT_CWD|NODE_COMPILE_CACHE)/.test(name))
+    .filter(([name]) => !/^(?:npm_|INIT_CWD|NODE_COMPILE_CACHE|NODE_TEST_)/.test(name))
     .map(([name, value]) => [
       name,
       name === 'PATH'
@@ -203,27 +205,11 @@ const CHECKS: Readonly<Record<string, (packed: string) => void>> = {
 const { values } = parseArgs({ options: { way: { type: 'string', multiple: true } } })
 const names = values.way ?? Object.keys(CHECKS)
 const unknown = names.find((name) => !Object.hasOwn(CHECKS, name))
-if (unknown !== undefined) {
-  console.error(`--way ${unknown}: must be one of ${Object.keys(CHECKS).join(', ')}`)
-  process.exit(2)
-}
-const packs = mkdtempSync(join(tmpdir(), 'borealis-pack-'))
-let failed = 0
-try {
+if (unknown !== undefined) throw new Error(`--way ${unknown}: must be one of ${Object.keys(CHECKS).join(', ')}`)
+
+it('the installed package works', async (t) => {
+  const packs = mkdtempSync(join(tmpdir(), 'borealis-pack-'))
+  t.after(() => rmSync(packs, { recursive: true, force: true }))
   const [{ filename }] = JSON.parse(run(ROOT, ['npm', 'pack', '--json', '--pack-destination', packs]))
-  for (const name of names) {
-    const startedMs = performance.now()
-    let result = 'passed'
-    try {
-      CHECKS[name]?.(join(packs, filename))
-    } catch (error) {
-      failed++
-      result = `failed: ${error instanceof Error ? error.message : error}`
-    }
-    console.log(`${name}: ${result} (${((performance.now() - startedMs) / 1000).toFixed(0)} s)`)
-  }
-} finally {
-  rmSync(packs, { recursive: true, force: true })
-}
-console.log(`${names.length - failed} passed, ${failed} failed`)
-process.exit(failed === 0 ? 0 : 1)
+  for (const name of names) await t.test(name, () => CHECKS[name]?.(join(packs, filename)))
+})

@@ -1,11 +1,13 @@
+// e2e: 240 s, release, alone
 /**
  * Pauses a PostgreSQL and a MySQL cluster again and again, each time with a client that connects in the very moment of stopping.
  *
- *   node_modules/.bin/node test/e2e/serverless/pauses.test.ts [--rounds 100] [--engine postgres|mysql] [--copies 6]
+ *   node_modules/.bin/node test/e2e/serverless/pauses.test.ts [--rounds 10] [--engine postgres|mysql] [--copies 6]
  *
- * At the end, the region restarts during a pause. Exits with 1 if a connection fails, a row is missing, or a round has not paused the cluster.
+ * At the end, the region restarts during a pause. It fails if a connection fails, a row is missing, or a round has not paused the cluster.
  */
 import assert from 'node:assert/strict'
+import { it } from 'node:test'
 import { parseArgs } from 'node:util'
 import { mysqlProblem } from '../../support/engines/mysql-packages.ts'
 import { until } from '../../support/harness/waiting.ts'
@@ -14,7 +16,7 @@ import { RegionHome } from '../../support/region/region-home.ts'
 
 const { values } = parseArgs({
   options: {
-    rounds: { type: 'string', default: '100' },
+    rounds: { type: 'string', default: '10' },
     engine: { type: 'string' },
     copies: { type: 'string', default: '6' },
   },
@@ -57,7 +59,8 @@ async function check(engine: PausingEngine, rounds: number): Promise<void> {
 
 for (const engine of ['postgres', 'mysql'] as const) {
   if (values.engine !== undefined && values.engine !== engine) continue
-  const problem = engine === 'mysql' ? await mysqlProblem() : undefined
-  if (problem === undefined) await check(engine, Number(values.rounds))
-  else console.log(`mysql is skipped: ${problem}`)
+  const skip = engine === 'mysql' && ((await mysqlProblem()) ?? false)
+  it(`a cluster of ${engine} loses no connection or row when it pauses`, { skip }, () =>
+    check(engine, Number(values.rounds)),
+  )
 }
