@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, it } from 'node:test'
-import { setTimeout as pause } from 'node:timers/promises'
+import { afterEach, beforeEach, describe, it, mock } from 'node:test'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { until } from '../../test/support/harness/waiting.ts'
 import { SpareInstance } from './spare-instance.ts'
 
@@ -22,46 +22,53 @@ describe('the spare instance', () => {
     spare = new SpareInstance([process.execPath, '-e', READY], join(logs(), 'spare.log'), () => isStarting)
   })
   afterEach(async () => {
+    mock.timers.reset()
     await spare.end()
     rmSync(folder, { recursive: true })
   })
 
-  it('is started later when it cannot be started now', async () => {
-    spare.prepare()
-    await pause(2000)
-    assert.equal(await spare.take(ORDER), undefined)
-    mkdirSync(logs())
-    const child = await until('a spare is ready', () => spare.take(ORDER))
-    child.kill('SIGKILL')
-  })
+  /** Waits for a spare, which prints its process id when it is ready. */
+  const ready = (count = 1) =>
+    until(`number ${count} is ready`, () => {
+      const pids = readFileSync(join(logs(), 'spare.log'), { encoding: 'utf8', flag: 'a+' }).trim().split('\n')
+      return pids.length === count && pids.at(-1) !== '' && Number(pids.at(-1))
+    })
 
-  it('is started when the last started instance is available', async () => {
+  /** Checks that there is no spare after 2 s of virtual time, and that there is one 2 s after a change. */
+  async function startsOnlyAfter(change: () => void): Promise<void> {
+    mock.timers.enable({ apis: ['setTimeout'] })
+    spare.prepare()
+    mock.timers.tick(2000)
+    assert.equal(await spare.take(ORDER), undefined)
+    change()
+    mock.timers.tick(2000)
+    mock.timers.reset()
+    const pid = await ready()
+    const child = await spare.take(ORDER)
+    child?.kill('SIGKILL')
+    assert.equal(child?.pid, pid)
+  }
+
+  it('is started later when it cannot be started now', () => startsOnlyAfter(() => mkdirSync(logs())))
+
+  it('is started when the last started instance is available', () => {
     mkdirSync(logs())
     isStarting = true
-    spare.prepare()
-    await pause(2000)
-    assert.equal(await spare.take(ORDER), undefined)
-    isStarting = false
-    const child = await until('a spare is ready', () => spare.take(ORDER))
-    child.kill('SIGKILL')
+    return startsOnlyAfter(() => {
+      isStarting = false
+    })
   })
 
   it('is replaced when it is killed while it waits', async () => {
     mkdirSync(logs())
-    spare.prepare()
-    // It prints its process id when it is ready.
-    const waiting = (count: number) =>
-      until(`number ${count} is ready`, () => {
-        const pids = readFileSync(join(logs(), 'spare.log'), { encoding: 'utf8', flag: 'a+' }).trim().split('\n')
-        return pids.length === count && pids.at(-1) !== '' && Number(pids.at(-1))
-      })
-    const first = await waiting(1)
-    // Its message is read in the next turn of the event loop.
-    await pause(10)
+    spare.startNow()
+    const first = await ready(1)
+    // Its message is in the channel, which is polled between two turns of the event loop.
+    await nextTurn().then(() => nextTurn())
     process.kill(first, 'SIGKILL')
-    const second = await waiting(2)
-    const child = await until('the spare instance is used', () => spare.take(ORDER))
-    assert.equal(child.pid, second)
-    child.kill('SIGKILL')
+    const second = await ready(2)
+    const child = await spare.take(ORDER)
+    child?.kill('SIGKILL')
+    assert.equal(child?.pid, second)
   })
 })

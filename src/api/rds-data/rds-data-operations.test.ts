@@ -105,7 +105,7 @@ describe('the Data API', () => {
     const restore = allow('rds:RestoreDBClusterToPointInTime')
     const ifTagged = { ...restore, Effect: 'Deny', Condition: { StringEquals: { 'rds:cluster-tag/stage': 'live' } } }
     const restorer = await userWithPolicy(api, 'restorer', [run, read, restore, ifTagged])
-    assert.notEqual(await errorOf({ borealis: { asOf: 1 } }, restorer), DENIED)
+    assert.match((await execute({ borealis: { asOf: 1 } }, restorer)).text, /fake hosts keep no data/)
     await call('rds', 'AddTagsToResource', {
       ResourceName: target.resourceArn,
       Tags: [{ Key: 'stage', Value: 'live' }],

@@ -80,7 +80,7 @@ describe('Kinesis', () => {
     assert.deepEqual(operations, expected)
     server.closeAllConnections()
     server.close()
-    await assert.rejects(target.put('one', 'db-1', ['d']))
+    await assert.rejects(target.put('one', 'db-1', ['d']), { code: /^(ECONNREFUSED|ECONNRESET|EPIPE)$/ })
   })
 
   it('gets the credentials of a profile, and its refusals are reported with their code', async (context) => {

@@ -82,7 +82,9 @@ describe('one flush for the logs of several nodes', () => {
     for (const disk of disks) disk.close()
   })
 
-  it('is not used on file systems where it might not cover all files', { skip: !existsSync('/dev/shm') }, () => {
+  it('is not used on file systems where it might not cover all files', {
+    skip: !existsSync('/dev/shm') && 'there is no /dev/shm',
+  }, () => {
     assert.equal(flush.covers('/dev/shm'), false)
     assert.equal(flush.covers('/proc'), false)
   })

@@ -9,7 +9,7 @@ describe('the file system of a folder', () => {
     assert.equal(mountOf('/proc/none'), undefined)
   })
 
-  it('is reported if it is in memory', { skip: !existsSync('/dev/shm') }, () => {
+  it('is reported if it is in memory', { skip: !existsSync('/dev/shm') && 'there is no /dev/shm' }, () => {
     assert.match(durabilityProblem(['/none', '/dev/shm']) ?? '', /^\/dev\/shm is on tmpfs in memory: [^\n]+$/)
     assert.equal(durabilityProblem(['/none']), undefined)
   })

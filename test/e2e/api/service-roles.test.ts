@@ -1,9 +1,10 @@
+// e2e: 15 s, always
 /** Background workers of libraries run as the superuser, in databases whose settings and objects belong to users. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { EngineError } from '../../../src/engine/interface/engine-error.ts'
 import { protectWorkers } from '../../../src/engine/postgres/process/worker-protection.ts'
 import { grantMasterPrivileges } from '../../../src/engine/postgres/roles/master-privileges.ts'
+import { installProblem } from '../../support/engines/install-problem.ts'
 import { installed, MASTER, PostgresInstance } from '../../support/engines/postgres-instance.ts'
 import { TESTS_ALL } from '../../support/harness/cases.ts'
 import { until } from '../../support/harness/waiting.ts'
@@ -18,8 +19,7 @@ const OWN_OPERATOR = `
 for (const version of TESTS_ALL ? ['15.20', '17.12', '18.6'] : ['17.12'])
   it(`workers of PostgreSQL ${version} ignore settings of the database, also in data of an earlier version`, async (t) => {
     const binaries = await installed(version).catch((error: unknown) => {
-      if (!(error instanceof EngineError)) throw error
-      t.skip(error.message)
+      t.skip(installProblem(error))
     })
     if (binaries === undefined) return
     const instance = await PostgresInstance.empty('workers', binaries)

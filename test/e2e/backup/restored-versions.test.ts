@@ -1,8 +1,9 @@
+// e2e: 90 s, always
 /** Snapshots are restored into later versions of PostgreSQL, with instances that use authorities with AWS's names. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { TLSSocket } from 'node:tls'
-import { EngineError } from '../../../src/engine/interface/engine-error.ts'
+import { installProblem } from '../../support/engines/install-problem.ts'
 import { installed } from '../../support/engines/postgres-instance.ts'
 import { whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
 import { TESTS_ALL } from '../../support/harness/cases.ts'
@@ -18,8 +19,7 @@ async function whyNotInstalled(): Promise<string | undefined> {
     for (const release of [MINOR, MAJOR]) await installed(release)
     return undefined
   } catch (error) {
-    if (error instanceof EngineError) return error.message
-    throw error
+    return installProblem(error)
   }
 }
 

@@ -1,3 +1,4 @@
+// e2e: 140 s, always
 /** Snapshots of real databases outlive their clusters and their region. */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
@@ -5,6 +6,7 @@ import { readParquet } from '../../support/api/parquet-rows.ts'
 import { mysqlProblem } from '../../support/engines/mysql-packages.ts'
 import { S3_CREDENTIALS, S3Server } from '../../support/fakes/s3-server.ts'
 import { until } from '../../support/harness/waiting.ts'
+import { clusterEvents } from '../../support/region/cluster-events.ts'
 import { RegionHome } from '../../support/region/region-home.ts'
 import { createValues, expectedTable, MYSQL_VALUES, POSTGRES_VALUES } from './exported-values.ts'
 
@@ -151,7 +153,7 @@ for (const { engine, query, service, skip, create, count, add, other, values, fo
       )
       const verified = async () => (await home.status()).clusters.find(({ name }) => name === 'one')?.backup?.verified
       await until('it was compared with the volume', async () => (await verified()) ?? undefined, 60_000)
-      assert.doesNotMatch(home.logs(), /continuous backup .* is damaged/)
+      assert.deepEqual(await clusterEvents(home, 'one', 'backupDamaged'), [])
     })
 
     it('can be restored from the store alone, when the home is lost', async () => {

@@ -1,3 +1,4 @@
+// e2e: 160 s, always
 /** A global database of MySQL in two real regions. `test/e2e/global/global-switchovers.test.ts` is the long form. */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
@@ -96,10 +97,7 @@ describe('a global database of MySQL', { skip: (await mysqlProblem()) ?? false }
   test('keeps what a failover has lost in a branch, and the old primary rejoins without a complete copy', async () => {
     const { lost, branch } = await database.failOver()
     const { secondary } = database
-    assert.deepEqual(
-      (await database.eventsOf(secondary)).filter((each) => /copied anew/.test(each)),
-      [],
-    )
+    assert.deepEqual(await database.reseedsOf(secondary), [])
     assert.match(
       await succeeds(secondary.home, 'diff', branch, '--with', secondary.cluster),
       new RegExp(`\\b${lost[0]}\\b`),

@@ -1,3 +1,4 @@
+// e2e: 220 s, always
 /** A global database of PostgreSQL in two real regions, through AWS's SDK. `test/e2e/global/global-switchovers.test.ts` is the long form. */
 import assert from 'node:assert/strict'
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -85,10 +86,7 @@ describe('a global database of PostgreSQL', () => {
       `INSERT INTO ledger VALUES (-2, '') ON CONFLICT DO NOTHING`,
     )
     await database.untilHas(follower, [-2])
-    assert.deepEqual(
-      (await database.eventsOf(follower)).filter((each) => /copied anew/.test(each)),
-      [],
-    )
+    assert.deepEqual(await database.reseedsOf(follower), [])
     assert.match(await succeeds(follower.home, 'cluster', 'promote', follower.cluster), /stopped.*subscription feed/)
     assert.equal(await slotIn(follower), null)
     await database.ask(() => database.connectTo(follower), 'DELETE FROM ledger')
@@ -99,10 +97,7 @@ describe('a global database of PostgreSQL', () => {
     const { lost, branch } = await database.failOver()
     assert.equal(await slotIn(database.primary), null)
     const { secondary } = database
-    assert.deepEqual(
-      (await database.eventsOf(secondary)).filter((each) => /complete copy|copied anew/.test(each)),
-      [],
-    )
+    assert.deepEqual(await database.reseedsOf(secondary), [])
     assert.match((await database.eventsOf(database.primary)).join('\n'), /loses the commits after 20\d\d-/)
     const { output } = await secondary.home.borealis('diff', branch, '--with', secondary.cluster)
     assert.match(output, new RegExp(`\\b${lost[0]}\\b`))

@@ -39,11 +39,7 @@ export function describeGlobalProof(engine: TestEngine, copies = 6): void {
           `writes were interrupted for ${gapsMs[SWITCHOVERS / 2]} ms (median) and at most ${gapsMs.at(-1)} ms; ${load.acknowledged.size} transactions`,
         )
         await database.untilHas(database.secondary, [...load.acknowledged.keys()])
-        for (const side of [database.primary, database.secondary])
-          assert.deepEqual(
-            (await database.eventsOf(side)).filter((each) => /copied anew/.test(each)),
-            [],
-          )
+        for (const side of [database.primary, database.secondary]) assert.deepEqual(await database.reseedsOf(side), [])
       }))
 
     it('completes a switchover when either region is killed during it', () =>

@@ -1,3 +1,4 @@
+// e2e: 120 s, if-time
 /** Shipping between real regions, through interruptions, kills and the limit of the kept log. */
 import assert from 'node:assert/strict'
 import { existsSync, readdirSync } from 'node:fs'
@@ -21,7 +22,7 @@ describe('a secondary in another region', () => {
       : []
   }
   const onPrimary = (sql: string) => database.ask(() => database.connectTo(database.primary), sql)
-  const copies = async (side: Side) => (await database.eventsOf(side)).filter((each) => /copied anew/.test(each))
+  const copies = (side: Side) => database.reseedsOf(side)
 
   /** Writes rows of 200 bytes that hardly compress. */
   async function write(rows: number): Promise<void> {

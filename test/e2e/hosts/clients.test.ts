@@ -1,3 +1,4 @@
+// e2e: 240 s, release, alone
 /** Clients, commands and SQL use a cluster from every host, while its writer and the active manager are on different ones. */
 import assert from 'node:assert/strict'
 import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -8,10 +9,10 @@ import { checkServerIdentity, type PeerCertificate } from 'node:tls'
 import { RDS } from '@aws-sdk/client-rds'
 import pg from 'pg'
 import { readAccessKey } from '../../../src/cli/client/credentials.ts'
-import { EngineError } from '../../../src/engine/interface/engine-error.ts'
 import { installDuckDb } from '../../../src/export/duckdb.ts'
 import { homeAt } from '../../../src/host/home/home.ts'
 import { loginToken } from '../../support/api/login-token.ts'
+import { installProblem } from '../../support/engines/install-problem.ts'
 import { engineHome, installed } from '../../support/engines/postgres-instance.ts'
 import { whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
 import { until } from '../../support/harness/waiting.ts'
@@ -31,8 +32,7 @@ it('every host serves clients', { skip: whyNoMount() ?? (await networkProblem())
   try {
     await installed(EngineVersion)
   } catch (error) {
-    if (!(error instanceof EngineError)) throw error
-    return t.skip(error.message)
+    return t.skip(installProblem(error))
   }
   // The hosts cannot reach a registry.
   await installDuckDb(engineHome)

@@ -1,11 +1,12 @@
+// e2e: 360 s, if-time
 /** Tests replication before and after a failover with every version of PostgreSQL. */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
 import type pg from 'pg'
-import { EngineError } from '../../../src/engine/interface/engine-error.ts'
 import { MAJORS } from '../../../src/engine/postgres/versions/versions.ts'
+import { installProblem } from '../../support/engines/install-problem.ts'
 import { connectAsSuperuser, installed, untilReplayed } from '../../support/engines/postgres-instance.ts'
 import { whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
 import { someOf } from '../../support/harness/cases.ts'
@@ -61,8 +62,7 @@ describe('a cluster of any version', { skip: whyNoMount() ?? false }, () => {
     try {
       await installed(DEBIAN_RELEASE)
     } catch (error) {
-      if (!(error instanceof EngineError)) throw error
-      return t.skip(error.message)
+      return t.skip(installProblem(error))
     }
     await succeeds('cluster', 'create', 'debian', '--engine-version', DEBIAN_RELEASE, '--readers', '1')
     const master = await home.connect('debian')
@@ -117,8 +117,7 @@ describe('a cluster of any version', { skip: whyNoMount() ?? false }, () => {
     try {
       await installed(DEBIAN_RELEASE)
     } catch (error) {
-      if (!(error instanceof EngineError)) throw error
-      return t.skip(error.message)
+      return t.skip(installProblem(error))
     }
     await succeeds('cluster', 'create', 'old', '--engine-version', '17.10', '--readers', '1')
     const before = await home.connect('old')
@@ -160,8 +159,7 @@ describe('a cluster of any version', { skip: whyNoMount() ?? false }, () => {
     try {
       for (const release of [LATEST_RELEASE, '15.20']) await installed(release)
     } catch (error) {
-      if (!(error instanceof EngineError)) throw error
-      return t.skip(error.message)
+      return t.skip(installProblem(error))
     }
     const upgrade = ['cluster', 'modify', 'major', '--engine-version', '18', '--allow-major-version-upgrade']
     const ask = async (statement: string): Promise<pg.QueryResult> => {
@@ -226,7 +224,7 @@ describe('a cluster of any version', { skip: whyNoMount() ?? false }, () => {
         assert.equal(found.at(-1)?.rows[0].count, 55000 - 160 + 1, `the index of ${each.name} finds all rows`)
         const { rows } = await client.query(`SELECT convert_from(lo_get(4711), 'UTF8') AS text, more->'code' AS code,
           (SELECT aurora_version FROM versions) AS version FROM words WHERE word = 'ax' OR word = chr(160) || 'x'`)
-        assert.deepEqual(rows, [{ text: 'a large object', code: '160', version: rows[0].version }])
+        assert.deepEqual(rows, [{ text: 'a large object', code: '160', version: `${LATEST_RELEASE}.0` }])
       } finally {
         await client.end()
       }

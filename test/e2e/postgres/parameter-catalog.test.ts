@@ -1,7 +1,7 @@
+// e2e: 10 s, always
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { effectiveParameters, valueProblem } from '../../../src/cluster/parameters/parameter-values.ts'
-import { EngineError } from '../../../src/engine/interface/engine-error.ts'
 import { parameterDefinitions } from '../../../src/engine/postgres/parameter-groups/parameter-definitions.ts'
 import { NOT_REVIEWED } from '../../../src/engine/postgres/parameters/library-parameters.ts'
 import { engineParameters } from '../../../src/engine/postgres/parameters/parameter-catalog.ts'
@@ -9,6 +9,7 @@ import type { Parameters } from '../../../src/engine/postgres/parameters/paramet
 import { installedPreloadLibraries } from '../../../src/engine/postgres/parameters/preload-libraries.ts'
 import { checkValues } from '../../../src/engine/postgres/parameters/value-check.ts'
 import { availableVersions, MAJORS } from '../../../src/engine/postgres/versions/versions.ts'
+import { installProblem } from '../../support/engines/install-problem.ts'
 import { installed } from '../../support/engines/postgres-instance.ts'
 import { TESTS_ALL } from '../../support/harness/cases.ts'
 
@@ -65,8 +66,7 @@ describe('parameters that the engine reports', async () => {
   for (const version of TESTS_ALL ? availableVersions().map(({ name }) => name) : ['17.12'])
     it(`are all in the list of what libraries and texts may contain, in ${version}`, async (t) => {
       const binaries = await installed(version).catch((error: unknown) => {
-        if (!(error instanceof EngineError)) throw error
-        t.skip(error.message)
+        t.skip(installProblem(error))
       })
       if (binaries === undefined) return
       const all = parameterDefinitions(binaries.version.major, await engineParameters(binaries))

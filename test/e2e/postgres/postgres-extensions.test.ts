@@ -1,3 +1,4 @@
+// e2e: 100 s, always
 /** The master user can use languages, foreign data wrappers, routing and pglogical, but gets neither files nor a superuser's rights. */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
@@ -7,11 +8,11 @@ import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import type pg from 'pg'
 import { enginesFolder } from '../../../src/engine/installation/engines-folder.ts'
-import { EngineError } from '../../../src/engine/interface/engine-error.ts'
 import { completeInstallation, type PostgresBinaries } from '../../../src/engine/postgres/installation/binaries.ts'
 import { addDebianPackages } from '../../../src/engine/postgres/installation/debian-build.ts'
 import { SUPERUSER } from '../../../src/engine/postgres/sql/role-names.ts'
 import { AuroraSurface } from '../../../src/engine/postgres/surface/aurora-surface.ts'
+import { installProblem } from '../../support/engines/install-problem.ts'
 import { MysqlInstance } from '../../support/engines/mysql-instance.ts'
 import { installed, MASTER, PostgresInstance } from '../../support/engines/postgres-instance.ts'
 import { whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
@@ -27,8 +28,7 @@ const DOWNLOAD_MS_MAX = 300_000
 /** @returns the reason if Debian's packages cannot be installed */
 const install = (release: string): Promise<PostgresBinaries | string> =>
   installed(release).catch((error: unknown) => {
-    if (error instanceof EngineError) return error.message
-    throw error
+    return installProblem(error)
   })
 
 for (const release of TESTS_ALL ? ['15.20', '17.12', '18.6'] : ['17.12']) {

@@ -1,3 +1,4 @@
+// e2e: 385 s, always
 /** Tries the tables of `test/e2e/security/forbidden` with one version of each engine, and with every version under `--all`. */
 import assert from 'node:assert/strict'
 import { chmodSync, existsSync, globSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs'
@@ -6,8 +7,8 @@ import { after, before, describe, it, type TestContext } from 'node:test'
 import { waitForExport } from '../../../src/cli/client/api-progress.ts'
 import { ENGINES } from '../../../src/engine/engines.ts'
 import type { EngineKind } from '../../../src/engine/interface/engine.ts'
-import { EngineError } from '../../../src/engine/interface/engine-error.ts'
 import { readParquet } from '../../support/api/parquet-rows.ts'
+import { installProblem } from '../../support/engines/install-problem.ts'
 import { MysqlClient } from '../../support/engines/mysql-client.ts'
 import { engineHome } from '../../support/engines/postgres-instance.ts'
 import { whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
@@ -79,8 +80,7 @@ async function install(engine: EngineKind, version: string): Promise<string | un
     await engine.programs.install(engineHome, version)
     return undefined
   } catch (error) {
-    if (error instanceof EngineError && ['NotInstalled', 'MachineNotReady'].includes(error.code)) return error.message
-    throw error
+    return installProblem(error)
   }
 }
 

@@ -1,3 +1,4 @@
+// e2e: 50 s, always
 /** What only Debian's builds of PostgreSQL have: logins with tokens of IAM, and activity streams. */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
@@ -12,9 +13,9 @@ import {
   waitUntilDBInstanceAvailable,
 } from '@aws-sdk/client-rds'
 import pg from 'pg'
-import { EngineError } from '../../../src/engine/interface/engine-error.ts'
 import { checkActivityStream } from '../../support/api/activity-stream-check.ts'
 import { loginToken } from '../../support/api/login-token.ts'
+import { installProblem } from '../../support/engines/install-problem.ts'
 import { installed } from '../../support/engines/postgres-instance.ts'
 import { until } from '../../support/harness/waiting.ts'
 import { RegionHome } from '../../support/region/region-home.ts'
@@ -29,8 +30,7 @@ it('a user with rds_iam logs in with a token, and not with a password or a token
   try {
     await installed(EngineVersion)
   } catch (error) {
-    if (!(error instanceof EngineError)) throw error
-    return t.skip(error.message)
+    return t.skip(installProblem(error))
   }
   await using home = await RegionHome.make(['--no-demo', '--copies', '1'])
   await home.up()

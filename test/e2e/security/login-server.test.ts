@@ -1,13 +1,14 @@
+// e2e: 35 s, always
 /** PostgreSQL sends tokens of IAM only to the region's login server, with each of the libraries for LDAP that Debian's builds have. */
 import assert from 'node:assert/strict'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { it } from 'node:test'
 import { LoginServer } from '../../../src/api/rds-db/login-server.ts'
-import { EngineError } from '../../../src/engine/interface/engine-error.ts'
 import { LOGIN_SERVER_HOST } from '../../../src/engine/logins/login-server-address.ts'
 import { POSTGRES } from '../../../src/engine/postgres/engine-kind.ts'
 import { issueServer } from '../../../src/system/crypto/certificates.ts'
+import { installProblem } from '../../support/engines/install-problem.ts'
 import { authority, installed, PostgresInstance } from '../../support/engines/postgres-instance.ts'
 import { TESTS_ALL } from '../../support/harness/cases.ts'
 import { falseServers, otherAuthority, withFalseServer } from '../../support/security/false-login-servers.ts'
@@ -18,8 +19,7 @@ const versions = POSTGRES.versions.available().filter(({ acceptsIamTokens }) => 
 for (const version of TESTS_ALL ? versions.map(({ name }) => name) : ['17.12'])
   it(`PostgreSQL ${version} verifies the login server`, { timeout: 300_000 }, async (t) => {
     const binaries = await installed(version).catch((error: unknown) => {
-      if (!(error instanceof EngineError)) throw error
-      t.skip(error.message)
+      t.skip(installProblem(error))
     })
     if (binaries === undefined) return
     const certificate = issueServer(authority, [LOGIN_SERVER_HOST], { nowMs: Date.now(), days: 1 })

@@ -1,12 +1,13 @@
+// e2e: 155 s, always
 /** A region without root: instances mount in their own namespaces, and all processes run as the user that started the region. */
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync, statSync, symlinkSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
-import { EngineError } from '../../../src/engine/interface/engine-error.ts'
 import { installMysql } from '../../../src/engine/mysql/installation/installation.ts'
 import { selectVersion } from '../../../src/engine/mysql/versions/versions.ts'
 import { signal } from '../../../src/system/process/processes.ts'
+import { installProblem } from '../../support/engines/install-problem.ts'
 import { engineHome } from '../../support/engines/postgres-instance.ts'
 import { hasProgram } from '../../support/filesystem/fuse-mounts.ts'
 import { until } from '../../support/harness/waiting.ts'
@@ -114,8 +115,7 @@ describe('an ordinary user', { skip }, () => {
 
   it('runs MySQL in a sandbox', async (t) => {
     const mysql = await installMysql(engineHome, selectVersion().name, undefined).catch((error: unknown) => {
-      if (!(error instanceof EngineError)) throw error
-      t.skip(error.message)
+      t.skip(installProblem(error))
     })
     if (mysql === undefined) return
     symlinkSync(mysql.folder, join(home.root, 'engines', basename(mysql.folder)))

@@ -1,7 +1,8 @@
+// e2e: 10 s, always
 /** Limits an engine to its instance class with cgroups (version 2), if the machine permits it. */
 import assert from 'node:assert/strict'
-import { existsSync, mkdirSync, readFileSync, rmdirSync } from 'node:fs'
-import { availableParallelism, tmpdir, totalmem } from 'node:os'
+import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs'
+import { tmpdir, totalmem } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { PostgresServer } from '../../../src/engine/postgres/process/postgres-server.ts'
@@ -17,7 +18,9 @@ const { vcpus = 0, memoryBytes = 0 } = instanceClass(CLASS) ?? {}
 
 const said: string[] = []
 const folder = join(tmpdir(), `limited-${process.pid}`)
-const group = new EngineCgroups((line) => said.push(line)).create(folder, CLASS, 0) ?? ''
+// With more CPUs than the class, as there would be no limit otherwise.
+const machine = { vcpus: vcpus + 1, memoryBytes: totalmem() }
+const group = new EngineCgroups((line) => said.push(line), machine).create(folder, CLASS, 0) ?? ''
 
 /** Whether this machine supports the limits of the class, determined without the code under test. */
 function hostHasCgroups(): boolean {
@@ -63,7 +66,13 @@ describe('an engine with an instance class', { skip: whyNot }, () => {
     assert.equal(inGroup.has(process.pid), false)
   })
 
-  it('can use only the processors of its class', { skip: availableParallelism() <= vcpus }, async () => {
+  it('can use only the CPUs of its class', async (t) => {
+    const limit = read('cpu.max')
+    const [quotaUs = 0, periodUs = 0] = limit.split(' ').map(Number)
+    assert.equal(quotaUs / periodUs, vcpus)
+    // A small machine cannot exceed the class, but any machine can exceed half a CPU.
+    writeFileSync(join(group, 'cpu.max'), `${periodUs / 2} ${periodUs}`)
+    t.after(() => writeFileSync(join(group, 'cpu.max'), limit))
     const sessions = await Promise.all(Array.from({ length: vcpus + 2 }, () => instance.superuser()))
     const usedUs = (): number => Number(/usage_usec (\d+)/.exec(read('cpu.stat'))?.[1])
     for (const session of sessions) await session.query("SET statement_timeout = '4s'")
@@ -76,7 +85,7 @@ describe('an engine with an instance class', { skip: whyNot }, () => {
     await Promise.all(sessions.map((session) => session.end()))
     console.log(`${processors.toFixed(2)} processors`)
     // Usage above the limit is subtracted from the next period.
-    assert.ok(processors < vcpus * 1.1, `${processors}`)
+    assert.ok(processors > 0 && processors < 0.5 * 1.1, `${processors}`)
   })
 
   it('ends with a clear reason if it exceeds the memory of its class, and can be restarted', async () => {

@@ -1,7 +1,7 @@
 /** Tests of MySQL install the server from packages of the distribution, once for all tests. */
 
 import { engineNamed } from '../../../src/engine/engines.ts'
-import { EngineError } from '../../../src/engine/interface/engine-error.ts'
+import { installProblem } from './install-problem.ts'
 import { engineHome } from './postgres-instance.ts'
 
 const mysql = engineNamed('mysql')
@@ -12,9 +12,7 @@ export async function mysqlProblem(): Promise<string | undefined> {
     await mysql.programs.install(engineHome, mysql.versions.select().name)
     return undefined
   } catch (error) {
-    const cannotInstall = error instanceof EngineError && ['NotInstalled', 'MachineNotReady'].includes(error.code)
-    if (!cannotInstall) throw error
-    const problem = `SKIPPED, since MySQL cannot be installed: ${error.message}`
+    const problem = `SKIPPED, since MySQL cannot be installed: ${installProblem(error)}`
     console.log(problem)
     return problem
   }

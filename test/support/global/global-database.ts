@@ -9,6 +9,7 @@ import type { GlobalCluster } from '@aws-sdk/client-rds'
 import pg from 'pg'
 import { afterChange, pause, until } from '../harness/waiting.ts'
 import { permanentError } from '../load/eager-clients.ts'
+import { clusterEvents } from '../region/cluster-events.ts'
 import type { RegionHome } from '../region/region-home.ts'
 import { EAST, PairedRegions, type PairedRegionsOptions, succeeds, WEST } from './paired-regions.ts'
 
@@ -383,15 +384,13 @@ export class GlobalDatabase implements AsyncDisposable {
   }
 
   /** The messages of a cluster's events. */
-  async eventsOf({ home, cluster }: Side): Promise<string[]> {
-    const source = { SourceIdentifier: cluster, SourceType: 'db-cluster' } as const
-    const all: string[] = []
-    for (let Marker: string | undefined, isLast = false; !isLast; isLast = Marker === undefined) {
-      const page = await home.api((rds) => rds.describeEvents({ ...source, Marker }))
-      all.push(...(page.Events ?? []).map(({ Message = '' }) => Message))
-      Marker = page.Marker
-    }
-    return all
+  eventsOf({ home, cluster }: Side): Promise<string[]> {
+    return clusterEvents(home, cluster)
+  }
+
+  /** The events which say that a secondary is reseeded. */
+  reseedsOf({ home, cluster }: Side): Promise<string[]> {
+    return clusterEvents(home, cluster, 'secondaryLogLost', 'secondaryCopying')
   }
 
   /** Runs a step, and prints the state and the logs of both regions if it fails. */
