@@ -10,7 +10,7 @@ import { type Bench, type BenchTable, formatTable, ratios } from './table.ts'
 // Benchmarks connect as the superuser, whose own `search_path` has no schema for tables.
 process.env.PGOPTIONS ??= '-c search_path=public'
 
-const NOT_BENCHMARKS = ['main.ts', 'table.ts']
+const NOT_BENCHMARKS = ['benchmark-folder.ts', 'main.ts', 'table.ts']
 
 const names = (): string[] =>
   globSync('*.ts', { cwd: import.meta.dirname })

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { parseArgs } from 'node:util'
-import { ownFolder } from '../../test/support/harness/benchmark-folder.ts'
+import { ownFolder } from '../benchmark-folder.ts'
 import { someOf, whole } from '../options.ts'
 
 /** A part of the benchmark, by name. */

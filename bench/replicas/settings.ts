@@ -2,7 +2,7 @@
 import { tmpdir } from 'node:os'
 import { parseArgs } from 'node:util'
 import { BUFFERS_SHARE } from '../../src/engine/postgres/defaults/settings.ts'
-import { ownFolder } from '../../test/support/harness/benchmark-folder.ts'
+import { ownFolder } from '../benchmark-folder.ts'
 
 const PARTS = ['lag', 'attach'] as const
 type Part = (typeof PARTS)[number]

@@ -1,7 +1,7 @@
 /** Parses the command line of the benchmark. */
 import { tmpdir } from 'node:os'
 import { parseArgs } from 'node:util'
-import { ownFolder } from '../../test/support/harness/benchmark-folder.ts'
+import { ownFolder } from '../benchmark-folder.ts'
 import { someOf, whole } from '../options.ts'
 
 /** Parts of the benchmark; all but the first and the last are scripts of sysbench. */

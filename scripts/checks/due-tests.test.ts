@@ -14,7 +14,7 @@ const FILES = {
   'src/zone/log.test.ts': "import './log.ts'",
   'src/other.test.ts': "read('fixtures/old.json') // unlike './zone/log.ts'",
   'test/fixtures/old.json': '',
-  'test/processes/region.test.ts': "run(join(root, 'bin', 'borealis'))",
+  'test/e2e/region.test.ts': "run(join(root, 'bin', 'borealis'))",
   'package-lock.json': '',
 }
 const TESTS = Object.keys(FILES).filter((path) => path.endsWith('.test.ts'))
@@ -34,8 +34,8 @@ describe('a test file is due', () => {
     using clone = repository()
     assert.deepEqual(clone.run().among(TESTS), ['src/other.test.ts', 'src/zone/log.test.ts'])
     clone.run().noteResult(['src/other.test.ts'], true)
-    clone.run().noteResult(['test/processes/region.test.ts'], false)
-    assert.deepEqual(clone.run().among(TESTS), ['src/zone/log.test.ts', 'test/processes/region.test.ts'])
+    clone.run().noteResult(['test/e2e/region.test.ts'], false)
+    assert.deepEqual(clone.run().among(TESTS), ['src/zone/log.test.ts', 'test/e2e/region.test.ts'])
   })
 
   it('after a change of what it imports or starts, the nearest first, also in later runs', () => {
@@ -43,7 +43,7 @@ describe('a test file is due', () => {
     clone.run().noteResult(TESTS, true)
     assert.deepEqual(clone.run().among(TESTS), [])
     clone.write('src/zone/log.ts', 'changed')
-    assert.deepEqual(clone.run().among(TESTS), ['src/zone/log.test.ts', 'test/processes/region.test.ts'])
+    assert.deepEqual(clone.run().among(TESTS), ['src/zone/log.test.ts', 'test/e2e/region.test.ts'])
     assert.deepEqual(clone.run().among(TESTS, 2), ['src/zone/log.test.ts'])
   })
 
@@ -51,7 +51,7 @@ describe('a test file is due', () => {
     using clone = repository()
     clone.run().noteResult(TESTS, true)
     clone.write('src/zone/entries.sql', 'changed')
-    assert.deepEqual(clone.run().among(TESTS), ['src/zone/log.test.ts', 'test/processes/region.test.ts'])
+    assert.deepEqual(clone.run().among(TESTS), ['src/zone/log.test.ts', 'test/e2e/region.test.ts'])
   })
 
   it('after a file that it names was deleted, or packages have changed', () => {

@@ -3,7 +3,7 @@ import { hash } from 'node:crypto'
 import { existsSync, globSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { parseSource } from '../../test/rules/source-file.ts'
-import { findDependents, findUses } from './dependents.ts'
+import { findDependents, findUses, type Uses } from './dependents.ts'
 
 /** `npm ci` deletes it, so new packages begin like a fresh clone. */
 const STATE_FILE = 'node_modules/.cache/due-tests.json'
@@ -20,6 +20,8 @@ export class DueTests {
   readonly #file: string
   readonly #files: State['files']
   readonly #due: Map<string, number>
+  /** The files that each source file uses. */
+  readonly uses: Uses
 
   /** @param isDueAtFirst selects the test files that are due in a fresh clone */
   constructor(root: string, isDueAtFirst: (path: string) => boolean) {
@@ -39,7 +41,8 @@ export class DueTests {
       .filter(([path]) => /\.(ts|mjs)$/.test(path))
       .map(([path, content]) => parseSource(path, content.toString()))
     const changed = paths.filter((path) => last.files[path] !== this.#files[path])
-    const affected = findDependents(findUses(sources, paths), changed)
+    this.uses = findUses(sources, paths)
+    const affected = findDependents(this.uses, changed)
     this.#due = new Map(Object.entries(last.due).filter(([path]) => contents.has(path)))
     for (const path of tests) {
       const steps = affected.get(path)

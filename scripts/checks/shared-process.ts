@@ -13,20 +13,18 @@ const NEEDS_OWN_PROCESS = [
   /^((before|after)(Each)?\(|(const .* = )?await )/m,
 ]
 
-export const canShareProcess = (code: string): boolean => !NEEDS_OWN_PROCESS.some((sign) => sign.test(code))
+const canShareProcess = (path: string): boolean => {
+  const code = readFileSync(path, 'utf8')
+  return !NEEDS_OWN_PROCESS.some((sign) => sign.test(code))
+}
 
-const sharesRegion = (code: string): boolean => code.includes("/shared-region.ts'")
+export const sharesRegion = (path: string): boolean => readFileSync(path, 'utf8').includes("/shared-region.ts'")
 
-/**
- * Divides test files among processes. All that use the shared region get one.
- * @param sharesProcesses whether neighbouring files without input and output share one too, as they load the same modules
- */
-export function divideFiles(paths: readonly string[], sharesProcesses = false): string[][] {
-  const matching = (test: (code: string) => boolean) => paths.filter((path) => test(readFileSync(path, 'utf8'))).sort()
-  const pure = matching((code) => sharesProcesses && canShareProcess(code) && !sharesRegion(code))
-  const groups = [matching(sharesRegion), ...Map.groupBy(pure, (_, index) => Math.floor(index / FILES_MAX)).values()]
-  const alone = paths.filter((path) => !groups.some((group) => group.includes(path)))
-  return [...groups.filter((group) => group.length > 0), ...alone.map((path) => [path])]
+/** Divides unit tests among processes. Neighbouring files without I/O share one, as they load the same modules. */
+export function divideFiles(paths: readonly string[]): string[][] {
+  const pure = paths.filter(canShareProcess).sort()
+  const groups = Map.groupBy(pure, (_, index) => Math.floor(index / FILES_MAX)).values()
+  return [...groups, ...paths.filter((path) => !pure.includes(path)).map((path) => [path])]
 }
 
 export const SHARED_PROCESS = import.meta.filename

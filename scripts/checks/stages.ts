@@ -1,186 +1,201 @@
+import { globSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
-import { firstNewSeed } from '../../sim/new-seeds.ts'
+import type { Changes } from './changes.ts'
+import { E2E_FILES, type E2eFile, TIERS } from './declaration.ts'
+import { findDependents } from './dependents.ts'
 import type { DueTests } from './due-tests.ts'
+import { matchingFiles, planE2e } from './e2e-plan.ts'
 import { checkWithTally, checkWithTool } from './program.ts'
-import { addTallies, NOTHING, type Tally } from './tally.ts'
-import { findTestFiles, runTestFiles, type TestFiles } from './test-files.ts'
+import type { Progress } from './progress.ts'
+import { expectedSeconds, type Job } from './schedule.ts'
+import type { Selection } from './selection.ts'
+import { divideFiles, sharesRegion } from './shared-process.ts'
+import { addTallies, type Tally } from './tally.ts'
+import { type Outcome, type RunOptions, runJobs } from './test-files.ts'
 
 /** Time limits are for a busy machine with 2 cores: several times the expected duration. */
 const MINUTE_MS = 60_000
 
-/** Without `--all`, no test file starts later, so that the run ends within ten minutes. The longest takes two. */
-const START_UNTIL_MS = 7.5 * MINUTE_MS
-/** The same for unit tests, as the smoke set of the later stages runs in any case. */
-const UNIT_START_UNTIL_MS = 2.5 * MINUTE_MS
+/** One minute less than the promised 10 and 60 minutes, for the installation of packages and for wrong estimates. */
+const DEADLINE_SECONDS = { due: 9 * 60, all: 59 * 60, named: Number.POSITIVE_INFINITY }
+/** Without `--all`, no unit test starts later, as the smoke set of the later stages runs in any case. */
+const UNIT_DEADLINE_SECONDS = 2 * 60
 /** Test files up to this many imports from a change run before all that depend on it less directly. */
 const NEAR_STEPS_MAX = 2
+/** One more than there are cores, as tests wait now and then. */
+const AT_ONCE = availableParallelism() + 1
 
-/** Test files that always run: those that read the whole repository, and one for each engine and for the storage. */
-const SMOKE = [
-  'test/rules/api-reference.test.ts',
-  'test/rules/docs.test.ts',
-  'test/rules/engine-independence.test.ts',
-  'test/rules/modules.test.ts',
-  'test/rules/reference.test.ts',
-  'test/rules/spec.test.ts',
-  'sim/mutants.test.ts',
+const MUTANTS = 'sim/mutants.test.ts'
+/** The program loads its scenario by a computed name. */
+const SIMULATOR = ['sim/main.ts', 'sim/simulation.ts']
+const RULES = 'test/rules/'
+
+/** End-to-end files that `npm test` always runs: one for each engine, for the storage and for several hosts. */
+export const SMOKE = [
   'test/e2e/mysql/mysql-region.test.ts',
   'test/e2e/cluster/cluster.test.ts',
   'test/e2e/storage/kill.test.ts',
   'test/e2e/hosts/three-hosts.test.ts',
 ]
 
-export interface Selection {
-  /**
-   * `all`: every test with every case, and some of the long ones. `named`: the requested stages and files. `due`: the smoke set, and what changes
-   * can affect.
-   */
-  readonly tests: 'all' | 'named' | 'due'
-  /** Parts of paths, to run only the matching test files. */
-  readonly only: readonly string[]
+export interface Run extends Selection {
+  readonly e2eFiles: readonly E2eFile[]
+  readonly changes: Changes
   readonly due: DueTests
+  readonly passed: Progress
 }
 
 export interface Stage {
   readonly name: string
   readonly what: string
-  /** Only runs if `--only` names it. */
-  readonly isOnRequest?: boolean
-  run(selection: Selection): Promise<Tally>
+  /** The lines that `--list` prints. */
+  list?(run: Run): readonly string[]
+  run(run: Run): Promise<Outcome>
 }
 
-const tool = (name: string, what: string, command: readonly string[]): Stage => ({
+/** A stage that passes or fails as a whole. */
+const program = (name: string, what: string, check: (run: Run) => Promise<Tally>): Stage => ({
   name,
   what,
-  run: () => checkWithTool(command, 5 * MINUTE_MS),
+  run: async (run) => {
+    const tally = run.passed.passed(name) ?? (await check(run))
+    run.passed.note(name, tally)
+    return { tally, notes: [] }
+  },
 })
 
-/** All long tests would make `--all` ten minutes longer, so it takes this many, and `--only long` runs the others. */
-const LONG_FILES_SAMPLED = 2
+const tool = (name: string, what: string, command: readonly string[]): Stage =>
+  program(name, what, () => checkWithTool(command, 5 * MINUTE_MS))
 
-/** Returns neighbouring files from a position that the commit chooses, so that every file has its turn. */
-function sampleOf(paths: readonly string[]): string[] {
-  const first = firstNewSeed() % paths.length
-  return [...paths, ...paths].slice(first, first + LONG_FILES_SAMPLED)
-}
-
-const LONG_TESTS: TestFiles = {
-  include: ['test/processes/long/*.test.ts'],
-  atOnce: availableParallelism() + 1,
-  testLimitMs: 5 * MINUTE_MS,
-  stageLimitMs: 20 * MINUTE_MS,
-}
-
-/** Runs all files of the groups that match, one group after another. */
-async function runMatching(groups: readonly TestFiles[], { tests, only, due }: Selection): Promise<Tally> {
-  let tally = NOTHING
-  for (const files of groups) {
-    if (files.isLong && only.length === 0 && tests !== 'all') continue
-    // There are up to three times as many cases.
-    const stageLimitMs = files.stageLimitMs * (tests === 'all' ? 3 : 1)
-    const onResult = due.noteResult.bind(due)
-    const found = findTestFiles(files, only)
-    const paths = files.isLong && only.length === 0 ? sampleOf(found) : found
-    tally = addTallies(tally, await runTestFiles(paths, { ...files, stageLimitMs }, { onResult }))
-  }
-  return tally
-}
-
-/** Runs the smoke set, and then due files as long as there is time, those near a change first. */
-async function runDue(groups: readonly TestFiles[], due: DueTests): Promise<Tally> {
-  const ran = new Set<string>()
-  const onResult = (paths: readonly string[], hasPassed: boolean): void => {
-    for (const path of paths) ran.add(path)
-    due.noteResult(paths, hasPassed)
-  }
-  let tally = NOTHING
-  for (const stepsMax of [NEAR_STEPS_MAX, undefined]) {
-    for (const files of groups.filter(({ isLong }) => !isLong)) {
-      const all = findTestFiles(files, []).filter((path) => !ran.has(path))
-      const paths = [...new Set([...SMOKE.filter((path) => all.includes(path)), ...due.among(all, stepsMax)])]
-      const { startUntilMs = START_UNTIL_MS } = files
-      const mayStart = (path: string): boolean => SMOKE.includes(path) || performance.now() < startUntilMs
-      tally = addTallies(tally, await runTestFiles(paths, files, { mayStart, onResult }))
-    }
-  }
-  const leftOut = due.among(groups.flatMap((files) => findTestFiles(files, []))).filter((path) => !ran.has(path))
-  if (leftOut.length > 0) {
-    console.log('left out, although changes can affect them; the next run, --all or --only long continues with them:')
-    for (const path of leftOut) console.log(`  ${path}`)
-  }
-  return tally
-}
-
-const tests = (name: string, what: string, ...groups: readonly TestFiles[]): Stage => ({
-  name,
-  what,
-  run: (selection) => (selection.tests === 'due' ? runDue(groups, selection.due) : runMatching(groups, selection)),
+const optionsOf = ({ tests, isRelease, due, passed }: Run): Omit<RunOptions, 'limitsOf'> => ({
+  atOnce: AT_ONCE,
+  deadlineSeconds: DEADLINE_SECONDS[tests],
+  isStrict: isRelease || Boolean(process.env.CI),
+  progress: passed,
+  onResult: (paths, hasPassed) => due.noteResult(paths, hasPassed),
 })
 
-const simulation: Stage = {
-  name: 'sim',
-  what: 'the protocols of storage and DSQL under faults, with the seeds of this commit',
-  run: async ({ tests }) => {
+const matching = (paths: readonly string[], { parts }: Run): string[] =>
+  paths.filter((path) => parts.length === 0 || parts.some((part) => path.includes(part)))
+
+/** Whether all seeds or mutants run. A sample is enough if nothing that these programs use has changed. */
+function runsInFull(programs: readonly string[], { tests, isRelease, changes, due }: Run): boolean {
+  if (tests !== 'all') return false
+  if (isRelease || changes.paths === undefined) return true
+  const affected = findDependents(due.uses, changes.paths)
+  if (programs.some((path) => affected.has(path))) return true
+  console.log('only a sample, as none of their sources has changed')
+  return false
+}
+
+export const findUnitFiles = (root = '.'): string[] =>
+  globSync('{src,test,sim,bench,scripts}/**/*.test.ts', {
+    cwd: root,
+    exclude: [MUTANTS, E2E_FILES, '**/node_modules'],
+  }).sort()
+
+const jobsOf = (paths: readonly string[], isRequired: boolean): Job[] =>
+  divideFiles(paths).map((group) => ({ paths: group, isAlone: false, isRequired }))
+
+function unitJobs(run: Run): Job[] {
+  const paths = matching(findUnitFiles(), run)
+  if (run.tests !== 'due') return jobsOf(paths, true)
+  // The rules read the whole repository, so any change can affect them.
+  const rules = paths.filter((path) => path.startsWith(RULES))
+  const others = paths.filter((path) => !rules.includes(path))
+  const near = run.due.among(others, NEAR_STEPS_MAX)
+  const far = run.due.among(others).filter((path) => !near.includes(path))
+  return [...jobsOf(rules, true), ...jobsOf(near, false), ...jobsOf(far, false)]
+}
+
+const unit: Stage = {
+  name: 'unit',
+  what: 'unit, property and integration tests, and the rules of the repository',
+  list: (run) => matching(findUnitFiles(), run),
+  run: (run) =>
+    runJobs(unitJobs(run), {
+      ...optionsOf(run),
+      deadlineSeconds: UNIT_DEADLINE_SECONDS,
+      limitsOf: () => ({ testMs: 2 * MINUTE_MS, processMs: 10 * MINUTE_MS }),
+    }),
+}
+
+const simulation = program(
+  'sim',
+  'the protocols of storage and DSQL under faults, with the seeds of this commit',
+  async (run) => {
+    const { tests } = run
     const simulate = (...args: string[]) =>
       checkWithTally(['npm', 'run', '--silent', 'sim', '--', ...args], 20 * MINUTE_MS)
     // Enough to test every kind of fault many times.
     return [
-      await simulate('--seeds', tests === 'all' ? '2000' : '200', '--from', 'new'),
-      // Fixed seeds: about one new seed in ten exceeds the limit of bytes (docs/develop/how-it-is-tested.md#slow-links).
-      await simulate('slow-links', '--seeds', tests === 'all' ? '48' : '12', '--from', '1'),
+      await simulate('--seeds', runsInFull(SIMULATOR, run) ? '2000' : '200', '--from', 'new'),
+      await simulate('slow-links', '--seeds', tests === 'all' ? '48' : '12', '--from', 'new'),
       await simulate('dsql', '--seeds', '100', '--from', 'new'),
     ].reduce((sum, tally) => addTallies(sum, tally))
   },
+)
+
+const mutants: Stage = {
+  name: 'mutants',
+  what: 'deliberate faults, which the simulator must detect',
+  list: (run) => matching([MUTANTS], run),
+  run: async (run) => {
+    const jobs = matching([MUTANTS], run).map((path) => ({ paths: [path], isAlone: true, isRequired: true }))
+    const { BOREALIS_TEST_ALL = '' } = process.env
+    process.env.BOREALIS_TEST_ALL = runsInFull([MUTANTS, ...globSync('sim/**/simulation.ts')], run) ? '1' : ''
+    try {
+      const limitsOf = () => ({ testMs: 10 * MINUTE_MS, processMs: 45 * MINUTE_MS })
+      return await runJobs(jobs, { ...optionsOf(run), limitsOf })
+    } finally {
+      process.env.BOREALIS_TEST_ALL = BOREALIS_TEST_ALL
+    }
+  },
 }
 
-/** In the order in which they run: fast and informative stages first. */
+function listE2e(run: Run): string[] {
+  const files = matchingFiles(run.e2eFiles, run)
+  const totals = TIERS.map((name) => {
+    const inTier = files.filter(({ tier }) => tier === name)
+    return `${name}: ${inTier.length} files, about ${Math.ceil(expectedSeconds(inTier, AT_ONCE) / 60)} min`
+  })
+  const lineOf = ({ path, seconds, tier, isAlone }: E2eFile): string =>
+    `${`${seconds} s`.padStart(7)}  ${tier.padEnd(7)}  ${isAlone ? 'alone' : '     '}  ${path}`
+  return [...files.map(lineOf), ...totals]
+}
+
+const e2e: Stage = {
+  name: 'e2e',
+  what: 'real processes, disks and sockets',
+  list: listE2e,
+  run: async (run) => {
+    const paths = run.e2eFiles.map(({ path }) => path)
+    const { jobs, omitted } = planE2e(run.e2eFiles, run, {
+      commit: run.changes.commit,
+      changed: run.changes.paths ?? paths,
+      smoke: SMOKE,
+      due: run.due.among(paths),
+      sharesRegion,
+    })
+    const outcome = await runJobs(jobs, {
+      ...optionsOf(run),
+      limitsOf: ({ seconds = 0, paths }) => ({
+        testMs: Math.max(5 * MINUTE_MS, Math.ceil((3_000 * seconds) / paths.length)),
+        processMs: 10 * MINUTE_MS + 3_000 * seconds,
+      }),
+    })
+    if (run.tests === 'all') for (const { path } of omitted) console.log(`left out, as only a release runs it: ${path}`)
+    else if (omitted.length > 0) console.log(`left out: ${omitted.length} other files; --list shows all`)
+    return outcome
+  },
+}
+
+/** In the order in which they run: fast and informative stages first. The last one uses the time that remains. */
 export const STAGES: readonly Stage[] = [
   tool('types', 'the type checker', ['npm', 'run', '--silent', 'types']),
   tool('lint', 'the formatter and linter', ['node_modules/.bin/biome', 'check', '--error-on-warnings']),
-  tests('unit', 'unit and property tests', {
-    include: ['{src,test,sim,bench,scripts}/**/*.test.ts'],
-    exclude: ['sim/mutants.test.ts', 'test/{e2e,external}/**'],
-    sharesProcesses: true,
-    // Some wait now and then.
-    atOnce: availableParallelism() + 1,
-    testLimitMs: 2 * MINUTE_MS,
-    stageLimitMs: 8 * MINUTE_MS,
-    startUntilMs: UNIT_START_UNTIL_MS,
-  }),
+  unit,
   simulation,
-  tests('mutants', 'deliberate faults, which the simulator must detect', {
-    include: ['sim/mutants.test.ts'],
-    atOnce: 1,
-    testLimitMs: 10 * MINUTE_MS,
-    stageLimitMs: 15 * MINUTE_MS,
-  }),
-  tests(
-    'processes',
-    'real processes, disks and sockets',
-    { ...LONG_TESTS, isLong: true },
-    {
-      include: ['test/processes/untimed/*.test.ts'],
-      atOnce: availableParallelism() + 1,
-      testLimitMs: 5 * MINUTE_MS,
-      stageLimitMs: 20 * MINUTE_MS,
-    },
-    {
-      include: ['test/processes/*.test.ts'],
-      // These tests check durations, so they run one at a time.
-      atOnce: 1,
-      testLimitMs: 5 * MINUTE_MS,
-      stageLimitMs: 25 * MINUTE_MS,
-    },
-  ),
-  { ...tests('long', 'all long tests with real processes', LONG_TESTS), isOnRequest: true },
-  {
-    ...tests('hosts', 'regions of several hosts under faults', {
-      include: ['test/processes/hosts/*.test.ts'],
-      // A host that gets no processor for 3 s counts as lost.
-      atOnce: 1,
-      testLimitMs: 15 * MINUTE_MS,
-      stageLimitMs: 90 * MINUTE_MS,
-    }),
-    isOnRequest: true,
-  },
+  mutants,
+  e2e,
 ]

@@ -1,79 +1,134 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { mkdtempDisposableSync, writeFileSync } from 'node:fs'
+import { mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
+import { Progress } from './progress.ts'
+import type { Job } from './schedule.ts'
+import { divideFiles } from './shared-process.ts'
+import type { Outcome } from './test-files.ts'
 
-const TESTS = `
-import { describe, it } from 'node:test'
-describe('a suite', { skip: 'no FUSE' }, () => { it('one', () => {}); it('two', () => {}) })
-describe('another', () => { it('one', () => {}); it('two', (t) => t.skip('no psql')) })
-`
+const moduleAt = (path: string): string => JSON.stringify(join(import.meta.dirname, path))
 
-/** Runs test files with these contents. @returns the tally, the lines before it, and the results by process */
-function runFiles(files: Record<string, string>, settings: object = {}) {
-  using folder = mkdtempDisposableSync(join(tmpdir(), 'borealis-checks-'))
-  for (const [name, content] of Object.entries(files)) writeFileSync(join(folder.path, name), content)
-  const program = `
-    import { runTestFiles } from ${JSON.stringify(join(import.meta.dirname, 'test-files.ts'))}
-    const settings = ${JSON.stringify({ include: [], atOnce: 1, testLimitMs: 60_000, stageLimitMs: 60_000, ...settings })}
-    const results = []
-    const options = { onResult: (...result) => results.push(result), mayStart: (path) => path !== 'late.test.ts' }
-    const tally = await runTestFiles(${JSON.stringify(Object.keys(files))}, settings, options)
-    console.log(JSON.stringify({ tally, results }))`
-  // The test runner refuses to run inside another one, which it detects with this variable.
-  const { NODE_TEST_CONTEXT: _, ...env } = process.env
-  writeFileSync(join(folder.path, 'run.ts'), program)
-  const { stdout } = spawnSync(process.execPath, ['run.ts'], { cwd: folder.path, env, encoding: 'utf8' })
-  const lines = stdout.trim().split('\n')
-  return { ...JSON.parse(lines.at(-1) ?? ''), lines }
+interface Settings {
+  readonly jobs?: readonly Partial<Job>[]
+  readonly isStrict?: boolean
+  readonly processMs?: number
 }
 
-const testOf = (body: string): string => `import { it } from 'node:test'\nit('works', () => { ${body} })`
+/** A directory with test files. Each notes its start, and `isFirst` tells it whether that is its first one. */
+function project(files: Readonly<Record<string, string>>) {
+  const directory = mkdtempDisposableSync(join(tmpdir(), 'borealis-checks-'))
+  const at = (name: string): string => join(directory.path, name)
+  for (const [name, body] of Object.entries(files)) {
+    const start = `
+      import { appendFileSync, readFileSync } from 'node:fs'
+      import { before, describe, it } from 'node:test'
+      import { until } from ${moduleAt('../../test/support/harness/waiting.ts')}
+      appendFileSync('starts', '${name}')
+      const isFirst = readFileSync('starts', 'utf8').split('${name}').length === 2;\n`
+    writeFileSync(at(`${name}.mjs`), start + body)
+  }
+  const eachFile = Object.keys(files).map((name) => ({ paths: [`${name}.mjs`] }))
+  function run({ jobs = eachFile, isStrict = false, processMs = 100_000 }: Settings = {}) {
+    const program = `
+      import { Progress } from ${moduleAt('progress.ts')}
+      import { runJobs } from ${moduleAt('test-files.ts')}
+      const results = []
+      const outcome = await runJobs(${JSON.stringify(jobs.map((job) => ({ isAlone: false, isRequired: true, ...job })))}, {
+        atOnce: 1, deadlineSeconds: 1000, isStrict: ${isStrict}, progress: new Progress('progress.json'),
+        limitsOf: () => ({ testMs: 100_000, processMs: ${processMs} }),
+        onResult: (paths, hasPassed) => results.push([paths.join(), hasPassed]),
+      })
+      console.log(JSON.stringify({ ...outcome, results }))`
+    writeFileSync(at('run.mjs'), program)
+    // The test runner refuses to run inside another one, which it detects with this variable.
+    const { NODE_TEST_CONTEXT: _, ...env } = process.env
+    const { stdout } = spawnSync(process.execPath, ['run.mjs'], { cwd: directory.path, env, encoding: 'utf8' })
+    const outcome: Outcome & { results: unknown } = JSON.parse(stdout.trim().split('\n').at(-1) ?? '')
+    return { ...outcome, stdout, starts: readFileSync(at('starts'), { encoding: 'utf8', flag: 'a+' }) }
+  }
+  return { ...directory, at, run }
+}
 
-describe('the result of test files', () => {
-  it('includes suites that were skipped as a whole', () => {
-    const { tally, lines } = runFiles({ 'a.test.ts': TESTS })
-    assert.deepEqual(tally, { passed: 1, failed: 0, skipped: 2 })
+const PASSES = "it('passes', () => {})"
+const WRONG = "it('is wrong', () => { throw new Error('no') })"
+const TIMES_OUT = "it('waits', () => until('it', () => !isFirst, 0))"
+
+describe('test files', () => {
+  it('count each test of a shared process, and a process that crashes or cannot be loaded', () => {
+    using files = project({ a: PASSES, b: WRONG, c: 'process.exit(3)', d: "import './missing.ts'", e: PASSES })
+    const jobs = [{ paths: ['a.mjs', 'b.mjs'] }, { paths: ['c.mjs'] }, { paths: ['e.mjs', 'd.mjs'] }]
+    const { tally, results, starts } = files.run({ jobs })
+    assert.ok(tally.passed >= 1 && tally.failed >= 3, JSON.stringify(tally))
     assert.deepEqual(
-      lines.filter((line: string) => line.startsWith('skipped: ')),
-      ['skipped: a.test.ts: a suite (no FUSE)', 'skipped: a.test.ts: two (no psql)'],
+      results,
+      jobs.map(({ paths }) => [paths.join(), false]),
     )
+    assert.equal(starts, 'abce')
   })
 
-  it('counts each test of a shared process, and a process that crashes', () => {
-    const { tally, results } = runFiles(
-      {
-        'a.test.ts': testOf(''),
-        'b.test.ts': testOf("throw new Error('no')"),
-        'c.test.ts': testOf(''),
-        'crash.test.ts': testOf('process.exit(3)'),
-        'own.test.ts': testOf('process.title'),
-        'late.test.ts': testOf('process.exit(3)'),
-      },
-      { sharesProcesses: true },
-    )
-    assert.deepEqual(tally, { passed: 3, failed: 2, skipped: 0 })
-    assert.deepEqual(results, [
-      [['a.test.ts', 'b.test.ts', 'c.test.ts'], false],
-      [['crash.test.ts'], false],
-      [['own.test.ts'], true],
-    ])
+  it('may only skip listed tests in CI, also if a whole suite is skipped', () => {
+    const a = `describe('a suite', { skip: 'no FUSE' }, () => { it('one', () => {}); it('two', () => {}) })
+      it('three', (t) => t.skip('psql is not installed'))`
+    using files = project({ a })
+    const { tally, notes } = files.run({ isStrict: true })
+    assert.deepEqual(tally, { passed: 0, failed: 1, skipped: 1 })
+    assert.match(notes.join(), /does not list this skip: a\.mjs: a suite \(no FUSE\)$/)
+    const lenient = files.run()
+    assert.deepEqual(lenient.tally, { passed: 0, failed: 0, skipped: 2 })
+    assert.match(lenient.stdout, /^skipped: a\.mjs: three \(psql is not installed\)$/m)
   })
 
-  it('is one for all files that share a region', () => {
-    // In parts, because this file does not use the region.
-    const sharing = `// './shared-${'region'}.ts'\n${testOf('')}`
-    const { results } = runFiles({ 'a.test.ts': testOf(''), 'b.test.ts': sharing, 'c.test.ts': sharing })
-    assert.deepEqual(results, [
-      [['b.test.ts', 'c.test.ts'], true],
-      [['a.test.ts'], true],
-    ])
+  it('run once more after a timeout of a test, a hook or a condition, and are then flaky', () => {
+    using files = project({
+      a: TIMES_OUT,
+      b: `describe('suite', () => { before(() => until('it', () => !isFirst, 0)); ${PASSES} })`,
+      c: "it('hangs', { timeout: isFirst ? 1 : 60_000 }, () => new Promise((resolve) => setTimeout(resolve, 100)))",
+    })
+    const { tally, notes, starts } = files.run()
+    assert.deepEqual([tally, starts], [{ passed: 3, failed: 0, skipped: 0 }, 'abcabc'])
+    assert.equal(notes.filter((note) => note.startsWith('flaky')).length, 3)
   })
 
-  it('is a failure when a file of a shared process cannot be loaded', () => {
-    const files = { 'a.test.ts': testOf(''), 'b.test.ts': "import './missing.ts'", 'c.test.ts': testOf('') }
-    assert.ok(runFiles(files, { sharesProcesses: true }).tally.failed > 0)
+  it('do not run again after a wrong result, or a second timeout', () => {
+    using files = project({ a: `${TIMES_OUT}; ${WRONG}`, b: "it('waits', () => until('it', () => false, 0))" })
+    const { tally, starts } = files.run()
+    assert.deepEqual([tally, starts], [{ passed: 0, failed: 3, skipped: 0 }, 'abb'])
+  })
+
+  it('are stopped at the time limit of their process', () => {
+    using files = project({ a: `${PASSES}; setInterval(() => {}, 1000)` })
+    const { tally, stdout } = files.run({ processMs: 1000 })
+    assert.ok(tally.failed > 0)
+    assert.match(stdout, /stopped after 1 s\n.*will run once more alone.*stopped after 1 s/s)
+  })
+
+  it('are listed with their durations, or as left out', () => {
+    using files = project({ a: PASSES, b: PASSES })
+    const jobs = [2000, 5].map((seconds, i) => ({ paths: [`${'ab'[i]}.mjs`], seconds, isRequired: false }))
+    const { stdout, starts } = files.run({ jobs })
+    assert.equal(starts, 'b')
+    assert.match(stdout, /\d s {2}\(declared 5 s\) +b\.mjs\nleft out, as it would not finish in time: a\.mjs\n/)
+  })
+
+  it('that have passed do not run again when a run continues', () => {
+    using files = project({
+      a: PASSES,
+      b: "it('fails first', () => { if (isFirst) throw new Error('no') })",
+      c: PASSES,
+    })
+    files.run()
+    new Progress(files.at('progress.json')).forget('c.mjs')
+    const { tally, starts } = files.run()
+    assert.deepEqual([tally, starts], [{ passed: 3, failed: 0, skipped: 0 }, 'abcbc'])
+  })
+
+  it('share a process unless they use the machine', () => {
+    using files = project({})
+    const [own, b, a] = ['own', 'b', 'a'].map(files.at) as [string, string, string]
+    for (const path of [own, b, a]) writeFileSync(path, path === own ? 'process.title' : PASSES)
+    assert.deepEqual(divideFiles([own, b, a]), [[a, b], [own]])
   })
 })

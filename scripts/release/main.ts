@@ -1,10 +1,16 @@
-/** `npm run release -- VERSION`: prepares a release, unless a test or an upgrade fails. */
+/** `npm run release -- VERSION`: prepares a release, unless a test or an upgrade fails. On the same commit, it continues an earlier attempt. */
 import { join } from 'node:path'
 import { UserError } from '../../src/system/user-error.ts'
+import { recentChanges } from '../checks/changes.ts'
 import { checkWithTally, checkWithTool } from '../checks/program.ts'
+import { Progress } from '../checks/progress.ts'
 import { prepareRelease } from './release.ts'
 
-const LIMIT_MS = 90 * 60_000
+const ROOT = join(import.meta.dirname, '../..')
+/** Only for a run that hangs: each test has a limit of its own. */
+const LIMIT_MS = 24 * 3_600_000
+/** The files that open released homes. */
+const UPGRADES = '/released-'
 const npmTest = (...args: readonly string[]) => checkWithTally(['npm', 'test', '--silent', '--', ...args], LIMIT_MS)
 
 /** In a process of its own: the helpers of tests set environment variables, which `npm test` must not inherit. */
@@ -20,11 +26,22 @@ if (version === undefined || version.startsWith('-') || rest.length > 0) {
 }
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => process.exit(1))
 
+// A release refuses uncommitted changes, so the commit identifies the code that has passed.
+const progressOf = (step: string): string =>
+  join(ROOT, 'node_modules/.cache', `release-${recentChanges(ROOT).commit}-${version}-${step}.json`)
+
+function testEverything() {
+  const progress = progressOf('everything')
+  // Each attempt packs the homes of this version again.
+  new Progress(progress).forget(UPGRADES)
+  return npmTest('--release', '--progress', progress)
+}
+
 try {
-  await prepareRelease(join(import.meta.dirname, '../..'), version, new Date().toISOString().slice(0, 10), {
-    testUpgrades: () => npmTest('--all', '--only', 'processes,hosts', '/released-'),
+  await prepareRelease(ROOT, version, new Date().toISOString().slice(0, 10), {
+    testUpgrades: () => npmTest('--release', '--progress', progressOf('upgrades'), '--only', 'e2e', UPGRADES),
     packHomes,
-    testEverything: () => npmTest('--all', '--only', 'types,lint,unit,sim,mutants,processes,long'),
+    testEverything,
   })
   console.log(`\n${version} is prepared. Read its section of CHANGELOG.md, then:\n`)
   console.log(`    git add --all && git commit --message "Release ${version}" && git tag v${version}`)

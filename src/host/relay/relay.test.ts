@@ -243,6 +243,8 @@ describe('a relay refuses', () => {
     const others = Array.from({ length: UNAUTHENTICATED.ofOthersMax + 20 }, () => open().resume())
     await until('the oldest are closed', () => others.filter(({ destroyed }) => destroyed).length >= 20)
     await checkEcho(connectToNode())
+    // After a normal close, the relay would keep its ends, and this process, until the TLS handshakes time out.
+    for (const socket of others) if (!socket.destroyed) socket.resetAndDestroy()
   })
 
   it('to wait long for a request', async (t) => {

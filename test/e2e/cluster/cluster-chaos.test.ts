@@ -1,6 +1,7 @@
+// e2e: 150 s, if-time
 /**
  * Injects random faults into a cluster with readers under load. No acknowledged change may be lost, no other may appear, and
- * all sessions must see what docs/use/readers.md guarantees. `node test/e2e/cluster/mysql-chaos.test.ts --minutes N` runs longer.
+ * all sessions must see what docs/use/readers.md guarantees. `mysql-chaos.test.ts` has the long form.
  */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'

@@ -1,3 +1,4 @@
+// e2e: 15 s, always
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'

@@ -1,3 +1,4 @@
+// e2e: 150 s, if-time
 /**
  * Tests a writer whose pages the kernel writes back. These programs test many LSNs and crashes:
  *

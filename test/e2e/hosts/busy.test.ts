@@ -1,3 +1,4 @@
+// e2e: 300 s, release, alone
 /** Three hosts on a machine that other programs keep busy (docs/use/failover.md#busy-machines). */
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'

@@ -1,3 +1,4 @@
+// e2e: 180 s, release, alone
 /** The history of Performance Insights survives the loss of the instance's host, which is also the active manager. */
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'

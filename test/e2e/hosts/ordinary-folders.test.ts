@@ -1,3 +1,4 @@
+// e2e: 120 s, release, alone
 /** A region whose databases are in ordinary folders grows to three hosts. They stay on the first one. */
 import assert from 'node:assert/strict'
 import { mkdirSync, readdirSync } from 'node:fs'

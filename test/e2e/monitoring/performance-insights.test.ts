@@ -1,3 +1,4 @@
+// e2e: 100 s, always
 /** Performance Insights and Enhanced Monitoring with real engines. Loads are sessions that wait for a lock, which costs nothing. */
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'

@@ -1,3 +1,4 @@
+// e2e: 180 s, if-time
 /**
  * `borealis engine`, in a home with engines of its own. The server is Debian's, packed like an official archive, or the archive
  * or folder in `BOREALIS_TEST_MYSQL`.

@@ -1,3 +1,4 @@
+// e2e: 110 s, always
 /** The tables and procedures of Aurora MySQL, as the master user sees them. */
 import assert from 'node:assert/strict'
 import { existsSync, readFileSync } from 'node:fs'
@@ -123,7 +124,9 @@ describe("Aurora's SQL in MySQL", { skip: problem ?? false }, () => {
     assert.equal(await mysql.run("SHOW VARIABLES LIKE 'aurora_version'"), 'aurora_version\t3.10.0')
   })
 
-  it('knows time zones by name', { skip: !existsSync('/usr/share/zoneinfo/Europe/Berlin') }, async () => {
+  it('knows time zones by name', {
+    skip: !existsSync('/usr/share/zoneinfo/Europe/Berlin') && 'tzdata is not installed',
+  }, async () => {
     const time = "CONVERT_TZ('2026-07-01 12:00:00', 'UTC', 'Europe/Berlin')"
     assert.equal(await mysql.run(`SET time_zone = 'Europe/Berlin'; SELECT ${time}`), '2026-07-01 14:00:00')
   })

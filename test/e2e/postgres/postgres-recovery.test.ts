@@ -1,3 +1,4 @@
+// e2e: 180 s, if-time
 /**
  * Tests the recovery of PostgreSQL from a few LSNs and crashes. These programs test many:
  *

@@ -1,3 +1,4 @@
+// e2e: 55 s, always
 /**
  * Recovery after a crash ends with a promotion. It must keep all committed rows, even if the recovery itself is killed. Only a
  * recovery may start a new timeline.

@@ -9,6 +9,11 @@ export const afterChange = async (): Promise<void> => {
   if (AFTER_CHANGE_MS > 0) await pause(AFTER_CHANGE_MS)
 }
 
+/** `npm test` runs a file once more if it has only failed with such errors. */
+class TimeoutError extends Error {
+  override readonly name = 'TimeoutError'
+}
+
 /** A condition is often a request to a region, so it is checked less often after a while. */
 const POLL_MS = { first: 5, longest: 50, factor: 1.3 }
 
@@ -25,7 +30,7 @@ export async function until<T>(
   for (let pollMs = POLL_MS.first; ; pollMs = Math.min(pollMs * POLL_MS.factor, POLL_MS.longest)) {
     const answer = await condition()
     if (answer !== undefined && answer !== false) return answer
-    if (performance.now() > end) throw new Error(`${what}: not within ${deadlineMs / 1000} s`)
+    if (performance.now() > end) throw new TimeoutError(`${what}: not within ${deadlineMs / 1000} s`)
     await pause(pollMs)
   }
 }

@@ -1,7 +1,7 @@
 /** Folders of benchmarks, which may contain gigabytes: they are removed with the process that created them. */
 import { chmodSync, mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { whenWeEnd } from './child-processes.ts'
+import { whenWeEnd } from '../test/support/harness/child-processes.ts'
 
 /**
  * Creates a folder that the user of an engine may pass through. It is removed when this process ends, also by Ctrl-C.

@@ -1,0 +1,76 @@
+/** Parses the arguments of `npm test`. */
+import { parseArgs } from 'node:util'
+import { TIERS, type Tier } from './declaration.ts'
+
+export interface Selection {
+  /**
+   * `all`: every case of each test. `named`: the requested stages and files. `due`: the smoke set, and what changes can
+   * affect.
+   */
+  readonly tests: 'all' | 'named' | 'due'
+  /** Whether everything runs, without a deadline and whatever has changed. */
+  readonly isRelease: boolean
+  readonly stages: readonly string[]
+  readonly areas: readonly string[]
+  readonly tiers: readonly Tier[]
+  /** Parts of paths, to run only the matching test files. */
+  readonly parts: readonly string[]
+  readonly isListing: boolean
+  /** The commit since which files count as changed. */
+  readonly since: string | undefined
+  /** The file that records what has passed. */
+  readonly progress: string | undefined
+}
+
+export interface Names {
+  readonly stages: readonly string[]
+  readonly areas: readonly string[]
+}
+
+export const usage = ({ stages, areas }: Names): string => `usage: npm test -- [OPTION ...] [PART-OF-A-PATH ...]
+  --all               every case, as in CI
+  --release           every case of every file, without a deadline
+  --only NAME[,NAME]  stages: ${stages.join(', ')}
+                      tiers of e2e: ${TIERS.join(', ')}
+                      areas of e2e: ${areas.join(', ')}
+  --list              prints the test files instead of running them
+  --since COMMIT      counts the files that differ from this commit as changed
+  --progress FILE     records what has passed, and does not run it again`
+
+const ALIASES = new Map([
+  ['processes', 'e2e'],
+  ['long', 'if-time'],
+])
+
+/** @throws Error for invalid arguments */
+export function parseSelection(args: readonly string[], known: Names): Selection {
+  const { values, positionals: parts } = parseArgs({
+    args: [...args],
+    options: {
+      only: { type: 'string', multiple: true },
+      all: { type: 'boolean' },
+      release: { type: 'boolean', default: false },
+      list: { type: 'boolean', default: false },
+      since: { type: 'string' },
+      progress: { type: 'string' },
+    },
+    allowPositionals: true,
+  })
+  const names = (values.only ?? []).flatMap((text) => text.split(',')).map((name) => ALIASES.get(name) ?? name)
+  const unknown = names.find((name) => ![...known.stages, ...TIERS, ...known.areas].includes(name))
+  if (unknown !== undefined) throw new Error(`unknown stage, tier or area ${unknown}`)
+  const areas = known.areas.filter((area) => names.includes(area))
+  const tiers = TIERS.filter((tier) => names.includes(tier))
+  const named = areas.length + tiers.length > 0 ? [...names, 'e2e'] : names
+  return {
+    tests: values.all || values.release ? 'all' : names.length + parts.length === 0 ? 'due' : 'named',
+    isRelease: values.release,
+    stages: known.stages.filter((stage) => named.length === 0 || named.includes(stage)),
+    areas,
+    tiers,
+    parts,
+    isListing: values.list,
+    since: values.since,
+    progress: values.progress,
+  }
+}
