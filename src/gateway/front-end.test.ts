@@ -171,6 +171,14 @@ describe('the front end of an instance', () => {
     }
   })
 
+  it('refuses a client of PostgreSQL that begins with TLS in the same way', async () => {
+    const validity = { nowMs: Date.now(), days: 1 }
+    using test = await startFrontEnd('postgres', { waitMsMax: 20 })
+    test.set({ credentials: issueServer(createAuthority('test', validity), ['localhost'], validity) })
+    const client = new pg.Client({ ...test.at, user: 'app', ssl: { rejectUnauthorized: false }, sslnegotiation: 'direct' })
+    await assert.rejects(client.connect(), { code: '57P03' })
+  })
+
   it('resets a connection that wants TLS if it has no certificate', async () => {
     using test = await startFrontEnd('postgres', { waitMsMax: 20 })
     test.set({})

@@ -1,7 +1,9 @@
 /** The catalog's entries in the journal. Every server runs them with `sql/actions.sql`, and gets the same result. */
+
 import { randomUUID } from 'node:crypto'
+import { BackendError } from '../../engine/postgres/wire/errors.ts'
 import type { Additions } from '../interface/catalog-hooks.ts'
-import { BackendError, DsqlError } from '../interface/dsql-error.ts'
+import { DsqlError } from '../interface/dsql-error.ts'
 import type { TransactionProcessor } from '../interface/transaction.ts'
 
 /** The roles and settings with which a statement runs. */

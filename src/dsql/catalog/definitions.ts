@@ -2,8 +2,9 @@
  * Turns the DDL of a session into an action, which is committed with the session's transaction. No action gets into the journal
  * without a trial on this processor, so an error of any class only fails the statement or its job.
  */
+import { BackendError } from '../../engine/postgres/wire/errors.ts'
+import { readErrorFields } from '../../engine/postgres/wire/messages.ts'
 import type { Additions } from '../interface/catalog-hooks.ts'
-import { BackendError } from '../interface/dsql-error.ts'
 import type { PostgresAddress } from '../interface/server-options.ts'
 import type { Transaction, TransactionConnection } from '../interface/transaction.ts'
 import { BackendConnection } from '../processor/backend-connection.ts'
@@ -181,7 +182,7 @@ export class Definitions {
     notices: Notice[],
     begin = 'BEGIN',
   ): Promise<ActionResult> {
-    connection.onNotice = (notice) => notices.push(forClient(notice, action))
+    connection.onNotice = (notice) => notices.push(forClient(readErrorFields(notice), action))
     try {
       await connection.query(begin)
       const [[result] = []] = await connection.query('SELECT pg_dsql.run_action($1)', [JSON.stringify(action)])

@@ -1,6 +1,6 @@
 /** Sends the actions that run submitted jobs. Every processor has a runner, so a job outlives the one that has submitted it. */
+import { BackendError } from '../../engine/postgres/wire/errors.ts'
 import type { SqlConnection } from '../interface/catalog-hooks.ts'
-import { BackendError } from '../interface/dsql-error.ts'
 import type { PostgresAddress } from '../interface/server-options.ts'
 import { BackendConnection } from '../processor/backend-connection.ts'
 import { CONNECTION_SETTINGS } from '../processor/postgres-settings.ts'

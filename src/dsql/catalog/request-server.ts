@@ -4,11 +4,21 @@
  *
  * The socket is abstract, because PostgreSQL runs as another user. Any local process can reach it, so the user name is a secret.
  */
+
 import { randomBytes, timingSafeEqual } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer, type Server, type Socket } from 'node:net'
-import { BackendError, DsqlError } from '../interface/dsql-error.ts'
-import { MessageReader, MessageWriter } from '../processor/wire-message.ts'
+import { AUTHENTICATION_OK } from '../../engine/postgres/wire/authentication.ts'
+import { BackendError, protocolViolation } from '../../engine/postgres/wire/errors.ts'
+import { FieldReader, MessageReader, typeOf } from '../../engine/postgres/wire/fields.ts'
+import { readStartup, readStartupParameters, type StartupPacket } from '../../engine/postgres/wire/handshake.ts'
+import {
+  commandComplete,
+  encodeErrorResponse,
+  parameterStatus,
+  readyForQuery,
+} from '../../engine/postgres/wire/messages.ts'
+import { DsqlError } from '../interface/dsql-error.ts'
 import { DSQL_ERRORS, type ErrorRule, SqlStateError } from '../rules/errors.ts'
 
 /** Answers the requests of one backend, with at most 63 characters. */
@@ -28,17 +38,24 @@ function ruleOf(error: unknown): ErrorRule {
   return error instanceof DsqlError && error.code === 'Conflict' ? DSQL_ERRORS.conflict : DSQL_ERRORS.unavailable
 }
 
-const ready = (writer: MessageWriter): Uint8Array => writer.begin('Z').bytes(Buffer.from('I')).finish()
-const tag = (text: string): Uint8Array => ready(new MessageWriter().begin('C').text(text))
+const ready = (...responses: readonly Buffer[]): Buffer => Buffer.concat([...responses, readyForQuery('I')])
+const tag = (text: string): Buffer => ready(commandComplete(text))
 
-function failure(error: unknown): Uint8Array {
+function failure(error: unknown): Buffer {
   const { sqlState, message } = ruleOf(error)
-  return ready(new MessageWriter().begin('E').text('SERROR').text(`C${sqlState}`).text(`M${message}`).text(''))
+  return ready(encodeErrorResponse({ S: 'ERROR', C: sqlState, M: message }))
+}
+
+/** @throws Error unless the message is a Query with a JSON list of strings */
+function readRequest(message: Buffer): readonly string[] {
+  const request: unknown = typeOf(message) === 'Q' && JSON.parse(new FieldReader(message).lossyText())
+  if (Array.isArray(request) && request.every((part) => typeof part === 'string')) return request
+  throw protocolViolation('the message is not a request')
 }
 
 /** Returns the answer, or `pending` if it takes long. */
-function answerSoon(answer: Promise<Uint8Array>): Promise<Uint8Array> {
-  const { promise, resolve } = Promise.withResolvers<Uint8Array>()
+function answerSoon(answer: Promise<Buffer>): Promise<Buffer> {
+  const { promise, resolve } = Promise.withResolvers<Buffer>()
   const timer = setTimeout(() => resolve(tag('pending')), PENDING_AFTER_MS)
   void answer.then(resolve)
   return promise.finally(() => clearTimeout(timer))
@@ -52,7 +69,7 @@ export class RequestServer {
 
   /** @param newHandler called for each backend */
   constructor(newHandler: () => RequestHandler) {
-    this.#server = createServer((socket) => this.#serve(socket, newHandler))
+    this.#server = createServer((socket) => void this.#serve(socket, newHandler).catch(() => socket.destroy()))
   }
 
   /** @returns the connection string for dblink */
@@ -66,16 +83,12 @@ export class RequestServer {
     for (const socket of this.#sockets) socket.destroy()
   }
 
-  #hasSecret(startUp: Buffer): boolean {
-    const reader = new MessageReader(startUp, 8)
-    for (let name = reader.text(); name !== ''; name = reader.text()) {
-      const value = Buffer.from(reader.text())
-      if (name === 'user') return value.length === this.#secret.length && timingSafeEqual(value, this.#secret)
-    }
-    return false
+  #hasSecret(first: StartupPacket): boolean {
+    const user = Buffer.from((first.kind === 'unencrypted' && readStartupParameters(first.packet).get('user')) || '')
+    return user.length === this.#secret.length && timingSafeEqual(user, this.#secret)
   }
 
-  #serve(socket: Socket, newHandler: () => RequestHandler): void {
+  async #serve(socket: Socket, newHandler: () => RequestHandler): Promise<void> {
     this.#sockets.add(socket)
     const loginTimer = setTimeout(() => socket.destroy(), LOGIN_MS_MAX)
     socket.on('error', () => {})
@@ -83,40 +96,21 @@ export class RequestServer {
       clearTimeout(loginTimer)
       this.#sockets.delete(socket)
     })
-    let received: Buffer = Buffer.alloc(0)
-    let handle: RequestHandler | undefined
-    let answer: Promise<Uint8Array> = Promise.resolve(tag(''))
+    if (!this.#hasSecret(await readStartup(socket, () => undefined))) return void socket.destroy()
+    clearTimeout(loginTimer)
+    const handle = newHandler()
+    socket.write(ready(AUTHENTICATION_OK, parameterStatus('client_encoding', 'UTF8')))
 
-    const receive = (message: Buffer): void => {
-      if (handle === undefined) {
-        if (!this.#hasSecret(message)) return void socket.destroy()
-        clearTimeout(loginTimer)
-        handle = newHandler()
-        socket.write(ready(new MessageWriter().begin('R').int32(0).begin('S').text('client_encoding').text('UTF8')))
-        return
+    const reader = new MessageReader(MESSAGE_BYTES_MAX)
+    let answer = Promise.resolve(tag(''))
+    for await (const chunk of socket) {
+      reader.push(chunk)
+      for (let message = reader.next(); message !== undefined; message = reader.next()) {
+        const request = readRequest(message)
+        // The request of a cancelled statement may still be running, and must not overtake this one.
+        if (request[0] !== 'continue') answer = answer.then(() => handle(request)).then(tag, failure)
+        socket.write(await answerSoon(answer))
       }
-      if (message.toString('latin1', 0, 1) !== 'Q') return void socket.destroy()
-      const request: unknown = JSON.parse(new MessageReader(message, 5).text())
-      if (!Array.isArray(request) || request.some((part) => typeof part !== 'string')) return void socket.destroy()
-      const handler = handle
-      // The request of a cancelled statement may still be running, and must not overtake this one.
-      if (request[0] !== 'continue') answer = answer.then(() => handler(request)).then(tag, failure)
-      void answerSoon(answer).then((bytes) => socket.write(bytes))
     }
-
-    // libpq sends one message and waits for its answer.
-    socket.on('data', (chunk: Buffer) => {
-      received = Buffer.concat([received, chunk])
-      if (received.length < 5) return
-      const length = handle === undefined ? received.readUInt32BE(0) : 1 + received.readUInt32BE(1)
-      if (length > MESSAGE_BYTES_MAX || received.length > length) return void socket.destroy()
-      if (received.length < length) return
-      try {
-        receive(received)
-      } catch {
-        socket.destroy()
-      }
-      received = Buffer.alloc(0)
-    })
   }
 }

@@ -1,6 +1,6 @@
 /** The interface between the commit path and the catalog, which knows what decoding does not show. */
+import type { TextRow } from '../../engine/postgres/wire/fields.ts'
 import type { Keys } from './entry.ts'
-import type { TextRow } from './text-row.ts'
 
 /** A connection of the superuser. */
 export interface SqlConnection {

@@ -32,13 +32,3 @@ export class ApplyError extends DsqlError {
     this.position = position
   }
 }
-
-/** An error that PostgreSQL has sent. */
-export class BackendError extends CodedError<string> {
-  /** The fields of the ErrorResponse by their letter; `code` is the SQLSTATE. */
-  readonly fields: Readonly<Record<string, string>>
-  constructor(fields: Readonly<Record<string, string>>) {
-    super(fields.C ?? 'XX000', fields.M ?? 'unknown error')
-    this.fields = fields
-  }
-}

@@ -1,8 +1,8 @@
 /** The interface between a session and the commit path of its processor. */
+import type { TextRow } from '../../engine/postgres/wire/fields.ts'
 import type { Additions } from './catalog-hooks.ts'
 import type { DsqlError } from './dsql-error.ts'
 import type { Position } from './journal.ts'
-import type { TextRow } from './text-row.ts'
 
 export type { TextRow }
 

@@ -1,6 +1,7 @@
 /** Writes batches of entries into PostgreSQL, each together with its position. */
+import { BackendError } from '../../engine/postgres/wire/errors.ts'
 import type { CatalogHooks } from '../interface/catalog-hooks.ts'
-import { ApplyError, BackendError, DsqlError } from '../interface/dsql-error.ts'
+import { ApplyError, DsqlError } from '../interface/dsql-error.ts'
 import type { Entry } from '../interface/entry.ts'
 import type { Position } from '../interface/journal.ts'
 import type { Batch } from './apply-order.ts'

@@ -1,8 +1,10 @@
 /** The way of a transaction from PREPARE TRANSACTION through the adjudicator to its commit or rollback. */
+
 import { randomUUID } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
+import { BackendError } from '../../engine/postgres/wire/errors.ts'
 import type { Additions, DecodedTransaction, SqlConnection } from '../interface/catalog-hooks.ts'
-import { BackendError, DsqlError } from '../interface/dsql-error.ts'
+import { DsqlError } from '../interface/dsql-error.ts'
 import type { Entry, Request } from '../interface/entry.ts'
 import type { Position } from '../interface/journal.ts'
 import type { ProcessorOptions } from '../interface/server-options.ts'

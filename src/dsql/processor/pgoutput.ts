@@ -1,9 +1,9 @@
 /** Collects prepared transactions from the messages of PostgreSQL's plugin `pgoutput`, in version 3 of its protocol. */
+import { FieldReader } from '../../engine/postgres/wire/fields.ts'
 import type { DecodedChange, DecodedTable, DecodedTransaction } from '../interface/catalog-hooks.ts'
 import { DsqlError } from '../interface/dsql-error.ts'
 import type { CommitLimits, TextRow } from '../interface/transaction.ts'
 import { MARK_PREFIX } from './commit-schema.ts'
-import { MessageReader } from './wire-message.ts'
 
 /** A prepared transaction, or the reason why it cannot be committed. */
 export type Decoded = DecodedTransaction | DsqlError
@@ -23,9 +23,9 @@ interface Collected {
   refusal?: DsqlError
 }
 
-function readTable(reader: MessageReader): DecodedTable {
+function readTable(reader: FieldReader): DecodedTable {
   const [oid, schema, name] = [reader.oid(), reader.text(), reader.text()]
-  const columns = Array.from({ length: reader.skip(1).int16() }, () => {
+  const columns = Array.from({ length: reader.skip(1).uint16() }, () => {
     const column = { name: reader.skip(1).text(), typeOid: reader.oid() }
     reader.skip(4)
     return column
@@ -34,8 +34,8 @@ function readTable(reader: MessageReader): DecodedTable {
 }
 
 /** @param before the old row, which has the TOASTed values that an update has not changed */
-const readRow = (reader: MessageReader, before?: TextRow): TextRow =>
-  Array.from({ length: reader.int16() }, (_, column) => {
+const readRow = (reader: FieldReader, before?: TextRow): TextRow =>
+  Array.from({ length: reader.uint16() }, (_, column) => {
     const kind = reader.letter()
     const value = kind === 't' ? reader.value() : kind === 'n' ? null : before?.[column]
     if (value === undefined) throw new DsqlError('Broken', `decoding has sent a value of the kind "${kind}"`)
@@ -64,7 +64,7 @@ export class PgoutputReader {
 
   /** @throws DsqlError `Broken` when a transaction has changed rows without being prepared */
   push(message: Buffer): void {
-    const reader = new MessageReader(message, 0)
+    const reader = new FieldReader(message, 0)
     const type = reader.letter()
     const open = this.#open
     if (type === 'R') {
@@ -89,7 +89,7 @@ export class PgoutputReader {
     }
   }
 
-  #collect(open: Collected, type: string, reader: MessageReader): DsqlError | undefined {
+  #collect(open: Collected, type: string, reader: FieldReader): DsqlError | undefined {
     if (type === 'T') return new DsqlError('Unsupported', 'TRUNCATE is not supported')
     if (type === 'M') {
       const [prefix, content] = [reader.skip(9).text(), reader.value() ?? '']

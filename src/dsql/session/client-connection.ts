@@ -1,9 +1,11 @@
 /** The socket of a client: messages in both directions, each with back pressure. */
+
 import type { Duplex } from 'node:stream'
+import { MessageTooLong } from '../../engine/postgres/wire/errors.ts'
+import { MessageReader, typeOf } from '../../engine/postgres/wire/fields.ts'
+import { encodeErrorResponse } from '../../engine/postgres/wire/messages.ts'
 import { SqlStateError } from '../rules/errors.ts'
 import { errorFields } from './client-errors.ts'
-import { MessageReader, MessageTooLong } from './message-reader.ts'
-import { report, typeOf } from './messages.ts'
 
 /** Output is sent without a reason beyond this size, and input is not read further ahead. */
 const BUFFER_BYTES = 64 * 1024
@@ -54,7 +56,7 @@ export class ClientConnection {
   }
 
   /**
-   * Waits for the next message, and until the client has taken the earlier answers.
+   * Waits for the next message, and until the client has taken the earlier responses.
    * @throws ConnectionClosed, or the reason of the signal
    */
   async read(signal?: AbortSignal): Promise<Buffer> {
@@ -112,7 +114,7 @@ export class ClientConnection {
   close(error?: unknown): void {
     if (this.isClosed) return
     const socket = this.#socket
-    if (error !== undefined) socket.write(report('E', errorFields(error, 'FATAL')))
+    if (error !== undefined) socket.write(encodeErrorResponse(errorFields(error, 'FATAL')))
     // Closing a socket with unread input resets it, and the client could lose the error.
     socket.removeAllListeners('data').end().resume()
     const timer = setTimeout(() => socket.destroy(), CLOSE_MS).unref()

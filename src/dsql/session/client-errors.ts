@@ -1,8 +1,8 @@
 /** Turns the errors of the commit path, the catalog and PostgreSQL into those that clients of DSQL expect. */
-import { BackendError, DsqlError, type DsqlErrorCode } from '../interface/dsql-error.ts'
+import { BackendError, type ErrorFields, ProtocolError } from '../../engine/postgres/wire/errors.ts'
+import { DsqlError, type DsqlErrorCode } from '../interface/dsql-error.ts'
 import { notSupported, SqlStateError, type SqlStateErrorName } from '../rules/errors.ts'
 import type { Statement } from '../rules/statement.ts'
-import type { ErrorFields } from './messages.ts'
 
 const COMMIT_ERRORS: Readonly<Record<Exclude<DsqlErrorCode, 'Unsupported'>, SqlStateErrorName>> = {
   Conflict: 'conflict',
@@ -28,10 +28,11 @@ export class FatalError extends SqlStateError {}
 
 /** Whether an error has words for a client. All others are faults of the endpoint, and belong in the log. */
 export const isForClient = (error: unknown): boolean =>
-  error instanceof SqlStateError || error instanceof BackendError || error instanceof DsqlError
+  [SqlStateError, ProtocolError, BackendError, DsqlError].some((type) => error instanceof type)
 
 function wordedError(error: unknown, isDdl: boolean): SqlStateError | BackendError {
   if (error instanceof SqlStateError) return error
+  if (error instanceof ProtocolError) return new SqlStateError({ sqlState: error.code, message: error.message })
   if (error instanceof BackendError) {
     if (!LOCAL_CONFLICTS.includes(error.code) || /\(OC00\d\)$/.test(error.message)) return error
     // Only a wait for a table has a position, that of the table's name, and only DDL holds such a lock.

@@ -1,9 +1,10 @@
 /** The dependencies of an endpoint: the region, the commit path and the catalog. */
+
 import type { SecureContext } from 'node:tls'
+import type { ErrorFields } from '../../engine/postgres/wire/errors.ts'
 import type { Transaction, TransactionConnection, TransactionProcessor } from '../interface/transaction.ts'
 import type { Limits } from '../rules/limits.ts'
 import type { Definition } from '../rules/statement.ts'
-import type { ErrorFields } from './messages.ts'
 
 export interface Login {
   readonly user: string

@@ -1,7 +1,10 @@
 /** The server to which clients of a processor connect. */
+
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net'
+import { readStartup, type StartupPacket } from '../../engine/postgres/wire/handshake.ts'
+import { cancelKey } from '../../engine/postgres/wire/startup-requests.ts'
 import { SqlStateError } from '../rules/errors.ts'
 import { LIMITS } from '../rules/limits.ts'
 import { StatementParser } from '../rules/statement-parser.ts'
@@ -9,11 +12,9 @@ import { Admission } from './admission.ts'
 import { ClientConnection, ConnectionClosed } from './client-connection.ts'
 import { FatalError, isForClient } from './client-errors.ts'
 import type { EndpointOptions } from './endpoint-options.ts'
-import { type Opening, readOpening } from './handshake.ts'
 import { logIn, TOKEN_BYTES_MAX } from './login.ts'
-import { int32 } from './messages.ts'
 import { Session, type SessionDependencies } from './session.ts'
-import { readStartup } from './startup-message.ts'
+import { parseStartup } from './startup-message.ts'
 
 /** The time from a connection to its login; PostgreSQL's default. */
 const LOGIN_MS = 60_000
@@ -80,13 +81,13 @@ export class Endpoint {
     socket.once('close', endPending)
     if (this.#pending.add(socket).size > PENDING_MAX) this.#pending.values().next().value?.destroy()
 
-    const opening = await readOpening(socket, this.#options.secureContext).catch(() => undefined)
-    if (opening === undefined) return void socket.destroy()
-    const client = new ClientConnection(opening.socket, TOKEN_BYTES_MAX)
+    const first = await readStartup(socket, this.#options.secureContext).catch(() => undefined)
+    if (first === undefined) return void socket.destroy()
+    const client = new ClientConnection(first.socket, TOKEN_BYTES_MAX)
     try {
-      if (opening.kind === 'cancel') this.#sessions.get(opening.key.toString('hex'))?.cancel()
-      else if (opening.kind === 'unencrypted') throw new SqlStateError(TLS_REQUIRED)
-      else await this.#runSession(client, opening, endPending)
+      if (first.kind === 'cancel') this.#sessions.get(first.key.toString('hex'))?.cancel()
+      else if (first.kind === 'unencrypted') throw new SqlStateError(TLS_REQUIRED)
+      else await this.#runSession(client, first, endPending)
       client.close()
     } catch (error) {
       if (error instanceof ConnectionClosed) return client.close()
@@ -98,11 +99,11 @@ export class Endpoint {
 
   async #runSession(
     client: ClientConnection,
-    { packet, socket }: Extract<Opening, { kind: 'startup' }>,
+    { packet, socket }: Extract<StartupPacket, { kind: 'encrypted' }>,
     onLogin: () => void,
   ): Promise<void> {
     this.#admission.attempt(performance.now())
-    const startup = readStartup(packet)
+    const startup = parseStartup(packet)
     if (startup.negotiation !== undefined) client.write(startup.negotiation)
     await logIn(client, { user: startup.user, serverName: socket.servername || undefined }, this.#options)
     onLogin()
@@ -111,7 +112,7 @@ export class Endpoint {
     let registered = ''
     try {
       await session.run((pid) => {
-        const key = Buffer.concat([int32(pid), randomBytes(4)])
+        const key = cancelKey(pid, randomBytes(4).readInt32BE())
         registered = key.toString('hex')
         this.#sessions.set(registered, session)
         return key

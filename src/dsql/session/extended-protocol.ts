@@ -1,20 +1,21 @@
 /**
  * Parse, Bind, Describe, Execute and Close. Those of queries are passed on without waiting, so that a pipeline stays one. The
- * backend never learns of a local statement; its answers wait for those of the earlier messages.
+ * backend never learns of a local statement; its responses wait for those of the earlier messages.
  */
+
+import { protocolViolation } from '../../engine/postgres/wire/errors.ts'
+import { FieldReader } from '../../engine/postgres/wire/fields.ts'
+import {
+  BIND_COMPLETE,
+  CLOSE_COMPLETE,
+  NO_DATA,
+  NO_PARAMETERS,
+  PARSE_COMPLETE,
+} from '../../engine/postgres/wire/messages.ts'
 import { SqlStateError } from '../rules/errors.ts'
 import { errorOf, type Statement } from '../rules/statement.ts'
 import type { StatementParser } from '../rules/statement-parser.ts'
 import type { Backend } from './backend.ts'
-import {
-  BIND_COMPLETE,
-  CLOSE_COMPLETE,
-  FieldReader,
-  NO_DATA,
-  NO_PARAMETERS,
-  PARSE_COMPLETE,
-  protocolViolation,
-} from './messages.ts'
 import type { Purpose } from './session-transaction.ts'
 import { describeLocal, type RunnerDependencies, type StatementRunner } from './statement-runner.ts'
 
@@ -31,11 +32,11 @@ export interface ProtocolDependencies extends Pick<RunnerDependencies, 'client' 
 
 /** Reads the rest of a Bind message. @returns the format of the first column of the result */
 function firstResultFormat(fields: FieldReader): number {
-  fields.bytes(2 * fields.int16())
-  const parameters = fields.int16()
+  fields.skip(2 * fields.uint16())
+  const parameters = fields.uint16()
   if (parameters > 0)
     throw protocolViolation(`bind message supplies ${parameters} parameters, but the prepared statement requires 0`)
-  return fields.int16() === 0 ? 0 : fields.int16()
+  return fields.uint16() === 0 ? 0 : fields.uint16()
 }
 
 export class ExtendedProtocol {
@@ -87,7 +88,7 @@ export class ExtendedProtocol {
     const portal = { statement, format: 0 }
     prepared.addPortal(portalName, portal)
     backend.ensurePrepared(name, parse)
-    backend.request(message, { ...runner.relay(backend), onFailure: () => prepared.deletePortal(portalName, portal) })
+    backend.send(message, { ...runner.relay(backend), onFailure: () => prepared.deletePortal(portalName, portal) })
   }
 
   async describe(message: Buffer): Promise<void> {
@@ -102,7 +103,7 @@ export class ExtendedProtocol {
     }
     const backend = await this.#backend('prepare')
     if ('parse' in target) backend.ensurePrepared(name, target.parse)
-    backend.request(message, runner.relay(backend))
+    backend.send(message, runner.relay(backend))
   }
 
   /** @param onLocal learns of a local statement before it runs, because its errors have positions within it */
@@ -135,7 +136,7 @@ export class ExtendedProtocol {
   async #backend(purpose: Purpose): Promise<Backend> {
     const { transaction } = this.#dependencies
     const backend = await transaction.backend(purpose)
-    if (backend.unansweredRequests <= PIPELINE_MESSAGES_MAX && backend.unsentBytes <= PIPELINE_BYTES_MAX) return backend
+    if (backend.pendingRequests <= PIPELINE_MESSAGES_MAX && backend.unsentBytes <= PIPELINE_BYTES_MAX) return backend
     await transaction.settle()
     return transaction.backend(purpose)
   }
@@ -144,7 +145,7 @@ export class ExtendedProtocol {
 /** Reads Describe or Close. */
 function readTarget(message: Buffer): { readonly isStatement: boolean; readonly name: string } {
   const fields = new FieldReader(message)
-  const kind = fields.character()
+  const kind = fields.letter()
   if (kind !== 'S' && kind !== 'P') throw protocolViolation(`invalid message subtype ${kind.charCodeAt(0)}`)
   return { isStatement: kind === 'S', name: fields.name() }
 }

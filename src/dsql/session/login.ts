@@ -1,9 +1,9 @@
 /** Authenticates a client: the region checks its token, and the catalog whether its principal may use the role. */
+import { PASSWORD_REQUEST, readPassword } from '../../engine/postgres/wire/authentication.ts'
 import { SqlStateError } from '../rules/errors.ts'
 import { ADMIN_ROLE } from '../rules/limits.ts'
 import type { ClientConnection } from './client-connection.ts'
 import type { EndpointOptions } from './endpoint-options.ts'
-import { FieldReader, PASSWORD_REQUEST, protocolViolation, typeOf } from './messages.ts'
 
 /** A token with the session token of a role has 2 to 4 KB. */
 export const TOKEN_BYTES_MAX = 16 * 1024
@@ -16,9 +16,7 @@ export async function logIn(
 ): Promise<void> {
   client.write(PASSWORD_REQUEST)
   client.flush()
-  const answer = await client.read()
-  if (typeOf(answer) !== 'p') throw protocolViolation(`expected password response, got message type ${answer[0]}`)
-  const decision = await checkLogin({ user, serverName, token: new FieldReader(answer).text() })
+  const decision = await checkLogin({ user, serverName, token: readPassword(await client.read()) })
   if ('refusal' in decision) throw new SqlStateError('accessDenied', { hint: decision.refusal })
   // The role, its mapping or its settings may have been changed through another endpoint just now.
   await processor.catchUp()

@@ -1,7 +1,7 @@
 /** The prepared statements and portals of a session. They are kept here, so that statements outlive the session's backend. */
+import { nameOfKey } from '../../engine/postgres/wire/fields.ts'
 import { SqlStateError } from '../rules/errors.ts'
 import type { Statement } from '../rules/statement.ts'
-import { nameOfKey } from './messages.ts'
 
 /** The sum of the sizes of a session's Parse messages. Each counts as at least `STATEMENT_BYTES_MIN`. */
 const PREPARED_BYTES_MAX = 32 * 1024 * 1024

@@ -2,8 +2,9 @@
  * The backend of a session. It may be lost with a transaction, for example one that blocks the applier. The session goes on
  * with a new one, which gets the parameters that the client has set.
  */
+
 import { escapeLiteral } from 'pg'
-import { BackendError } from '../interface/dsql-error.ts'
+import { BackendError } from '../../engine/postgres/wire/errors.ts'
 import type { TextRow } from '../interface/transaction.ts'
 import { isClientEncoding, isSessionParameter } from '../rules/dialect.ts'
 import { notSupported, SqlStateError } from '../rules/errors.ts'

@@ -2,13 +2,13 @@
  * The transaction of a session. The endpoint opens and ends every block itself, also for a single statement, and decides what
  * the client sees of it. docs/spec/dsql.md has the table of states.
  */
+import type { TransactionStatus } from '../../engine/postgres/wire/messages.ts'
 import type { Transaction } from '../interface/transaction.ts'
 import { SqlStateError } from '../rules/errors.ts'
 import type { Statement } from '../rules/statement.ts'
 import type { Backend } from './backend.ts'
 import { FatalError } from './client-errors.ts'
 import type { EndpointOptions, TriedDdl } from './endpoint-options.ts'
-import type { TransactionStatus } from './messages.ts'
 import { checkParameters, type SessionBackend } from './session-backend.ts'
 
 /** The savepoints and `SET` statements that a transaction may have at once. The endpoint keeps each in memory. */
@@ -144,7 +144,7 @@ export class SessionTransaction {
     return ddl
   }
 
-  /** Waits for the answers to all messages that were passed to the backend. @throws the first error among them */
+  /** Waits for the responses to all messages that were passed to the backend. @throws the first error among them */
   async settle(): Promise<void> {
     const state = this.#state
     if (state.name !== 'open' || state.block.backend.isIdle) return
@@ -164,7 +164,7 @@ export class SessionTransaction {
   async closePortal(close: Buffer): Promise<void> {
     if (!('block' in this.#state)) return
     const { backend } = this.#state.block
-    backend.request(close)
+    backend.send(close)
     await backend.sync()
   }
 

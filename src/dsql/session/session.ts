@@ -1,4 +1,16 @@
 /** The session of a client that has logged in: it handles one message at a time, and reports errors as PostgreSQL does. */
+import { AUTHENTICATION_OK, backendKeyData } from '../../engine/postgres/wire/authentication.ts'
+import { FieldReader, typeOf } from '../../engine/postgres/wire/fields.ts'
+import {
+  BIND_UNNAMED,
+  DESCRIBE_UNNAMED,
+  EXECUTE_UNNAMED,
+  encodeErrorResponse,
+  parameterStatus,
+  parseUnnamed,
+  readErrorFields,
+  readyForQuery,
+} from '../../engine/postgres/wire/messages.ts'
 import { notSupported } from '../rules/errors.ts'
 import type { Limits } from '../rules/limits.ts'
 import { errorOf, type Statement } from '../rules/statement.ts'
@@ -7,19 +19,6 @@ import { type ClientConnection, ConnectionClosed } from './client-connection.ts'
 import { errorFields, FatalError, isForClient } from './client-errors.ts'
 import type { EndpointOptions } from './endpoint-options.ts'
 import { EMPTY_STATEMENT, ExtendedProtocol } from './extended-protocol.ts'
-import {
-  AUTHENTICATION_OK,
-  BIND_UNNAMED,
-  DESCRIBE_UNNAMED,
-  EXECUTE_UNNAMED,
-  FieldReader,
-  message,
-  parseUnnamed,
-  readReport,
-  readyForQuery,
-  report,
-  typeOf,
-} from './messages.ts'
 import { PreparedStatements } from './prepared-statements.ts'
 import { SessionBackend } from './session-backend.ts'
 import { SessionTransaction } from './session-transaction.ts'
@@ -60,7 +59,7 @@ export class Session {
     this.#dependencies = dependencies
     const backends = new SessionBackend(socketPath, startup, (notice) => {
       // The commit path may roll back a block that has ended already.
-      if (readReport(notice).C === NO_ACTIVE_TRANSACTION) return
+      if (readErrorFields(notice).C === NO_ACTIVE_TRANSACTION) return
       if (!client.isCongested || backends.current?.pause()) client.writeNotice(notice)
     })
     const onEnd = (): void => prepared.deletePortals()
@@ -89,7 +88,7 @@ export class Session {
       const { pid } = await this.#backends.connect()
       this.#client.messageBytesMax = messageBytes
       this.#client.write(AUTHENTICATION_OK)
-      this.#client.write(message('K', register(pid)))
+      this.#client.write(backendKeyData(register(pid)))
       this.#ready()
       for (let next = await this.#client.read(); typeOf(next) !== 'X'; next = await this.#client.read())
         await this.#handle(next)
@@ -172,9 +171,9 @@ export class Session {
       }
       const backend = await this.#transaction.backend()
       backend.prepare('', parseUnnamed(statement.text))
-      backend.request(BIND_UNNAMED)
-      backend.request(DESCRIBE_UNNAMED, {
-        onAnswer: (answer) => void (typeOf(answer) === 'T' && this.#client.write(answer)),
+      backend.send(BIND_UNNAMED)
+      backend.send(DESCRIBE_UNNAMED, {
+        onResponse: (response) => void (typeOf(response) === 'T' && this.#client.write(response)),
       })
       await this.#runner.execute(backend, statement, EXECUTE_UNNAMED)
       await this.#transaction.settle()
@@ -201,7 +200,7 @@ export class Session {
     )
     if (error instanceof FatalError || error instanceof ConnectionClosed) throw error
     if (!isForClient(error)) this.#dependencies.log(`a statement has failed unexpectedly: ${error.stack}`)
-    this.#client.write(report('E', errorFields(error, 'ERROR', this.#statement)))
+    this.#client.write(encodeErrorResponse(errorFields(error, 'ERROR', this.#statement)))
     await this.#transaction.fail(error)
     this.#client.flush()
   }
@@ -212,7 +211,7 @@ export class Session {
       for (const [name, value] of parameters)
         if (this.#reportedParameters.get(name) !== value)
           // The client's transactions can write, and drivers choose a server by this parameter.
-          this.#client.write(message('S', name, name === 'default_transaction_read_only' ? 'off' : value))
+          this.#client.write(parameterStatus(name, name === 'default_transaction_read_only' ? 'off' : value))
       this.#reportedParameters = parameters
     }
     this.#client.write(readyForQuery(this.#transaction.status))

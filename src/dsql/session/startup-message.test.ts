@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { int32, message, PROTOCOL_VERSION } from './messages.ts'
-import { readStartup, type Startup } from './startup-message.ts'
+import { encodeStartup, PROTOCOL_VERSION } from '../../engine/postgres/wire/handshake.ts'
+import { int32, message } from '../../engine/postgres/wire/messages.ts'
+import { parseStartup, type Startup } from './startup-message.ts'
 
 function read(fields: Readonly<Record<string, string>>, version = PROTOCOL_VERSION): Startup {
   const all = { user: 'admin', database: 'postgres', ...fields }
-  return readStartup(message('', int32(version), ...Object.entries(all).flat(), '').subarray(4))
+  return parseStartup(encodeStartup(Object.entries(all), version).subarray(4))
 }
 
 describe('the StartupMessage', () => {

@@ -1,8 +1,13 @@
 /** Reads and checks the StartupMessage: user, database and parameters. */
+import {
+  encodeNegotiation,
+  PROTOCOL_VERSION,
+  readStartupParameters,
+  versionOf,
+} from '../../engine/postgres/wire/handshake.ts'
 import { notSupported, SqlStateError } from '../rules/errors.ts'
 import { DATABASE } from '../rules/limits.ts'
 import { checkParameter } from '../rules/session-parameters.ts'
-import { FieldReader, int32, message, PROTOCOL_VERSION } from './messages.ts'
 
 export interface Startup {
   readonly user: string
@@ -24,14 +29,12 @@ function parseOptions(options: string): [string, string][] {
   return settings
 }
 
-/** @param packet without its length. @throws SqlStateError */
-export function readStartup(packet: Buffer): Startup {
-  const reader = new FieldReader(packet, 0)
-  const [major, minor] = [reader.int16(), reader.int16()]
+/** @param packet without its length. @throws SqlStateError, ProtocolError */
+export function parseStartup(packet: Buffer): Startup {
+  const { major, minor } = versionOf(packet)
   if (major << 16 !== PROTOCOL_VERSION)
     throw notSupported(`unsupported frontend protocol ${major}.${minor}: server supports 3.0 to 3.0`)
-  const fields = new Map<string, string>()
-  for (let name = reader.text(); name !== ''; name = reader.text()) fields.set(name, reader.text())
+  const fields = readStartupParameters(packet)
   const take = (name: string): string => {
     const value = fields.get(name) ?? ''
     fields.delete(name)
@@ -57,6 +60,5 @@ export function readStartup(packet: Buffer): Startup {
     parameters.set(name.toLowerCase(), value)
   }
   const asksForMore = minor > 0 || extensions.length > 0
-  const negotiation = message('v', int32(PROTOCOL_VERSION), int32(extensions.length), ...extensions)
-  return { user, parameters, negotiation: asksForMore ? negotiation : undefined }
+  return { user, parameters, negotiation: asksForMore ? encodeNegotiation(extensions) : undefined }
 }

@@ -1,25 +1,25 @@
 /**
  * Runs the statements of a session, for both forms of the protocol. Queries are passed to the backend. Transaction control and
- * DDL are *local*: the endpoint carries them out and writes their answers.
+ * DDL are *local*: the endpoint carries them out and writes their responses.
  */
-import { SqlStateError } from '../rules/errors.ts'
-import { type Definition, errorOf, type Statement } from '../rules/statement.ts'
-import type { Answers, Backend } from './backend.ts'
-import type { ClientConnection } from './client-connection.ts'
-import { FatalError } from './client-errors.ts'
-import { commandTag } from './command-tag.ts'
-import type { SessionCatalog } from './endpoint-options.ts'
+
+import type { ResponseHandlers } from '../../engine/postgres/wire/exchange.ts'
+import { FieldReader, nameKey, typeOf } from '../../engine/postgres/wire/fields.ts'
 import {
   commandComplete,
   describeTextColumn,
   EMPTY_QUERY,
-  FieldReader,
+  encodeNoticeResponse,
   FLUSH,
-  nameKey,
-  report,
   rowOfText,
-  typeOf,
-} from './messages.ts'
+} from '../../engine/postgres/wire/messages.ts'
+import { SqlStateError } from '../rules/errors.ts'
+import { type Definition, errorOf, type Statement } from '../rules/statement.ts'
+import type { Backend } from './backend.ts'
+import type { ClientConnection } from './client-connection.ts'
+import { FatalError } from './client-errors.ts'
+import { commandTag } from './command-tag.ts'
+import type { SessionCatalog } from './endpoint-options.ts'
 import type { PreparedStatements } from './prepared-statements.ts'
 import { outsideOfBlock, type SessionTransaction } from './session-transaction.ts'
 
@@ -53,12 +53,12 @@ export class StatementRunner {
     this.#dependencies = dependencies
   }
 
-  /** Passes the answers of a request on to the client, as fast as it reads them. */
-  relay(backend: Backend): Required<Pick<Answers, 'onAnswer'>> {
+  /** Passes the responses of a request on to the client, as fast as it reads them. */
+  relay(backend: Backend): Required<Pick<ResponseHandlers, 'onResponse'>> {
     const { client } = this.#dependencies
     return {
-      onAnswer: (answer) => {
-        client.write(answer)
+      onResponse: (response) => {
+        client.write(response)
         if (client.isCongested) backend.pause()
       },
     }
@@ -69,15 +69,15 @@ export class StatementRunner {
     const { transaction } = this.#dependencies
     if (statement.effect === 'copy-in') await transaction.settle()
     transaction.addQuery(statement)
-    const relay = this.relay(backend).onAnswer
-    const onAnswer = (answer: Buffer): void => {
-      const type = typeOf(answer)
-      if (type === 'C') checkStaysInBlock(backend, new FieldReader(answer).text())
+    const relay = this.relay(backend).onResponse
+    const onResponse = (response: Buffer): void => {
+      const type = typeOf(response)
+      if (type === 'C') checkStaysInBlock(backend, new FieldReader(response).text())
       else if (type === 'G' && statement.effect !== 'copy-in') backend.close(new SqlStateError('unavailable'))
-      relay(answer)
+      relay(response)
     }
-    if (statement.effect === 'copy-in') await this.#copyIn(backend, message, onAnswer)
-    else backend.request(message, { onAnswer })
+    if (statement.effect === 'copy-in') await this.#copyIn(backend, message, onResponse)
+    else backend.send(message, { onResponse })
   }
 
   async runLocal(statement: LocalStatement): Promise<void> {
@@ -134,19 +134,19 @@ export class StatementRunner {
   async #define(statement: Definition & Statement): Promise<string> {
     const { client, transaction, catalog } = this.#dependencies
     const { notices, jobId } = await transaction.addDdl((backend) => catalog.define(statement, backend))
-    for (const notice of notices) client.writeNotice(report('N', notice))
+    for (const notice of notices) client.writeNotice(encodeNoticeResponse(notice))
     if (statement.kind === 'role-mapping') return statement.action.toUpperCase()
     if (statement.isAsync && jobId !== undefined) client.write(rowOfText(jobId))
     return commandTag(statement.tree)
   }
 
-  async #copyIn(backend: Backend, execute: Buffer, onAnswer: (answer: Buffer) => void): Promise<void> {
+  async #copyIn(backend: Backend, execute: Buffer, onResponse: (response: Buffer) => void): Promise<void> {
     const { client, transaction } = this.#dependencies
     const started = Promise.withResolvers<void>()
     const failed = new AbortController()
-    backend.request(execute, {
-      onAnswer: (answer) => {
-        onAnswer(answer)
+    backend.send(execute, {
+      onResponse: (response) => {
+        onResponse(response)
         started.resolve()
       },
       onFailure: (error) => {
@@ -154,7 +154,7 @@ export class StatementRunner {
         started.reject(error)
       },
     })
-    backend.write(FLUSH)
+    backend.send(FLUSH)
     await started.promise
     client.flush()
     for (let type = 'd'; type !== 'c' && type !== 'f'; ) {
@@ -164,13 +164,13 @@ export class StatementRunner {
       if (type === 'H' || type === 'S') continue
       if (!'dcf'.includes(type))
         throw new FatalError({ sqlState: '08P01', message: 'unexpected message during COPY from stdin' })
-      backend.write(message)
+      backend.send(message)
       if (backend.unsentBytes > COPY_BUFFER_BYTES) await backend.drained()
     }
     await transaction.settle()
   }
 
   #warn(sqlState: string, message: string): void {
-    this.#dependencies.client.writeNotice(report('N', { S: 'WARNING', V: 'WARNING', C: sqlState, M: message }))
+    this.#dependencies.client.writeNotice(encodeNoticeResponse({ S: 'WARNING', V: 'WARNING', C: sqlState, M: message }))
   }
 }

@@ -1,8 +1,9 @@
 /** How users connect with `psql` and other clients of PostgreSQL. */
+
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { ClientProgram } from '../interface/engine.ts'
-import { isCancelRequest } from './cancel-request.ts'
+import { isCancelRequest } from './wire/startup-requests.ts'
 
 const DATABASE = 'postgres'
 

@@ -1,16 +1,11 @@
 /** A client of PostgreSQL's protocol that sends any sequence of messages, and describes the answers in words. */
+
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
-import {
-  FieldReader,
-  int32,
-  message,
-  PROTOCOL_VERSION,
-  readReport,
-  readRow,
-  typeOf,
-} from '../../../src/dsql/session/messages.ts'
+import { FieldReader, typeOf } from '../../../src/engine/postgres/wire/fields.ts'
+import { PROTOCOL_VERSION } from '../../../src/engine/postgres/wire/handshake.ts'
+import { int32, message, readErrorFields, readRow } from '../../../src/engine/postgres/wire/messages.ts'
 import { readBytes } from '../../../src/ipc/frames.ts'
 
 const NONE = Buffer.alloc(2)
@@ -39,10 +34,10 @@ const NAMES: Readonly<Record<string, string>> = {
 function describe(answer: Buffer): string {
   const type = typeOf(answer)
   const fields = new FieldReader(answer)
-  if (type === 'E' || type === 'N') return `${readReport(answer).V} ${readReport(answer).C}`
+  if (type === 'E' || type === 'N') return `${readErrorFields(answer).V} ${readErrorFields(answer).C}`
   if (type === 'C') return fields.text()
   if (type === 'S') return `parameter ${fields.text()}=${fields.text()}`
-  if (type === 'Z') return `ready ${fields.character()}`
+  if (type === 'Z') return `ready ${fields.letter()}`
   if (type === 'D') return `row ${readRow(answer).join()}`
   if (type === 'd') return `data ${answer.subarray(5)}`
   return NAMES[type] ?? type

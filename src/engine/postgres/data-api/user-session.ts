@@ -1,4 +1,5 @@
 /** A session of the Data API with a PostgreSQL server. */
+
 import { Socket } from 'node:net'
 import { join } from 'node:path'
 import pg from 'pg'
@@ -15,6 +16,7 @@ import {
   type UserSessions,
 } from '../../interface/user-session.ts'
 import { bindNames } from '../../statements/named-parameters.ts'
+import { cancelKey, sendCancelRequest } from '../wire/startup-requests.ts'
 import { POSTGRES_DIALECT } from './dialect.ts'
 import { Pipeline, type PipelineStatement } from './pipeline.ts'
 import { describeColumns, type TextRow } from './result-columns.ts'
@@ -48,16 +50,6 @@ const CHANGED_ROWS = /^(?:INSERT \d+|UPDATE|DELETE|MERGE|COPY) (\d+)$/
 /** The bytes of the protocol for each row and each value, which AWS counts as part of the result. */
 const bytesOf = (row: TextRow): number =>
   row.reduce((sum, value) => sum + 4 + (value === null ? 0 : Buffer.byteLength(value)), 2)
-
-const CANCEL_REQUEST_CODE = 80877102
-
-/** Writes the message that cancels the statement of a session: its length, and three more numbers of four bytes. */
-function cancelRequest(processId: number, key: number): Buffer {
-  const request = Buffer.alloc(16)
-  for (const [index, value] of [request.length, CANCEL_REQUEST_CODE, processId, key].entries())
-    request.writeInt32BE(value, index * 4)
-  return request
-}
 
 const isLocal = ({ host }: SessionLogin): boolean => host.startsWith('/')
 
@@ -197,14 +189,7 @@ class PostgresSession implements UserSession {
     const socket = isLocal(this.#login)
       ? new ConfinedSocket().connect(join(host, `.s.PGSQL.${port}`))
       : new Socket().connect(port, host)
-    socket.setTimeout(CONNECT_MS_MAX, () => socket.destroy())
-    socket.write(cancelRequest(this.#client.processID, this.#client.secretKey))
-    return new Promise((resolve) =>
-      socket
-        .on('error', () => {})
-        .once('close', () => resolve())
-        .resume(),
-    )
+    return sendCancelRequest(socket, cancelKey(this.#client.processID, this.#client.secretKey), CONNECT_MS_MAX)
   }
 
   /** @returns the first word of the command's tag */

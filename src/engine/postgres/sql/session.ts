@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import type pg from 'pg'
 import { ConfinedSocket } from '../../../ipc/confined-socket.ts'
 import { EngineError } from '../../interface/engine-error.ts'
+import { SSL_REQUEST } from '../wire/startup-requests.ts'
 import { SUPERUSER } from './role-names.ts'
 
 /** The driver is loaded at its first use: the region and commands import this module, and seldom have sessions. */
@@ -170,9 +171,6 @@ export class PersistentSession {
     kept?.stream.destroySoon()
   }
 }
-
-/** The message `SSLRequest`: its length and a request code. */
-const SSL_REQUEST = Buffer.from([0, 0, 0, 8, 0x04, 0xd2, 0x16, 0x2f])
 
 /**
  * Checks whether the postmaster accepts connections. It starts a process for each one, which answers whether TLS is supported.

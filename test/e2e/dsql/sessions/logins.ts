@@ -1,10 +1,13 @@
 /** Connections: TLS, tokens, roles, cancel requests, and the limits of sessions. */
+
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { it } from 'node:test'
 import type { Login } from '../../../../src/dsql/session/endpoint-options.ts'
-import { CANCEL_REQUEST, int32, message, PROTOCOL_VERSION } from '../../../../src/dsql/session/messages.ts'
+import { PROTOCOL_VERSION } from '../../../../src/engine/postgres/wire/handshake.ts'
+import { int32, message } from '../../../../src/engine/postgres/wire/messages.ts'
+import { REQUEST_CODES } from '../../../../src/engine/postgres/wire/startup-requests.ts'
 import { type DsqlEndpoints, HOST, PRINCIPAL, tokenOf } from '../../../support/dsql/dsql-endpoints.ts'
 import { WireClient, wire } from '../../../support/engines/postgres-wire.ts'
 import { until } from '../../../support/harness/waiting.ts'
@@ -52,7 +55,7 @@ export function testLogins(dsql: () => DsqlEndpoints): void {
     using client = await dsql().wire(0)
     const cancel = async (key: Buffer): Promise<unknown> => {
       const socket = connect(dsql().address(0).port, HOST).resume()
-      socket.write(message('', int32(CANCEL_REQUEST), key))
+      socket.write(message('', int32(REQUEST_CODES.cancel), key))
       return once(socket, 'close')
     }
     client.send(wire.query("DO 'BEGIN RAISE NOTICE ''started''; PERFORM pg_sleep(0.2); END'"))

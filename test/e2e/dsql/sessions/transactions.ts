@@ -1,11 +1,12 @@
 /** Transactions: snapshots, conflicts, DDL, limits, and that no commit passes the adjudicator by. */
+
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import type pg from 'pg'
 import { DsqlError } from '../../../../src/dsql/interface/dsql-error.ts'
 import type { Transaction } from '../../../../src/dsql/interface/transaction.ts'
 import type { EndpointOptions } from '../../../../src/dsql/session/endpoint-options.ts'
-import { int32, message } from '../../../../src/dsql/session/messages.ts'
+import { int32, message } from '../../../../src/engine/postgres/wire/messages.ts'
 import type { DsqlEndpoints } from '../../../support/dsql/dsql-endpoints.ts'
 import { wire } from '../../../support/engines/postgres-wire.ts'
 import { until } from '../../../support/harness/waiting.ts'

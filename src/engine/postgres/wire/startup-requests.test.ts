@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from '../../../test/support/harness/properties.ts'
-import { isCancelRequest } from './cancel-request.ts'
+import fc from '../../../../test/support/harness/properties.ts'
+import { isCancelRequest } from './startup-requests.ts'
 
 const CODE = '04d2162e'
 const bytes = (...hex: string[]) => Buffer.from(hex.join(''), 'hex')

@@ -1,2 +1,0 @@
-/** A row in PostgreSQL's text format. */
-export type TextRow = readonly (string | null)[]
