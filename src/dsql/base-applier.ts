@@ -5,6 +5,7 @@
 import type { Duplex } from 'node:stream'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { BaseHealth, ProgramReport } from '../instance/messages/dsql-messages.ts'
+import { backoffMs } from '../ipc/backoff.ts'
 import { messageOf } from '../system/user-error.ts'
 import { REASON_CHARS_MAX, reportFailure } from './adjudicator/apply-failures.ts'
 import { ApplyError } from './interface/dsql-error.ts'
@@ -25,7 +26,7 @@ const FAILED_STARTS_MS_MAX = 60_000
 /** A batch that takes this long counts as a failure until it completes. Only the build of a large index has a good reason. */
 const STALL_MS_MAX = 300_000
 
-const longer = (pauseMs: number): number => Math.min(2 * pauseMs, RETRY_MS_MAX)
+const backOff = (failures: number): Promise<void> => pause(backoffMs(failures, RETRY_MS, RETRY_MS_MAX))
 
 export class BaseApplier {
   readonly #program: Program
@@ -93,21 +94,21 @@ export class BaseApplier {
       onStall: (position, ms) => ms >= STALL_MS_MAX && this.#onStall(position),
     }
     let failingSinceMs: number | undefined
-    for (let pauseMs = RETRY_MS; ; pauseMs = longer(pauseMs)) {
+    for (let failures = 1; ; failures++) {
       await this.#program.untilDatabaseRuns()
-      if (this.#hasDatabaseEnded) [pauseMs, failingSinceMs] = [RETRY_MS, undefined]
+      if (this.#hasDatabaseEnded) [failures, failingSinceMs] = [1, undefined]
       this.#hasDatabaseEnded = false
       try {
         const base = await this.#inTurn(() => Base.start({ ...this.#options, ...events, catalog: new Catalog() }))
         failingSinceMs = undefined
         await this.#follow(base)
-        if (this.#interruptions.count === 1) pauseMs = RETRY_MS
+        if (this.#interruptions.count === 1) failures = 1
       } catch (error) {
         const problem = this.#noteProblem(`it cannot start to apply the journal: ${messageOf(error)}`)
         failingSinceMs ??= performance.now()
         if (performance.now() - failingSinceMs > FAILED_STARTS_MS_MAX) this.#fail(null, problem)
       }
-      await pause(pauseMs)
+      await backOff(failures)
     }
   }
 
@@ -161,10 +162,10 @@ export class BaseApplier {
     const failure = { base: this.#name, position, reason: reason.slice(0, REASON_CHARS_MAX) }
     this.#failure = failure
     const report = async (): Promise<void> => {
-      for (let pauseMs = RETRY_MS; this.#failure === failure; pauseMs = longer(pauseMs)) {
+      for (let failures = 1; this.#failure === failure; failures++) {
         if (await reportFailure(this.#connect(), failure)) return
         this.#program.log('base: the adjudicator has not confirmed the failure, and may still accept commits')
-        await pause(pauseMs)
+        await backOff(failures)
       }
     }
     void report()
@@ -174,15 +175,12 @@ export class BaseApplier {
   async #prepareSnapshot(): Promise<void> {
     if (this.#isPreparing) return
     this.#isPreparing = true
-    for (let pauseMs = RETRY_MS; this.#program.settings.catchUp !== this.#caughtUp; ) {
+    for (let failures = 0; this.#program.settings.catchUp !== this.#caughtUp; ) {
       const id = this.#program.settings.catchUp
       if (await this.#completeVolume()) {
         this.#caughtUp = id
         this.#program.sendReport()
-      } else {
-        await pause(pauseMs)
-        pauseMs = longer(pauseMs)
-      }
+      } else await backOff(++failures)
     }
     this.#isPreparing = false
   }

@@ -8,6 +8,7 @@ import { createSecureContext, type SecureContext } from 'node:tls'
 import type { EngineCredentials } from '../engine/interface/database-engine.ts'
 import { SUPERUSER } from '../engine/postgres/sql/role-names.ts'
 import type { ProgramReport, ProgramSettings } from '../instance/messages/dsql-messages.ts'
+import { connectToParent } from '../ipc/child.ts'
 import { writeLogLine } from '../system/log-line.ts'
 import { saveCompiledCode } from '../system/process/compile-cache.ts'
 import { onHeartbeat } from '../system/time/heartbeat.ts'
@@ -19,17 +20,14 @@ export class Program {
   readonly #name: string
   readonly #changes = new EventEmitter()
   readonly #contexts = new Map<EngineCredentials | undefined, SecureContext>()
+  readonly #send: (report: ProgramReport) => void
   #settings: ProgramSettings
   #report: () => Partial<ProgramReport> = () => ({})
 
-  private constructor(name: string, settings: ProgramSettings) {
+  private constructor(name: string, settings: ProgramSettings, send: (report: ProgramReport) => void) {
     this.#name = name
     this.#settings = settings
-    process.on('message', (next: ProgramSettings) => {
-      this.#settings = next
-      this.#contexts.clear()
-      this.#changes.emit('change')
-    })
+    this.#send = send
     onHeartbeat(() => this.sendReport())
   }
 
@@ -39,8 +37,18 @@ export class Program {
       writeLogLine(`${new Date().toISOString()} ${name} ends: ${messageOf(error ?? 'it was closed')}`)
       process.exit(1)
     }
-    process.on('disconnect', () => process.exit(0))
-    process.once('message', (settings: ProgramSettings) => void body(new Program(name, settings)).then(end, end))
+    let program: Program | undefined
+    const send = connectToParent<ProgramSettings, ProgramReport>((settings) => {
+      if (program !== undefined) return program.#configure(settings)
+      program = new Program(name, settings, send)
+      body(program).then(end, end)
+    })
+  }
+
+  #configure(settings: ProgramSettings): void {
+    this.#settings = settings
+    this.#contexts.clear()
+    this.#changes.emit('change')
   }
 
   /** The latest settings. */
@@ -83,6 +91,6 @@ export class Program {
 
   sendReport(): void {
     const report: ProgramReport = { isReady: false, applied: null, journalEnd: null, sessions: 0, isConnected: null }
-    process.send?.({ ...report, ...this.#report() }, undefined, undefined, () => {})
+    this.#send({ ...report, ...this.#report() })
   }
 }

@@ -4,6 +4,7 @@
  */
 import { randomUUID } from 'node:crypto'
 import type { Duplex } from 'node:stream'
+import { backoffMs } from '../../ipc/backoff.ts'
 import { DsqlError } from '../interface/dsql-error.ts'
 import type { ApplyFailure, Entry, Request, Verdict } from '../interface/entry.ts'
 import type { Position } from '../interface/journal.ts'
@@ -58,7 +59,7 @@ export class AdjudicatorClient {
   readonly #timer: NodeJS.Timeout
   #stream: Duplex | undefined
   #retry: NodeJS.Timeout | undefined
-  #retryMs = RECONNECT_MS.first
+  #failedConnections = 0
   #received: Position
   /** The last position that an answer has named. Its entries may still be under way, and somebody waits for them. */
   #announced: Position = 0
@@ -148,7 +149,7 @@ export class AdjudicatorClient {
     stream.on('close', () => this.#connectLater(failure))
     stream.on('data', () => {
       this.#heardAtMs = performance.now()
-      this.#retryMs = RECONNECT_MS.first
+      this.#failedConnections = 0
     })
     readMessages<AdjudicatorMessage>(stream, (message, attachments) => this.#receive(message, attachments))
     if (this.#isPaused) stream.pause()
@@ -169,10 +170,10 @@ export class AdjudicatorClient {
   #connectLater(error: Error | undefined): void {
     this.#stream = undefined
     if (this.#isClosed) return
-    if (this.#retryMs === RECONNECT_MS.first)
+    if (++this.#failedConnections === 1)
       this.#options.log(`no connection to the adjudicator: ${error?.message ?? 'it was closed'}`)
-    this.#retry = setTimeout(() => void this.#connect(), this.#retryMs)
-    this.#retryMs = Math.min(2 * this.#retryMs, RECONNECT_MS.longest)
+    const pauseMs = backoffMs(this.#failedConnections, RECONNECT_MS.first, RECONNECT_MS.longest)
+    this.#retry = setTimeout(() => void this.#connect(), pauseMs)
   }
 
   #receive(message: AdjudicatorMessage, attachments: readonly Buffer[]): void {

@@ -5,6 +5,7 @@
  */
 import type { Duplex } from 'node:stream'
 import { setTimeout as pause } from 'node:timers/promises'
+import { splice } from '../../ipc/splice.ts'
 
 /** The first bytes of a spare connection. Those of a client are the length of a message, which is never 0. */
 const SPARE_MARK = Buffer.alloc(4)
@@ -13,17 +14,6 @@ const WAIT_MS_MAX = 3000
 /** A spare connection to a base that was lost with its host may never end by itself. */
 const SPARE_MS_MAX = 5000
 const RETRY_MS = 200
-
-/** Passes all bytes on in both directions, until either stream ends. */
-export function joinStreams(a: Duplex, b: Duplex): void {
-  const closeBoth = (): void => {
-    a.destroy()
-    b.destroy()
-  }
-  for (const each of [a, b]) each.on('error', closeBoth).once('close', closeBoth).once('end', closeBoth)
-  if (a.destroyed || b.destroyed) closeBoth()
-  else a.pipe(b).pipe(a)
-}
 
 /** Waits for the first bytes of a stream, and leaves them there. @returns undefined if it ends before */
 function peek(stream: Duplex): Promise<Buffer | undefined> {
@@ -63,7 +53,7 @@ export class CopyPort {
     const [client] = this.#waiting
     if (client === undefined || this.#spare?.destroyed !== false) return
     this.#waiting.delete(client)
-    joinStreams(client, this.#spare)
+    splice(client, this.#spare)
     this.#spare = undefined
   }
 }

@@ -3,11 +3,11 @@
  * otherwise passes the connections of its processors and its base on to the leader. To them, a new leader is a restarted adjudicator.
  */
 import type { Duplex } from 'node:stream'
+import { splice } from '../../ipc/splice.ts'
 import { messageOf } from '../../system/user-error.ts'
 import { AdjudicatorServer } from '../adjudicator/adjudicator-server.ts'
 import type { Journal, Position } from '../interface/journal.ts'
 import { MessageSender, receiveMessages } from './copy-connections.ts'
-import { joinStreams } from './copy-port.ts'
 import type { CopyStore } from './copy-store.ts'
 import { JournalCopy } from './journal-copy.ts'
 import { leaderOf, type Membership, othersOf, type Replication, silentRegions, TICK_MS } from './replication.ts'
@@ -131,7 +131,7 @@ export class CopyServer {
     stream.once('close', () => this.#passedOn.delete(stream))
     const remote = await this.#options.connect(leader, 'adjudicator').catch(() => undefined)
     if (remote === undefined) stream.destroy()
-    else joinStreams(stream, remote)
+    else splice(stream, remote)
   }
 
   #noteLeader(state: Replication): void {

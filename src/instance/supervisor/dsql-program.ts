@@ -1,7 +1,6 @@
 /** One run of the program of a DSQL instance, a child of the supervisor that ends with it. */
-import { type ChildProcess, spawn } from 'node:child_process'
 import { join } from 'node:path'
-import { messageOf } from '../../system/user-error.ts'
+import { type Child, type ExitReason, startChild } from '../../ipc/child.ts'
 import type { ProgramReport, ProgramSettings } from '../messages/dsql-messages.ts'
 import type { Role } from '../messages/settings-file.ts'
 
@@ -20,35 +19,33 @@ export interface ProgramEvents {
   onEnded(reason: string): void
 }
 
+function describeEnd({ hasRun, how }: ExitReason): string {
+  if (!hasRun) return `cannot be started: ${how}`
+  return how.startsWith('SIG') ? `was killed by ${how}` : `ended with ${how}`
+}
+
 export class DsqlProgram {
   /** undefined until the program has reported. */
   report: ProgramReport | undefined
   /** When it last reported; until then, when it was started. */
   reportedAtMs = performance.now()
-  readonly #child: ChildProcess
-  #isOver = false
+  readonly #child: Child<ProgramSettings>
+  #isKilled = false
 
   constructor(role: Role, settings: ProgramSettings, events: ProgramEvents) {
     const program = join(import.meta.dirname, '..', '..', 'dsql', PROGRAMS[role])
-    // A program that hangs would not notice that its channel was closed, and would keep its port.
-    this.#child = spawn('setpriv', ['--pdeathsig', 'KILL', '--', process.execPath, '--import', OWN_IMPORTS, program], {
-      stdio: ['ignore', 2, 2, 'ipc'],
+    this.#child = startChild({
+      // A program that hangs would not notice that its channel was closed, and would keep its port.
+      wrapper: ['setpriv', '--pdeathsig', 'KILL', '--'],
+      args: ['--import', OWN_IMPORTS, program],
+      onMessage: (report: ProgramReport) => {
+        const before = this.report
+        this.report = report
+        this.reportedAtMs = performance.now()
+        if (NEWS.some((name) => report[name] !== before?.[name])) events.onChange()
+      },
     })
-    const end = (reason: string): void => {
-      if (this.#isOver) return
-      this.#isOver = true
-      events.onEnded(reason)
-    }
-    this.#child.on('error', (error) => end(`cannot be started: ${messageOf(error)}`))
-    this.#child.once('exit', (status, signal) =>
-      end(signal ? `was killed by ${signal}` : `ended with status ${status}`),
-    )
-    this.#child.on('message', (report: ProgramReport) => {
-      const before = this.report
-      this.report = report
-      this.reportedAtMs = performance.now()
-      if (NEWS.some((name) => report[name] !== before?.[name])) events.onChange()
-    })
+    void this.#child.exited.then((reason) => this.#isKilled || events.onEnded(describeEnd(reason)))
     this.configure(settings)
   }
 
@@ -58,12 +55,12 @@ export class DsqlProgram {
 
   /** The settings contain private keys, so they are no arguments. */
   configure(settings: ProgramSettings): void {
-    if (this.#child.connected) this.#child.send(settings, () => {})
+    this.#child.send(settings)
   }
 
   /** Ends the program at once: everything that it has acknowledged is in the journal. */
   kill(): void {
-    this.#isOver = true
-    this.#child.kill('SIGKILL')
+    this.#isKilled = true
+    this.#child.kill()
   }
 }

@@ -1,10 +1,9 @@
 /**
- * The process of this region's copy of the journal of a DSQL cluster with two regions, as a peer or as the witness. It reads its
- * settings from its input, and ends when that is closed. After an error it ends, and the region starts another one.
+ * The process of this region's copy of the journal of a DSQL cluster with two regions, as a peer or as the witness. It exits with
+ * the region. After an error it exits as well, and the region starts another one.
  */
-import { once } from 'node:events'
 import { createServer, type Socket } from 'node:net'
-import { createInterface } from 'node:readline'
+import { connectToParent } from '../../ipc/child.ts'
 import type { Duplex } from 'node:stream'
 import { createSecureContext } from 'node:tls'
 import { connectToBase } from '../../dsql/adjudicator-connections.ts'
@@ -69,19 +68,19 @@ async function serve(latest: () => CopySettings, log: (line: string) => void): P
       async () => connectWith(latest().base ?? base),
       (stream) => server.acceptLocal(stream),
     )
-  setInterval(() => process.stdout.write(`${JSON.stringify(server.status)}\n`), REPORT_MS)
+  setInterval(() => report(server.status), REPORT_MS)
   return server.ended
 }
 
 // Ctrl-C reaches all processes of the terminal. The region ends this one.
 process.on('SIGINT', () => {})
-process.stdout.on('error', () => process.exit(0))
-const input = createInterface({ input: process.stdin }).on('close', () => process.exit(0))
 let settings: CopySettings
-input.on('line', (line) => {
-  settings = JSON.parse(line)
+const configured = Promise.withResolvers<void>()
+const report = connectToParent<CopySettings, CopyServer['status']>((latest) => {
+  settings = latest
+  configured.resolve()
 })
-await once(input, 'line')
+await configured.promise
 const log = (line: string): void => {
   const name = settings.peering.peers.map(({ identifier }) => identifier).join('+')
   writeLogLine(`${new Date().toISOString()} ${name}: ${line.replace(/\p{Cc}/gu, ' ')}`)

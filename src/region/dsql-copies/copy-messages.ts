@@ -1,4 +1,4 @@
-/** The lines of JSON between the region and the process of a copy. The process answers with `CopyStatus`. */
+/** The messages between the region and the process of a copy. The process reports `CopyStatus`. */
 import type { CopyRequest } from '../../control/dsql/journal-copies.ts'
 import type { Certified } from '../../system/crypto/certificates.ts'
 

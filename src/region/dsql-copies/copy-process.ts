@@ -1,20 +1,15 @@
 /** Starts the process of a copy of a DSQL journal (`copy-main.ts`), which ends with this one. */
-import { type ChildProcessByStdio, spawn } from 'node:child_process'
-import { once } from 'node:events'
-import { closeSync, rmSync } from 'node:fs'
+import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
-import type { Readable, Writable } from 'node:stream'
 import type { CopyProcess, CopyRequest } from '../../control/dsql/journal-copies.ts'
 import { type Home, logFile } from '../../host/home/home.ts'
-import { openLog } from '../../ipc/child.ts'
+import { describeExit, startChild } from '../../ipc/child.ts'
 import { tunnelSocket } from '../../link/connection/tunnels.ts'
 import { volumeName } from '../../protocol/lsn.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
 import { peeringId } from '../../records/clusters/dsql-peering.ts'
 import type { Authority } from '../../services/certificates/authority.ts'
 import type { Barrier } from '../../system/barrier.ts'
-import { messageOf } from '../../system/user-error.ts'
 import type { BaseAccess, CopySettings } from './copy-messages.ts'
 
 export interface CopyProcessDependencies {
@@ -31,7 +26,7 @@ const CHECK_MS = 1000
 /** Far below the time for which a certificate is valid. */
 const CERTIFICATE_MS = 3_600_000
 /** The process reports twice a second, once it has opened its volume. */
-const SILENT_CHECKS_MAX = 30
+const SILENT_MS_MAX = 30_000
 
 /** Returns the same object until the base has moved, or needs another certificate. */
 function baseAccessOf({ store, authority }: CopyProcessDependencies, id: string): () => BaseAccess | null {
@@ -68,30 +63,19 @@ export async function startCopyProcess(
   await barrier?.()
   const baseAccess = baseAccessOf(dependencies, request.id)
   let base = baseAccess()
-  const path = logFile(home, 'dsql-journal')
-  const log = openLog(path)
-  const child = spawn(process.execPath, [PROGRAM], { stdio: ['pipe', 'pipe', log] }) as ChildProcessByStdio<
-    Writable,
-    Readable,
-    null
-  >
-  closeSync(log)
-  // Its exit status says more.
-  child.stdin.on('error', () => {})
-  // The settings contain a private key, so they are not an argument.
-  const sendSettings = () =>
-    child.stdin.write(`${JSON.stringify({ ...request, home: home.root, region, base } satisfies CopySettings)}\n`)
-  sendSettings()
+  const log = logFile(home, 'dsql-journal')
   let status: CopyProcess['status']
-  let silentChecks = 0
-  // Lines are short, so each is written as a whole.
-  createInterface({ input: child.stdout }).on('line', (line) => {
-    status = JSON.parse(line)
-    silentChecks = 0
+  const { pid, exited, kill, send } = startChild<CopySettings, CopyProcess['status']>({
+    args: [PROGRAM],
+    log,
+    silentMsMax: SILENT_MS_MAX,
+    onMessage: (latest) => {
+      status = latest
+    },
   })
-  const kill = (): void => void child.kill('SIGKILL')
+  const sendSettings = (): void => send({ ...request, home: home.root, region, base })
+  sendSettings()
   const checks = setInterval(() => {
-    if (++silentChecks > SILENT_CHECKS_MAX) kill()
     try {
       const before = base
       base = baseAccess()
@@ -100,17 +84,15 @@ export async function startCopyProcess(
       // While the keys of the authority are locked, the last certificate stays in use.
     }
   }, CHECK_MS).unref()
-  const ended = once(child, 'close')
-    .then(
-      ([code, signal]) => `its process has ended (${signal ?? `status ${code}`}): see ${path}`,
-      (error: unknown) => `its process cannot be started: ${messageOf(error)}`,
-    )
-    .finally(() => {
-      clearInterval(checks)
-      rmSync(tunnelSocket(home, peeringId(request.peering)), { force: true })
-    })
+  const ended = exited.then((reason) => {
+    clearInterval(checks)
+    rmSync(tunnelSocket(home, peeringId(request.peering)), { force: true })
+    return `its process ${describeExit(reason, log)}`
+  })
   return {
-    ...{ pid: child.pid, ended, kill },
+    pid,
+    ended,
+    kill,
     get status() {
       return status
     },
