@@ -5,22 +5,11 @@
  * Hot path of `npm run bench -- insights`: it runs for each active session in each sample.
  */
 import { type RawStatement, STATEMENT_CHARS_MAX } from '../interface/session-sampling.ts'
-
-/** Sticky patterns, which are tried in this order. Any other character is a symbol. */
-export interface TokenPatterns {
-  /** White space and comments. */
-  readonly space: RegExp
-  /** A constant or a parameter. */
-  readonly value: RegExp
-  /** A string without an end. */
-  readonly open: RegExp
-  readonly word: RegExp
-}
+import type { Lexer } from '../interface/sql-token.ts'
 
 export interface Dialect {
   /** A session can choose whether a backslash escapes a quote: `usual` follows the engine's default, and `other` the opposite. */
-  readonly tokens: { readonly usual: TokenPatterns; readonly other: TokenPatterns }
-  readonly hasNestedComments: boolean
+  readonly lexers: { readonly usual: Lexer; readonly other: Lexer }
   /** @param number counts the placeholders of a statement from 1 */
   placeholder(number: number): string
 }
@@ -34,50 +23,21 @@ const VALUE = '\0'
 const TRUNCATED_CHARS = 500
 
 interface Token {
-  readonly kind: 'value' | 'word' | 'symbol'
+  readonly kind: 'value' | 'other'
   readonly text: string
   readonly hasSpaceBefore: boolean
 }
 
-function nestedCommentEnd(text: string, start: number): number {
-  const border = /\/\*|\*\//g
-  border.lastIndex = start
-  let depth = 0
-  for (let found = border.exec(text); found !== null; found = border.exec(text)) {
-    depth += found[0] === '/*' ? 1 : -1
-    if (depth === 0) return border.lastIndex
-  }
-  return text.length
-}
-
-/** Returns the end of the match at a position; 0 if there is none. Unlike `exec`, it allocates nothing. */
-function endOf(pattern: RegExp, text: string, at: number): number {
-  pattern.lastIndex = at
-  return pattern.test(text) ? pattern.lastIndex : 0
-}
-
-function spaceEnd(text: string, at: number, { space }: TokenPatterns, { hasNestedComments }: Dialect): number {
-  if (text[at] === ' ' || text[at] === VALUE) return at + 1
-  return hasNestedComments && text.startsWith('/*', at) ? nestedCommentEnd(text, at) : endOf(space, text, at)
-}
-
-function tokenize(text: string, patterns: TokenPatterns, dialect: Dialect): { tokens: Token[]; endsInString: boolean } {
+function tokenize(sql: string, lex: Lexer): { tokens: Token[]; endsInString: boolean } {
   const tokens: Token[] = []
   let hasSpaceBefore = false
   let endsInString = false
-  for (let at = 0, end = 0; at < text.length; at = end) {
-    end = spaceEnd(text, at, patterns, dialect)
-    if (end > 0) {
-      hasSpaceBefore = true
-      continue
-    }
-    const closed = endOf(patterns.value, text, at)
-    const value = closed || endOf(patterns.open, text, at)
-    const word = value || endOf(patterns.word, text, at)
-    end = word || at + 1
-    tokens.push({ kind: value > 0 ? 'value' : word > 0 ? 'word' : 'symbol', text: text.slice(at, end), hasSpaceBefore })
-    hasSpaceBefore = false
-    endsInString = value > closed
+  for (const { kind, source: text, isUnterminated } of lex(sql)) {
+    const isBlank = kind === 'space' || kind === 'comment' || text === VALUE
+    const isValue = kind === 'text' || kind === 'number' || kind === 'parameter'
+    if (!isBlank) tokens.push({ kind: isValue ? 'value' : 'other', text, hasSpaceBefore })
+    hasSpaceBefore = isBlank
+    endsInString = isValue && isUnterminated
   }
   return { tokens, endsInString }
 }
@@ -86,9 +46,9 @@ const ESCAPED_QUOTE = /\\['"]/
 
 /** Finds the tokens that are certain. After a quote that may or may not be escaped, the contents of strings could look like SQL. */
 function certainTokens({ text, isTruncated }: RawStatement, dialect: Dialect): { tokens: Token[]; isCut: boolean } {
-  const usual = tokenize(text, dialect.tokens.usual, dialect)
+  const usual = tokenize(text, dialect.lexers.usual)
   if (!ESCAPED_QUOTE.test(text)) return { tokens: usual.tokens, isCut: isTruncated }
-  const other = tokenize(text, dialect.tokens.other, dialect)
+  const other = tokenize(text, dialect.lexers.other)
   if (!isTruncated && other.endsInString && !usual.endsInString) return { tokens: usual.tokens, isCut: false }
   const differs = usual.tokens.findIndex((token, i) => token.text !== other.tokens[i]?.text)
   return differs < 0
@@ -139,7 +99,5 @@ export function normalizeStatement(statement: RawStatement, dialect: Dialect): s
 }
 
 /** Returns the parameters of a statement, whose values are not in its text. */
-export const parametersOf = (text: string, dialect: Dialect, parameter: RegExp): string[] =>
-  tokenize(text, dialect.tokens.usual, dialect).tokens.flatMap((token) =>
-    parameter.test(token.text) ? token.text : [],
-  )
+export const parametersOf = (text: string, { lexers }: Dialect): string[] =>
+  [...lexers.usual(text)].flatMap(({ kind, source }) => (kind === 'parameter' ? source : []))

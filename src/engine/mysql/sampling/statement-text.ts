@@ -1,27 +1,24 @@
 /** MySQL's tokens, for normalised statements. */
 import { type RawStatement, STATEMENT_CHARS_MAX } from '../../interface/session-sampling.ts'
-import {
-  type Dialect,
-  normalizeStatement,
-  parametersOf,
-  type TokenPatterns,
-} from '../../sampling/normalized-statement.ts'
+import { type Dialect, normalizeStatement, parametersOf } from '../../sampling/normalized-statement.ts'
+import { patternLexer } from '../sql/pattern-lexer.ts'
 
 /** Double quotes contain a name with `ANSI_QUOTES`. It is replaced like a string, as the session's mode is unknown. */
 const PLAIN = `'(?:[^']|'')*'(?!')|"(?:[^"]|"")*"(?!")`
 const ESCAPED = String.raw`'(?:[^'\\]|\\.|'')*'(?!')|"(?:[^"\\]|\\.|"")*"(?!")`
 
-const tokenPatterns = (string: string): TokenPatterns => ({
-  space: /\s+|(?:#|--(?=\s|$))[^\n]*|\/\*.*?(?:\*\/|$)/sy,
-  value: new RegExp(String.raw`[bxnBXN]?(?:${string})|(\$\w*\$).*?(?:\1|$)|\?|\.?\d(?:[eE][+-]\d|[\w.])*`, 'sy'),
-  open: /[bxn]?['"].*/isy,
-  word: /[\w$\u0080-\uffff]+|`(?:[^`]|``)*`?/y,
-})
+const lexerOf = (string: string) =>
+  patternLexer(
+    ['space', /\s+|(?:#|--(?=\s|$))[^\n]*|\/\*.*?(?:\*\/|$)/sy],
+    ['parameter', /\?/y],
+    ['text', new RegExp(String.raw`[bxnBXN]?(?:${string})|(\$\w*\$).*?(?:\1|$)|\.?\d(?:[eE][+-]\d|[\w.])*`, 'sy')],
+    ['text', /[bxn]?['"].*/isy, true],
+    ['word', /[\w$\u0080-\uffff]+|`(?:[^`]|``)*`?/y],
+  )
 
 const DIALECT: Dialect = {
   // The other way is that of `NO_BACKSLASH_ESCAPES`.
-  tokens: { usual: tokenPatterns(ESCAPED), other: tokenPatterns(PLAIN) },
-  hasNestedComments: false,
+  lexers: { usual: lexerOf(ESCAPED), other: lexerOf(PLAIN) },
   placeholder: () => '?',
 }
 
@@ -40,4 +37,4 @@ export const isRepeatable = ({ text, isTruncated }: RawStatement): boolean =>
   text.length <= STATEMENT_CHARS_MAX &&
   !text.includes(NO_CHARACTER) &&
   !SENSITIVE.test(text) &&
-  parametersOf(text, DIALECT, /^\?$/).length === 0
+  parametersOf(text, DIALECT).length === 0

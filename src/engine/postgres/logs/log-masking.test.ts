@@ -79,6 +79,11 @@ describe('passwords in logged statements', () => {
     assert.doesNotMatch(statement(String.raw`SELECT 'C:\', crypt('hunter2', 's')`), /hunter2/)
   })
 
+  it('are masked behind a comment that a carriage return ends, and in the continuation of a string', () => {
+    assert.doesNotMatch(statement("ALTER ROLE bob -- x\rPASSWORD 'hunter2'"), /hunter2/)
+    assert.doesNotMatch(statement("SELECT 'C:\\', crypt(E'a'\n'\\'', 'hunter2')"), /hunter2/)
+  })
+
   it('are the only change', () => {
     for (const sql of [`SELECT 'it''s' FROM t WHERE a = $1 -- 'x'`, 'INSERT INTO t VALUES (1)', `SELECT $$a$$`])
       assert.equal(shown(sql), sql)
@@ -241,6 +246,7 @@ for (const [form, { masking, write }] of Object.entries(FORMS)) {
         '$a$ as $b$ do ',
         "\\'",
         '/*',
+        "''--",
         '"',
         '://a:',
         'create ',

@@ -4,6 +4,7 @@
  * in `VALUES ($1, $2)` with its parameters, or in a statement with a syntax error. Text is latin1, with one character for each
  * byte, because databases use different encodings.
  */
+import { type Quoting, tokenAt } from '../wire/lexer.ts'
 
 /** A part of an entry. */
 export interface LogText {
@@ -28,90 +29,50 @@ const QUOTED_MAX = 20
 
 type Span = readonly [from: number, to: number]
 
-/** The start of a comment, a string constant or a quoted name. */
-const OPENING = /--|\/\*|['"]|\$(?:[A-Za-z_\x80-\xff][\w\x80-\xff]*)?\$/g
+/** The possible start of a comment, a string constant or a quoted name; also within a word, as a space may be missing. */
+const OPENING = /--|\/\*|['"$]|\be'/gi
+const COMMENT_START = /--|\/\*/g
 /** The text before the body of a function or `DO`, which contains statements and may contain other bodies. */
 const BODY = /\b(?:as|do|atomic|language\s+\w+)\s*$/i
 
 const DEPTH_MAX = 4
 
-/** Finds the end of a comment, which may contain others. @param from the position after `/*` @returns undefined if it has no end */
-function commentEnd(text: string, from: number): number | undefined {
-  const border = /\/\*|\*\//g
-  border.lastIndex = from
-  for (let depth = 1, found = border.exec(text); found !== null; found = border.exec(text)) {
-    depth += found[0] === '/*' ? 1 : -1
-    if (depth === 0) return border.lastIndex
-  }
-  return undefined
-}
-
-/** Finds the end of the quoted text that starts at `from`. @returns the index of the closing quote, or the text's length */
-function closingQuote(text: string, from: number, quote: string, hasEscapes: boolean): number {
-  for (let at = from; ; at++) {
-    at = text.indexOf(quote, at)
-    if (at < 0) return text.length
-    if (hasEscapes) {
-      let first = at
-      while (first > from && text[first - 1] === '\\') first--
-      if ((at - first) % 2 === 1) continue
-    }
-    if (text[at + 1] !== quote) return at
-    at++
-  }
-}
-
-/**
- * Finds the contents of string constants.
- * @param hasEscapes whether a backslash escapes the next character in all constants, not only in `E'...'`. This is the case
- * with `standard_conforming_strings = off`, which a session can set.
- */
-function findConstants({ text, isStatement }: LogText, hasEscapes: boolean, offset = 0, depth = 1): Span[] {
+/** Finds the contents of string constants. The text may be a message, or invalid SQL, so more than those may be found. */
+function findConstants({ text, isStatement }: LogText, quoting: Quoting, offset = 0, depth = 1): Span[] {
+  // Messages have no comments.
+  const sql = isStatement ? text : text.replaceAll(COMMENT_START, '++')
   const spans: Span[] = []
   for (let at = 0; ; ) {
     OPENING.lastIndex = at
-    const found = OPENING.exec(text)
-    if (found === null) return spans
-    const [opening] = found
-    const from = found.index + opening.length
-    if (opening === '--') {
-      const end = isStatement ? text.indexOf('\n', from) : from
-      at = end < 0 ? text.length : end
-    } else if (opening === '/*') {
-      const end = isStatement ? commentEnd(text, from) : from
-      if (end === undefined) spans.push([from + offset, text.length + offset])
-      at = end ?? text.length
-    } else if (opening === '"') {
-      const to = closingQuote(text, from, '"', false)
-      at = to === text.length ? from : to + 1
-      // A name rarely contains `'`. Its closing quote is probably missing, so this may include constants.
-      if (to < text.length && text.slice(from, to).includes("'")) spans.push([from + offset, to + offset])
-    } else if (opening === "'") {
-      const before = text.slice(Math.max(0, found.index - 2), found.index)
-      at = from
-      // An apostrophe in an English word.
-      if (!isStatement && /\w\w/.test(before) && /\w/.test(text[from] ?? '')) continue
-      const to = closingQuote(text, from, "'", hasEscapes || /(?:^|\W)e$/i.test(before))
-      spans.push([from + offset, to + offset])
-      at = to + 1
-    } else {
-      const closing = text.indexOf(opening, from)
-      const to = closing < 0 ? text.length : closing
-      if (depth < DEPTH_MAX && BODY.test(text.slice(Math.max(0, found.index - 80), found.index))) {
-        const body = { text: text.slice(from, to), isStatement }
-        for (const span of findConstants(body, hasEscapes, from + offset, depth + 1)) spans.push(span)
-      } else spans.push([from + offset, to + offset])
-      at = to + opening.length
-    }
+    const start = OPENING.exec(sql)?.index
+    if (start === undefined) return spans
+    const opened = OPENING.lastIndex
+    at = opened
+    // An apostrophe in an English word.
+    if (!isStatement && start >= 2 && /^\w\w'\w/.test(sql.slice(start - 2, at + 1))) continue
+    const { kind, source, end, isUnterminated } = tokenAt(sql, start, quoting)
+    const isDollarQuoted = kind === 'text' && source[0] === '$'
+    const delimiterLength = isDollarQuoted ? source.indexOf('$', 1) + 1 : 1
+    const from = isDollarQuoted ? start + delimiterLength : opened
+    const to = isUnterminated ? end : end - delimiterLength
+    // The constants behind a stray double quote must still be found.
+    if (kind === 'name' && isUnterminated) continue
+    at = end
+    // A name rarely contains `'`. Its closing quote is probably missing, so it may include constants.
+    const mayBeSecret = kind === 'text' || isUnterminated || (kind === 'name' && source.includes("'"))
+    if (isDollarQuoted && depth < DEPTH_MAX && BODY.test(sql.slice(Math.max(0, start - 80), start))) {
+      const body = { text: sql.slice(from, to), isStatement }
+      for (const span of findConstants(body, quoting, from + offset, depth + 1)) spans.push(span)
+    } else if (mayBeSecret) spans.push([from + offset, to + offset])
   }
 }
 
-/** Finds everything that is a constant with or without backslash escapes. */
+/** Finds everything that is a constant with or without backslash escapes, as a session can set `standard_conforming_strings`. */
 function findConstantsEitherWay(part: LogText): Span[] {
-  const spans = findConstants(part, false)
+  const spans = findConstants(part, 'standard')
   if (!part.text.includes("\\'")) return spans
   const merged: [number, number][] = []
-  for (const [from, to] of [...spans, ...findConstants(part, true)].sort((a, b) => a[0] - b[0])) {
+  for (const [from, to] of [...spans, ...findConstants(part, 'backslash')].sort((a, b) => a[0] - b[0])) {
     const last = merged.at(-1)
     if (last !== undefined && from <= last[1]) last[1] = Math.max(last[1], to)
     else merged.push([from, to])

@@ -73,7 +73,9 @@ describe('the planned statement', () => {
     ['EXPLAIN ANALYZE VERBOSE SELECT 1', { name: null, text: 'SELECT 1' }],
     ['PREPARE "my ""q" (int, text) AS SELECT $1', { name: 'my "q', text: 'SELECT $1' }],
     [`SELECT ';', ";", $x$;$x$ /* ; */`, { name: null, text: `SELECT ';', ";", $x$;$x$ /* ; */` }],
+    [String.raw`/* a /* b */ ; */ SELECT E'\';'`, { name: null, text: String.raw`SELECT E'\';'` }],
     ['SELECT 1; SELECT 2', undefined],
+    [String.raw`SELECT E'\''; SELECT ''`, undefined],
   ] as const)
     it(`of ${JSON.stringify(text)}`, () => assert.deepEqual(plannedStatement(text), expected))
 

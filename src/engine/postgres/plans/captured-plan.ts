@@ -1,5 +1,6 @@
 /** Reads the plans that `auto_explain` logs while a session captures plans (`hint-view.sql`). */
 
+import { lex, tokenAt } from '../wire/lexer.ts'
 import { type PlanNode, planHints } from './plan-hints.ts'
 
 /** Marks plans that `auto_explain` logs for this extension. The setting has no effect, as queries are not compiled. */
@@ -43,14 +44,18 @@ const PREFIX = /^[\d-]+ [\d:.]+ UTC:(?:\[local\]|[\da-f.:]+\(\d+\)):([^:@]+)@([^
 /** Whether a message contains a plan that was logged for this purpose. */
 export const isPlanEntry = (text: string): boolean => MESSAGE.test(text) && text.includes(`"${CAPTURE_MARK}": "50000`)
 
-/** Comments, and the beginnings of statements that contain another one. */
-const COMMENT = /^\s*(?:--[^\n]*(?:\n|$)|\/\*[\s\S]*?\*\/)/
+/** The beginnings of statements that contain another one. */
 const EXPLAIN = /^\s*explain\b\s*(?:\([^)]*\)|(?:(?:analyze|verbose)\b\s*)*)/i
 const PREPARE = /^\s*prepare\s+("(?:[^"]|"")+"|\w+)\s*(?:\([^)]*\)\s*)?as\b/i
-/** Quoted text, comments, or a semicolon. */
-const TOKENS = /'(?:[^']|'')*'|"(?:[^"]|"")*"|\$(\w*)\$[\s\S]*?\$\1\$|--[^\n]*|\/\*[\s\S]*?\*\/|;/g
 
-const PARAMETER_OR_TOKEN = new RegExp(`\\$\\d+|${TOKENS.source}`, 'g')
+/** The log does not say how the session reads strings, so this is PostgreSQL's default. */
+const QUOTING = 'standard'
+
+function withoutFirstComment(text: string): string {
+  const rest = text.trimStart()
+  const { kind, end } = tokenAt(rest, 0, QUOTING)
+  return kind === 'comment' ? rest.slice(end) : rest
+}
 
 /** @returns the statement that was planned; undefined if the text has several, which cannot be told apart */
 export function plannedStatement(text: string): { readonly name: string | null; readonly text: string } | undefined {
@@ -58,13 +63,13 @@ export function plannedStatement(text: string): { readonly name: string | null; 
   let name: string | null = null
   for (let before = ''; before !== rest; ) {
     before = rest
-    rest = rest.replace(COMMENT, '').replace(EXPLAIN, '')
+    rest = withoutFirstComment(rest).replace(EXPLAIN, '')
     const prepared = PREPARE.exec(rest)
     if (prepared === null) continue
     name = (prepared[1] as string).replace(/^"(.*)"$/, '$1').replaceAll('""', '"')
     rest = rest.slice(prepared[0].length)
   }
-  const end = [...rest.matchAll(TOKENS)].find(([token]) => token === ';')?.index
+  const end = lex(rest, QUOTING).find(({ source }) => source === ';')?.start
   if (end !== undefined && /[^\s;]/.test(rest.slice(end))) return undefined
   return { name, text: rest.slice(0, end).trim() }
 }
@@ -74,7 +79,7 @@ const PARAMETERS = /\$(\d+) = ('(?:[^']|'')*'|NULL)(?:, |$)/g
 /** @param parameters as in `$1 = 'a', $2 = NULL` @returns the statement with these constants */
 export function withValues(text: string, parameters: string): string {
   const values = new Map([...parameters.matchAll(PARAMETERS)].map(([, number, value]) => [`$${number}`, value]))
-  return text.replaceAll(PARAMETER_OR_TOKEN, (token) => values.get(token) ?? token)
+  return Array.from(lex(text, QUOTING), ({ source }) => values.get(source) ?? source).join('')
 }
 
 /** The query with which `pg_hint_plan` reads hints. */

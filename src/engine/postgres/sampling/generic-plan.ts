@@ -9,6 +9,7 @@ import { messageOf } from '../../../system/user-error.ts'
 import type { PlanAnswer, PlanRequest, SamplingAddress } from '../../interface/session-sampling.ts'
 import { CUT } from '../../sampling/normalized-statement.ts'
 import { type Query, withSession } from '../sql/session.ts'
+import { lex } from '../wire/lexer.ts'
 
 const ANSWER_MS_MAX = 5000
 const LINES_MAX = 1000
@@ -49,7 +50,7 @@ export const withParameters = (text: string): string =>
 /** Parameters must be numbered without gaps. */
 function renumbered(text: string): string {
   let count = 0
-  return text.replaceAll(/"[^"]*"|(?<![\w$])\$\d+/g, (found) => (found.startsWith('"') ? found : `$${++count}`))
+  return Array.from(lex(text, 'standard'), ({ kind, source }) => (kind === 'parameter' ? `$${++count}` : source)).join('')
 }
 
 async function explainAsUser(query: Query, { text, user }: PlanRequest): Promise<PlanAnswer> {
