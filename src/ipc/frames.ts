@@ -1,5 +1,4 @@
 /** Reads messages of known length from a stream. */
-import { once } from 'node:events'
 import type { Duplex } from 'node:stream'
 
 /** Splits a stream into length-prefixed frames. A frame that arrives in many chunks is copied once, when it is complete. */
@@ -52,13 +51,20 @@ export class FrameReader {
  * Reads an exact number of bytes, and leaves what follows in the stream's buffer, where TLS finds it.
  * @throws Error when the connection ends before
  */
-export async function readBytes(stream: Duplex, length: number): Promise<Buffer> {
-  for (;;) {
+export function readBytes(stream: Duplex, length: number): Promise<Buffer> {
+  const { promise, resolve, reject } = Promise.withResolvers<Buffer>()
+  const events = ['readable', 'end', 'error', 'close']
+  const isDone = (): boolean => {
     const bytes: Buffer | null = length === 0 ? Buffer.alloc(0) : stream.read(length)
-    if (bytes?.length === length) return bytes
-    if (bytes !== null || stream.readableEnded || stream.destroyed) throw new Error('the connection was closed')
-    const waiting = new AbortController()
-    const events = ['readable', 'close'].map((event) => once(stream, event, { signal: waiting.signal }))
-    await Promise.race(events).finally(() => waiting.abort())
+    if (bytes?.length === length) resolve(bytes)
+    else if (bytes === null && !stream.readableEnded && !stream.destroyed) return false
+    else reject(stream.errored ?? new Error('the connection was closed'))
+    return true
   }
+  const onEvent = (): void => {
+    if (isDone()) for (const event of events) stream.off(event, onEvent)
+  }
+  // One listener for the whole wait: each new one gets `readable` at once while bytes are buffered, which starves the event loop.
+  if (!isDone()) for (const event of events) stream.on(event, onEvent)
+  return promise
 }
