@@ -59,7 +59,7 @@ const EXPECTED: Readonly<Record<string, string>> = {
   'psql: failed transaction': `${LOGIN} Q:CZ=T Q:TD!22012 Q:CZ=I`,
   'psql: COPY': `${LOGIN} Q:GCZ=I Q:HddcCZ=I Q:G!22P02`,
   'psql: notice and notification': `${LOGIN} Q:CZ=I Q:CZ=I`,
-  'psql: terminated': `${LOGIN} Q:T!57P01`,
+  'psql: terminated': `${LOGIN} Q:TD!57P01`,
   'pg: prepared statement': `${LOGIN} P:1 B:2 D:T E:DC S:Z=I B:!22012 D:!22012 E:!22012 S:!22012`,
   'pg: cursor': `${LOGIN} P:1 B:2 D:T E:DDs E:DC S:Z=I`,
   'pg: large messages': `${LOGIN} P:1 B:2 D:T E:DC S:Z=I`,
