@@ -175,7 +175,12 @@ describe('the front end of an instance', () => {
     const validity = { nowMs: Date.now(), days: 1 }
     using test = await startFrontEnd('postgres', { waitMsMax: 20 })
     test.set({ credentials: issueServer(createAuthority('test', validity), ['localhost'], validity) })
-    const client = new pg.Client({ ...test.at, user: 'app', ssl: { rejectUnauthorized: false }, sslnegotiation: 'direct' })
+    const client = new pg.Client({
+      ...test.at,
+      user: 'app',
+      ssl: { rejectUnauthorized: false },
+      sslnegotiation: 'direct',
+    })
     await assert.rejects(client.connect(), { code: '57P03' })
   })
 

@@ -29,8 +29,7 @@ export function bindNames(sql: string, given: ReadonlySet<string>, dialect: Dial
   let own: string | undefined
   for (const { kind, start, source: token } of dialect.lex(sql)) {
     if (kind === 'space' || kind === 'comment' || start < copied) continue
-    if (hasEnded && token !== ';')
-      throw new SessionError('SeveralStatements', "Multistatements aren't supported.")
+    if (hasEnded && token !== ';') throw new SessionError('SeveralStatements', "Multistatements aren't supported.")
     if (token === '(' || token === ')') parentheses += token === '(' ? 1 : -1
     else if (token === '[' || token === ']') brackets += token === '[' ? 1 : -1
     else if (token === ';' && parentheses <= 0 && words.length > 0) {

@@ -3,7 +3,6 @@
  * the region. After an error it exits as well, and the region starts another one.
  */
 import { createServer, type Socket } from 'node:net'
-import { connectToParent } from '../../ipc/child.ts'
 import type { Duplex } from 'node:stream'
 import { createSecureContext } from 'node:tls'
 import { connectToBase } from '../../dsql/adjudicator-connections.ts'
@@ -13,6 +12,7 @@ import { CopyServer, PURPOSES, type Purpose } from '../../dsql/regions/copy-serv
 import { CopyStore } from '../../dsql/regions/copy-store.ts'
 import { homeAt } from '../../host/home/home.ts'
 import { readFirstLine } from '../../host/peers/peer-protocol.ts'
+import { connectToParent } from '../../ipc/child.ts'
 import { isOurs, listenLocally } from '../../ipc/local-stream.ts'
 import { connectThroughLink } from '../../link/connection/link-socket.ts'
 import { tunnelSocket } from '../../link/connection/tunnels.ts'

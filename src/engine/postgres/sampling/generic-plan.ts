@@ -50,7 +50,9 @@ export const withParameters = (text: string): string =>
 /** Parameters must be numbered without gaps. */
 function renumbered(text: string): string {
   let count = 0
-  return Array.from(lex(text, 'standard'), ({ kind, source }) => (kind === 'parameter' ? `$${++count}` : source)).join('')
+  return Array.from(lex(text, 'standard'), ({ kind, source }) => (kind === 'parameter' ? `$${++count}` : source)).join(
+    '',
+  )
 }
 
 async function explainAsUser(query: Query, { text, user }: PlanRequest): Promise<PlanAnswer> {

@@ -132,7 +132,10 @@ describe('an exchange', () => {
     for (const type of 'PQ') transcript.send(type)
     transcript.exchange.fromServer(ERROR)
     assert.equal(transcript.exchange.isIdle, false)
-    assert.deepEqual([...'BQSP'].map((type) => transcript.send(type)), [false, false, true, true])
+    assert.deepEqual(
+      [...'BQSP'].map((type) => transcript.send(type)),
+      [false, false, true, true],
+    )
     transcript.exchange.fromServer(Buffer.concat([readyForQuery('E'), PARSE_COMPLETE]))
     assert.equal(`${transcript}`, 'P:!42601 Q:!42601 B:!42601 Q:!42601 S:!42601 P:1')
     assert.equal(transcript.exchange.status, 'E')

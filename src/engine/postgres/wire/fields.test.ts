@@ -36,7 +36,10 @@ describe('messages', () => {
     const [, ...chunks] = loadRecordings()['pg: large messages']!
     const sent = chunks.filter(({ from }) => from === 'client').map(({ bytes }) => bytes)
     const [, , parse, bind, , execute] = split(sent, 2 ** 22)
-    assert.deepEqual(new MessageWriter().parse('', 'SELECT $1::text').execute().finish(), Buffer.concat([parse!, execute!]))
+    assert.deepEqual(
+      new MessageWriter().parse('', 'SELECT $1::text').execute().finish(),
+      Buffer.concat([parse!, execute!]),
+    )
     // pg names the format of each parameter.
     const value = new FieldReader(bind!).skip(8).value()
     assert.equal(value?.length, 3 * 2 ** 20)

@@ -1,8 +1,8 @@
 /** The first messages of a connection, which have no type: the negotiation of TLS, and a StartupMessage or a CancelRequest. */
 import type { Socket } from 'node:net'
 import type { SecureContext, TLSSocket } from 'node:tls'
-import { acceptTls } from '../../../ipc/tls.ts'
 import { readBytes } from '../../../ipc/frames.ts'
+import { acceptTls } from '../../../ipc/tls.ts'
 import { protocolViolation } from './errors.ts'
 import { FieldReader } from './fields.ts'
 import { int32, message } from './messages.ts'

@@ -11,7 +11,29 @@ const described = (sql: string, quoting: Quoting = 'standard'): string[] =>
     .map(({ kind, source, isUnterminated }) => `${isUnterminated ? 'open ' : ''}${kind} ${source}`)
 
 const PARTS = [
-  ...["'", "'", "''", '"', '\\', "\\'", '$', '$$', '$a$', '$é$', '$1', '--', '/*', '*/', '/', '*', '-', '+', ';', ':', '.'],
+  ...[
+    "'",
+    "'",
+    "''",
+    '"',
+    '\\',
+    "\\'",
+    '$',
+    '$$',
+    '$a$',
+    '$é$',
+    '$1',
+    '--',
+    '/*',
+    '*/',
+    '/',
+    '*',
+    '-',
+    '+',
+    ';',
+    ':',
+    '.',
+  ],
   ...[' ', ' ', '\n', '\r', '\t', 'a', 'é', 'e', "E'", "b'", "X'", "n'", 'u&', '1', '1.5e-3', '0x1F', '1_0', '_'],
   ...["'a'", '"a"', "'\n'", '/* a */'],
 ]
@@ -53,7 +75,14 @@ describe("PostgreSQL's lexer", () => {
   })
 
   it('reads tokens of a megabyte', () => {
-    for (const [first, part] of [["E'", "\\'"], ["'", "''"], ["''", "\n''"], ['', '/*'], ['$a$', '$b$'], ['1', '_1']] as const)
+    for (const [first, part] of [
+      ["E'", "\\'"],
+      ["'", "''"],
+      ["''", "\n''"],
+      ['', '/*'],
+      ['$a$', '$b$'],
+      ['1', '_1'],
+    ] as const)
       assert.equal([...lex(first + part.repeat(500_000), 'standard')].length, 1)
   })
 
@@ -70,14 +99,19 @@ describe("PostgreSQL's lexer", () => {
       fc.property(texts, (sql) => {
         let expected: string[]
         try {
-          expected = scanSync(`x ${sql}`).tokens.flatMap((token) => (kindOf(token) ? `${kindOf(token)} ${token.text}` : []))
+          expected = scanSync(`x ${sql}`).tokens.flatMap((token) =>
+            kindOf(token) ? `${kindOf(token)} ${token.text}` : [],
+          )
         } catch {
           return
         }
         compared++
         // PostgreSQL makes a keyword of the prefix `N`.
         const found = described(sql).map((each) => each.replace(/^text n/, 'text '))
-        assert.deepEqual(found.filter((each) => !/^(?:word|symbol) /.test(each)), expected)
+        assert.deepEqual(
+          found.filter((each) => !/^(?:word|symbol) /.test(each)),
+          expected,
+        )
       }),
       { numRuns: 10_000 },
     )
