@@ -10,7 +10,8 @@ import {
 import { isLaterMajor } from '../../records/resources/parameter-family.ts'
 import { handoverOf, isPromotionPending } from './changes.ts'
 
-export type GlobalStatus = 'available' | 'switching-over' | 'failing-over' | 'upgrading' | 'no-writer'
+/** Only statuses that Aurora has: Terraform's waiters fail on any other. So a primary without instances is `available`. */
+export type GlobalStatus = 'available' | 'switching-over' | 'failing-over' | 'upgrading'
 
 export interface RoleChange {
   readonly status: 'pending' | 'switching-over' | 'failing-over'
@@ -74,10 +75,8 @@ export function roleChangeOf(record: GlobalRecord, isReachable: IsReachable): Ro
 export function globalStatus(record: GlobalRecord, isReachable: IsReachable): GlobalStatus {
   const change = roleChangeOf(record, isReachable)
   if (change !== undefined) return change.status === 'pending' ? 'switching-over' : change.status
-  const secondaries = secondariesOf(record)
-  if (primaryOf(record)?.facts.isUpgrading || secondaries.some((each) => lacksUpgrade(record, each))) return 'upgrading'
-  // Terraform creates the first instance after the global cluster, for which it accepts no other status than `available`.
-  return hasNoWriter(record) && secondaries.length > 0 ? 'no-writer' : 'available'
+  const isBehind = secondariesOf(record).some((each) => lacksUpgrade(record, each))
+  return primaryOf(record)?.facts.isUpgrading || isBehind ? 'upgrading' : 'available'
 }
 
 export const engineVersionOf = (record: GlobalRecord): string =>

@@ -8,7 +8,7 @@ import type { Signing } from '../../../../test/support/api/signed-request.ts'
 import { NAMES } from '../../../../test/support/fakes/cluster-records.ts'
 import { MemoryLinks } from '../../../../test/support/fakes/memory-links.ts'
 import { until } from '../../../../test/support/harness/waiting.ts'
-import { failoverLoss, globalStatus } from '../../../cluster/global-clusters/global-status.ts'
+import { failoverLoss, globalStatus, hasNoWriter } from '../../../cluster/global-clusters/global-status.ts'
 import type { ClusterRecord } from '../../../records/clusters/cluster-records.ts'
 import { primaryOf, secondariesOf } from '../../../records/global/global-records.ts'
 
@@ -171,10 +171,9 @@ describe('global clusters', () => {
     )
   })
 
-  it('show that a primary without instances has no writer', async () => {
+  it('stay available while the primary has no writer, as Terraform accepts no other status', async () => {
     await createPair('headless')
-    const untilStatus = (status: string) =>
-      until(status, async () => (await describeIn(west, 'headless')).Status === status)
+    const lacksWriter = (): boolean => hasNoWriter(westApi.plane.accounts.of(undefined).plane.globals.named('headless'))
     const instance = { DBInstanceIdentifier: 'headless-1' }
     await east.createDBInstance({
       ...instance,
@@ -182,9 +181,10 @@ describe('global clusters', () => {
       Engine,
       DBInstanceClass: 'db.t4g.small',
     })
-    await untilStatus('available')
+    await until('it has a writer', () => !lacksWriter())
     await east.deleteDBInstance(instance)
-    await untilStatus('no-writer')
+    await until('it has no writer', lacksWriter)
+    assert.equal((await describeIn(west, 'headless')).Status, 'available')
   })
 
   it('show secondaries as upgrading until they have the major version of the primary, and say what a failover loses', async () => {
@@ -207,7 +207,7 @@ describe('global clusters', () => {
       const { Status, GlobalClusterMembers = [] } = await describeIn(west, 'major')
       return `${Status} ${GlobalClusterMembers[1]?.SynchronizationStatus} ${(await clusterIn(west, 'major-west')).Status}`
     }
-    await until('it is connected', async () => (await shown()) === 'no-writer connected available')
+    await until('it is connected', async () => (await shown()) === 'available connected available')
     change(eastApi, 'major-east', () => ({ engineVersion: '17.10' }))
     await until('it is upgrading', async () => (await shown()) === 'upgrading pending-resync upgrading')
     const record =
