@@ -155,7 +155,6 @@ export function describeCluster(
     storageKey: cluster.storageKey ?? null,
     keyProblem: cluster.keyProblem ?? null,
     restartsMs: stoppedMs === null ? null : stoppedMs + STOPPED_MS_MAX,
-    ...(cluster.secondary && { isSecondary: true }),
   }
 }
 

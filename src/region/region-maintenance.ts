@@ -1,7 +1,7 @@
 /** The periodic work of a running region: repairs storage, follows the instances, and applies what is due. */
 
 import { setTimeout as pause } from 'node:timers/promises'
-import { volumesOf } from '../cluster/decisions/backtrack.ts'
+import { volumesOf } from '../cluster/cluster-kinds.ts'
 import { FaultRequests } from '../cluster/fault-requests.ts'
 import { UnconfirmedPasswords } from '../cluster/reconcile/cluster-passwords.ts'
 import type { InstanceObserver } from '../cluster/reconcile/instance-observer.ts'

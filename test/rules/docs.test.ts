@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { dirname, join, normalize } from 'node:path'
 import { describe, it } from 'node:test'
+import { clusterKindsPage } from '../../scripts/cluster-kinds-page.ts'
 import { loadSections } from '../../src/cli/commands.ts'
 import { manualPage } from '../../src/cli/usage/manual-page.ts'
 import { engineSettings } from '../../src/engine/postgres/defaults/settings.ts'
@@ -63,6 +64,10 @@ describe('links resolve', () => {
       [],
     )
   })
+})
+
+it('docs/reference/cluster-kinds.md is what the table of kinds and features produces', () => {
+  assert.equal(read('docs/reference/cluster-kinds.md'), clusterKindsPage(), 'run npm run docs')
 })
 
 describe('README.md', () => {

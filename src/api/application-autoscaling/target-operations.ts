@@ -2,7 +2,6 @@
 
 import { randomBytes } from 'node:crypto'
 import type * as aws from '@aws-sdk/client-application-auto-scaling'
-import { multiMasterProblem } from '../../records/clusters/multi-master-refusals.ts'
 import { arnOf } from '../../records/names/arn.ts'
 import { removeTags, replaceTags, type Tag, tagsOf } from '../../records/resources/tags.ts'
 import { deregisterTarget } from '../../services/auto-scaling/policy-alarms.ts'
@@ -69,7 +68,8 @@ export const registerScalableTarget: Operation<
   checkInstanceRights(call)
   const cluster = call.plane.cluster(name)
   if (cluster === undefined || cluster.status === 'deleting') invalid(`DB cluster ${name} does not exist.`)
-  const problem = multiMasterProblem(cluster, 'readers')
+  // A former primary keeps its target for the time after the next switchover.
+  const problem = before === undefined ? call.plane.refusalOf(name, 'autoScaling') : undefined
   if (problem !== undefined) invalid(problem)
   if (before !== undefined && tags.length > 0)
     invalid('The scalable target already exists. To change its tags, use TagResource.')

@@ -13,8 +13,9 @@ import {
 import { ClusterModel, SETTLED_MS_MAX } from '../../../test/support/models/cluster-model.ts'
 import type { VolumeId } from '../../protocol/lsn.ts'
 import type { BacktrackState, ClusterRecord } from '../../records/clusters/cluster-records.ts'
+import { volumesOf } from '../cluster-kinds.ts'
 import { clusterStatus, instanceStatus } from '../resource-descriptions.ts'
-import { addBacktrack, currentBacktrack, volumesOf } from './backtrack.ts'
+import { addBacktrack, currentBacktrack } from './backtrack.ts'
 import type { DesiredState } from './cluster-state.ts'
 import { stateAfter } from './decision.ts'
 

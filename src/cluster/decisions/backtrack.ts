@@ -20,7 +20,6 @@ import type {
   InstanceRecord,
 } from '../../records/clusters/cluster-records.ts'
 import { pendingDetachment } from '../../records/clusters/detachment.ts'
-import { groupVolumes } from '../../records/clusters/writer-group.ts'
 import { isAvailable } from './availability.ts'
 import type { ClusterState, DesiredState } from './cluster-state.ts'
 import { decide, type Plan, waitFor } from './plan-steps.ts'
@@ -128,22 +127,4 @@ export function isBranchingFrom(cluster: ClusterRecord, { volume, lsn }: BranchP
   const { stage, branchOf } = cluster
   const from = backtrack?.is === 'branching' ? backtrack.from : stage === 'creating' ? branchOf : null
   return from?.volume === volume && from.lsn === lsn
-}
-
-/** All volumes with data of a cluster, in the order in which they were created: each may be a branch of earlier ones. */
-export function volumesOf(cluster: ClusterRecord): ClusterRecord['volume'][] {
-  const current = currentBacktrack(cluster)?.state
-  const { upgrade, secondary } = cluster
-  const next = secondary !== undefined && 'volume' in secondary.state ? secondary.state.volume : cluster.volume
-  return [
-    ...(cluster.dsql === undefined ? [] : [cluster.dsql.journal]),
-    ...(cluster.formerVolumes ?? []).map(({ volume }) => volume),
-    cluster.volume,
-    ...groupVolumes(cluster),
-    ...(current?.is === 'branching' ? [current.volume] : []),
-    ...(next === cluster.volume ? [] : [next]),
-    ...(upgrade?.is === 'stopping' || upgrade?.is === 'converting' || upgrade?.is === 'returning'
-      ? [upgrade.volume]
-      : []),
-  ]
 }

@@ -20,13 +20,13 @@ import { engineNamed } from '../../engine/engines.ts'
 import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import type { Address } from '../../instance/messages/settings-file.ts'
 import type { InstanceRecord } from '../../records/clusters/cluster-records.ts'
+import { kindOf, supports } from '../../records/clusters/kind-features.ts'
 import { sameRefusals } from '../parameters/parameter-refusals.ts'
 import { isAvailable, isSilent, type Observation } from './availability.ts'
 import { currentBacktrack, isRetiring, planBacktrack } from './backtrack.ts'
 import { memoryBytesOf } from './capacity-target.ts'
 import type { ClusterState, DesiredState } from './cluster-state.ts'
 import type { Decision } from './decision.ts'
-import { dsqlDecision } from './dsql-health.ts'
 import { isTurnToFollow, shouldReconnect } from './follow-order.ts'
 import { hostOf, lossReason } from './host-loss.ts'
 import { failureOf } from './instance-health.ts'
@@ -80,8 +80,7 @@ const isSameAddress = (a: Address | null, b: Address | null): boolean => a?.host
 /** @returns undefined when no reader is available */
 export function readerToPromote(state: DesiredState & Observation): Candidate | undefined {
   const { cluster, instances, seen } = state
-  // The processors of a DSQL cluster keep their sessions while its base is restarted.
-  if (cluster.dsql !== undefined) return undefined
+  if (!supports(kindOf(cluster), 'failover')) return undefined
   const available = instances.filter((each) => each.name !== cluster.writer && isAvailable(each, state))
   const withStorage = available.filter(({ name }) => seen.get(name)?.report?.storage !== 'waiting')
   // A reader that cannot reach the storage could not open the volume.
@@ -114,10 +113,9 @@ const waitForRestart = (name: string): ClusterPlan => waitFor(`the next attempt 
 
 /** Plans the next run of an instance whose desired run has ended. */
 export function planRestart(instance: InstanceRecord, seen: ObservedInstance, state: ClusterState): ClusterPlan {
-  const { name, run, availableRun } = instance
-  const { cluster, nowMs } = state
-  // The instances of a DSQL cluster end for reasons that a new start removes, so only failed starts count.
-  const failures = cluster.dsql === undefined ? (state.failures.get(name) ?? 1) : run - availableRun
+  const { name } = instance
+  const { nowMs } = state
+  const failures = state.failures.get(name) ?? 1
   const pauseMs = seen.report?.state === 'fenced' ? FENCED_PAUSE_MS : restartPauseMs(failures, countedStarts(instance))
   if (nowMs - seen.reportedAtMs < pauseMs) return waitForRestart(name)
   const why = seen.reason ?? 'it ended'
@@ -321,8 +319,6 @@ export function planCluster(state: ClusterState): ClusterPlan {
   // Any step could conflict with a process that this control plane does not know of yet.
   const unknown = instances.find((each) => hostOf(each, state).is === 'unknown')
   if (unknown !== undefined) return waitForHost(unknown)
-  const forDsql = dsqlDecision(state)
-  if (forDsql !== undefined) return decide(forDsql)
   const forPause = planPause(state)
   if (forPause !== undefined) return forPause
   const forWriter = shouldRun(cluster) && !isConverting(cluster) ? (planWriter(state) ?? planMove(state)) : undefined

@@ -9,6 +9,7 @@
  */
 import { SERVERLESS_CLASS } from '../../instance/resources/capacity-units.ts'
 import type { ClusterRecord, InstanceRecord, Pause } from '../../records/clusters/cluster-records.ts'
+import { KINDS, kindOf } from '../../records/clusters/kind-features.ts'
 import { currentBacktrack } from './backtrack.ts'
 import type { ClusterState, DesiredState } from './cluster-state.ts'
 import { hostOf } from './host-loss.ts'
@@ -56,8 +57,9 @@ export function withUnsentPassword(cluster: ClusterRecord, writer: InstanceRecor
 
 /** Returns why the records of a cluster do not allow it to pause, or to stay paused; undefined: they do. */
 export function recordedObstacle({ cluster, instances }: DesiredState): string | undefined {
+  const { is, features } = KINDS[kindOf(cluster)]
+  if (features.pausing !== true) return `it is ${is}`
   if (!mayPause(cluster)) return 'its minimum capacity is not 0'
-  if (cluster.secondary !== undefined) return 'it is a secondary'
   if (cluster.upgrade !== undefined) return 'it is being upgraded'
   if (currentBacktrack(cluster) !== undefined) return 'it is being backtracked'
   if (cluster.failover !== null) return 'it is failing over'

@@ -1,5 +1,4 @@
 /** The decision for a failover that a user has requested. Pure. */
-import { refuseForMultiMaster } from '../../records/clusters/multi-master-refusals.ts'
 import { refuse } from '../../records/control-plane-error.ts'
 import { isAvailable, type Observation } from './availability.ts'
 import { canHandOver, readerToPromote } from './cluster-plan.ts'
@@ -20,8 +19,6 @@ const pausedReaderToPromote = ({ cluster, instances }: DesiredState): string | u
  */
 export function requestedFailover(state: DesiredState & Observation, target: string | null): Decision {
   const { cluster, instances, seen } = state
-  refuseForMultiMaster(cluster, 'failover')
-  if (cluster.dsql !== undefined) refuse('ClusterState', `${cluster.name} is a DSQL cluster, which has no writer.`)
   const chosen = target ?? (isPaused(cluster) ? pausedReaderToPromote(state) : readerToPromote(state)?.name)
   const to = instances.find(({ name }) => name === chosen)
   if (to === undefined && target !== null) refuse('InstanceNotFound', `DBInstance ${target} not found.`)

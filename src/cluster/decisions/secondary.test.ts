@@ -12,9 +12,8 @@ import { lsn, volumeId } from '../../protocol/lsn.ts'
 import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
 import { dataOrigin } from '../../records/clusters/detachment.ts'
 import type { SecondaryState } from '../../records/clusters/secondary.ts'
+import { volumesOf } from '../cluster-kinds.ts'
 import { clusterStatus } from '../resource-descriptions.ts'
-import { checkSecondaryChange } from '../volumes/secondary-refusals.ts'
-import { volumesOf } from './backtrack.ts'
 import type { DesiredState } from './cluster-state.ts'
 import { type Decision, stateAfter } from './decision.ts'
 
@@ -96,15 +95,6 @@ describe('a secondary', () => {
       )?.is
     }
     assert.deepEqual([originAfter(true), originAfter(false)], ['switchover', 'copy'])
-  })
-
-  it('refuses changes of its data, with the reason', () => {
-    const { cluster } = secondary({ is: 'following' })
-    assert.throws(
-      () => checkSecondaryChange(cluster, { masterPassword: 'x' }),
-      /secondary of the cluster in local-2, so its master/,
-    )
-    checkSecondaryChange(cluster, { deletionProtection: true })
   })
 })
 

@@ -6,8 +6,8 @@ import { admits, NO_CLIENTS } from '../../gateway/admission.ts'
 import { ownerOf } from '../../records/accounts/owner.ts'
 import { Network } from '../../records/network/network.ts'
 import { DEFAULT_VPC, everythingOut } from '../../records/network/vpc-defaults.ts'
+import { EndpointPublisher } from '../reconcile/endpoint-publisher.ts'
 import type { PublishedEndpoint } from './endpoint-admission.ts'
-import { EndpointPublisher } from './endpoint-publisher.ts'
 
 it('published endpoints follow security groups, their rules, and PubliclyAccessible', async (context) => {
   await using region = await FakeRegion.start({ writesData: false })

@@ -5,11 +5,10 @@ import { customMembers, readerMembers } from '../../gateway/endpoint-members.ts'
 import { type EndpointNamespace, type EndpointType, endpointName } from '../../gateway/endpoint-name.ts'
 import type { ClusterRecord, InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
-import { isMultiMaster, roleOf } from '../../records/clusters/writer-group.ts'
+import { roleOf } from '../../records/clusters/writer-group.ts'
 import { isAvailable, type Observation } from '../decisions/availability.ts'
 import { resumesOnDemand } from '../decisions/pause.ts'
 import { drainingReader } from '../decisions/reader-renewal.ts'
-import { dsqlEndpoints } from './dsql-endpoints.ts'
 import { engineProxy } from './engine-proxy.ts'
 import { publishedAddress } from './instance-address.ts'
 import { heldAddress } from './writer-addresses.ts'
@@ -28,14 +27,14 @@ const isStillReader = (
   { seen }: Observation,
 ): boolean => takeover !== undefined && failover?.from === null && (seen.get(name)?.run ?? run) !== run
 
+/** Returns the endpoints of an RDS cluster. @param balance chooses the members of the reader endpoint */
 export function clusterEndpoints(
   store: ControlStore,
   cluster: ClusterRecord,
   observation: Observation,
   space: EndpointNamespace,
+  balance: typeof readerMembers = readerMembers,
 ): RegionEndpoint[] {
-  if (cluster.isTemporary === true) return []
-  if (cluster.dsql !== undefined) return dsqlEndpoints(cluster, store.instancesOf(cluster.name), observation, space)
   const instances = store.instancesOf(cluster.name).filter(({ stage }) => stage === 'live')
   const proxy = engineProxy(store, cluster)
   const draining = drainingReader({ ...observation, cluster, instances })
@@ -66,12 +65,10 @@ export function clusterEndpoints(
     writer === undefined || held === undefined
       ? placesOf(members.filter(({ name }) => name === cluster.writer))
       : [publishedAddress(cluster, { ...writer, address: held }, proxy, undefined)]
-  const working = isMultiMaster(cluster) ? members.filter(({ available }) => available) : []
-  const balanced = working.length > 0 ? working : readerMembers(members)
   return [
     // Even when the writer is not available: clients that retry reach it as soon as possible.
     endpoint('writer', cluster.name, writer && isStillReader(cluster, writer, observation) ? [] : writers, null),
-    endpoint('reader', cluster.name, placesOf(balanced), cluster.readerAddress),
+    endpoint('reader', cluster.name, placesOf(balance(members)), cluster.readerAddress),
     ...store
       .endpointsOf(cluster.name)
       .map((custom) => endpoint('custom', custom.name, placesOf(customMembers(custom, members)), custom.address)),

@@ -1,4 +1,4 @@
-/** Adapts the settings with which an instance starts to a member of a multi-master cluster. */
+/** The start settings of a member of a multi-master cluster. */
 import { createHash } from 'node:crypto'
 import { engineNamed } from '../../engine/engines.ts'
 import type { StartRequest } from '../../host/interface/host-agent.ts'
@@ -14,24 +14,23 @@ const groupName = ({ resourceId }: ClusterRecord): string =>
     .digest('hex')
     .replace(/^(.{8})(.{4})(.{4})(.{4})(.{12}).*/, '$1-$2-$3-$4-$5')
 
-/** @returns the same request for other instances, and for servers of earlier states */
-export function withMemberSettings(
-  request: StartRequest,
+/** @returns only the parameters for servers of earlier states, which are not members */
+export function memberSettings(
+  parameters: StartRequest['parameters'],
   cluster: ClusterRecord,
   instance: InstanceRecord,
   authority: Authority,
-): StartRequest {
+): Partial<StartRequest> & Pick<StartRequest, 'parameters'> {
   const member = memberOf(cluster, instance)
   const volume = member && volumeOfMember(member)
   const { multiMaster } = engineNamed(cluster.engine)
-  if (member === undefined || volume === undefined || multiMaster === undefined) return request
+  if (member === undefined || volume === undefined || multiMaster === undefined) return { parameters }
   const group = groupName(cluster)
   return {
-    ...request,
     role: 'writer',
     volume: volumeName(volume),
     primary: null,
     readerCredentials: authority.issueReader(group, instance.settings.caIdentifier),
-    parameters: multiMaster.parameters(request.parameters, group, member.slot),
+    parameters: multiMaster.parameters(parameters, group, member.slot),
   }
 }

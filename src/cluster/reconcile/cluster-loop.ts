@@ -12,26 +12,25 @@ import { VolumeError } from '../../protocol/errors.ts'
 import { lsn, type VolumeId, volumeName } from '../../protocol/lsn.ts'
 import { type ClusterRecord, type InstanceRecord, machineOf } from '../../records/clusters/cluster-records.ts'
 import { needsConversion } from '../../records/clusters/inherited.ts'
-import { isMultiMaster } from '../../records/clusters/writer-group.ts'
 import { recordResourceEvent } from '../../records/events/resource-events.ts'
 import { nextSlice } from '../../system/time/time-slices.ts'
 import { messageOf } from '../../system/user-error.ts'
 import type { Volumes } from '../../volume/volumes.ts'
+import { clusterKind, volumesOf } from '../cluster-kinds.ts'
 import { isAvailable } from '../decisions/availability.ts'
-import { currentBacktrack, volumesOf } from '../decisions/backtrack.ts'
-import { type ClusterPlan, planCluster, stalledReaders } from '../decisions/cluster-plan.ts'
+import { currentBacktrack } from '../decisions/backtrack.ts'
+import { type ClusterPlan, stalledReaders } from '../decisions/cluster-plan.ts'
 import type { ClusterState, DesiredState } from '../decisions/cluster-state.ts'
 import { type Decision, decisionAfterRemoval } from '../decisions/decision.ts'
 import { type Action, isAction, resultOf } from '../decisions/plan-steps.ts'
 import { needsNewAddress } from '../endpoints/writer-addresses.ts'
-import { carryOutGroupStep } from '../multi-master/group-steps.ts'
-import { planMultiMaster } from '../multi-master/multi-master-plan.ts'
 import type { ReleasedVolumes } from '../volumes/released-volumes.ts'
 import { originOf, type RestoredVolume } from '../volumes/restored-volume.ts'
 import { createUpgradeBranch, discardUpgradeBranch, retireUpgradedVolume } from '../volumes/upgrade-branch.ts'
 import { removeVolume } from '../volumes/volume-removal.ts'
 import { sendMasterPassword } from './cluster-passwords.ts'
 import { type ClusterWait, ClusterWaits, type PlannedWait, waitText } from './cluster-waits.ts'
+import { carryOutGroupStep } from './group-steps.ts'
 import { decisionToMove } from './instance-move.ts'
 import type { InstanceObserver } from './instance-observer.ts'
 import type { KeySupply } from './key-supply.ts'
@@ -231,7 +230,7 @@ export class ClusterLoop {
       if (state === undefined) return
       if (state.machines.length > 1 && state.hasLocalData !== true)
         this.#dependencies.hosts.provide(state.cluster.engine, state.cluster.engineVersion)
-      const steps = isMultiMaster(state.cluster) ? planMultiMaster(state) : planCluster(state)
+      const steps = clusterKind(state.cluster).plan(state)
       const decision = steps.find((step) => step.do === 'decide')
       if (decision === undefined) {
         const actions = steps.filter(isAction)
@@ -465,7 +464,8 @@ export class ClusterLoop {
     const isWanted = (): boolean => !this.#isStopped && current()?.stage === 'creating'
     let restored: RestoredVolume | undefined
     try {
-      if (cluster.dsql !== undefined) await volumes.create(undefined, cluster.dsql.journal, storageKey?.id)
+      for (const empty of clusterKind(cluster).emptyVolumes?.(cluster) ?? [])
+        await volumes.create(undefined, empty, storageKey?.id)
       if (restoredFrom !== undefined) {
         restored = await snapshots.restoreVolume(cluster, isWanted)
         if (restored === undefined) return

@@ -12,12 +12,7 @@ import { ACU_STEP, SERVERLESS_CLASS } from '../../instance/resources/capacity-un
 import { largestSize } from '../../instance/resources/instance-classes.ts'
 import { volumeName } from '../../protocol/lsn.ts'
 import { accountDatabase } from '../../records/accounts/account.ts'
-import {
-  type ClusterRecord,
-  type DsqlCluster,
-  type InstanceRecord,
-  isDsql,
-} from '../../records/clusters/cluster-records.ts'
+import type { ClusterRecord, InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
 import { dataOrigin } from '../../records/clusters/detachment.ts'
 import { roleOf } from '../../records/clusters/writer-group.ts'
@@ -26,13 +21,12 @@ import { requireSecret } from '../../records/sealing/secret-texts.ts'
 import type { Authority } from '../../services/certificates/authority.ts'
 import { replicationName } from '../../system/crypto/certificates.ts'
 import { nextSlice } from '../../system/time/time-slices.ts'
+import { clusterKind } from '../cluster-kinds.ts'
 import { capacityTarget } from '../decisions/capacity-target.ts'
 import { primaryAddress } from '../decisions/cluster-plan.ts'
 import { isServerless } from '../decisions/pause.ts'
-import { dsqlHosts } from '../endpoints/dsql-endpoints.ts'
 import { engineProxy } from '../endpoints/engine-proxy.ts'
 import { globalNamesOf } from '../global-clusters/global-endpoint.ts'
-import { withMemberSettings } from '../multi-master/member-settings.ts'
 import type { EngineParameters, InstanceCapacity } from '../parameters/engine-parameters.ts'
 import { ServerKeys } from './server-keys.ts'
 import type { StorageLeases } from './storage-leases.ts'
@@ -68,11 +62,6 @@ function certificateNames(
   hostAddresses: readonly string[] = [],
 ): [string, ...string[]] {
   const { name, resourceId, volume, readerAddress, engine } = cluster
-  // Only the base may answer as the adjudicator.
-  if (cluster.dsql !== undefined)
-    return instance.name === cluster.writer
-      ? [replicationName(volumeName(volume))]
-      : dsqlHosts(cluster, [instance], space)
   const custom = store.endpointsOf(name)
   const { proxy } = engineNamed(engine)
   return [
@@ -152,27 +141,28 @@ export class StartRequests {
 
   /** @throws KeyError `KeyUnavailableException` while secrets are locked */
   async make(...records: readonly [ClusterRecord, InstanceRecord]): Promise<StartRequest> {
-    const { store, authority, leases, names } = this.#options
+    const { store, authority, leases, names, iamLoginPort } = this.#options
     const { cluster, instance, upgradesFrom } = forUpgrade(...records)
     const { name, run, address, settings } = instance
     const isWriter = name === cluster.writer
+    const kind = clusterKind(cluster)
     const serverKey = await this.#serverKeys.keyFor(instance, authority.resolve(settings.caIdentifier))
     // Signing takes a millisecond, and the keys of hundreds of instances may arrive together.
     await nextSlice()
     const { certificate, key, untilMs } = authority.issue(
-      certificateNames(store, cluster, instance, names, this.#options.hostAddresses?.()),
+      kind.certificateNames?.(cluster, instance, names) ??
+        certificateNames(store, cluster, instance, names, this.#options.hostAddresses?.()),
       settings.caIdentifier,
       serverKey,
     )
     this.#certificateUntilMs.set(name, untilMs)
     const capacity = this.#capacityOf(cluster, settings.instanceClass)
-    const own = isDsql(cluster)
-      ? await this.#dsqlSettings(cluster, isWriter)
-      : await this.#parameters(cluster, instance, capacity)
+    const parameters = (fixed = {}) => this.#parameters(cluster, instance, capacity, fixed)
+    const own = await kind.startSettings({ cluster, instance, authority, names, iamLoginPort, parameters })
     const target = capacityTarget(cluster, instance, store.instancesOf(cluster.name))
     // A server of a past state has no record, and its data cannot become outdated.
     const lease = store.instance(name) && leases?.settingsFor(cluster)
-    const request: StartRequest = {
+    return {
       name,
       cluster: cluster.name,
       run,
@@ -200,21 +190,14 @@ export class StartRequests {
       primary: isWriter ? null : primaryAddress({ cluster, instances: store.instancesOf(cluster.name) }),
       ...own,
     }
-    return withMemberSettings(request, cluster, instance, authority)
   }
 
-  /** The engine's settings are fixed: no parameter group applies. */
-  async #dsqlSettings(
-    { dsql, resourceId }: DsqlCluster,
-    isBase: boolean,
-  ): Promise<Pick<StartRequest, 'dsql' | 'parameters'>> {
-    const { instanceParameters } = await import('../../dsql/instance-parameters.ts')
-    const logins = { port: await this.#options.iamLoginPort(), cluster: resourceId }
-    const region = dsql.multiRegion && { region: this.#options.names.region }
-    return { dsql: { journal: volumeName(dsql.journal), logins, ...region }, parameters: instanceParameters(isBase) }
-  }
-
-  async #parameters(cluster: ClusterRecord, instance: InstanceRecord, capacity: InstanceCapacity) {
+  async #parameters(
+    cluster: ClusterRecord,
+    instance: InstanceRecord,
+    capacity: InstanceCapacity,
+    fixed: StartRequest['parameters'],
+  ) {
     const { store, parameters } = this.#options
     const values = await parameters.valuesFor(
       accountDatabase(store.database, cluster.account),
@@ -223,16 +206,14 @@ export class StartRequests {
       capacity,
     )
     return {
-      parameters: {
-        ...values,
-        ...(logsActivity(store.database, cluster.resourceId)
-          ? engineNamed(cluster.engine).logs.activity.parameters(values)
-          : {}),
-        ...engineProxy(store, cluster)?.settings,
-        ...(cluster.settings.iamAuthentication ? await this.#iamLogins(cluster) : {}),
-        ...(cluster.isTemporary === true ? engineNamed(cluster.engine).parameters.idle : {}),
-        ...originParameters(cluster, instance),
-      },
+      ...values,
+      ...(logsActivity(store.database, cluster.resourceId)
+        ? engineNamed(cluster.engine).logs.activity.parameters(values)
+        : {}),
+      ...engineProxy(store, cluster)?.settings,
+      ...(cluster.settings.iamAuthentication ? await this.#iamLogins(cluster) : {}),
+      ...fixed,
+      ...originParameters(cluster, instance),
     }
   }
 

@@ -5,7 +5,7 @@ import type { Truncation } from '../../protocol/truncation.ts'
 import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
 import type { EventKind } from '../../records/events/event-catalog.ts'
 import type { Volumes } from '../../volume/volumes.ts'
-import { volumesOf } from '../decisions/backtrack.ts'
+import { volumesOf } from '../cluster-kinds.ts'
 import type { ChangeRecords } from '../decisions/storage-space.ts'
 
 const windowStartMs = ({ settings }: ClusterRecord, nowMs: number): number =>

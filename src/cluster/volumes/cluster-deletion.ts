@@ -2,9 +2,9 @@
 
 import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
-import { refuseForMultiMaster } from '../../records/clusters/multi-master-refusals.ts'
+import { checkLastBackup } from '../../records/clusters/multi-master-refusals.ts'
 import { ControlPlaneError } from '../../records/control-plane-error.ts'
-import { volumesOf } from '../decisions/backtrack.ts'
+import { volumesOf } from '../cluster-kinds.ts'
 
 /** @param keepsData whether a snapshot or backup gets its last state @throws ControlPlaneError `DeletionProtected`, `ClusterState` */
 export function checkDeletable(store: ControlStore, cluster: ClusterRecord, keepsData = false): void {
@@ -20,7 +20,7 @@ export function checkDeletable(store: ControlStore, cluster: ClusterRecord, keep
       'ClusterState',
       'Cluster cannot be deleted, it still contains DB instances in non-deleting state.',
     )
-  if (keepsData && (cluster.group?.members.length ?? 0) > 1) refuseForMultiMaster(cluster, 'finalSnapshot')
+  if (keepsData) checkLastBackup(cluster)
   const volumes = volumesOf(cluster)
   const clones = store.clusters().filter(({ branchOf, restoredFrom }) => {
     const source = branchOf?.volume ?? restoredFrom?.parent

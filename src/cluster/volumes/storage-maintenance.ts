@@ -17,7 +17,7 @@ import { forEachInSlices } from '../../system/time/time-slices.ts'
 import { messageOf } from '../../system/user-error.ts'
 import { lagByNode, type NodeLag, type UnreadyCopy } from '../../volume/fleet/copy-survey.ts'
 import type { Volumes } from '../../volume/volumes.ts'
-import { volumesOf } from '../decisions/backtrack.ts'
+import { volumesOf } from '../cluster-kinds.ts'
 import {
   type ChangeRecords,
   INITIAL_REPORTED_SPACE,

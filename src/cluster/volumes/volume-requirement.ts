@@ -1,4 +1,4 @@
-/** Refuses what databases cannot do whose data is in ordinary folders (`host/data-place.ts`). */
+/** Refuses new clusters that need a volume in a region without volumes, and data that cannot get a cluster's version. */
 
 import type { BranchPoint, ClusterRecord } from '../../records/clusters/cluster-records.ts'
 import { ControlPlaneError } from '../../records/control-plane-error.ts'
@@ -6,7 +6,7 @@ import type { ClusterChange } from '../../records/settings/cluster-settings.ts'
 
 /**
  * @param databases the folder with the data of all databases; undefined: it is in volumes
- * @param what needs a volume, such as `readers`
+ * @param what needs a volume, such as `DSQL clusters`
  * @throws ControlPlaneError `ClusterState`
  */
 export function requireVolume(databases: string | undefined, what: string): void {
@@ -23,8 +23,7 @@ export function requirePresentVersion(cluster: string, { engineVersion }: Pick<B
 }
 
 /** @throws ControlPlaneError `ClusterState` if the data cannot get the version that a change asks for */
-export function requireUpgradable(databases: string | undefined, cluster: ClusterRecord, change: ClusterChange): void {
-  if (change.upgradeGroups !== undefined) requireVolume(databases, 'upgrades to another major version')
+export function requireUpgradable(cluster: ClusterRecord, change: ClusterChange): void {
   const { name, engineVersion, dataVersion } = cluster
   if (dataVersion === undefined || (change.engineVersion ?? engineVersion) === engineVersion) return
   const problem = `The restored data of ${name} is not upgraded from ${dataVersion} to ${engineVersion} yet`

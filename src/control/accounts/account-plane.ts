@@ -2,18 +2,12 @@
  * A region as one of its accounts sees it: everything that another account owns does not exist here. It has the region's commands,
  * which find their resources through `sees`, and adds the rules that only apply to accounts.
  */
-import { requireVolume } from '../../cluster/volumes/volume-requirement.ts'
 import type { Exports } from '../../jobs/exports/export-task.ts'
 import { accountDatabase } from '../../records/accounts/account.ts'
 import { type Owned, ownedBy } from '../../records/accounts/owner.ts'
-import {
-  type Backtrack,
-  type BranchPoint,
-  type ClusterRecord,
-  isRdsCluster,
-  type RestoredData,
-} from '../../records/clusters/cluster-records.ts'
+import type { Backtrack, BranchPoint, RestoredData } from '../../records/clusters/cluster-records.ts'
 import type { Cluster, ClusterSpec, RestoreSpec } from '../../records/clusters/descriptions.ts'
+import { type KindFields, kindOf, supports } from '../../records/clusters/kind-features.ts'
 import { refuse } from '../../records/control-plane-error.ts'
 import type { AccountDatabase } from '../../records/database/account-database.ts'
 import type { GroupKind } from '../../records/resources/parameter-groups.ts'
@@ -88,16 +82,14 @@ export class AccountPlane extends ResourceCommands implements ControlPlane {
     this.logGroups = options.logGroups
     this.globals = new GlobalCommands({
       ...{ globals: () => region.globals, store: this.store, database: this.database, member },
-      requireCluster: (name, allowed) => {
-        requireVolume(options.databases, 'global clusters and cross-region replicas')
-        return this.requireCluster(name, allowed)
-      },
+      requireCluster: (name, allowed) => this.requireCluster(name, allowed),
+      requireFeature: (name, feature) => this.requireFeature(name, feature),
       modifyCluster: (...change) => this.modifyCluster(...change),
     })
   }
 
-  protected sees(resource: Owned & Pick<ClusterRecord, 'isTemporary' | 'dsql'>): boolean {
-    return resource.account === this.#member && isRdsCluster(resource)
+  protected sees(resource: Owned & KindFields): boolean {
+    return resource.account === this.#member && supports(kindOf(resource), 'rdsApi')
   }
 
   async dsql(): Promise<DsqlCommands> {

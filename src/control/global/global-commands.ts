@@ -22,7 +22,7 @@ import type { RequestType } from '../../link/interface/region-links.ts'
 import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
 import { dsqlArnOf } from '../../records/clusters/dsql-records.ts'
-import { refuseForMultiMaster } from '../../records/clusters/multi-master-refusals.ts'
+import type { Feature } from '../../records/clusters/kind-features.ts'
 import { type ControlPlaneErrorCode, refuse } from '../../records/control-plane-error.ts'
 import type { AccountDatabase } from '../../records/database/account-database.ts'
 import {
@@ -62,8 +62,9 @@ export interface GlobalCommandsDependencies {
   readonly database: AccountDatabase
   /** undefined: the region's first account. */
   readonly member: string | undefined
-  /** Finds a cluster of the account that has one of the statuses, and whose data is in a volume. @throws ControlPlaneError */
+  /** Finds a cluster of the account that has one of the statuses. @throws ControlPlaneError */
   requireCluster(name: string, allowed: readonly string[]): ClusterRecord
+  requireFeature(name: string, feature: Feature): void
   modifyCluster(name: string, change: ClusterChange, applyImmediately: boolean): unknown
 }
 
@@ -171,9 +172,8 @@ export class GlobalCommands {
   }
 
   #requireSource(name: string): ClusterRecord {
+    this.#dependencies.requireFeature(name, 'globalPrimary')
     const cluster = this.#dependencies.requireCluster(name, ['available', 'creating'])
-    if (cluster.secondary !== undefined)
-      refuse('ClusterState', `DB cluster ${name} is a secondary cluster itself. Promote it first.`)
     if (cluster.expiresMs !== undefined)
       refuse('ClusterState', `DB cluster ${name} is a branch that expires, so it cannot be replicated.`)
     return cluster
@@ -191,7 +191,6 @@ export class GlobalCommands {
   }
 
   #add(record: GlobalRecord, cluster: ClusterRecord): GlobalRecord {
-    refuseForMultiMaster(cluster, 'global')
     const { region } = this.#globals
     const facts = this.#globals.factsOf(cluster)
     return this.#put(addMember(record, { id: cluster.resourceId, region, account: this.#account, facts }))
@@ -203,6 +202,7 @@ export class GlobalCommands {
    */
   addNewCluster(expected: GlobalRecord, name: string): GlobalRecord {
     const cluster = this.#dependencies.requireCluster(name, ['creating'])
+    if (cluster.secondary === undefined) this.#dependencies.requireFeature(name, 'globalPrimary')
     const record = this.#current(expected)
     if (record.term?.number !== expected.term?.number || primaryOf(record)?.id !== primaryOf(expected)?.id)
       refuse('GlobalState', `The primary cluster of ${record.definition.name} has just changed. Try again.`)

@@ -30,6 +30,7 @@ import type {
   LogFile,
   RestoreSpec,
 } from '../../records/clusters/descriptions.ts'
+import type { Feature } from '../../records/clusters/kind-features.ts'
 import type { AccountDatabase } from '../../records/database/account-database.ts'
 import type { ClusterChange } from '../../records/settings/cluster-settings.ts'
 import type { InstanceChange } from '../../records/settings/instance-settings.ts'
@@ -75,6 +76,11 @@ export interface ControlPlane extends Descriptions {
 
   /** Commits all changes of `body` or none. A nested call joins the outer transaction. */
   transaction<T>(body: () => T): T
+
+  /** Returns why the kind of a cluster lacks a feature; undefined if it has it. @throws ControlPlaneError `ClusterNotFound` */
+  refusalOf(cluster: string, feature: Feature): string | undefined
+  /** The commands check this themselves. Call it before checks whose errors would mislead. @throws ControlPlaneError */
+  requireFeature(cluster: string, feature: Feature): void
 
   customEndpoints(): readonly CustomEndpoint[]
   customEndpoint(name: string): CustomEndpoint | undefined

@@ -25,7 +25,6 @@ import { describeEndpoint } from '../../cluster/resource-descriptions.ts'
 import { checkDeletable } from '../../cluster/volumes/cluster-deletion.ts'
 import { withLongerHistory } from '../../cluster/volumes/history-retention.ts'
 import { withRestorePoint } from '../../cluster/volumes/restore-point.ts'
-import { checkSecondaryChange, requirePrimary } from '../../cluster/volumes/secondary-refusals.ts'
 import { requirePresentVersion, requireUpgradable, requireVolume } from '../../cluster/volumes/volume-requirement.ts'
 import type { RegionArchives } from '../../jobs/archives/region-archives.ts'
 import { retainedPartAt } from '../../jobs/archives/retained-part.ts'
@@ -49,7 +48,15 @@ import type {
   RestoreSpec,
 } from '../../records/clusters/descriptions.ts'
 import { inheritedFrom, refuseDsqlData, withVersion } from '../../records/clusters/inherited.ts'
-import * as multiMaster from '../../records/clusters/multi-master-refusals.ts'
+import {
+  type Feature,
+  featuresOf,
+  kindOf,
+  refusalOf,
+  requireFeature,
+  supports,
+} from '../../records/clusters/kind-features.ts'
+import { checkMemberDeletion, checkNewMember } from '../../records/clusters/multi-master-refusals.ts'
 import {
   leastUsedZone,
   newBacktrack,
@@ -135,6 +142,14 @@ export abstract class ResourceCommands extends VisibleResources {
 
   // -------------------------------------------------------------- clusters
 
+  refusalOf(cluster: string, feature: Feature): string | undefined {
+    return refusalOf(this.findCluster(cluster), feature, this.#options.databases)
+  }
+
+  requireFeature(cluster: string, feature: Feature): void {
+    requireFeature(this.findCluster(cluster), feature, this.#options.databases)
+  }
+
   #checkNewCluster(name: string): void {
     this.#checkNotForeign(name, name, 'ClusterExists')
     if (this.store.cluster(name) !== undefined) refuse('ClusterExists', `DB Cluster ${name} already exists.`)
@@ -157,7 +172,7 @@ export abstract class ResourceCommands extends VisibleResources {
   }
 
   get canEncrypt(): boolean {
-    return this.#options.databases === undefined
+    return supports(kindOf({}, this.#options.databases), 'encryption')
   }
 
   get hasBackupStore(): boolean {
@@ -180,7 +195,7 @@ export abstract class ResourceCommands extends VisibleResources {
 
   async atRestorePoint<T>(name: string, timeMs: number | null, body: (point: BranchPoint) => T): Promise<T> {
     const record = this.findCluster(name)
-    requireVolume(this.#options.databases, 'clones and earlier states')
+    this.requireFeature(name, 'clones')
     if (record.keyProblem !== undefined) refuse('KeyNotAccessible', record.keyProblem.reason)
     if (!record.hasData) refuse('NotRestorable', `DB cluster ${name} has no data yet.`)
     if (timeMs === null) await this.shared.catchUp(record.volume)
@@ -203,18 +218,19 @@ export abstract class ResourceCommands extends VisibleResources {
    */
   createClusterFrom(spec: ClusterSpec, branchOf: BranchPoint | null, restored?: RestoredData): Cluster {
     const { name } = spec
+    const { databases, hosts } = this.#options
     this.#checkNewCluster(name)
     refuseDsqlData(spec)
-    if (branchOf !== null || restored !== undefined)
-      requireVolume(this.#options.databases, 'clones and restored clusters')
-    if (spec.follows !== undefined) requireVolume(this.#options.databases, 'secondary clusters')
+    if (branchOf !== null || restored !== undefined) requireVolume(databases, 'clones and restored clusters')
     const others = this.store.clusters().filter(({ account, isTemporary }) => account === spec.account && !isTemporary)
     if (others.length >= CLUSTERS_MAX) refuse('ClusterQuota', `There are ${CLUSTERS_MAX} DB clusters.`)
     const record = newCluster(spec, branchOf, {
       volume: this.#options.volumes.newId(),
       readerAddress: this.#newAddress(),
     })
-    multiMaster.checkNewCluster(record, this.#options.hosts.machines().length, this.#options.databases)
+    if (kindOf(record) !== 'standard') requireVolume(databases, `${kindOf(record)} clusters`)
+    if (hosts.machines().length > 1) requireFeature(record, 'severalHosts', databases)
+    for (const feature of featuresOf(record.settings)) requireFeature(record, feature, databases)
     this.store.putCluster(restored === undefined ? record : withRestoredData(record, restored))
     this.#event('clusterCreated', 'cluster', name)
     this.shared.loops.wake(name)
@@ -223,9 +239,8 @@ export abstract class ResourceCommands extends VisibleResources {
 
   modifyCluster(name: string, change: ClusterChange, applyImmediately: boolean): Cluster {
     const { newName, masterPassword } = change
-    checkSecondaryChange(this.findCluster(name), change)
-    multiMaster.checkSettings(this.findCluster(name), change)
-    requireUpgradable(this.#options.databases, this.findCluster(name), change)
+    for (const feature of featuresOf(change, this.findCluster(name))) this.requireFeature(name, feature)
+    requireUpgradable(this.findCluster(name), change)
     const record = this.requireCluster(name, changeableStatuses(change))
     // Callers expect that the password is valid within moments, so the writer must be able to receive it.
     if (masterPassword !== undefined && record.writer !== null) this.requireInstance(record.writer)
@@ -281,6 +296,7 @@ export abstract class ResourceCommands extends VisibleResources {
 
   deleteCluster(name: string, finalSnapshot: string | null = null, keepsBackups = false): Cluster {
     const record = this.findCluster(name)
+    if (keepsBackups) this.requireFeature(name, 'backups')
     checkDeletable(this.store, record, finalSnapshot !== null || keepsBackups)
     return this.transaction(() => {
       if (finalSnapshot !== null) this.shared.snapshots.requestFinal(finalSnapshot, name)
@@ -293,6 +309,7 @@ export abstract class ResourceCommands extends VisibleResources {
   }
 
   startCluster(name: string): Cluster {
+    this.requireFeature(name, 'stop')
     this.requireCluster(name, ['stopped'])
     return this.startStoppedCluster(name, 'clusterStarted')
   }
@@ -308,6 +325,7 @@ export abstract class ResourceCommands extends VisibleResources {
   }
 
   stopCluster(name: string): Cluster {
+    this.requireFeature(name, 'stop')
     const record = this.requireCluster(name)
     const now = this.store.putCluster({ ...record, wanted: 'stopped', stoppedMs: Date.now() })
     this.#event('clusterStopped', 'cluster', name)
@@ -320,7 +338,7 @@ export abstract class ResourceCommands extends VisibleResources {
   }
 
   failoverCluster(name: string, target: string | null): Cluster {
-    requirePrimary(this.findCluster(name), 'it has no writer that could fail over')
+    this.requireFeature(name, 'failover')
     const cluster = this.requireCluster(name)
     const state = { cluster, instances: this.store.instancesOf(name), ...this.observer.observe() }
     const after = recordDecision(this.shared.loopDependencies, state, requestedFailover(state, target))
@@ -329,10 +347,8 @@ export abstract class ResourceCommands extends VisibleResources {
   }
 
   backtrackCluster(name: string, to: BranchPoint, toMs: number | null): Backtrack {
-    multiMaster.refuseForMultiMaster(this.findCluster(name), 'backtrack')
-    requirePrimary(this.findCluster(name), 'it cannot be backtracked: create a clone of an earlier time')
+    this.requireFeature(name, 'backtrack')
     const record = this.requireCluster(name, ['available', 'stopped'])
-    requireVolume(this.#options.databases, 'earlier states')
     requirePresentVersion(name, to)
     const backtrack = newBacktrack(to, toMs, this.#options.volumes.newId())
     this.store.putCluster(addBacktrack(record, backtrack))
@@ -365,8 +381,8 @@ export abstract class ResourceCommands extends VisibleResources {
     const record = this.requireCluster(cluster, ['available', 'creating', 'failing-over', ...upgrading])
     this.#checkNewInstance(name)
     const others = this.store.instancesOf(cluster)
-    multiMaster.checkNewMember(record, others)
-    if (others.length > 0) requireVolume(this.#options.databases, 'readers')
+    checkNewMember(record, others)
+    if (others.length > 0) this.requireFeature(cluster, 'moreInstances')
     if (others.length >= CLUSTER_INSTANCES_MAX)
       refuse('InstanceQuota', `DB cluster ${cluster} has ${CLUSTER_INSTANCES_MAX} DB instances.`)
     const { zones, hosts, databases } = this.#options
@@ -409,7 +425,7 @@ export abstract class ResourceCommands extends VisibleResources {
   deleteInstance(name: string): Instance {
     const instance = this.findInstance(name)
     if (instance.stage === 'deleting') refuse('InstanceState', `DB instance ${name} is being deleted already.`)
-    multiMaster.checkMemberDeletion(this.findCluster(instance.cluster))
+    checkMemberDeletion(this.findCluster(instance.cluster))
     const now = this.store.putInstance({ ...instance, stage: 'deleting' })
     this.shared.loops.wake(instance.cluster)
     return this.describeInstance(now)
@@ -438,6 +454,8 @@ export abstract class ResourceCommands extends VisibleResources {
   // -------------------------------------------------------------- custom endpoints
 
   createCustomEndpoint(spec: NewCustomEndpoint): CustomEndpoint {
+    this.requireFeature(spec.cluster, 'customEndpoints')
+    if (spec.type === 'READER') this.requireFeature(spec.cluster, 'readerEndpoints')
     this.requireCluster(spec.cluster)
     this.#checkNotForeign(spec.name, this.store.endpoint(spec.name)?.cluster, 'EndpointExists')
     const record = createCustomEndpoint(this.store, spec, this.#newAddress())
@@ -447,7 +465,8 @@ export abstract class ResourceCommands extends VisibleResources {
   }
 
   modifyCustomEndpoint(name: string, change: CustomEndpointChange): CustomEndpoint {
-    this.findEndpoint(name)
+    const { cluster, type } = this.findEndpoint(name)
+    if (change.type === 'READER' && type !== 'READER') this.requireFeature(cluster, 'readerEndpoints')
     const now = modifyCustomEndpoint(this.store, name, change)
     this.shared.loops.wake(now.cluster)
     return describeEndpoint(now, this.#options.names)

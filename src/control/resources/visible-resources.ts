@@ -23,14 +23,10 @@ import type { ActivityStreams } from '../../jobs/activity/activity-streams.ts'
 import { type RetainedBackup, retainedBackups } from '../../jobs/archives/retained-backups.ts'
 import { accountDatabase } from '../../records/accounts/account.ts'
 import type { Owned } from '../../records/accounts/owner.ts'
-import {
-  type ClusterRecord,
-  type EndpointRecord,
-  type InstanceRecord,
-  isRdsCluster,
-} from '../../records/clusters/cluster-records.ts'
+import type { ClusterRecord, EndpointRecord, InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
 import type { Cluster, CustomEndpoint, Instance, InstanceStatus, LogFile } from '../../records/clusters/descriptions.ts'
+import { type KindFields, kindOf, supports } from '../../records/clusters/kind-features.ts'
 import { recordsFrom } from '../../records/clusters/record-table.ts'
 import { refuse } from '../../records/control-plane-error.ts'
 import { type GroupKind, parameterValues } from '../../records/resources/parameter-groups.ts'
@@ -87,7 +83,7 @@ export abstract class VisibleResources {
   // -------------------------------------------------------------- finding
 
   /** @param resource a cluster, which also stands for its instances and endpoints, or a retained backup */
-  protected abstract sees(resource: Owned & Pick<ClusterRecord, 'isTemporary' | 'dsql'>): boolean
+  protected abstract sees(resource: Owned & KindFields): boolean
 
   #visibleCluster(name: string): ClusterRecord | undefined {
     const record = this.store.cluster(name)
@@ -102,7 +98,7 @@ export abstract class VisibleResources {
   /** Commands of the region find temporary and DSQL clusters, but no description shows them. */
   #isShown(cluster: string): boolean {
     const record = this.#visibleCluster(cluster)
-    return record !== undefined && isRdsCluster(record)
+    return record !== undefined && supports(kindOf(record), 'rdsApi')
   }
 
   protected findEndpoint(name: string): EndpointRecord {

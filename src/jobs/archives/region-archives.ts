@@ -4,12 +4,13 @@
  */
 import { VolumeArchive } from '../../backup/archive/volume-archive.ts'
 import { StoreError } from '../../backup/stores/store-error.ts'
-import { volumesOf } from '../../cluster/decisions/backtrack.ts'
+import { volumesOf } from '../../cluster/cluster-kinds.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { type Lsn, type VolumeId, volumeName } from '../../protocol/lsn.ts'
 import { ownedBy } from '../../records/accounts/owner.ts'
-import { type ClusterRecord, isRdsCluster } from '../../records/clusters/cluster-records.ts'
+import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
+import { kindOf, supports } from '../../records/clusters/kind-features.ts'
 import type { EventKind } from '../../records/events/event-catalog.ts'
 import type { ArnScope } from '../../records/names/arn.ts'
 import { forEachInSlices, nextSlice } from '../../system/time/time-slices.ts'
@@ -144,7 +145,7 @@ export class RegionArchives {
 
   #startStep(cluster: ClusterRecord, unsent: UnsentObjects, nowMs: number): void {
     const isUsable = cluster.stage === 'live' && cluster.hasData && cluster.isRestoring !== true
-    if (!isUsable || cluster.keyProblem !== undefined || !isRdsCluster(cluster)) return
+    if (!isUsable || cluster.keyProblem !== undefined || !supports(kindOf(cluster), 'backups')) return
     this.#activate(cluster)
     const following = this.#following(cluster, unsent)
     following.running ??= following.archiving

@@ -4,14 +4,9 @@ import { availableParallelism } from 'node:os'
 import type { InstanceHosts } from '../../host/interface/host-agent.ts'
 import { largestSize } from '../../instance/resources/instance-classes.ts'
 import { accountDatabase } from '../../records/accounts/account.ts'
-import {
-  type ClusterRecord,
-  type InstanceRecord,
-  isRdsCluster,
-  machineOf,
-} from '../../records/clusters/cluster-records.ts'
+import { type ClusterRecord, type InstanceRecord, machineOf } from '../../records/clusters/cluster-records.ts'
 import type { Descriptions } from '../../records/clusters/descriptions.ts'
-import { isMultiMaster } from '../../records/clusters/writer-group.ts'
+import { kindOf, supports } from '../../records/clusters/kind-features.ts'
 import type { InstanceInsights } from '../../services/insights/instance-insights.ts'
 import { DAY_MS, type MetricHistory, MINUTE_MS, STATISTICS } from '../../services/metrics/metric-history.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
@@ -115,7 +110,7 @@ export class RegionAdvisor {
 
   #find(name: string): ClusterRecord {
     const cluster = this.#options.store.cluster(name)
-    if (cluster === undefined || !isRdsCluster(cluster))
+    if (cluster === undefined || !supports(kindOf(cluster), 'rdsApi'))
       throw new UserError(`there is no cluster ${name}: see borealis cluster list`)
     return cluster
   }
@@ -142,7 +137,8 @@ export class RegionAdvisor {
       for (const each of allRecommendations(database))
         if (!existing.has(each.clusterId)) store.transaction(() => deleteRecommendation(database, each))
     }
-    for (const { name } of store.clusters().filter((each) => isRdsCluster(each) && nowMs - each.createdMs > HOUR_MS)) {
+    const shown = store.clusters().filter((each) => supports(kindOf(each), 'rdsApi'))
+    for (const { name } of shown.filter(({ createdMs }) => nowMs - createdMs > HOUR_MS)) {
       if (this.#stopped.signal.aborted) return
       await this.#inTurn(async () => {
         const cluster = store.cluster(name)
@@ -189,7 +185,7 @@ export class RegionAdvisor {
   }
 
   #examineReaders(cluster: ClusterRecord, writer: InstanceRecord, nowMs: number): void {
-    if (isMultiMaster(cluster)) return
+    if (!supports(kindOf(cluster), 'failover')) return
     const { store, descriptions, metricsOf } = this.#options
     const [first] = store
       .instancesOf(cluster.name)

@@ -8,10 +8,10 @@ import { checkSnapshot } from '../../backup/snapshots/snapshot-check.ts'
 import { removeSnapshotPin } from '../../backup/snapshots/snapshot-pin.ts'
 import { beginRestore } from '../../backup/snapshots/snapshot-restore.ts'
 import type { RestoredVolume } from '../../cluster/reconcile/cluster-loop.ts'
-import { requireVolume } from '../../cluster/volumes/volume-requirement.ts'
 import type { Lsn, VolumeId } from '../../protocol/lsn.ts'
-import { type ClusterRecord, isRdsCluster, isRestoredFrom } from '../../records/clusters/cluster-records.ts'
+import { type ClusterRecord, isRestoredFrom } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
+import { kindOf, requireFeature, supports } from '../../records/clusters/kind-features.ts'
 import { ControlPlaneError } from '../../records/control-plane-error.ts'
 import type { ArnScope } from '../../records/names/arn.ts'
 import { forEachInSlices } from '../../system/time/time-slices.ts'
@@ -45,9 +45,10 @@ export interface RegionSnapshotsOptions {
 /** A request to a backup store may take long. What was interrupted is repeated by the next region. */
 const STOP_MS_MAX = 2000
 
-function findSource(store: ControlStore, name: string): SnapshotSource {
+function findSource({ store, databases }: RegionSnapshotsOptions, name: string): SnapshotSource {
   const cluster = store.cluster(name)
   if (cluster === undefined) throw new ControlPlaneError('ClusterNotFound', `DBCluster ${name} not found.`)
+  requireFeature(cluster, 'snapshots', databases)
   if (cluster.keyProblem !== undefined) throw new ControlPlaneError('KeyNotAccessible', cluster.keyProblem.reason)
   // Its volume has a part of the blocks, which a restored cluster would take for an empty volume.
   if (cluster.secondary !== undefined && !cluster.hasData)
@@ -88,10 +89,7 @@ export class RegionSnapshots extends SnapshotControl {
       scope,
       database,
       transaction: (body) => store.transaction(body),
-      findCluster: (name) => {
-        requireVolume(options.databases, 'snapshots')
-        return findSource(store, name)
-      },
+      findCluster: (name) => findSource(options, name),
       store: () => stores.current,
       pin: async (volume, name) => {
         const existing = (await volumes.get(volume)).pins.find(({ id }) => id === name)
@@ -184,7 +182,7 @@ export class RegionSnapshots extends SnapshotControl {
         cluster.wanted === 'running' &&
         cluster.keyProblem === undefined &&
         cluster.isRestoring !== true &&
-        isRdsCluster(cluster),
+        supports(kindOf(cluster), 'backups'),
     }))
     const { create, expired } = planSnapshots(clusters, snapshotRecords(store.database), nowMs)
     await forEachInSlices(expired, ({ id }) => {

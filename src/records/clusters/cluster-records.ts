@@ -241,10 +241,6 @@ export type DsqlCluster = ClusterRecord & { readonly dsql: DsqlRecord; readonly 
 
 export const isDsql = (cluster: ClusterRecord): cluster is DsqlCluster => cluster.dsql !== undefined
 
-/** Whether the API of RDS shows a cluster. */
-export const isRdsCluster = ({ isTemporary, dsql }: Pick<ClusterRecord, 'isTemporary' | 'dsql'>): boolean =>
-  isTemporary !== true && dsql === undefined
-
 /** Why the current run was started. It determines the status that users see until the instance is available. */
 export type StartReason =
   | 'created'

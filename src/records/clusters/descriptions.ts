@@ -82,8 +82,6 @@ export interface Cluster extends Owned {
   readonly keyProblem: KeyProblem | null
   /** When a stopped cluster starts automatically, after Aurora's seven days; null while it is not stopped. */
   readonly restartsMs: number | null
-  /** Set while its data is that of another cluster. */
-  readonly isSecondary?: true
 }
 
 /** Whether the engine runs with the values of its parameter group. */

@@ -5,7 +5,7 @@ import { clusterRecord, instanceRecord, NAMES } from '../../../test/support/fake
 import { FakeRegion } from '../../../test/support/fakes/fake-region.ts'
 import { until } from '../../../test/support/harness/waiting.ts'
 import { clientHosts } from '../../../test/support/region/client-hosts.ts'
-import { EndpointPublisher } from '../../cluster/endpoints/endpoint-publisher.ts'
+import { EndpointPublisher } from '../../cluster/reconcile/endpoint-publisher.ts'
 import { engineNamed } from '../../engine/engines.ts'
 import { keptRequest } from '../../host/clients/kept-requests.ts'
 import { readRoutes } from '../../host/peers/routes.ts'

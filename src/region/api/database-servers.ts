@@ -1,11 +1,11 @@
 /** Finds the servers to which the Data API connects. Addresses of instances are the same on every host (docs/spec/relay.md). */
 import { timingSafeEqual } from 'node:crypto'
 import type { DatabaseAccess, DatabaseLogin, DatabaseServer } from '../../api/calls/database-access.ts'
-import type { EndpointPublisher } from '../../cluster/endpoints/endpoint-publisher.ts'
-import { requireVolume } from '../../cluster/volumes/volume-requirement.ts'
+import type { EndpointPublisher } from '../../cluster/reconcile/endpoint-publisher.ts'
 import type { RegionControl } from '../../control/region-control.ts'
 import { type Home, logFile } from '../../host/home/home.ts'
 import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
+import { requireFeature } from '../../records/clusters/kind-features.ts'
 import { requireSecret } from '../../records/sealing/secret-texts.ts'
 import type { Authority } from '../../services/certificates/authority.ts'
 import { UserError } from '../../system/user-error.ts'
@@ -76,7 +76,7 @@ export class DatabaseServers implements DatabaseAccess {
     const { control, authority, databases } = this.#options
     const cluster = control.store.cluster(name)
     if (cluster === undefined) throw new UserError(`there is no cluster ${name}`)
-    requireVolume(databases, 'earlier states')
+    requireFeature(cluster, 'clones', databases)
     done.throwIfAborted()
     const key = `${cluster.resourceId} ${timeMs}`
     const state = this.#earlier.get(key) ?? this.#start(key, cluster, timeMs)

@@ -1,5 +1,6 @@
 /** The commands that a region answers in the same way on a single machine and as the active manager. */
 import { isAbsolute } from 'node:path'
+import { requireFeature } from '../../records/clusters/kind-features.ts'
 import { areSecretsLocked } from '../../records/sealing/secret-texts.ts'
 import { meterOf } from '../../services/usage/usage-meter.ts'
 import { UserError } from '../../system/user-error.ts'
@@ -67,7 +68,7 @@ export function regionHandlers(region: Region, commands: RegionCommands) {
     usage: async ({ name }) => {
       const cluster = region.store.cluster(name)
       if (cluster === undefined) throw new UserError(`there is no cluster ${name}: see borealis cluster list`)
-      if (cluster.dsql !== undefined) throw new UserError('the use of DSQL clusters is not measured')
+      requireFeature(cluster, 'rdsApi')
       return meterOf(region.control.accounts.of(cluster.account)).daysOf(cluster.resourceId)
     },
     recommendations: async ({ name, analyzes, earlierMs }, say) => {

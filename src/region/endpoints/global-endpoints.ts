@@ -2,7 +2,6 @@
 import { createHash } from 'node:crypto'
 import { readFileSync, readlinkSync } from 'node:fs'
 import { type PublishedEndpoint, withAdmissions } from '../../cluster/endpoints/endpoint-admission.ts'
-import type { EndpointPublisher } from '../../cluster/endpoints/endpoint-publisher.ts'
 import { isPromotionPending } from '../../cluster/global-clusters/changes.ts'
 import {
   CLOSED_ADDRESS,
@@ -10,6 +9,7 @@ import {
   remoteWriterAddresses,
 } from '../../cluster/global-clusters/global-endpoint.ts'
 import { roleChangeOf } from '../../cluster/global-clusters/global-status.ts'
+import type { EndpointPublisher } from '../../cluster/reconcile/endpoint-publisher.ts'
 import type { RegionControl } from '../../control/region-control.ts'
 import { NO_CLIENTS } from '../../gateway/admission.ts'
 import type { Machines } from '../../host/machines.ts'

@@ -1,5 +1,5 @@
 /** Finds the writer for `borealis up --listen`, and the clients that may reach it. */
-import type { EndpointPublisher } from '../../cluster/endpoints/endpoint-publisher.ts'
+import type { EndpointPublisher } from '../../cluster/reconcile/endpoint-publisher.ts'
 import type { RegionControl } from '../../control/region-control.ts'
 import type { ListenTarget } from '../../host/interface/client-operations.ts'
 import { ownerOf } from '../../records/accounts/owner.ts'

@@ -17,7 +17,7 @@ import { type Membership, peerFiles, writeCredentials, writeMembership } from '.
 import { withEtcd } from '../../host/peers/open-etcd.ts'
 import { ProcessList } from '../../host/processes/process-list.ts'
 import { ControlStore } from '../../records/clusters/control-store.ts'
-import { refuseForMultiMaster } from '../../records/clusters/multi-master-refusals.ts'
+import { requireFeature } from '../../records/clusters/kind-features.ts'
 import {
   createMachineTables,
   machineList,
@@ -47,7 +47,7 @@ export function checkProcesses(home: Pick<Home, 'state'>): void {
 
 /** Refuses further hosts while a cluster cannot work with them. @throws ControlPlaneError `ClusterState` */
 export function checkClusters(store: ControlStore): void {
-  for (const cluster of store.clusters()) refuseForMultiMaster(cluster, 'hosts')
+  for (const cluster of store.clusters()) requireFeature(cluster, 'severalHosts')
 }
 
 /** Does everything that may fail because of the machine, while the region runs as before. @throws UserError */

@@ -10,6 +10,7 @@ import { frontAddress } from '../../gateway/front-end-messages.ts'
 import type { Hosts } from '../../host/hosts.ts'
 import type { Machines } from '../../host/machines.ts'
 import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
+import { requireFeature } from '../../records/clusters/kind-features.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
 import { RegionPauseHosts } from './pause-hosts.ts'
 
@@ -120,6 +121,7 @@ export class RegionPauses {
   async pauseNow(name: string): Promise<void> {
     const cluster = this.#control.store.cluster(name)
     if (cluster === undefined) throw new UserError(`there is no cluster ${name}: see borealis cluster list`)
+    requireFeature(cluster, 'pausing')
     if (!mayPause(cluster))
       throw new UserError(
         `cluster ${name} only pauses with a minimum of 0: borealis cluster modify ${name} --min-capacity 0`,

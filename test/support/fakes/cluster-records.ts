@@ -1,7 +1,7 @@
 /** Records and reports of a cluster and its instances, for tests of the control plane. */
 
+import { clusterKind } from '../../../src/cluster/cluster-kinds.ts'
 import type { Observation } from '../../../src/cluster/decisions/availability.ts'
-import { planCluster } from '../../../src/cluster/decisions/cluster-plan.ts'
 import type { ClusterState, DesiredState } from '../../../src/cluster/decisions/cluster-state.ts'
 import type { Decision } from '../../../src/cluster/decisions/decision.ts'
 import { isAction, type Step } from '../../../src/cluster/decisions/plan-steps.ts'
@@ -117,4 +117,6 @@ export const clusterStateOf = (
 
 /** Lists the actions and decisions of a plan, without its waits. */
 export const plannedSteps = (state: ClusterState): Step<Decision>[] =>
-  planCluster(state).filter((step) => step.do === 'decide' || isAction(step))
+  clusterKind(state.cluster)
+    .plan(state)
+    .filter((step) => step.do === 'decide' || isAction(step))

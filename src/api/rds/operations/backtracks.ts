@@ -52,8 +52,9 @@ function parseTime(input: BacktrackDBClusterMessage, { name, earliestBacktrackMs
 
 export const backtrackDBCluster: Operation<BacktrackDBClusterMessage, DBClusterBacktrack> = async (input, call) => {
   const cluster = clusterNamed(call, input.DBClusterIdentifier)
-  const timeMs = parseTime(input, cluster, call.nowMs)
   const { plane } = call
+  plane.requireFeature(cluster.name, 'backtrack')
+  const timeMs = parseTime(input, cluster, call.nowMs)
   try {
     return await plane.atRestorePoint(cluster.name, timeMs, (point) =>
       show(cluster, plane.backtrackCluster(cluster.name, point, timeMs)),

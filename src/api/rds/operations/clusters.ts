@@ -19,7 +19,7 @@ import type {
 import { engineNamed } from '../../../engine/engines.ts'
 import type { EngineKind } from '../../../engine/interface/engine.ts'
 import type { Cluster } from '../../../records/clusters/descriptions.ts'
-import { refuseForMultiMaster } from '../../../records/clusters/multi-master-refusals.ts'
+import { requireFeature } from '../../../records/clusters/kind-features.ts'
 import { parameterFamily } from '../../../records/resources/parameter-family.ts'
 import { replaceTags } from '../../../records/resources/tags.ts'
 import type { ClusterChange, ClusterSettings } from '../../../records/settings/cluster-settings.ts'
@@ -105,7 +105,7 @@ export const createDBCluster: Operation<CreateDBClusterMessage, CreateDBClusterR
     ...monitoringFrom(input),
     logExports: parseLogTypes({ engine: engine.name, engineVersion: version.name }, input.EnableCloudwatchLogsExports),
   }
-  if (global !== undefined || secondary !== undefined) refuseForMultiMaster({ name, settings }, 'global')
+  if (global !== undefined || secondary !== undefined) requireFeature({ name, settings }, 'globalPrimary')
   checkWindows(settings.backupWindow, settings.maintenanceWindow)
   const masterUser = parseMasterUser(engine, input.MasterUsername)
   const databaseName = parseDatabaseName(engine, input.DatabaseName)
@@ -241,8 +241,8 @@ export const stopDBCluster: Operation<StopDBClusterMessage, StopDBClusterResult>
 }
 
 export const failoverDBCluster: Operation<FailoverDBClusterMessage, FailoverDBClusterResult> = (input, call) => {
-  const { name, settings } = clusterNamed(call, input.DBClusterIdentifier)
-  refuseForMultiMaster({ name, settings }, 'failover')
+  const { name } = clusterNamed(call, input.DBClusterIdentifier)
+  call.plane.requireFeature(name, 'failover')
   const given = input.TargetDBInstanceIdentifier
   const target = given === undefined ? null : resourceName(call, 'db', given)
   if (target !== null) {

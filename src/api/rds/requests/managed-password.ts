@@ -65,10 +65,8 @@ export async function passwordManagement(
   const { passwords } = call.plane.security
   const existing = passwords.of(cluster.resourceId)
   const { ManageMasterUserPassword: manage, MasterUserPassword: password, RotateMasterUserPassword: rotate } = input
-  if (cluster.isSecondary && (rotate || (manage && existing === undefined)))
-    throw invalidCombination(
-      `DB cluster ${cluster.name} is a secondary, so its master password is that of its source: manage or rotate it there.`,
-    )
+  const refusal = call.plane.refusalOf(cluster.name, 'masterPassword')
+  if (refusal !== undefined && (rotate || (manage && existing === undefined))) throw invalidCombination(refusal)
   if (existing === undefined) {
     if (rotate)
       throw invalidCombination(

@@ -2,6 +2,7 @@
 import type { CreateDBClusterMessage, DBCluster } from '@aws-sdk/client-rds'
 import type { SnapshotCluster } from '../../../jobs/snapshots/snapshot.ts'
 import type { Cluster, NewStorageKey } from '../../../records/clusters/descriptions.ts'
+import { KINDS } from '../../../records/clusters/kind-features.ts'
 import type { StorageKeys } from '../../../services/keys/storage-keys.ts'
 import { invalidCombination } from '../../errors/api-error.ts'
 import type { Call } from './operation.ts'
@@ -18,9 +19,8 @@ export const showEncryption = (
 /** @throws ApiError `InvalidParameterCombination` in a region without volumes */
 function storageKeysOf({ plane }: Call): StorageKeys {
   if (plane.canEncrypt) return plane.security.storageKeys
-  throw invalidCombination(
-    'Storage cannot be encrypted in this region, because its databases are in ordinary folders (docs/use/containers.md).',
-  )
+  const { is, features } = KINDS['volume-less']
+  throw invalidCombination(`Each DB cluster of this region is ${is}, so ${features.encryption}.`)
 }
 
 /** @returns the ARN of a key for later use; undefined when the request names none */

@@ -4,9 +4,10 @@ import { isDeepStrictEqual } from 'node:util'
 import type { EndpointNamespace } from '../../gateway/endpoint-name.ts'
 import { onGroupChange } from '../../records/network/group-changes.ts'
 import { forEachInSlices } from '../../system/time/time-slices.ts'
+import { clusterKind } from '../cluster-kinds.ts'
 import type { WatchedClusters } from '../decisions/watched-clusters.ts'
-import { type NetworkScope, type PublishedEndpoint, withAdmissions } from './endpoint-admission.ts'
-import { clusterEndpoints, type RegionEndpoint } from './region-endpoints.ts'
+import { type NetworkScope, type PublishedEndpoint, withAdmissions } from '../endpoints/endpoint-admission.ts'
+import type { RegionEndpoint } from '../endpoints/region-endpoints.ts'
 
 /** The hosts files, DNS servers and gateways of all hosts. */
 export interface EndpointPlaces {
@@ -51,7 +52,8 @@ export class EndpointPublisher {
   endpointsOf(name: string): RegionEndpoint[] {
     const { control, names } = this.#options
     const cluster = control.store.cluster(name)
-    return cluster ? clusterEndpoints(control.store, cluster, control.observer.observe(), names.namespace) : []
+    if (cluster === undefined) return []
+    return clusterKind(cluster).endpoints(control.store, cluster, control.observer.observe(), names.namespace)
   }
 
   /** Starts the gateways, and publishes the endpoints from now on. */

@@ -1,0 +1,241 @@
+/** The kinds of clusters, and the features that each has. `npm run docs` writes docs/reference/cluster-kinds.md from this. Pure. */
+import { refuse } from '../control-plane-error.ts'
+import type { ClusterChange, ClusterSettings } from '../settings/cluster-settings.ts'
+import type { ClusterRecord } from './cluster-records.ts'
+import { sourceText } from './secondary.ts'
+
+export type Kind = 'standard' | 'secondary' | 'multi-master' | 'volume-less' | 'dsql' | 'temporary'
+
+/** The fields that determine the kind. */
+export type KindFields = Pick<ClusterRecord, 'dsql' | 'isTemporary' | 'secondary'> & {
+  readonly settings?: Pick<ClusterSettings, 'engineMode'>
+}
+
+/**
+ * The kind is derived, not stored. Serverless is a property of instances, and no kind.
+ * @param databases the directory with the data of all databases, in a region without volumes. Only that tells `volume-less` from
+ * `standard`, so pass it wherever their cells differ
+ */
+export function kindOf({ dsql, isTemporary, secondary, settings }: KindFields, databases?: string): Kind {
+  if (dsql !== undefined) return 'dsql'
+  if (isTemporary === true) return 'temporary'
+  if (secondary !== undefined) return 'secondary'
+  if (settings?.engineMode === 'multimaster') return 'multi-master'
+  return databases === undefined ? 'standard' : 'volume-less'
+}
+
+/** The features, with their titles in the manual. */
+export const FEATURES = {
+  rdsApi: 'The RDS API and `borealis cluster`',
+  moreInstances: 'Adding a second instance',
+  customEndpoints: 'Custom endpoints',
+  readerEndpoints: 'Custom endpoints of type `READER`',
+  autoScaling: 'Auto scaling of readers',
+  failover: 'Failover',
+  stop: 'Stopping and starting',
+  serverless: 'Serverless instances',
+  pausing: 'Pausing at 0 ACU',
+  masterPassword: 'Changing the master password',
+  minorUpgrade: 'Minor version upgrades',
+  majorUpgrade: 'Major version upgrades',
+  backtrackWindow: 'Setting a backtrack window',
+  backtrack: 'Backtrack',
+  clones: 'Clones, point-in-time restores and queries',
+  snapshots: 'Manual snapshots',
+  backups: 'Automated and retained backups',
+  encryption: 'Encryption at rest',
+  globalPrimary: 'Primary of a global database or replica',
+  severalHosts: 'Regions with several hosts',
+} as const
+
+export type Feature = keyof typeof FEATURES
+
+/** A string is the reason for refusing the feature. It completes "DB cluster NAME is ..., so". */
+type Cells = Readonly<Record<Feature, true | string>>
+
+/** The cells of a kind that has only those features which it overrides. */
+const allRefused = (reason: string): Cells => ({
+  rdsApi: reason,
+  moreInstances: reason,
+  customEndpoints: reason,
+  readerEndpoints: reason,
+  autoScaling: reason,
+  failover: reason,
+  stop: reason,
+  serverless: reason,
+  pausing: reason,
+  masterPassword: reason,
+  minorUpgrade: reason,
+  majorUpgrade: reason,
+  backtrackWindow: reason,
+  backtrack: reason,
+  clones: reason,
+  snapshots: reason,
+  backups: reason,
+  encryption: reason,
+  globalPrimary: reason,
+  severalHosts: reason,
+})
+
+const ONLY_WRITERS = 'it has no readers: all its instances are writers'
+const OWN_VOLUMES = 'it cannot be backtracked: each writer has its own volume. Restore it to a point in time instead'
+const NO_ROLLING_UPGRADE = 'it cannot be upgraded: its writers would run different versions'
+const NO_READERS = "it cannot have readers, which share their writer's volume"
+const NO_HISTORY = 'it has no history to clone, query or backtrack to'
+
+export const KINDS: Readonly<Record<Kind, { readonly is: string; readonly features: Cells }>> = {
+  standard: {
+    is: 'a cluster with one writer',
+    features: {
+      rdsApi: true,
+      moreInstances: true,
+      customEndpoints: true,
+      readerEndpoints: true,
+      autoScaling: true,
+      failover: true,
+      stop: true,
+      serverless: true,
+      pausing: true,
+      masterPassword: true,
+      minorUpgrade: true,
+      majorUpgrade: true,
+      backtrackWindow: true,
+      backtrack: true,
+      clones: true,
+      snapshots: true,
+      backups: true,
+      encryption: true,
+      globalPrimary: true,
+      severalHosts: true,
+    },
+  },
+  secondary: {
+    is: 'a read-only secondary',
+    features: {
+      rdsApi: true,
+      moreInstances: true,
+      customEndpoints: true,
+      readerEndpoints: true,
+      autoScaling: 'its readers cannot be scaled automatically: new readers get the settings of a writer',
+      failover: 'it has no writer that could fail over',
+      stop: true,
+      serverless: true,
+      pausing: 'it does not pause: its readers keep applying the changes of its source',
+      masterPassword: 'its master password is that of its source: change it there',
+      minorUpgrade: true,
+      majorUpgrade: 'it gets another major version when its source is upgraded',
+      // The window applies once it is promoted.
+      backtrackWindow: true,
+      backtrack: 'it cannot be backtracked: create a clone of an earlier time',
+      clones: true,
+      snapshots: true,
+      backups: true,
+      encryption: true,
+      globalPrimary: 'it cannot have secondaries of its own: promote it first',
+      severalHosts: true,
+    },
+  },
+  'multi-master': {
+    is: 'a multi-master cluster',
+    features: {
+      rdsApi: true,
+      moreInstances: true,
+      customEndpoints: true,
+      readerEndpoints: ONLY_WRITERS,
+      autoScaling: ONLY_WRITERS,
+      failover: 'it has no failover: all its instances are writers, and its endpoint leads to one that is available',
+      stop: true,
+      serverless: 'it cannot be serverless: a writer that pauses or lacks memory would hold up the others',
+      pausing: 'it does not pause: only serverless instances do',
+      masterPassword: true,
+      minorUpgrade: NO_ROLLING_UPGRADE,
+      majorUpgrade: NO_ROLLING_UPGRADE,
+      backtrackWindow: OWN_VOLUMES,
+      backtrack: OWN_VOLUMES,
+      clones: true,
+      snapshots: true,
+      backups: true,
+      encryption: true,
+      globalPrimary:
+        'it cannot be part of a global database or replicate to another region: each writer has its own log',
+      severalHosts: 'it needs a region with one host: its writers connect to each other by the loopback address',
+    },
+  },
+  'volume-less': {
+    is: 'a cluster without a volume, whose data is in ordinary folders',
+    features: {
+      rdsApi: true,
+      moreInstances: NO_READERS,
+      customEndpoints: true,
+      readerEndpoints: NO_READERS,
+      autoScaling: NO_READERS,
+      failover: 'it has no reader that could be promoted',
+      stop: true,
+      serverless: true,
+      pausing: true,
+      masterPassword: true,
+      minorUpgrade: true,
+      majorUpgrade: 'it cannot get another major version: the upgrade converts a clone of the data. Use a dump',
+      backtrackWindow: NO_HISTORY,
+      backtrack: NO_HISTORY,
+      clones: NO_HISTORY,
+      snapshots: 'it has no snapshots: use a dump',
+      backups: 'it has no backups: use a dump',
+      encryption: 'it cannot be encrypted: only volumes are',
+      globalPrimary: 'it has no volume log to send to another region',
+      severalHosts: true,
+    },
+  },
+  dsql: {
+    is: 'a DSQL cluster',
+    features: {
+      ...allRefused('it has its own API and commands: see borealis dsql --help'),
+      failover: 'it has no writer that could fail over: its processors keep their sessions while its base restarts',
+      snapshots: true,
+      encryption: true,
+      severalHosts: true,
+    },
+  },
+  temporary: {
+    is: 'a temporary cluster',
+    features: {
+      ...allRefused('only the job that created it can use it'),
+      encryption: true,
+      severalHosts: true,
+    },
+  },
+}
+
+export const supports = (kind: Kind, feature: Feature): boolean => KINDS[kind].features[feature] === true
+
+type Named = KindFields & Pick<ClusterRecord, 'name'>
+
+/** @param databases see `kindOf` @returns undefined if the cluster has the feature */
+export function refusalOf(cluster: Named, feature: Feature, databases?: string): string | undefined {
+  const { is, features } = KINDS[kindOf(cluster, databases)]
+  const source = cluster.secondary === undefined ? '' : ` of ${sourceText(cluster.secondary.source)}`
+  return features[feature] === true
+    ? undefined
+    : `DB cluster ${cluster.name} is ${is}${source}, so ${features[feature]}.`
+}
+
+/** @param databases see `kindOf` @throws ControlPlaneError `ClusterState` */
+export function requireFeature(cluster: Named, feature: Feature, databases?: string): void {
+  const refusal = refusalOf(cluster, feature, databases)
+  if (refusal !== undefined) refuse('ClusterState', refusal)
+}
+
+/**
+ * Returns the features that a change, or the settings of a new cluster, ask for.
+ * @param current the cluster that is changed, whose values clients may repeat
+ */
+export function featuresOf(change: ClusterChange, current?: ClusterRecord): Feature[] {
+  const { serverless, backtrackSeconds, masterPassword, engineVersion, upgradeGroups } = change
+  const features: Feature[] = []
+  if (masterPassword !== undefined) features.push('masterPassword')
+  if (upgradeGroups !== undefined) features.push('majorUpgrade')
+  else if (engineVersion !== undefined && engineVersion !== current?.engineVersion) features.push('minorUpgrade')
+  if (serverless !== undefined) features.push('serverless')
+  if (backtrackSeconds && backtrackSeconds !== current?.settings.backtrackSeconds) features.push('backtrackWindow')
+  return features
+}
