@@ -1,8 +1,76 @@
-/** Branches: clusters whose data started as that of another one. They can have an end, after which they are deleted. */
+/** Branches: clusters whose data started as that of another one. They can be reset, and expire. */
 
-import type { BranchPoint, ClusterRecord } from '../records/clusters/cluster-records.ts'
-import { ControlPlaneError } from '../records/control-plane-error.ts'
+import { scalingOfBranch } from '../cluster/decisions/capacity-target.ts'
+import { inheritProxyChoice } from '../cluster/endpoints/engine-proxy.ts'
+import type { HistoryPoint } from '../cluster/volumes/history-point.ts'
+import { engineNamed } from '../engine/engines.ts'
+import type { Backtrack, ClusterRecord } from '../records/clusters/cluster-records.ts'
+import { ControlPlaneError, refuse } from '../records/control-plane-error.ts'
+import { parameterFamily } from '../records/resources/parameter-family.ts'
+import { newClusterSettings } from '../records/settings/defaults.ts'
+import { createInstances } from './new-clusters.ts'
 import type { RegionControl } from './region-control.ts'
+import { allocatePort } from './resources/candidate-hosts.ts'
+
+export interface NewBranch {
+  readonly name: string
+  /** The cluster whose data the branch starts with. */
+  readonly source: string
+  /** null: the current data. */
+  readonly at: HistoryPoint | null
+  /** The milliseconds after which the branch is deleted; null: never. */
+  readonly ttlMs?: number | null
+}
+
+/** Requests a branch with one instance, in the account of its source. */
+export async function createBranch(
+  control: RegionControl,
+  source: ClusterRecord,
+  { name, at, ttlMs }: NewBranch,
+): Promise<void> {
+  const { store } = control
+  const { plane } = control.accounts.of(source.account)
+  const storageKey = await plane.security.storageKeys.copy(source)
+  const port = await allocatePort(control.loopDependencies, engineNamed(source.engine).defaultPort)
+  await plane.atRestorePoint(source.name, at ?? null, (point) =>
+    plane.transaction(() => {
+      const scaling = scalingOfBranch(source, store.instance(source.writer ?? ''))
+      const settings = { ...newClusterSettings(name, source, port), ...scaling?.cluster }
+      const branch = plane.restoreCluster({ name, zones: null, settings, storageKey }, point)
+      inheritProxyChoice(store, source, name)
+      if (ttlMs != null) setExpiry(control, name, Date.now() + ttlMs)
+      createInstances(plane, branch, 1, scaling?.instance)
+    }),
+  )
+}
+
+/** Requests a backtrack. Unlike the API's, it can go to an LSN, and to any time that the volume has kept. */
+export function backtrackTo(control: RegionControl, cluster: ClusterRecord, to: HistoryPoint): Promise<Backtrack> {
+  const { plane } = control.accounts.of(cluster.account)
+  const toMs = 'timeMs' in to ? to.timeMs : null
+  return plane.atRestorePoint(cluster.name, to, (point) => plane.backtrackCluster(cluster.name, point, toMs))
+}
+
+/** Requests that a branch gets the current data of its source. Everything else stays as it is. */
+export async function resetBranch(control: RegionControl, branch: ClusterRecord): Promise<Backtrack> {
+  const { store } = control
+  const { name, branchOf, engineVersion } = branch
+  if (branchOf === null) refuse('ClusterState', `cluster ${name} is not a branch: it has no source to return to`)
+  const source = sourceOf(branch, store.clusters())
+  if (source === undefined || source.stage === 'deleting')
+    refuse('ClusterState', `${branchOf.cluster}, the source of ${name}, was deleted: create a new branch`)
+  const versions = `${name} has version ${engineVersion}, and its source ${source.name} ${source.engineVersion}`
+  if (parameterFamily(branch) !== parameterFamily(source)) refuse('ClusterState', `${versions}: create a new branch`)
+  const advice = `borealis cluster modify ${name} --no-deletion-protection`
+  if (branch.settings.deletionProtection) refuse('DeletionProtected', `${name} is protected from deletion: ${advice}`)
+  return control.atRestorePoint(source.name, null, (point) =>
+    control.transaction(() => {
+      const now = store.cluster(name)
+      if (now !== undefined) store.putCluster({ ...now, branchOf: point })
+      return control.accounts.of(branch.account).plane.backtrackCluster(name, point, null)
+    }),
+  )
+}
 
 /** @returns undefined when the source was deleted, whatever is called like it now */
 export function sourceOf(
@@ -23,12 +91,6 @@ export function setExpiry({ store }: RegionControl, name: string, expiresMs: num
   if (cluster === undefined) return
   const { expiresMs: _, ...record } = cluster
   store.putCluster(expiresMs === undefined ? record : { ...record, expiresMs })
-}
-
-/** The data of a branch continues from another point. */
-export function setSource({ store }: RegionControl, name: string, branchOf: BranchPoint): void {
-  const cluster = store.cluster(name)
-  if (cluster !== undefined) store.putCluster({ ...cluster, branchOf })
 }
 
 function deleteWithInstances(control: RegionControl, name: string): void {

@@ -1,5 +1,6 @@
 /** The control plane of a region: it runs the loops and jobs, and its commands act on the resources of all accounts. */
 
+import { pinAuthorities } from './resources/pinned-authorities.ts'
 import type { DatabaseSync } from 'node:sqlite'
 import { catchUpVolume } from '../cluster/multi-master/catch-up.ts'
 import type { ClusterLoopDependencies, FailingStep } from '../cluster/reconcile/cluster-loop.ts'
@@ -193,6 +194,12 @@ export class RegionControl extends ResourceCommands implements RegionPlane {
   /** @see KeySupply.check */
   checkKeys(answerMsMax?: number): Promise<void> {
     return this.#keys.check(answerMsMax)
+  }
+
+  /** Chooses an authority for all clusters and instances, also for those that are created later. */
+  useAuthority(id: string): void {
+    pinAuthorities(this.store, this.authorities, () => true, id)
+    this.authorities.setDefault(id)
   }
 
   /** `borealis patch` has replaced the file servers of its instances. */

@@ -3,6 +3,8 @@
  * cluster that continues from there is on a branch: branches copy no data.
  */
 
+import { createInstances } from '../control/new-clusters.ts'
+import { allocatePort } from '../control/resources/candidate-hosts.ts'
 import { DEFAULT_ENGINE, engineNamed } from '../engine/engines.ts'
 import type { EngineKind, EngineVersion } from '../engine/interface/engine.ts'
 import { generatePassword } from '../engine/logins/generated-password.ts'
@@ -13,7 +15,7 @@ import type { MountingCommand } from '../host/home/mount-check.ts'
 import { runFolder } from '../instance/resources/instance-folder.ts'
 import type { BranchPoint } from '../records/clusters/cluster-records.ts'
 import type { ClusterSpec } from '../records/clusters/descriptions.ts'
-import { defaultClusterSettings, defaultInstanceSettings } from '../records/settings/defaults.ts'
+import { defaultClusterSettings } from '../records/settings/defaults.ts'
 import { RegionCommands } from '../region/commands/region-commands.ts'
 import { lockHome } from '../region/home-lock.ts'
 import { Region } from '../region/region.ts'
@@ -107,7 +109,7 @@ export class VolumeClusters implements TestClusters {
     version: EngineVersion,
     { database, parameters }: RegionOptions,
   ): Promise<ClusterSpec> {
-    const { control, hosts, store } = this.#region
+    const { control } = this.#region
     const engine = { engine: name, engineVersion: version.name }
     const group = await createTestGroup(
       control.accounts.of(undefined).plane.database,
@@ -115,7 +117,7 @@ export class VolumeClusters implements TestClusters {
       engine,
       parameters,
     )
-    const port = await hosts.local().request('allocateEnginePort', { port: defaultPort, taken: [...store.addresses()] })
+    const port = await allocatePort(this.#region, defaultPort)
     return {
       ...engine,
       name: CLUSTER,
@@ -143,12 +145,7 @@ export class VolumeClusters implements TestClusters {
     const { spec, readers } = this.#template
     const { control } = this.#region
     const name = `${CLUSTER}${++this.#count}`
-    const instances = Array.from({ length: 1 + readers }, (_, i) => `${name}-${i + 1}`)
-    control.transaction(() => {
-      control.createClusterFrom({ ...spec, name }, branchOf)
-      const settings = defaultInstanceSettings(spec)
-      for (const instance of instances) control.createInstance({ name: instance, cluster: name, zone: null, settings })
-    })
+    control.transaction(() => createInstances(control, control.createClusterFrom({ ...spec, name }, branchOf), 1 + readers))
     const [problem] = await this.#commands.waitForInstances(name)
     if (problem !== undefined) throw new UserError(problem)
     return name

@@ -84,6 +84,17 @@ describe('code that works in the folders of an engine follows no links', () => {
   })
 })
 
+describe('the region only connects the parts', () => {
+  it('leaves it to the control plane to create and change clusters and instances', () => {
+    const WRITES = /\.(?:put(?:Cluster|Instance|Endpoint)|createClusterFrom|createCluster|createInstance|transaction)\(/
+    const found = filesOf('region').filter(({ code }) => WRITES.test(code))
+    assert.deepEqual(
+      found.map(({ path }) => path),
+      [],
+    )
+  })
+})
+
 describe('files have one subject', () => {
   it('nothing is called utils, helpers, common or misc', () => {
     const paths = globSync('{src,sim,bench,test,scripts}/**', { cwd: root })

@@ -8,7 +8,7 @@ import { listStoredArchives, type StoredArchive } from '../../jobs/archives/stor
 import { readStoredSnapshots, type StoredSnapshot } from '../../jobs/snapshots/foreign-snapshots.ts'
 import type { SnapshotCluster } from '../../jobs/snapshots/snapshot.ts'
 import { ask } from '../../region/commands/control-socket.ts'
-import type { StoreRestore } from '../../region/commands/store-restore.ts'
+import type { StoreRestore } from '../../control/store-clusters.ts'
 import { sizeText } from '../../system/text/size-text.ts'
 import { UsageError, UserError } from '../../system/user-error.ts'
 import { findWriter } from '../client/cluster-writer.ts'

@@ -1,5 +1,6 @@
 /** `borealis up`: runs the region in this process. */
 
+import type { NewCluster } from '../../control/new-clusters.ts'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -9,7 +10,7 @@ import { RISKY_REGION, RISKY_REGION_WARNING } from '../../records/names/region-n
 import { apiAddress } from '../../region/api/api-address.ts'
 import { regionHandlers } from '../../region/commands/command-handlers.ts'
 import { type Handlers, STOPPING, serveCommands } from '../../region/commands/control-socket.ts'
-import { type NewCluster, RegionCommands } from '../../region/commands/region-commands.ts'
+import { RegionCommands } from '../../region/commands/region-commands.ts'
 import { buildStatus } from '../../region/commands/region-report.ts'
 import { DEMO } from '../../region/endpoints/listen-target.ts'
 import { nameSettings } from '../../region/endpoints/region-names.ts'

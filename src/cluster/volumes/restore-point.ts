@@ -35,17 +35,18 @@ export async function withHistoryPoint<T>(
 }
 
 /**
- * Runs work for the API with the restore point of a time. @param timeMs null: the head of the volume @throws ControlPlaneError
- * `NotRestorable`
+ * Runs a command of the control plane with a restore point.
+ * @param at a number is a time; null: the head of the volume
+ * @throws ControlPlaneError `NotRestorable`
  */
 export async function withRestorePoint<T>(
   volumes: Volumes,
   source: ClusterRecord,
-  timeMs: number | null,
+  at: HistoryPoint | number | null,
   body: (point: BranchPoint) => Promise<T>,
 ): Promise<T> {
   try {
-    return await withHistoryPoint(volumes, source, timeMs === null ? undefined : { timeMs }, body)
+    return await withHistoryPoint(volumes, source, typeof at === 'number' ? { timeMs: at } : (at ?? undefined), body)
   } catch (error) {
     if (!(error instanceof UserError)) throw error
     throw new ControlPlaneError('NotRestorable', error.message, { cause: error })

@@ -2,6 +2,7 @@
  * The commands on the DSQL clusters of one account. Such a cluster is a record with a writer, the base, and readers, the processors:
  * the same loop runs it as any other. Commands are synchronous; what they need from hosts is asked before (`prepare`).
  */
+import { allocatePort } from '../resources/candidate-hosts.ts'
 import { randomInt } from 'node:crypto'
 import { chooseMachine } from '../../cluster/decisions/placement.ts'
 import { processorsOf } from '../../cluster/endpoints/dsql-endpoints.ts'
@@ -121,11 +122,7 @@ export class DsqlCommands {
     const machines = hosts.machines().filter(({ contact, isLocal }) => isLocal || contact === 'answers')
     const measured = machines.map(async ({ name }) => [name, await hosts.headroomOf(name)] as const)
     const headroom = new Map(await Promise.all(measured))
-    const local = machines.find(({ isLocal }) => isLocal) ?? machines[0]
-    const wanted = { port: DEFAULT_ENGINE.defaultPort, taken: [...store.addresses()] }
-    const port =
-      local === undefined ? wanted.port : await hosts.agentOn(local.name).request('allocateEnginePort', wanted)
-    return { port, headroom }
+    return { port: await allocatePort({ hosts, store }, DEFAULT_ENGINE.defaultPort), headroom }
   }
 
   /** @throws ControlPlaneError `ClusterQuota`, `InstanceQuota` if memory is short, `InvalidValue` */

@@ -13,6 +13,7 @@
  * `ControlPlaneError` and changes nothing.
  */
 
+import type { HistoryPoint } from '../../cluster/volumes/history-point.ts'
 import type { DatabaseSync } from 'node:sqlite'
 import type { StorageReport } from '../../cluster/decisions/storage-space.ts'
 import type { ActivityStreams } from '../../jobs/activity/activity-streams.ts'
@@ -182,11 +183,11 @@ export interface ControlPlane extends Descriptions {
   reconfigureInstances(cluster: string): Promise<void>
 
   /**
-   * @param timeMs null: the latest restorable time
+   * @param at a number is a time; null: the latest restorable time
    * @param body receives the position of that time's data, which is kept at least until `body` has returned
    * @throws ControlPlaneError `ClusterNotFound`, `NotRestorable`
    */
-  atRestorePoint<T>(cluster: string, timeMs: number | null, body: (point: BranchPoint) => T): Promise<T>
+  atRestorePoint<T>(cluster: string, at: HistoryPoint | number | null, body: (point: BranchPoint) => T): Promise<T>
 
   /** Oldest first. @throws ControlPlaneError `InstanceNotFound` */
   logFiles(instance: string): Promise<readonly LogFile[]>

@@ -1,4 +1,5 @@
-/** Asks the hosts that can get another instance what they have left. */
+/** Asks hosts where new clusters and instances fit: their free ports, and what they have left. */
+import type { ControlStore } from '../../records/clusters/control-store.ts'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { InstanceHosts } from '../../host/interface/host-agent.ts'
 import { type InstanceRecord, machineOf } from '../../records/clusters/cluster-records.ts'
@@ -27,4 +28,15 @@ export function measureCandidates(
       headroom: contact === 'answers' ? await measure(name) : NO_ANSWER,
     })),
   )
+}
+
+/** Chooses the port of a new cluster. @see HostOperations.allocateEnginePort */
+export async function allocatePort(
+  { hosts, store }: { readonly hosts: InstanceHosts; readonly store: ControlStore },
+  port: number,
+): Promise<number> {
+  const machines = hosts.machines()
+  const machine = machines.find(({ isLocal }) => isLocal) ?? machines.find(({ contact }) => contact === 'answers')
+  if (machine === undefined) return port
+  return hosts.agentOn(machine.name).request('allocateEnginePort', { port, taken: [...store.addresses()] })
 }

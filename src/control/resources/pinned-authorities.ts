@@ -2,17 +2,18 @@
 import type { ControlStore } from '../../records/clusters/control-store.ts'
 import type { Authority } from '../../services/certificates/authority.ts'
 
-/** Records the authority that each uses now. */
+/** Records an authority for each whose setting is affected. @param chosen default: the one that it uses now */
 export function pinAuthorities(
   store: ControlStore,
   authorities: Pick<Authority, 'resolve'>,
   isAffected: (setting: string) => boolean,
+  chosen?: string,
 ): void {
   const withOwn = <R extends { readonly settings: { readonly caIdentifier: string } }>(records: readonly R[]): R[] =>
     records
       .filter(({ settings }) => isAffected(settings.caIdentifier))
       .map((record) => {
-        const { id: caIdentifier } = authorities.resolve(record.settings.caIdentifier)
+        const caIdentifier = chosen ?? authorities.resolve(record.settings.caIdentifier).id
         return { ...record, settings: { ...record.settings, caIdentifier } }
       })
   store.transaction(() => {

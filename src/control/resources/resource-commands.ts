@@ -3,6 +3,7 @@
  * desired state in one transaction, and wakes the loop of the cluster (`cluster/reconcile/`), which carries the change out.
  */
 
+import type { HistoryPoint } from '../../cluster/volumes/history-point.ts'
 import { randomUUID } from 'node:crypto'
 import { addBacktrack, isBranchingFrom } from '../../cluster/decisions/backtrack.ts'
 import { needsResizing } from '../../cluster/decisions/capacity-target.ts'
@@ -193,14 +194,14 @@ export abstract class ResourceCommands extends VisibleResources {
     this.shared.archives.delete(resourceId)
   }
 
-  async atRestorePoint<T>(name: string, timeMs: number | null, body: (point: BranchPoint) => T): Promise<T> {
+  async atRestorePoint<T>(name: string, at: HistoryPoint | number | null, body: (point: BranchPoint) => T): Promise<T> {
     const record = this.findCluster(name)
     this.requireFeature(name, 'clones')
     if (record.keyProblem !== undefined) refuse('KeyNotAccessible', record.keyProblem.reason)
     if (!record.hasData) refuse('NotRestorable', `DB cluster ${name} has no data yet.`)
-    if (timeMs === null) await this.shared.catchUp(record.volume)
+    if (at === null) await this.shared.catchUp(record.volume)
     return new Promise((resolve, reject) => {
-      withRestorePoint(this.#options.volumes, record, timeMs, async (point) => {
+      withRestorePoint(this.#options.volumes, record, at, async (point) => {
         resolve(body(point))
         await this.#untilBranched(point)
       }).catch(reject)

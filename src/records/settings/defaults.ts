@@ -1,4 +1,5 @@
 /** Defaults for settings that a request does not contain: those of RDS, where this region can have them. */
+import { defaultBackupWindow, defaultMaintenanceWindow } from './maintenance-window.ts'
 import { totalmem } from 'node:os'
 import { type ClusterEngine, parameterFamily } from '../resources/parameter-family.ts'
 import { defaultGroupName } from '../resources/parameter-groups.ts'
@@ -8,7 +9,7 @@ import type { InstanceSettings } from './instance-settings.ts'
 
 /** The authority for new instances (`CertificateAuthorities.resolve`). */
 const DEFAULT_AUTHORITY = 'default'
-/** The backup window; the maintenance window is an hour later. */
+/** The backup window of internal clusters; their maintenance window is an hour later. */
 const NIGHT_HOUR = 3
 const MAINTENANCE_WINDOW = `sun:0${NIGHT_HOUR + 1}:00-sun:0${NIGHT_HOUR + 1}:30`
 
@@ -46,4 +47,21 @@ export const defaultInstanceSettings = (cluster: ClusterEngine): InstanceSetting
   copyTagsToSnapshot: false,
   caIdentifier: DEFAULT_AUTHORITY,
   monitoringIntervalSeconds: 0,
+})
+
+/** The defaults of a user's cluster, whether the API or a command creates it. */
+export const newClusterSettings = (name: string, cluster: ClusterEngine, port: number): ClusterSettings => ({
+  ...defaultClusterSettings(cluster, port),
+  backupWindow: defaultBackupWindow(name),
+  maintenanceWindow: defaultMaintenanceWindow(name),
+})
+
+export const newInstanceSettings = (
+  name: string,
+  cluster: ClusterEngine & { readonly settings: ClusterSettings },
+): InstanceSettings => ({
+  ...defaultInstanceSettings(cluster),
+  maintenanceWindow: defaultMaintenanceWindow(name),
+  caIdentifier: cluster.settings.caIdentifier,
+  autoMinorVersionUpgrade: cluster.settings.autoMinorVersionUpgrade ?? false,
 })

@@ -20,15 +20,7 @@ export async function useAuthority(region: Region, id: string): Promise<number> 
   const { authority, store } = region
   await region.control.provideAuthority(id)
   if (!authority.list().some((each) => each.id === id)) throw new UserError(`there is no certificate authority ${id}`)
-  const changed = <R extends { readonly settings: object }>(record: R): R => ({
-    ...record,
-    settings: { ...record.settings, caIdentifier: id },
-  })
-  store.transaction(() => {
-    for (const each of store.clusters()) store.putCluster(changed(each))
-    for (const each of store.instances()) store.putInstance(changed(each))
-  })
-  authority.setDefault(id)
+  region.control.useAuthority(id)
   await sendAuthorities(region)
   return store.instances().length
 }

@@ -3,6 +3,7 @@
  * lines of JSON: any number of `{"say"}` with messages for the user, then one `{"result"}` or `{"error"}`.
  */
 
+import type { NewBranch } from '../../control/branches.ts'
 import { rmSync } from 'node:fs'
 import type { Server, Socket } from 'node:net'
 import { createInterface } from 'node:readline'
@@ -29,12 +30,12 @@ import type { DsqlCommandTypes } from '../messages/dsql-messages.ts'
 import type { HostCommandTypes } from '../messages/host-messages.ts'
 import type { PairingCommandTypes } from '../pairing/pairing-messages.ts'
 import type { RegionState } from '../region.ts'
-import type { StoreFollowing, StorePromotion } from '../secondaries/store-following.ts'
+import type { StorePromotion } from '../secondaries/store-following.ts'
 import type { LoadReport, LoadRequest } from '../status/load-report.ts'
 import type { RegionStatus } from '../status/region-status.ts'
 import type { RecordQuery } from './record-queries.ts'
-import type { BacktrackRequest, BacktrackResult, BranchTtl, NewBranch, PastPoint } from './region-commands.ts'
-import type { StoreRestore } from './store-restore.ts'
+import type { BacktrackRequest, BacktrackResult, BranchTtl, PastPoint } from './region-commands.ts'
+import type { StoreFollowing, StoreRestore } from '../../control/store-clusters.ts'
 
 /** Arguments and results by command. */
 export interface Commands extends DsqlCommandTypes, HostCommandTypes, PairingCommandTypes {

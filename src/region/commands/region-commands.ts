@@ -1,57 +1,23 @@
 /** Commands that take a while: each asks the control plane for something, and waits until it is done. */
 
 import { setTimeout as pause } from 'node:timers/promises'
-import { scalingOfBranch } from '../../cluster/decisions/capacity-target.ts'
 import { isPaused } from '../../cluster/decisions/pause.ts'
 import { secondaryWait } from '../../cluster/decisions/secondary.ts'
 import { isStuck } from '../../cluster/decisions/start-failures.ts'
-import { inheritProxyChoice } from '../../cluster/endpoints/engine-proxy.ts'
 import { notOpenText } from '../../cluster/reconcile/cluster-waits.ts'
 import type { HistoryPoint } from '../../cluster/volumes/history-point.ts'
-import { withHistoryPoint } from '../../cluster/volumes/restore-point.ts'
 import { requireVolume } from '../../cluster/volumes/volume-requirement.ts'
-import { setExpiry, setSource, sourceOf } from '../../control/branches.ts'
-import { engineNamed } from '../../engine/engines.ts'
-import { generatePassword } from '../../engine/logins/generated-password.ts'
+import { backtrackTo, createBranch, type NewBranch, resetBranch, setExpiry } from '../../control/branches.ts'
 import { NO_REPLACEMENTS } from '../../instance/messages/instance-report.ts'
-import type { Backtrack, BranchPoint, ClusterRecord, InstanceRecord } from '../../records/clusters/cluster-records.ts'
-import type { ClusterSpec } from '../../records/clusters/descriptions.ts'
+import type { Backtrack, ClusterRecord, InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import { roleOf } from '../../records/clusters/writer-group.ts'
 import { CLUSTER_NAME_RULE, isClusterName } from '../../records/names/cluster-name.ts'
-import { parameterFamily } from '../../records/resources/parameter-family.ts'
-import { defaultClusterSettings, defaultInstanceSettings } from '../../records/settings/defaults.ts'
-import { INSIGHTS_DAYS_DEFAULT, type MonitoringSettings } from '../../records/settings/monitoring-settings.ts'
 import { UserError } from '../../system/user-error.ts'
 import type { ClientHost, PastServer } from '../history/past-servers.ts'
 import type { Region } from '../region.ts'
-import {
-  followStore,
-  promoteFollower,
-  type StoreFollowing,
-  type StorePromotion,
-} from '../secondaries/store-following.ts'
-import { type StoreRestore, startStoreRestore } from './store-restore.ts'
-
-export interface NewCluster {
-  readonly name: string
-  /** `EngineKind.shortName` */
-  readonly engine: string
-  /** `17`, `17.10`; undefined: the default version. */
-  readonly engineVersion: string | undefined
-  readonly readers: number
-  /** Whether it has Performance Insights. Default: no. */
-  readonly hasInsights?: boolean
-}
-
-export interface NewBranch {
-  readonly name: string
-  /** The cluster whose data the branch starts with. */
-  readonly source: string
-  /** null: the current data. */
-  readonly at: HistoryPoint | null
-  /** The milliseconds after which the branch is deleted; null: never. */
-  readonly ttlMs?: number | null
-}
+import { promoteFollower, type StorePromotion, waitForCopy } from '../secondaries/store-following.ts'
+import { followStore, restoreFromStore, type StoreFollowing, type StoreRestore } from '../../control/store-clusters.ts'
+import { createEmptyCluster, type NewCluster } from '../../control/new-clusters.ts'
 
 export interface BranchTtl {
   readonly name: string
@@ -201,39 +167,25 @@ export class RegionCommands {
 
   // -------------------------------------------------------------- clusters
 
+  async #waitForNewCluster(name: string): Promise<void> {
+    const instances = this.#region.store.instancesOf(name)
+    const problems = await Promise.all(instances.map((each) => this.#waitForInstance(each.name)))
+    const problem = problems.find((each) => each !== undefined)
+    if (problem !== undefined) throw new UserError(`cluster ${name} was created but is not available: ${problem}`)
+  }
+
   /** Resolves when all instances accept connections. */
-  async createCluster({ name, engine: engineName, engineVersion, readers, hasInsights }: NewCluster): Promise<void> {
-    this.#checkNewName(name)
-    const kind = engineNamed(engineName)
-    const engine = kind.name
-    const masterUser = kind.logins.defaultMasterUser
-    const version = kind.versions.select(engineVersion).name
-    const masterPassword = generatePassword()
-    const { control } = this.#region
-    const storageKey = await control.security.storageKeys.generateDefault(control.canEncrypt)
-    const user = { masterUser, masterPassword }
-    const settings = hasInsights ? { insightsRetentionDays: INSIGHTS_DAYS_DEFAULT } : {}
-    await this.#create({ name, engine, engineVersion: version, ...user, storageKey, settings }, readers, null)
+  async createCluster(request: NewCluster): Promise<void> {
+    this.#checkNewName(request.name)
+    await createEmptyCluster(this.#region.control, request)
+    await this.#waitForNewCluster(request.name)
   }
 
   /** Resolves when the branch accepts connections. It has the data and users that its source had at that point. */
-  async createBranch({ name, source, at, ttlMs = null }: NewBranch): Promise<void> {
-    this.#checkNewName(name)
-    requireVolume(this.#region.databases, 'clones')
-    const cluster = this.#findCluster(source)
-    const { engine, engineVersion, masterUser, masterPassword, hasData, account } = cluster
-    if (!hasData) throw new UserError(`cluster ${source} has no data yet: try again in a moment`)
-    const storageKey = await this.#region.control.security.storageKeys.copy(cluster)
-    if (at == null) await this.#region.control.catchUp(cluster.volume)
-    await withHistoryPoint(this.#region.fleet.volumes, cluster, at ?? undefined, (point) => {
-      const version = point.engineVersion ?? engineVersion
-      return this.#create(
-        { name, account, engine, engineVersion: version, masterUser, masterPassword, storageKey },
-        0,
-        point,
-        ttlMs,
-      )
-    })
+  async createBranch(request: NewBranch): Promise<void> {
+    this.#checkNewName(request.name)
+    await createBranch(this.#region.control, this.#findCluster(request.source), request)
+    await this.#waitForNewCluster(request.name)
   }
 
   /** @param ttlMs after how many milliseconds the branch is deleted; null: never */
@@ -249,70 +201,29 @@ export class RegionCommands {
     return this.#region.past.open(this.#findCluster(name), at, client, origin)
   }
 
-  /**
-   * Resolves when the writer accepts connections with the data of the given point. Readers follow.
-   * @throws UserError when the data is no longer kept
-   */
+  /** Resolves when the writer accepts connections with the data of the given point. Readers follow. */
   async backtrack({ name, to }: BacktrackRequest): Promise<BacktrackResult> {
-    requireVolume(this.#region.databases, 'earlier states')
-    return this.#changeData(name, this.#findCluster(name), to)
+    return this.#waitForBacktrack(name, await backtrackTo(this.#region.control, this.#findCluster(name), to))
   }
 
-  /**
-   * Gives a branch the present data of its source. Everything else stays as it is.
-   * @throws UserError
-   */
+  /** Resolves when the writer of a branch accepts connections with the current data of its source. */
   async reset(name: string): Promise<BacktrackResult> {
-    const { control, store } = this.#region
-    const branch = this.#findCluster(name)
-    if (branch.branchOf === null) throw new UserError(`cluster ${name} is not a branch: it has no source to return to`)
-    const source = sourceOf(branch, store.clusters())
-    if (source === undefined || source.stage === 'deleting')
-      throw new UserError(`${branch.branchOf.cluster}, the source of ${name}, was deleted: create a new branch`)
-    if (parameterFamily(branch) !== parameterFamily(source))
-      throw new UserError(
-        `${name} has version ${branch.engineVersion}, and its source ${source.name} ${source.engineVersion}: create a new branch`,
-      )
-    if (branch.settings.deletionProtection)
-      throw new UserError(
-        `${name} is protected from deletion: borealis cluster modify ${name} --no-deletion-protection`,
-      )
-    return this.#changeData(name, source, undefined, (point) => setSource(control, name, point))
+    return this.#waitForBacktrack(name, await resetBranch(this.#region.control, this.#findCluster(name)))
   }
 
-  /**
-   * Resolves when the writer of a cluster accepts connections with the data that a source had.
-   * @param to undefined: the present data
-   * @param onChange called when the cluster is about to get it
-   */
-  async #changeData(
-    name: string,
-    source: ClusterRecord,
-    to: HistoryPoint | undefined,
-    onChange: (point: BranchPoint) => void = () => {},
-  ): Promise<BacktrackResult> {
-    const { control, fleet, hosts, store } = this.#region
-    if (!source.hasData) throw new UserError(`cluster ${source.name} has no data yet: try again in a moment`)
-    const find = (id: string): Backtrack | undefined => store.cluster(name)?.backtracks?.find((each) => each.id === id)
-    if (to === undefined) await control.catchUp(source.volume)
-    const id = await withHistoryPoint(fleet.volumes, source, to, async (point) => {
-      const toMs = to !== undefined && 'timeMs' in to ? to.timeMs : null
-      const { wanted, writer } = store.cluster(name) ?? {}
-      // It loads its programs while the present writer ends.
-      if (wanted === 'running' && writer != null && !hosts.isSilent(writer))
-        await hosts.agentOf(writer).request('prepareInstance', {})
-      const backtrack = control.transaction(() => {
-        onChange(point)
-        return control.backtrackCluster(name, point, toMs)
-      })
-      await this.#waitFor(() => find(backtrack.id)?.state.is !== 'branching' || undefined)
-      return backtrack.id
-    })
+  async #waitForBacktrack(name: string, { id }: Backtrack): Promise<BacktrackResult> {
+    const { hosts, store } = this.#region
+    const { wanted, writer } = store.cluster(name) ?? {}
+    // The next writer loads its programs while the current one exits. Without that, it only starts more slowly.
+    if (wanted === 'running' && writer != null && !hosts.isSilent(writer))
+      await Promise.allSettled([hosts.agentOf(writer).request('prepareInstance', {})])
     return this.#waitFor(() => {
       const now = store.cluster(name)
-      const state = find(id)?.state
+      const state = now?.backtracks?.find((each) => each.id === id)?.state
       if (now === undefined || state === undefined) throw new UserError(`cluster ${name} was renamed or deleted`)
       if (state.is === 'failed') throw new UserError(`cluster ${name} keeps its current data: ${state.reason}`)
+      // Until then, a failure to start is that of the current data.
+      if (state.is === 'branching') return undefined
       const writer = store.instance(now.writer ?? '')
       const problem = writer && this.#startProblem(writer)
       if (problem !== undefined)
@@ -327,7 +238,7 @@ export class RegionCommands {
   /** Resolves when the restored cluster accepts connections. */
   async restoreFromStore(restore: StoreRestore): Promise<void> {
     this.#checkNewName(restore.name)
-    await startStoreRestore(this.#region, restore)
+    await restoreFromStore(this.#region, restore)
     const [problem] = await this.waitForInstances(restore.name)
     if (problem !== undefined)
       throw new UserError(`cluster ${restore.name} was created but is not available: ${problem}`)
@@ -337,7 +248,8 @@ export class RegionCommands {
   async followStore(following: StoreFollowing): Promise<void> {
     const { name, waits } = following
     this.#checkNewName(name)
-    await followStore(this.#region, following)
+    const { resourceId } = await followStore(this.#region, following)
+    if (waits) await waitForCopy(this.#region, resourceId)
     const [problem] = waits ? await this.waitForInstances(name) : []
     if (problem !== undefined) throw new UserError(`cluster ${name} was created but is not available: ${problem}`)
   }
@@ -348,47 +260,6 @@ export class RegionCommands {
     const [problem] = await this.waitForInstances(name)
     if (problem !== undefined) throw new UserError(`cluster ${name} is promoted but not available: ${problem}`)
     return timeMs
-  }
-
-  async #create(
-    spec: Omit<ClusterSpec, 'databaseName' | 'zones' | 'settings' | 'isTemporary'> & {
-      readonly settings?: MonitoringSettings
-    },
-    readers: number,
-    branchOf: BranchPoint | null,
-    ttlMs: number | null = null,
-  ): Promise<void> {
-    const { control, hosts, store } = this.#region
-    const { name, engine, engineVersion } = spec
-    const port = await hosts
-      .local()
-      .request('allocateEnginePort', { port: engineNamed(engine).defaultPort, taken: [...store.addresses()] })
-    const rest = { databaseName: null, zones: null }
-    control.transaction(() => {
-      const source = branchOf === null ? undefined : store.cluster(branchOf.cluster)
-      const scaling = scalingOfBranch(source, store.instance(source?.writer ?? ''))
-      control.createClusterFrom(
-        {
-          ...spec,
-          ...rest,
-          settings: {
-            ...defaultClusterSettings({ engine, engineVersion }, port),
-            ...scaling?.cluster,
-            ...spec.settings,
-          },
-        },
-        branchOf,
-      )
-      if (source !== undefined) inheritProxyChoice(store, source, name)
-      if (ttlMs !== null) setExpiry(control, name, Date.now() + ttlMs)
-      for (let i = 1; i <= 1 + readers; i++) {
-        const settings = { ...defaultInstanceSettings({ engine, engineVersion }), ...scaling?.instance }
-        control.createInstance({ name: `${name}-${i}`, cluster: name, zone: null, settings })
-      }
-    })
-    const problems = await Promise.all(store.instancesOf(name).map((each) => this.#waitForInstance(each.name)))
-    const problem = problems.find((each) => each !== undefined)
-    if (problem !== undefined) throw new UserError(`cluster ${name} was created but is not available: ${problem}`)
   }
 
   /**

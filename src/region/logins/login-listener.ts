@@ -3,6 +3,7 @@
  * its port, so it keeps it: those that continue while the region restarts find it again. With several hosts, the agent
  * of each listens on that port, and forwards connections to the active manager.
  */
+import { readLoginPort, saveLoginPort } from '../../records/machines/login-port.ts'
 import { randomInt } from 'node:crypto'
 import type { DatabaseSync } from 'node:sqlite'
 import type { CheckLogin, LoginServer } from '../../api/rds-db/login-server.ts'
@@ -48,11 +49,7 @@ export class LoginListener {
 
   /** The port that engines were given last; 0 if none was. */
   recordedPort(): number {
-    const { database } = this.#options
-    database.exec(
-      'CREATE TABLE IF NOT EXISTS login_server (only INTEGER PRIMARY KEY CHECK (only = 1), port INTEGER NOT NULL) STRICT',
-    )
-    return Number(database.prepare('SELECT port FROM login_server').get()?.port ?? 0)
+    return readLoginPort(this.#options.database)
   }
 
   /** Starts the server if it does not run. */
@@ -76,7 +73,7 @@ export class LoginListener {
       ? await LoginServer.start({ ...options, port: before })
       : await LoginServer.startAt(serviceSocket(home, 'logins'), options)
     const port = isSingle ? server.port : before || randomInt(...SHARED_PORTS)
-    database.prepare('INSERT INTO login_server VALUES (1, ?1) ON CONFLICT (only) DO UPDATE SET port = ?1').run(port)
+    saveLoginPort(database, port)
     // Starts of instances wait for the port, and must not wait for a host that is about to become silent.
     if (!isSingle) void this.#routes.send({ port, manager: machines.self })
     return { server, port }

@@ -17,13 +17,12 @@ import type {
   StopDBClusterResult,
 } from '@aws-sdk/client-rds'
 import { engineNamed } from '../../../engine/engines.ts'
-import type { EngineKind } from '../../../engine/interface/engine.ts'
 import type { Cluster } from '../../../records/clusters/descriptions.ts'
 import { requireFeature } from '../../../records/clusters/kind-features.ts'
 import { parameterFamily } from '../../../records/resources/parameter-family.ts'
 import { replaceTags } from '../../../records/resources/tags.ts'
-import type { ClusterChange, ClusterSettings } from '../../../records/settings/cluster-settings.ts'
-import { defaultClusterSettings } from '../../../records/settings/defaults.ts'
+import type { ClusterChange } from '../../../records/settings/cluster-settings.ts'
+import { newClusterSettings } from '../../../records/settings/defaults.ts'
 import { vpcOf } from '../../../services/network/connection-rules.ts'
 import { invalidCombination } from '../../errors/api-error.ts'
 import { checkSecurityGroups, placeInVpc } from '../requests/cluster-network.ts'
@@ -49,7 +48,7 @@ import { serverlessFrom } from '../requests/serverless-scaling.ts'
 import { newSnapshotTags } from '../requests/snapshot-tags.ts'
 import { newStorageKey } from '../requests/storage-encryption.ts'
 import { upgradeFrom } from '../requests/upgrade-request.ts'
-import { checkWindows, defaultBackupWindow, defaultMaintenanceWindow } from '../requests/windows.ts'
+import { checkWindows } from '../requests/windows.ts'
 import { showCluster } from '../views/cluster-view.ts'
 import { requireAuthority } from './certificates.ts'
 
@@ -73,13 +72,6 @@ export function checkZones({ plane }: Call, zones: readonly string[] | undefined
   return zones === undefined || zones.length === 0 ? null : zones
 }
 
-/** Defaults for settings that a request does not contain. */
-export const newClusterSettings = (name: string, engine: EngineKind, version: string): ClusterSettings => ({
-  ...defaultClusterSettings({ engine: engine.name, engineVersion: version }, engine.defaultPort),
-  backupWindow: defaultBackupWindow(name),
-  maintenanceWindow: defaultMaintenanceWindow(name),
-})
-
 export const createDBCluster: Operation<CreateDBClusterMessage, CreateDBClusterResult> = async (given, call) => {
   const name = parseIdentifier('DBClusterIdentifier', given.DBClusterIdentifier ?? '')
   const checkUnused = (): void => {
@@ -92,7 +84,7 @@ export const createDBCluster: Operation<CreateDBClusterMessage, CreateDBClusterR
   const version = parseVersion(engine, input.EngineVersion)
   checkOptionGroup({ engine: engine.name, engineVersion: version.name }, input.OptionGroupName)
   const settings = {
-    ...newClusterSettings(name, engine, version.name),
+    ...newClusterSettings(name, { engine: engine.name, engineVersion: version.name }, engine.defaultPort),
     parameterGroup: parameterGroupFor(call, 'cluster', input.DBClusterParameterGroupName, version.family),
     subnetGroup: subnetGroupFor(call, input.DBSubnetGroupName),
     ...clusterSettingsFrom(input),

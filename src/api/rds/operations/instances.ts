@@ -17,7 +17,7 @@ import { instanceClass } from '../../../instance/resources/instance-classes.ts'
 import type { Cluster, Instance } from '../../../records/clusters/descriptions.ts'
 import { parameterFamily } from '../../../records/resources/parameter-family.ts'
 import { replaceTags } from '../../../records/resources/tags.ts'
-import { defaultInstanceSettings } from '../../../records/settings/defaults.ts'
+import { newInstanceSettings } from '../../../records/settings/defaults.ts'
 import type { InstanceChange, InstanceSettings } from '../../../records/settings/instance-settings.ts'
 import { invalidCombination, invalidValue } from '../../errors/api-error.ts'
 import { refuseLogExports } from '../requests/cluster-settings.ts'
@@ -31,7 +31,7 @@ import { arn, type Call, type Operation, parseTags, resourceName } from '../requ
 import { paginate, parseFilters } from '../requests/pagination.ts'
 import { requireCapacityRange } from '../requests/serverless-scaling.ts'
 import { versionPolicyFrom } from '../requests/version-policy.ts'
-import { checkWindows, defaultMaintenanceWindow, parseMaintenanceWindow } from '../requests/windows.ts'
+import { checkWindows, parseMaintenanceWindow } from '../requests/windows.ts'
 import { showInstance, showInstances } from '../views/instance-view.ts'
 import { requireAuthority } from './certificates.ts'
 import { clusterNamed } from './clusters.ts'
@@ -138,11 +138,8 @@ export const createDBInstance: Operation<CreateDBInstanceMessage, CreateDBInstan
     cluster: cluster.name,
     zone: zone ?? null,
     settings: {
-      ...defaultInstanceSettings(cluster),
-      maintenanceWindow: defaultMaintenanceWindow(name),
+      ...newInstanceSettings(name, cluster),
       parameterGroup: parameterGroupFor(call, 'instance', input.DBParameterGroupName, parameterFamily(cluster)),
-      caIdentifier: cluster.settings.caIdentifier,
-      autoMinorVersionUpgrade: cluster.settings.autoMinorVersionUpgrade ?? false,
       ...instanceSettingsFrom(input, cluster),
       ...monitoringFrom(input, cluster.settings),
       instanceClass: parseInstanceClass(input.DBInstanceClass),

@@ -3,12 +3,12 @@
  * backup.
  */
 
+import { newClusterSettings } from '../../../records/settings/defaults.ts'
 import type {
   RestoreDBClusterFromSnapshotMessage,
   RestoreDBClusterToPointInTimeMessage,
   RestoreDBClusterToPointInTimeResult,
 } from '@aws-sdk/client-rds'
-import { engineNamed } from '../../../engine/engines.ts'
 import type { RetainedBackup } from '../../../jobs/archives/retained-backups.ts'
 import { retainedPartAt } from '../../../jobs/archives/retained-part.ts'
 import type { Cluster, NewStorageKey } from '../../../records/clusters/descriptions.ts'
@@ -30,7 +30,7 @@ import { serverlessFrom } from '../requests/serverless-scaling.ts'
 import { clonedStorageKey, restoredStorageKey } from '../requests/storage-encryption.ts'
 import { checkWindows } from '../requests/windows.ts'
 import { showCluster } from '../views/cluster-view.ts'
-import { clusterNamed, newClusterSettings } from './clusters.ts'
+import { clusterNamed } from './clusters.ts'
 
 const COPY_ON_WRITE = 'copy-on-write'
 const TYPES = ['full-copy', COPY_ON_WRITE]
@@ -104,8 +104,9 @@ export function restoredSettings(
   checkOptionGroup(source, input.OptionGroupName)
   const { port, backupRetentionDays, backupWindow } = source.settings
   const settings = {
-    ...newClusterSettings(name, engineNamed(source.engine), source.engineVersion),
-    ...{ port, backupRetentionDays, backupWindow },
+    ...newClusterSettings(name, source, port),
+    backupRetentionDays,
+    backupWindow,
     parameterGroup: parameterGroupFor(call, 'cluster', input.DBClusterParameterGroupName, parameterFamily(source)),
     subnetGroup: subnetGroupFor(call, input.DBSubnetGroupName),
     ...clusterSettingsFrom(input),

@@ -70,29 +70,3 @@ export function checkWindows(backup: string, maintenance: string): void {
       throw invalidCombination('The backup window and maintenance window must not overlap.')
   }
 }
-
-const clock = (minutes: number): string =>
-  `${`${Math.floor(minutes / 60) % 24}`.padStart(2, '0')}:${`${minutes % 60}`.padStart(2, '0')}`
-
-/** Default windows are half an hour within eight hours of the night, as on AWS. The name decides, to distribute the load. */
-const NIGHT_FROM = 22 * 60
-const NIGHT_SLOTS = 16
-
-const slotOf = (name: string): number =>
-  [...name].reduce((sum, character) => (sum * 31 + (character.codePointAt(0) ?? 0)) >>> 0, 7)
-
-const halfHour = (slot: number): string => {
-  const from = NIGHT_FROM + (slot % NIGHT_SLOTS) * LENGTH_MIN
-  return `${clock(from)}-${clock(from + LENGTH_MIN)}`
-}
-
-export const defaultBackupWindow = (name: string): string => halfHour(slotOf(name))
-
-/** Never overlaps the default backup window. */
-export function defaultMaintenanceWindow(name: string): string {
-  const slot = slotOf(name)
-  const day = DAYS[Math.floor(slot / NIGHT_SLOTS) % DAYS.length] ?? ''
-  // After midnight, so that it starts and ends on the same day.
-  const from = 6 * 60 + (slot % NIGHT_SLOTS) * LENGTH_MIN
-  return `${day}:${clock(from)}-${day}:${clock(from + LENGTH_MIN)}`
-}

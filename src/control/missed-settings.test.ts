@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { FakeRegion } from '../../../test/support/fakes/fake-region.ts'
-import { until } from '../../../test/support/harness/waiting.ts'
+import { FakeRegion } from '../../test/support/fakes/fake-region.ts'
+import { until } from '../../test/support/harness/waiting.ts'
 import { MissedSettings } from './missed-settings.ts'
 
 describe('a new manager', () => {

@@ -2,11 +2,11 @@
  * Sends running instances their settings once after a manager has taken over. Its predecessor kept what a silent host had missed
  * only in memory (`host/hosts.ts`), and may have ended before it had sent a change.
  */
-import { sendMasterPassword } from '../../cluster/reconcile/cluster-passwords.ts'
-import type { RegionControl } from '../../control/region-control.ts'
-import type { InstanceHosts } from '../../host/interface/host-agent.ts'
-import type { Machines } from '../../host/machines.ts'
-import type { InstanceRecord } from '../../records/clusters/cluster-records.ts'
+import { sendMasterPassword } from '../cluster/reconcile/cluster-passwords.ts'
+import type { RegionControl } from './region-control.ts'
+import type { InstanceHosts } from '../host/interface/host-agent.ts'
+import type { Machines } from '../host/machines.ts'
+import type { InstanceRecord } from '../records/clusters/cluster-records.ts'
 
 interface Sources {
   readonly machines: Pick<Machines, 'subscribe'>

@@ -1,0 +1,58 @@
+/** Clusters that a command requests together with their instances. They get the defaults and checks of the API. */
+import { engineNamed } from '../engine/engines.ts'
+import { generatePassword } from '../engine/logins/generated-password.ts'
+import type { Cluster } from '../records/clusters/descriptions.ts'
+import { newClusterSettings, newInstanceSettings } from '../records/settings/defaults.ts'
+import type { InstanceSettings } from '../records/settings/instance-settings.ts'
+import { INSIGHTS_DAYS_DEFAULT } from '../records/settings/monitoring-settings.ts'
+import type { ControlPlane } from './interface/control-plane.ts'
+import type { RegionControl } from './region-control.ts'
+import { allocatePort } from './resources/candidate-hosts.ts'
+
+export interface NewCluster {
+  readonly name: string
+  /** `EngineKind.shortName` */
+  readonly engine: string
+  /** `17`, `17.10`; undefined: the default version. */
+  readonly engineVersion: string | undefined
+  readonly readers: number
+  /** Whether it has Performance Insights. Default: no. */
+  readonly hasInsights?: boolean
+}
+
+/** Requests the instances `NAME-1`, `NAME-2`, ... Call it in the transaction that creates the cluster. */
+export function createInstances(
+  plane: Pick<ControlPlane, 'createInstance'>,
+  cluster: Cluster,
+  count: number,
+  chosen?: Partial<InstanceSettings>,
+): void {
+  for (let i = 1; i <= count; i++) {
+    const name = `${cluster.name}-${i}`
+    const settings = { ...newInstanceSettings(name, cluster), ...chosen }
+    plane.createInstance({ name, cluster: cluster.name, zone: null, settings })
+  }
+}
+
+/** Requests an empty cluster in the first account, with a generated password. */
+export async function createEmptyCluster(control: RegionControl, request: NewCluster): Promise<void> {
+  const { name, readers, hasInsights } = request
+  const { plane } = control.accounts.of(undefined)
+  const kind = engineNamed(request.engine)
+  const engine = { engine: kind.name, engineVersion: kind.versions.select(request.engineVersion).name }
+  const port = await allocatePort(control.loopDependencies, kind.defaultPort)
+  const spec = {
+    name,
+    ...engine,
+    masterUser: kind.logins.defaultMasterUser,
+    masterPassword: generatePassword(),
+    databaseName: null,
+    zones: null,
+    storageKey: await plane.security.storageKeys.generateDefault(plane.canEncrypt),
+    settings: {
+      ...newClusterSettings(name, engine, port),
+      ...(hasInsights && { insightsRetentionDays: INSIGHTS_DAYS_DEFAULT }),
+    },
+  }
+  plane.transaction(() => createInstances(plane, plane.createCluster(spec), 1 + readers))
+}
