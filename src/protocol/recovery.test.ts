@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import { Random } from '../../sim/random.ts'
 import { someLog, type Written } from '../../test/support/storage/generated-log.ts'
 import { type GroupIndex, type Lsn, lsn } from './lsn.ts'
-import type { RecordSummary } from './message.ts'
+import type { RecordSummary } from './call-message.ts'
 import { findLogEnd } from './recovery.ts'
 import { annulledTo, coveredBy, isAnnulled, type Truncation } from './truncation.ts'
 

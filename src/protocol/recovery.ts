@@ -6,7 +6,7 @@
  * annulled.
  */
 import { type Lsn, maxLsn } from './lsn.ts'
-import type { RecordSummary } from './message.ts'
+import type { RecordSummary } from './call-message.ts'
 import { isAnnulled, type Truncation } from './truncation.ts'
 
 export interface LogEnd {

@@ -3,28 +3,8 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { describe, it } from 'node:test'
 import { VolumeError } from './errors.ts'
 import { groupIndex, lsn, volumeId } from './lsn.ts'
-import {
-  APPEND_HEADER_BYTES,
-  decodeAck,
-  decodeAppend,
-  decodeCall,
-  decodeDigests,
-  decodePage,
-  decodeRead,
-  decodeResult,
-  decodeSummaries,
-  decodeVdl,
-  encodeAck,
-  encodeCall,
-  encodeDigests,
-  encodeFailure,
-  encodePage,
-  encodeRead,
-  encodeResult,
-  encodeSummaries,
-  encodeVdl,
-  writeAppendHeader,
-} from './message.ts'
+import { decodeCall, decodeDigests, decodeResult, decodeSummaries, encodeCall, encodeDigests, encodeFailure, encodeResult, encodeSummaries } from './call-message.ts'
+import { APPEND_HEADER_BYTES, decodeAck, decodeAppend, decodePage, decodeRead, decodeVdl, encodeAck, encodePage, encodeRead, encodeVdl, writeAppendHeader } from './message.ts'
 import { decodePages, PagesEncoder } from './pages.ts'
 import {
   controlPayload,

@@ -181,8 +181,8 @@ export class Region {
     const iamLoginPort = (): Promise<number> => listener.port()
     const leases = new StorageLeases({ store, machines, hasLocalData: databases !== undefined })
     const startRequests = new StartRequests({
-      ...{ store, authority, parameters, leases },
-      ...{ names: space, memoryMib, iamLoginPort },
+      store, authority, parameters, leases,
+      names: space, memoryMib, iamLoginPort,
       hostAddresses: () => machines.list().map(({ address }) => address),
     })
 
@@ -207,7 +207,7 @@ export class Region {
       manager: replica,
     })
     const control = new RegionControl({
-      ...{ store, backups, hosts, observer, startRequests, volumes, released, databases, logError, links },
+      store, backups, hosts, observer, startRequests, volumes, released, databases, logError, links,
       services: AWS_SERVICES,
       giveKeys: (keys) => storageNodes.keys.sendToAnswering({ keys }),
       zones: ZONES,
@@ -236,7 +236,7 @@ export class Region {
     const { accounts, security } = control
     const logExports = new LogExports({ store, hosts, logsOf: (member) => accounts.of(member).logGroups, logError })
     const activity = new ActivityDelivery({
-      ...{ scope: control, store, hosts, logError },
+      scope: control, store, hosts, logError,
       streams: control.activityStreams,
       dataKeys: security.dataKeys,
       target: targetWithBarrier(configuredTarget(home.activityStreams), barrier),
@@ -266,8 +266,8 @@ export class Region {
     this.#maintenance = new RegionMaintenance({
       insights: new InsightsDelivery({ region: control.regionInsights, accounts, logError }),
       missedSettings: replica && new MissedSettings({ machines, hosts, control }),
-      ...{ control, hosts, observer, zones, fleet, released, storage, storageNodes },
-      ...{ topology, logExports, activity, secrets, say },
+      control, hosts, observer, zones, fleet, released, storage, storageNodes,
+      topology, logExports, activity, secrets, say,
     })
     this.#calls = new ApiCallLog(home, say)
 
@@ -376,7 +376,7 @@ export class Region {
       this.#api = await ApiServer.start({
         plane: this.control,
         accounts,
-        ...{ services: [...AWS_SERVICES, service], files, secureContext },
+        services: [...AWS_SERVICES, service], files, secureContext,
         parameters: new RequestParameters(this.home.root, this.#parameters),
         databases: new DatabaseServers(this, this.#stopped.signal),
         ...listen,

@@ -4,7 +4,7 @@
  * snapshots that contain the same ones.
  */
 import { createHash } from 'node:crypto'
-import type { BlockDigest } from '../../protocol/message.ts'
+import type { BlockDigest } from '../../protocol/call-message.ts'
 import { fields, integer, list, parseJson, text } from '../../system/text/json-fields.ts'
 import { StoreError } from '../stores/store-error.ts'
 

@@ -5,7 +5,7 @@
 import { crc32 } from 'node:zlib'
 import { VolumeError } from '../../protocol/errors.ts'
 import { blockNumber, type GroupIndex, volumeName } from '../../protocol/lsn.ts'
-import type { BlockDigest } from '../../protocol/message.ts'
+import type { BlockDigest } from '../../protocol/call-message.ts'
 import type { VolumeView } from '../../volume/reading/volume-view.ts'
 import type { ContentIds, Repository } from '../repository/repository.ts'
 import { StoreError } from '../stores/store-error.ts'

@@ -82,7 +82,7 @@ function listText({ snapshots, archives }: StoredBackups): string {
 type ChosenBackup = Pick<StoreRestore, 'region' | 'id' | 'archive'> & { readonly text: string }
 
 const fromSnapshot = ({ region, id, details }: StoredSnapshot): ChosenBackup => ({
-  ...{ region, id },
+  region, id,
   text: `snapshot ${details.name} of ${timeText(details.createdMs)}`,
 })
 

@@ -2,6 +2,7 @@
  * The continuous backups of all clusters: the log of each volume goes into the backup store while it is written, with a complete
  * copy of the blocks now and then.
  */
+import { ArchiveJobs, type ArchiveKey } from './archive-jobs.ts'
 import { VolumeArchive } from '../../backup/archive/volume-archive.ts'
 import { StoreError } from '../../backup/stores/store-error.ts'
 import { volumesOf } from '../../cluster/cluster-kinds.ts'
@@ -14,30 +15,16 @@ import { kindOf, supports } from '../../records/clusters/kind-features.ts'
 import type { EventKind } from '../../records/events/event-catalog.ts'
 import type { ArnScope } from '../../records/names/arn.ts'
 import { forEachInSlices, nextSlice } from '../../system/time/time-slices.ts'
-import { clockDistanceMs } from '../../system/time/wall-clock.ts'
 import type { Volumes } from '../../volume/volumes.ts'
-import {
-  type ArchiveRecord,
-  type ArchiveSummary,
-  archiveRecord,
-  archiveRecords,
-  archiveSummaries,
-  deleteArchiveRecord,
-  newArchiveRecord,
-  putArchiveRecord,
-} from '../snapshots/archive-records.ts'
+import { type ArchiveRecord, type ArchiveSummary, archiveRecord, archiveRecords, archiveSummaries, newArchiveRecord, putArchiveRecord } from '../snapshots/archive-records.ts'
 import { recordBackupEvent } from '../snapshots/backup-events.ts'
 import { type BackupStores, FREE_BYTES_MIN } from '../snapshots/backup-stores.ts'
 import { type Job, JobLane } from '../snapshots/job-lane.ts'
 import { describeSource, sourceOf } from '../snapshots/snapshot-source.ts'
-import { deleteUnusedData } from '../snapshots/unused-data.ts'
-import { expireArchives } from './archive-expiry.ts'
-import { isCheckDue, verifyArchive } from './archive-verification.ts'
 import { LogDestination } from './log-destination.ts'
 import { LogUploads } from './log-uploads.ts'
 import { UnsentObjects } from './unsent-objects.ts'
 import { VolumeArchiving } from './volume-archiving.ts'
-import { type ArchiveState, storeWantedBase } from './wanted-base.ts'
 
 export interface RegionArchivesOptions {
   readonly scope: ArnScope
@@ -51,12 +38,8 @@ export interface RegionArchivesOptions {
   logError(what: string, error: unknown): void
 }
 
-/** A small part of a retention period, which is at least a day. */
-const EXPIRE_EVERY_MS = 3_600_000
 /** The number of clusters that wait for a time slice together. Other work of the region waits behind them. */
 const FOLLOW_BATCH = 32
-
-type ArchiveKey = Pick<ArchiveRecord, 'volume' | 'store'>
 
 interface Following {
   readonly archiving: VolumeArchiving
@@ -72,16 +55,21 @@ export class RegionArchives {
   /** The former volumes whose archives are being completed. */
   readonly #completing = new Map<VolumeId, Promise<boolean>>()
   readonly #stopped = new AbortController()
-  /** Stores in which archives have left content that may be unused. */
-  readonly #unused = new Set<string>()
+  readonly #jobs: ArchiveJobs
   #unsent: Promise<UnsentObjects> | undefined
   #uploads: LogUploads | undefined
-  #expiredAtMs = Number.NEGATIVE_INFINITY
 
   constructor(options: RegionArchivesOptions) {
     this.#options = options
     const { store, stores, onChange } = options
     this.#destination = new LogDestination({ database: store.database, stores, onDeletable: onChange })
+    this.#jobs = new ArchiveJobs({
+      ...options,
+      signal: this.#stopped.signal,
+      isStoring: (volume) => this.#destination.isStoring(volume),
+      change: (key, change) => this.#change(key, change),
+      recordEvent: (...event) => this.#event(...event),
+    })
     this.#lane = new JobLane((isDue) => this.#openingJob(isDue), options.logError)
   }
 
@@ -253,10 +241,7 @@ export class RegionArchives {
         },
       },
       record,
-      change: (change) => {
-        const before = record()
-        if (before !== undefined) this.#put({ ...before, ...change })
-      },
+      change: (change) => this.#change({ volume, store: location }, change),
       onGap: (sinceMs, reason) => {
         const now = record()
         if (now !== undefined) this.#event('backupGap', now, { since: new Date(sinceMs).toISOString(), reason })
@@ -303,7 +288,7 @@ export class RegionArchives {
       const record = summary.is === 'active' && !this.#stopped.signal.aborted ? this.#record(summary) : undefined
       if (record?.state.is === 'active') await this.#compareWithCluster(record, nowMs)
     })
-    if (clockDistanceMs(this.#expiredAtMs, nowMs) > EXPIRE_EVERY_MS) this.#options.onChange()
+    if (this.#jobs.isExpiryDue(nowMs)) this.#options.onChange()
   }
 
   /** Ends an archive whose volume or store is no longer used, and stores changes of the cluster's description. */
@@ -362,97 +347,14 @@ export class RegionArchives {
     return likely?.volume === volume ? likely : store.clusters().find((each) => each.volume === volume)
   }
 
-  /** Jobs that must not run beside an upload of a snapshot. */
+  /** @see ArchiveJobs */
   slowJobs(): readonly Job[] {
-    if (this.#mayHaveMoved()) return []
-    const summaries = this.#summaries()
-    // Volumes that cannot be decrypted at present can be read later.
-    const locked = new Set(this.#options.store.clusters().flatMap((each) => (each.keyProblem ? [each.volume] : [])))
-    const readable = summaries.filter(({ volume }) => !locked.has(volume))
-    const nowMs = Date.now()
-    const jobOf = (what: string, run: (record: ArchiveRecord) => Promise<void>) => (summary: ArchiveSummary) => ({
-      key: `${what} of ${summary.name}`,
-      run: async () => {
-        const record = this.#record(summary)
-        if (record !== undefined) await run(record)
-      },
-    })
-    return [
-      ...readable
-        .filter(({ wantedBaseId, is }) => wantedBaseId !== null && is === 'active')
-        .map(jobOf('continuous backup', (record) => this.#storeBase(record))),
-      ...summaries
-        .filter(({ is, volume }) => is === 'deleting' && !this.#destination.isStoring(volume))
-        .map(jobOf('deleting the continuous backup', (record) => this.#delete(record))),
-      ...readable
-        .filter((summary) => isCheckDue(summary, nowMs))
-        .map(jobOf('checking the continuous backup', (record) => this.#check(record))),
-      ...(clockDistanceMs(this.#expiredAtMs, nowMs) > EXPIRE_EVERY_MS && summaries.length > 0
-        ? [{ key: 'deleting expired continuous backups', run: () => this.#expire(nowMs) }]
-        : []),
-      ...[...this.#unused].map((location) => ({
-        key: `deleting unused data in ${location}`,
-        run: () => this.#free(location),
-      })),
-    ]
-  }
-
-  async #storeBase(record: ArchiveRecord): Promise<void> {
-    const { repository, owner } = await this.#options.stores.writable(record.store)
-    const state = this.#stateOf(record)
-    const { signal } = this.#stopped
-    try {
-      await storeWantedBase(state, new VolumeArchive(repository, volumeName(record.volume)), {
-        signal,
-        checkOwner: () => owner.check(),
-      })
-    } catch (error) {
-      if (!signal.aborted) throw error
-    }
-    if (typeof record.problem === 'string' && state.record()?.problem === null) this.#event('backupRepaired', record)
-  }
-
-  async #check(record: ArchiveRecord): Promise<void> {
-    const { repository } = await this.#options.stores.writable(record.store)
-    const archive = new VolumeArchive(repository, volumeName(record.volume))
-    const damage = await verifyArchive(this.#stateOf(record), record, archive)
-    if (damage === undefined) return
-    this.#event('backupDamaged', record, { reason: damage.message })
-    this.#options.logError(`the continuous backup of ${record.cluster.name} is damaged, and begins again`, damage)
-  }
-
-  #stateOf(key: ArchiveKey): ArchiveState {
-    const { volumes } = this.#options
-    return { volumes, record: () => this.#record(key), change: (change) => this.#change(key, change) }
+    return this.#mayHaveMoved() ? [] : this.#jobs.due(Date.now())
   }
 
   #change(key: ArchiveKey, change: Partial<ArchiveRecord>): void {
     const now = this.#record(key)
     if (now !== undefined) this.#put({ ...now, ...change })
-  }
-
-  async #expire(nowMs: number): Promise<void> {
-    const { store, stores } = this.#options
-    const onBaseDeleted = (location: string): void => void this.#unused.add(location)
-    const change = this.#change.bind(this)
-    await expireArchives({ store, stores, signal: this.#stopped.signal, change, onBaseDeleted }, nowMs)
-    this.#expiredAtMs = nowMs
-  }
-
-  async #delete(record: ArchiveRecord): Promise<void> {
-    const { stores, store } = this.#options
-    const { repository, owner } = await stores.writable(record.store)
-    const archive = new VolumeArchive(repository, volumeName(record.volume))
-    await owner.check()
-    await archive.delete(await archive.list())
-    deleteArchiveRecord(store.database, record)
-    this.#unused.add(record.store)
-  }
-
-  async #free(location: string): Promise<void> {
-    const { scope, store, stores } = this.#options
-    await deleteUnusedData({ scope, database: store.database }, stores, location)
-    this.#unused.delete(location)
   }
 
   // -------------------------------------------------------------- deleted clusters
@@ -495,7 +397,7 @@ export class RegionArchives {
     const now = archiveRecord(store.database, volume, stores.current)
     if (now === undefined) return
     // Without any complete copy, there is nothing to restore.
-    if (now.wantedBase !== null) await this.#storeBase(now)
+    if (now.wantedBase !== null) await this.#jobs.storeBase(now)
     this.#end(archiveRecord(store.database, volume, stores.current) ?? now, Date.now(), true)
   }
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { VolumeError } from '../../protocol/errors.ts'
 import { volumeId } from '../../protocol/lsn.ts'
-import { decodeCall, encodeFailure, encodeResult } from '../../protocol/message.ts'
+import { decodeCall, encodeFailure, encodeResult } from '../../protocol/call-message.ts'
 import { PeerCalls } from './peer-calls.ts'
 
 function setUp() {

@@ -8,7 +8,7 @@
 import { checkAnswer } from '../../protocol/call-values.ts'
 import type { Calls, Method } from '../../protocol/calls.ts'
 import { VolumeError } from '../../protocol/errors.ts'
-import { decodeResult, encodeCall, type Result } from '../../protocol/message.ts'
+import { decodeResult, encodeCall, type Result } from '../../protocol/call-message.ts'
 import { OwnStalls, ResponseTime } from '../../protocol/response-time.ts'
 import { TransferWindow } from './transfer-window.ts'
 

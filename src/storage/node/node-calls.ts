@@ -11,7 +11,7 @@ import {
 } from '../../protocol/calls.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { type GroupIndex, groupIndex, minLsn, type VolumeId, ZERO_LSN } from '../../protocol/lsn.ts'
-import { type Call, encodeBlockNumbers, encodeDigests, encodeResult, encodeSummaries } from '../../protocol/message.ts'
+import { type Call, encodeBlockNumbers, encodeDigests, encodeResult, encodeSummaries } from '../../protocol/call-message.ts'
 import type { NodeContext } from '../context/node-context.ts'
 import type { NodeSpace } from '../context/node-space.ts'
 import { changedBlocks } from '../layers/changed-blocks.ts'

@@ -6,7 +6,8 @@
  * (`repairs.ts`). A node has no vote: it accepts every well-formed record of the right epochs.
  */
 import { VolumeError } from '../../protocol/errors.ts'
-import { decodeCall, decodeVdl, encodeFailure, MessageType } from '../../protocol/message.ts'
+import { decodeCall, encodeFailure } from '../../protocol/call-message.ts'
+import { decodeVdl, MessageType } from '../../protocol/message.ts'
 import { NodeContext } from '../context/node-context.ts'
 import type { NodeIdentity } from '../context/node-identity.ts'
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from '../context/node-options.ts'

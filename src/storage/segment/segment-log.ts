@@ -4,7 +4,8 @@
  */
 import { VolumeError } from '../../protocol/errors.ts'
 import { type Lsn, lsn } from '../../protocol/lsn.ts'
-import { APPEND_HEADER_BYTES, type RecordSummary } from '../../protocol/message.ts'
+import { type RecordSummary } from '../../protocol/call-message.ts'
+import { APPEND_HEADER_BYTES } from '../../protocol/message.ts'
 import { decodeRecords, type RedoRecord } from '../../protocol/record.ts'
 import type { LogPosition } from '../log/hot-log.ts'
 

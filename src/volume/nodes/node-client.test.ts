@@ -3,15 +3,8 @@ import { describe, it } from 'node:test'
 import { ScriptedTransport } from '../../../test/support/fakes/scripted-transport.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { groupIndex, lsn, volumeId } from '../../protocol/lsn.ts'
-import {
-  type Ack,
-  decodeCall,
-  decodeRead,
-  encodeFailure,
-  encodePage,
-  encodeResult,
-  MessageType,
-} from '../../protocol/message.ts'
+import { decodeCall, encodeFailure, encodeResult } from '../../protocol/call-message.ts'
+import { type Ack, decodeRead, encodePage, MessageType } from '../../protocol/message.ts'
 import { type BlockRun, PagesEncoder } from '../../protocol/pages.ts'
 import { NodeClient } from './node-client.ts'
 

@@ -7,16 +7,8 @@
 import type { Calls, Method, SignedCall } from '../../protocol/calls.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import type { VolumeId } from '../../protocol/lsn.ts'
-import {
-  type Ack,
-  decodeAck,
-  decodePage,
-  decodeResult,
-  encodeCall,
-  encodeRead,
-  MessageType,
-  type ReadRequest,
-} from '../../protocol/message.ts'
+import { decodeResult, encodeCall } from '../../protocol/call-message.ts'
+import { type Ack, decodeAck, decodePage, encodeRead, MessageType, type ReadRequest } from '../../protocol/message.ts'
 import { type BlockRun, decodePages, runOfPage } from '../../protocol/pages.ts'
 import { OwnStalls, ResponseTime } from '../../protocol/response-time.ts'
 import { signCall } from '../../storage/node/call-signature.ts'

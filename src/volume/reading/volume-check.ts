@@ -5,7 +5,7 @@
 import { VolumeError } from '../../protocol/errors.ts'
 import type { GroupConfig, Member } from '../../protocol/group.ts'
 import { type Lsn, minLsn, type VolumeId } from '../../protocol/lsn.ts'
-import { type BlockDigest, decodeDigests } from '../../protocol/message.ts'
+import { type BlockDigest, decodeDigests } from '../../protocol/call-message.ts'
 import { inheritedGroups, readAncestors } from '../records/ancestors.ts'
 import { readGroup, readVolume } from '../records/registry-cells.ts'
 import type { VolumeDependencies } from './volume-dependencies.ts'

@@ -24,7 +24,7 @@ import {
   writeQuorum,
 } from '../../protocol/group.ts'
 import { type GroupIndex, type Lsn, lsn, maxLsn, minLsn, type VolumeId, ZERO_LSN } from '../../protocol/lsn.ts'
-import { decodeSummaries, type RecordSummary } from '../../protocol/message.ts'
+import { decodeSummaries, type RecordSummary } from '../../protocol/call-message.ts'
 import { isSatisfied } from '../../protocol/quorum.ts'
 import { findLogEnd } from '../../protocol/recovery.ts'
 import { annulledTo, cutBack, isAnnulled, type Truncation } from '../../protocol/truncation.ts'

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { nodeId } from '../../../src/protocol/lsn.ts'
-import { decodeCall, MessageType } from '../../../src/protocol/message.ts'
+import { decodeCall } from '../../../src/protocol/call-message.ts'
+import { MessageType } from '../../../src/protocol/message.ts'
 import { openNew, put, trim, valueIn, writeDurably } from '../../support/storage/blocks.ts'
 import {
   BLOCKS,

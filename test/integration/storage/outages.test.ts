@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { decodeCall, MessageType } from '../../../src/protocol/message.ts'
+import { decodeCall } from '../../../src/protocol/call-message.ts'
+import { MessageType } from '../../../src/protocol/message.ts'
 import { checkVolume } from '../../../src/volume/reading/volume-check.ts'
 import type { VolumeWriter } from '../../../src/volume/writing/writer.ts'
 import { fullNodes, hasCode, openNew, put, valueIn, valuesIn, writeDurably } from '../../support/storage/blocks.ts'

@@ -2,22 +2,8 @@
 import type { Calls, Method, VolumeState } from '../../../src/protocol/calls.ts'
 import { type GroupConfig, newGroup } from '../../../src/protocol/group.ts'
 import { groupIndex, type Lsn, lsn, nodeId, ZERO_LSN } from '../../../src/protocol/lsn.ts'
-import {
-  type Ack,
-  APPEND_HEADER_BYTES,
-  type AppendHeader,
-  decodeAck,
-  decodeCall,
-  decodePage,
-  decodeResult,
-  encodeCall,
-  encodeRead,
-  encodeResult,
-  MessageType,
-  type Page,
-  type ReadRequest,
-  writeAppendHeader,
-} from '../../../src/protocol/message.ts'
+import { decodeCall, decodeResult, encodeCall, encodeResult } from '../../../src/protocol/call-message.ts'
+import { type Ack, APPEND_HEADER_BYTES, type AppendHeader, decodeAck, decodePage, encodeRead, MessageType, type Page, type ReadRequest, writeAppendHeader } from '../../../src/protocol/message.ts'
 import { encodeRecord, RecordKind, recordBytes } from '../../../src/protocol/record.ts'
 import { NO_KEYS, type VolumeKeys } from '../../../src/storage/encryption/volume-keys.ts'
 import { StorageNode } from '../../../src/storage/node/storage-node.ts'

@@ -1,0 +1,132 @@
+/** The jobs of continuous backups that must not run beside an upload of a snapshot: base backups, checks, expiry and deletion. */
+import { VolumeArchive } from '../../backup/archive/volume-archive.ts'
+import { type VolumeId, volumeName } from '../../protocol/lsn.ts'
+import type { ControlStore } from '../../records/clusters/control-store.ts'
+import type { EventKind } from '../../records/events/event-catalog.ts'
+import type { ArnScope } from '../../records/names/arn.ts'
+import { clockDistanceMs } from '../../system/time/wall-clock.ts'
+import type { Volumes } from '../../volume/volumes.ts'
+import { type ArchiveRecord, type ArchiveSummary, archiveRecord, archiveSummaries, deleteArchiveRecord } from '../snapshots/archive-records.ts'
+import { type BackupStores } from '../snapshots/backup-stores.ts'
+import { type Job } from '../snapshots/job-lane.ts'
+import { deleteUnusedData } from '../snapshots/unused-data.ts'
+import { expireArchives } from './archive-expiry.ts'
+import { isCheckDue, verifyArchive } from './archive-verification.ts'
+import { type ArchiveState, storeWantedBase } from './wanted-base.ts'
+
+/** A small part of a retention period, which is at least a day. */
+const EXPIRE_EVERY_MS = 3_600_000
+
+export type ArchiveKey = Pick<ArchiveRecord, 'volume' | 'store'>
+
+interface ArchiveJobsOptions {
+  readonly scope: ArnScope
+  readonly store: ControlStore
+  readonly volumes: Volumes
+  readonly stores: BackupStores
+  readonly signal: AbortSignal
+  /** Whether log of the volume is being uploaded. */
+  isStoring(volume: VolumeId): boolean
+  change(key: ArchiveKey, change: Partial<ArchiveRecord>): void
+  recordEvent(kind: EventKind, record: ArchiveRecord, details?: Readonly<Record<string, string>>): void
+  logError(what: string, error: unknown): void
+}
+
+export class ArchiveJobs {
+  readonly #options: ArchiveJobsOptions
+  /** Stores in which archives have left content that may be unused. */
+  readonly #unused = new Set<string>()
+  #expiredAtMs = Number.NEGATIVE_INFINITY
+
+  constructor(options: ArchiveJobsOptions) {
+    this.#options = options
+  }
+
+  isExpiryDue(nowMs: number): boolean {
+    return clockDistanceMs(this.#expiredAtMs, nowMs) > EXPIRE_EVERY_MS
+  }
+
+  due(nowMs: number): readonly Job[] {
+    const summaries = archiveSummaries(this.#options.store.database)
+    // Volumes that cannot be decrypted at present can be read later.
+    const locked = new Set(this.#options.store.clusters().flatMap((each) => (each.keyProblem ? [each.volume] : [])))
+    const readable = summaries.filter(({ volume }) => !locked.has(volume))
+    const jobOf = (what: string, run: (record: ArchiveRecord) => Promise<void>) => (summary: ArchiveSummary) => ({
+      key: `${what} of ${summary.name}`,
+      run: async () => {
+        const record = this.#stateOf(summary).record()
+        if (record !== undefined) await run(record)
+      },
+    })
+    return [
+      ...readable
+        .filter(({ wantedBaseId, is }) => wantedBaseId !== null && is === 'active')
+        .map(jobOf('continuous backup', (record) => this.storeBase(record))),
+      ...summaries
+        .filter(({ is, volume }) => is === 'deleting' && !this.#options.isStoring(volume))
+        .map(jobOf('deleting the continuous backup', (record) => this.#delete(record))),
+      ...readable
+        .filter((summary) => isCheckDue(summary, nowMs))
+        .map(jobOf('checking the continuous backup', (record) => this.#check(record))),
+      ...(this.isExpiryDue(nowMs) && summaries.length > 0
+        ? [{ key: 'deleting expired continuous backups', run: () => this.#expire(nowMs) }]
+        : []),
+      ...[...this.#unused].map((location) => ({
+        key: `deleting unused data in ${location}`,
+        run: () => this.#free(location),
+      })),
+    ]
+  }
+
+  async storeBase(record: ArchiveRecord): Promise<void> {
+    const { repository, owner } = await this.#options.stores.writable(record.store)
+    const state = this.#stateOf(record)
+    const { signal } = this.#options
+    try {
+      await storeWantedBase(state, new VolumeArchive(repository, volumeName(record.volume)), {
+        signal,
+        checkOwner: () => owner.check(),
+      })
+    } catch (error) {
+      if (!signal.aborted) throw error
+    }
+    if (typeof record.problem === 'string' && state.record()?.problem === null) this.#options.recordEvent('backupRepaired', record)
+  }
+
+  async #check(record: ArchiveRecord): Promise<void> {
+    const { repository } = await this.#options.stores.writable(record.store)
+    const archive = new VolumeArchive(repository, volumeName(record.volume))
+    const damage = await verifyArchive(this.#stateOf(record), record, archive)
+    if (damage === undefined) return
+    this.#options.recordEvent('backupDamaged', record, { reason: damage.message })
+    this.#options.logError(`the continuous backup of ${record.cluster.name} is damaged, and begins again`, damage)
+  }
+
+  #stateOf(key: ArchiveKey): ArchiveState {
+    const { volumes, store, change } = this.#options
+    const record = () => archiveRecord(store.database, key.volume, key.store)
+    return { volumes, record, change: (changed) => change(key, changed) }
+  }
+
+  async #expire(nowMs: number): Promise<void> {
+    const onBaseDeleted = (location: string): void => void this.#unused.add(location)
+    await expireArchives({ ...this.#options, onBaseDeleted }, nowMs)
+    this.#expiredAtMs = nowMs
+  }
+
+  async #delete(record: ArchiveRecord): Promise<void> {
+    const { stores, store } = this.#options
+    const { repository, owner } = await stores.writable(record.store)
+    const archive = new VolumeArchive(repository, volumeName(record.volume))
+    await owner.check()
+    await archive.delete(await archive.list())
+    deleteArchiveRecord(store.database, record)
+    this.#unused.add(record.store)
+  }
+
+  async #free(location: string): Promise<void> {
+    const { scope, store, stores } = this.#options
+    await deleteUnusedData({ scope, database: store.database }, stores, location)
+    this.#unused.delete(location)
+  }
+}
