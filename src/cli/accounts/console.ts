@@ -29,7 +29,7 @@ function parseAddress(text: string): URL {
   return address
 }
 
-export async function run(home: Home, { values }: Input<typeof definition>): Promise<number> {
+export async function run(home: Home, { values }: Input<typeof definition>): Promise<void> {
   const chosen = values.address === undefined ? undefined : parseAddress(values.address)
   const api = await apiAddressOf(home)
   const { id: accessKeyId, secret: secretAccessKey, region } = await readAccessKey(home, values.account)
@@ -37,5 +37,4 @@ export async function run(home: Home, { values }: Input<typeof definition>): Pro
   const ticket = await createTicket(new URL(`http://${api}`), region, key)
   print(await signInLink(chosen ?? parseAddress(api), region, key, ticket))
   process.stderr.write(`This link signs in once, within ${TICKET_MS / 60_000} minutes. The session lasts an hour.\n`)
-  return 0
 }

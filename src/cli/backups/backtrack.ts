@@ -9,12 +9,11 @@ import { printDetachment } from '../output/detachment.ts'
 import { print } from '../output/print.ts'
 import type { Input } from '../usage/definition.ts'
 
-export async function run(home: Home, { positionals: [name, text] }: Input<typeof definition>): Promise<number> {
+export async function run(home: Home, { positionals: [name, text] }: Input<typeof definition>): Promise<void> {
   const to = parseHistoryPoint(text)
   const { undoMs, isRunning } = await ask(home, 'backtrack', { name, to }, print)
   const point = 'lsn' in to ? `at LSN ${to.lsn}${unixTimeHint(to.lsn)}` : `of ${new Date(to.timeMs).toISOString()}`
   print(`cluster ${name} ${isRunning ? 'has' : 'will start with'} its data ${point}`)
   await printDetachment(home, name)
   print(`to undo this: ${COMMAND} backtrack ${name} ${new Date(undoMs).toISOString()}`)
-  return 0
 }

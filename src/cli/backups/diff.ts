@@ -35,7 +35,7 @@ export function changesText(changes: readonly TableChange[]): string {
 
 const NOTE = 'WRITTEN: pages of tables and indexes. Vacuum, first reads and changes of the minute before are included.'
 
-export async function run(home: Home, { values, positionals }: Input<typeof definition>): Promise<number> {
+export async function run(home: Home, { values, positionals }: Input<typeof definition>): Promise<void> {
   const [name] = positionals
   if (values.with !== undefined) {
     if (values.from !== undefined || values.to !== undefined)
@@ -43,7 +43,7 @@ export async function run(home: Home, { values, positionals }: Input<typeof defi
     const { printRowDifferences } = await import('./diff-rows.ts')
     const other = values.with.trim().toLowerCase()
     await printRowDifferences(home, [name, other], { tables: values.table, json: values.json })
-    return 0
+    return
   }
   if (values.table.length > 0) throw new UsageError('diff: --table needs --with OTHER')
   if (values.from === undefined)
@@ -55,5 +55,4 @@ export async function run(home: Home, { values, positionals }: Input<typeof defi
   const changes = await compareStates(home, name, { from, to }, (states) => engine.files.findTableChanges(states))
   if (values.json) print(JSON.stringify(changes.toSorted(byName)))
   else print(changes.length > 0 ? `${changesText(changes)}\n\n${NOTE}` : changesText(changes))
-  return 0
 }

@@ -1,27 +1,21 @@
 /** `borealis export`: writes the tables of a cluster or a snapshot as Parquet files. */
+import { nameWithTime } from '../output/backup-text.ts'
 import { isAbsolute } from 'node:path'
 import type { RDS } from '@aws-sdk/client-rds'
 import type { Home } from '../../host/home/home.ts'
 import { ask } from '../../region/commands/control-socket.ts'
 import { UserError } from '../../system/user-error.ts'
-import { undefinedOnFault, waitForExport } from '../client/api-progress.ts'
+import { findCluster, findSnapshot, waitForExport } from '../client/api-progress.ts'
 import { withApi } from '../client/rds-api.ts'
 import type { definition } from '../definitions/export.ts'
 import { parseStore } from '../input/typed-values.ts'
 import { print } from '../output/print.ts'
 import type { Input } from '../usage/definition.ts'
 
-/** `demo-2026-12-20-12-00-05` */
-const defaultName = (source: string): string =>
-  `${source.replace(/[^a-z0-9]+/gi, '-')}-${new Date().toISOString().replace(/\..*/, '').replace(/[T:]/g, '-')}`
-
 /** @param given a name, or an ARN, which is returned as it is @throws UserError */
 async function findSource(rds: RDS, given: string): Promise<string> {
   if (given.startsWith('arn:')) return given
-  const snapshots = rds.describeDBClusterSnapshots({ DBClusterSnapshotIdentifier: given })
-  const clusters = rds.describeDBClusters({ DBClusterIdentifier: given })
-  const snapshot = (await undefinedOnFault('DBClusterSnapshotNotFoundFault', snapshots))?.DBClusterSnapshots?.[0]
-  const cluster = (await undefinedOnFault('DBClusterNotFoundFault', clusters))?.DBClusters?.[0]
+  const [cluster, snapshot] = await Promise.all([findCluster(rds, given), findSnapshot(rds, given)])
   const [first, second] = [cluster?.DBClusterArn, snapshot?.DBClusterSnapshotArn].filter((arn) => arn !== undefined)
   if (second !== undefined)
     throw new UserError(`a cluster and a snapshot are called ${given}: use ${first} or ${second}`)
@@ -29,9 +23,9 @@ async function findSource(rds: RDS, given: string): Promise<string> {
   return first
 }
 
-export async function run(home: Home, { values, positionals }: Input<typeof definition>): Promise<number> {
+export async function run(home: Home, { values, positionals }: Input<typeof definition>): Promise<void> {
   const [source] = positionals
-  const { to, only, name = defaultName(source) } = values
+  const { to, only, name = nameWithTime(source.replace(/[^a-z0-9]+/gi, '-')) } = values
   const place = parseStore(to)
   return withApi(home, async (rds) => {
     const sourceArn = await findSource(rds, source)
@@ -46,15 +40,11 @@ export async function run(home: Home, { values, positionals }: Input<typeof defi
       KmsKeyId: '',
     })
     const id = task.ExportTaskIdentifier ?? name
-    if (values['no-wait']) {
-      print(`export ${id} was started`)
-      return 0
-    }
+    if (values['no-wait']) return print(`export ${id} was started`)
     // Ctrl-C sends the signal twice: to this process, and through the one that has started it.
     process.on('SIGINT', () => void rds.cancelExportTask({ ExportTaskIdentifier: id }).catch(() => {}))
     const { WarningMessage: warning } = await waitForExport(rds, id)
     if (warning !== undefined) print(warning)
     print(`export ${id} is complete: ${place.split('?')[0]?.replace(/\/$/, '')}/${id}`)
-    return 0
   })
 }

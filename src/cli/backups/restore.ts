@@ -1,5 +1,6 @@
 /** `borealis restore`: lists the backups in a store, and restores clusters, also in a region that has never seen them. */
 
+import { timeText } from '../output/backup-text.ts'
 import { openStore } from '../../backup/repository/store-location.ts'
 import { parseTime } from '../../cluster/volumes/history-time.ts'
 import { findEngine } from '../../engine/engines.ts'
@@ -11,12 +12,11 @@ import { ask } from '../../region/commands/control-socket.ts'
 import type { StoreRestore } from '../../control/store-clusters.ts'
 import { sizeText } from '../../system/text/size-text.ts'
 import { UsageError, UserError } from '../../system/user-error.ts'
-import { findWriter } from '../client/cluster-writer.ts'
+import { printAvailable } from '../client/cluster-writer.ts'
 import { readRecoveryKey } from '../client/recovery-key.ts'
 import type { definition } from '../definitions/restore.ts'
 import { parseNewClusterName } from '../input/arguments.ts'
 import { parseName, parseStore } from '../input/typed-values.ts'
-import { COMMAND } from '../output/command-name.ts'
 import { printDetachment } from '../output/detachment.ts'
 import { print } from '../output/print.ts'
 import { formatTable } from '../output/table.ts'
@@ -46,8 +46,6 @@ async function readBackups(location: string, key: string): Promise<StoredBackups
     )
   return { snapshots, archives }
 }
-
-const timeText = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+/, '')
 
 const engineText = ({ engine, engineVersion }: SnapshotCluster): string =>
   `${findEngine(engine)?.shortName ?? engine} ${engineVersion}`
@@ -117,7 +115,7 @@ function parseRestoreTime(at: string | undefined): number | undefined {
   return timeMs
 }
 
-export async function run(home: Home, { values, positionals }: Input<typeof definition>): Promise<number> {
+export async function run(home: Home, { values, positionals }: Input<typeof definition>): Promise<void> {
   if (values.at !== undefined && values.snapshot !== undefined)
     throw new UsageError('--at and --snapshot exclude each other: a snapshot has one time')
   const timeMs = parseRestoreTime(values.at)
@@ -125,10 +123,7 @@ export async function run(home: Home, { values, positionals }: Input<typeof defi
   const key = await readRecoveryKey(home, values['key-file'])
   const backups = await readBackups(from, key)
   const [cluster, given = cluster] = positionals
-  if (cluster === undefined) {
-    print(listText(backups) || `there are no backups in ${from}`)
-    return 0
-  }
+  if (cluster === undefined) return print(listText(backups) || `there are no backups in ${from}`)
   const name = parseNewClusterName(given)
   const snapshot = values.snapshot === undefined ? undefined : parseName(values.snapshot)
   const chosen = chooseBackup(backups, cluster, { snapshot, timeMs })
@@ -137,8 +132,6 @@ export async function run(home: Home, { values, positionals }: Input<typeof defi
   const { text: what, ...backup } = chosen
   print(`restoring ${name} from ${what}`)
   await ask(home, 'restore', { name, store: from, key, ...backup }, print)
-  const { engine, host, port } = await findWriter(home, name)
-  print(`cluster ${name} is available at ${host}:${port}: ${COMMAND} ${engine.client.name} ${name}`)
+  await printAvailable(home, name)
   await printDetachment(home, name)
-  return 0
 }

@@ -1,5 +1,6 @@
 /** `borealis snapshot`: creates, lists, copies, checks, restores and deletes snapshots of clusters. */
 
+import { nameWithTime, timeText } from '../output/backup-text.ts'
 import type { RDS } from '@aws-sdk/client-rds'
 import { openStore } from '../../backup/repository/store-location.ts'
 import { findEngine } from '../../engine/engines.ts'
@@ -16,7 +17,7 @@ import {
   waitForSnapshot,
   waitForSnapshotDeletion,
 } from '../client/api-progress.ts'
-import { findWriter } from '../client/cluster-writer.ts'
+import { printAvailable } from '../client/cluster-writer.ts'
 import { readRecords } from '../client/control-database.ts'
 import { listSnapshots, withApi } from '../client/rds-api.ts'
 import { readRecoveryKey } from '../client/recovery-key.ts'
@@ -32,17 +33,13 @@ import type { Inputs } from '../usage/definition.ts'
 
 type Input = Inputs<typeof definition>
 
-/** `demo-2026-12-20-12-00-05` */
-const defaultName = (cluster: string): string =>
-  `${cluster}-${new Date().toISOString().replace(/\..*/, '').replace(/[T:]/g, '-')}`
-
 async function printWarning(home: Home): Promise<void> {
   const { snapshotsWarning } = await ask(home, 'status', {})
   if (snapshotsWarning !== null) print(snapshotsWarning)
 }
 
 async function create(home: Home, { values, positionals }: Input['create']): Promise<void> {
-  const [cluster, name = defaultName(cluster)] = positionals
+  const [cluster, name = nameWithTime(cluster)] = positionals
   await withApi(home, async (rds) => {
     await rds.createDBClusterSnapshot({ DBClusterIdentifier: cluster, DBClusterSnapshotIdentifier: name })
     await printWarning(home)
@@ -63,7 +60,7 @@ async function list(home: Home, { positionals }: Input['list']): Promise<void> {
         each.DBClusterIdentifier ?? '',
         `${findEngine(each.Engine ?? '')?.shortName ?? each.Engine} ${each.EngineVersion}`,
         each.Status === 'creating' ? `creating, ${each.PercentProgress} %` : (each.Status ?? ''),
-        each.SnapshotCreateTime?.toISOString().replace(/\.\d+/, '') ?? null,
+        each.SnapshotCreateTime ? timeText(each.SnapshotCreateTime.getTime()) : null,
       ]),
     ]),
   )
@@ -125,8 +122,7 @@ async function restore(home: Home, { values, positionals }: Input['restore']): P
     await waitForInstances(home, rds, [instance])
     const problem = await upgradeProblem(rds, (await findCluster(rds, name)) ?? {}, version)
     if (problem !== undefined) throw new UserError(problem)
-    const { engine, host, port } = await findWriter(home, name)
-    print(`cluster ${name} is available at ${host}:${port}: ${COMMAND} ${engine.client.name} ${name}`)
+    await printAvailable(home, name)
     await printDetachment(home, name)
   })
 }

@@ -62,7 +62,7 @@ export async function findCluster(rds: RDS, name: string): Promise<DBCluster | u
   return (await undefinedOnFault('DBClusterNotFoundFault', request))?.DBClusters?.[0]
 }
 
-async function findSnapshot(rds: RDS, name: string): Promise<DBClusterSnapshot | undefined> {
+export async function findSnapshot(rds: RDS, name: string): Promise<DBClusterSnapshot | undefined> {
   const request = rds.describeDBClusterSnapshots({ DBClusterSnapshotIdentifier: name })
   return (await undefinedOnFault('DBClusterSnapshotNotFoundFault', request))?.DBClusterSnapshots?.[0]
 }

@@ -1,5 +1,7 @@
 /** How this machine reaches the writer of a cluster. */
 
+import { COMMAND } from '../output/command-name.ts'
+import { print } from '../output/print.ts'
 import { engineNamed } from '../../engine/engines.ts'
 import type { EngineKind } from '../../engine/interface/engine.ts'
 import type { Home } from '../../host/home/home.ts'
@@ -44,3 +46,9 @@ export function writerOf(name: string, { writer, ...cluster }: KnownCluster): Wr
 /** @throws UserError when there is no such cluster, or it has no writer */
 export const findWriter = async (home: Home, name: string): Promise<Writer> =>
   writerOf(name, await findCluster(home, name))
+
+/** Tells the user how to connect to a new cluster. */
+export async function printAvailable(home: Home, name: string): Promise<void> {
+  const { engine, host, port } = await findWriter(home, name)
+  print(`cluster ${name} is available at ${host}:${port}: ${COMMAND} ${engine.client.name} ${name}`)
+}

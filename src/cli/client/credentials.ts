@@ -37,7 +37,7 @@ async function endpointOf(home: Home): Promise<string> {
   return api
 }
 
-export async function run(home: Home, { values }: Input<typeof definition>): Promise<number> {
+export async function run(home: Home, { values }: Input<typeof definition>): Promise<void> {
   const { format, account = configuredAccount() } = values
   if (format !== 'profile' && format !== 'env')
     throw new UsageError(`--format ${format}: the format must be profile or env`)
@@ -45,5 +45,4 @@ export async function run(home: Home, { values }: Input<typeof definition>): Pro
   const access = await readAccessKey(home, account)
   if (access.region === RISKY_REGION) process.stderr.write(`# ${RISKY_REGION_WARNING}\n`)
   print(credentialsText(format, access, { region: access.region, address, account }))
-  return 0
 }

@@ -16,7 +16,7 @@ import {
   waitForInstances,
   waitForUpgrade,
 } from '../client/api-progress.ts'
-import { findWriter } from '../client/cluster-writer.ts'
+import { findWriter, printAvailable } from '../client/cluster-writer.ts'
 import { withApi } from '../client/rds-api.ts'
 import type { definition } from '../definitions/cluster.ts'
 import { parseNewClusterName, parseReaders, parseWriters } from '../input/arguments.ts'
@@ -65,8 +65,7 @@ async function create(home: Home, { values, positionals }: Input['create']): Pro
       })
     if (values['no-wait']) return print(`cluster ${name} is being created`)
     await waitForInstances(home, rds, instances)
-    const { host, port } = await findWriter(home, name)
-    print(`cluster ${name} is available at ${host}:${port}: ${COMMAND} ${engine.client.name} ${name}`)
+    await printAvailable(home, name)
     if (engine.proxy !== undefined && !values.proxy && readers > 0)
       print(`drivers for Aurora only recognise its readers with the proxy: ${COMMAND} cluster modify ${name} --proxy`)
   })

@@ -7,7 +7,7 @@ import { parseName } from '../input/typed-values.ts'
 import { print } from '../output/print.ts'
 import type { Input } from '../usage/definition.ts'
 
-export async function run(home: Home, { values, positionals }: Input<typeof definition>): Promise<number> {
+export async function run(home: Home, { values, positionals }: Input<typeof definition>): Promise<void> {
   const [name] = positionals
   const to = values.to === undefined ? undefined : parseName(values.to)
   await withApi(home, async (rds) => {
@@ -15,5 +15,4 @@ export async function run(home: Home, { values, positionals }: Input<typeof defi
     if (values['no-wait']) return print(`cluster ${name} is failing over`)
     print(`${await waitForClusterStatus(home, rds, name, 'available')} is the writer of ${name} now`)
   })
-  return 0
 }

@@ -6,8 +6,7 @@ import { print } from '../output/print.ts'
 import type { Input } from '../usage/definition.ts'
 import { statusText } from './status-text.ts'
 
-export async function run(home: Home, { values: { json } }: Input<typeof definition>): Promise<number> {
+export async function run(home: Home, { values: { json } }: Input<typeof definition>): Promise<void> {
   const status = await ask(home, 'status', {})
   print(json ? JSON.stringify(status, undefined, 2) : statusText(status))
-  return 0
 }

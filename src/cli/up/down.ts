@@ -32,7 +32,7 @@ async function removeLeftovers(home: Home): Promise<void> {
   }
 }
 
-export async function run(home: Home): Promise<number> {
+export async function run(home: Home): Promise<void> {
   try {
     await stopRegion(home)
   } catch (error) {
@@ -40,5 +40,4 @@ export async function run(home: Home): Promise<number> {
     if (existsSync(home.region)) await removeLeftovers(home)
     else print('the region is not running')
   }
-  return 0
 }

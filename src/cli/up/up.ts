@@ -33,7 +33,7 @@ async function listExportFolders(given: readonly string[]): Promise<void> {
   configuredExportFolders()
 }
 
-export async function run(home: Home, { values }: Input<typeof definition>): Promise<number> {
+export async function run(home: Home, { values }: Input<typeof definition>): Promise<void> {
   const memoryMib = parseMemory(values['memory-mib'])
   nodeOptionsFrom(values.set)
   const readers = parseReaders(values.readers)
@@ -54,5 +54,4 @@ export async function run(home: Home, { values }: Input<typeof definition>): Pro
   }
   if (values.detach) await (await import('./up-detached.ts')).startInBackground(options)
   else await (await import('./up-host.ts')).runHost(options)
-  return 0
 }

@@ -20,6 +20,9 @@ function checkLocation({ machines: { self } }: Region, location: string, origin:
   )
 }
 
+/** Commands without a result answer with null. */
+const done = (work: Promise<unknown>): Promise<null> => work.then(() => null)
+
 const loadDsql = () => import('./dsql-handlers.ts')
 
 export function regionHandlers(region: Region, commands: RegionCommands) {
@@ -33,36 +36,24 @@ export function regionHandlers(region: Region, commands: RegionCommands) {
     },
     status: (_, _say, _client, origin) => buildStatus(region, origin),
     load: (request) => reportLoad(region.control, request),
-    published: async () => {
-      await region.endpoints.published()
-      return null
-    },
-    branch: async (branch) => {
-      await commands.createBranch(branch)
-      return null
-    },
+    published: () => done(region.endpoints.published()),
+    branch: (branch) => done(commands.createBranch(branch)),
     reset: ({ name }) => commands.reset(name),
-    setTtl: async (ttl) => {
-      await commands.setTtl(ttl)
-      return null
-    },
+    setTtl: (ttl) => done(commands.setTtl(ttl)),
     openPast: async (point, _, client, origin) => commands.openPast(point, client, origin),
     backtrack: (request) => commands.backtrack(request),
     restore: async (restore, _, _client, origin) => {
       checkLocation(region, restore.store, origin)
-      await commands.restoreFromStore(restore)
-      return null
+      return done(commands.restoreFromStore(restore))
     },
     followStore: async (following, _, _client, origin) => {
       checkLocation(region, following.store, origin)
-      await commands.followStore(following)
-      return null
+      return done(commands.followStore(following))
     },
     promote: (promotion, _, client) => commands.promote(promotion, client),
     copySnapshot: async ({ name, ...source }, _, _client, origin) => {
       checkLocation(region, source.store, origin)
-      await region.control.snapshots.copyStored(source, name)
-      return null
+      return done(region.control.snapshots.copyStored(source, name))
     },
     checkSnapshot: ({ name }) => region.control.snapshots.check(name),
     usage: async ({ name }) => {
@@ -79,15 +70,9 @@ export function regionHandlers(region: Region, commands: RegionCommands) {
     dsqlRestore: async (request) => (await loadDsql()).restoreSnapshot(region, request),
     dsqlLogs: async (request) => (await loadDsql()).readLogs(region, request),
     patch: ({ name }) => commands.patch(name),
-    pauseCluster: ({ name }) => region.pauses.pauseNow(name).then(() => null),
-    changeCopies: async (change) => {
-      await region.changeCopies(change.copies)
-      return null
-    },
-    changeFailureDetection: async ({ preset }, say, client) => {
-      await region.failureDetection.change(preset, region.hosts.seen().values(), say, client)
-      return null
-    },
+    pauseCluster: ({ name }) => done(region.pauses.pauseNow(name)),
+    changeCopies: (change) => done(region.changeCopies(change.copies)),
+    changeFailureDetection: ({ preset }, say, client) => done(region.failureDetection.change(preset, region.hosts.seen().values(), say, client)),
     changeZoneFaults: async ({ machine, ...request }) =>
       region.machines.agent(machine).request('changeZoneFaults', request),
     crashInstance: async ({ name, what }) => {
@@ -96,10 +81,7 @@ export function regionHandlers(region: Region, commands: RegionCommands) {
     },
     addAuthority: ({ keyType }) => addAuthority(region, keyType),
     useAuthority: ({ id }) => useAuthority(region, id),
-    removeAuthority: async ({ id }) => {
-      await removeAuthority(region, id)
-      return null
-    },
+    removeAuthority: ({ id }) => done(removeAuthority(region, id)),
     permitExport: async (permit, _, _client, origin) => {
       checkLocation(region, permit.folder, origin)
       region.control.exports.folders.permit(permit)
@@ -107,9 +89,6 @@ export function regionHandlers(region: Region, commands: RegionCommands) {
     },
     createAccount: async ({ name }) => region.control.accounts.create(name, Date.now()),
     deleteAccount: ({ account }) => region.control.accounts.delete(account),
-    replaceNode: async ({ node, isLost }) => {
-      await region.storageNodes.replaceNode(node, isLost)
-      return null
-    },
+    replaceNode: ({ node, isLost }) => done(region.storageNodes.replaceNode(node, isLost)),
   } satisfies Partial<Handlers>
 }
