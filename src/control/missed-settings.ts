@@ -3,10 +3,10 @@
  * only in memory (`host/hosts.ts`), and may have ended before it had sent a change.
  */
 import { sendMasterPassword } from '../cluster/reconcile/cluster-passwords.ts'
-import type { RegionControl } from './region-control.ts'
 import type { InstanceHosts } from '../host/interface/host-agent.ts'
 import type { Machines } from '../host/machines.ts'
 import type { InstanceRecord } from '../records/clusters/cluster-records.ts'
+import type { RegionControl } from './region-control.ts'
 
 interface Sources {
   readonly machines: Pick<Machines, 'subscribe'>

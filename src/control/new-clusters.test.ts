@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { FakeRegion } from '../../test/support/fakes/fake-region.ts'
 import { DEFAULT_ENGINE } from '../engine/engines.ts'
+import { lsn } from '../protocol/lsn.ts'
 import type { ClusterRecord } from '../records/clusters/cluster-records.ts'
 import { backtrackTo, createBranch, resetBranch } from './branches.ts'
 import { createEmptyCluster } from './new-clusters.ts'
@@ -43,7 +44,7 @@ describe('a command', () => {
     await resetBranch(control, branch)
     await region.settled()
     assert.notEqual(clusterOf(region, 'copy').volume, branch.volume)
-    await backtrackTo(control, clusterOf(region, 'copy'), { lsn: branch.branchOf.lsn })
+    await backtrackTo(control, clusterOf(region, 'copy'), { lsn: lsn(branch.branchOf.lsn) })
     await region.settled()
     assert.deepEqual(
       clusterOf(region, 'copy').backtracks?.map(({ state }) => state.is),

@@ -1,6 +1,5 @@
 /** The control plane of a region: it runs the loops and jobs, and its commands act on the resources of all accounts. */
 
-import { pinAuthorities } from './resources/pinned-authorities.ts'
 import type { DatabaseSync } from 'node:sqlite'
 import { catchUpVolume } from '../cluster/multi-master/catch-up.ts'
 import type { ClusterLoopDependencies, FailingStep } from '../cluster/reconcile/cluster-loop.ts'
@@ -33,6 +32,7 @@ import { serveGlobalRequests } from './global/global-server.ts'
 import { NO_LINKS } from './global/no-links.ts'
 import { RegionGlobals } from './global/region-globals.ts'
 import type { RegionPlane } from './interface/control-plane.ts'
+import { pinAuthorities } from './resources/pinned-authorities.ts'
 import { ResourceCommands, type ResourceCommandsOptions, type SharedParts } from './resources/resource-commands.ts'
 
 export interface RegionControlOptions

@@ -1,10 +1,34 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import fc from '../../test/support/harness/properties.ts'
+import {
+  decodeCall,
+  decodeDigests,
+  decodeResult,
+  decodeSummaries,
+  encodeCall,
+  encodeDigests,
+  encodeFailure,
+  encodeResult,
+  encodeSummaries,
+} from './call-message.ts'
 import { type ErrorCode, isErrorCode, VolumeError } from './errors.ts'
 import { groupIndex, lsn, volumeId } from './lsn.ts'
-import { decodeCall, decodeDigests, decodeResult, decodeSummaries, encodeCall, encodeDigests, encodeFailure, encodeResult, encodeSummaries } from './call-message.ts'
-import { APPEND_HEADER_BYTES, decodeAck, decodeAppend, decodePage, decodeRead, decodeVdl, encodeAck, encodePage, encodeRead, encodeVdl, MessageType, type Status, writeAppendHeader } from './message.ts'
+import {
+  APPEND_HEADER_BYTES,
+  decodeAck,
+  decodeAppend,
+  decodePage,
+  decodeRead,
+  decodeVdl,
+  encodeAck,
+  encodePage,
+  encodeRead,
+  encodeVdl,
+  MessageType,
+  type Status,
+  writeAppendHeader,
+} from './message.ts'
 
 const u32 = fc.integer({ min: 0, max: 0xffff_ffff })
 const volume = u32.map(volumeId)

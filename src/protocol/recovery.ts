@@ -5,8 +5,9 @@
  * quorum has them. The last record is the VCL, the last consistency point up to it the VDL. Everything above is
  * annulled.
  */
-import { type Lsn, maxLsn } from './lsn.ts'
+
 import type { RecordSummary } from './call-message.ts'
+import { type Lsn, maxLsn } from './lsn.ts'
 import { isAnnulled, type Truncation } from './truncation.ts'
 
 export interface LogEnd {

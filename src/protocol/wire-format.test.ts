@@ -1,10 +1,32 @@
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
 import { describe, it } from 'node:test'
+import {
+  decodeCall,
+  decodeDigests,
+  decodeResult,
+  decodeSummaries,
+  encodeCall,
+  encodeDigests,
+  encodeFailure,
+  encodeResult,
+  encodeSummaries,
+} from './call-message.ts'
 import { VolumeError } from './errors.ts'
 import { groupIndex, lsn, volumeId } from './lsn.ts'
-import { decodeCall, decodeDigests, decodeResult, decodeSummaries, encodeCall, encodeDigests, encodeFailure, encodeResult, encodeSummaries } from './call-message.ts'
-import { APPEND_HEADER_BYTES, decodeAck, decodeAppend, decodePage, decodeRead, decodeVdl, encodeAck, encodePage, encodeRead, encodeVdl, writeAppendHeader } from './message.ts'
+import {
+  APPEND_HEADER_BYTES,
+  decodeAck,
+  decodeAppend,
+  decodePage,
+  decodeRead,
+  decodeVdl,
+  encodeAck,
+  encodePage,
+  encodeRead,
+  encodeVdl,
+  writeAppendHeader,
+} from './message.ts'
 import { decodePages, PagesEncoder } from './pages.ts'
 import {
   controlPayload,

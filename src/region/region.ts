@@ -24,6 +24,7 @@ import { ReleasedVolumes } from '../cluster/volumes/released-volumes.ts'
 import { StorageMaintenance } from '../cluster/volumes/storage-maintenance.ts'
 import { regionConsole } from '../console/region-console.ts'
 import { deleteExpiredBranches } from '../control/branches.ts'
+import { MissedSettings } from '../control/missed-settings.ts'
 import { RegionControl } from '../control/region-control.ts'
 import type { EndpointNamespace } from '../gateway/endpoint-name.ts'
 import { runExportProcess } from '../host/export-process.ts'
@@ -51,7 +52,6 @@ import { RegistryFile } from '../volume/registry/real-registry-file.ts'
 import { type Fleet, openFleet } from '../volume/tcp-fleet.ts'
 import { FailureDetection } from './agents/failure-detection.ts'
 import { HostUpdates } from './agents/host-updates.ts'
-import { MissedSettings } from '../control/missed-settings.ts'
 import { cannotListen } from './api/api-address.ts'
 import { ApiCallLog } from './api/api-call-log.ts'
 import { apiCertificate } from './api/api-certificate.ts'
@@ -181,8 +181,13 @@ export class Region {
     const iamLoginPort = (): Promise<number> => listener.port()
     const leases = new StorageLeases({ store, machines, hasLocalData: databases !== undefined })
     const startRequests = new StartRequests({
-      store, authority, parameters, leases,
-      names: space, memoryMib, iamLoginPort,
+      store,
+      authority,
+      parameters,
+      leases,
+      names: space,
+      memoryMib,
+      iamLoginPort,
       hostAddresses: () => machines.list().map(({ address }) => address),
     })
 
@@ -207,7 +212,16 @@ export class Region {
       manager: replica,
     })
     const control = new RegionControl({
-      store, backups, hosts, observer, startRequests, volumes, released, databases, logError, links,
+      store,
+      backups,
+      hosts,
+      observer,
+      startRequests,
+      volumes,
+      released,
+      databases,
+      logError,
+      links,
       services: AWS_SERVICES,
       giveKeys: (keys) => storageNodes.keys.sendToAnswering({ keys }),
       zones: ZONES,
@@ -236,7 +250,10 @@ export class Region {
     const { accounts, security } = control
     const logExports = new LogExports({ store, hosts, logsOf: (member) => accounts.of(member).logGroups, logError })
     const activity = new ActivityDelivery({
-      scope: control, store, hosts, logError,
+      scope: control,
+      store,
+      hosts,
+      logError,
       streams: control.activityStreams,
       dataKeys: security.dataKeys,
       target: targetWithBarrier(configuredTarget(home.activityStreams), barrier),
@@ -266,8 +283,19 @@ export class Region {
     this.#maintenance = new RegionMaintenance({
       insights: new InsightsDelivery({ region: control.regionInsights, accounts, logError }),
       missedSettings: replica && new MissedSettings({ machines, hosts, control }),
-      control, hosts, observer, zones, fleet, released, storage, storageNodes,
-      topology, logExports, activity, secrets, say,
+      control,
+      hosts,
+      observer,
+      zones,
+      fleet,
+      released,
+      storage,
+      storageNodes,
+      topology,
+      logExports,
+      activity,
+      secrets,
+      say,
     })
     this.#calls = new ApiCallLog(home, say)
 
@@ -376,7 +404,9 @@ export class Region {
       this.#api = await ApiServer.start({
         plane: this.control,
         accounts,
-        services: [...AWS_SERVICES, service], files, secureContext,
+        services: [...AWS_SERVICES, service],
+        files,
+        secureContext,
         parameters: new RequestParameters(this.home.root, this.#parameters),
         databases: new DatabaseServers(this, this.#stopped.signal),
         ...listen,

@@ -145,7 +145,9 @@ export class VolumeClusters implements TestClusters {
     const { spec, readers } = this.#template
     const { control } = this.#region
     const name = `${CLUSTER}${++this.#count}`
-    control.transaction(() => createInstances(control, control.createClusterFrom({ ...spec, name }, branchOf), 1 + readers))
+    control.transaction(() =>
+      createInstances(control, control.createClusterFrom({ ...spec, name }, branchOf), 1 + readers),
+    )
     const [problem] = await this.#commands.waitForInstances(name)
     if (problem !== undefined) throw new UserError(problem)
     return name

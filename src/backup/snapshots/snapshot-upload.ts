@@ -3,9 +3,9 @@
  * upload that was interrupted continues where it was.
  */
 import { crc32 } from 'node:zlib'
+import type { BlockDigest } from '../../protocol/call-message.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { blockNumber, type GroupIndex, volumeName } from '../../protocol/lsn.ts'
-import type { BlockDigest } from '../../protocol/call-message.ts'
 import type { VolumeView } from '../../volume/reading/volume-view.ts'
 import type { ContentIds, Repository } from '../repository/repository.ts'
 import { StoreError } from '../stores/store-error.ts'

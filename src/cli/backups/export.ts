@@ -1,5 +1,5 @@
 /** `borealis export`: writes the tables of a cluster or a snapshot as Parquet files. */
-import { nameWithTime } from '../output/backup-text.ts'
+
 import { isAbsolute } from 'node:path'
 import type { RDS } from '@aws-sdk/client-rds'
 import type { Home } from '../../host/home/home.ts'
@@ -9,6 +9,7 @@ import { findCluster, findSnapshot, waitForExport } from '../client/api-progress
 import { withApi } from '../client/rds-api.ts'
 import type { definition } from '../definitions/export.ts'
 import { parseStore } from '../input/typed-values.ts'
+import { nameWithTime } from '../output/backup-text.ts'
 import { print } from '../output/print.ts'
 import type { Input } from '../usage/definition.ts'
 

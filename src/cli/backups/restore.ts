@@ -1,15 +1,14 @@
 /** `borealis restore`: lists the backups in a store, and restores clusters, also in a region that has never seen them. */
 
-import { timeText } from '../output/backup-text.ts'
 import { openStore } from '../../backup/repository/store-location.ts'
 import { parseTime } from '../../cluster/volumes/history-time.ts'
+import type { StoreRestore } from '../../control/store-clusters.ts'
 import { findEngine } from '../../engine/engines.ts'
 import type { Home } from '../../host/home/home.ts'
 import { listStoredArchives, type StoredArchive } from '../../jobs/archives/stored-archives.ts'
 import { readStoredSnapshots, type StoredSnapshot } from '../../jobs/snapshots/foreign-snapshots.ts'
 import type { SnapshotCluster } from '../../jobs/snapshots/snapshot.ts'
 import { ask } from '../../region/commands/control-socket.ts'
-import type { StoreRestore } from '../../control/store-clusters.ts'
 import { sizeText } from '../../system/text/size-text.ts'
 import { UsageError, UserError } from '../../system/user-error.ts'
 import { printAvailable } from '../client/cluster-writer.ts'
@@ -17,6 +16,7 @@ import { readRecoveryKey } from '../client/recovery-key.ts'
 import type { definition } from '../definitions/restore.ts'
 import { parseNewClusterName } from '../input/arguments.ts'
 import { parseName, parseStore } from '../input/typed-values.ts'
+import { timeText } from '../output/backup-text.ts'
 import { printDetachment } from '../output/detachment.ts'
 import { print } from '../output/print.ts'
 import { formatTable } from '../output/table.ts'
@@ -80,7 +80,8 @@ function listText({ snapshots, archives }: StoredBackups): string {
 type ChosenBackup = Pick<StoreRestore, 'region' | 'id' | 'archive'> & { readonly text: string }
 
 const fromSnapshot = ({ region, id, details }: StoredSnapshot): ChosenBackup => ({
-  region, id,
+  region,
+  id,
   text: `snapshot ${details.name} of ${timeText(details.createdMs)}`,
 })
 

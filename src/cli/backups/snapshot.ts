@@ -1,6 +1,5 @@
 /** `borealis snapshot`: creates, lists, copies, checks, restores and deletes snapshots of clusters. */
 
-import { nameWithTime, timeText } from '../output/backup-text.ts'
 import type { RDS } from '@aws-sdk/client-rds'
 import { openStore } from '../../backup/repository/store-location.ts'
 import { findEngine } from '../../engine/engines.ts'
@@ -25,6 +24,7 @@ import type { definition } from '../definitions/snapshot.ts'
 import { parseNewClusterName } from '../input/arguments.ts'
 import { parseInstanceClass } from '../input/instance-class.ts'
 import { parseStore } from '../input/typed-values.ts'
+import { nameWithTime, timeText } from '../output/backup-text.ts'
 import { COMMAND } from '../output/command-name.ts'
 import { printDetachment } from '../output/detachment.ts'
 import { print } from '../output/print.ts'

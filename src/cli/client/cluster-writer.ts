@@ -1,13 +1,13 @@
 /** How this machine reaches the writer of a cluster. */
 
-import { COMMAND } from '../output/command-name.ts'
-import { print } from '../output/print.ts'
 import { engineNamed } from '../../engine/engines.ts'
 import type { EngineKind } from '../../engine/interface/engine.ts'
 import type { Home } from '../../host/home/home.ts'
 import { ask } from '../../region/commands/control-socket.ts'
 import type { InstanceStatus } from '../../region/status/region-status.ts'
 import { UserError } from '../../system/user-error.ts'
+import { COMMAND } from '../output/command-name.ts'
+import { print } from '../output/print.ts'
 
 export interface KnownCluster {
   readonly engine: EngineKind

@@ -1,9 +1,9 @@
 /** `borealis up`: runs the region in this process. */
 
-import type { NewCluster } from '../../control/new-clusters.ts'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
+import type { NewCluster } from '../../control/new-clusters.ts'
 import { engineNamed } from '../../engine/engines.ts'
 import { reportInstallations } from '../../engine/installation/installation-reports.ts'
 import { RISKY_REGION, RISKY_REGION_WARNING } from '../../records/names/region-name.ts'

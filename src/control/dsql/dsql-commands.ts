@@ -2,7 +2,7 @@
  * The commands on the DSQL clusters of one account. Such a cluster is a record with a writer, the base, and readers, the processors:
  * the same loop runs it as any other. Commands are synchronous; what they need from hosts is asked before (`prepare`).
  */
-import { allocatePort } from '../resources/candidate-hosts.ts'
+
 import { randomInt } from 'node:crypto'
 import { chooseMachine } from '../../cluster/decisions/placement.ts'
 import { processorsOf } from '../../cluster/endpoints/dsql-endpoints.ts'
@@ -36,6 +36,7 @@ import type { ArnScope } from '../../records/names/arn.ts'
 import { DSQL_CLUSTERS_MAX } from '../../records/quotas.ts'
 import { removeOrphanedTags, replaceTags, type Tag } from '../../records/resources/tags.ts'
 import { defaultClusterSettings, defaultInstanceSettings } from '../../records/settings/defaults.ts'
+import { allocatePort } from '../resources/candidate-hosts.ts'
 import type { ResourceCommandsOptions, SharedParts } from '../resources/resource-commands.ts'
 import { memoryProblem } from './dsql-memory.ts'
 import { type DsqlStatus, dsqlStatus } from './dsql-status.ts'

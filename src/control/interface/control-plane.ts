@@ -13,9 +13,9 @@
  * `ControlPlaneError` and changes nothing.
  */
 
-import type { HistoryPoint } from '../../cluster/volumes/history-point.ts'
 import type { DatabaseSync } from 'node:sqlite'
 import type { StorageReport } from '../../cluster/decisions/storage-space.ts'
+import type { HistoryPoint } from '../../cluster/volumes/history-point.ts'
 import type { ActivityStreams } from '../../jobs/activity/activity-streams.ts'
 import type { RetainedBackup } from '../../jobs/archives/retained-backups.ts'
 import type { Exports } from '../../jobs/exports/export-task.ts'

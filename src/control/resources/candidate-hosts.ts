@@ -1,8 +1,9 @@
 /** Asks hosts where new clusters and instances fit: their free ports, and what they have left. */
-import type { ControlStore } from '../../records/clusters/control-store.ts'
+
 import { setTimeout as pause } from 'node:timers/promises'
 import type { InstanceHosts } from '../../host/interface/host-agent.ts'
 import { type InstanceRecord, machineOf } from '../../records/clusters/cluster-records.ts'
+import type { ControlStore } from '../../records/clusters/control-store.ts'
 import type { CandidateHost } from '../../services/auto-scaling/reader-placement.ts'
 import { messageOf } from '../../system/user-error.ts'
 

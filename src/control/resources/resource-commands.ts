@@ -3,7 +3,6 @@
  * desired state in one transaction, and wakes the loop of the cluster (`cluster/reconcile/`), which carries the change out.
  */
 
-import type { HistoryPoint } from '../../cluster/volumes/history-point.ts'
 import { randomUUID } from 'node:crypto'
 import { addBacktrack, isBranchingFrom } from '../../cluster/decisions/backtrack.ts'
 import { needsResizing } from '../../cluster/decisions/capacity-target.ts'
@@ -24,6 +23,7 @@ import { recordDecision } from '../../cluster/reconcile/record-decision.ts'
 import { resumeCluster } from '../../cluster/reconcile/resume-cluster.ts'
 import { describeEndpoint } from '../../cluster/resource-descriptions.ts'
 import { checkDeletable } from '../../cluster/volumes/cluster-deletion.ts'
+import type { HistoryPoint } from '../../cluster/volumes/history-point.ts'
 import { withLongerHistory } from '../../cluster/volumes/history-retention.ts'
 import { withRestorePoint } from '../../cluster/volumes/restore-point.ts'
 import { requirePresentVersion, requireUpgradable, requireVolume } from '../../cluster/volumes/volume-requirement.ts'

@@ -6,9 +6,15 @@ import type { EventKind } from '../../records/events/event-catalog.ts'
 import type { ArnScope } from '../../records/names/arn.ts'
 import { clockDistanceMs } from '../../system/time/wall-clock.ts'
 import type { Volumes } from '../../volume/volumes.ts'
-import { type ArchiveRecord, type ArchiveSummary, archiveRecord, archiveSummaries, deleteArchiveRecord } from '../snapshots/archive-records.ts'
-import { type BackupStores } from '../snapshots/backup-stores.ts'
-import { type Job } from '../snapshots/job-lane.ts'
+import {
+  type ArchiveRecord,
+  type ArchiveSummary,
+  archiveRecord,
+  archiveSummaries,
+  deleteArchiveRecord,
+} from '../snapshots/archive-records.ts'
+import type { BackupStores } from '../snapshots/backup-stores.ts'
+import type { Job } from '../snapshots/job-lane.ts'
 import { deleteUnusedData } from '../snapshots/unused-data.ts'
 import { expireArchives } from './archive-expiry.ts'
 import { isCheckDue, verifyArchive } from './archive-verification.ts'
@@ -90,7 +96,8 @@ export class ArchiveJobs {
     } catch (error) {
       if (!signal.aborted) throw error
     }
-    if (typeof record.problem === 'string' && state.record()?.problem === null) this.#options.recordEvent('backupRepaired', record)
+    if (typeof record.problem === 'string' && state.record()?.problem === null)
+      this.#options.recordEvent('backupRepaired', record)
   }
 
   async #check(record: ArchiveRecord): Promise<void> {

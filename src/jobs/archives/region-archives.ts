@@ -2,7 +2,7 @@
  * The continuous backups of all clusters: the log of each volume goes into the backup store while it is written, with a complete
  * copy of the blocks now and then.
  */
-import { ArchiveJobs, type ArchiveKey } from './archive-jobs.ts'
+
 import { VolumeArchive } from '../../backup/archive/volume-archive.ts'
 import { StoreError } from '../../backup/stores/store-error.ts'
 import { volumesOf } from '../../cluster/cluster-kinds.ts'
@@ -16,11 +16,20 @@ import type { EventKind } from '../../records/events/event-catalog.ts'
 import type { ArnScope } from '../../records/names/arn.ts'
 import { forEachInSlices, nextSlice } from '../../system/time/time-slices.ts'
 import type { Volumes } from '../../volume/volumes.ts'
-import { type ArchiveRecord, type ArchiveSummary, archiveRecord, archiveRecords, archiveSummaries, newArchiveRecord, putArchiveRecord } from '../snapshots/archive-records.ts'
+import {
+  type ArchiveRecord,
+  type ArchiveSummary,
+  archiveRecord,
+  archiveRecords,
+  archiveSummaries,
+  newArchiveRecord,
+  putArchiveRecord,
+} from '../snapshots/archive-records.ts'
 import { recordBackupEvent } from '../snapshots/backup-events.ts'
 import { type BackupStores, FREE_BYTES_MIN } from '../snapshots/backup-stores.ts'
 import { type Job, JobLane } from '../snapshots/job-lane.ts'
 import { describeSource, sourceOf } from '../snapshots/snapshot-source.ts'
+import { ArchiveJobs, type ArchiveKey } from './archive-jobs.ts'
 import { LogDestination } from './log-destination.ts'
 import { LogUploads } from './log-uploads.ts'
 import { UnsentObjects } from './unsent-objects.ts'

@@ -233,8 +233,13 @@ export class RegionExports implements Exports {
       clusters.createClusterFrom(specOf(this.#options, cluster, source, storageKey), branchOf, restored)
       const times = { createdMs: Date.now(), snapshotMs, startedMs: null, endedMs: null }
       return putExportRecord(store.database, {
-        ...spec, ...times, cluster, machine: this.#options.machine,
-        state: 'starting', failure: null, warning: null,
+        ...spec,
+        ...times,
+        cluster,
+        machine: this.#options.machine,
+        state: 'starting',
+        failure: null,
+        warning: null,
       })
     })
     this.#wake()

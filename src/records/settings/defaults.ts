@@ -1,11 +1,12 @@
 /** Defaults for settings that a request does not contain: those of RDS, where this region can have them. */
-import { defaultBackupWindow, defaultMaintenanceWindow } from './maintenance-window.ts'
+
 import { totalmem } from 'node:os'
 import { type ClusterEngine, parameterFamily } from '../resources/parameter-family.ts'
 import { defaultGroupName } from '../resources/parameter-groups.ts'
 import { DEFAULT_SUBNET_GROUP } from '../resources/subnet-groups.ts'
 import type { ClusterSettings } from './cluster-settings.ts'
 import type { InstanceSettings } from './instance-settings.ts'
+import { defaultBackupWindow, defaultMaintenanceWindow } from './maintenance-window.ts'
 
 /** The authority for new instances (`CertificateAuthorities.resolve`). */
 const DEFAULT_AUTHORITY = 'default'

@@ -72,7 +72,8 @@ export function regionHandlers(region: Region, commands: RegionCommands) {
     patch: ({ name }) => commands.patch(name),
     pauseCluster: ({ name }) => done(region.pauses.pauseNow(name)),
     changeCopies: (change) => done(region.changeCopies(change.copies)),
-    changeFailureDetection: ({ preset }, say, client) => done(region.failureDetection.change(preset, region.hosts.seen().values(), say, client)),
+    changeFailureDetection: ({ preset }, say, client) =>
+      done(region.failureDetection.change(preset, region.hosts.seen().values(), say, client)),
     changeZoneFaults: async ({ machine, ...request }) =>
       region.machines.agent(machine).request('changeZoneFaults', request),
     crashInstance: async ({ name, what }) => {

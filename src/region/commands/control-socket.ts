@@ -3,11 +3,12 @@
  * lines of JSON: any number of `{"say"}` with messages for the user, then one `{"result"}` or `{"error"}`.
  */
 
-import type { NewBranch } from '../../control/branches.ts'
 import { rmSync } from 'node:fs'
 import type { Server, Socket } from 'node:net'
 import { createInterface } from 'node:readline'
 import type { Duplex } from 'node:stream'
+import type { NewBranch } from '../../control/branches.ts'
+import type { StoreFollowing, StoreRestore } from '../../control/store-clusters.ts'
 import type { Crash } from '../../engine/interface/fault-request.ts'
 import type { Home } from '../../host/home/home.ts'
 import type { ZoneFaultRequest } from '../../host/interface/host-agent.ts'
@@ -35,7 +36,6 @@ import type { LoadReport, LoadRequest } from '../status/load-report.ts'
 import type { RegionStatus } from '../status/region-status.ts'
 import type { RecordQuery } from './record-queries.ts'
 import type { BacktrackRequest, BacktrackResult, BranchTtl, PastPoint } from './region-commands.ts'
-import type { StoreFollowing, StoreRestore } from '../../control/store-clusters.ts'
 
 /** Arguments and results by command. */
 export interface Commands extends DsqlCommandTypes, HostCommandTypes, PairingCommandTypes {

@@ -8,6 +8,8 @@ import { notOpenText } from '../../cluster/reconcile/cluster-waits.ts'
 import type { HistoryPoint } from '../../cluster/volumes/history-point.ts'
 import { requireVolume } from '../../cluster/volumes/volume-requirement.ts'
 import { backtrackTo, createBranch, type NewBranch, resetBranch, setExpiry } from '../../control/branches.ts'
+import { createEmptyCluster, type NewCluster } from '../../control/new-clusters.ts'
+import { followStore, restoreFromStore, type StoreFollowing, type StoreRestore } from '../../control/store-clusters.ts'
 import { NO_REPLACEMENTS } from '../../instance/messages/instance-report.ts'
 import type { Backtrack, ClusterRecord, InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import { roleOf } from '../../records/clusters/writer-group.ts'
@@ -16,8 +18,6 @@ import { UserError } from '../../system/user-error.ts'
 import type { ClientHost, PastServer } from '../history/past-servers.ts'
 import type { Region } from '../region.ts'
 import { promoteFollower, type StorePromotion, waitForCopy } from '../secondaries/store-following.ts'
-import { followStore, restoreFromStore, type StoreFollowing, type StoreRestore } from '../../control/store-clusters.ts'
-import { createEmptyCluster, type NewCluster } from '../../control/new-clusters.ts'
 
 export interface BranchTtl {
   readonly name: string

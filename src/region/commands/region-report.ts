@@ -41,8 +41,11 @@ function nodesOf(region: Region): RegionStatus['storageNodes'] {
     const state = each.state === 'running' && space?.level === 'full' ? 'full' : each.state
     const { lagBytes = null, copies = [] } = lag.find(({ node }) => node === each.id) ?? {}
     const unreadyCopies = copies.map(({ volume, groupId: { group }, problem, lagBytes: bytes, unreadyMs }) => ({
-      volume: volumeName(volume), group, problem,
-      lagBytes: bytes, unreadyMs: Math.round(unreadyMs),
+      volume: volumeName(volume),
+      group,
+      problem,
+      lagBytes: bytes,
+      unreadyMs: Math.round(unreadyMs),
     }))
     return { ...each, state, freeBytes: space?.freeBytes ?? null, lagBytes, unreadyCopies }
   })

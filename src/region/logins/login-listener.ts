@@ -3,7 +3,7 @@
  * its port, so it keeps it: those that continue while the region restarts find it again. With several hosts, the agent
  * of each listens on that port, and forwards connections to the active manager.
  */
-import { readLoginPort, saveLoginPort } from '../../records/machines/login-port.ts'
+
 import { randomInt } from 'node:crypto'
 import type { DatabaseSync } from 'node:sqlite'
 import type { CheckLogin, LoginServer } from '../../api/rds-db/login-server.ts'
@@ -12,6 +12,7 @@ import type { Home } from '../../host/home/home.ts'
 import type { Machines } from '../../host/machines.ts'
 import { readMembership } from '../../host/peers/membership.ts'
 import { serviceSocket } from '../../host/peers/peer-protocol.ts'
+import { readLoginPort, saveLoginPort } from '../../records/machines/login-port.ts'
 import type { Authority } from '../../services/certificates/authority.ts'
 import { loginCertificate } from './login-certificate.ts'
 

@@ -101,7 +101,8 @@ function describe(region: Sources, cluster: DsqlCluster, resolved: HostDescripti
         ? null
         : { ...instanceStatus(base), volume: volumeName(cluster.volume), bytesUsed: reportOf(base)?.bytesUsed ?? null },
     processors: processorsOf(cluster, instances).map((each) => ({
-      ...instanceStatus(each), ...endpointOf(each.name),
+      ...instanceStatus(each),
+      ...endpointOf(each.name),
       sessions: reportOf(each)?.connections ?? null,
       overlayBytes: reportOf(each)?.overlayBytes ?? null,
     })),

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { decodeCall, encodeFailure, encodeResult } from '../../protocol/call-message.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { volumeId } from '../../protocol/lsn.ts'
-import { decodeCall, encodeFailure, encodeResult } from '../../protocol/call-message.ts'
 import { PeerCalls } from './peer-calls.ts'
 
 function setUp() {

@@ -5,10 +5,11 @@
  * peer, and still gets the response. A call fails when it is known to be lost, or after a long silence. Transfers of log and
  * blocks wait for room in the peer's window, so requests never pile up at a peer.
  */
+
+import { decodeResult, encodeCall, type Result } from '../../protocol/call-message.ts'
 import { checkAnswer } from '../../protocol/call-values.ts'
 import type { Calls, Method } from '../../protocol/calls.ts'
 import { VolumeError } from '../../protocol/errors.ts'
-import { decodeResult, encodeCall, type Result } from '../../protocol/call-message.ts'
 import { OwnStalls, ResponseTime } from '../../protocol/response-time.ts'
 import { TransferWindow } from './transfer-window.ts'
 

@@ -1,4 +1,12 @@
 /** Answers all requests but appends and reads; `protocol/calls.ts` describes them. */
+
+import {
+  type Call,
+  encodeBlockNumbers,
+  encodeDigests,
+  encodeResult,
+  encodeSummaries,
+} from '../../protocol/call-message.ts'
 import { checkAncestor, checkGrant, checkGroupConfig, checkVolumeState } from '../../protocol/call-values.ts'
 import {
   type Calls,
@@ -11,7 +19,6 @@ import {
 } from '../../protocol/calls.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { type GroupIndex, groupIndex, minLsn, type VolumeId, ZERO_LSN } from '../../protocol/lsn.ts'
-import { type Call, encodeBlockNumbers, encodeDigests, encodeResult, encodeSummaries } from '../../protocol/call-message.ts'
 import type { NodeContext } from '../context/node-context.ts'
 import type { NodeSpace } from '../context/node-space.ts'
 import { changedBlocks } from '../layers/changed-blocks.ts'

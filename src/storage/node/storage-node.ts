@@ -5,8 +5,9 @@
  * no message waits: coalesce, flush, merge, collect, scrub (`background-work.ts`). Both: gossip and copies of layers
  * (`repairs.ts`). A node has no vote: it accepts every well-formed record of the right epochs.
  */
-import { VolumeError } from '../../protocol/errors.ts'
+
 import { decodeCall, encodeFailure } from '../../protocol/call-message.ts'
+import { VolumeError } from '../../protocol/errors.ts'
 import { decodeVdl, MessageType } from '../../protocol/message.ts'
 import { NodeContext } from '../context/node-context.ts'
 import type { NodeIdentity } from '../context/node-identity.ts'

@@ -2,9 +2,10 @@
  * The positions of one segment's records in the node's hot log, in chain order. Peers pull records by it, recovery walks them,
  * and truncations cut them. It takes about 60 bytes for each logged frame.
  */
+
+import type { RecordSummary } from '../../protocol/call-message.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { type Lsn, lsn } from '../../protocol/lsn.ts'
-import { type RecordSummary } from '../../protocol/call-message.ts'
 import { APPEND_HEADER_BYTES } from '../../protocol/message.ts'
 import { decodeRecords, type RedoRecord } from '../../protocol/record.ts'
 import type { LogPosition } from '../log/hot-log.ts'

@@ -11,12 +11,13 @@
  *
  * Reads of damaged blocks (`damage`) fail until the blocks have been fetched from a peer.
  */
+
+import type { RecordSummary } from '../../protocol/call-message.ts'
 import type { Ancestor, SegmentReport } from '../../protocol/calls.ts'
 import { Chain } from '../../protocol/chain.ts'
 import { invariant, VolumeError } from '../../protocol/errors.ts'
 import { type GroupConfig, isJoining, type Member, type SegmentKind } from '../../protocol/group.ts'
 import { type GroupIndex, type Lsn, maxLsn, minLsn, ZERO_LSN } from '../../protocol/lsn.ts'
-import type { RecordSummary } from '../../protocol/call-message.ts'
 import { copyRecord, type RedoRecord } from '../../protocol/record.ts'
 import { cutBack, isAnnulled } from '../../protocol/truncation.ts'
 import type { BlockVersion } from '../layers/chain.ts'

@@ -4,10 +4,11 @@
  *
  * A timeout measures silence: it starts again whenever bytes arrive from the node, and is longer for a node that has been slow.
  */
+
+import { decodeResult, encodeCall } from '../../protocol/call-message.ts'
 import type { Calls, Method, SignedCall } from '../../protocol/calls.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import type { VolumeId } from '../../protocol/lsn.ts'
-import { decodeResult, encodeCall } from '../../protocol/call-message.ts'
 import { type Ack, decodeAck, decodePage, encodeRead, MessageType, type ReadRequest } from '../../protocol/message.ts'
 import { type BlockRun, decodePages, runOfPage } from '../../protocol/pages.ts'
 import { OwnStalls, ResponseTime } from '../../protocol/response-time.ts'

@@ -2,10 +2,11 @@
  * Checks that all full copies of a volume are equal, by comparing version and checksum of every block. Each node reads
  * its own layers for this, which also verifies their checksums.
  */
+
+import { type BlockDigest, decodeDigests } from '../../protocol/call-message.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import type { GroupConfig, Member } from '../../protocol/group.ts'
 import { type Lsn, minLsn, type VolumeId } from '../../protocol/lsn.ts'
-import { type BlockDigest, decodeDigests } from '../../protocol/call-message.ts'
 import { inheritedGroups, readAncestors } from '../records/ancestors.ts'
 import { readGroup, readVolume } from '../records/registry-cells.ts'
 import type { VolumeDependencies } from './volume-dependencies.ts'

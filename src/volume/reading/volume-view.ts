@@ -5,11 +5,12 @@
  * A view holds a lease, which keeps the versions that it may read. It must renew the lease, and ends when it finds that the lease
  * was removed and the cutoff has passed it. While the registry is away, it continues: no cutoff can move then.
  */
+
+import { type BlockDigest, decodeBlockNumbers, decodeDigests } from '../../protocol/call-message.ts'
 import type { Calls } from '../../protocol/calls.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { type Member, readQuorum, withoutChange } from '../../protocol/group.ts'
 import { type BlockNumber, type GroupIndex, type Lsn, maxLsn, type VolumeId } from '../../protocol/lsn.ts'
-import { type BlockDigest, decodeBlockNumbers, decodeDigests } from '../../protocol/call-message.ts'
 import { isSatisfied } from '../../protocol/quorum.ts'
 import { gather } from '../nodes/gather.ts'
 import { checkBlock } from '../records/change.ts'

@@ -11,6 +11,8 @@
  * After an interruption in any step, the next opening starts again with a higher epoch. Fencing a read quorum stops the
  * old writer, because every write quorum intersects it.
  */
+
+import { decodeSummaries, type RecordSummary } from '../../protocol/call-message.ts'
 import type { Calls, SegmentReport } from '../../protocol/calls.ts'
 import { LSN_ALLOCATION_LIMIT_BYTES } from '../../protocol/durability.ts'
 import { VolumeError } from '../../protocol/errors.ts'
@@ -24,7 +26,6 @@ import {
   writeQuorum,
 } from '../../protocol/group.ts'
 import { type GroupIndex, type Lsn, lsn, maxLsn, minLsn, type VolumeId, ZERO_LSN } from '../../protocol/lsn.ts'
-import { decodeSummaries, type RecordSummary } from '../../protocol/call-message.ts'
 import { isSatisfied } from '../../protocol/quorum.ts'
 import { findLogEnd } from '../../protocol/recovery.ts'
 import { annulledTo, cutBack, isAnnulled, type Truncation } from '../../protocol/truncation.ts'

@@ -2,9 +2,9 @@
 import type { Socket } from 'node:net'
 import { connectLocally } from '../../../src/ipc/local-stream.ts'
 import { defaultSockets, socketOf } from '../../../src/ipc/socket.ts'
+import { decodeResult, encodeCall } from '../../../src/protocol/call-message.ts'
 import { VolumeError } from '../../../src/protocol/errors.ts'
 import { FrameDecoder, partsBytes, preamble, writeFrame } from '../../../src/protocol/framing.ts'
-import { decodeResult, encodeCall } from '../../../src/protocol/call-message.ts'
 import { decodePage, MessageType } from '../../../src/protocol/message.ts'
 
 const ANSWER_MS_MAX = 10_000

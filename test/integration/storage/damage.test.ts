@@ -1,8 +1,8 @@
 /** Damage in the layers of several full copies of a group: they repair each other, and no read returns wrong bytes. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { nodeId } from '../../../src/protocol/lsn.ts'
 import { decodeCall } from '../../../src/protocol/call-message.ts'
+import { nodeId } from '../../../src/protocol/lsn.ts'
 import { MessageType } from '../../../src/protocol/message.ts'
 import { openNew, put, trim, valueIn, writeDurably } from '../../support/storage/blocks.ts'
 import {

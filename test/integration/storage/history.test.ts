@@ -1,10 +1,10 @@
 /** A damaged block is replaced by its history from a peer. The peer must not be behind, and must not have collected more. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { decodeCall } from '../../../src/protocol/call-message.ts'
 import type { Calls } from '../../../src/protocol/calls.ts'
 import { VolumeError } from '../../../src/protocol/errors.ts'
 import { groupIndex, lsn } from '../../../src/protocol/lsn.ts'
-import { decodeCall } from '../../../src/protocol/call-message.ts'
 import { MessageType } from '../../../src/protocol/message.ts'
 import type { VolumeWriter } from '../../../src/volume/writing/writer.ts'
 import { openNew, put, writeDurably } from '../../support/storage/blocks.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { groupIndex, type VolumeId } from '../../../src/protocol/lsn.ts'
 import { decodeCall } from '../../../src/protocol/call-message.ts'
+import { groupIndex, type VolumeId } from '../../../src/protocol/lsn.ts'
 import { MessageType } from '../../../src/protocol/message.ts'
 import type { Segment } from '../../../src/storage/segment/segment.ts'
 import type { VolumeWriter } from '../../../src/volume/writing/writer.ts'

@@ -3,9 +3,9 @@
  * links.
  */
 import type { Random } from '../../../sim/random.ts'
+import type { RecordSummary } from '../../../src/protocol/call-message.ts'
 import type { Linked } from '../../../src/protocol/chain.ts'
 import { type GroupIndex, groupIndex, type Lsn, lsn } from '../../../src/protocol/lsn.ts'
-import type { RecordSummary } from '../../../src/protocol/call-message.ts'
 
 export interface Written extends RecordSummary, Linked {
   readonly group: GroupIndex

@@ -1,9 +1,21 @@
 /** A single storage node, node a of `six-member-group.ts`. The test plays its peers and writers. */
+
+import { decodeCall, decodeResult, encodeCall, encodeResult } from '../../../src/protocol/call-message.ts'
 import type { Calls, Method, VolumeState } from '../../../src/protocol/calls.ts'
 import { type GroupConfig, newGroup } from '../../../src/protocol/group.ts'
 import { groupIndex, type Lsn, lsn, nodeId, ZERO_LSN } from '../../../src/protocol/lsn.ts'
-import { decodeCall, decodeResult, encodeCall, encodeResult } from '../../../src/protocol/call-message.ts'
-import { type Ack, APPEND_HEADER_BYTES, type AppendHeader, decodeAck, decodePage, encodeRead, MessageType, type Page, type ReadRequest, writeAppendHeader } from '../../../src/protocol/message.ts'
+import {
+  type Ack,
+  APPEND_HEADER_BYTES,
+  type AppendHeader,
+  decodeAck,
+  decodePage,
+  encodeRead,
+  MessageType,
+  type Page,
+  type ReadRequest,
+  writeAppendHeader,
+} from '../../../src/protocol/message.ts'
 import { encodeRecord, RecordKind, recordBytes } from '../../../src/protocol/record.ts'
 import { NO_KEYS, type VolumeKeys } from '../../../src/storage/encryption/volume-keys.ts'
 import { StorageNode } from '../../../src/storage/node/storage-node.ts'

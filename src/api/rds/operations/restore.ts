@@ -3,7 +3,6 @@
  * backup.
  */
 
-import { newClusterSettings } from '../../../records/settings/defaults.ts'
 import type {
   RestoreDBClusterFromSnapshotMessage,
   RestoreDBClusterToPointInTimeMessage,
@@ -15,6 +14,7 @@ import type { Cluster, NewStorageKey } from '../../../records/clusters/descripti
 import { parameterFamily } from '../../../records/resources/parameter-family.ts'
 import { replaceTags } from '../../../records/resources/tags.ts'
 import type { ClusterSettings } from '../../../records/settings/cluster-settings.ts'
+import { newClusterSettings } from '../../../records/settings/defaults.ts'
 import { invalidCombination, invalidValue } from '../../errors/api-error.ts'
 import { placeInVpc } from '../requests/cluster-network.ts'
 import { clusterSettingsFrom } from '../requests/cluster-settings.ts'
