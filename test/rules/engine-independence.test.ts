@@ -10,7 +10,7 @@ import { isTest, parseSource, type SourceFile, sourceFiles } from './source-file
 const ENGINE_LIST = 'src/engine/engines.ts'
 
 /** DSQL is PostgreSQL, and so is its command. */
-const DSQL = /^src\/dsql\/|^src\/cli\/(?:definitions\/)?dsql/
+const DSQL = /^src\/dsql\/|^src\/cli\/\w+\/dsql/
 
 interface Engine {
   readonly terms: readonly RegExp[]
