@@ -18,7 +18,7 @@ const writtenText = (bytes: number): string =>
 const byName = (a: TableChange, b: TableChange): number =>
   a.database === b.database ? ((a.table ?? '') < (b.table ?? '') ? -1 : 1) : a.database < b.database ? -1 : 1
 
-export function changesText(changes: readonly TableChange[]): string {
+function changesText(changes: readonly TableChange[]): string {
   if (changes.length === 0) return 'no table has changed'
   return formatTable([
     ['DATABASE', 'TABLE', 'CHANGE', 'WRITTEN'],

@@ -7,7 +7,7 @@ import { ask, type Commands, NotRunning } from '../../region/commands/control-so
 import { UsageError, UserError } from '../../system/user-error.ts'
 import type { definition } from '../definitions/host.ts'
 import { COMMAND } from '../output/command-name.ts'
-import { print } from '../output/print.ts'
+import { print, tell } from '../output/print.ts'
 import { formatTable } from '../output/table.ts'
 import { hostsText } from '../status/host-text.ts'
 import type { Inputs } from '../usage/definition.ts'
@@ -19,9 +19,6 @@ const SINGLE = `the region runs on a single machine: ${COMMAND} host invite --ad
 /** The process of `borealis up` starts again when it is converted. */
 const RESTART_MS_MAX = 30_000
 const POLL_MS = 50
-
-/** Only the token goes to stdout, so that scripts can take it. */
-const tell = (line: string): void => void process.stderr.write(`${line}\n`)
 
 async function askAfterRestart<C extends 'invite' | 'ready'>(home: Home, command: C): Promise<Commands[C]['result']> {
   for (const endMs = performance.now() + RESTART_MS_MAX; ; await pause(POLL_MS)) {

@@ -10,16 +10,13 @@ import { UsageError, UserError } from '../../system/user-error.ts'
 import type { definition } from '../definitions/region.ts'
 import { parseNumber } from '../input/typed-values.ts'
 import { COMMAND } from '../output/command-name.ts'
-import { print } from '../output/print.ts'
+import { print, tell } from '../output/print.ts'
 import { formatTable } from '../output/table.ts'
 import type { Inputs } from '../usage/definition.ts'
 
 type Input = Inputs<typeof definition>
 
 const PORT_RULE = { least: 1, most: 65_535 }
-
-/** Only the token goes to stdout, so that scripts can take it. */
-const tell = (line: string): void => void process.stderr.write(`${line}\n`)
 
 function parseAdvertised(given: string): LinkAddress | 'none' {
   if (given === 'none') return given

@@ -7,3 +7,6 @@ export function print(line: string): void {
 export async function untilPrinted(): Promise<void> {
   if (process.stdout.writableLength > 0) await new Promise((resolve) => process.stdout.write('', resolve))
 }
+
+/** Prints a line on stderr, for commands whose stdout has only a token that scripts take. */
+export const tell = (line: string): void => void process.stderr.write(`${line}\n`)

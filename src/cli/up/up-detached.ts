@@ -55,16 +55,8 @@ async function waitUntilReady(home: Home): Promise<true> {
 }
 
 /** Returns when the new process has answered `ready`. */
-export async function startDetached({
-  home,
-  demo,
-  engine,
-  readers,
-  copies,
-  listen,
-  nodeSettings,
-  memoryMib,
-}: UpOptions): Promise<void> {
+export async function startDetached(options: UpOptions): Promise<void> {
+  const { home, demo, engine, readers, copies, listen, nodeSettings, memoryMib } = options
   // On a full disk, the region could not log why it does not start.
   checkSpace(home, nodeSettings, copies)
   const path = logFile(home, 'region')

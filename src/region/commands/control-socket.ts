@@ -105,7 +105,7 @@ export interface Commands extends DsqlCommandTypes, HostCommandTypes, PairingCom
 }
 
 export type Command = keyof Commands
-type Say = (line: string) => void
+export type Say = (line: string) => void
 
 /** The host on which a command was given. In a region with several, that host adds it to the command's line as `origin`. */
 export interface CommandOrigin {

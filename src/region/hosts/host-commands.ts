@@ -15,7 +15,7 @@ import { stageOf } from '../../records/machines/detection-setting.ts'
 import { addInvitation, isInvited, type MachineRecord, machineOf } from '../../records/machines/machine-records.ts'
 import { integer, oneOf, record, text } from '../../system/text/json-fields.ts'
 import { UserError } from '../../system/user-error.ts'
-import type { Handlers } from '../commands/control-socket.ts'
+import type { Handlers, Say } from '../commands/control-socket.ts'
 import { buildStatus } from '../commands/region-report.ts'
 import type { HostStatus, JoinAnswer, JoinRequest } from '../messages/host-messages.ts'
 import type { Region } from '../region.ts'
@@ -24,8 +24,6 @@ import { checkClusters } from './conversion.ts'
 import { machineName, removedMachines, zoneForNewMachine } from './machine-plan.ts'
 import type { MembershipLoop, Revocation } from './membership-loop.ts'
 import { parseHostAddress } from './own-address.ts'
-
-type Say = (line: string) => void
 
 /** Each relay keeps a connection to every other one. */
 export const HOSTS_MAX = 64

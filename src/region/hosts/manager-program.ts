@@ -20,7 +20,7 @@ import { waitForLock } from '../../system/files/folder-lock.ts'
 import { saveCompiledCode } from '../../system/process/compile-cache.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
 import { regionHandlers } from '../commands/command-handlers.ts'
-import { serveCommands } from '../commands/control-socket.ts'
+import { type Say, serveCommands } from '../commands/control-socket.ts'
 import { RegionCommands } from '../commands/region-commands.ts'
 import { nameSettings } from '../endpoints/region-names.ts'
 import { ControlReplica } from '../managers/control-replica.ts'
@@ -30,8 +30,6 @@ import { Region } from '../region.ts'
 import { HostCommands } from './host-commands.ts'
 import type { ManagerSettings } from './manager-process.ts'
 import { MembershipLoop } from './membership-loop.ts'
-
-type Say = (line: string) => void
 
 /** A host that has started does not wait longer for instances, which may be on a host that is down. */
 const READY_MS_MAX = 60_000

@@ -2,12 +2,14 @@
  * The root key, which encrypts the material of all keys. It is in a file, or a command prints it. It is read for each use and
  * erased afterwards, so that keys cannot be used any more when the file is taken away.
  */
+
 import { execFile } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { closeSync, fsyncSync, linkSync, mkdirSync, openSync, readFileSync, unlinkSync, writeFileSync } from 'node:fs'
+import { linkSync, mkdirSync, readFileSync, unlinkSync, writeFileSync } from 'node:fs'
 import { dirname, isAbsolute } from 'node:path'
 import { KeyError } from '../../records/sealing/key-error.ts'
 import { KEY_BYTES } from '../../system/crypto/sealing.ts'
+import { syncDirectory } from '../../system/files/secret-file.ts'
 import { decodeUserText } from '../../system/text/user-text.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
 
@@ -27,12 +29,6 @@ const BASE64 = /^[A-Za-z0-9+/]{43}=$/
 function parseRootKey(text: string, source: string): Buffer {
   if (!BASE64.test(text.trim())) throw unavailable(`The root key from ${source} must be ${KEY_BYTES} bytes in base64.`)
   return Buffer.from(text.trim(), 'base64')
-}
-
-function syncFolder(path: string): void {
-  const folder = openSync(path, 'r')
-  fsyncSync(folder)
-  closeSync(folder)
 }
 
 export class RootKeyFile implements RootKey {
@@ -63,7 +59,7 @@ export class RootKeyFile implements RootKey {
         if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
       }
       unlinkSync(draft)
-      syncFolder(dirname(this.#path))
+      syncDirectory(dirname(this.#path))
     } catch (cause) {
       throw unavailable(`The root key cannot be created (${messageOf(cause)}).`, cause)
     }

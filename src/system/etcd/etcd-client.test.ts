@@ -42,19 +42,6 @@ describe('the client of etcd', () => {
     await assert.rejects(put('', 'no key'), { code: 'Refused' })
   })
 
-  it('deletes the keys of a lease with it', async () => {
-    const { id } = await etcd.grantLease(600, patient)
-    const leased = { apply: [{ put: 'leased', value: '', lease: id }] }
-    await etcd.txn(leased, patient)
-    assert.equal((await etcd.get('leased', patient))?.lease, id)
-    assert.equal(await etcd.keepAlive(id, patient), 600)
-    await etcd.revokeLease(id, patient)
-    await etcd.revokeLease(id, patient)
-    assert.equal(await etcd.get('leased', patient), undefined)
-    assert.equal(await etcd.keepAlive(id, patient), 0)
-    await assert.rejects(etcd.txn(leased, patient), { code: 'NotFound' })
-  })
-
   it('goes on without a silent leader, and does not call a repeated transaction refused', async () => {
     await put('b', 'one')
     const leader = await cluster.leader()

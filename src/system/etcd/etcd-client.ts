@@ -1,20 +1,18 @@
 /**
- * Keys, transactions, leases and members of etcd (API v3, etcd 3.4 and later). Reads are linearizable. Every method
+ * Keys, transactions and members of etcd (API v3, etcd 3.4 and later). Reads are linearizable. Every method
  * throws `EtcdError`. A call that throws may have taken effect, and may still do so.
  */
 import { type CallOptions, type EtcdAccess, EtcdConnection, EtcdError } from './etcd-connection.ts'
 
 export { type CallOptions, type EtcdAccess, EtcdError }
 
-/** 64 bits in decimal. */
-export type LeaseId = string
-
 export interface EtcdEntry {
   readonly key: string
   readonly value: Buffer
   readonly createRevision: number
   readonly modRevision: number
-  readonly lease: LeaseId | undefined
+  /** The id of the key's lease: 64 bits in decimal. */
+  readonly lease: string | undefined
 }
 
 export interface RangeRequest {
@@ -48,7 +46,7 @@ export type Condition =
   | { readonly key: string; readonly value: string | Uint8Array }
 
 export type Operation =
-  | { readonly put: string; readonly value: string | Uint8Array; readonly lease?: LeaseId }
+  | { readonly put: string; readonly value: string | Uint8Array }
   | { readonly delete: string }
   | { readonly deletePrefix: string }
   /** Deletes from the first key up to the second, which is not included. */
@@ -175,8 +173,7 @@ function formatCondition(condition: Condition): object {
 function formatOperation(operation: Operation): object {
   if ('get' in operation) return { request_range: { key: encode(operation.get) } }
   if ('range' in operation) return { request_range: formatRange(operation.range) }
-  if ('put' in operation)
-    return { request_put: { key: encode(operation.put), value: encode(operation.value), lease: operation.lease } }
+  if ('put' in operation) return { request_put: { key: encode(operation.put), value: encode(operation.value) } }
   if ('delete' in operation) return { request_delete_range: { key: encode(operation.delete) } }
   if ('deletePrefix' in operation) return { request_delete_range: prefixRange(operation.deletePrefix) }
   const [first, end] = operation.deleteRange
@@ -214,7 +211,6 @@ export class EtcdClient {
     return { entries: pages.flat(), revision }
   }
 
-  /** @throws EtcdError `NotFound` when the lease of a `put` has expired */
   async txn({ when = [], apply, otherwise = [] }: Transaction, options?: CallOptions): Promise<TransactionResult> {
     const request = {
       compare: when.map(formatCondition),
@@ -233,23 +229,6 @@ export class EtcdClient {
       entries: pages.flatMap(({ entries }) => entries),
       pages,
     }
-  }
-
-  /** @returns `seconds` may be more than was asked for: etcd has a minimum */
-  async grantLease(seconds: number, options?: CallOptions): Promise<{ id: LeaseId; seconds: number }> {
-    const { ID, TTL } = await this.#call<{ ID: string; TTL: string }>('lease/grant', { TTL: seconds }, options)
-    return { id: ID, seconds: Number(TTL) }
-  }
-
-  /** @returns the seconds that the lease lasts, counted from before this call; 0 if it has expired */
-  async keepAlive(lease: LeaseId, options?: CallOptions): Promise<number> {
-    const { TTL = 0 } = await this.#call<{ TTL?: string }>('lease/keepalive', { ID: lease }, options)
-    return Math.max(0, Number(TTL))
-  }
-
-  /** Ends a lease, unless it has expired, and deletes its keys. */
-  async revokeLease(lease: LeaseId, options?: CallOptions): Promise<void> {
-    await this.#call('lease/revoke', { ID: lease }, options).catch(ignoreNotFound)
   }
 
   /** The members as one of them knows them, which may be behind the latest change. */

@@ -9,7 +9,7 @@ import { CodedError } from '../coded-error.ts'
 export type EtcdErrorCode =
   /** No member answered in time. The request may have taken effect. */
   | 'Unreachable'
-  /** A lease or a member does not exist. */
+  /** A member does not exist. */
   | 'NotFound'
   /** The revision to read is no longer kept. */
   | 'Compacted'

@@ -1,16 +1,10 @@
 /** The file system of a folder, as the kernel describes it. */
+
 import { closeSync, openSync, readdirSync, readFileSync, readlinkSync } from 'node:fs'
 import { basename } from 'node:path'
+import { readOrUndefined } from '../process/processes.ts'
 import { powerCutRisk } from './file-system-durability.ts'
 import { type Mount, mountOption, parseMountTable } from './mount-table.ts'
-
-function readOrUndefined<T>(look: () => T): T | undefined {
-  try {
-    return look()
-  } catch {
-    return undefined
-  }
-}
 
 /** undefined if the folder does not exist, or the kernel provides no information, as in some sandboxes. */
 export function mountOf(folder: string): Mount | undefined {

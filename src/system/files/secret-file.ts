@@ -5,7 +5,12 @@ import { dirname } from 'node:path'
 export function writeDurably(path: string, content: string | Uint8Array, mode: number): void {
   writeFileSync(`${path}.tmp`, content, { mode, flush: true })
   renameSync(`${path}.tmp`, path)
-  const folder = openSync(dirname(path), 'r')
+  syncDirectory(dirname(path))
+}
+
+/** Makes the entries of a directory durable. */
+export function syncDirectory(path: string): void {
+  const folder = openSync(path, 'r')
   try {
     fsyncSync(folder)
   } finally {

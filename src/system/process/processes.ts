@@ -6,8 +6,8 @@ const processIds = (): number[] =>
     .filter((name) => /^\d+$/.test(name))
     .map(Number)
 
-/** @returns undefined when the process has ended meanwhile, or belongs to another user */
-function readOrUndefined<T>(question: () => T): T | undefined {
+/** Reads from `/proc` or `/sys`. @returns undefined when the entry is gone, or belongs to another user */
+export function readOrUndefined<T>(question: () => T): T | undefined {
   try {
     return question()
   } catch {
