@@ -104,8 +104,7 @@ export class RequestServer {
     const reader = new MessageReader(MESSAGE_BYTES_MAX)
     let answer = Promise.resolve(tag(''))
     for await (const chunk of socket) {
-      reader.push(chunk)
-      for (let message = reader.next(); message !== undefined; message = reader.next()) {
+      for (const message of reader.push(chunk)) {
         const request = readRequest(message)
         // The request of a cancelled statement may still be running, and must not overtake this one.
         if (request[0] !== 'continue') answer = answer.then(() => handle(request)).then(tag, failure)

@@ -103,10 +103,6 @@ export class BackendConnection extends ServerSocket implements SqlConnection {
     )
   }
 
-  sendCopyData(data: Uint8Array): void {
-    this.send(message('d', data))
-  }
-
   close(): void {
     if (this.isClosed) return
     this.abort(new DsqlError('Unavailable', 'the server is stopping'))

@@ -1,4 +1,5 @@
 /** The one stream through which a processor reads the rows of its prepared transactions. */
+import { message } from '../../engine/postgres/wire/messages.ts'
 import type { BackendConnection } from './backend-connection.ts'
 import { PUBLICATION } from './commit-schema.ts'
 import type { PgoutputReader } from './pgoutput.ts'
@@ -38,7 +39,7 @@ export async function startDecoding(connection: BackendConnection, reader: Pgout
     const status = Buffer.alloc(STATUS_BYTES)
     status[0] = STATUS_UPDATE
     for (const at of [1, 9, 17]) status.writeBigUInt64BE(received, at)
-    connection.sendCopyData(status)
+    connection.send(message('d', status))
     confirmed = received
   }
   const timer = setInterval(() => received > confirmed && confirm(), CONFIRM_MS)

@@ -29,7 +29,7 @@ export class ClientConnection {
     this.#socket = socket
     this.#reader = new MessageReader(messageBytesMax)
     socket.on('data', (chunk: Buffer) => {
-      this.#reader.push(chunk)
+      this.#reader.add(chunk)
       this.#unreadBytes += chunk.length
       // Reading goes on during a statement, because only that shows when the client leaves.
       if (this.#unreadBytes > BUFFER_BYTES) socket.pause()

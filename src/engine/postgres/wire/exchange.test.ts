@@ -41,7 +41,7 @@ function replay([startup, ...chunks]: readonly Chunk[], lengths: readonly number
     for (const { from, bytes } of chunks)
       for (const piece of cut(bytes, lengths)) {
         if (from === 'server') transcript.exchange.fromServer(piece)
-        else fromClient.push(piece)
+        else fromClient.add(piece)
         for (let next = fromClient.next(); next !== undefined; next = fromClient.next()) transcript.send(typeOf(next))
       }
   } catch (error) {

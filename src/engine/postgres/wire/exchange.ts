@@ -101,7 +101,7 @@ export class Exchange {
    * @throws BackendError if the server refuses the login or ends the session; ProtocolError; an error of a handler
    */
   fromServer(chunk: Buffer): void {
-    this.#reader.push(chunk)
+    this.#reader.add(chunk)
     for (let response = this.#reader.next(); response !== undefined && !this.isClosed; response = this.#reader.next())
       this.#receive(response)
   }

@@ -8,12 +8,7 @@ import { encodeErrorResponse, int32, message, readErrorFields, readRow } from '.
 
 function split(pieces: readonly Buffer[], bytesMax: number): Buffer[] {
   const reader = new MessageReader(bytesMax)
-  const messages: Buffer[] = []
-  for (const piece of pieces) {
-    reader.push(piece)
-    for (let next = reader.next(); next !== undefined; next = reader.next()) messages.push(next)
-  }
-  return messages
+  return pieces.flatMap((piece) => reader.push(piece))
 }
 
 describe('messages', () => {

@@ -21,27 +21,18 @@ export const bodyOf = (message: Buffer): Buffer => message.subarray(HEADER_BYTES
 export const nameKey = (name: string): string => Buffer.from(name).toString('latin1', 0, NAME_BYTES_MAX)
 export const nameOfKey = (key: string): string => Buffer.from(key, 'latin1').toString()
 
-/** Splits a stream into messages. */
-export class MessageReader {
+/** Splits a stream into messages, with their headers. @throws MessageTooLong */
+export class MessageReader extends FrameReader {
   /** The limit for a body. It may change between messages. */
   bytesMax: number
-  readonly #frames = new FrameReader(HEADER_BYTES, (header) => {
-    const bodyBytes = header.readUInt32BE(1) + 1 - HEADER_BYTES
-    if (bodyBytes < 0 || bodyBytes > this.bytesMax) throw new MessageTooLong()
-    return HEADER_BYTES + bodyBytes
-  })
 
   constructor(bytesMax: number) {
+    super(HEADER_BYTES, (header) => {
+      const bodyBytes = header.readUInt32BE(1) + 1 - HEADER_BYTES
+      if (bodyBytes < 0 || bodyBytes > this.bytesMax) throw new MessageTooLong()
+      return HEADER_BYTES + bodyBytes
+    })
     this.bytesMax = bytesMax
-  }
-
-  push(chunk: Buffer): void {
-    this.#frames.add(chunk)
-  }
-
-  /** Returns the next complete message, with its header. @throws MessageTooLong */
-  next(): Buffer | undefined {
-    return this.#frames.next()
   }
 }
 
