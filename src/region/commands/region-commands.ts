@@ -6,12 +6,12 @@ import { secondaryWait } from '../../cluster/decisions/secondary.ts'
 import { isStuck } from '../../cluster/decisions/start-failures.ts'
 import { notOpenText } from '../../cluster/reconcile/cluster-waits.ts'
 import type { HistoryPoint } from '../../cluster/volumes/history-point.ts'
-import { requireVolume } from '../../cluster/volumes/volume-requirement.ts'
 import { backtrackTo, createBranch, type NewBranch, resetBranch, setExpiry } from '../../control/branches.ts'
 import { createEmptyCluster, type NewCluster } from '../../control/new-clusters.ts'
 import { followStore, restoreFromStore, type StoreFollowing, type StoreRestore } from '../../control/store-clusters.ts'
 import { NO_REPLACEMENTS } from '../../instance/messages/instance-report.ts'
 import type { Backtrack, ClusterRecord, InstanceRecord } from '../../records/clusters/cluster-records.ts'
+import { requireFeature } from '../../records/clusters/kind-features.ts'
 import { roleOf } from '../../records/clusters/writer-group.ts'
 import { CLUSTER_NAME_RULE, isClusterName } from '../../records/names/cluster-name.ts'
 import { UserError } from '../../system/user-error.ts'
@@ -67,7 +67,7 @@ export class RegionCommands {
     this.#checkRunning()
     const record = this.#region.store.cluster(name)
     if (record === undefined) throw new UserError(`there is no cluster ${name}: see borealis cluster list`)
-    if (record.dsql !== undefined) throw new UserError(`${name} is a DSQL cluster: see borealis dsql --help`)
+    requireFeature(record, 'rdsApi')
     return record
   }
 
@@ -197,8 +197,9 @@ export class RegionCommands {
 
   /** @see PastServers.open */
   openPast({ name, at }: PastPoint, client: AbortSignal, origin?: ClientHost): Promise<PastServer> {
-    requireVolume(this.#region.databases, 'earlier states')
-    return this.#region.past.open(this.#findCluster(name), at, client, origin)
+    const cluster = this.#findCluster(name)
+    requireFeature(cluster, 'clones', this.#region.databases)
+    return this.#region.past.open(cluster, at, client, origin)
   }
 
   /** Resolves when the writer accepts connections with the data of the given point. Readers follow. */
