@@ -4,7 +4,7 @@
  * writer, and no acknowledged row may be missing. `npm run bench -- failover --readers 1,15` measures the duration. The maximum
  * number of readers takes a minute to start:
  *
- *     BOREALIS_READERS=15 npm test -- --only processes many-readers
+ *     BOREALIS_READERS=15 npm test -- --only e2e many-readers
  */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
