@@ -7,7 +7,7 @@ import { chromiumProblem, launchChromium } from '../../support/console/chromium.
 import { ConsoleTab } from '../../support/console/console-tab.ts'
 import { runSql, setLook, setUpEditor, VIEWS } from '../../support/console/console-views.ts'
 import { HOSTILE, LoadedRegion, ORDERS } from '../../support/console/loaded-region.ts'
-import { pause, until } from '../../support/harness/waiting.ts'
+import { until } from '../../support/harness/waiting.ts'
 
 describe('the console in Chromium', { skip: await chromiumProblem() }, () => {
   let region: LoadedRegion
@@ -118,11 +118,16 @@ describe('the console in Chromium', { skip: await chromiumProblem() }, () => {
 
   it('finds a dropped table with the slider, reads it as it was, and restores it by clicks', async () => {
     await region.query(`CREATE TABLE "<marquee>lost" AS SELECT 'found again' AS note`)
-    // The writer records the time once a second.
-    await pause(2000)
-    await region.query(`UPDATE ${ORDERS} SET total = 1 WHERE id = 2`)
-    const second = Math.ceil(Date.now() / 1000) + 1
-    await until('the moment has passed', () => Date.now() > (second + 2) * 1000)
+    // The writer records the time with a change, at most once a second, and less often on a busy machine.
+    const momentWithTable = async (): Promise<number | false> => {
+      await region.query(`UPDATE ${ORDERS} SET total = 1 WHERE id = 2`)
+      const next = Math.ceil(Date.now() / 1000) + 1
+      await until('the moment has passed', () => Date.now() > (next + 2) * 1000)
+      const query = ['-d', HOSTILE.database, '-c', 'TABLE "<marquee>lost"']
+      const past = await region.home.borealis('psql', 'demo', '--at', new Date(next * 1000).toISOString(), ...query)
+      return past.output.includes('found again') && next
+    }
+    const second = await until('a past moment has the table', momentWithTable, 120_000)
     await region.query('DROP TABLE "<marquee>lost"')
     await tab.visit('clusters/demo/load')
     await tab.sees('Lock:transactionid')
