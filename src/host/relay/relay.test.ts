@@ -237,8 +237,10 @@ describe('a relay refuses', () => {
   })
 
   it('to keep many connections of others open, and still serves hosts', async (t) => {
-    t.mock.property(UNAUTHENTICATED, 'requestMsMax', 600_000)
     await serve(nodeSocket(far))
+    // The probes of `isOpen` must be accepted first: with the long limit, they would keep this process alive.
+    await checkEcho(connectToNode())
+    t.mock.property(UNAUTHENTICATED, 'requestMsMax', 600_000)
     const open = () => keep(connect({ host: '127.0.0.1', port: far.machine.port, localAddress: '127.0.0.3' }))
     const others = Array.from({ length: UNAUTHENTICATED.ofOthersMax + 20 }, () => open().resume())
     await until('the oldest are closed', () => others.filter(({ destroyed }) => destroyed).length >= 20)

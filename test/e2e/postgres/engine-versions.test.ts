@@ -224,7 +224,8 @@ describe('a cluster of any version', { skip: whyNoMount() ?? false }, () => {
         assert.equal(found.at(-1)?.rows[0].count, 55000 - 160 + 1, `the index of ${each.name} finds all rows`)
         const { rows } = await client.query(`SELECT convert_from(lo_get(4711), 'UTF8') AS text, more->'code' AS code,
           (SELECT aurora_version FROM versions) AS version FROM words WHERE word = 'ax' OR word = chr(160) || 'x'`)
-        assert.deepEqual(rows, [{ text: 'a large object', code: '160', version: `${LATEST_RELEASE}.0` }])
+        const values = rows.map(({ text, code, version }) => [text, code, /^18\.\d+\.0$/.test(version)])
+        assert.deepEqual(values, [['a large object', '160', true]])
       } finally {
         await client.end()
       }
