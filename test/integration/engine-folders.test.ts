@@ -51,7 +51,13 @@ describe('a folder of an engine that is a link', () => {
     ['data/pg_replslot', () => removeSlots(at('data'))],
     ['data/base', () => prepareTemporaryFiles(paths(), undefined)],
     ['data/mysql', () => discardSlowLog(paths())],
-    ['run/transfers', () => new RegionCalls(at('run/transfers'), ignore, ignore).removeLeftFiles(-60_000)],
+    [
+      'run/transfers',
+      () =>
+        new RegionCalls(at('run/transfers'), { callRegion: () => assert.fail(), cancelCall: ignore }).removeLeftFiles(
+          -60_000,
+        ),
+    ],
     ['run/transfers', async () => (await (await TransferFile.of(at('run/transfers'), randomUUID())).beginWork())()],
     ['run/copies', () => new OwnedLogFolder(at('run/copies'), undefined).remove('file')],
   ]

@@ -15,6 +15,7 @@ export const MODULES: readonly string[] = [
   'filesystem',
   'fuse',
   'engine',
+  'proxy',
   'export',
   'insights',
   'instance',
@@ -34,6 +35,7 @@ export const MODULES: readonly string[] = [
 const CLOSED: Readonly<Record<string, readonly string[]>> = {
   fuse: ['storage', 'volume', 'backup'],
   engine: ['storage', 'volume', 'backup', 'filesystem'],
+  proxy: ['storage', 'volume', 'backup', 'filesystem', 'fuse'],
   export: ['storage', 'volume', 'filesystem', 'fuse'],
 }
 

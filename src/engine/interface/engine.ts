@@ -20,6 +20,7 @@ import type { SessionSampling } from './session-sampling.ts'
 import type { StateComparison, TableChange } from './table-changes.ts'
 import type { TableReader } from './table-reader.ts'
 import type { UserSessions } from './user-session.ts'
+import type { StartSession } from './wire-protocol.ts'
 import type { MultiMasterSupport } from './writer-group.ts'
 
 export interface EngineVersion {
@@ -112,6 +113,8 @@ export interface EngineProxy {
   readonly settings: Readonly<Record<string, string>>
   /** @param host the instance's address */
   address(host: string): string
+  /** Loads the engine's part of the proxy's process. @returns a function that accepts clients from then on */
+  load(): Promise<(startSession: StartSession) => void>
 }
 
 export interface EngineVersions {

@@ -124,7 +124,7 @@ export const MYSQL: EngineKind = {
     },
   },
 
-  proxy: MYSQL_PROXY,
+  proxy: { ...MYSQL_PROXY, load: async () => (await import('./proxy/proxy-service.ts')).serveClients },
   multiMaster: MYSQL_MULTI_MASTER,
   roleFeatures: ['', 's3Import', 's3Export'],
 

@@ -341,7 +341,7 @@ export class MysqlDatabase implements DatabaseEngine {
       // Endpoints would lead to it if it were needed again before the next report.
       this.#events.onReport()
     } else if (this.#proxy === undefined)
-      this.#proxy = new ProxyProcess(this.#proxySettings, {
+      this.#proxy = new ProxyProcess(this.#proxySettings, this.#instance.account, {
         onChange: () => this.#events.onReport(),
         onError: (what, error) => this.#events.onError(what, error),
         onCrashRequest: (what) => this.#events.onCrashRequest(what),

@@ -15,6 +15,7 @@ import { pause, until } from '../../support/harness/waiting.ts'
 import { EagerClients } from '../../support/load/eager-clients.ts'
 import { testMysqlAccounts } from './mysql-accounts.ts'
 import { testEarlierSql } from './mysql-earlier-sql.ts'
+import { testProxySessions } from './mysql-proxy-sessions.ts'
 import { testMysqlTokens } from './mysql-tokens.ts'
 
 const problem = await mysqlProblem()
@@ -330,6 +331,7 @@ describe("Aurora's SQL in MySQL", { skip: problem ?? false }, () => {
 
   testEarlierSql(() => mysql)
   testMysqlAccounts(() => mysql)
+  testProxySessions(() => mysql)
   testMysqlS3(() => mysql)
   testMysqlTokens(() => mysql)
 

@@ -7,8 +7,8 @@
  * of a similar one. `listen`: the forwarder of `--listen`, which leads to the first.
  */
 import { createServer } from 'node:net'
-import { ClientConnection, type ProxyContext } from '../../../src/engine/mysql/proxy/client-connection.ts'
-import { packet } from '../../../src/engine/mysql/sql/packets.ts'
+import { acceptClient, type ProxyContext } from '../../../src/engine/mysql/proxy/client-login.ts'
+import { packet } from '../../../src/engine/mysql/wire/messages.ts'
 import { Forwarder } from '../../../src/gateway/forwarder.ts'
 
 export const INSTANCE = { address: '127.20.0.3', port: 5432 }
@@ -27,8 +27,5 @@ else if (import.meta.main) {
   createServer((client) =>
     client.on('error', () => {}).end(packet(0, Buffer.from(`\xff ${client.remoteAddress}\n`, 'latin1'))),
   ).listen(server)
-  createServer((client) => void new ClientConnection(client, { server } as ProxyContext).serve()).listen(
-    PROXY.port,
-    PROXY.address,
-  )
+  createServer((client) => void acceptClient(client, { server } as ProxyContext)).listen(PROXY.port, PROXY.address)
 }

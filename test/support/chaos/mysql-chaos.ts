@@ -1,4 +1,4 @@
-import { MysqlError, type Row } from '../../../src/engine/mysql/sql/packets.ts'
+import { MysqlError, type Row } from '../../../src/engine/mysql/wire/messages.ts'
 import { checkNewestPages, checkTables } from '../engines/mysql-checks.ts'
 import { MysqlClient } from '../engines/mysql-client.ts'
 import { onServer } from '../load/mysql-load.ts'

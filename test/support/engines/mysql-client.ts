@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { createConnection } from 'node:net'
 import { connect as startTls } from 'node:tls'
-import { Connection, type Reply } from '../../../src/engine/mysql/sql/connection.ts'
+import { Connection } from '../../../src/engine/mysql/sql/connection.ts'
 import {
   ERROR,
   errorIn,
@@ -10,8 +10,9 @@ import {
   PACKET_BYTES_MAX,
   type Progress,
   packet,
+  type Reply,
   type Row,
-} from '../../../src/engine/mysql/sql/packets.ts'
+} from '../../../src/engine/mysql/wire/messages.ts'
 
 export interface MysqlLogin {
   readonly host: string

@@ -4,6 +4,7 @@
  */
 import { comparisonOf } from '../../advice/index-candidates.ts'
 import type { ColumnUse, StatementPlan } from '../../interface/database-advisor.ts'
+import { DEFAULT_QUOTING, lex } from '../wire/lexer.ts'
 
 export interface PlanRow {
   /** The alias of the table. */
@@ -17,7 +18,6 @@ const NAME = '`(?:[^`]|``)+`'
 const COLUMN = new RegExp(String.raw`(${NAME})\.(${NAME})\.(${NAME})`, 'g')
 const TABLE = new RegExp(String.raw`(?:from|join) \(*(${NAME})\.(${NAME})(?: (${NAME}))?`, 'g')
 const QUALIFIED = { atStart: new RegExp(`^${NAME}\\.`), atEnd: new RegExp(`\\.${NAME}$`) }
-const TOKEN = new RegExp(String.raw`${NAME}|'(?:[^'\\]|\\.|'')*'`, 'gs')
 
 const ACCESS: Readonly<Record<string, string>> = { ALL: 'full scan', index: 'full index scan', range: 'range scan' }
 
@@ -29,7 +29,9 @@ function lineOf({ table, type, key, Extra }: PlanRow): string {
 }
 
 export function readPlan(rows: readonly PlanRow[], rewritten: string): StatementPlan {
-  const text = rewritten.replaceAll(TOKEN, (token) => (token.startsWith('`') ? token : "''"))
+  const text = Array.from(lex(rewritten, DEFAULT_QUOTING), ({ kind, source }) =>
+    kind === 'text' ? "''" : source,
+  ).join('')
   // A lookup in another index that filters its rows may still read most of the table.
   const scans = rows.filter(({ type, Extra }) => type === 'ALL' || type === 'index' || Extra?.includes('Using where'))
   const scanned = new Set(scans.map(({ table }) => `\`${table?.replaceAll('`', '``')}\``))

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { PACKET_BYTES_MAX, PacketReader } from '../sql/packets.ts'
+import { PACKET_BYTES_MAX, PacketReader } from '../wire/messages.ts'
 import { EventPackets } from './event-packets.ts'
 
 function event(bytes: number): Buffer {

@@ -1,5 +1,5 @@
 /** Puts each event of a stream into packets of the replication protocol, without holding a whole event. Pure. */
-import { PACKET_BYTES_MAX, packet } from '../sql/packets.ts'
+import { PACKET_BYTES_MAX, packet, packetHeader } from '../wire/messages.ts'
 import { HEADER_BYTES, lengthOf } from './log-events.ts'
 
 /** The byte before each event. */
@@ -24,9 +24,7 @@ export class EventPackets {
     this.#inPacket = Math.min(payloadBytes, PACKET_BYTES_MAX)
     this.#behind = payloadBytes - this.#inPacket
     this.#continues = this.#inPacket === PACKET_BYTES_MAX
-    const header = Buffer.of(0, 0, 0, this.#sequence++ & 0xff)
-    header.writeUIntLE(this.#inPacket, 0, 3)
-    return header
+    return packetHeader(this.#sequence++, this.#inPacket)
   }
 
   /** @returns the bytes to send @throws RangeError if these are no events */
@@ -53,6 +51,6 @@ export class EventPackets {
 
   /** Returns the packet that ends the stream; undefined in the middle of an event. */
   last(payload: Buffer): Buffer | undefined {
-    return this.#inPacket > 0 ? undefined : packet(this.#sequence & 0xff, payload)
+    return this.#inPacket > 0 ? undefined : packet(this.#sequence, payload)
   }
 }

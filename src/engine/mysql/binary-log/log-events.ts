@@ -1,6 +1,7 @@
 /** The events of a binary log that say where files and transactions begin and end (MySQL Internals, "Binlog Event"). Pure. */
 import { crc32 } from 'node:zlib'
 import type { GtidSet } from '../replication/gtid-set.ts'
+import { integerBytes, readInteger } from '../wire/messages.ts'
 
 /** The magic number at the start of each file. */
 export const MAGIC_BYTES = 4
@@ -54,8 +55,7 @@ class Fields {
 
   /** A length-encoded integer of the client protocol. */
   packed(): number {
-    const first = this.number(1)
-    return first < 0xfb ? first : this.number(first === 0xfc ? 2 : first === 0xfd ? 3 : 8)
+    return readInteger(this.take(integerBytes(this.#bytes[this.#at])), 0)
   }
 
   /** An integer of MySQL's serialization library: each further byte is a one in the lowest bits of the first. */

@@ -3,23 +3,22 @@
  * listens on a free port of the loopback interface, and asks for a random password. It keeps the port until the reader has another
  * source or has ended: no other program can send changes to the reader.
  */
-import { randomBytes, randomInt } from 'node:crypto'
+import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { messageOf } from '../../../system/user-error.ts'
 import type { EngineAddress } from '../../interface/database-engine.ts'
 import type { HeadFiles } from '../../interface/head-files.ts'
-import { hasPassword } from '../proxy/login-packet.ts'
-import { readPacket } from '../proxy/packet-stream.ts'
 import type { GtidSet } from '../replication/gtid-set.ts'
-import { PACKET_BYTES_MAX, packet } from '../sql/packets.ts'
+import { hasPassword, LOGGED_IN, newScramble } from '../wire/authentication.ts'
+import { encodeGreeting } from '../wire/handshake.ts'
+import { PACKET_BYTES_MAX, packet, readPacket } from '../wire/messages.ts'
 import { EventPackets } from './event-packets.ts'
 import { BrokenLogError, streamLog } from './log-stream.ts'
-import { ACCESS_DENIED, answerCommand, brokenLog, greeting, LOGGED_IN } from './source-protocol.ts'
+import { ACCESS_DENIED, answerCommand, brokenLog } from './source-protocol.ts'
 
 /** The address next to that of the login server, outside of the range of instances. */
 export const LOG_SERVER_HOST = '127.21.0.2'
-const SCRAMBLE_BYTES = 20
 /** MySQL accepts 32 characters for replication. */
 const PASSWORD_BYTES = 16
 /** When there are more connections that have not logged in, the oldest is closed, so that they cannot keep the reader out. */
@@ -36,7 +35,7 @@ const send = (socket: Socket, bytes: Buffer): Promise<void> =>
   new Promise((resolve) => socket.write(bytes, () => resolve()))
 
 const reply = (socket: Socket, after: number, payloads: readonly Buffer[]): Promise<void> =>
-  send(socket, Buffer.concat(payloads.map((payload, i) => packet((after + 1 + i) & 0xff, payload))))
+  send(socket, Buffer.concat(payloads.map((payload, i) => packet(after + 1 + i, payload))))
 
 export class LogServer {
   readonly password = randomBytes(PASSWORD_BYTES).toString('hex')
@@ -94,8 +93,9 @@ export class LogServer {
   }
 
   async #logIn(socket: Socket): Promise<boolean> {
-    const scramble = Buffer.from(Array.from({ length: SCRAMBLE_BYTES }, () => randomInt(0x25, 0x7f)))
-    await send(socket, packet(0, greeting(this.#options.version, scramble)))
+    const scramble = newScramble()
+    // With its own version, the replica uses all of its features.
+    await send(socket, packet(0, encodeGreeting(this.#options.version, scramble)))
     const { sequence, payload } = await readPacket(socket)
     const isReader = hasPassword(payload, this.password, scramble)
     await reply(socket, sequence, isReader ? LOGGED_IN : [ACCESS_DENIED])

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { ExportType } from '../../interface/table-reader.ts'
-import { PacketReader } from '../sql/packets.ts'
+import { PacketReader } from '../wire/messages.ts'
 import { CsvRowWriter } from './csv-row.ts'
 import { exportType } from './export-types.ts'
 

@@ -2,8 +2,8 @@
  * Converts rows of MySQL's text protocol to CSV. Hot path: it runs for each value of an export.
  */
 import type { ExportType } from '../../interface/table-reader.ts'
+import { integerBytes, NULL_VALUE, stringEnd } from '../wire/messages.ts'
 
-const NULL_VALUE = 0xfb
 const QUOTE = '"'.charCodeAt(0)
 const COMMA = ','.charCodeAt(0)
 const LINE_END = '\n'.charCodeAt(0)
@@ -28,24 +28,16 @@ export class CsvRowWriter {
     let from = 0
     let to = 0
     for (const style of this.#styles) {
-      const first = row[from++]
-      if (first === NULL_VALUE) to += NULL_TEXT.copy(csv, to)
-      else {
-        const lengthBytes = first === 0xfc ? 2 : first === 0xfd ? 3 : first === 0xfe ? 8 : 0
-        const length = lengthBytes === 0 ? (first ?? 0) : lengthIn(row, from, lengthBytes)
-        from += lengthBytes
-        to = writeValue(style, row, from, from + length, csv, to)
-        from += length
-      }
+      const end = row[from] === NULL_VALUE ? from + 1 : stringEnd(row, from)
+      if (row[from] === NULL_VALUE) to += NULL_TEXT.copy(csv, to)
+      else to = writeValue(style, row, from + integerBytes(row[from]), end, csv, to)
+      from = end
       csv[to++] = COMMA
     }
     csv[to - 1] = LINE_END
     return csv.subarray(0, to)
   }
 }
-
-/** Values have at most 1 GiB. */
-const lengthIn = (row: Buffer, at: number, bytes: number): number => row.readUIntLE(at, Math.min(bytes, 6))
 
 function writeValue(style: Style, row: Buffer, start: number, end: number, csv: Buffer, at: number): number {
   if (style === 'plain') return at + row.copy(csv, at, start, end)

@@ -1,27 +1,26 @@
 /** The server of an instance as a member of a multi-master cluster, through all its processes (docs/spec/multi-master.md). */
 import { below, removeEntry } from '../../../system/files/confined-files.ts'
-import { messageOf } from '../../../system/user-error.ts'
 import type { EngineEvents, EngineInstance, EngineState } from '../../interface/database-engine.ts'
 import { EngineError } from '../../interface/engine-error.ts'
 import type { GroupCommand, GroupReport } from '../../interface/writer-group.ts'
 import { IDENTITY_FILE } from '../files/data-directory.ts'
 import { isOn } from '../parameters/audit-parameters.ts'
 import { replicationTls } from '../parameters/configuration.ts'
-import type { Access, FromGroupProxy } from '../proxy/proxy-messages.ts'
+import type { Access } from '../proxy/proxy-messages.ts'
 import type { ProxyProcess } from '../proxy/proxy-process.ts'
 import { type Query, withSession } from '../sql/session.ts'
 import { applyRetention } from '../surface/binary-log-retention.ts'
+import type { ReleaseDdlLock } from './ddl-lock.ts'
 import { chooseGroupPort } from './group-port.ts'
 import { GROUP_HOST, type GroupIdentity, LOCKS_ONLY, type Settings, withGroupOptions } from './group-settings.ts'
 import { Membership } from './membership.ts'
-import type { EndTurn } from './schema-turns.ts'
 
 /** The time limit for statements that wait for the write quorum several times. */
 const CHANGE_MS_MAX = 60_000
 /** Statements of the service that the binary log does not get. */
 const LOCAL_STATEMENT = /^\s*(?:SELECT|SHOW|SET (?:GLOBAL|SESSION))\b/
 
-class NeedsTurn extends Error {}
+class NeedsDdlLock extends Error {}
 
 export interface GroupMemberDependencies extends Pick<EngineEvents, 'onReport' | 'onError'> {
   proxy(): ProxyProcess | undefined
@@ -39,8 +38,8 @@ export class GroupMember {
   #membership: Membership | undefined
   #opened = Promise.withResolvers<void>()
   #failedJoins = 0
-  /** The turns of the proxy's sessions; undefined while one is being requested. */
-  readonly #proxyTurns = new Map<number, EndTurn | undefined>()
+  /** The DDL locks of the proxy's sessions; undefined while one is being requested. */
+  readonly #proxyLocks = new Map<number, ReleaseDdlLock | undefined>()
   /** Why the last process was killed; undefined if it has ended otherwise. */
   killReason: string | undefined
 
@@ -88,7 +87,7 @@ export class GroupMember {
       ...{ failedJoins: this.#failedJoins, prepareWriter, onError },
       kill: (reason) => this.#kill(reason),
       onChange: () => {
-        proxy()?.tellGroup({ is: 'access', access: this.access })
+        proxy()?.setAccess(this.access)
         if (this.access === 'open') this.#opened.resolve()
         onReport()
       },
@@ -113,7 +112,7 @@ export class GroupMember {
     const state = this.#membership?.report.state
     if (state !== undefined && state !== 'outside') this.#failedJoins = state === 'joining' ? this.#failedJoins + 1 : 0
     this.#membership = undefined
-    this.#proxyTurns.clear()
+    this.#proxyLocks.clear()
     this.#opened.resolve()
   }
 
@@ -122,25 +121,25 @@ export class GroupMember {
     void this.#dependencies.kill()
   }
 
-  // -------------------------------------------------------------- turns
+  // -------------------------------------------------------------- the DDL lock
 
-  #beginTurn(): Promise<EndTurn> {
+  #lock(): Promise<ReleaseDdlLock> {
     if (this.#membership === undefined || this.access === 'closed')
       return Promise.reject(new EngineError('WrongState', 'MySQL has not joined the other writers yet'))
-    return this.#membership.turns.begin()
+    return this.#membership.ddlLock.acquire()
   }
 
-  /** Makes changes of the service. `use` is called again in a turn as soon as it is about to write. */
+  /** Makes changes of the service. `use` is called again with the DDL lock as soon as it is about to write. */
   async change<T>(use: (query: Query) => Promise<T>): Promise<T> {
     const reading = (query: Query): Promise<T> =>
-      use((statement) => (LOCAL_STATEMENT.test(statement) ? query(statement) : Promise.reject(new NeedsTurn())))
+      use((statement) => (LOCAL_STATEMENT.test(statement) ? query(statement) : Promise.reject(new NeedsDdlLock())))
     try {
       return await withSession(this.#runFolder, CHANGE_MS_MAX, reading)
     } catch (error) {
-      if (!(error instanceof NeedsTurn)) throw error
+      if (!(error instanceof NeedsDdlLock)) throw error
     }
     const membership = this.#membership
-    const endTurn = await this.#beginTurn()
+    const release = await this.#lock()
     try {
       return await withSession(this.#runFolder, CHANGE_MS_MAX, use)
     } catch (error) {
@@ -149,7 +148,7 @@ export class GroupMember {
         this.#kill('a change of its accounts has not ended in time')
       throw error
     } finally {
-      await endTurn()
+      await release()
     }
   }
 
@@ -166,31 +165,25 @@ export class GroupMember {
     })
   }
 
-  /** Handles the turns of the proxy's sessions. */
-  receive({ is, id }: FromGroupProxy): void {
-    const proxy = this.#dependencies.proxy()
-    const answer = (problem: string | null): void => proxy?.tellGroup({ is: 'turn', id, problem })
-    if (is === 'end-turn') {
-      const endTurn = this.#proxyTurns.get(id)
-      this.#proxyTurns.delete(id)
-      void endTurn?.().then(() => answer(null))
-      return
+  /** Takes the DDL lock for a session of the proxy. */
+  async acquireDdlLock(id: number): Promise<void> {
+    this.#proxyLocks.set(id, undefined)
+    try {
+      this.#proxyLocks.set(id, await this.#lock())
+    } catch (error) {
+      this.#proxyLocks.delete(id)
+      throw error
     }
-    this.#proxyTurns.set(id, undefined)
-    this.#beginTurn().then(
-      (endTurn) => {
-        this.#proxyTurns.set(id, endTurn)
-        answer(null)
-      },
-      (error: unknown) => {
-        this.#proxyTurns.delete(id)
-        answer(messageOf(error))
-      },
-    )
   }
 
-  /** Call this when the proxy has crashed. Only it knew when the statements of its turns end. */
+  async releaseDdlLock(id: number): Promise<void> {
+    const release = this.#proxyLocks.get(id)
+    this.#proxyLocks.delete(id)
+    await release?.()
+  }
+
+  /** Call this when the proxy has crashed. Only it knew when the statements under its DDL locks end. */
   proxyEnded(): void {
-    if (this.#proxyTurns.size > 0) this.#kill('its proxy has ended during a change of the schema')
+    if (this.#proxyLocks.size > 0) this.#kill('its proxy has ended during a change of the schema')
   }
 }

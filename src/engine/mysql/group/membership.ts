@@ -15,6 +15,7 @@ import { repeat } from '../../supervision/repeat.ts'
 import type { Access } from '../proxy/proxy-messages.ts'
 import { KeptSession, type Query, withSession } from '../sql/session.ts'
 import { blockingSessions } from './blocking-sessions.ts'
+import { DdlLock } from './ddl-lock.ts'
 import {
   acceptWrites,
   allowPurging,
@@ -31,7 +32,6 @@ import {
   refuseWrites,
   type ServerStatus,
 } from './group-statements.ts'
-import { SchemaTurns } from './schema-turns.ts'
 
 const WATCH_MS = 250
 const ANSWER_MS_MAX = 5000
@@ -60,7 +60,7 @@ export interface MembershipDependencies {
 }
 
 export class Membership {
-  readonly turns = new SchemaTurns(() => this.#announce())
+  readonly ddlLock = new DdlLock(() => this.#announce())
   readonly #dependencies: MembershipDependencies
   readonly #session: KeptSession
   readonly #end = new AbortController()
@@ -108,7 +108,7 @@ export class Membership {
       command: this.#command,
       isDone: this.#command === this.#done,
       caughtUpVersion: this.#caughtUpVersion,
-      turn: this.turns.wanted,
+      turn: this.ddlLock.wanted,
       failedJoins,
     }
   }
@@ -224,13 +224,13 @@ export class Membership {
         return this.#inSession(refuseWrites)
       case 'write':
         await this.#open(version)
-        if (order.isSettled) this.turns.settle(version)
+        if (order.isSettled) this.ddlLock.settle(version)
         return true
       case 'write-alone':
         await this.#open(version)
         // A turn begins only when the one before has settled.
-        this.turns.settle(version)
-        this.turns.grant(order.turn, version)
+        this.ddlLock.settle(version)
+        this.ddlLock.grant(order.turn, version)
         return true
     }
   }

@@ -4,6 +4,7 @@
  */
 
 import { ADMINISTRATOR } from '../sql/user-names.ts'
+import { DEFAULT_QUOTING, isBlank, lex } from '../wire/lexer.ts'
 
 export const AUDIT_EVENTS = ['CONNECT', 'QUERY', 'QUERY_DCL', 'QUERY_DDL', 'QUERY_DML'] as const
 
@@ -44,16 +45,19 @@ const REFUSAL_MS = 1000
 const LOGIN = /^(.*)@(\S*) (?:as .* )?on (.*) using [^ ]+$/s
 const USE = /^use\s+(?:`((?:[^`]|``)+)`|([^\s;`]+))/i
 
-/** Comments in front of a statement. What MySQL executes in `/*! ... *\/` remains. */
-const COMMENTS = /^(?:\s|\(|\/\*!\d*|\/\*(?!!).*?\*\/|--\s[^\n]*\n|#[^\n]*\n)+/s
+/** `SET DEFAULT ROLE` */
+const KIND_WORDS_MAX = 3
 const DCL = /^(?:grant|revoke|(?:create|alter|drop|rename)\s+(?:user|role)|set\s+(?:password|role|default\s+role))\b/i
 const DDL = /^(?:create|alter|drop|rename|truncate)\b/i
 const DML =
   /^(?:select|insert|update|delete|replace|with|table|values|call|do|handler|load\s+(?:data|xml)|import\s+table)\b/i
 
+const codeOf = (statement: string) =>
+  lex(statement, DEFAULT_QUOTING).filter((token) => !isBlank(token) && token.source !== '(')
+
 /** The kind of a statement, for the events that select some of them. */
 export function statementKind(statement: string): 'QUERY_DCL' | 'QUERY_DDL' | 'QUERY_DML' | undefined {
-  const text = statement.replace(COMMENTS, '')
+  const text = Array.from(codeOf(statement).take(KIND_WORDS_MAX), ({ source }) => source).join(' ')
   if (DCL.test(text)) return 'QUERY_DCL'
   if (DDL.test(text)) return 'QUERY_DDL'
   return DML.test(text) ? 'QUERY_DML' : undefined
@@ -127,7 +131,7 @@ export class AuditLog {
       case 'Query':
       case 'Execute': {
         const line = this.#query(entry, session)
-        const [, quoted, plain = ''] = USE.exec(argument.replace(COMMENTS, '')) ?? []
+        const [, quoted, plain = ''] = USE.exec(argument.slice(codeOf(argument).next().value?.start)) ?? []
         const database = quoted?.replaceAll('``', '`') ?? plain
         if (database !== '') this.#set(connection, { ...session, database })
         return line

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { scrambleOf } from '../proxy/login-packet.ts'
-import { packet } from '../sql/packets.ts'
+import { readGreeting } from '../wire/handshake.ts'
+import { packet } from '../wire/messages.ts'
 import { MYSQL_GREETING } from './imitated-greeting.ts'
 
 const { adaptReply, canImitate, imitate, sessionOf } = MYSQL_GREETING
@@ -26,7 +26,7 @@ describe('the greeting for a paused server', () => {
     const real = greeting('caching_sha2_password')
     const all = [real, imitate(real, 64), imitate(real, 65)]
     assert.deepEqual(all.map(sessionOf), [7, 64, 65])
-    assert.equal(new Set(all.map((each) => scrambleOf(each.subarray(4)).toString('hex'))).size, 3)
+    assert.equal(new Set(all.map((each) => readGreeting(each.subarray(4))?.scramble.toString('hex'))).size, 3)
     assert(all.every((each) => each.length === real.length && each.includes('9.7.0') && canImitate(each)))
   })
 

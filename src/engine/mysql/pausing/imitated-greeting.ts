@@ -2,45 +2,41 @@
  * The greeting that the gateway sends for a paused server, and how the real server continues that login. The gateway learns no
  * password and does not look into TLS.
  *
- * The client hides its password with the scramble of the imitation, which the server does not know:
+ * The client scrambles its password with the scramble of the imitation, which the server does not know:
  *
  * - Without TLS, the login is changed to name another plugin. The server then asks again, with its own scramble.
  * - With TLS, `caching_sha2_password` does not recognise the answer, and asks for the password itself, as it does for every first
  *   login after a start. For an account with another plugin, the server asks again with its own scramble.
  */
-import { randomInt } from 'node:crypto'
 import type { ServerGreeting } from '../../interface/pause-support.ts'
-import { isTlsRequest, readGreeting } from '../proxy/client-protocol.ts'
-import { acceptsQuestions, withPlugin, withScramble } from '../proxy/login-packet.ts'
-import { readPacket } from '../proxy/packet-stream.ts'
-import { packet } from '../sql/packets.ts'
+import { newScramble } from '../wire/authentication.ts'
+import {
+  DEFAULT_PLUGIN,
+  isTlsRequest,
+  readGreeting,
+  rewriteGreeting,
+  rewriteLogin,
+  SCRAMBLE_BYTES,
+  supportsAuthSwitch,
+} from '../wire/handshake.ts'
+import { packet, payloadOf, readPacket, splitPacket } from '../wire/messages.ts'
 
-const HEADER_BYTES = 4
-const SCRAMBLE_BYTES = 20
-/** Another plugin in the greeting would take a wrong answer for a wrong password. */
-const TOLERANT_PLUGIN = 'caching_sha2_password'
 const OTHER_PLUGIN = 'mysql_native_password'
 
-const payloadOf = (bytes: Buffer): Buffer => bytes.subarray(HEADER_BYTES)
-
-function imitate(greeting: Buffer, session: number): Buffer {
+function imitate(greeting: Buffer, connectionId: number): Buffer {
+  if (readGreeting(payloadOf(greeting)) === undefined) throw new RangeError('the server sent no greeting')
   // Without compression, as the cluster may have got its proxy during the pause.
-  const payload = readGreeting(payloadOf(greeting))?.packet
-  if (payload === undefined) throw new RangeError('the server sent no greeting')
-  payload.writeUInt32LE(session, payload.indexOf(0, 1) + 1)
-  const printable = Buffer.from(Array.from({ length: SCRAMBLE_BYTES }, () => randomInt(0x25, 0x7f)))
-  return packet(0, withScramble(payload, printable))
+  return packet(0, rewriteGreeting(payloadOf(greeting), { connectionId, scramble: newScramble() }))
 }
 
 function adaptReply(reply: Buffer): Buffer | 'incomplete' | 'impossible' {
-  if (reply.length < HEADER_BYTES) return 'incomplete'
-  const end = HEADER_BYTES + reply.readUIntLE(0, 3)
-  if (reply.length < end) return 'incomplete'
-  const login = reply.subarray(HEADER_BYTES, end)
+  const first = splitPacket(reply)
+  if (first === undefined) return 'incomplete'
+  const { sequence, payload: login, rest } = first
   try {
-    if (!acceptsQuestions(login)) return 'impossible'
+    if (!supportsAuthSwitch(login)) return 'impossible'
     if (isTlsRequest(login)) return reply
-    return Buffer.concat([packet(reply[3]!, withPlugin(login, OTHER_PLUGIN)), reply.subarray(end)])
+    return Buffer.concat([packet(sequence, rewriteLogin(login, OTHER_PLUGIN, Buffer.alloc(SCRAMBLE_BYTES, 1))), rest])
   } catch (error) {
     if (error instanceof RangeError) return 'impossible'
     throw error
@@ -54,8 +50,9 @@ export const MYSQL_GREETING: ServerGreeting = {
     const { sequence, payload } = await readPacket(server)
     return packet(sequence, payload)
   },
-  sessionOf: (greeting) => readGreeting(payloadOf(greeting))?.session,
-  canImitate: (greeting) => greeting.toString('latin1').endsWith(`\0${TOLERANT_PLUGIN}\0`),
+  sessionOf: (greeting) => readGreeting(payloadOf(greeting))?.connectionId,
+  // Another plugin would take a wrong response for a wrong password.
+  canImitate: (greeting) => greeting.toString('latin1').endsWith(`\0${DEFAULT_PLUGIN}\0`),
   imitate,
   adaptReply,
 }

@@ -9,24 +9,18 @@ import {
   type Refusal,
   sessionText,
 } from '../../interface/pause-support.ts'
-import { errorPacket, isTlsRequest } from '../proxy/client-protocol.ts'
-import { readPacket } from '../proxy/packet-stream.ts'
-import { packet } from '../sql/packets.ts'
 import { listClients, UNAUTHENTICATED } from '../sql/process-list.ts'
 import { type Query, withSession } from '../sql/session.ts'
 import { RETENTION_NAME } from '../surface/binary-log-retention.ts'
+import { isTlsRequest } from '../wire/handshake.ts'
+import { errorPayload, packet, readPacket } from '../wire/messages.ts'
 import { MYSQL_GREETING } from './imitated-greeting.ts'
 
-/** `ER_SERVER_SHUTDOWN`. Its SQLSTATE is that of a failed connection. */
-const NOT_ACCEPTING = [1053, '08S01'] as const
-/** The marker, the number, and `#` with the SQLSTATE. */
-const [NUMBER_END, STATE_END] = [3, 9]
+/** `ER_SERVER_SHUTDOWN`, with the SQLSTATE of a failed connection. */
+const [NOT_ACCEPTING, STATE] = [1053, '08S01']
 
 async function refuse(client: Socket, { message, isGreeted, certificate }: Refusal): Promise<void> {
-  const error = errorPacket(...NOT_ACCEPTING, message)
-  // An error in place of the greeting has no SQLSTATE.
-  if (!isGreeted)
-    return void client.end(packet(0, Buffer.concat([error.subarray(0, NUMBER_END), error.subarray(STATE_END)])))
+  if (!isGreeted) return void client.end(packet(0, errorPayload(NOT_ACCEPTING, null, message)))
   let stream: Duplex = client
   let login = await readPacket(stream)
   if (isTlsRequest(login.payload)) {
@@ -34,7 +28,7 @@ async function refuse(client: Socket, { message, isGreeted, certificate }: Refus
     stream = acceptTls(client, certificate)
     login = await readPacket(stream)
   }
-  stream.end(packet(login.sequence + 1, error))
+  stream.end(packet(login.sequence + 1, errorPayload(NOT_ACCEPTING, STATE, message)))
 }
 
 /** The checks of load balancers never log in. */

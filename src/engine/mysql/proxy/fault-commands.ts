@@ -1,12 +1,11 @@
 /** Faults that users inject by SQL. The supervisor crashes the instance, and the region causes all others. */
 import type { RequestedFault } from '../../interface/fault-request.ts'
-import { accessDenied, errorPacket } from './client-protocol.ts'
+import { errorPayload, OK_PAYLOAD } from '../wire/messages.ts'
 import type { RegionCalls } from './region-calls.ts'
 import type { SessionCommands } from './session-commands.ts'
+import { accessDenied } from './statement-errors.ts'
 
 const FAILED = 1105
-/** An answer without rows, in a session that commits each statement. */
-const DONE = Buffer.from([0, 0, 0, 2, 0, 0, 0])
 
 /** Injects a fault. Only the master user and users who may call all routines may do so. */
 export async function injectFault(
@@ -18,8 +17,8 @@ export async function injectFault(
   if (error !== undefined) return accessDenied('the rights of the master user')
   try {
     await region.cause(fault)
-    return DONE
+    return OK_PAYLOAD
   } catch (cause) {
-    return errorPacket(FAILED, 'HY000', cause instanceof Error ? cause.message : String(cause))
+    return errorPayload(FAILED, 'HY000', cause instanceof Error ? cause.message : String(cause))
   }
 }

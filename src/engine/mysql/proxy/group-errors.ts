@@ -1,6 +1,5 @@
 /** The errors that clients of a multi-master cluster get instead of those of Group Replication. Pure. */
-import { errorIn } from '../sql/packets.ts'
-import { errorPacket } from './client-protocol.ts'
+import { errorIn, errorPayload } from '../wire/messages.ts'
 
 /** ER_TRANSACTION_ROLLBACK_DURING_COMMIT: the group has refused the commit. */
 const REFUSED_COMMIT = 3101
@@ -15,7 +14,7 @@ const UNSUITABLE = 3098
 
 /** @returns undefined for errors that are passed on */
 export function groupErrorOf(payload: Buffer): 'conflict' | 'failed-commit' | 'paused' | 'unsuitable' | undefined {
-  const { number, message } = errorIn(payload)
+  const { number, message = '' } = errorIn(payload) ?? {}
   if (number === REFUSED_COMMIT || (number === ERROR_DURING_COMMIT && /\b149\b/.test(message))) return 'conflict'
   if (number === FAILED_COMMIT) return 'failed-commit'
   if (number === PREVENTED && message.includes('read-only')) return 'paused'
@@ -24,12 +23,12 @@ export function groupErrorOf(payload: Buffer): 'conflict' | 'failed-commit' | 'p
 
 /** Drivers recognise it by its number, some by its text. */
 const deadlock = (cause: string): Buffer =>
-  errorPacket(1213, '40001', `Deadlock found when trying to get lock; try restarting transaction (${cause})`)
+  errorPayload(1213, '40001', `Deadlock found when trying to get lock; try restarting transaction (${cause})`)
 
 export const CONFLICT = deadlock('another writer has changed the same rows')
 export const SCHEMA_CONFLICT = deadlock('another writer has changed the schema')
 
-export const UNSUITABLE_WRITE = errorPacket(
+export const UNSUITABLE_WRITE = errorPayload(
   UNSUITABLE,
   'HY000',
   'A multi-master cluster cannot write this: tables need a primary key, InnoDB, and no foreign key with CASCADE, SET NULL or ' +
@@ -38,8 +37,8 @@ export const UNSUITABLE_WRITE = errorPacket(
 
 /** ER_NOT_SUPPORTED_YET */
 export const unsupported = (what: string): Buffer =>
-  errorPacket(1235, '42000', `A multi-master cluster does not support ${what}`)
+  errorPayload(1235, '42000', `A multi-master cluster does not support ${what}`)
 
 /** ER_LOCK_WAIT_TIMEOUT */
-export const noTurn = (reason: string): Buffer =>
-  errorPacket(1205, 'HY000', `Lock wait timeout exceeded; the schema was not changed, because ${reason}`)
+export const noDdlLock = (reason: string): Buffer =>
+  errorPayload(1205, 'HY000', `Lock wait timeout exceeded; the schema was not changed, because ${reason}`)

@@ -1,20 +1,20 @@
-/** The proxy's knowledge of its member, for all sessions: whether clients can write, turns, and questions to the server. */
+/** The proxy's knowledge of its member, for all sessions: whether clients can write, the DDL lock, and queries to the server. */
 import { setTimeout as pause } from 'node:timers/promises'
 import { KeptSession, literal, type Row } from '../sql/session.ts'
-import type { Access, FromGroupProxy, ToGroupProxy } from './proxy-messages.ts'
+import type { Access, DdlLockMethods } from './proxy-messages.ts'
 import { effectOfBody } from './statements/group-statement.ts'
 
 const ANSWER_MS_MAX = 30_000
 const SESSION_POLL_MS = 100
 
-/** @see EndTurn in `../group/schema-turns.ts` */
-export type EndTurn = () => Promise<void>
+/** @see ReleaseDdlLock in `../group/ddl-lock.ts` */
+export type ReleaseDdlLock = () => Promise<void>
 
 export interface SessionGate {
   readonly isPaused: boolean
   untilOpen(): Promise<void>
   /** @throws Error with the reason */
-  beginTurn(): Promise<EndTurn>
+  acquireDdlLock(): Promise<ReleaseDdlLock>
   /** Whether the server is still a member of its group. */
   isOnline(): Promise<boolean>
   /** Whether one of the procedures, or one that it calls, may change the schema. */
@@ -24,27 +24,22 @@ export interface SessionGate {
 }
 
 export class GroupGate implements SessionGate {
-  readonly #send: (message: FromGroupProxy) => void
+  readonly #supervisor: DdlLockMethods
   readonly #session: KeptSession
   #queries: Promise<unknown> = Promise.resolve()
   #access: Access = 'closed'
   #opened = Promise.withResolvers<void>()
-  #turnCount = 0
-  readonly #answers = new Map<number, (problem: string | null) => void>()
+  #lastLockId = 0
 
-  constructor(runFolder: string, send: (message: FromGroupProxy) => void) {
+  constructor(runFolder: string, supervisor: DdlLockMethods) {
     this.#session = new KeptSession(runFolder)
-    this.#send = send
+    this.#supervisor = supervisor
   }
 
-  receive(message: ToGroupProxy): void {
-    if (message.is === 'turn') {
-      this.#answers.get(message.id)?.(message.problem)
-      return
-    }
-    if (this.#access === 'open' && message.access !== 'open') this.#opened = Promise.withResolvers<void>()
-    this.#access = message.access
-    if (message.access === 'open') this.#opened.resolve()
+  setAccess(access: Access): void {
+    if (this.#access === 'open' && access !== 'open') this.#opened = Promise.withResolvers<void>()
+    this.#access = access
+    if (access === 'open') this.#opened.resolve()
   }
 
   get isPaused(): boolean {
@@ -55,19 +50,10 @@ export class GroupGate implements SessionGate {
     return this.#opened.promise
   }
 
-  async #ask(message: FromGroupProxy): Promise<void> {
-    const problem = await new Promise<string | null>((resolve) => {
-      this.#answers.set(message.id, resolve)
-      this.#send(message)
-    })
-    this.#answers.delete(message.id)
-    if (problem !== null) throw new Error(problem)
-  }
-
-  async beginTurn(): Promise<EndTurn> {
-    const id = ++this.#turnCount
-    await this.#ask({ is: 'begin-turn', id })
-    return () => this.#ask({ is: 'end-turn', id })
+  async acquireDdlLock(): Promise<ReleaseDdlLock> {
+    const id = ++this.#lastLockId
+    await this.#supervisor.acquireDdlLock(id)
+    return () => this.#supervisor.releaseDdlLock(id)
   }
 
   #query(statement: string): Promise<readonly Row[]> {

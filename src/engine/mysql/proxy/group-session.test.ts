@@ -1,69 +1,69 @@
 import assert from 'node:assert/strict'
-import { Duplex } from 'node:stream'
 import { describe, it } from 'node:test'
-import { setImmediate as nextTurn } from 'node:timers/promises'
-import { errorIn, packet, queryPacket } from '../sql/packets.ts'
-import { CAPABILITY, errorPacket } from './client-protocol.ts'
+import {
+  errorIn,
+  errorPayload,
+  OK_PAYLOAD as OK,
+  packet,
+  payloadOf,
+  queryPacket,
+  readCommand,
+} from '../wire/messages.ts'
 import type { SessionGate } from './group-gate.ts'
-import { GroupSession } from './group-session.ts'
-
-const OK = Buffer.of(0, 0, 0, 0, 0, 0, 0)
+import { groupHook } from './group-session.ts'
 
 /** Lists what server, gate and client get, in its order. */
-function sessionWith(change: Partial<SessionGate> = {}, isLoggedIn = true) {
+function sessionWith(change: Partial<SessionGate> = {}) {
   const log: string[] = []
-  const server = new Duplex({
-    read() {},
-    write(bytes: Buffer, _, done) {
-      log.push(`server: ${bytes.toString('latin1', 5)}`)
-      done()
-    },
-  })
   const gate: SessionGate = {
-    ...{ isPaused: false, isOnline: async () => true, changesSchema: async () => false },
+    isPaused: false,
+    isOnline: async () => true,
+    changesSchema: async () => false,
     untilOpen: async () => void log.push('open'),
     untilEnded: async () => void log.push('session ended'),
-    async beginTurn() {
-      log.push('turn')
-      return async () => void log.push('end of turn')
+    async acquireDdlLock() {
+      log.push('lock')
+      return async () => void log.push('release')
     },
     ...change,
   }
-  const session = new GroupSession(server, { gate, capabilities: CAPABILITY.deprecateEof, sessionId: 1, isLoggedIn })
-  session.on('data', (bytes: Buffer) =>
-    log.push(`client: ${bytes[4] === 0 ? 'OK' : errorIn(bytes.subarray(4)).number}`),
-  )
-  session.on('end', () => log.push('client: closed'))
-  /** @param steps statements of the client, and answers of the server; null: the connection breaks */
-  return async (...steps: readonly (string | Buffer | null)[]): Promise<string[]> => {
-    for (const step of steps) {
-      if (typeof step === 'string') session.write(queryPacket(step))
-      else if (step === null) server.destroy()
-      else server.push(packet(1, step))
-      await nextTurn()
+  const hook = groupHook({ capabilities: 0, connectionId: 1, series: 8.4 }, gate, {
+    isInTransaction: false,
+    statementId: 1,
+  })
+  /** @param steps statements of the client, each followed by the server's responses; null: the connection breaks */
+  return async (...steps: (string | Buffer | null)[]): Promise<string[]> => {
+    const send = async (sent: Buffer): Promise<Buffer> => {
+      log.push(`server: ${sent.toString('latin1', 5)}`)
+      return packet(1, (steps.shift() as Buffer | null) ?? assert.fail('closed'))
+    }
+    while (steps.length > 0) {
+      const command = queryPacket(steps.shift() as string)
+      const last = await hook(readCommand(command, 0, command.length, 0))?.(command, send).catch(() => undefined)
+      log.push(`client: ${last === undefined ? 'closed' : (errorIn(payloadOf(last))?.number ?? 'OK')}`)
     }
     return log
   }
 }
 
 describe('a session of a multi-master cluster', () => {
-  const refused = errorPacket(3101, '40000', 'Plugin instructed the server to rollback the current transaction.')
+  const refused = errorPayload(3101, '40000', 'Plugin instructed the server to rollback the current transaction.')
 
   it('reports conflicts as deadlocks', async () => {
-    const late = errorPacket(1180, 'HY000', "Got error 149 - 'Lock deadlock; Retry transaction' during COMMIT")
+    const late = errorPayload(1180, 'HY000', "Got error 149 - 'Lock deadlock; Retry transaction' during COMMIT")
     for (const error of [refused, late])
       assert.deepEqual(await sessionWith()('COMMIT', error), ['server: COMMIT', 'client: 1213'])
   })
 
   it('ends instead if the server has left its group, which may have the commit', async () => {
-    for (const error of [refused, errorPacket(3100, 'HY000', 'Error on observer')]) {
+    for (const error of [refused, errorPayload(3100, 'HY000', 'Error on observer')]) {
       const run = sessionWith({ isOnline: async () => false })
       assert.deepEqual(await run('COMMIT', error), ['server: COMMIT', 'client: closed'])
     }
   })
 
   it('rolls back a transaction that writes during a pause, and answers when a retry can succeed', async () => {
-    const error = errorPacket(1290, 'HY000', 'The MySQL server is running with the --super-read-only option')
+    const error = errorPayload(1290, 'HY000', 'The MySQL server is running with the --super-read-only option')
     const expected = ['server: COMMIT', 'server: ROLLBACK AND NO CHAIN NO RELEASE', 'open', 'client: 1213']
     assert.deepEqual(await sessionWith()('COMMIT', error, OK), expected)
   })
@@ -77,18 +77,20 @@ describe('a session of a multi-master cluster', () => {
     )
   })
 
-  it('acknowledges a change of the schema after its turn, and sends the next command then', async () => {
-    const expected = ['turn', 'server: DROP TABLE t', 'end of turn', 'client: OK', 'server: SELECT 1']
-    assert.deepEqual(await sessionWith()('DROP TABLE t', 'SELECT 1', OK), expected)
+  it('acknowledges a change of the schema after it has released the DDL lock', async () => {
+    assert.deepEqual(await sessionWith()('DROP TABLE t', OK), ['lock', 'server: DROP TABLE t', 'release', 'client: OK'])
   })
 
   it('keeps the turn until the server has ended a session that broke', async () => {
-    const log = await sessionWith()('DROP TABLE t', null)
-    assert.deepEqual(log.filter((line) => line !== 'client: closed').slice(2), ['session ended', 'end of turn'])
+    assert.deepEqual((await sessionWith()('DROP TABLE t', null)).slice(2), [
+      'session ended',
+      'release',
+      'client: closed',
+    ])
   })
 
-  it('gives no turn to a client that has not logged in', async () => {
-    const denied = errorPacket(1045, '28000', 'Access denied')
-    assert.deepEqual(await sessionWith({}, false)('DROP TABLE t', denied), ['client: 1045', 'client: closed'])
+  it('does not send a change of the schema without the DDL lock', async () => {
+    const run = sessionWith({ acquireDdlLock: () => Promise.reject(new Error('late')) })
+    assert.deepEqual(await run('DROP TABLE t'), ['client: 1205'])
   })
 })

@@ -1,8 +1,7 @@
-/** Messages between an instance's supervisor and its proxy. */
+/** The calls between an instance's supervisor and its proxy. Both belong to the same release. */
 import type { EngineAddress } from '../../interface/database-engine.ts'
-import type { SqlAnswer } from '../../interface/sql-request.ts'
 import type { LoginServer } from '../../logins/token-check.ts'
-import type { CausedFault, ServiceCall } from './region-calls.ts'
+import type { RegionCallMethods } from './region-calls.ts'
 
 export interface ProxySettings {
   readonly listen: EngineAddress
@@ -11,11 +10,11 @@ export interface ProxySettings {
   readonly certificate: string
   readonly key: string
   readonly authority: string
-  /** The folder with the server's socket. */
+  /** The directory with the server's socket. */
   readonly runFolder: string
   readonly transferFolder: string
   readonly reservedDiskBytes: number
-  /** How users log in with tokens of IAM; null: they cannot. */
+  /** How users log in with IAM tokens; null: they cannot. */
   readonly tokens: { readonly server: LoginServer; readonly password: string } | null
   /** The ARN of the IAM role for S3, if the cluster has several. */
   readonly s3Role: string | null
@@ -26,25 +25,19 @@ export interface ProxySettings {
 /** Whether clients of a member can connect, and write. It never returns to `closed`. */
 export type Access = 'closed' | 'open' | 'paused'
 
-export type ToGroupProxy =
-  | { readonly is: 'access'; readonly access: Access }
-  /** Answers either message of the proxy. */
-  | { readonly is: 'turn'; readonly id: number; readonly problem: string | null }
-
-export interface FromGroupProxy {
-  readonly is: 'begin-turn' | 'end-turn'
-  readonly id: number
+export interface ProxyMethods {
+  /** Changes the settings for new connections. */
+  configure(settings: ProxySettings): void
+  setAccess(access: Access): void
 }
 
-export type ToProxy =
-  | ToGroupProxy
-  | { readonly is: 'settings'; readonly settings: ProxySettings }
-  | { readonly is: 'answer'; readonly id: string; readonly answer: SqlAnswer }
+/** The proxy chooses an id for each use of the lock. */
+export interface DdlLockMethods {
+  acquireDdlLock(id: number): Promise<void>
+  releaseDdlLock(id: number): Promise<void>
+}
 
-export type FromProxy =
-  | FromGroupProxy
-  | { readonly is: 'listening' }
-  | { readonly is: 'call'; readonly call: ServiceCall | CausedFault }
-  /** The proxy does not wait for the answer any more. */
-  | { readonly is: 'ended'; readonly id: string }
-  | { readonly is: 'error'; readonly what: string; readonly message: string }
+export interface SupervisorMethods extends DdlLockMethods, RegionCallMethods {
+  listening(): void
+  logError(what: string, message: string): void
+}

@@ -1,15 +1,15 @@
 /** The supervisor's side of the proxy. */
-
-import { type ChildProcess, spawn } from 'node:child_process'
 import { join } from 'node:path'
-import { messageOf } from '../../../system/user-error.ts'
+import { type Child, startChild } from '../../../ipc/child.ts'
+import { PendingCalls, Rpc, type RpcMessage } from '../../../ipc/rpc.ts'
+import type { Account } from '../../../system/process/account.ts'
 import { checkRoomFor, parseSqlRequest } from '../../interface/engine-messages.ts'
 import type { Crash } from '../../interface/fault-request.ts'
 import type { SqlAnswer, SqlRequest } from '../../interface/sql-request.ts'
-import type { Access, FromGroupProxy, FromProxy, ProxySettings, ToGroupProxy, ToProxy } from './proxy-messages.ts'
-import type { CausedFault, ServiceCall } from './region-calls.ts'
+import type { Access, DdlLockMethods, ProxyMethods, ProxySettings, SupervisorMethods } from './proxy-messages.ts'
+import type { RegionCall } from './region-calls.ts'
 
-const PROGRAM = join(import.meta.dirname, 'proxy-main.ts')
+const PROGRAM = join(import.meta.dirname, '../../../proxy/proxy-main.ts')
 /** Time for loading the program on a busy machine. */
 const START_MS_MAX = 20_000
 const RESTART_PAUSE_MS = 500
@@ -22,25 +22,30 @@ export interface ProxyEvents {
   onError(what: string, error: unknown): void
   onCrashRequest(what: Crash): void
   /** Missing unless the server is a member of a multi-master cluster. */
-  readonly group?: { readonly access: Access; receive(message: FromGroupProxy): void; proxyEnded(): void } | undefined
+  readonly group?: (DdlLockMethods & { readonly access: Access; proxyEnded(): void }) | undefined
 }
 
-const contentOf = (sent: ServiceCall | CausedFault): object =>
+const contentOf = (sent: RegionCall): object =>
   'fault' in sent
     ? { fault: sent.fault }
     : { call: { service: sent.service, arguments: Buffer.from(JSON.stringify(sent.arguments)).toString('base64') } }
 
 export class ProxyProcess {
+  readonly #account: Account | undefined
   readonly #events: ProxyEvents
   #settings: ProxySettings
-  #child: ChildProcess | undefined
+  #child: Child<RpcMessage> | undefined
+  #proxy: Rpc<SupervisorMethods, ProxyMethods> | undefined
   #isStopped = false
   #isReady = false
   #onReady: () => void = () => {}
   readonly #requests = new Map<string, SqlRequest>()
+  readonly #responses = new PendingCalls<SqlAnswer, string>()
 
-  constructor(settings: ProxySettings, events: ProxyEvents) {
+  /** @param account the engine's user, who can reach the server's socket and files; undefined: the current one, who is not root */
+  constructor(settings: ProxySettings, account: Account | undefined, events: ProxyEvents) {
     this.#settings = settings
+    this.#account = account
     this.#events = events
     this.#start()
   }
@@ -55,19 +60,40 @@ export class ProxyProcess {
   }
 
   #start(): void {
-    const child = spawn(process.execPath, [PROGRAM], { stdio: ['ignore', 2, 2, 'ipc'] })
+    const { group, onChange, onError } = this.#events
+    const proxy = new Rpc<SupervisorMethods, ProxyMethods>((message) => child.send(message), {
+      listening: () => {
+        this.#isReady = true
+        this.#onReady()
+        onChange()
+      },
+      logError: onError,
+      callRegion: (call) => this.#callRegion(call),
+      cancelCall: (id) => this.answer(id, { problem: 'the call was cancelled' }),
+      acquireDdlLock: async (id) => group?.acquireDdlLock(id),
+      releaseDdlLock: async (id) => group?.releaseDdlLock(id),
+    })
+    const user = this.#account === undefined ? [] : [`${this.#account.uid}`, `${this.#account.gid}`]
+    const child: Child<RpcMessage> = startChild<RpcMessage, RpcMessage>({
+      args: [PROGRAM, 'mysql', ...user],
+      // Our environment may contain credentials.
+      env: {},
+      onMessage: (message) => {
+        if (!this.#isStopped) proxy.receive(message).catch((error: unknown) => onError('the proxy', error))
+      },
+    })
     this.#child = child
-    child.on('message', (message: FromProxy) => this.#receive(message))
-    child.on('error', (error) => this.#events.onError('the proxy', error))
-    child.once('exit', (status, signal) => this.#ended(child, signal ?? `status ${status}`))
-    this.#send({ is: 'settings', settings: this.#settings })
-    if (this.#events.group !== undefined) this.tellGroup({ is: 'access', access: this.#events.group.access })
+    this.#proxy = proxy
+    void child.exited.then(({ how }) => this.#restart(how))
+    this.configure(this.#settings)
+    if (group !== undefined) this.setAccess(group.access)
   }
 
-  #ended(child: ChildProcess, how: string): void {
-    if (this.#isStopped || child !== this.#child) return
+  #restart(how: string): void {
+    if (this.#isStopped) return
     this.#isReady = false
     this.#requests.clear()
+    this.#responses.rejectAll(new Error('the proxy has exited'))
     this.#events.group?.proxyEnded()
     this.#events.onError('the proxy ended, and is being restarted', how)
     this.#events.onChange()
@@ -76,61 +102,30 @@ export class ProxyProcess {
     }, RESTART_PAUSE_MS)
   }
 
-  #send(message: ToProxy): void {
-    if (this.#child?.connected) this.#child.send(message, () => {})
-  }
-
-  tellGroup(message: ToGroupProxy): void {
-    this.#send(message)
-  }
-
-  #receive(message: FromProxy): void {
-    switch (message.is) {
-      case 'begin-turn':
-      case 'end-turn':
-        if (!this.#isStopped) this.#events.group?.receive(message)
-        return
-      case 'listening':
-        this.#isReady = true
-        this.#onReady()
-        break
-      case 'call':
-        this.#request(message.call)
-        break
-      case 'ended':
-        if (!this.#requests.delete(message.id)) return
-        break
-      case 'error':
-        this.#events.onError(message.what, message.message)
-        return
-    }
-    this.#events.onChange()
-  }
-
   /** Users choose the values of a request in their statements. */
-  #request(sent: ServiceCall | CausedFault): void {
-    try {
+  #callRegion(sent: RegionCall): Promise<SqlAnswer> {
+    return this.#responses.call(sent.id, () => {
       const request = parseSqlRequest({ id: sent.id, untilMs: Date.now() + BEGIN_MS_MAX, ...contentOf(sent) })
-      if ('fault' in request && request.fault.kind === 'crash') this.#events.onCrashRequest(request.fault.what)
-      else {
-        checkRoomFor(request, this.requests)
-        this.#requests.set(request.id, request)
-      }
-    } catch (error) {
-      this.#send({ is: 'answer', id: sent.id, answer: { problem: messageOf(error) } })
-    }
+      if ('fault' in request && request.fault.kind === 'crash') return this.#events.onCrashRequest(request.fault.what)
+      checkRoomFor(request, this.requests)
+      this.#requests.set(request.id, request)
+      this.#events.onChange()
+    })
   }
 
   answer(id: string, answer: SqlAnswer): void {
-    if (!this.#requests.delete(id)) return
-    this.#send({ is: 'answer', id, answer })
-    this.#events.onChange()
+    this.#responses.resolve(id, answer)
+    if (this.#requests.delete(id)) this.#events.onChange()
   }
 
   /** Changes the settings for new connections. */
   configure(settings: ProxySettings): void {
     this.#settings = settings
-    this.#send({ is: 'settings', settings })
+    this.#proxy?.notify('configure', settings)
+  }
+
+  setAccess(access: Access): void {
+    this.#proxy?.notify('setAccess', access)
   }
 
   /** Resolves when it accepts clients, or does not do so in time: it continues to try. */
@@ -146,6 +141,6 @@ export class ProxyProcess {
   stop(): void {
     this.#isStopped = true
     this.#isReady = false
-    this.#child?.kill('SIGKILL')
+    this.#child?.kill()
   }
 }

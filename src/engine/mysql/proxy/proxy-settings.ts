@@ -13,7 +13,7 @@ export const S3_ROLE = 'aws_default_s3_role'
 /** Half of an octet apart from the addresses of instances (`src/host/machine/addresses.ts`). */
 const ADDRESS_DISTANCE = 64
 
-export const MYSQL_PROXY: EngineProxy = {
+export const MYSQL_PROXY: Omit<EngineProxy, 'load'> = {
   settings: { [PROXY]: 'on' },
   /** The server keeps its own address, since readers connect to it with certificates. */
   address: (host) => host.replace(/^127\.(\d+)\./, (_, octet) => `127.${Number(octet) ^ ADDRESS_DISTANCE}.`),

@@ -10,40 +10,33 @@ import type { Service, SqlAnswer } from '../../interface/sql-request.ts'
 
 /** The region renews a file while it works on a request (`src/host/transfers/transfer-file.ts`). */
 const WORKING = '.working'
-const CHECK_MS = 5000
+const CHECK_MS = 1000
 const SILENT_MS_MAX = 30_000
 const FAULT_MS_MAX = 10_000
 
 /** The supervisor writes these, under other names at first. */
 const STATUS_FILES = [topologyFile(''), globalStatusFile('')]
 
-export interface CausedFault {
-  readonly id: string
-  readonly fault: RequestedFault
-}
+export type RegionCall =
+  | { readonly id: string; readonly fault: RequestedFault }
+  | { readonly id: string; readonly service: Service; readonly arguments: object }
 
-export interface ServiceCall {
-  readonly id: string
-  readonly service: Service
-  readonly arguments: object
+export interface RegionCallMethods {
+  callRegion(call: RegionCall): Promise<SqlAnswer>
+  /** Withdraws a call whose response the proxy no longer waits for. */
+  cancelCall(id: string): void
 }
 
 export class RegionCalls {
   readonly #folder: string
-  readonly #send: (call: ServiceCall | CausedFault) => void
-  readonly #end: (id: string) => void
+  readonly #supervisor: RegionCallMethods
   /** Names of files that are in use. */
   readonly #files = new Set<string>()
-  readonly #waiting = new Map<string, (answer: SqlAnswer) => void>()
 
-  /**
-   * @param folder with the data of calls @param send passes a call on to the supervisor @param end tells it that nothing waits for
-   * the answer any more
-   */
-  constructor(folder: string, send: (call: ServiceCall | CausedFault) => void, end: (id: string) => void) {
+  /** @param folder with the data of calls */
+  constructor(folder: string, supervisor: RegionCallMethods) {
     this.#folder = folder
-    this.#send = send
-    this.#end = end
+    this.#supervisor = supervisor
   }
 
   /** @returns the id of a call, whose file has the same name */
@@ -76,46 +69,38 @@ export class RegionCalls {
     }
   }
 
-  answer(id: string, answer: SqlAnswer): void {
-    this.#waiting.get(id)?.(answer)
+  /** @param isLate is asked every few seconds whether to give up */
+  async #call(call: RegionCall, isLate: (waitedMs: number) => boolean | Promise<boolean>): Promise<string> {
+    const startedMs = Date.now()
+    const late = Promise.withResolvers<SqlAnswer>()
+    const check = setInterval(async () => {
+      if (await isLate(Date.now() - startedMs)) late.resolve({ problem: 'the region does not answer' })
+    }, CHECK_MS)
+    try {
+      const { problem, result = '{}' } = await Promise.race([this.#supervisor.callRegion(call), late.promise])
+      if (problem !== null) throw new Error(problem)
+      return result
+    } finally {
+      clearInterval(check)
+      this.#supervisor.cancelCall(call.id)
+    }
   }
 
   /** Resolves when the fault is active. After a crash of the instance, this process does not exist any more. @throws Error */
   async cause(fault: RequestedFault): Promise<void> {
-    const id = randomUUID()
-    const { promise, resolve } = Promise.withResolvers<SqlAnswer>()
-    this.#waiting.set(id, resolve)
-    const late = setTimeout(() => resolve({ problem: 'the region does not answer' }), FAULT_MS_MAX)
-    try {
-      this.#send({ id, fault })
-      const { problem } = await promise
-      if (problem !== null) throw new Error(problem)
-    } finally {
-      clearTimeout(late)
-      this.#waiting.delete(id)
-      this.#end(id)
-    }
+    await this.#call({ id: randomUUID(), fault }, (waitedMs) => waitedMs >= FAULT_MS_MAX)
   }
 
   /** @returns the result as JSON @throws Error with the reason for a user */
   async call(service: Service, args: object, id: string = randomUUID()): Promise<string> {
     const working = below(this.#folder, id + WORKING)
-    const startedMs = Date.now()
-    const { promise, resolve } = Promise.withResolvers<SqlAnswer>()
-    this.#waiting.set(id, resolve)
-    const check = setInterval(async () => {
-      const mtimeMs = (await statEntry(working).catch(() => undefined))?.mtimeMs ?? startedMs
-      if (Date.now() - Math.max(mtimeMs, startedMs) > SILENT_MS_MAX) resolve({ problem: 'the region does not answer' })
-    }, CHECK_MS)
+    const isSilent = async (waitedMs: number): Promise<boolean> => {
+      const mtimeMs = (await statEntry(working).catch(() => undefined))?.mtimeMs ?? 0
+      return Math.min(waitedMs, Date.now() - mtimeMs) > SILENT_MS_MAX
+    }
     try {
-      this.#send({ id, service, arguments: args })
-      const { problem, result = '{}' } = await promise
-      if (problem !== null) throw new Error(problem)
-      return result
+      return await this.#call({ id, service, arguments: args }, isSilent)
     } finally {
-      clearInterval(check)
-      this.#waiting.delete(id)
-      this.#end(id)
       await removeEntry(working)
     }
   }

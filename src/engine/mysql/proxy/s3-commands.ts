@@ -9,9 +9,10 @@ import { inItsFolder, statEntry } from '../../../system/files/confined-files.ts'
 import { messageOf } from '../../../system/user-error.ts'
 import { checkUsage } from '../../supervision/temporary-usage.ts'
 import { literal, type Query } from '../sql/session.ts'
-import { accessDenied, errorPacket, syntaxError } from './client-protocol.ts'
+import { errorPayload } from '../wire/messages.ts'
 import type { RegionCalls } from './region-calls.ts'
-import type { Answer, SessionCommands } from './session-commands.ts'
+import type { SessionCommands } from './session-commands.ts'
+import { accessDenied, syntaxError } from './statement-errors.ts'
 import type { LoadStatement, S3Statement, SaveStatement } from './statements/s3-statement.ts'
 
 export interface S3Dependencies {
@@ -31,7 +32,8 @@ const S3_ERROR = 63_985
 const NO_FILE = [13, 29]
 const DISK_CHECK_MS = 500
 
-const s3Error = (error: unknown): Buffer => errorPacket(S3_ERROR, 'HY000', `S3 API returned error: ${messageOf(error)}`)
+const s3Error = (error: unknown): Buffer =>
+  errorPayload(S3_ERROR, 'HY000', `S3 API returned error: ${messageOf(error)}`)
 
 /**
  * Refuses a user who may not call the function `check`, and so lacks the role. The server asks for the privilege FILE as well,
@@ -43,8 +45,6 @@ async function refusal(session: SessionCommands, role: string, check: string): P
   return accessDenied(`the role ${role}`)
 }
 
-const answerOf = ({ packet }: Answer): Buffer => packet
-
 async function load(session: SessionCommands, statement: LoadStatement, s3: S3Dependencies): Promise<Buffer> {
   const { region, role } = s3
   const refused = await refusal(session, 'AWS_LOAD_S3_ACCESS', 'aws_load_s3_access')
@@ -54,7 +54,7 @@ async function load(session: SessionCommands, statement: LoadStatement, s3: S3De
   const serverStatement = statement.serverStatement(path)
   // The file does not exist yet: any other error is one of the statement, for which nothing has to be transferred.
   const checked = await session.run(serverStatement)
-  if (checked.error === undefined || !NO_FILE.includes(checked.error.number)) return answerOf(checked)
+  if (checked.error === undefined || !NO_FILE.includes(checked.error.number)) return checked.payload
   try {
     const { source, uri, lineEnd } = statement
     let objects: readonly { readonly name: string; readonly bytes: number }[]
@@ -65,7 +65,7 @@ async function load(session: SessionCommands, statement: LoadStatement, s3: S3De
     }
     const loaded = await session.run(serverStatement)
     if (loaded.error === undefined) await recordLoad(uri, objects, s3)
-    return answerOf(loaded)
+    return loaded.payload
   } finally {
     await region.removeFile(id)
   }
@@ -104,9 +104,9 @@ async function save(
     await region.call('s3-save', { ...request, isCheck: true, header: '' })
     const watch = limitFile(path, sessionId, s3)
     const written = await session.run(statement.serverStatement(path, columns)).finally(() => clearInterval(watch))
-    if (written.error !== undefined) return answerOf(written)
+    if (written.error !== undefined) return written.payload
     await region.call('s3-save', { ...request, isCheck: false, header }, id)
-    return answerOf(written)
+    return written.payload
   } catch (error) {
     return s3Error(error)
   } finally {
@@ -132,7 +132,7 @@ function limitFile(
   }, DISK_CHECK_MS)
 }
 
-/** @returns the packet with the answer for the client */
+/** @returns the payload of the response for the client */
 export async function runS3Statement(
   session: SessionCommands,
   statement: S3Statement,

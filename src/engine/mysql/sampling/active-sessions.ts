@@ -4,9 +4,10 @@
  * Hot path of `npm run bench -- insights`: most rows of the process list are idle sessions, which are not decoded.
  */
 import { type ActiveSession, STATEMENT_CHARS_MAX } from '../../interface/session-sampling.ts'
-import type { RowFilter } from '../sql/packets.ts'
 import { type ClientSession, listClients, UNAUTHENTICATED } from '../sql/process-list.ts'
 import type { Row } from '../sql/session.ts'
+import type { RowFilter } from '../wire/exchange.ts'
+import { NULL_VALUE } from '../wire/messages.ts'
 import { waitOf } from './wait-events.ts'
 
 export type FilteredQuery = (statement: string, filter?: RowFilter) => Promise<readonly Row[]>
@@ -14,7 +15,6 @@ export type FilteredQuery = (statement: string, filter?: RowFilter) => Promise<r
 const NO_LOAD = ['Sleep', 'Daemon', 'Binlog Dump', 'Binlog Dump GTID']
 /** The command with its length. */
 const SLEEP = Buffer.from('\x05Sleep')
-const NULL_VALUE = 0xfb
 /** Characters have up to 4 bytes, and the columns before the text less than 2,000 together. */
 const ROW_BYTES_MAX = 4 * STATEMENT_CHARS_MAX + 2000
 

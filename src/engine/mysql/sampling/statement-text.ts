@@ -1,24 +1,20 @@
 /** MySQL's tokens, for normalised statements. */
 import { type RawStatement, STATEMENT_CHARS_MAX } from '../../interface/session-sampling.ts'
 import { type Dialect, normalizeStatement, parametersOf } from '../../sampling/normalized-statement.ts'
-import { patternLexer } from '../sql/pattern-lexer.ts'
+import { lex } from '../wire/lexer.ts'
 
-/** Double quotes contain a name with `ANSI_QUOTES`. It is replaced like a string, as the session's mode is unknown. */
-const PLAIN = `'(?:[^']|'')*'(?!')|"(?:[^"]|"")*"(?!")`
-const ESCAPED = String.raw`'(?:[^'\\]|\\.|'')*'(?!')|"(?:[^"\\]|\\.|"")*"(?!")`
-
-const lexerOf = (string: string) =>
-  patternLexer(
-    ['space', /\s+|(?:#|--(?=\s|$))[^\n]*|\/\*.*?(?:\*\/|$)/sy],
-    ['parameter', /\?/y],
-    ['text', new RegExp(String.raw`[bxnBXN]?(?:${string})|(\$\w*\$).*?(?:\1|$)|\.?\d(?:[eE][+-]\d|[\w.])*`, 'sy')],
-    ['text', /[bxn]?['"].*/isy, true],
-    ['word', /[\w$\u0080-\uffff]+|`(?:[^`]|``)*`?/y],
+/**
+ * Double quotes contain a name with `ANSI_QUOTES`. It is replaced like a string, as the session's mode is unknown. The prefix of
+ * `x'1f'` belongs to the value.
+ */
+const lexerOf = (hasBackslashEscapes: boolean) => (sql: string) =>
+  lex(sql, { hasBackslashEscapes, hasDollarQuotes: true }).filter(
+    ({ source, end }) => !((sql[end] === "'" || sql[end] === '"') && /^[bxn]$/i.test(source)),
   )
 
 const DIALECT: Dialect = {
   // The other way is that of `NO_BACKSLASH_ESCAPES`.
-  lexers: { usual: lexerOf(ESCAPED), other: lexerOf(PLAIN) },
+  lexers: { usual: lexerOf(true), other: lexerOf(false) },
   placeholder: () => '?',
 }
 

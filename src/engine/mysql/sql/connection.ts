@@ -1,11 +1,8 @@
 /** A connection to a MySQL server, with one exchange at a time. */
 import type { Socket } from 'node:net'
 import { EngineError } from '../../interface/engine-error.ts'
-import { PacketReader, type Progress, QueryReply, queryPacket, type Row, type RowFilter } from './packets.ts'
-
-export interface Reply<T> {
-  push(packet: Buffer): Progress<T>
-}
+import { QueryReply, type RowFilter } from '../wire/exchange.ts'
+import { PacketReader, queryPacket, type Reply, type Row } from '../wire/messages.ts'
 
 export class Connection {
   readonly #socket: Socket

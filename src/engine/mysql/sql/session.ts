@@ -2,8 +2,10 @@
 
 import { ConfinedSocket } from '../../../ipc/confined-socket.ts'
 import { socketFile } from '../files/socket-file.ts'
+import { LoginReply } from '../wire/authentication.ts'
+import type { RowFilter } from '../wire/exchange.ts'
+import { MysqlError, PacketReader, type Row } from '../wire/messages.ts'
 import { Connection } from './connection.ts'
-import { LoginReply, MysqlError, PacketReader, type Row, type RowFilter } from './packets.ts'
 import { ADMINISTRATOR } from './user-names.ts'
 
 export { MysqlError, type Row }

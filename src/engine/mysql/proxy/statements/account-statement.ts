@@ -3,7 +3,7 @@
  * undoes (`../../accounts/service-accounts.ts`); nothing depends on it for security. Pure.
  */
 import { LOAD_ROLE, MASTER_ROLE, PRIVILEGE_CHECKS_USER, RESERVED_PREFIX, SELECT_ROLE } from '../../sql/user-names.ts'
-import { type Token, tokensOf } from './sql-tokens.ts'
+import { type Token, tokensOf } from '../../wire/lexer.ts'
 import { splitStatements } from './statement-edits.ts'
 import { TokenReader } from './token-reader.ts'
 

@@ -11,8 +11,8 @@
  *     ALTER SYSTEM SIMULATE percent PERCENT DISK CONGESTION BETWEEN ms AND ms MILLISECONDS [IN DISK index | NODE index] FOR INTERVAL ...
  */
 import type { Crash, RequestedFault } from '../../../interface/fault-request.ts'
+import { type Token, tokensOf } from '../../wire/lexer.ts'
 import type { InvalidStatement } from './s3-statement.ts'
-import { type Token, tokensOf } from './sql-tokens.ts'
 import { applyEdits, type Edit } from './statement-edits.ts'
 import { TokenReader } from './token-reader.ts'
 

@@ -1,5 +1,5 @@
-/** Classifies the statements of a multi-master cluster: which are refused, and which need a turn as they change the schema. Pure. */
-import { literalValue, type Token, tokensOf } from './sql-tokens.ts'
+/** Classifies the statements of a multi-master cluster: which are refused, and which need the DDL lock as they change the schema. Pure. */
+import { literalValue, type Token, tokensOf } from '../../wire/lexer.ts'
 import { applyEdits, type Edit, splitStatements } from './statement-edits.ts'
 
 export interface StatementEffect {
@@ -34,23 +34,7 @@ const EXTERNAL_SOURCE_PROCEDURE = /^rds_(?:set_external_source|start_replication
 const OTHER_ENGINE = /^(?:MYISAM|MEMORY|HEAP|CSV|ARCHIVE|BLACKHOLE|MERGE|MRG_MYISAM)$/
 
 /** Returns the tokens without the marks of comments that the server runs, such as `/*!50003`. */
-function codeOf(text: string): readonly Token[] {
-  const tokens = [...tokensOf(text)]
-  const code: Token[] = []
-  for (let i = 0; i < tokens.length; i++) {
-    const token = tokens[i]!
-    if (text.startsWith('/*!', token.start)) {
-      i += 2
-      const next = tokens[i + 1]
-      if (next?.kind !== 'word' || next.start !== token.start + 3) continue
-      const source = next.source.replace(/^\d{5,6}/, '')
-      if (source !== '') code.push({ ...next, source })
-      i++
-    } else if (text.startsWith('*/', token.start) && !text.startsWith('*/*', token.start)) i++
-    else code.push(token)
-  }
-  return code
-}
+const codeOf = (text: string): readonly Token[] => [...tokensOf(text)].filter(({ kind }) => kind !== 'comment')
 
 /** Returns a word, or what is in quotes, in upper case. */
 const nameOf = (token: Token | undefined): string =>

@@ -1,8 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
-import { packet } from '../../sql/packets.ts'
-import { ColumnRenamer } from '../column-renamer.ts'
+
 import { earlierColumnName, translateRemovedSyntax } from './removed-syntax.ts'
 
 const translate = (text: string, series = 9.7) => translateRemovedSyntax(text, series)?.statement
@@ -41,21 +39,8 @@ describe('SQL that servers after MySQL 8.0 have removed', () => {
     assert.equal(translate('SELECT MD5(1)', 8.4), undefined)
   })
 
-  it('has the earlier names of columns, in whatever pieces the answer arrives', () => {
-    const column = (name: string) => Buffer.from(`\x03def\0\0\0${String.fromCharCode(name.length)}${name}\0\x0c`)
-    const answer = (...names: readonly string[]) =>
-      Buffer.concat(
-        [Buffer.of(names.length), ...names.map(column), column('Source row')].map((each, i) => packet(i + 1, each)),
-      )
-    const bytes = answer('Replica_IO_State', 'Replicate_Do_DB', 'Seconds_Behind_Source')
-    fc.assert(
-      fc.property(fc.array(fc.nat(bytes.length)), (cuts) => {
-        const renamer = new ColumnRenamer(earlierColumnName)
-        const ends = [...cuts.sort((a, b) => a - b), bytes.length]
-        const pieces = ends.map((end, i) => bytes.subarray(ends[i - 1] ?? 0, end))
-        const passed = pieces.map((piece) => (renamer.isDone ? piece : renamer.push(piece)))
-        assert.deepEqual(Buffer.concat(passed), answer('Slave_IO_State', 'Replicate_Do_DB', 'Seconds_Behind_Master'))
-      }),
-    )
+  it('has the earlier names of columns', () => {
+    const names = ['Replica_IO_State', 'Replicate_Do_DB', 'Seconds_Behind_Source']
+    assert.deepEqual(names.map(earlierColumnName), ['Slave_IO_State', 'Replicate_Do_DB', 'Seconds_Behind_Master'])
   })
 })

@@ -1,5 +1,5 @@
 /** Translates SQL of MySQL 8.0, on which Aurora MySQL 3 is based, for later servers that have removed it. Pure. */
-import { type Token, tokensOf } from './sql-tokens.ts'
+import { type Token, tokensOf } from '../../wire/lexer.ts'
 import { applyEdits, type Edit, splitStatements } from './statement-edits.ts'
 import { TokenReader } from './token-reader.ts'
 

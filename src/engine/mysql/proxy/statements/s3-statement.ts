@@ -6,7 +6,7 @@
  *     SELECT ... INTO OUTFILE S3 'uri' [CHARACTER SET name] [FORMAT {CSV | TEXT} [HEADER]] [FIELDS ...] [LINES ...]
  *       [MANIFEST {ON | OFF}] [OVERWRITE {ON | OFF}] [ENCRYPTION {ON | OFF | SSE_S3 | SSE_KMS ['key']}] ...
  */
-import { type Token, tokensOf } from './sql-tokens.ts'
+import { type Token, tokensOf } from '../../wire/lexer.ts'
 import { TokenReader } from './token-reader.ts'
 
 export const LOAD_SOURCES = ['file', 'prefix', 'manifest'] as const

@@ -1,5 +1,5 @@
 /** Changes parts of a statement, so that the columns of its result keep their names. Pure. */
-import type { Token } from './sql-tokens.ts'
+import type { Token } from '../../wire/lexer.ts'
 
 /** Replaces the text from `start` to `end`. */
 export interface Edit {

@@ -1,4 +1,4 @@
-import { literalValue, type Token } from './sql-tokens.ts'
+import { literalValue, type Token } from '../../wire/lexer.ts'
 
 /** Reads tokens one after the other. */
 export class TokenReader {

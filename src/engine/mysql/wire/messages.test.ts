@@ -1,11 +1,37 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { loginPacket, PacketReader, packet, QueryReply } from './packets.ts'
+import fc from '../../../../test/support/harness/properties.ts'
+import { QueryReply } from './exchange.ts'
+import { encodeLogin } from './handshake.ts'
+import { CAPABILITY, PacketReader, packet, readCommand, replaceText } from './messages.ts'
 
 const text = (value: string): Buffer => Buffer.concat([Buffer.of(value.length), Buffer.from(value)])
 const column = (name: string): Buffer =>
   Buffer.concat([...['def', 's', 't', 't', name, name].map(text), Buffer.alloc(13)])
 const end = Buffer.from([0xfe, 0, 0, 2, 0, 0, 0])
+
+describe('the text of a query with attributes', () => {
+  const query = (...bytes: number[]): Buffer => packet(0, Buffer.of(3, ...bytes))
+  const textOf = (bytes: Buffer) => readCommand(bytes, 0, bytes.length, CAPABILITY.queryAttributes).text
+
+  it('follows their names and values, which stay when it is replaced', () => {
+    const attributes = [2, 1, 0, 1, ...[0xfe, 0, 1, 0x61], ...[3, 0, 1, 0x62], ...[2, 0x78, 0x79], ...[1, 0, 0, 0]]
+    assert.deepEqual([query(...attributes, 0x53), query(0, 1, 0x53)].map(textOf), ['S', 'S'])
+    assert.deepEqual(replaceText(query(...attributes, 0x53), 'S', 'TU'), query(...attributes, 0x54, 0x55))
+  })
+
+  it('is the end of any packet, or not found', () => {
+    const bytes = fc.array(fc.oneof(fc.nat(3), fc.integer({ min: 0xfa, max: 0xff })), { maxLength: 30 })
+    fc.assert(
+      fc.property(bytes, (each) =>
+        Buffer.from(each)
+          .toString('latin1')
+          .endsWith(textOf(query(...each)) ?? ''),
+      ),
+      { numRuns: 2000 },
+    )
+  })
+})
 
 describe('packets of the MySQL protocol', () => {
   it('are found however the bytes arrive', () => {
@@ -26,7 +52,7 @@ describe('packets of the MySQL protocol', () => {
   })
 
   it('log in without a password', () => {
-    assert.match(loginPacket('rdsadmin').toString('latin1'), /rdsadmin\0\0caching_sha2_password\0$/)
+    assert.match(encodeLogin('rdsadmin').toString('latin1'), /rdsadmin\0\0caching_sha2_password\0$/)
   })
 
   it('become rows of texts', () => {

@@ -1,6 +1,6 @@
 /**
- * A member's requests for a *turn*, during which it is the only one that writes, and so may change the schema. All its sessions share
- * one turn: a statement may wait for a lock of another session, which is about to change the schema as well.
+ * A member's requests for the DDL lock. During a *turn* with the lock it is the only one that writes. All its sessions share one
+ * turn: a statement may wait for a lock of another session, which is about to change the schema as well.
  */
 import { EngineError } from '../../interface/engine-error.ts'
 
@@ -19,7 +19,7 @@ interface Turn {
 }
 
 /** Ends the use of a turn. Resolves when the other members have applied the changes, unless other sessions still use the turn. */
-export type EndTurn = () => Promise<void>
+export type ReleaseDdlLock = () => Promise<void>
 
 async function within(ms: number, promise: Promise<void>): Promise<boolean> {
   const late = Promise.withResolvers<boolean>()
@@ -31,7 +31,7 @@ async function within(ms: number, promise: Promise<void>): Promise<boolean> {
   }
 }
 
-export class SchemaTurns {
+export class DdlLock {
   readonly #onChange: () => void
   #count = 0
   #current: Turn | undefined
@@ -48,7 +48,7 @@ export class SchemaTurns {
   }
 
   /** @throws EngineError `TimedOut` */
-  async begin(): Promise<EndTurn> {
+  async acquire(): Promise<ReleaseDdlLock> {
     const [granted, settled] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
     this.#current ??= { number: ++this.#count, granted, settled, users: 0 }
     const turn = this.#current
