@@ -84,6 +84,21 @@ const PROMISES: Ban = { what: 'a promise', code: /\basync\b|\bawait\b|\bPromise\
 const used = (file: SourceFile, bans: readonly Ban[]): string[] =>
   bans.filter(({ code }) => code.test(file.code)).map(({ what }) => `${file.path} uses ${what}`)
 
+/** Jobs that only `src/ipc` does. */
+const IPC_JOBS: readonly Ban[] = [
+  { what: '.pipe() instead of ipc/splice.ts', code: /\.pipe\(/ },
+  { what: 'new TLSSocket instead of ipc/tls.ts', code: /\bnew\s+(?:\w+\.)?TLSSocket\b/ },
+  { what: 'spawn(process.execPath) instead of ipc/child.ts', code: /\bspawn\(\s*process\.execPath\b/ },
+]
+
+/** Files that do such a job themselves, each with its reason. */
+export const IPC_EXCEPTIONS: Readonly<Record<string, string>> = {
+  'src/cli/up/up-detached.ts': 'starts the region itself, which outlives the command and has no supervisor',
+}
+
+export const ipcProblems = (file: SourceFile): string[] =>
+  file.path.startsWith('src/ipc/') || isTest(file.path) ? [] : used(file, IPC_JOBS)
+
 /** Imports of packages and Node modules that are not in the list. */
 const importedBesides = (file: SourceFile, allowed: readonly string[]): string[] =>
   file.imports

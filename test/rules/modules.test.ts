@@ -2,7 +2,16 @@ import assert from 'node:assert/strict'
 import { globSync } from 'node:fs'
 import { describe, it } from 'node:test'
 import { folderCycles, importCycles } from './import-cycles.ts'
-import { coreProblems, importProblems, isShell, MODULES, namesWithoutSubject, pureProblems } from './module-rules.ts'
+import {
+  coreProblems,
+  IPC_EXCEPTIONS,
+  importProblems,
+  ipcProblems,
+  isShell,
+  MODULES,
+  namesWithoutSubject,
+  pureProblems,
+} from './module-rules.ts'
 import { isTest, parseSource, root, sourceFiles } from './source-file.ts'
 
 const source = sourceFiles('src/**/*.ts')
@@ -62,6 +71,24 @@ describe('core code gets clock, randomness, disk and network as arguments', () =
       )
     })
   }
+})
+
+describe('only src/ipc splices sockets, accepts TLS and starts Node', () => {
+  it('apart from the listed exceptions, all of which are needed', () => {
+    const found = source.filter((file) => ipcProblems(file).length > 0)
+    assert.deepEqual(found.filter(({ path }) => !(path in IPC_EXCEPTIONS)).flatMap(ipcProblems), [])
+    assert.deepEqual(
+      found.map(({ path }) => path),
+      Object.keys(IPC_EXCEPTIONS).sort(),
+    )
+  })
+
+  it('is detected elsewhere', () => {
+    for (const text of ['a.pipe(b)', 'new TLSSocket(a)', 'new tls.TLSSocket(a)', 'spawn(\n  process.execPath, [])']) {
+      assert.equal(ipcProblems(parseSource('src/host/a.ts', text)).length, 1, text)
+      assert.deepEqual(ipcProblems(parseSource('src/ipc/a.ts', text)), [])
+    }
+  })
 })
 
 describe('code that works in the folders of an engine follows no links', () => {
