@@ -19,6 +19,7 @@
 import { engineNamed } from '../../engine/engines.ts'
 import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import type { Address } from '../../instance/messages/settings-file.ts'
+import { backoffMs } from '../../ipc/backoff.ts'
 import type { InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import { kindOf, supports } from '../../records/clusters/kind-features.ts'
 import { sameRefusals } from '../parameters/parameter-refusals.ts'
@@ -55,8 +56,8 @@ const FAILING_PAUSE_MS_MAX = 30_000
 /** @param failures restarts in a row @param failedRuns runs since one was available */
 export const restartPauseMs = (failures: number, failedRuns = 0): number =>
   Math.max(
-    Math.min(RESTART_PAUSE_MS_MIN * 2 ** Math.max(failures - 1, 0), RESTART_PAUSE_MS_MAX),
-    failedRuns > START_FAILURES_MAX ? Math.min(RESTART_PAUSE_MS_MIN * 2 ** (failedRuns - 1), FAILING_PAUSE_MS_MAX) : 0,
+    backoffMs(Math.max(failures, 1), RESTART_PAUSE_MS_MIN, RESTART_PAUSE_MS_MAX),
+    failedRuns > START_FAILURES_MAX ? backoffMs(failedRuns, RESTART_PAUSE_MS_MIN, FAILING_PAUSE_MS_MAX) : 0,
   )
 
 const KEY_WAIT = waitFor('its KMS key to become usable')
