@@ -17,7 +17,7 @@ import { runFolder } from '../../../src/instance/resources/instance-folder.ts'
 import { type VolumeId, volumeName } from '../../../src/protocol/lsn.ts'
 import { mysqlProblem } from '../../support/engines/mysql-packages.ts'
 import { whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
-import { until } from '../../support/harness/waiting.ts'
+import { pause, until } from '../../support/harness/waiting.ts'
 import { InstanceProcess, newSecrets } from '../../support/region/instance-process.ts'
 import { ProcessFleet } from '../../support/storage/process-fleet.ts'
 
@@ -192,6 +192,8 @@ describe('a MySQL reader without a writer', { skip: whyNoMount() ?? (await mysql
     const name = (await run(writer, insert(), 'FLUSH BINARY LOGS', 'SHOW BINARY LOGS')).at(-1)?.Log_name
     await run(writer, `PURGE BINARY LOGS TO '${name}'`, insert())
     await fleet.client().volumes.acknowledgedHead(volume)
+    // The reader ignores a request for the same source within a second of the last one.
+    await pause(1000)
     reader.ask({ do: 'follow', primary: null })
     await reader.until('out of date', ({ rebuild }) => /has been purged/.test(rebuild ?? ''))
     await startReader()
