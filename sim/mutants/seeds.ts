@@ -17,7 +17,7 @@ export const SEED_MUTANTS: readonly Mutant[] = [
   bySeeds('acknowledged before it is durable', 7, 6),
   bySeeds('state not synced', 5, 8),
   bySeeds('fence not recorded', 1, 10),
-  bySeeds('log not truncated', 8, 6),
+  bySeeds('log not truncated', 20, 8),
   bySeeds('complete without a quorum', 1, 10),
   bySeeds('cutoff not checked', 1, 10),
   bySeeds('pins collected', 197, 5),

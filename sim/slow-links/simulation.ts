@@ -30,6 +30,10 @@ const RECORD_BYTES = BLOCK_BYTES + RECORD_HEADER_BYTES
 const SETUP_US_MAX = 60_000_000
 const LOOK_MS = 100
 const READ_BLOCKS = 32
+/** A reader that knows no latencies yet may hedge all its first requests, which must not be all that it ever makes. */
+const READ_PASSES = 5
+/** The configurations and polls of one change of members. They do not depend on the size of a segment. */
+const MEMBERSHIP_CHANGE_BYTES = 64 << 10
 
 interface Plan {
   readonly kind: Kind
@@ -83,7 +87,7 @@ class Run {
     const link = region.network.limit(SLOW, { bytesPerSecond, delayUs })
     for (const host of region.zone(SLOW)) host.cpuWaitUsMax = cpuWaitUsMax
     // Both nodes may fetch everything, with half of the link. A round trip moves at least 32 KiB.
-    const bytes = 2 * volumes * this.#plan.blocks * RECORD_BYTES
+    const bytes = (kind === 'read' ? READ_PASSES : 2) * volumes * this.#plan.blocks * RECORD_BYTES
     const linkUs = (2e6 * bytes) / (bytesPerSecond * (1 - writeShare))
     const usMax = 20_000_000 + linkUs + (bytes / 32_768) * (2 * delayUs + cpuWaitUsMax)
     const beganUs = region.nowUs
@@ -231,7 +235,7 @@ class Run {
         )
       for (await health.heal(); !(await isChanged()); await health.heal()) await dependencies.pause(2000)
       await this.#caughtUp()
-      return layerBytes
+      return layerBytes + this.#volumes.length * MEMBERSHIP_CHANGE_BYTES
     }
   }
 
@@ -264,16 +268,18 @@ class Run {
         if (Buffer.compare(bytes, blocks[block]!) !== 0) throw new Violation('reads are correct', `block ${block}`)
       }
       check(await view.read(blockNumber(0)), 0)
-      const runs: Promise<void>[] = []
-      for (let first = 1; first < blocks.length; first += READ_BLOCKS) {
-        const count = Math.min(READ_BLOCKS, blocks.length - first)
-        runs.push(view.readRun(blockNumber(first), count, (bytes, index) => check(bytes, first + index)))
+      for (let pass = 0; pass < READ_PASSES; pass++) {
+        const runs: Promise<void>[] = []
+        for (let first = 1; first < blocks.length; first += READ_BLOCKS) {
+          const count = Math.min(READ_BLOCKS, blocks.length - first)
+          runs.push(view.readRun(blockNumber(first), count, (bytes, index) => check(bytes, first + index)))
+        }
+        await Promise.all(runs)
       }
-      await Promise.all(runs)
     }
     return async () => {
       await Promise.all(this.#volumes.map(readAll))
-      return BLOCK_BYTES * this.#volumes.reduce((sum, { blocks }) => sum + blocks.length, 0)
+      return READ_PASSES * BLOCK_BYTES * this.#volumes.reduce((sum, { blocks }) => sum + blocks.length, 0)
     }
   }
 

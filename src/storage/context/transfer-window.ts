@@ -13,12 +13,17 @@ const SHRINK_ABOVE_MS = 700
 /** The link may have changed after a pause. */
 const IDLE_MS = 10_000
 const RISE_MS = 10
+/** A queue delays all responses, a busy CPU only some. So the best of this many counts. */
+const SAMPLES = 6
+/** Shorter delays are within the error of the round-trip time. */
+const SAMPLE_MS_MIN = 20
 
 export class TransferWindow {
   #bytes = BYTES_MIN
   #reservedBytes = 0
   #usedAtMs = 0
   #roundTripMs = Number.POSITIVE_INFINITY
+  #samples: { readonly bytes: number; readonly delayMs: number }[] = []
 
   /**
    * Reserves a part of the window. With `isExact`, a request that exceeds the window is sent alone.
@@ -42,15 +47,24 @@ export class TransferWindow {
     // Small responses let it rise slowly, as the route may change.
     const risen = bytes === 0 ? this.#roundTripMs + RISE_MS : this.#roundTripMs
     this.#roundTripMs = Math.min(risen, ms)
-    const delayMs = ms - this.#roundTripMs
+    if (bytes === 0) return
+    const delayMs = this.#filter(bytes, ms - this.#roundTripMs)
     if (delayMs > SHRINK_ABOVE_MS) this.#bytes = Math.max(BYTES_MIN, this.#bytes - (bytes >> 1))
     // A window that is not used proves nothing about the link.
     else if (delayMs < GROW_BELOW_MS && 2 * this.#reservedBytes >= this.#bytes)
       this.#bytes = Math.min(BYTES_MAX, this.#bytes + bytes)
   }
 
+  /** Returns the lowest delay that recent responses predict for the present window. */
+  #filter(bytes: number, delayMs: number): number {
+    const predicted = this.#samples.map((sample) => sample.delayMs * Math.max(1, this.#bytes / sample.bytes))
+    this.#samples = [...this.#samples.slice(1 - SAMPLES), { bytes, delayMs: Math.max(delayMs, SAMPLE_MS_MIN) }]
+    return Math.min(delayMs, ...predicted)
+  }
+
   /** Starts again with small requests. */
   shrink(): void {
+    this.#samples = []
     this.#bytes = BYTES_MIN
   }
 }

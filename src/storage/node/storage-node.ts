@@ -201,10 +201,12 @@ export class StorageNode implements NodePort {
 
   receiving(connection: number): void {
     this.#node.peers.receiving(connection)
+    this.#appends.streams.receiving(connection, this.#node.now())
   }
 
   connectionClosed(connection: number): void {
     this.#node.peers.connectionClosed(connection)
+    this.#appends.streams.connectionClosed(connection)
     for (const volume of this.table.volumes.values()) if (volume.writer === connection) volume.writer = undefined
   }
 

@@ -173,13 +173,20 @@ export class ColumnRepair {
       basis: column.basis,
     }
     const { address } = this.#source as Member
+    let isSent = false
     this.#node.peers.transfer(address, {
       method: 'history',
       bytesWanted: HISTORY_PAGE_BYTES,
       isExact: true,
-      argument: () => (this.#column === column ? argument : undefined),
+      argument: () => {
+        if (this.#column !== column) return undefined
+        isSent = true
+        this.#patience.noteProgress(this.#node.now())
+        return argument
+      },
       overdue: () => {
-        if (this.#column === column) this.#patience.noteStall(this.#node.now())
+        // A requested page crosses the link in any case, so it is awaited until the call fails.
+        if (this.#column === column && !isSent) this.#patience.noteStall(this.#node.now())
       },
       done: (answer) => {
         if (this.#column !== column) return

@@ -5,8 +5,10 @@
 import { type Lsn, ZERO_LSN } from '../../protocol/lsn.ts'
 import type { Segment } from '../segment/segment.ts'
 
-/** A frame of 256 KiB takes 2 s at 1 Mbit/s. The relay closes the connections of a lost host after the same time. */
+/** The relay closes the connections of a lost host after the same time. */
 const SILENT_MS_MAX = 5000
+/** A connection that makes progress may only carry other volumes. A frame of 256 KiB takes 2 s at 1 Mbit/s, if it has the link alone. */
+const QUEUED_MS_MAX = 60_000
 
 interface Stream {
   readonly epoch: number
@@ -17,6 +19,16 @@ interface Stream {
 
 export class WriterStreams {
   readonly #streams = new WeakMap<Segment, Stream>()
+  /** When a part of a message last arrived, by connection. */
+  readonly #receivedAtMs = new Map<number, number>()
+
+  receiving(connection: number, nowMs: number): void {
+    this.#receivedAtMs.set(connection, nowMs)
+  }
+
+  connectionClosed(connection: number): void {
+    this.#receivedAtMs.delete(connection)
+  }
 
   /**
    * Records an accepted APPEND.
@@ -39,6 +51,7 @@ export class WriterStreams {
     const { writer, fencedEpoch } = segment.volume
     if (stream === undefined || writer === undefined || stream.epoch < fencedEpoch) return false
     const hasMissed = segment.waiting > 0 || segment.scl < stream.sentLsn
-    return segment.state === 'active' && !hasMissed && nowMs - stream.atMs < SILENT_MS_MAX
+    if (segment.state !== 'active' || hasMissed || nowMs - stream.atMs >= QUEUED_MS_MAX) return false
+    return nowMs - Math.max(stream.atMs, this.#receivedAtMs.get(writer) ?? stream.atMs) < SILENT_MS_MAX
   }
 }

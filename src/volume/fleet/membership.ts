@@ -45,6 +45,8 @@ interface MemberStatus {
 }
 
 const POLL_MS = 50
+/** A configuration is sent again for members that missed it. It is larger than a poll, and shares their link with the copy. */
+const POLLS_PER_CONFIGURATION = 4
 /** Copying 10 GiB at 100 MB/s takes two minutes, so a change that exceeds this needs an operator. */
 export const CHANGE_MS_MAX = 30 * 60_000
 
@@ -185,10 +187,10 @@ export class Membership {
     const { clock, pause } = this.#dependencies
     const beganAtMs = clock.now()
     const bounds = new Map<string, number>()
-    for (;;) {
+    for (let poll = 0; ; poll++) {
       const { record: config } = await readGroup(this.#dependencies.registry, groupId.placement, groupId.group)
       if (!isJoint(config)) return config
-      await this.#configureAll(groupId, config)
+      if (poll % POLLS_PER_CONFIGURATION === 0) await this.#configureAll(groupId, config)
       if (await this.#canComplete(groupId, config, bounds)) {
         const ended = await this.#end(groupId, config, 'forward')
         if (!isJoint(ended)) return ended

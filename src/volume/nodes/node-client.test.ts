@@ -233,6 +233,7 @@ describe('an acknowledgement', () => {
     const received: string[] = []
     const listener = (name: string) => ({
       handleAck: (address: string, ack: Ack) => received.push(`${name} ${address} ${ack.scl}`),
+      handleDisconnect: () => {},
       handleReconnect: (address: string) => received.push(`${name} up ${address}`),
     })
     const [one, two, other] = ['one', 'two', 'other'].map(listener) as [

@@ -25,7 +25,8 @@ export interface Answer<M extends Method> {
 /** Receives the events for a volume's writer. */
 export interface AckListener {
   handleAck(address: string, ack: Ack): void
-  /** The connection to a node was established again: earlier messages may be lost. */
+  /** The connection to a node was lost, and with it the messages that it had not delivered. */
+  handleDisconnect(address: string): void
   handleReconnect(address: string): void
 }
 
@@ -118,6 +119,11 @@ export class NodeClient {
   /** The time of the last tick before which bytes arrived from a node. */
   heardAtMs(address: string): number {
     return this.#activityOf(address).heardAtMs
+  }
+
+  /** How long a node may take for a response, by its slowest recent ones; at least `baseMs`. */
+  patienceMs(address: string, baseMs: number): number {
+    return this.#activityOf(address).responseTime.timeoutMs(baseMs, this.clock.now())
   }
 
   /**
@@ -270,6 +276,8 @@ export class NodeClient {
   }
 
   #down(address: string): void {
+    for (const listeners of this.#listeners.values())
+      for (const listener of listeners) listener.handleDisconnect(address)
     const error = new VolumeError('Unreachable', `the connection to ${address} was lost`)
     for (const [request, pending] of this.#reads) {
       if (pending.address !== address) continue

@@ -175,10 +175,16 @@ export class BlockReader {
     outstanding.done(outcome)
   }
 
-  /** Whether the next member is known to be fast, or those that were asked are silent. */
-  #mayHedge({ candidates: [next], asked, hedgeAfterMs }: PendingRead, now: number): boolean {
-    if (next === undefined || (this.#latencyMs.get(next.address) ?? FAST_MS_MAX) < FAST_MS_MAX) return true
-    return asked.keys().every((address) => now - this.#client.heardAtMs(address) >= hedgeAfterMs)
+  /** Whether the members that were asked are silent, or a single block can be read from one that is known to be fast. */
+  #mayHedge({ candidates: [next], asked, hedgeAfterMs, read }: PendingRead, now: number): boolean {
+    if (next === undefined) return true
+    if (read.count === 1 && (this.#latencyMs.get(next.address) ?? FAST_MS_MAX) < FAST_MS_MAX) return true
+    return asked.entries().every(([address, askedAtMs]) => {
+      if (read.count === 1) return now - this.#client.heardAtMs(address) >= hedgeAfterMs
+      // A second request for a run costs much more, and scans read ahead.
+      const silentMs = now - Math.max(askedAtMs, this.#client.heardAtMs(address))
+      return silentMs >= this.#client.patienceMs(address, hedgeAfterMs)
+    })
   }
 
   /** Sends hedged requests for slow reads. Call it every few milliseconds. */

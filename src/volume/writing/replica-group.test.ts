@@ -200,6 +200,15 @@ describe('after a probe', () => {
     assert.deepEqual(sendAll(group, 'a'), [400])
   })
 
+  it('durable frames are not kept for a member whose connection is lost: it gets them from its peers', () => {
+    const group = groupWith(4)
+    for (const name of 'bcdef') sendAll(group, name)
+    group.pauseSending(at(group, 'a'))
+    group.dropFrames(lsn(300), 0)
+    ack(group, 'a', 0)
+    assert.deepEqual(sendAll(group, 'a'), [400])
+  })
+
   it('frames that the member got from its peers are not sent', () => {
     const group = groupWith(4)
     ack(group, 'a', 300)

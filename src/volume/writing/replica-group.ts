@@ -27,7 +27,7 @@ export interface Replica {
   applyDelayMs: number
   /** Frames up to this LSN were given to its connection. */
   sentLsn: Lsn
-  /** `paused`: its connection is new, and frames in the old one may be lost, so nothing is sent until it has acknowledged its SCL. */
+  /** `paused`: its connection was lost, perhaps with frames, so none is sent until it has acknowledged its SCL. */
   sending: 'streaming' | 'paused'
   /** Set while the writer finds out whether frames that it has not acknowledged are lost, or only slow. */
   check: LossCheck | undefined
@@ -202,11 +202,13 @@ export class ReplicaGroup {
 
   /**
    * Drops frames up to `durable` once they were sent to all replicas, and `surplus` bytes of them in any case. Replicas
-   * that miss those get the log from their peers by gossip.
+   * that miss those get the log from their peers by gossip. None is kept for a paused replica: a node that returns
+   * begins to gossip at once, and would get them twice.
    */
   dropFrames(durable: Lsn, surplus: number): void {
     let sentToAll = durable
-    for (const replica of this.#replicas) if (replica.sentLsn < sentToAll) sentToAll = replica.sentLsn
+    for (const { sentLsn, sending } of this.#replicas)
+      if (sentLsn < sentToAll && sending !== 'paused') sentToAll = sentLsn
     let count = 0
     let bytes = 0
     for (; count < this.#frames.length; count++) {
@@ -287,7 +289,7 @@ export class ReplicaGroup {
     if (replica.check?.marker === marker) replica.check.isAnswered = true
   }
 
-  /** Call it when the replica's connection was established again. */
+  /** Call it when the replica's connection was lost. */
   pauseSending(replica: Replica): void {
     replica.sending = 'paused'
   }

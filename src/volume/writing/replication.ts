@@ -272,10 +272,14 @@ export class Replication {
   #advance(group: ReplicaGroup): void {
     const durable = group.durableLsn()
     const moved = this.#durability.advanceGroup(group.group, durable)
+    this.#dropFrames(group, durable)
+    if (moved) this.#listener.durablePointMoved()
+  }
+
+  #dropFrames(group: ReplicaGroup, durable: Lsn): void {
     const kept = group.frameBytes
     group.dropFrames(durable, this.#frameBytes - this.#options.unackedBytesMax)
     this.#frameBytes -= kept - group.frameBytes
-    if (moved) this.#listener.durablePointMoved()
   }
 
   #updateThrottle(): void {
@@ -335,13 +339,19 @@ export class Replication {
     this.#advance(group)
   }
 
-  /** A connection was established again. */
-  handleReconnect(address: string): void {
+  handleDisconnect(address: string): void {
     for (const group of this.groups.values()) {
       const replica = group.replicaAt(address)
       if (replica === undefined) continue
       group.pauseSending(replica)
-      this.#probe(group, replica)
+      this.#dropFrames(group, group.durableLsn())
+    }
+  }
+
+  handleReconnect(address: string): void {
+    for (const group of this.groups.values()) {
+      const replica = group.replicaAt(address)
+      if (replica !== undefined) this.#probe(group, replica)
     }
   }
 

@@ -365,6 +365,10 @@ export class VolumeWriter implements AckListener {
     this.#releaseCapacityWaiters()
   }
 
+  handleDisconnect(address: string): void {
+    this.#replication.handleDisconnect(address)
+  }
+
   handleReconnect(address: string): void {
     this.#replication.handleReconnect(address)
     this.#announcer.announceAll()
