@@ -68,8 +68,7 @@ export const registerScalableTarget: Operation<
   checkInstanceRights(call)
   const cluster = call.plane.cluster(name)
   if (cluster === undefined || cluster.status === 'deleting') invalid(`DB cluster ${name} does not exist.`)
-  // A former primary keeps its target for the time after the next switchover.
-  const problem = before === undefined ? call.plane.refusalOf(name, 'autoScaling') : undefined
+  const problem = call.plane.refusalOf(name, 'autoScaling')
   if (problem !== undefined) invalid(problem)
   if (before !== undefined && tags.length > 0)
     invalid('The scalable target already exists. To change its tags, use TagResource.')

@@ -30,7 +30,7 @@ export const FEATURES = {
   moreInstances: 'Adding a second instance',
   customEndpoints: 'Custom endpoints',
   readerEndpoints: 'Custom endpoints of type `READER`',
-  autoScaling: 'Auto scaling of readers',
+  autoScaling: 'Registering a target of auto scaling',
   failover: 'Failover',
   stop: 'Stopping and starting',
   serverless: 'Serverless instances',
@@ -80,7 +80,6 @@ const allRefused = (reason: string): Cells => ({
 const ONLY_WRITERS = 'it has no readers: all its instances are writers'
 const OWN_VOLUMES = 'it cannot be backtracked: each writer has its own volume. Restore it to a point in time instead'
 const NO_ROLLING_UPGRADE = 'it cannot be upgraded: its writers would run different versions'
-const NO_READERS = "it cannot have readers, which share their writer's volume"
 const NO_HISTORY = 'it has no history to clone, query or backtrack to'
 
 export const KINDS: Readonly<Record<Kind, { readonly is: string; readonly features: Cells }>> = {
@@ -116,7 +115,8 @@ export const KINDS: Readonly<Record<Kind, { readonly is: string; readonly featur
       moreInstances: true,
       customEndpoints: true,
       readerEndpoints: true,
-      autoScaling: 'its readers cannot be scaled automatically: new readers get the settings of a writer',
+      // The target applies once it is promoted.
+      autoScaling: true,
       failover: 'it has no writer that could fail over',
       stop: true,
       serverless: true,
@@ -165,10 +165,11 @@ export const KINDS: Readonly<Record<Kind, { readonly is: string; readonly featur
     is: 'a cluster without a volume, whose data is in ordinary folders',
     features: {
       rdsApi: true,
-      moreInstances: NO_READERS,
+      moreInstances: "it cannot have readers, which share their writer's volume",
       customEndpoints: true,
-      readerEndpoints: NO_READERS,
-      autoScaling: NO_READERS,
+      // Templates written for AWS must apply in CI. So these two and the backtrack window are stored, and only their use fails.
+      readerEndpoints: true,
+      autoScaling: true,
       failover: 'it has no reader that could be promoted',
       stop: true,
       serverless: true,
@@ -176,7 +177,7 @@ export const KINDS: Readonly<Record<Kind, { readonly is: string; readonly featur
       masterPassword: true,
       minorUpgrade: true,
       majorUpgrade: 'it cannot get another major version: the upgrade converts a clone of the data. Use a dump',
-      backtrackWindow: NO_HISTORY,
+      backtrackWindow: true,
       backtrack: NO_HISTORY,
       clones: NO_HISTORY,
       snapshots: 'it has no snapshots: use a dump',
@@ -236,6 +237,6 @@ export function featuresOf(change: ClusterChange, current?: ClusterRecord): Feat
   if (upgradeGroups !== undefined) features.push('majorUpgrade')
   else if (engineVersion !== undefined && engineVersion !== current?.engineVersion) features.push('minorUpgrade')
   if (serverless !== undefined) features.push('serverless')
-  if (backtrackSeconds && backtrackSeconds !== current?.settings.backtrackSeconds) features.push('backtrackWindow')
+  if (backtrackSeconds) features.push('backtrackWindow')
   return features
 }

@@ -374,9 +374,8 @@ for (const kind of Object.keys(KINDS) as Kind[])
     }
   })
 
-it('settings and endpoint types that a kind lacks are refused wherever they can be set', async () => {
+it('a region without volumes creates no multi-master or global clusters', async () => {
   await using subject = await Subject.start('volume-less')
-  await assert.rejects(subject.create('early', { BacktrackWindow: 60 }), /no history/)
   await assert.rejects(
     subject.create('many', { Engine: 'aurora-mysql', EngineVersion: undefined, EngineMode: 'multimaster' }),
     /no multi-master clusters/,
@@ -388,12 +387,23 @@ it('settings and endpoint types that a kind lacks are refused wherever they can 
   })
   await assert.rejects(subject.create('first', { GlobalClusterIdentifier: 'world' }), /no volume log/)
   assert.deepEqual(subject.api.fake.store.clusters(), [])
+})
+
+it('a multi-master cluster gets no backtrack window and no READER endpoint in other ways', async () => {
+  await using subject = await Subject.start('multi-master')
+  await assert.rejects(subject.create('early', { BacktrackWindow: 60 }), /cannot be backtracked/)
   await subject.prepare()
   await createEndpoint(subject, 'ANY')
   const change = { DBClusterEndpointIdentifier: 'any', EndpointType: 'READER' }
-  await assert.rejects(subject.rds.modifyDBClusterEndpoint(change), /cannot have readers/)
-  // Earlier releases accepted a window, which tools repeat with other changes.
-  const { record } = subject
-  subject.api.fake.store.putCluster({ ...record, settings: { ...record.settings, backtrackSeconds: 60 } })
-  await subject.modify({ BacktrackWindow: 60, DeletionProtection: true })
+  await assert.rejects(subject.rds.modifyDBClusterEndpoint(change), /has no readers/)
+})
+
+it('a region without volumes accepts the settings of a template for AWS', async () => {
+  await using subject = await Subject.start('volume-less')
+  await subject.create(subject.name, { BacktrackWindow: 60 })
+  await subject.addInstance('first')
+  await subject.settled()
+  await createEndpoint(subject, 'READER')
+  await ATTEMPTS.autoScaling.request(subject)
+  assert.equal((await subject.rds.describeDBClusters(subject.id)).DBClusters?.[0]?.BacktrackWindow, 60)
 })
