@@ -1,6 +1,6 @@
 /** The events of a cluster that follow from changes of its global cluster. Pure. */
 import { handoverOf } from '../../cluster/global-clusters/changes.ts'
-import { failoverLoss } from '../../cluster/global-clusters/global-status.ts'
+import { failoverLoss, hasNoWriter } from '../../cluster/global-clusters/global-status.ts'
 import type { Milestone } from '../../cluster/global-clusters/member-plan.ts'
 import type { EventKind } from '../../records/events/event-catalog.ts'
 import { type GlobalMember, type GlobalRecord, memberIn, primaryOf } from '../../records/global/global-records.ts'
@@ -55,6 +55,8 @@ export function milestoneEvents(
     case 'released':
       return after.kind === 'global' ? [eventAbout('globalMemberRemoved', self, { global: after.definition.name })] : []
     case 'facts-changed': {
+      if (after.kind === 'global' && hasNoWriter(after) && !hasNoWriter(before))
+        return [eventAbout('globalWithoutWriter', self, { global: after.definition.name })]
       const hasStarted = self?.role.is === 'primary' && self.facts.isReady && earlier?.facts.isReady === false
       return hasStarted ? completionEvents(after, self) : []
     }

@@ -103,6 +103,12 @@ export const EVENTS = {
     'notification',
     'The DB cluster was removed from the global cluster {global}.',
   ),
+  globalWithoutWriter: event(
+    'BOREALIS-EVENT-0203',
+    'db-cluster',
+    'notification',
+    'The global cluster {global} has no writer. Create a DB instance in its primary DB cluster {cluster}.',
+  ),
   groupDissolved: event(
     'BOREALIS-EVENT-0350',
     'db-cluster',

@@ -182,8 +182,18 @@ describe('global clusters', () => {
       DBInstanceClass: 'db.t4g.small',
     })
     await until('it has a writer', () => !lacksWriter())
+    const warnings = async (): Promise<number> => {
+      const { Events = [] } = await east.describeEvents({ SourceType: 'db-cluster', SourceIdentifier: 'headless-east' })
+      return Events.filter(({ Message }) => Message?.includes('global cluster headless has no writer')).length
+    }
+    assert.equal(await warnings(), 0)
     await east.deleteDBInstance(instance)
     await until('it has no writer', lacksWriter)
+    assert.equal(await warnings(), 1)
+    await until(
+      'it lists no member',
+      async () => (await clusterIn(east, 'headless-east')).DBClusterMembers?.length === 0,
+    )
     assert.equal((await describeIn(west, 'headless')).Status, 'available')
   })
 
