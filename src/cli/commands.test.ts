@@ -115,7 +115,7 @@ describe('a mistake is named, with a suggestion if something is similar', () => 
     'psql -c x demo': 'psql: NAME is missing before -c',
     'cluster branch a': 'NEW is missing',
     'down now': 'unexpected argument now',
-    'export a': 'export: --to STORE is missing: a folder, or s3://BUCKET/PREFIX',
+    'export a': 'export: --to STORE is missing: a directory, or s3://BUCKET/PREFIX',
   }))
     it(line, () => assert.rejects(parse(line), { name: 'UsageError', message }))
 })

@@ -48,7 +48,7 @@ describe('commands on a host of several', () => {
       [() => {}, new AbortController().signal, { machine, home: home.root, api: '', pid: 1 }] as const
     const backup = { name: 'new', store: '/backups', region: 'r', id: 'i', key: 'k' }
     const permit = { name: 'new', sourceArn: 'arn', folder: '/backups' }
-    const refusal = /\/backups is a folder of host-2, .* give the command on host-1/
+    const refusal = /\/backups is a directory of host-2, .* give the command on host-1/
     await assert.rejects(handlers.restore(backup, ...from('host-2')), refusal)
     await assert.rejects(handlers.copySnapshot(backup, ...from('host-2')), refusal)
     await assert.rejects(handlers.permitExport(permit, ...from('host-2')), refusal)

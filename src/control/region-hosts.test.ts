@@ -26,7 +26,7 @@ describe('a host that returns', { concurrency: true }, () => {
     await until('it is empty', () => host.instances.size + host.folders.size === 0)
     assert.equal(region.hosts.seen().get('demo-1')?.run, run)
     assert.equal(region.instance('demo-1')?.request.address, region.store.instance('demo-1')?.address)
-    assert.match(eventsOf(region), /Moved DB instance from host-1 to host-\d: its host host-1 does not answer/)
+    assert.match(eventsOf(region), /Moved DB instance from host-1 to host-\d: its host host-1 does not respond/)
   })
 
   it('removes a deleted instance before it starts a new one of the same name', async () => {
@@ -73,7 +73,7 @@ describe('the control plane on several hosts', { concurrency: true }, () => {
     host.fallSilent()
     await until('the new writer has it', () => region.store.cluster('demo')?.hasOldPassword === undefined)
     assert.equal(region.store.cluster('demo')?.writer, 'demo-2')
-    assert.match(eventsOf(region), /The writer is being replaced: its host host-1 does not answer/)
+    assert.match(eventsOf(region), /The writer is being replaced: its host host-1 does not respond/)
   })
 
   it('empties a draining host, which can then be removed', async () => {

@@ -29,7 +29,7 @@ async function sessionsMax({ settings }: Program): Promise<number> {
 
 async function checkLogin(program: Program, { user, token }: Login): Promise<LoginDecision> {
   const answer = await checkToken(program.settings.logins, program.secureContext(), user, token)
-  if (answer === undefined) throw new Error('the region does not answer whether the token is valid')
+  if (answer === undefined) throw new Error('the region did not respond to the check of the token')
   return answer.isValid ? { principalArns: answer.message.split('\n') } : { refusal: answer.message }
 }
 

@@ -118,7 +118,7 @@ export class AgentProcess {
     if (!this.agent.isQuiet) return void this.#process.heard()
     const { serviceHungMs, startHungMs } = hostTimeouts(this.#home.root)
     const quietMs = this.#process.killIfHung(HEARTBEAT_MS, serviceHungMs, startHungMs)
-    if (quietMs !== undefined) this.#say(`agent: no answer for ${quietMs / 1000} s; it is being killed`)
+    if (quietMs !== undefined) this.#say(`agent: no response for ${quietMs / 1000} s; it is being killed`)
   }
 
   /** Passes Ctrl-C on to the programs that install an engine, for which a stop would wait. They are in the agent's process group. */

@@ -204,7 +204,7 @@ export class Hosts implements InstanceHosts {
    */
   newAddress(taken: ReadonlySet<string>, machine = this.#options.machines.self): string {
     const addresses = this.#hosts.get(machine)?.addresses ?? []
-    if (addresses.length === 0) throw new UserError(`host ${machine} has not answered yet: try again in a moment`)
+    if (addresses.length === 0) throw new UserError(`host ${machine} has not responded yet: try again in a moment`)
     // At random, as other regions on the same machine choose from the same addresses.
     const start = Math.floor(Math.random() * addresses.length)
     for (let i = 0; i < addresses.length; i++) {

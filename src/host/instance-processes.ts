@@ -335,8 +335,9 @@ export class InstanceProcesses {
   #notify(name: string, before: InstanceReport | null, now: InstanceReport): void {
     const { say } = this.#options
     if (before?.storage !== 'waiting' && now.storage === 'waiting')
-      say(`instance ${name}: no storage quorum answers; operations wait`)
-    if (before?.storage === 'waiting' && now.storage === 'ok') say(`instance ${name}: the storage quorum answers again`)
+      say(`instance ${name}: no storage quorum responds; operations wait`)
+    if (before?.storage === 'waiting' && now.storage === 'ok')
+      say(`instance ${name}: the storage quorum responds again`)
     if (now.state === 'recovering' && before?.state !== 'recovering')
       say(`instance ${name}: the engine ended (${now.reason}); it is being restarted`)
   }

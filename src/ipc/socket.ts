@@ -80,7 +80,7 @@ function makeSockets(folder: string): void {
   mkdirSync(folder, { recursive: true, mode: 0o700 })
   const { uid, mode } = lstatSync(folder)
   if (uid === process.geteuid?.() && (mode & constants.S_IFMT) === constants.S_IFDIR && (mode & 0o077) === 0) return
-  throw new SystemError('Forbidden', `${folder} must be a folder that only the user of the storage nodes may enter`)
+  throw new SystemError('Forbidden', `${folder} must be a directory that only the user of the storage nodes may enter`)
 }
 
 /** @throws SystemError `InvalidAddress`, so that no other text becomes a part of a path */

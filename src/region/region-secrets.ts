@@ -77,7 +77,7 @@ export class RegionSecrets {
     const opened = this.#open()
     await Promise.race([opened, pause(answerMsMax, undefined, { ref: false })])
     if (!this.#isOpen && this.#problem === undefined)
-      this.#report(new KeyError('KeyUnavailableException', 'The KMS does not answer.'))
+      this.#report(new KeyError('KeyUnavailableException', 'The KMS does not respond.'))
   }
 
   #open(): Promise<void> {

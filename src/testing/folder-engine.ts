@@ -11,7 +11,7 @@ import { whileSuspended } from './suspended-engine.ts'
 
 /** The time after which an engine that does not stop is killed. */
 const END_MS_MAX = 2000
-const NO_CONTROL_PLANE = 'this fault needs a region, and the database works in an ordinary folder'
+const NO_CONTROL_PLANE = 'this fault needs a region, and the database works in an ordinary directory'
 
 export class FolderEngine {
   readonly #kind: EngineKind

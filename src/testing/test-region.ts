@@ -38,7 +38,7 @@ async function openClusters(
   if (typeof mounting !== 'string') return { clusters: await VolumeClusters.open(home, mounting, say), notice: null }
   if (wanted === 'volume') throw new UserError(mounting)
   const notice =
-    'the database works in an ordinary folder, without a volume: there are no copies, readers and failovers ' +
+    'the database works in an ordinary directory, without a volume: there are no copies, readers and failovers ' +
     `(docs/use/testing.md). ${mounting}`
   return { clusters: FolderClusters.open(home, say), notice }
 }

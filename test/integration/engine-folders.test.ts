@@ -64,7 +64,7 @@ describe('a folder of an engine that is a link', () => {
   for (const [i, [path, work]] of cases.entries())
     it(`is not changed: ${i + 1}, ${path}`, async () => {
       link(path, 'outside')
-      await assert.rejects(work(), /must be a folder/)
+      await assert.rejects(work(), /must be a directory/)
       assert.deepEqual(contentOf(at('outside')), outside)
     })
 

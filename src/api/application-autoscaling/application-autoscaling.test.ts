@@ -130,7 +130,7 @@ describe('auto scaling of readers', () => {
       /Auto scaling/.test(message),
     )
     assert.equal(events.length, 1)
-    assert.match(events[0]?.message ?? '', /host-1 has no processor time left, host-2 has no memory left/)
+    assert.match(events[0]?.message ?? '', /host-1 has no CPU time left, host-2 has no memory left/)
     assert.deepEqual(
       (await activities()).map(({ StatusCode }) => StatusCode),
       ['Failed'],

@@ -25,7 +25,7 @@ export async function decideDsqlLogin(
   nowMs: number,
 ): Promise<LoginDecision> {
   const address = `https://${token}`
-  if (!/^[^/?#\s]+\/\?[^#\s]+$/.test(token) || !URL.canParse(address)) return 'the password is not a token of IAM'
+  if (!/^[^/?#\s]+\/\?[^#\s]+$/.test(token) || !URL.canParse(address)) return 'the password is not an IAM token'
   const { hostname, searchParams } = new URL(address)
   const host = token.slice(0, token.indexOf('/'))
   const owner = accounts.of(cluster.account).plane

@@ -29,7 +29,7 @@ export async function refusalOfLogin(
   nowMs: number,
 ): Promise<string | undefined> {
   const address = `https://${token}`
-  if (!/^[^/?#\s]+\/\?[^#\s]+$/.test(token) || !URL.canParse(address)) return 'the password is not a token of IAM'
+  if (!/^[^/?#\s]+\/\?[^#\s]+$/.test(token) || !URL.canParse(address)) return 'the password is not an IAM token'
   const { hostname, searchParams } = new URL(address)
   const host = token.slice(0, token.indexOf('/'))
   const { identities } = plane.security

@@ -75,7 +75,7 @@ const withChecksum = (body: Uint8Array) => ({ Body: body, ContentMD5: createHash
 
 /** A proxy may answer any request with a page and status 200. @param value what each real answer has */
 function required<T>(value: T | undefined): T {
-  if (value === undefined) throw new Error('the answer is not one of S3')
+  if (value === undefined) throw new Error('the response is not from S3')
   return value
 }
 
@@ -172,7 +172,7 @@ export class S3Connection {
       for await (const chunk of Body as AsyncIterable<Uint8Array>) {
         bytes += chunk.length
         deadline.allow(chunk.length)
-        if (bytes > ANSWER_BYTES_MAX) throw new Error('the answer is too long')
+        if (bytes > ANSWER_BYTES_MAX) throw new Error('the response is too long')
         chunks.push(chunk)
       }
       const isWhole = $metadata.httpStatusCode !== 206

@@ -77,7 +77,7 @@ export class FolderStore implements ObjectStore {
     if (this.#isCreated) return
     const names = await unlessMissing(readdir(this.location))
     if (names === undefined)
-      throw new StoreError('BadLocation', `the backup store ${this.location} does not exist: create the folder`)
+      throw new StoreError('BadLocation', `the backup store ${this.location} does not exist: create the directory`)
     const isEmpty =
       this.#knownFolder === undefined ? needsObjects && names.length === 0 : !names.includes(this.#knownFolder)
     if (isEmpty) throw emptyStoreError(this.location)

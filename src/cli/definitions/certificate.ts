@@ -4,32 +4,32 @@ const AUTHORITY = { name: 'AUTHORITY', text: 'as `certificate list` shows it' } 
 const page = 'operate/security.md#rotating-the-ca'
 
 export const definition = {
-  summary: 'replace the authority that signs the certificates of instances',
+  summary: 'rotate the certificate authority (CA) that signs the certificates of instances',
   subcommands: {
-    list: { summary: 'list the authorities, and the instances that use them', examples: ['certificate list'], page },
+    list: { summary: 'list the CAs, and the instances that use them', examples: ['certificate list'], page },
     create: {
-      summary: 'create another authority',
+      summary: 'create another CA',
       details: 'Clients can trust it before instances use it.',
       options: {
         'key-type': {
           value: 'TYPE',
           completes: ['ecc256', 'ecc384', 'rsa2048', 'rsa4096'],
           text: 'the type of its key: `ecc256`, `ecc384`, `rsa2048` or `rsa4096`',
-          defaultText: 'that of the authority for new clusters',
+          defaultText: 'that of the CA for new clusters',
         },
       },
       examples: ['certificate create', 'certificate create --key-type rsa2048'],
       page,
     },
     use: {
-      summary: 'give all instances certificates of an authority',
+      summary: 'give all instances certificates from a CA',
       details: 'Sessions continue.',
       arguments: [AUTHORITY],
       examples: ['certificate use AUTHORITY'],
       page,
     },
     delete: {
-      summary: 'delete an authority that no instance uses',
+      summary: 'delete a CA that no instance uses',
       arguments: [AUTHORITY],
       examples: ['certificate delete AUTHORITY'],
       page,

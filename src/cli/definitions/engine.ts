@@ -21,7 +21,7 @@ export const definition = {
       options: {
         from: {
           value: 'FILE_OR_FOLDER',
-          text: 'an official archive for Linux, which is unpacked into the home, or the folder or program of an installed server, which stays where it is',
+          text: 'an official archive for Linux, which is unpacked into the home, or the directory or program of an installed server, which stays where it is',
           isRequired: true,
           completes: 'path',
         },

@@ -17,7 +17,7 @@ export const definition = {
     },
     name: {
       value: 'NAME',
-      text: 'the name of the export, and of its folder',
+      text: 'the name of the export, and of its directory',
       defaultText: "the source's name and the time",
     },
     ...NO_WAIT,

@@ -81,7 +81,7 @@ export const definition = {
       page: backups,
     },
     restore: {
-      summary: 'found etcd anew on this host, after it has lost its data or its quorum for good',
+      summary: 'recreate etcd on this host, after it has lost its data or its quorum for good',
       details:
         'Stop this host first, and leave the others running. Records that no longer fit the storage are refused.',
       arguments: [

@@ -37,7 +37,7 @@ export const definition = {
       page,
     },
     list: {
-      summary: 'list the paired regions, and whether they answer',
+      summary: 'list the paired regions, and whether they respond',
       options: { json: { text: 'print JSON' } },
       examples: ['region list'],
       page,

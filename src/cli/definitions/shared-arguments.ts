@@ -4,7 +4,7 @@ export const CLUSTER_NAME = { name: 'NAME', text: 'the cluster', completes: { of
 export const NEW_CLUSTER = { name: 'NEW', text: 'the name of the new cluster' } as const
 
 export const TIME_TEXT = 'a time such as `2026-01-31T12:00:00Z` or `"10 minutes ago"`, or an LSN'
-export const STORE_TEXT = 'a folder, or `s3://BUCKET/PREFIX`'
+export const STORE_TEXT = 'a directory, or `s3://BUCKET/PREFIX`'
 
 export const AT = {
   at: { value: 'TIME', text: `use the data as it was then: ${TIME_TEXT}`, defaultText: 'now' },

@@ -30,7 +30,7 @@ export const definition = {
     listen: { value: 'ADDRESS:PORT', text: 'accept connections to the writer of `demo` there, too' },
     'export-folder': {
       value: 'FOLDER',
-      text: 'let users of the API export into this folder and below it; replaces `BOREALIS_EXPORT_FOLDERS`',
+      text: 'let users of the API export into this directory and below it; replaces `BOREALIS_EXPORT_FOLDERS`',
       isRepeatable: true,
       completes: 'path',
     },

@@ -12,7 +12,7 @@ export const definition = {
     },
     mount: {
       summary: 'mount the files of a cluster, until Ctrl-C',
-      arguments: [CLUSTER_NAME, { name: 'FOLDER', text: 'an empty folder', keepsCase: true, completes: 'path' }],
+      arguments: [CLUSTER_NAME, { name: 'FOLDER', text: 'an empty directory', keepsCase: true, completes: 'path' }],
       options: { ...AT, overlay: { text: 'allow changes, which are discarded when the mount ends' } },
       examples: ['volume mount demo /mnt/past --at "10 minutes ago"'],
       page: 'use/earlier-data.md#the-files-of-an-earlier-state',
@@ -20,7 +20,7 @@ export const definition = {
     'replace-node': {
       summary: 'move the data of a storage node to a new one',
       arguments: [{ name: 'NODE', text: 'a storage node, as `status` shows it', completes: { of: ['node'] } }],
-      options: { lost: { text: 'use only the other copies, for a node that does not answer or has a bad disk' } },
+      options: { lost: { text: 'use only the other copies, for a node that does not respond or has a bad disk' } },
       examples: ['volume replace-node a1 --lost'],
       page: 'operate/storage.md#replacing-a-storage-node',
     },

@@ -65,7 +65,7 @@ async function mayRunInstances(home: Home): Promise<boolean> {
 async function add(home: Home, { values, positionals: [name] }: Input['add']): Promise<void> {
   const engine = engineNamed(name)
   const servers = await serversOf(engine)
-  if (values.from.trim() === '') throw new UsageError('--from must name a file or a folder')
+  if (values.from.trim() === '') throw new UsageError('--from must name a file or a directory')
   if (/^(?!file:)\w+:\/\//.test(values.from)) throw new UsageError(`--from ${values.from}: download the archive first`)
   const check = async (version: AddedVersion, laterRelease: string | undefined): Promise<void> => {
     const uses = usesOf(await readUses(home), engine, version)

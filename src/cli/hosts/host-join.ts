@@ -39,7 +39,7 @@ function checkEmpty(home: Home): void {
   const self = readMembership(home)?.self
   if (self === undefined && !existsSync(home.control)) return
   const content = self === undefined ? 'a region' : `the data of ${self}`
-  throw new UserError(`${home.root} has ${content} already: choose another BOREALIS_HOME, or delete that folder`)
+  throw new UserError(`${home.root} has ${content} already: choose another BOREALIS_HOME, or delete that directory`)
 }
 
 /** Asks the region to admit this machine, and stores what it needs to start. */
@@ -63,7 +63,7 @@ async function register(
     nowMs: Date.now(),
     settings: settingHashes(),
   }
-  const answer = await askOver(region, 'join', request, print, 'the region has not answered: try again')
+  const answer = await askOver(region, 'join', request, print, 'the region has not responded: try again')
   region.destroy()
   if (answer.isInFolders) mkdirSync(home.databases, { mode: 0o711, recursive: true })
   createRegistryPointer(home)

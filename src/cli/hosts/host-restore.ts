@@ -52,5 +52,5 @@ export async function restore(home: Home, membership: Membership, input: Input['
   if (values['no-start']) return print(`the restore is completed when this host starts: ${COMMAND} up`)
   const demo = { demo: false, engine: DEFAULT_ENGINE.shortName, readers: 0 }
   await startDetached({ home, ...demo, copies: undefined, listen, nodeSettings: [], memoryMib })
-  print(`etcd is restored on ${membership.self}; other hosts become managers again when they answer`)
+  print(`etcd is restored on ${membership.self}; other hosts become managers again when they respond`)
 }

@@ -20,7 +20,7 @@ function copyText({ leader, term, position, entries, silent, pid, problem }: Dsq
   if (position === null)
     return `this region's copy of the journal ${problem === null ? 'is starting' : `does not run: ${problem}`}`
   const lead = leader === null ? 'no region that it reaches is the leader' : `${leader} leads in term ${term}`
-  const missing = silent.map((region) => `; ${region} does not answer, so the journal grows`).join('')
+  const missing = silent.map((region) => `; ${region} does not respond, so the journal grows`).join('')
   return `this region's copy of the journal (pid ${pid}) keeps ${entries} entries up to position ${position}; ${lead}${missing}`
 }
 

@@ -108,7 +108,9 @@ async function heal(home: Home, { positionals: [name = ''] }: Input['heal']): Pr
   const targets = name === '' ? processesOf(present) : await findStorage(home, name)
   await changeFaults(home, targets, (node) => ({ do: 'heal', node }))
   print(
-    absent.length === 0 ? 'healed' : `healed, except for ${absent.map(({ id }) => id).join(', ')}, which do not answer`,
+    absent.length === 0
+      ? 'healed'
+      : `healed, except for ${absent.map(({ id }) => id).join(', ')}, which do not respond`,
   )
 }
 

@@ -43,9 +43,9 @@ async function checkMountPoint(folder: string): Promise<void> {
     if (countMounts(place) === 0 && readdirSync(place).length === 0) return
   } catch (cause) {
     if (cause instanceof MountError && cause.code === 'InUse') throw new UserError(cause.message, { cause })
-    throw new UserError(`${folder} is not a folder: create it first`, { cause })
+    throw new UserError(`${folder} is not a directory: create it first`, { cause })
   }
-  throw new UserError(`${folder} is not empty: choose another folder`)
+  throw new UserError(`${folder} is not empty: choose another directory`)
 }
 
 /** The file is unlinked at once, so that it disappears with this process however that ends. */

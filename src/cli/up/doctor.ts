@@ -48,7 +48,7 @@ async function checkMounting({ root, control, databases }: Home): Promise<Findin
   try {
     accessSync(parent, constants.W_OK)
   } catch {
-    return problem(`${parent} cannot be written: set BOREALIS_HOME to a folder of yours`)
+    return problem(`${parent} cannot be written: set BOREALIS_HOME to a directory of yours`)
   }
   // Not in the home, which a region may be using.
   const trial = homeAt(mkdtempSync(join(parent, '.borealis-doctor-')))
@@ -60,7 +60,7 @@ async function checkMounting({ root, control, databases }: Home): Promise<Findin
     const hasVolumes = existsSync(control) && !existsSync(databases)
     return hasVolumes
       ? problem(messageOf(error))
-      : warning(`databases work in ordinary folders, without copies and readers: ${messageOf(error)}`)
+      : warning(`databases work in ordinary directories, without copies and readers: ${messageOf(error)}`)
   } finally {
     rmSync(trial.root, { recursive: true, force: true })
   }

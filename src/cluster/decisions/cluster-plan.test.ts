@@ -87,7 +87,7 @@ describe('the writer is replaced', () => {
   })
   it('when its engine does not answer', () => {
     assert.equal(failoverTo({ seen: [writerSays({ answeredMsAgo: writerHungMs })] }), undefined)
-    assert.match(failoverTo({ seen: [writerSays({ answeredMsAgo: writerHungMs + 1 })] })?.[1] ?? '', /not answered/)
+    assert.match(failoverTo({ seen: [writerSays({ answeredMsAgo: writerHungMs + 1 })] })?.[1] ?? '', /not responded/)
   })
   it('not when its engine could not answer, as its file server was replaced or the whole host was frozen', () => {
     const available = (availableSinceMs: number) => writerSays({ answeredMsAgo: 60_000 }, { availableSinceMs })
@@ -125,7 +125,7 @@ describe('the writer is replaced', () => {
     for (const state of ['opening', 'starting', 'recovering', 'replacing'] as const) {
       const quiet = (answeredMsAgo: number) => ({ seen: [writerSays({ state, answeredMsAgo })] })
       assert.deepEqual(plan(quiet(startHungMs)), [])
-      assert.match(failoverTo(quiet(startHungMs + 1))?.[1] ?? '', /^it is \w+, and has not answered/)
+      assert.match(failoverTo(quiet(startHungMs + 1))?.[1] ?? '', /^it is \w+, and has not responded/)
       const waiting = writerSays({ state, answeredMsAgo: 600_000, storage: 'waiting' })
       assert.deepEqual(plan({ seen: [waiting] }), [])
     }

@@ -82,7 +82,7 @@ describe('a reader whose host is lost', () => {
     withCluster(2, ZONES, (model) => {
       model.loseHost('host-2', 'agent')
       model.advance(RETURN_MS_MAX - 5000)
-      assert.deepEqual(model.waits, ['host-2, the host of demo-2, to answer'])
+      assert.deepEqual(model.waits, ['host-2, the host of demo-2, to respond'])
       model.restoreHost('host-2')
       model.advance(30_000)
       assert.deepEqual(model.decisions, [])

@@ -38,4 +38,4 @@ export function hostOf(instance: InstanceRecord, state: ClusterState): HostState
 }
 
 export const lossReason = (instance: InstanceRecord, { forMs }: HostState & { readonly is: 'lost' }): string =>
-  `its host ${machineOf(instance)} ${Number.isFinite(forMs) ? 'does not answer' : 'was removed'}`
+  `its host ${machineOf(instance)} ${Number.isFinite(forMs) ? 'does not respond' : 'was removed'}`

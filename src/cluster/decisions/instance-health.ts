@@ -51,7 +51,7 @@ export function failureOf(seen: ObservedInstance, part: Part, state: ClusterStat
   if (report.state !== 'available') {
     const withoutAnswerMs = report.storage === 'waiting' ? 0 : (report.answeredMsAgo ?? 0)
     return withoutAnswerMs > startMs
-      ? `it is ${report.state}, and has not answered for ${withoutAnswerMs} ms`
+      ? `it is ${report.state}, and has not responded for ${withoutAnswerMs} ms`
       : undefined
   }
   if (report.storage === 'waiting') {
@@ -70,7 +70,8 @@ export function failureOf(seen: ObservedInstance, part: Part, state: ClusterStat
   const isFirstAnswer = answeredMs < (seen.availableSinceMs ?? 0) + FIRST_ANSWER_MS
   const usualMs = { writer: writerHungMs, 'lone writer': loneWriterHungMs, reader: readerHungMs }[part]
   const hungMs = Math.max(usualMs, isFirstAnswer ? loneWriterHungMs : 0)
-  if (withoutAnswerMs > hungMs + toleranceMs) return `its engine has not answered for ${Math.round(withoutAnswerMs)} ms`
+  if (withoutAnswerMs > hungMs + toleranceMs)
+    return `its engine has not responded for ${Math.round(withoutAnswerMs)} ms`
 
   if (part === 'reader' && report.rebuild !== null && !isRenewalPostponed(seen.name, state)) return report.rebuild
   return undefined

@@ -37,7 +37,7 @@ function moveTo(to: readonly ObservedMachine[], instance: string, why: string, i
 }
 
 export const waitForHost = (instance: InstanceRecord): Plan<never> =>
-  waitFor(`${machineOf(instance)}, the host of ${instance.name}, to answer`)
+  waitFor(`${machineOf(instance)}, the host of ${instance.name}, to respond`)
 
 /** Plans for an instance whose host is lost. Nothing is asked of that host. */
 export function planOnLostHost(

@@ -33,9 +33,9 @@ export function planWaiting(seen: ObservedInstance, state: ClusterState): Plan<n
   const { cluster, stalled } = state
   const log = engineNamed(cluster.engine).files.logName
   if (report === null || isSilent(seen, state)) return waitFor(`${name} to report its state`)
-  if (report.storage === 'waiting') return waitFor(`a quorum of storage nodes to answer ${name}`)
+  if (report.storage === 'waiting') return waitFor(`a quorum of storage nodes to respond to ${name}`)
   if (report.state !== 'available') return waitFor(`${name} to ${nextEvent(report.state, log)}`)
-  if ((report.answeredMsAgo ?? 0) > state.timeouts.instanceSilentMs) return waitFor(`the engine of ${name} to answer`)
+  if ((report.answeredMsAgo ?? 0) > state.timeouts.instanceSilentMs) return waitFor(`the engine of ${name} to respond`)
   if (name === cluster.writer) return doNothing('it is available')
   if (report.rebuild !== null)
     return drainingReader(state) === name

@@ -137,7 +137,7 @@ export function planGroup(state: GroupState): Steps {
   const working = workingWriters(writers)
   if (working.length === 0) {
     const unclear = writers.filter((each) => !each.isKnown || hasMajority(each, writers))
-    return unclear.length === 0 ? decideGroup({ is: 'dissolved' }) : waitFor(`${namesOf(unclear)} to answer or end`)
+    return unclear.length === 0 ? decideGroup({ is: 'dissolved' }) : waitFor(`${namesOf(unclear)} to respond or end`)
   }
   const cutOff = reporting.filter((each) => each.report.state === 'online' && !hasMajority(each, writers))
   const outside = reporting.filter(({ report, obeys }) => obeys && report.state === 'outside')

@@ -98,7 +98,7 @@ export class KeySupply {
   }
 
   async #withinTime(answer: Promise<KeyProblem | undefined>, ms: number): Promise<KeyProblem | undefined> {
-    const late = problemOf(new KeyError('KeyUnavailableException', `The KMS has not answered within ${ms / 1000} s.`))
+    const late = problemOf(new KeyError('KeyUnavailableException', `The KMS has not responded within ${ms / 1000} s.`))
     const first = await Promise.race([answer, pause(ms, late, { ref: false })])
     // The region may have ended until then.
     if (first === late) answer.then(() => this.check()).catch(() => {})

@@ -11,7 +11,8 @@ import type { ClusterChange } from '../../records/settings/cluster-settings.ts'
  */
 export function requireVolume(databases: string | undefined, what: string): void {
   if (databases === undefined) return
-  const reason = 'data is in ordinary folders, because file systems could not be mounted when the region was created'
+  const reason =
+    'data is in ordinary directories, because file systems could not be mounted when the region was created'
   throw new ControlPlaneError('ClusterState', `There are no ${what}: ${reason} (docs/use/containers.md).`)
 }
 

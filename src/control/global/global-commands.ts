@@ -268,7 +268,7 @@ export class GlobalCommands {
       if (!(error instanceof LinkError)) throw error
       if (error.code === 'Refused')
         return refuse(FORWARDED.find((each) => each === error.reason) ?? code, error.message)
-      if (error.code === 'NoAnswer') return refuse(code, `The region ${region} did not answer. ${advice}`)
+      if (error.code === 'NoAnswer') return refuse(code, `The region ${region} did not respond. ${advice}`)
       return refuse(code, `The region ${region} cannot be used: ${error.message}.`)
     }
   }

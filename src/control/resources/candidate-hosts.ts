@@ -9,7 +9,7 @@ import { messageOf } from '../../system/user-error.ts'
 
 /** The measurement takes a second. A request to an agent that is restarted would wait much longer. */
 const ANSWER_MS_MAX = 5000
-const NO_ANSWER = { problem: 'it does not answer' }
+const NO_ANSWER = { problem: 'it does not respond' }
 
 /** @param instances those of the cluster that gets the instance */
 export function measureCandidates(

@@ -211,8 +211,8 @@ export class AdjudicatorClient {
     if (this.#questions.size === 0 && nowMs - this.#heardAtMs > IDLE_MS_MAX) this.end().catch(() => {})
     for (const [id, { askedAtMs }] of this.#questions) {
       if (!this.#isPaused && nowMs - Math.max(askedAtMs, this.#heardAtMs) > SILENCE_MS_MAX)
-        this.#stream?.destroy(new Error('it does not answer'))
-      if (nowMs - askedAtMs > ANSWER_MS_MAX) this.#giveUp(id, 'the adjudicator does not answer')
+        this.#stream?.destroy(new Error('it does not respond'))
+      if (nowMs - askedAtMs > ANSWER_MS_MAX) this.#giveUp(id, 'the adjudicator does not respond')
     }
   }
 }

@@ -68,9 +68,9 @@ const NO_LIBRARY =
 const NO_DATABASE = "echo '2026 0 [ERROR] [MY-010119] [Server] No room' >&2; exit 1"
 
 const REFUSED: Readonly<Record<string, readonly [source: () => string, cause: RegExp]>> = {
-  'a missing file': [() => join(folder, 'missing'), /there is no such file or folder/],
+  'a missing file': [() => join(folder, 'missing'), /there is no such file or directory/],
   'an empty file': [() => join(withFile('empty', ''), 'empty'), /the file is empty/],
-  'a pipe': [() => join(withPipe(), 'pipe'), /neither a file nor a folder/],
+  'a pipe': [() => join(withPipe(), 'pipe'), /neither a file nor a directory/],
   'a web page': [() => join(withFile('a.tar', '<html>404</html>'), 'a.tar'), /cannot be unpacked as a tar archive/],
   'half a download': [truncated, /cannot be unpacked .*unexpected end of file/],
   'an archive of something else': [() => pack(join(withFile('src/a.cc', ''), 'src')), /has no bin\/mysqld/],
@@ -88,7 +88,7 @@ const REFUSED: Readonly<Record<string, readonly [source: () => string, cause: Re
   'a pipe in an archive': [() => pack(withPipe()), /"pipe" in it is neither/],
   'a build for another processor': [
     () => pack(withFile('bin/mysqld', FOREIGN)),
-    /: bin\/mysqld cannot run: it is no program for Linux on/,
+    /: bin\/mysqld cannot run: it is not a program for Linux on/,
   ],
   'a missing library': [() => pack(withFile('bin/mysqld', NO_LIBRARY)), /install the library libaio\.so\.1$/],
   MariaDB: [() => pack(server('11.4.2-MariaDB')), /not MariaDB 11\.4\.2/],

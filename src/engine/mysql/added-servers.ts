@@ -68,11 +68,11 @@ async function replaceFolder(folder: string, replacement: string | undefined): P
 async function isArchive(path: string): Promise<boolean> {
   const stats = await stat(path).catch((cause: NodeJS.ErrnoException) => {
     throw cause.code === 'ENOENT'
-      ? new EngineError('NotInstalled', 'there is no such file or folder', { cause })
+      ? new EngineError('NotInstalled', 'there is no such file or directory', { cause })
       : cause
   })
   if (stats.isDirectory()) return false
-  if (!stats.isFile()) throw new EngineError('NotInstalled', 'it is neither a file nor a folder')
+  if (!stats.isFile()) throw new EngineError('NotInstalled', 'it is neither a file nor a directory')
   if (stats.size === 0) throw new EngineError('NotInstalled', 'the file is empty')
   await using file = await open(path)
   const start = (await file.read(Buffer.alloc(4))).buffer.toString('latin1')

@@ -127,7 +127,7 @@ export async function removeEtcdMember(home: Home, machine: Machine, options: Ca
       const others = members.filter((each) => each !== member && !each.isLearner)
       if (others.length === 0) throw new UserError(`${machine.name} has the last member of etcd`)
       if (2 * (await countWorking(etcd, others)) <= others.length)
-        throw new EtcdError('Refused', 'the other members that answer would have no quorum')
+        throw new EtcdError('Refused', 'the other members that respond would have no quorum')
       await etcd.removeMember(member.id)
       return false
     }),

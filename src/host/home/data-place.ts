@@ -32,7 +32,7 @@ export async function findDataPlace(home: Home): Promise<DataPlace> {
   } catch (error) {
     if (!(error instanceof UserError) || existsSync(control) || existsSync(home.peers)) throw error
     mkdirSync(databases, { mode: 0o711 })
-    const notice = `data is kept in ordinary folders, because file systems cannot be mounted: ${error.message}`
+    const notice = `data is kept in ordinary directories, because file systems cannot be mounted: ${error.message}`
     return { mounting: await withoutMounts(), databases, notice }
   }
 }

@@ -176,7 +176,7 @@ export class InsightsService {
     try {
       return await (await engineNamed(engine).sampling()).explain({ runFolder: instance.runFolder, port }, statement)
     } catch (error) {
-      return { problem: `The instance ${name} has not answered: ${messageOf(error)}.` }
+      return { problem: `The instance ${name} has not responded: ${messageOf(error)}.` }
     } finally {
       this.#explaining--
     }

@@ -17,8 +17,7 @@ export const largePages: HostSetting = {
   /** The file lists all values, with the current one in brackets. */
   read: (setting) => /\[(\w+)\]/.exec(readFileSync(setting, 'utf8'))?.[1],
   write: (setting, value) => writeFileSync(setting, value),
-  describe: (setting, before, after) =>
-    `${setting}: ${after} instead of ${before}, so that queries take less processor time`,
+  describe: (setting, before, after) => `${setting}: ${after} instead of ${before}, so that queries take less CPU time`,
 }
 
 export class LargePages {
@@ -44,7 +43,7 @@ export class LargePages {
       await this.#changes.apply(LARGE_PAGES, this.#setting, (now) => (now === DEFAULT ? WANTED : undefined))
     } catch {
       if (!this.#hasReported)
-        this.#say(`queries would take less processor time after: echo ${WANTED} | sudo tee ${this.#setting}`)
+        this.#say(`queries would take less CPU time after: echo ${WANTED} | sudo tee ${this.#setting}`)
       this.#hasReported = true
     }
   }

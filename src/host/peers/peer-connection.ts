@@ -114,8 +114,8 @@ async function open<T>(
   const socket = connect({ socket: tcp, host: address, minVersion: 'TLSv1.3', rejectUnauthorized: true, ...tls })
   socket.allowHalfOpen = allowHalfOpen
   socket.on('error', () => socket.destroy())
-  const timer = setTimeout(() => socket.destroy(new Error(`no answer within ${timeoutMs} ms`)), timeoutMs)
-  const abort = (): void => void socket.destroy(new Error('it does not answer'))
+  const timer = setTimeout(() => socket.destroy(new Error(`no response within ${timeoutMs} ms`)), timeoutMs)
+  const abort = (): void => void socket.destroy(new Error('it does not respond'))
   if (signal?.aborted) abort()
   signal?.addEventListener('abort', abort)
   try {

@@ -121,7 +121,7 @@ export function parseRequest(line: string): PeerTarget {
 
 /** @throws PeerError with the relay's refusal, SystemError `InvalidField` */
 export function checkAnswer(line: string): void {
-  const answer = record(parseJson(line, 'the answer'), 'the answer')
+  const answer = record(parseJson(line, 'the response'), 'the response')
   if (answer.accepted === true) return
   const refusal = REFUSALS.find((each) => each === answer.refusal) ?? 'InvalidMessage'
   throw new PeerError(refusal, text(answer.message, 'message'))

@@ -32,7 +32,7 @@ export function reissue(home: Home, machine: Machine, earlier: string): string |
 
 async function askIssuer(credentials: PeerCredentials, issuer: Machine): Promise<string> {
   const socket = await connectToPeer(credentials, issuer, 'certificate')
-  const late = setTimeout(() => socket.destroy(new Error(`${issuer.name} does not answer`)), ANSWER_MS_MAX)
+  const late = setTimeout(() => socket.destroy(new Error(`${issuer.name} does not respond`)), ANSWER_MS_MAX)
   return text(socket).finally(() => clearTimeout(late))
 }
 
@@ -40,7 +40,7 @@ async function askIssuer(credentials: PeerCredentials, issuer: Machine): Promise
 function store(home: Home, { key, authorityCertificate }: PeerCredentials, pem: string): void {
   const certificate = new X509Certificate(pem)
   if (!isSignedBy(certificate, authorityCertificate) || !certificate.checkPrivateKey(createPrivateKey(key)))
-    throw new Error('the new certificate does not match the key of this host or the authority')
+    throw new Error('the new certificate does not match the key of this host or the CA')
   if (isDue(certificate)) throw new Error('the clocks of the hosts differ')
   writeDurably(peerFiles(home).certificate, pem, 0o600)
 }
@@ -51,7 +51,7 @@ export async function renewCertificate(home: Home, { self, machines }: Membershi
   const current = new X509Certificate(credentials.certificate)
   const own = machines.find(({ name }) => name === self)
   if (own === undefined || !isDue(current)) return false
-  let problem = 'no host has the key of the authority'
+  let problem = 'no host has the key of the CA'
   for (const issuer of [own, ...machines.filter((each) => each.isManager && each !== own)]) {
     try {
       const pem = issuer === own ? reissue(home, own, credentials.certificate) : await askIssuer(credentials, issuer)

@@ -75,7 +75,7 @@ export class PeerLink {
   /** @throws PeerError */
   async connect(target: PeerTarget): Promise<Socket> {
     if (this.isLost || this.#closed.signal.aborted)
-      throw new PeerError('NoAnswer', `${this.machine.name} does not answer`)
+      throw new PeerError('NoAnswer', `${this.machine.name} does not respond`)
     const socket = await connectToPeer(this.#dependencies.credentials(), this.machine, target, { allowHalfOpen: true })
     this.relayed.add(socket)
     if (this.isLost || this.#closed.signal.aborted) resetConnection(socket)
@@ -116,7 +116,7 @@ export class PeerLink {
     this.#silentMs += BEAT_MS
     if (this.#isLost || this.#silentMs <= silentMsMax) return
     this.#isLost = true
-    this.#dependencies.log(`${this.machine.name} does not answer: its connections are closed`)
+    this.#dependencies.log(`${this.machine.name} does not respond: its connections are closed`)
     this.#heartbeats.reset()
     this.relayed.reset()
   }

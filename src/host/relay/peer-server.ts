@@ -160,7 +160,7 @@ export class PeerServer {
   #reissue(peer: TLSSocket): string {
     const { machine } = this.#identify(peer)
     const certificate = reissue(this.#dependencies.home, machine, `${peer.getPeerX509Certificate()}`)
-    if (certificate === undefined) throw new PeerError('NotListening', 'it does not have the key of the authority')
+    if (certificate === undefined) throw new PeerError('NotListening', 'it does not have the key of the CA')
     return certificate
   }
 

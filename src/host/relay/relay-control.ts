@@ -22,7 +22,7 @@ export interface RelayAnswer {
 /** @throws Error when the relay does not answer in time */
 export async function askRelay(home: Home, request: RelayRequest, msMax: number): Promise<RelayAnswer> {
   const socket = connectLocally(relaySocket(home))
-  const late = setTimeout(() => socket.destroy(new Error('the relay does not answer')), msMax)
+  const late = setTimeout(() => socket.destroy(new Error('the relay does not respond')), msMax)
   try {
     socket.on('error', () => socket.destroy()).write(`${JSON.stringify(request)}\n`)
     for await (const line of createInterface({ input: socket })) {

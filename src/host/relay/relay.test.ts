@@ -199,7 +199,7 @@ describe('a relay refuses', () => {
     )
     await serve(port, () => {})
     const silent = connectToPeer(near.settings.credentials, { ...far.machine, port }, 'agent', { timeoutMs: 50 })
-    await assert.rejects(silent, { code: 'NoAnswer', message: 'host-2: no answer within 50 ms' })
+    await assert.rejects(silent, { code: 'NoAnswer', message: 'host-2: no response within 50 ms' })
     far.relay.close()
     await assert.rejects(connectToFar('agent'), { code: 'NoAnswer' })
   })

@@ -59,7 +59,7 @@ const QUIET_AFTER_MS = 1300
 export class AgentUnreachable extends Error {
   override readonly name = 'AgentUnreachable'
 
-  constructor(message = 'the host does not answer') {
+  constructor(message = 'the host does not respond') {
     super(message)
   }
 }

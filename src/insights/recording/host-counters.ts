@@ -11,9 +11,9 @@ const group = (name: string, unit: string, descriptions: Readonly<Record<string,
   }))
 
 export const HOST_COUNTERS: readonly CounterDefinition[] = [
-  ...group('general', 'vCPUs', { numVCPUs: 'Processors that the instance can use' }),
+  ...group('general', 'vCPUs', { numVCPUs: 'vCPUs that the instance can use' }),
   ...group('cpuUtilization', 'Percent', {
-    total: "Time in which the host's processors were not idle",
+    total: "Time in which the host's CPUs were not idle",
     user: 'Time in programs',
     system: 'Time in the kernel',
     wait: 'Idle time while I/O was pending',

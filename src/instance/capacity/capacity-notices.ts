@@ -2,7 +2,7 @@
 import { type Capacity, type Cause, DOWN_PERIOD_MS } from './capacity-policy.ts'
 
 const CAUSES: Readonly<Record<Cause, string>> = {
-  processor: 'it needed more processor time',
+  processor: 'it needed more CPU time',
   memory: 'its statements needed more memory',
   cache: 'its cache was too small',
   sessions: 'it has more sessions',

@@ -185,7 +185,7 @@ describe('events about capacity', () => {
       return notice === undefined ? [] : [notice]
     })
     assert.deepEqual(notices, [
-      { from: '0.5', to: '8', reason: 'it needed more processor time' },
+      { from: '0.5', to: '8', reason: 'it needed more CPU time' },
       { from: '8', to: '0.5', reason: 'its load has decreased' },
     ])
   })

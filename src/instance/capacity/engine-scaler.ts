@@ -64,7 +64,7 @@ export class EngineScaler {
     const { cgroup, memory, onError } = dependencies
     this.#dependencies = dependencies
     this.#hardBytes = hardBytes
-    this.#processorLimit = new LatestSetting('limiting processors', onError, (to) => cgroup?.limitProcessors(to))
+    this.#processorLimit = new LatestSetting('limiting CPUs', onError, (to) => cgroup?.limitProcessors(to))
     this.#memoryLimits = new LatestSetting('limiting memory', onError, (to) => cgroup?.limitMemory(to))
     this.#engineBytes = new LatestSetting("resizing the engine's memory", onError, (to) => memory.resize(to))
     this.#capacity = initialCapacity(this.#bounds(), performance.now())

@@ -107,7 +107,7 @@ export class DsqlEngine implements DatabaseEngine {
     this.#silentChecks = this.#isBase && isSilent ? this.#silentChecks + 1 : 0
     if (this.#silentChecks !== 2) return
     this.#program.kill()
-    this.#restartAdjudicator('does not answer')
+    this.#restartAdjudicator('does not respond')
   }
 
   #failProcessor(reason: string): void {

@@ -29,7 +29,7 @@ export class HeadRequests implements HeadFiles {
   async #call<Call extends HeadCall>(call: Call): Promise<HeadResults[Call['do']]> {
     const id = ++this.#lastId
     const late = setTimeout(
-      () => this.receive({ id, problem: 'the file server does not answer' }),
+      () => this.receive({ id, problem: 'the file server does not respond' }),
       ANSWER_MS_MAX,
     ).unref()
     const request = { id, after: this.#lsn, call }

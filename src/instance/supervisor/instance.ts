@@ -351,8 +351,8 @@ export class Instance {
     }
     try {
       if (state.name !== 'available') throw new Error(`the instance is ${state.name}`)
-      if (this.#keeper === undefined) throw new Error('its data is in an ordinary folder, without a file server')
-      if (this.#files.storage !== 'ok') throw new Error('the storage quorum does not answer')
+      if (this.#keeper === undefined) throw new Error('its data is in an ordinary directory, without a file server')
+      if (this.#files.storage !== 'ok') throw new Error('the storage quorum does not respond')
       let leavingMs = 0
       await this.#keeper.replaceServer(() => {
         leavingMs = performance.now()

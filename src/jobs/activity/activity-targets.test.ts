@@ -108,7 +108,7 @@ describe('Kinesis', () => {
       AWS_ENDPOINT_URL_KINESIS: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
     }
     await assert.rejects(configuredTarget('/none').put('one', 'db-1', ['a']), {
-      message: 'Kinesis answered AccessDeniedException: not allowed',
+      message: 'Kinesis responded with AccessDeniedException: not allowed',
     })
     assert.match(authorization, /Credential=AKIAPROFILE\//)
   })

@@ -65,7 +65,7 @@ export class KinesisTarget implements ActivityTarget {
       }
       await this.#putBatch(stream, source, records.slice(from, to)).catch((cause: unknown) => {
         if (!(cause instanceof KinesisServiceException)) throw cause
-        throw new Error(`Kinesis answered ${cause.name}: ${cause.message}`, { cause })
+        throw new Error(`Kinesis responded with ${cause.name}: ${cause.message}`, { cause })
       })
       from = to
     }
@@ -76,7 +76,9 @@ export class KinesisTarget implements ActivityTarget {
     for (let tries = 1; ; tries++) {
       const { Records: results = [] } = await this.#putRecords(stream, remaining)
       const failures = remaining.map((_, index) => {
-        const { ErrorCode: code, ErrorMessage: message = '' } = results[index] ?? { ErrorCode: 'an incomplete answer' }
+        const { ErrorCode: code, ErrorMessage: message = '' } = results[index] ?? {
+          ErrorCode: 'an incomplete response',
+        }
         return code && `${code} ${message}`.trim()
       })
       remaining = remaining.filter((_, index) => failures[index])

@@ -24,7 +24,7 @@ describe('the folder of a new export', () => {
     await assert.rejects(folders.check(to('listed/missing')), /does not exist/)
     await assert.rejects(folders.check(to('listed/link')), /follow no links/)
     await assert.rejects(folders.check(to('listed', 'link')), /not a link/)
-    await assert.rejects(folders.check(to('listed', 'used')), /has a folder used already/)
+    await assert.rejects(folders.check(to('listed', 'used')), /has a directory used already/)
   })
 
   it('can be another one for a single export that the command has announced', async () => {

@@ -28,9 +28,11 @@ export async function checkExportFolder(folder: string): Promise<void> {
   try {
     await withFolder(fromRoot(folder), async () => {})
   } catch (cause) {
-    if (errorCode(cause) === 'ENOENT') throw new UserError(`the folder ${folder} does not exist`, { cause })
+    if (errorCode(cause) === 'ENOENT') throw new UserError(`the directory ${folder} does not exist`, { cause })
     if (errorCode(cause) !== 'ENOTDIR') throw cause
-    throw new UserError(`${messageOf(cause)}: exports follow no links, so name the folder by its real path`, { cause })
+    throw new UserError(`${messageOf(cause)}: exports follow no links, so name the directory by its real path`, {
+      cause,
+    })
   }
 }
 
@@ -61,13 +63,13 @@ export class ExportFolders {
     this.#permits.delete(keyOf(wanted))
     if (!isPermitted && !this.#listed.some((each) => isWithin(folder, each)))
       throw new UserError(
-        `${folder} is not below an export folder of this region: its operator lists them with borealis up --export-folder FOLDER, or in ${EXPORT_FOLDERS}`,
+        `${folder} is not below an export directory of this region: its operator lists them with borealis up --export-folder FOLDER, or in ${EXPORT_FOLDERS}`,
       )
     await checkExportFolder(folder)
     const names = await listNames(fromRoot(join(folder, name))).catch((error: unknown) => {
       if (errorCode(error) === 'ENOENT') return []
       throw error
     })
-    if (names.length > 0) throw new UserError(`${folder} has a folder ${name} already`)
+    if (names.length > 0) throw new UserError(`${folder} has a directory ${name} already`)
   }
 }

@@ -38,12 +38,12 @@ describe('an export with several hosts', () => {
     await region.settled()
   })
 
-  it('fails when its folder is on the host of an earlier manager', async () => {
+  it('fails when its directory is on the host of an earlier manager', async () => {
     await using region = await regionWith(async () => RESULT)
     const { database } = region.store
     await start(region, 'first')
     putExportRecord(database, { ...(exportRecord(database, 'first') ?? assert.fail()), machine: 'host-2' })
     await region.settled()
-    assert.match(region.control.exports.find('first')?.failure ?? '', /its folder is on host-2/)
+    assert.match(region.control.exports.find('first')?.failure ?? '', /its directory is on host-2/)
   })
 })

@@ -192,7 +192,7 @@ export class RegionExports implements Exports {
     try {
       if (!isS3(location)) return await this.folders.check({ name, sourceArn: source.arn, folder: location })
       const store = await openStore(location)
-      for await (const _ of store.list(`${name}/`)) throw new Error(`${location} has a folder ${name} already`)
+      for await (const _ of store.list(`${name}/`)) throw new Error(`${location} has a directory ${name} already`)
     } catch (cause) {
       throw new ControlPlaneError('ExportTarget', `The export cannot be written: ${messageOf(cause)}`, { cause })
     }
@@ -347,7 +347,7 @@ export class RegionExports implements Exports {
   async #export(record: ExportRecord, signal: AbortSignal): Promise<ExportResult> {
     const { database } = this.#options.store
     if (!isS3(record.location) && machineOf(record) !== this.#options.machine)
-      throw new ExportError(`its folder is on ${machineOf(record)}, which no longer has the active manager`, false)
+      throw new ExportError(`its directory is on ${machineOf(record)}, which no longer has the active manager`, false)
     for (let tries = 1, tables = 0; ; tries++) {
       await this.#startServer(record, signal)
       try {

@@ -27,7 +27,7 @@ export function smallReader(writer: SizedInstance, reader: SizedInstance, demand
   const lacksProcessors = reader.vcpus < writer.vcpus && usedVcpus > reader.vcpus * PROCESSOR_SHARE_MAX
   const lacksMemory = reader.memoryBytes < Math.min(writer.memoryBytes, volumeBytes)
   if (!lacksProcessors && !lacksMemory) return undefined
-  const ofProcessors = `In its busiest five minutes of the last day, the writer used ${usedVcpus.toFixed(1)} processors; the reader has ${reader.vcpus}.`
+  const ofProcessors = `In its busiest five minutes of the last day, the writer used ${usedVcpus.toFixed(1)} vCPUs; the reader has ${reader.vcpus}.`
   const ofMemory = `The data takes ${sizeText(volumeBytes)}. The writer has ${sizeText(writer.memoryBytes)} of memory for it, the reader ${sizeText(reader.memoryBytes)}.`
   return {
     type: 'small_reader',

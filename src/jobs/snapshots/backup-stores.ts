@@ -191,7 +191,7 @@ export class BackupStores {
       if ((await lastClaimToken(store, region)) === undefined)
         throw new StoreError(
           'BadLocation',
-          `the folder ${location} of ${manager.machine} does not have the backups of this region: mount it there, or ${SHARE}`,
+          `the directory ${location} of ${manager.machine} does not have the backups of this region: mount it there, or ${SHARE}`,
         )
       this.#present.add(location)
     }

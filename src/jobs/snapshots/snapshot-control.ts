@@ -199,7 +199,7 @@ export class SnapshotControl implements Snapshots {
       if (this.#find(name)?.state.is === 'requested') this.#delete(record)
       throw new ControlPlaneError(
         'ClusterState',
-        `The storage of ${record.cluster.name} does not answer: ${messageOf(error)}`,
+        `The storage of ${record.cluster.name} does not respond: ${messageOf(error)}`,
         {
           cause: error,
         },

@@ -135,7 +135,7 @@ export class CallChannel {
 
   async #serve(handler: CallHandler, id: number, message: Record<string, unknown>): Promise<void> {
     try {
-      if (++this.#serving > CALLS_MAX) throw new LinkError('Refused', `it answers ${CALLS_MAX} calls at a time`)
+      if (++this.#serving > CALLS_MAX) throw new LinkError('Refused', `it serves ${CALLS_MAX} calls at a time`)
       const version = integer(message.version, 'version', 1)
       if (Math.abs(version - LINK_VERSION) > 1)
         throw new LinkError(
@@ -156,7 +156,7 @@ export class CallChannel {
   async call(name: string, argument: unknown, signal?: AbortSignal): Promise<Required<Answer>> {
     if (this.isClosed || signal?.aborted) throw new LinkError('NoAnswer', 'the connection was closed')
     const id = ++this.#calls
-    const abort = (): void => this.#pending.reject(id, new LinkError('NoAnswer', 'it has not answered in time'))
+    const abort = (): void => this.#pending.reject(id, new LinkError('NoAnswer', 'it has not responded in time'))
     signal?.addEventListener('abort', abort)
     try {
       return await this.#pending.call(id, () => this.#send({ version: LINK_VERSION, id, call: name, argument }))

@@ -30,7 +30,7 @@ export class KeptChannel {
       this.#opening = undefined
     })
     const { promise, resolve, reject } = Promise.withResolvers<CallChannel>()
-    const abort = (): void => reject(new LinkError('NoAnswer', 'it has not answered in time'))
+    const abort = (): void => reject(new LinkError('NoAnswer', 'it has not responded in time'))
     signal?.addEventListener('abort', abort)
     void this.#opening.then(resolve, reject).finally(() => signal?.removeEventListener('abort', abort))
     return promise

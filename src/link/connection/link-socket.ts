@@ -52,7 +52,7 @@ export async function connectThroughLink(home: Place, region: string, tunnel?: s
     throw new LinkError('NoAnswer', 'the links of this region are not running', { cause })
   }
   socket.on('error', () => socket.destroy()).write(tunnel === undefined ? `${region}\n` : `${region} ${tunnel}\n`)
-  const { error } = record(parseJson(await readFirstLine(socket), 'the answer'), 'the answer')
+  const { error } = record(parseJson(await readFirstLine(socket), 'the response'), 'the response')
   if (error === undefined) return socket
   socket.destroy()
   throw parseError(error)

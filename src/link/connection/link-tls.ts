@@ -20,7 +20,7 @@ function checkServer(socket: TLSSocket, hash: string): void {
   const { raw, issuerCertificate } = socket.getPeerCertificate(true)
   const authority = issuerCertificate && new X509Certificate(issuerCertificate.raw).toString()
   if (!authority || authorityHash(authority) !== hash || !isSignedBy(new X509Certificate(raw), authority))
-    throw new Error('another region answers there')
+    throw new Error('another region responds there')
   if (!isCurrent(new X509Certificate(raw))) throw new Error('its certificate is not valid now: compare the clocks')
 }
 
@@ -39,7 +39,7 @@ async function connectTo(
     return socket.setNoDelay(true)
   } catch (cause) {
     socket.destroy()
-    const problem = signal.aborted ? 'no answer' : ((cause as NodeJS.ErrnoException).code ?? messageOf(cause))
+    const problem = signal.aborted ? 'no response' : ((cause as NodeJS.ErrnoException).code ?? messageOf(cause))
     throw new Error(`${addressText(to)}: ${problem}`, { cause })
   }
 }

@@ -162,7 +162,7 @@ export const KINDS: Readonly<Record<Kind, { readonly is: string; readonly featur
     },
   },
   'volume-less': {
-    is: 'a cluster without a volume, whose data is in ordinary folders',
+    is: 'a cluster without a volume, whose data is in ordinary directories',
     features: {
       rdsApi: true,
       moreInstances: "it cannot have readers, which share their writer's volume",

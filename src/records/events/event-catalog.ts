@@ -206,19 +206,19 @@ export const EVENTS = {
     'BOREALIS-EVENT-0011',
     'db-cluster',
     'backup',
-    'Changes since {since} are missing in the continuous backup, until the next complete copy is stored: {reason}.',
+    'Changes since {since} are missing in the continuous backup, until the next base backup is stored: {reason}.',
   ),
   backupDamaged: event(
     'BOREALIS-EVENT-0040',
     'db-cluster',
     'backup',
-    'The continuous backup is damaged, and begins again with a complete copy: {reason}.',
+    'The continuous backup is damaged, and begins again with a base backup: {reason}.',
   ),
   backupRepaired: event(
     'BOREALIS-EVENT-0041',
     'db-cluster',
     'backup',
-    'The continuous backup is repaired: a verified complete copy is stored.',
+    'The continuous backup is repaired: a verified base backup is stored.',
   ),
   backupUnreadable: event(
     'BOREALIS-EVENT-0042',
@@ -273,7 +273,7 @@ export const EVENTS = {
     'BOREALIS-EVENT-0180',
     'db-cluster',
     'notification',
-    'The secondary DB cluster in {region} cannot catch up and will be copied anew, because {reason}.',
+    'The secondary DB cluster in {region} cannot catch up and will be reseeded, because {reason}.',
   ),
   pastExpiredEarly: event(
     'BOREALIS-EVENT-0002',
@@ -345,7 +345,7 @@ export const EVENTS = {
     'BOREALIS-EVENT-0150',
     'db-cluster',
     'notification',
-    'The secondary DB cluster is copied anew, and keeps its present data until the copy is complete: {reason}.',
+    'The secondary DB cluster is being reseeded, and keeps its present data until the copy is complete: {reason}.',
   ),
   secondaryCopied: event(
     'BOREALIS-EVENT-0151',

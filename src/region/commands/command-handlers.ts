@@ -16,7 +16,7 @@ import { buildStatus } from './region-report.ts'
 function checkLocation({ machines: { self } }: Region, location: string, origin: CommandOrigin | undefined): void {
   if (origin === undefined || origin.machine === self || !isAbsolute(location)) return
   throw new UserError(
-    `${location} is a folder of ${origin.machine}, but the active manager does this work, on ${self}: use a bucket (s3://), or give the command on ${self}`,
+    `${location} is a directory of ${origin.machine}, but the active manager does this work, on ${self}: use a bucket (s3://), or give the command on ${self}`,
   )
 }
 

@@ -240,7 +240,7 @@ export async function ask<C extends Command>(
   argument: Commands[C]['argument'],
   say: Say = () => {},
 ): Promise<Commands[C]['result']> {
-  return askOver(connect(home), command, argument, say, `the region ended before it answered: see ${home.logs}`)
+  return askOver(connect(home), command, argument, say, `the region ended before it responded: see ${home.logs}`)
 }
 
 /** Sends a command over a new connection. @param ended the message for a connection that ends before the answer @see ask */

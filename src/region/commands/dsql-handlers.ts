@@ -104,6 +104,6 @@ export async function readLogs(sources: Sources, { identifier }: Argument<'dsqlL
     const text = Buffer.from((await hosts.readLogFile(instance, file.name, offset, LOG_BYTES)) ?? []).toString()
     return offset === 0 ? text : text.slice(text.indexOf('\n') + 1)
   }
-  const unread = (): string => 'its host does not answer'
+  const unread = (): string => 'its host does not respond'
   return Promise.all(instances.map(async ({ name }) => ({ instance: name, text: await read(name).catch(unread) })))
 }

@@ -179,12 +179,12 @@ export class HostCommands {
     const store = backups.locationOf(backups.current)
     if (isAbsolute(store))
       notes.push(
-        `snapshots in ${store} stay on the host that stored them, unless BOREALIS_BACKUP_STORE is a bucket, or a folder that all hosts mount`,
+        `snapshots in ${store} stay on the host that stored them, unless BOREALIS_BACKUP_STORE is a bucket, or a directory that all hosts mount`,
       )
     if (storageNodes.copies === 1)
       notes.push('the region keeps one copy of its data, which stays on one host: borealis up --detach --copies 6')
     if (databases !== undefined)
-      notes.push('databases are in ordinary folders, which stay on their host: only a dump moves them')
+      notes.push('databases are in ordinary directories, which stay on their host: only a dump moves them')
     return notes
   }
 
@@ -239,7 +239,7 @@ export class HostCommands {
       each.name !== name && each.stage === 'active' && this.#loop.answers(each.name)
     if (!this.#loop.list.machines.some(isUsable)) throw new UserError(`no other host can take the work of ${name}`)
     if (this.#region.databases !== undefined && name === FIRST_MACHINE)
-      throw new UserError(`the databases of ${name} are in ordinary folders, which cannot be moved`)
+      throw new UserError(`the databases of ${name} are in ordinary directories, which cannot be moved`)
   }
 
   #remainsOn(name: string): string | undefined {
@@ -256,7 +256,7 @@ export class HostCommands {
     const machine = this.#find(host)
     const { name, stage } = machine
     if (stage === 'joining' || this.#region.machines.isSilent(name))
-      throw new UserError(`${name} does not answer; if it is lost for good, use borealis host remove ${name}`)
+      throw new UserError(`${name} does not respond; if it is lost for good, use borealis host remove ${name}`)
     if (stage === 'active') {
       this.#requireSuccessor(machine)
       await this.#loop.update(name, { stage: 'draining' })
@@ -287,7 +287,7 @@ export class HostCommands {
     this.#requireSuccessor(machine)
     const storage = (await this.#region.storageNodes.byMachine()).find((each) => each.machine === name)
     if (storage !== undefined && storage.copies > 0 && storage.loss === 'loses-data')
-      throw new UserError(`some data may exist only on ${name}: start that host, or the others that do not answer`)
+      throw new UserError(`some data may exist only on ${name}: start that host, or the others that do not respond`)
   }
 
   /** Repeating it for a name that was removed only waits for the revocation. */
@@ -309,7 +309,7 @@ export class HostCommands {
       const [name] = hostsThatAre('pending')
       if (name === undefined) return undefined
       const [problem = 'it has not confirmed the removal'] = this.#loop.describe(name).problems
-      return `${removed} is removed, but ${name} may still accept its certificate (${problem}): repeat the command`
+      return `${removed} is removed, but ${name} may still accept its certificate (${problem}): retry the command`
     }
     await this.#wait(waitsFor, client, REMOVE_MS_MAX)
     for (const name of hostsThatAre('silent'))

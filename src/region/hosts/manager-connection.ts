@@ -75,7 +75,7 @@ export class ManagerConnection {
         this.#outage = { sinceMs, lastMs }
         if (lastMs - sinceMs < managerOutageMs) continue
         const advice = 'more than half of the managers must run: see borealis host list'
-        throw new NoManager(`no manager of the region answers (${messageOf(cause)}); ${advice}`, { cause })
+        throw new NoManager(`no manager of the region responds (${messageOf(cause)}); ${advice}`, { cause })
       }
     }
   }
@@ -88,7 +88,7 @@ export class ManagerConnection {
     client: AbortSignal,
     origin: CommandOrigin,
   ): Promise<Commands[C]['result']> {
-    const ended = 'the active manager was lost before it answered; the command may have been carried out'
+    const ended = 'the active manager was lost before it responded; the command may have been carried out'
     for (let tries = 1; ; tries++) {
       const stream = await this.connect('commands')
       if (client.aborted) stream.destroy()
@@ -108,7 +108,7 @@ export class ManagerConnection {
     const stream = await this.#attempt('commands').catch(() => undefined)
     if (stream === undefined) return
     const late = setTimeout(() => stream.destroy(), HAND_OVER_MS_MAX)
-    await askOver(stream, 'handOver', { host: origin.machine }, say, 'no answer in time')
+    await askOver(stream, 'handOver', { host: origin.machine }, say, 'no response in time')
       .catch((error: unknown) => say(`writers were not handed over: ${messageOf(error)}`))
       .finally(() => clearTimeout(late))
   }

@@ -83,7 +83,7 @@ function updateMachines(store: ControlStore, self: string, hosts: Hosts): Omit<R
   saveMachineList(store.database, { ...list, version, machines })
   return {
     membership: { version, self, machines: machines.map(machineOf) },
-    notes: removed.map((name) => `${name} does not answer and is removed from the region: never start its home again`),
+    notes: removed.map((name) => `${name} does not respond and is removed from the region: never start its home again`),
   }
 }
 

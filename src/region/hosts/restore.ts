@@ -41,7 +41,7 @@ async function checkEtcdIsLost(home: Home): Promise<void> {
   throw new UserError(
     answering.some(({ state }) => state !== 'no-leader')
       ? `etcd works on ${names}, so nothing has to be restored: start this host with borealis up`
-      : `etcd answers on ${names}: start the other managers, or restore there, without a file`,
+      : `etcd responds on ${names}: start the other managers, or restore there, without a file`,
   )
 }
 

@@ -111,7 +111,7 @@ async function claimLease({ etcd, machine, onWaiting, signal, timeouts }: Leader
       if (outcome === 'applied' && bootTimeMs() - sentMs < managerLeaseMs / 2) return claim
     } catch (error) {
       if (!(error instanceof EtcdError) || error.code === 'Closed') throw error
-      waitFor(error.code === 'Unreachable' ? 'etcd does not answer, or has no quorum' : error.message)
+      waitFor(error.code === 'Unreachable' ? 'etcd does not respond, or has no quorum' : error.message)
     }
   }
 }
@@ -130,7 +130,7 @@ export class Leadership {
   #renewals: NodeJS.Timeout | undefined
   #expiry: NodeJS.Timeout | undefined
   #state: State = { is: 'held' }
-  #renewalProblem = 'etcd has not answered'
+  #renewalProblem = 'etcd has not responded'
 
   private constructor({ etcd, machine, onLost, timeouts, renewElsewhere }: LeadershipOptions, claim: Claim) {
     this.etcd = etcd
@@ -184,7 +184,7 @@ export class Leadership {
     try {
       await this.#attempt({ apply: [{ put: HEARTBEAT, value: this.machine }] }, { timeoutMs: managerLeaseMs })
       this.#lease.extend(sentMs + managerLeaseMs)
-      this.#renewalProblem = 'etcd has not answered'
+      this.#renewalProblem = 'etcd has not responded'
     } catch (error) {
       this.#renewalProblem = messageOf(error)
     }

@@ -31,7 +31,7 @@ export const readManagerFiles = (home: ManagerHome): ManagerFiles => ({
 export function writeManagerFiles(home: ManagerHome, { certificates, keys }: ManagerFiles): void {
   const before = readManagerFiles(home)
   for (const [name, content] of Object.entries(keys)) {
-    if (!KEY_FILE.test(name)) throw new Error(`${JSON.stringify(name)} is not the key file of an authority`)
+    if (!KEY_FILE.test(name)) throw new Error(`${JSON.stringify(name)} is not the key file of a CA`)
     if (content !== before.keys[name]) writeDurably(join(home.region, name), content, 0o600)
   }
   if (certificates === null) rmSync(home.authorityCertificate, { force: true })

@@ -290,7 +290,7 @@ export class PairedLinks implements RegionLinks {
     try {
       return type.parseResult(result)
     } catch (cause) {
-      throw new LinkError('InvalidMessage', `the answer of region ${name} is invalid: ${messageOf(cause)}`, { cause })
+      throw new LinkError('InvalidMessage', `the response of region ${name} is invalid: ${messageOf(cause)}`, { cause })
     }
   }
 

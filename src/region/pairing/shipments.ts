@@ -112,7 +112,7 @@ export class Shipments {
     const { store, say } = this.#options
     const name = store.clusterById(source)?.name
     if (name === undefined) return
-    say(`cluster ${name}: its secondary in ${region} will be copied anew, as ${reason}`)
+    say(`cluster ${name}: its secondary in ${region} will be reseeded, as ${reason}`)
     recordResourceEvent(this.#options, 'secondaryLogLost', 'cluster', name, { region, reason })
   }
 

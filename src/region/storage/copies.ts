@@ -23,7 +23,7 @@ export const copiesWarning = (copies: CopyCount): string | null =>
 
 /** The warning for a region whose databases have their data in ordinary folders (`host/data-place.ts`). */
 export const FOLDER_WARNING =
-  'databases have their data in ordinary folders, as file systems could not be mounted: there are no copies, readers, clones, snapshots and backups (docs/use/containers.md)'
+  'databases have their data in ordinary directories, as file systems could not be mounted: there are no copies, readers, clones, snapshots and backups (docs/use/containers.md)'
 
 /** One copy is for development and tests, where memory matters more than the last half second of a failover. */
 export const keepsSpare = (copies: CopyCount): boolean => copies > 1

@@ -186,7 +186,7 @@ export class RegionStorage {
   /** @throws UserError when one of the machines does not answer */
   #requireAnswering(names: readonly string[]): void {
     const silent = names.find((name) => this.#options.machines.isSilent(name))
-    if (silent !== undefined) throw new UserError(`${silent} does not answer: start it, or remove it from the region`)
+    if (silent !== undefined) throw new UserError(`${silent} does not respond: start it, or remove it from the region`)
   }
 
   /** Resolves when all data has this number of copies. Databases continue to run. @throws UserError during another change */

@@ -21,7 +21,7 @@ const MEMORY_SHARE = 1 / 2
 /** @param added the readers that the host has got since it was measured */
 function shortageOf({ name, headroom }: CandidateHost, added: number, classBytes: number): string | undefined {
   if ('problem' in headroom) return `${name} cannot be measured (${headroom.problem})`
-  if (!headroom.hasIdleProcessor) return `${name} has no processor time left`
+  if (!headroom.hasIdleProcessor) return `${name} has no CPU time left`
   const readerBytes = Math.min(classBytes, headroom.memoryBytes * MEMORY_SHARE)
   return headroom.availableBytes < (added + 1) * readerBytes ? `${name} has no memory left` : undefined
 }

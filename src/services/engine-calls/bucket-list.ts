@@ -48,7 +48,7 @@ export async function findBucket(
         return new S3Bucket(place, s3Credentials(entry, env), options)
       } else if (existsSync(join(entry, name))) {
         if (options.kmsKey !== undefined)
-          throw new UserError(`${name} is a folder: objects in it cannot have a KMS key`)
+          throw new UserError(`${name} is a directory: objects in it cannot have a KMS key`)
         return new FolderBucket(name, join(entry, name))
       }
     }

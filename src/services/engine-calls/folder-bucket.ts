@@ -55,7 +55,7 @@ export class FolderBucket implements Bucket {
     const path = join(root, ...parts)
     const parent = await resolveLinks(dirname(path))
     if (parent !== root && !parent.startsWith(root + sep))
-      throw new UserError(`"${key}" is not in the folder of ${this.#name}`)
+      throw new UserError(`"${key}" is not in the directory of ${this.#name}`)
     return below(root, relative(root, join(parent, basename(path))))
   }
 
@@ -75,7 +75,7 @@ export class FolderBucket implements Bucket {
       throw new UserError(`"${key}" of ${this.#name} cannot be read: ${code}`, { cause })
     }
     try {
-      if (!(await file.stat()).isFile()) throw new UserError(`"${key}" of ${this.#name} is no file`)
+      if (!(await file.stat()).isFile()) throw new UserError(`"${key}" of ${this.#name} is not a file`)
       for (;;) {
         const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(PART_BYTES), 0, PART_BYTES)
         if (bytesRead === 0) return

@@ -45,7 +45,7 @@ function callUrl(url: string, payload: Buffer, signal: AbortSignal): Promise<Fun
     let chunks: Buffer[] | undefined = []
     response.on('data', (chunk: Buffer) => {
       chunks = collect(chunk)
-      if (chunks === undefined) request.destroy(new UserError('the answer of the function is too long'))
+      if (chunks === undefined) request.destroy(new UserError('the response of the function is too long'))
     })
     response.once('error', reject)
     response.once('end', () =>
@@ -77,7 +77,7 @@ function callProgram(
     output = collect(chunk)
     if (output === undefined) {
       child.kill('SIGKILL')
-      reject(new UserError('the answer of the function is too long'))
+      reject(new UserError('the response of the function is too long'))
     }
   })
   child.stderr.on('data', (chunk: Buffer) => {
@@ -109,7 +109,7 @@ export async function callFunction(
     // The engine parses it as JSON in UTF-8.
     return { ...result, payload: Buffer.from(decodeUserText(result.payload)) }
   } catch (cause) {
-    if (signal.aborted) throw new UserError(`the function did not answer within ${timeoutMs} ms`, { cause })
+    if (signal.aborted) throw new UserError(`the function did not respond within ${timeoutMs} ms`, { cause })
     throw cause
   }
 }

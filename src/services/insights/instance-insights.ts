@@ -110,7 +110,7 @@ export class InstanceInsights {
     try {
       return await hosts.agentOn(machineOf(planner)).request('explainStatement', request)
     } catch (error) {
-      return { problem: `The host of ${planner.name} has not answered: ${messageOf(error)}.` }
+      return { problem: `The host of ${planner.name} has not responded: ${messageOf(error)}.` }
     }
   }
 

@@ -70,7 +70,7 @@ export class ExternalKms {
     const command = new GenerateDataKeyCommand({ KeyId: key, KeySpec: 'AES_256', EncryptionContext: { ...context } })
     const { KeyId, Plaintext, CiphertextBlob } = await this.#send(key, (client) => client.send(command))
     if (KeyId === undefined || Plaintext === undefined || CiphertextBlob === undefined)
-      throw new KeyError('KeyUnavailableException', `The KMS of ${key} sent an incomplete answer.`)
+      throw new KeyError('KeyUnavailableException', `The KMS of ${key} sent an incomplete response.`)
     return { key: KeyId, plaintext: Buffer.from(Plaintext), encrypted: CiphertextBlob }
   }
 
@@ -78,7 +78,7 @@ export class ExternalKms {
     const command = new EncryptCommand({ KeyId: key, Plaintext: plaintext, EncryptionContext: { ...context } })
     const { KeyId, CiphertextBlob } = await this.#send(key, (client) => client.send(command))
     if (KeyId === undefined || CiphertextBlob === undefined)
-      throw new KeyError('KeyUnavailableException', `The KMS of ${key} sent an incomplete answer.`)
+      throw new KeyError('KeyUnavailableException', `The KMS of ${key} sent an incomplete response.`)
     return { key: KeyId, encrypted: CiphertextBlob }
   }
 
@@ -86,7 +86,7 @@ export class ExternalKms {
     const command = new DecryptCommand({ KeyId: key, CiphertextBlob: encrypted, EncryptionContext: { ...context } })
     const { Plaintext } = await this.#send(key, (client) => client.send(command))
     if (Plaintext === undefined)
-      throw new KeyError('KeyUnavailableException', `The KMS of ${key} sent an incomplete answer.`)
+      throw new KeyError('KeyUnavailableException', `The KMS of ${key} sent an incomplete response.`)
     return Buffer.from(Plaintext)
   }
 }

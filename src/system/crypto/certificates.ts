@@ -189,7 +189,7 @@ export function excludeNames(authority: Certified, names: readonly string[]): st
 function commonNameOf({ certificate }: Certified): string {
   const { subject } = new X509Certificate(certificate)
   if (!subject.startsWith('CN=') || subject.includes('\n'))
-    throw new TypeError(`${subject} must be an authority that Borealis has created`)
+    throw new TypeError(`${subject} must be a CA that Borealis has created`)
   return subject.slice('CN='.length)
 }
 

@@ -191,7 +191,7 @@ export class EtcdConnection {
     call.on('error', fail)
     call.end(text)
     // An answer that has arrived while this thread was busy is read first.
-    const giveUp = () => setImmediate(() => reject(new FailedAttempt('silent', 'no answer in time')))
+    const giveUp = () => setImmediate(() => reject(new FailedAttempt('silent', 'no response in time')))
     const late = setTimeout(giveUp, Math.max(1, timeoutMs))
     const [status, answer] = await promise
       .catch((error: unknown) => {
@@ -220,4 +220,4 @@ export class EtcdConnection {
 const closed = (): EtcdError => new EtcdError('Closed', 'the connection to etcd is closed')
 
 const unreachable = (endpoint: string, cause: Error): EtcdError =>
-  new EtcdError('Unreachable', `etcd does not answer (${endpoint}: ${cause.message})`, { cause })
+  new EtcdError('Unreachable', `etcd does not respond (${endpoint}: ${cause.message})`, { cause })

@@ -49,7 +49,9 @@ describe('an operation below a folder', () => {
     it(`refuses a link on its way, and a path that leads up: ${name}`, async () => {
       fs.symlinkSync(at('outside'), at('run/link'))
       for (const folder of [below(at('run'), 'link'), below(at('run/link')), below(at('run/link/'))])
-        await assert.rejects(operation(folder), { message: `${at('run/link')} must be a folder, not a link or a file` })
+        await assert.rejects(operation(folder), {
+          message: `${at('run/link')} must be a directory, not a link or a file`,
+        })
       await assert.rejects(operation(below(at('run'), '../outside')), /is not a path below/)
       assertOutsideIsUnchanged()
       await operation(below(at('run'), 'folder'))

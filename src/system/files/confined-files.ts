@@ -78,7 +78,9 @@ async function descend<T>(
 ): Promise<T> {
   if (createMode !== undefined) await mkdir(path, createMode).catch(ignore('EEXIST'))
   const folder = await openFolder(path).catch((error: unknown) => {
-    throw errorCode(error) === 'ENOTDIR' ? refusal('ENOTDIR', `${shown} must be a folder, not a link or a file`) : error
+    throw errorCode(error) === 'ENOTDIR'
+      ? refusal('ENOTDIR', `${shown} must be a directory, not a link or a file`)
+      : error
   })
   const opened = descriptorPath(folder.fd)
   try {

@@ -99,7 +99,7 @@ describe('the file server of an instance', { skip }, () => {
   const patchWhenStorageAnswers = () =>
     until('the storage answers', () =>
       patch().catch((error: unknown) => {
-        if (!/storage quorum does not answer/.test(String(error))) throw error
+        if (!/storage quorum does not respond/.test(String(error))) throw error
         return undefined
       }),
     )
@@ -264,7 +264,7 @@ describe('the file server of an instance', { skip }, () => {
     const inserting = client.query('INSERT INTO ledger VALUES (-2)')
     try {
       await until('the storage is waiting', async () => (await home.status()).clusters[0]?.storage === 'waiting')
-      await assert.rejects(patch(), { message: /continues with the old code: the storage quorum does not answer/ })
+      await assert.rejects(patch(), { message: /continues with the old code: the storage quorum does not respond/ })
     } finally {
       for (const pid of frozen) kill(pid, 'SIGCONT')
     }

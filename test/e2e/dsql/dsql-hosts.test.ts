@@ -90,6 +90,6 @@ describe('the region of an ordinary user', async () => {
     await home.up()
     const { status, output } = await home.borealis('dsql', 'create')
     assert.equal(status, 1)
-    assert.match(output, /no DSQL clusters: data is in ordinary folders/)
+    assert.match(output, /no DSQL clusters: data is in ordinary directories/)
   })
 })

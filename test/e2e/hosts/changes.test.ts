@@ -67,7 +67,7 @@ describe('the hosts of a region', { skip: await hostsProblem() }, () => {
     await host(3).statusWhen('host-2 is silent', ({ machines }) => machines[1]?.state === 'silent')
     await readEtcd(host(3), host(2))
     assert.doesNotMatch(await host(3).borealis('host', 'remove', 'host-2'), /warning/)
-    await assert.rejects(readEtcd(host(3), host(2)), /etcd does not answer/)
+    await assert.rejects(readEtcd(host(3), host(2)), /etcd does not respond/)
     await readEtcd(host(3), host(3))
     await host(2).machine.powerOn()
     await assert.rejects(host(2).up(), /host-2 was removed from its region/)

@@ -21,12 +21,12 @@ it('databases in ordinary folders are used and deleted from other hosts', {
     await first.up()
     await first.borealis('psql', 'demo', '-c', 'CREATE TABLE kept AS SELECT 7 AS id')
     const token = await first.borealis('host', 'invite', '--address', first.machine.address)
-    assert.match(await second.join(token), /databases are in ordinary folders/)
+    assert.match(await second.join(token), /databases are in ordinary directories/)
     await third.join(token)
 
     await first.borealis('down')
     await third.statusWhen('another manager is active', (status) => managerOf(status) !== 'host-1')
-    await assert.rejects(third.borealis('host', 'remove', 'host-1'), /ordinary folders/)
+    await assert.rejects(third.borealis('host', 'remove', 'host-1'), /ordinary directories/)
     await first.up()
     const { instances } = await third.statusWhen('it runs', (status) => status.instances[0]?.state === 'available')
     assert.equal(instances[0]?.machine, 'host-1')
@@ -35,7 +35,7 @@ it('databases in ordinary folders are used and deleted from other hosts', {
     assert.equal(readdirSync(databases).length, 1)
     await third.borealis('cluster', 'delete', 'demo')
     assert.deepEqual(readdirSync(databases), [])
-    await assert.rejects(third.borealis('host', 'drain', 'host-1'), /ordinary folders/)
+    await assert.rejects(third.borealis('host', 'drain', 'host-1'), /ordinary directories/)
   } catch (error) {
     console.log(region.logs())
     throw error

@@ -66,7 +66,7 @@ for (const engine of ['postgres', 'mysql']) {
       await pause(5000)
       await assert.rejects(
         hosts.region.host(3).borealis('host', 'list'),
-        /unreachable.*no manager of the region answers/s,
+        /unreachable.*no manager of the region responds/s,
       )
       await hosts.ledger.progress(...hosts.members)
       for (const pid of members) process.kill(pid, 'SIGCONT')

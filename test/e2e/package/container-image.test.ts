@@ -272,7 +272,7 @@ async function keepsData(image: Image, canMount: boolean): Promise<void> {
     const sql =
       'CREATE TABLE IF NOT EXISTS starts (at timestamptz); INSERT INTO starts VALUES (now()); SELECT count(*) FROM starts'
     assert.equal(container.execute('psql', published, '-qAtc', sql), expected)
-    assert.equal(container.output.includes('in ordinary folders'), !canMount)
+    assert.equal(container.output.includes('in ordinary directories'), !canMount)
     assert.equal(await container.stop(), 0)
   }
 }

@@ -228,16 +228,16 @@ export function testAwsExtensions(instance: () => PostgresInstance): void {
         ['../files', 'a', /not available/],
         ['files', '../functions.json', /cannot be a key/],
         ['files', 'a/../../functions.json', /cannot be a key/],
-        ['files', 'link/passwd', /is not in the folder of files/],
+        ['files', 'link/passwd', /is not in the directory of files/],
         ['files', 'passwd', /does not exist/],
-        ['files', 'private', /is no file/],
+        ['files', 'private', /is not a file/],
         ['backups', 'elsewhere/a', /only keys that begin with some\/prefix\//],
         ['backups', 'some/prefix/nothing', /does not exist in backups/],
       ] as const)
         await fails(`SELECT aws_s3.table_import_from_s3('goods', '', '', ${uri(bucket, key)})`, message)
       await fails(
         `SELECT aws_s3.query_export_to_s3('SELECT 1 AS a', ${uri('files', 'link/x')})`,
-        /is not in the folder/,
+        /is not in the directory/,
       )
     })
 
@@ -275,7 +275,7 @@ export function testAwsExtensions(instance: () => PostgresInstance): void {
       await assert.rejects(invoke('missing', '{}'), /the function missing is not available/)
       await assert.rejects(invoke('http://127.0.0.1/', '{}'), /is not the name of a function/)
       await client.query(`SET aws_lambda.request_timeout_ms = 100`)
-      await assert.rejects(invoke('slow', '{}'), /did not answer within 100 ms/)
+      await assert.rejects(invoke('slow', '{}'), /did not respond within 100 ms/)
     })
 
     it('can be used by others only if they are permitted to', async () => {

@@ -239,12 +239,12 @@ describe('an earlier state of a cluster', { skip }, () => {
       ],
       [
         1,
-        /^borealis: .*none is not a folder: create it first\n$/,
+        /^borealis: .*none is not a directory: create it first\n$/,
         () => home.borealis('volume', 'mount', 'demo', join(folder, 'none')),
       ],
       [
         1,
-        /^borealis: .* is not empty: choose another folder\n$/,
+        /^borealis: .* is not empty: choose another directory\n$/,
         () => home.borealis('volume', 'mount', 'demo', folder),
       ],
       [

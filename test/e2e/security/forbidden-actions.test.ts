@@ -108,7 +108,7 @@ describe('forbidden actions', { skip: whyNoMount() ?? false }, () => {
     await client.query('CREATE TABLE numbers AS SELECT 7 AS n').finally(() => client.end())
     for (const folder of ['unlisted', 'exports/daily']) mkdirSync(at(folder))
     const linked = await home.borealis('export', 'source', '--to', at('exports/link/unlisted'))
-    assert.match(linked.output, /exports\/link must be a folder, not a link/)
+    assert.match(linked.output, /exports\/link must be a directory, not a link/)
     await succeeds('export', 'source', '--to', at('unlisted'), '--name', 'Any')
     const files = globSync(at('unlisted/any/postgres/public.numbers/1/*.parquet')).map((path) => readFileSync(path))
     assert.deepEqual((await readParquet(files)).rows, [{ n: 7 }])

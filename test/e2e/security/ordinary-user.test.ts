@@ -167,7 +167,7 @@ describe('an ordinary user', { skip }, () => {
       user.throughWithoutNamespaces,
     )
     const output = await plain.up()
-    assert.match(output, /in ordinary folders, because file systems cannot be mounted: this user cannot mount/)
+    assert.match(output, /in ordinary directories, because file systems cannot be mounted: this user cannot mount/)
     assert.match(output, /there are no copies, readers, clones, snapshots and backups/)
     const folders = readdirSync(join(plain.root, 'databases'))
     assert.equal(folders.length, 1)
@@ -186,7 +186,7 @@ describe('an ordinary user', { skip }, () => {
     ]) {
       const refused = await plain.borealis(...args)
       assert.equal(refused.status, 1, refused.output)
-      assert.match(refused.output, /data is in ordinary folders/)
+      assert.match(refused.output, /data is in ordinary directories/)
     }
     // Killed, so that the engine has to recover.
     const { pid } = await plain.writer()

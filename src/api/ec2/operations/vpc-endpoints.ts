@@ -78,7 +78,7 @@ const show = (endpoint: VpcEndpoint, call: Ec2Call): Output => ({
 
 /** Applies the parameters that creating and modifying have in common. @param adding the prefix of the lists of ids to add */
 function changed(endpoint: VpcEndpoint, input: FormNode, call: Ec2Call, adding: '' | 'Add'): VpcEndpoint {
-  refuseParameters(input, ['PolicyDocument'], 'no request passes the endpoint. Restrict requests with policies of IAM')
+  refuseParameters(input, ['PolicyDocument'], 'no request passes the endpoint. Restrict requests with IAM policies')
   refuseParameters(
     input,
     ['SubnetConfiguration', 'ServiceNetworkArn', 'ResourceConfigurationArn'],

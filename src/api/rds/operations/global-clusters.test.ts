@@ -254,7 +254,7 @@ describe('global clusters', () => {
     links.isCut = true
     try {
       const switchover = west.switchoverGlobalCluster({ ...global, TargetDbClusterIdentifier: secondary })
-      await refuses(switchover, 'InvalidGlobalClusterStateFault', /local-1 did not answer.*AllowDataLoss/)
+      await refuses(switchover, 'InvalidGlobalClusterStateFault', /local-1 did not respond.*AllowDataLoss/)
       const removal = { ...global, DbClusterIdentifier: secondary }
       await east.removeFromGlobalCluster(removal)
       await refuses(east.removeFromGlobalCluster(removal), 'InvalidParameterValue', /is not found in global cluster/)

@@ -160,7 +160,7 @@ describe('encryption of storage', () => {
     await using folders = await startApi({ control: { databases: api.fake.home.databases } })
     const input = { DBClusterIdentifier: 'folder', Engine, MasterUsername: 'app', MasterUserPassword: 'correct-horse' }
     const send = (more = {}) => folders.client.send(new CreateDBClusterCommand({ ...input, ...more }))
-    await assert.rejects(send({ StorageEncrypted: true }), { ...REFUSED, message: /ordinary folders/ })
+    await assert.rejects(send({ StorageEncrypted: true }), { ...REFUSED, message: /ordinary directories/ })
     assert.deepEqual(encryptionOf((await send()).DBCluster), PLAIN)
   })
 })

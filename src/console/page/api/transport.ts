@@ -56,7 +56,7 @@ export async function post(
     response = await fetch(path, { method: 'POST', ...request, credentials: 'omit', signal: signal ?? null })
     text = await response.text()
   } catch (cause) {
-    throw new RequestError(signal?.aborted ? 'Aborted' : 'Unreachable', 'The region does not answer.', { cause })
+    throw new RequestError(signal?.aborted ? 'Aborted' : 'Unreachable', 'The region does not respond.', { cause })
   }
   adjustClock(response, sentMs)
   if (!response.ok) throw errorOf(response, text)

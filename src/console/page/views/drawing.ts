@@ -46,7 +46,7 @@ function volumeTone(volume: VolumeTopology): Tone {
 }
 
 function volumeBand(volume: VolumeTopology | undefined): View {
-  if (volume === undefined) return html`<div class="volume"><strong>Data in a folder, without copies</strong></div>`
+  if (volume === undefined) return html`<div class="volume"><strong>Data in a directory, without copies</strong></div>`
   const { Id, UsedBytes, CopiesWanted, Copies } = volume
   const count = `${countCurrent(volume)} of ${countText(Math.max(CopiesWanted, Copies.length), 'copy', 'copies')} current`
   return html`<div class="volume">

@@ -71,7 +71,7 @@ async function checkFiles(root: string, path = root): Promise<void> {
     if (isAbsolute(target) || isOutside(root, reached)) throw refuse(`the link ${name} leads out of the archive`)
     return
   }
-  if (!stats.isFile() && !stats.isDirectory()) throw refuse(`${name} in it is neither a file nor a folder`)
+  if (!stats.isFile() && !stats.isDirectory()) throw refuse(`${name} in it is neither a file nor a directory`)
   await chmod(path, stats.isDirectory() || (stats.mode & 0o111) !== 0 ? 0o755 : 0o644)
   if (stats.isDirectory()) for (const each of await readdir(path)) await checkFiles(root, join(path, each))
 }

@@ -74,7 +74,7 @@ export class RegionCalls {
     const startedMs = Date.now()
     const late = Promise.withResolvers<SqlAnswer>()
     const check = setInterval(async () => {
-      if (await isLate(Date.now() - startedMs)) late.resolve({ problem: 'the region does not answer' })
+      if (await isLate(Date.now() - startedMs)) late.resolve({ problem: 'the region does not respond' })
     }, CHECK_MS)
     try {
       const { problem, result = '{}' } = await Promise.race([this.#supervisor.callRegion(call), late.promise])

@@ -57,7 +57,7 @@ export class Connection {
 
   /** Breaks the connection unless `work` is done in time. @throws EngineError `TimedOut` */
   async within<T>(deadlineMs: number, work: () => Promise<T>): Promise<T> {
-    const late = new EngineError('TimedOut', `no answer within ${deadlineMs} ms`)
+    const late = new EngineError('TimedOut', `no response within ${deadlineMs} ms`)
     const deadline = setTimeout(() => this.destroy(late), deadlineMs)
     try {
       return await work()

@@ -116,7 +116,7 @@ function foreignFormat(program: string): string | undefined {
   const start = header.toString('latin1', 0, 4)
   if (start.startsWith('#!') || (start === '\x7fELF' && header.readUInt16LE(18) === MACHINES[process.arch]))
     return undefined
-  return `it is no program for Linux on ${process.arch}`
+  return `it is not a program for Linux on ${process.arch}`
 }
 
 let known: { readonly path: string; readonly server: HostServer } | undefined

@@ -5,7 +5,7 @@ const WAL_LSN = /^([0-9A-F]{1,8})\/([0-9A-F]{1,8})$/i
 /** @throws TypeError for anything but `0/15D68C50` */
 export function parseWalLsn(text: string): bigint {
   const [, high, low] = WAL_LSN.exec(text) ?? []
-  if (high === undefined || low === undefined) throw new TypeError(`${text} is no position in a log`)
+  if (high === undefined || low === undefined) throw new TypeError(`${text} is not a WAL position`)
   return (BigInt(`0x${high}`) << 32n) | BigInt(`0x${low}`)
 }
 

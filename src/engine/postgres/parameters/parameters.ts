@@ -51,7 +51,7 @@ const FORBIDDEN_VALUES: Readonly<Record<string, { readonly value: RegExp; readon
   wal_level: { value: /^minimal$/i, reason: 'readers could not replicate' },
   password_encryption: { value: /^md5$/i, reason: 'only SCRAM passwords are accepted' },
   log_destination: { value: /syslog|eventlog/i, reason: 'logs are written to the log files of the instance' },
-  huge_pages: { value: /^(?!off$)./i, reason: 'the instance uses large pages automatically' },
+  huge_pages: { value: /^(?!off$)./i, reason: 'the instance uses huge pages automatically' },
   dynamic_shared_memory_type: { value: /^mmap$/i, reason: 'shared memory would be stored in files of the volume' },
   ssl_min_protocol_version: { value: /^TLSv1(\.1)?$/i, reason: 'connections need TLS 1.2 or later' },
   ssl_max_protocol_version: { value: /^TLSv1(\.1)?$/i, reason: 'connections need TLS 1.2 or later' },

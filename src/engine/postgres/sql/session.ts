@@ -110,7 +110,7 @@ async function withDeadline<T>(stream: Socket, deadlineMs: number, work: () => P
   try {
     return await work()
   } catch (error) {
-    if (late) throw new EngineError('TimedOut', `no answer within ${deadlineMs} ms`, { cause: error })
+    if (late) throw new EngineError('TimedOut', `no response within ${deadlineMs} ms`, { cause: error })
     throw error
   } finally {
     clearTimeout(deadline)
