@@ -75,7 +75,8 @@ export class ProxyProcess {
     })
     const user = this.#account === undefined ? [] : [`${this.#account.uid}`, `${this.#account.gid}`]
     const child: Child<RpcMessage> = startChild<RpcMessage, RpcMessage>({
-      args: [PROGRAM, 'mysql', ...user],
+      // The engine's user may send it signals, and SIGUSR1 would open Node's debugger.
+      args: ['--disable-sigusr1', PROGRAM, 'mysql', ...user],
       // Our environment may contain credentials.
       env: {},
       onMessage: (message) => {
