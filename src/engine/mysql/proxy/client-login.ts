@@ -65,6 +65,8 @@ async function shakeHands(accepted: Socket, dialed: Socket, context: ProxyContex
   if (capabilities & COMPRESSION) return void client.end(packet(login.sequence + 1, NO_COMPRESSION))
   const connectServer = (): Socket => {
     if (!hasTls) return dialed
+    // TLS would wait forever for a closed socket to connect.
+    if (!dialed.writable) throw new Error('the server has closed the connection')
     dialed.write(packet(request.sequence, request.payload))
     const secure = connectTls({ socket: dialed, host: context.server.host, secureContext: context.authority })
     return secure.on('error', () => {})
@@ -93,7 +95,7 @@ function withHooks(handshake: Handshake, { s3, tokens, gate }: ProxyContext): Pr
     hooks: [
       auroraHook(handshake, s3.region),
       s3Hook(handshake, s3),
-      tokens && tokenHook(handshake, tokens),
+      tokens && tokenHook(tokens),
       gate && groupHook(handshake, gate, exchange.responses),
     ].filter((hook) => hook !== undefined),
   }

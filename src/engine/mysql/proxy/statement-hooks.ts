@@ -66,13 +66,15 @@ export const s3Hook =
 
 /** Handles `CREATE USER` and `ALTER USER` for accounts that log in with IAM tokens. */
 export const tokenHook =
-  ({ capabilities }: SessionFacts, tokens: TokenLogins): CommandHook<Command> =>
+  (tokens: Pick<TokenLogins, 'authentication'>): CommandHook<Command> =>
   (command) => {
     const text = queryText(command)
     const withAuthentication = parseTokenStatement(text)
     if (withAuthentication === undefined) return undefined
-    return respondWith(capabilities, async (session) => {
+    return async (original, send) => {
       const authentication = await tokens.authentication()
-      return (await session.run(authentication === undefined ? text : withAuthentication(authentication))).payload
-    })
+      return send(
+        authentication === undefined ? original : replaceText(original, text, withAuthentication(authentication)),
+      )
+    }
   }
