@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict'
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -52,6 +54,16 @@ describe('a child', () => {
       parent.kill()
       await until('the child has exited', () => !isAlive(pid))
     })
+
+  it('exchanges lines with a parent of an earlier release, and exits when its input ends', async (t) => {
+    const code = `const send = connectToParent(({ n }) => send(n + 1), () => process.exit(3), ';\\n')`
+    const child = spawn(process.execPath, argsFor(code), { stdio: ['pipe', 'pipe', 'inherit'] })
+    t.after(() => child.kill('SIGKILL'))
+    const closed = once(child, 'close')
+    child.stdin.end('{"n":1}\n{"n":5}\n')
+    assert.equal((await child.stdout.toArray()).join(''), '2;\n6;\n')
+    assert.deepEqual(await closed, [3, null])
+  })
 
   it('is killed when it sends nothing', async () => {
     const { exited } = start('connectToParent(() => {})', { silentMsMax: 500 })

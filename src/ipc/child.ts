@@ -92,12 +92,21 @@ export function startChild<ToChild extends object, FromChild>(options: ChildOpti
 /**
  * Receives the parent's messages, including those sent before this call.
  * @param onParentExit must end this process
+ * @param lineEnd only for a parent of an earlier release, which uses lines of JSON on stdin and stdout
  * @returns a function that sends a message, and calls back when the process may exit without losing it
  */
 export function connectToParent<ToChild, FromChild>(
   onMessage: (message: ToChild) => void,
   onParentExit: () => void = () => process.exit(0),
+  lineEnd = '\n',
 ): (message: FromChild, onSent?: () => void) => void {
+  // A region that keeps running while this release is installed starts its children without a channel.
+  if (process.send === undefined) {
+    const lines = process.getBuiltinModule('node:readline').createInterface({ input: process.stdin })
+    lines.on('line', (line) => onMessage(JSON.parse(line))).once('close', onParentExit)
+    process.stdout.on('error', onParentExit)
+    return (message, onSent) => void process.stdout.write(JSON.stringify(message) + lineEnd, () => onSent?.())
+  }
   process.on('message', (message) => onMessage(message as ToChild))
   // The parent may have exited while this program was loading.
   if (process.connected) process.once('disconnect', onParentExit)

@@ -48,7 +48,9 @@ async function follow(request: Request): Promise<FollowerReport> {
 
 // Ctrl-C reaches all processes of the terminal. The region ends this one.
 process.on('SIGINT', () => {})
-const send: (report: FollowerReport, onSent?: () => void) => void = connectToParent(async (request: Request) => {
+async function onRequest(request: Request): Promise<void> {
   const last = await follow(request).catch((error): FollowerReport => ({ is: 'failed', message: messageOf(error) }))
   send(last, () => process.exit(0))
-})
+}
+// Regions of earlier releases ignore a line without the semicolon.
+const send = connectToParent<Request, FollowerReport>((request) => void onRequest(request), undefined, ';\n')
