@@ -107,8 +107,10 @@ describe('the control plane on several hosts', { concurrency: true }, () => {
     for (const cluster of store.clusters()) store.putCluster({ ...cluster, isTemporary: true })
     await until('it runs here', () => region.agents.get('a')?.instances.has('demo-1'))
     await until('it is available', () => store.instances().every((each) => control.isAvailable(each)))
-    region.createInstance('demo', 'demo-2', 'c')
-    assert.equal(store.machineOf('demo-2'), 'host-1')
+    region.createCluster('next', 0)
+    store.putCluster({ ...store.cluster('next')!, isTemporary: true })
+    region.createInstance('next', 'next-1', 'c')
+    assert.equal(store.machineOf('next-1'), 'host-1')
   })
 
   it('never moves a database in an ordinary folder', async () => {
