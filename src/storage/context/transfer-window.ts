@@ -12,7 +12,7 @@ const GROW_BELOW_MS = 300
 const SHRINK_ABOVE_MS = 700
 /** The link may have changed after a pause. */
 const IDLE_MS = 10_000
-const RISE_MS = 10
+const RISE_MS = 20
 /** A queue delays all responses, a busy CPU only some. So the best of this many counts. */
 const SAMPLES = 6
 /** Shorter delays are within the error of the round-trip time. */
@@ -44,8 +44,8 @@ export class TransferWindow {
 
   /** Records any response, before its reservation is released. */
   measure(bytes: number, ms: number): void {
-    // Small responses let it rise slowly, as the route may change.
-    const risen = bytes === 0 ? this.#roundTripMs + RISE_MS : this.#roundTripMs
+    // Responses that cannot be smaller let it rise slowly, as the route or the load of a CPU may change.
+    const risen = bytes === 0 || this.#bytes === BYTES_MIN ? this.#roundTripMs + RISE_MS : this.#roundTripMs
     this.#roundTripMs = Math.min(risen, ms)
     if (bytes === 0) return
     const delayMs = this.#filter(bytes, ms - this.#roundTripMs)
