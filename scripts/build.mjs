@@ -1,5 +1,5 @@
-// npm runs this program when the package is packed or installed from git. It creates JavaScript and type declarations in
-// dist/, because Node does not run TypeScript in node_modules. A clone runs its source, so `npm ci` skips the build.
+// npm runs this program when the package is packed or installed from git. It creates JavaScript in dist/, because
+// Node does not run TypeScript in node_modules. A clone runs its source, so `npm ci` skips the build.
 import { spawnSync } from 'node:child_process'
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
