@@ -63,6 +63,26 @@ for (const [name, join] of Object.entries({ splice, spliceTcp, spliceToHost }))
     })
   })
 
+describe('a peer that reads nothing after the other connection has ended', () => {
+  for (const [name, join, isKept] of [
+    ['splice', splice, false],
+    ['spliceTcp', spliceTcp, true],
+    ['spliceToHost', spliceToHost, true],
+  ] as const)
+    it(`is ${isKept ? 'kept' : 'disconnected'} by ${name}`, async (t) => {
+      const { a, b, server } = await spliced(t, join)
+      a.write(Buffer.alloc(16 << 20))
+      server.end('last')
+      await once(b, 'end')
+      t.mock.timers.enable({ apis: ['setTimeout'] })
+      await once(b.destroy(), 'close')
+      t.mock.timers.tick(10_000)
+      assert.equal(a.destroyed, false)
+      t.mock.timers.tick(3_600_000)
+      assert.equal(a.destroyed, !isKept)
+    })
+})
+
 describe('a connection that breaks', () => {
   const cases = [
     ['splice', splice, { client: '', server: '', closed: '' }],
