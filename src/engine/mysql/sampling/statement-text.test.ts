@@ -13,8 +13,24 @@ describe('normalised statements of MySQL', () => {
     ['SELECT 5--3 /* a /* b */ FROM t', 'SELECT ?-? FROM t'],
     ['SELECT a FROM t WHERE b IN (?, ?)', 'SELECT a FROM t WHERE b IN (? /*, ... */)'],
     ['ALTER USER a IDENTIFIED BY hunter2', 'ALTER USER a IDENTIFIED BY ?'],
+    ["SELECT /*!40001 SQL_NO_CACHE '*/', */ 'a'", 'SELECT SQL_NO_CACHE ?, ?'],
+    ["SELECT /*!99999 for alice 'b' */ a FROM t", 'SELECT a FROM t'],
+    ["SELECT /*!99999 it's */ 'secret'", 'SELECT ?'],
   ] as const)
     it(given, () => assert.equal(normalized(given), expected))
+
+  it('contain no part of a string, whether the server runs or skips a versioned comment', () => {
+    for (const text of [
+      "SELECT /*!90000 ' */ 'zq'",
+      "SELECT /*!90000 '*/ zq', */ 'zq'",
+      'SELECT /*!100100 ` */ "`zq"',
+      "SELECT /*!99999 # */ 'a\nzq'",
+      "SELECT /*!99999 /* */ ' */ 'zq'",
+      "SELECT /*!99999 /*! */ ' */ 'zq'",
+    ])
+      for (let length = 0; length <= text.length; length++)
+        assert.doesNotMatch(normalized(text.slice(0, length), length < text.length), /z|q/, text)
+  })
 
   it('contain no part of a string, wherever they are truncated and however quotes are escaped', () => {
     const parts = fc.array(fc.constantFrom("'", '"', '\\', '`', '#', '/*', '*/', '\n', ' ', 'zq'), { maxLength: 8 })
