@@ -3,7 +3,7 @@ import type { Socket } from 'node:net'
 import { dial, isLocalClient, whenConnected } from '../ipc/dial.ts'
 import { Listener } from '../ipc/listener.ts'
 import { spliceTcp } from '../ipc/splice.ts'
-import { writeLogLine } from '../system/log-line.ts'
+import { logWithTime } from '../system/log-line.ts'
 import { type Admission, admits, RefusalLog } from './admission.ts'
 import { isCancelRequest, sendCancelRequest } from './cancel-request.ts'
 import type { BalancedEndpointReport, BalancedEndpointSettings } from './gateway-command.ts'
@@ -13,7 +13,7 @@ import { isSameAddress, type SocketAddress } from './socket-address.ts'
 /** The kernel accepts connections for a live engine in less than a millisecond, even when the engine itself is busy. */
 const CONNECT_MS_MAX = 1000
 
-const refusals = new RefusalLog((line) => writeLogLine(`${new Date().toISOString()} ${line}`))
+const refusals = new RefusalLog(logWithTime)
 
 class Member implements Candidate {
   readonly address: SocketAddress

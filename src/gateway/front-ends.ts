@@ -1,5 +1,6 @@
 /** All front ends of a gateway. */
 import { engineNamed } from '../engine/engines.ts'
+import { SerialQueue } from '../system/time/serial-queue.ts'
 import { FrontEnd } from './front-end.ts'
 import type { FrontEndReport, FrontEndSettings } from './front-end-messages.ts'
 import { formatSocketAddress } from './socket-address.ts'
@@ -10,8 +11,8 @@ const keyOf = ({ engine, listen }: FrontEndSettings): string => `${engine} ${for
 export class FrontEnds {
   readonly #onChange: () => void
   readonly #frontEnds = new Map<string, FrontEnd>()
-  /** Each change continues from here, so they take effect in their order. */
-  #configured: Promise<unknown> = Promise.resolve()
+  /** Changes take effect in their order. */
+  readonly #changes = new SerialQueue()
 
   /** @param onChange called when the control plane should get a report at once */
   constructor(onChange: () => void) {
@@ -20,9 +21,7 @@ export class FrontEnds {
 
   /** Replaces all front ends. */
   configure(all: readonly FrontEndSettings[]): Promise<void> {
-    const done = this.#configured.then(() => this.#apply(all))
-    this.#configured = done.catch(() => {})
-    return done
+    return this.#changes.run(() => this.#apply(all))
   }
 
   async #apply(all: readonly FrontEndSettings[]): Promise<void> {

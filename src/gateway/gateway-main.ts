@@ -10,7 +10,7 @@
  */
 import { parseArgs } from 'node:util'
 import { type ControlServer, serveControl } from '../ipc/control-socket.ts'
-import { writeLogLine } from '../system/log-line.ts'
+import { logWithTime } from '../system/log-line.ts'
 import { messageOf } from '../system/user-error.ts'
 import { Balancer } from './balancer.ts'
 import { FrontEnds } from './front-ends.ts'
@@ -19,7 +19,7 @@ import { type GatewayReport, parseGatewayCommand } from './gateway-command.ts'
 const HEARTBEAT_MS = 1000
 
 function logError(what: string, error: unknown): void {
-  writeLogLine(`${new Date().toISOString()} ${what}: ${messageOf(error)}`)
+  logWithTime(`${what}: ${messageOf(error)}`)
 }
 
 function controlPath(): string {

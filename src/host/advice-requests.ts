@@ -4,14 +4,15 @@ import { runFolder } from '../instance/resources/instance-folder.ts'
 import { type Home, instanceFolder } from './home/home.ts'
 import type { InsightsService } from './insights/insights-service.ts'
 import type { AdviceOperations, ExaminedInstance } from './interface/advice-operations.ts'
-import type { Answers, Takes } from './interface/host-agent.ts'
+import type { Handlers } from './interface/host-agent.ts'
 
 /** The limit of bloated tables for each cluster. */
 const TABLES_MAX = 10
 
-type Operations = { readonly [O in keyof AdviceOperations]: (argument: Takes<O>) => Promise<Answers<O>> }
-
-export function adviceOperations(home: Home, insights: Pick<InsightsService, 'fetchExecution'>): Operations {
+export function adviceOperations(
+  home: Home,
+  insights: Pick<InsightsService, 'fetchExecution'>,
+): Handlers<keyof AdviceOperations> {
   const addressOf = ({ name, port }: ExaminedInstance) => ({ runFolder: runFolder(instanceFolder(home, name)), port })
   return {
     async findBloat(instance) {

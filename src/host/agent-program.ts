@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs'
 import { json } from 'node:stream/consumers'
 import { offerAddedServers } from '../engine/interface/added-servers.ts'
 import { hostTimeouts } from '../instance/failure-detection/host-stage.ts'
-import { ignoreFullDisk, writeLogLine } from '../system/log-line.ts'
+import { ignoreFullDisk, logWithTime } from '../system/log-line.ts'
 import { saveCompiledCode } from '../system/process/compile-cache.ts'
 import { onHeartbeat } from '../system/time/heartbeat.ts'
 import type { AgentInput, AgentSettings } from './agent-settings.ts'
@@ -26,7 +26,7 @@ export async function runAgent({ home: root, mountingPrefix, ...settings }: Agen
     mounting: (command) => [...mountingPrefix, ...command] as [string, ...string[]],
   })
   // No manager may be there to show them.
-  agent.subscribe((event) => event.event === 'notice' && writeLogLine(`${new Date().toISOString()} ${event.text}`))
+  agent.subscribe((event) => event.event === 'notice' && logWithTime(event.text))
   await agent.adopt(isRestart)
   const silentAfterMs = (): number => hostTimeouts(root).requestLeaseMs
   const server = await AgentServer.listen(agent, { socket, termFile, silentAfterMs })

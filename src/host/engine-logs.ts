@@ -2,7 +2,7 @@
 
 import type { Stats } from 'node:fs'
 import { basename } from 'node:path'
-import { below, errorCode, listNames, openFile, statEntry } from '../system/files/confined-files.ts'
+import { below, errorCode, listNames, openFile, readPart, statEntry } from '../system/files/confined-files.ts'
 import type { HostLogFile } from './interface/host-agent.ts'
 
 /** A new file may get the inode of a deleted one. */
@@ -34,13 +34,8 @@ export async function readLogFile(
 ): Promise<Uint8Array | undefined> {
   // A path could lead out of the folder.
   if (basename(name) !== name || name.startsWith('.')) return undefined
-  const handle = await openFile(below(folder, name)).catch(() => undefined)
+  await using handle = await openFile(below(folder, name)).catch(() => undefined)
   if (handle === undefined) return undefined
-  try {
-    if (id !== undefined && fileId(await handle.stat()) !== id) return undefined
-    const { bytesRead, buffer } = await handle.read(Buffer.alloc(length), 0, length, offset)
-    return buffer.subarray(0, bytesRead)
-  } finally {
-    await handle.close()
-  }
+  if (id !== undefined && fileId(await handle.stat()) !== id) return undefined
+  return await readPart(handle, offset, length)
 }

@@ -23,7 +23,15 @@ import type { MountingCommand } from './home/mount-check.ts'
 import { InsightsService } from './insights/insights-service.ts'
 import { InstanceProcesses } from './instance-processes.ts'
 import { InstanceRequests } from './instance-requests.ts'
-import type { Answers, HostAgent, HostEvent, HostOperation, Takes, ZoneStatus } from './interface/host-agent.ts'
+import type {
+  Answers,
+  Handlers,
+  HostAgent,
+  HostEvent,
+  HostOperation,
+  Takes,
+  ZoneStatus,
+} from './interface/host-agent.ts'
 import { ADDRESSES, freeEnginePort } from './machine/addresses.ts'
 import { deleteNodeFolders } from './node-folders.ts'
 import { pauseOperations } from './pause-services.ts'
@@ -45,8 +53,6 @@ export interface LocalAgentOptions {
   /** Replaces `ZoneRequest.settings` in a region with several hosts, where they may be those of another host. */
   readonly nodeSettings?: readonly string[] | undefined
 }
-
-type Operations = { readonly [O in HostOperation]: (argument: Takes<O>) => Promise<Answers<O>> }
 
 /** Read at the start, as an upgrade replaces the files of a running agent. */
 const VERSION = ownVersion()
@@ -71,7 +77,7 @@ export class LocalAgent implements HostAgent {
   #etcd: Promise<EtcdProcess> | undefined
   readonly #clients: ClientServices
   readonly #insights: InsightsService
-  readonly #operations: Operations
+  readonly #operations: Handlers<HostOperation>
 
   /** A home has one agent at a time. */
   constructor({ home, mounting, databases, memoryMib, nodeSettings }: LocalAgentOptions) {
@@ -121,7 +127,7 @@ export class LocalAgent implements HostAgent {
     })
   }
 
-  #makeOperations(zoneOptions: ZoneProcessOptions): Operations {
+  #makeOperations(zoneOptions: ZoneProcessOptions): Handlers<HostOperation> {
     const [home, instances, zones] = [this.#home, this.#instances, this.#zones]
     const done = (work: Promise<unknown>): Promise<null> => work.then(() => null)
     const memory = this.#memory

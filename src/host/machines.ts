@@ -1,6 +1,6 @@
 /** The machines of a region as the control plane sees them: the agent of each, and whether it answers. */
 import type { HostAgent, HostEvent } from './interface/host-agent.ts'
-import { type Machine, machinesOfZone } from './peers/machine.ts'
+import type { Machine } from './peers/machine.ts'
 
 export interface MachinesOptions {
   /** The machine of this process. */
@@ -80,11 +80,6 @@ export class Machines {
     const member = this.#members.get(name)
     if (member === undefined) throw new Error(`there is no host ${name}`)
     return member.agent
-  }
-
-  /** @see machinesOfZone */
-  ofZone(zone: string): readonly Machine[] {
-    return machinesOfZone(this.#machines, zone)
   }
 
   /** Whether its agent has stopped answering. What it ran may still be running. A machine that has left counts as silent. */

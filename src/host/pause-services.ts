@@ -4,11 +4,9 @@ import { runFolder } from '../instance/resources/instance-folder.ts'
 import type { AgentMemory } from './agent-memory.ts'
 import type { GatewayProcess } from './gateway-process.ts'
 import { type Home, instanceFolder } from './home/home.ts'
-import type { Answers, Takes } from './interface/host-agent.ts'
+import type { Handlers } from './interface/host-agent.ts'
 import type { PauseOperations } from './interface/pause-operations.ts'
 import { readMembership } from './peers/membership.ts'
-
-type Operations = { readonly [O in keyof PauseOperations]: (argument: Takes<O>) => Promise<Answers<O>> }
 
 /** A cluster that has just resumed has the processors for its first statements. */
 const SPARE_AFTER_MS = 500
@@ -22,7 +20,7 @@ export function pauseOperations(
   gateway: GatewayProcess,
   memory: AgentMemory,
   prepareStart: () => void,
-): Operations {
+): Handlers<keyof PauseOperations> {
   let spareTimer: NodeJS.Timeout | undefined
   gateway.setFrontEnds(memory.settings.frontEnds)
   return {

@@ -19,7 +19,7 @@ import { parseArgs } from 'node:util'
 import { ServerProcess } from '../fuse/server-process.ts'
 import { parseLine, serveControl } from '../ipc/control-socket.ts'
 import { libc } from '../system/libc.ts'
-import { writeLogLine } from '../system/log-line.ts'
+import { logError } from '../system/log-line.ts'
 import { messageOf, UsageError } from '../system/user-error.ts'
 import { type CaptureAnswer, isCaptureRequest, parseCaptureRequest } from './messages/capture-messages.ts'
 import { parseCommand } from './messages/instance-command.ts'
@@ -64,11 +64,6 @@ async function readAssignment(args: readonly string[]): Promise<Assignment | und
   } catch (error) {
     throw new UsageError(messageOf(error), { cause: error })
   }
-}
-
-function logError(what: string, error: unknown): void {
-  const detail = process.env.BOREALIS_DEBUG === '1' && error instanceof Error ? `\n${error.stack}` : ''
-  writeLogLine(`${new Date().toISOString()} ${what}: ${messageOf(error)}${detail}`)
 }
 
 /** Exchanges commands and reports with the parent process, which has ended when the input ends. */

@@ -7,13 +7,7 @@
  * Exit status 75: the next file server can continue. 3: another instance has opened the volume.
  */
 import '../system/own-imports.ts'
-import { writeLogLine } from '../system/log-line.ts'
-import { messageOf } from '../system/user-error.ts'
-
-function logError(what: string, error: unknown): void {
-  const detail = process.env.BOREALIS_DEBUG === '1' && error instanceof Error ? `\n${error.stack}` : ''
-  writeLogLine(`${new Date().toISOString()} ${what}: ${messageOf(error)}${detail}`)
-}
+import { logError } from '../system/log-line.ts'
 
 try {
   // Static imports would take longer (`own-imports.ts`).

@@ -1,5 +1,6 @@
 /** Writes lines to the log of a process. On a full disk lines are lost, but the process continues. */
 import { writeSync } from 'node:fs'
+import { messageOf } from './user-error.ts'
 
 const STDERR = 2
 const DISK_FULL: ReadonlySet<unknown> = new Set(['ENOSPC', 'EDQUOT'])
@@ -17,6 +18,14 @@ export function writeLogLine(line: string): void {
   } catch (error) {
     if (!isDiskFull(error)) throw error
   }
+}
+
+export const logWithTime = (line: string): void => writeLogLine(`${new Date().toISOString()} ${line}`)
+
+/** Logs the message of an error, and its stack if `BOREALIS_DEBUG` is 1. */
+export function logError(what: string, error: unknown): void {
+  const detail = process.env.BOREALIS_DEBUG === '1' && error instanceof Error ? `\n${error.stack}` : ''
+  logWithTime(`${what}: ${messageOf(error)}${detail}`)
 }
 
 /** Tests for the errors of `process.stdout` and `process.stderr` that only lose output. */

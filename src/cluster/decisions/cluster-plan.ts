@@ -26,7 +26,7 @@ import { sameRefusals } from '../parameters/parameter-refusals.ts'
 import { isAvailable, isSilent, type Observation } from './availability.ts'
 import { currentBacktrack, isRetiring, planBacktrack } from './backtrack.ts'
 import { memoryBytesOf } from './capacity-target.ts'
-import type { ClusterState, DesiredState } from './cluster-state.ts'
+import { type ClusterState, type DesiredState, writerOf } from './cluster-state.ts'
 import type { Decision } from './decision.ts'
 import { isTurnToFollow, shouldReconnect } from './follow-order.ts'
 import { hostOf, lossReason } from './host-loss.ts'
@@ -64,9 +64,6 @@ const KEY_WAIT = waitFor('its KMS key to become usable')
 
 const isDesiredRun = ({ run }: InstanceRecord, seen: ObservedInstance | undefined): seen is ObservedInstance =>
   seen?.run === run
-
-const writerOf = ({ cluster, instances }: DesiredState): InstanceRecord | undefined =>
-  instances.find(({ name }) => name === cluster.writer)
 
 /** The address that readers follow; null without a writer. */
 export function primaryAddress(state: DesiredState): Address | null {

@@ -18,3 +18,6 @@ export interface ClusterState extends DesiredState, Observation {
   /** Readers that made no progress when they were last observed, by name. */
   readonly stalled: ReadonlyMap<string, StalledReader>
 }
+
+export const writerOf = ({ cluster, instances }: DesiredState): InstanceRecord | undefined =>
+  instances.find(({ name }) => name === cluster.writer)

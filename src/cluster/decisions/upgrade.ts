@@ -33,7 +33,7 @@ import type { ClusterRecord, InstanceRecord, Upgrade } from '../../records/clust
 import { needsConversion, withDataVersion } from '../../records/clusters/inherited.ts'
 import { isAvailable } from './availability.ts'
 import { addFormer } from './backtrack.ts'
-import type { ClusterState, DesiredState } from './cluster-state.ts'
+import { type ClusterState, type DesiredState, writerOf } from './cluster-state.ts'
 import { hostOf } from './host-loss.ts'
 import { failureOf } from './instance-health.ts'
 import { waitForHost } from './instance-moves.ts'
@@ -58,9 +58,6 @@ export type UpgradeDecision =
   | { readonly kind: 'upgrade-completed' }
 
 type NextRun = (instance: InstanceRecord, ending: 'stop' | 'kill') => InstanceRecord
-
-const writerOf = ({ cluster, instances }: DesiredState): InstanceRecord | undefined =>
-  instances.find(({ name }) => name === cluster.writer)
 
 function withUpgrade({ upgrade: _, ...cluster }: ClusterRecord, upgrade?: Upgrade): ClusterRecord {
   return upgrade === undefined ? cluster : { ...cluster, upgrade }

@@ -4,22 +4,12 @@
  * it, as `incompatible-parameters`.
  */
 import type { InvalidValue, ParameterDefinitions } from '../../engine/interface/parameter-definition.ts'
+import { within } from '../../system/time/within.ts'
 import { engineOf, type FamilyParameters } from './engine-parameters.ts'
 import type { Values } from './parameter-values.ts'
 
 /** An installed engine answers within seconds, unless its installation is still being completed. */
 const ENGINE_MS_MAX = 15_000
-
-/** @returns undefined when it takes longer; the work continues */
-async function within<T>(ms: number, work: Promise<T>): Promise<T | undefined> {
-  const late = Promise.withResolvers<undefined>()
-  const timer = setTimeout(() => late.resolve(undefined), ms)
-  try {
-    return await Promise.race([work, late.promise])
-  } finally {
-    clearTimeout(timer)
-  }
-}
 
 export class RequestParameters implements FamilyParameters {
   readonly #home: string

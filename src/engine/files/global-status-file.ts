@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { inItsFolder, removeEntry } from '../../system/files/confined-files.ts'
 import { replaceOwned } from '../../system/files/owned-files.ts'
 import type { Account } from '../../system/process/account.ts'
+import { SerialQueue } from '../../system/time/serial-queue.ts'
 import type { GlobalStatus } from '../interface/global-database.ts'
 
 /** The file contains a `GlobalStatus`, and only exists in members of a global database. */
@@ -13,7 +14,7 @@ export class GlobalStatusFile {
   readonly #account: Account | undefined
   /** Empty at first, because an earlier run of the instance may have left the file. */
   #written = ''
-  #work: Promise<void> = Promise.resolve()
+  readonly #writes = new SerialQueue()
 
   /** @param account the engine's user; undefined: the current one */
   constructor(folder: string, account: Account | undefined) {
@@ -23,14 +24,12 @@ export class GlobalStatusFile {
 
   /** Calls are serialised. */
   write(status: GlobalStatus | null): Promise<void> {
-    const write = async (): Promise<void> => {
+    return this.#writes.run(async () => {
       const text = JSON.stringify(status)
       if (text === this.#written) return
       if (status === null) await removeEntry(inItsFolder(this.#path))
       else await replaceOwned(this.#path, text, this.#account)
       this.#written = text
-    }
-    this.#work = this.#work.then(write, write)
-    return this.#work
+    })
   }
 }

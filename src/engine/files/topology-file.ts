@@ -2,6 +2,7 @@
 import { join } from 'node:path'
 import { replaceOwned } from '../../system/files/owned-files.ts'
 import type { Account } from '../../system/process/account.ts'
+import { SerialQueue } from '../../system/time/serial-queue.ts'
 import type { ClusterMember } from '../interface/database-engine.ts'
 
 export const topologyFile = (runFolder: string): string => join(runFolder, 'topology.json')
@@ -17,7 +18,7 @@ export class TopologyFile {
   readonly #path: string
   readonly #account: Account | undefined
   #written = { text: '', atMs: Number.NEGATIVE_INFINITY }
-  #work: Promise<void> = Promise.resolve()
+  readonly #writes = new SerialQueue()
 
   /** @param account the engine's user; undefined: the current one */
   constructor(runFolder: string, account: Account | undefined) {
@@ -27,14 +28,12 @@ export class TopologyFile {
 
   /** Calls are serialised. */
   write(members: readonly ClusterMember[]): Promise<void> {
-    const write = async (): Promise<void> => {
+    return this.#writes.run(async () => {
       const text = topologyText(members)
       const atMs = performance.now()
       if (text === this.#written.text && atMs - this.#written.atMs < TOPOLOGY_MS) return
       await replaceOwned(this.#path, JSON.stringify(members), this.#account)
       this.#written = { text, atMs }
-    }
-    this.#work = this.#work.then(write, write)
-    return this.#work
+    })
   }
 }

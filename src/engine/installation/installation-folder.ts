@@ -23,6 +23,16 @@ export async function makeTemporaryFolder(path: string): Promise<string> {
   return realpath(await mkdtemp(join(parent, TEMPORARY)))
 }
 
+/** Calls `use` with a folder of `makeTemporaryFolder`, and removes what is left of it afterwards. */
+export async function withTemporaryFolder<T>(path: string, use: (temporary: string) => Promise<T>): Promise<T> {
+  const temporary = await makeTemporaryFolder(path)
+  try {
+    return await use(temporary)
+  } finally {
+    await rm(temporary, { recursive: true, force: true })
+  }
+}
+
 /** Writes the file system of a folder to its disk: a power cut must not leave names without content. */
 export async function syncFolder(folder: string): Promise<void> {
   await runProgram('sync', ['-f', folder], { deadlineMs: SYNC_DEADLINE_MS })

@@ -7,7 +7,7 @@ import { closedFolders, engineAccount } from '../../system/process/account.ts'
 import { messageOf } from '../../system/user-error.ts'
 import { checkReachable } from '../files/reachable-paths.ts'
 import { enginesFolder } from '../installation/engines-folder.ts'
-import { makeTemporaryFolder, syncFolder } from '../installation/installation-folder.ts'
+import { makeTemporaryFolder, syncFolder, withTemporaryFolder } from '../installation/installation-folder.ts'
 import type { AddedServers, AddedVersion, Addition, ServerOrigin } from '../interface/added-servers.ts'
 import { EngineError } from '../interface/engine-error.ts'
 import { addedInstallation, linkPlugins, presentRelease } from './installation/added-installation.ts'
@@ -48,8 +48,7 @@ async function removeCaches(home: string, key: string, keptKey?: string): Promis
 
 /** Removes a folder, or replaces it, without a moment in which only some of its files exist. */
 async function replaceFolder(folder: string, replacement: string | undefined): Promise<void> {
-  const discarded = await makeTemporaryFolder(folder)
-  try {
+  await withTemporaryFolder(folder, async (discarded) => {
     const hadFolder = existsSync(folder)
     if (hadFolder) renameSync(folder, join(discarded, 'old'))
     try {
@@ -59,9 +58,7 @@ async function replaceFolder(folder: string, replacement: string | undefined): P
       throw error
     }
     await syncFolder(discarded)
-  } finally {
-    await rm(discarded, { recursive: true, force: true })
-  }
+  })
 }
 
 /** @returns whether it is a file that is no program */

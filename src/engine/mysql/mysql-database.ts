@@ -1,6 +1,7 @@
 /** The MySQL server of an instance: a writer's creates the database when there is none; a reader's replicates from the writer. */
 
 import { below, listNames } from '../../system/files/confined-files.ts'
+import { SerialQueue } from '../../system/time/serial-queue.ts'
 import { TopologyFile } from '../files/topology-file.ts'
 import type {
   ClusterMember,
@@ -95,7 +96,7 @@ export class MysqlDatabase implements DatabaseEngine {
   /** A start that fails because of parameters is repeated without them. */
   #isRetryingStart = false
   /** Changes of the configuration and of the source are made one after the other. */
-  #changed: Promise<void> = Promise.resolve()
+  readonly #changeQueue = new SerialQueue()
   readonly #onError: EngineEvents['onError'] = (what, error) => this.#events.onError(what, error)
 
   private constructor(instance: EngineInstance, events: EngineEvents, installation: MysqlInstallation) {
@@ -178,9 +179,9 @@ export class MysqlDatabase implements DatabaseEngine {
     try {
       await this.#startServer(writable)
       await this.group?.untilOpen()
-      await this.#change(() => this.#applyChanges()).catch((error: unknown) =>
-        this.#events.onError('what has changed during the start', error),
-      )
+      await this.#changeQueue
+        .run(() => this.#applyChanges())
+        .catch((error: unknown) => this.#events.onError('what has changed during the start', error))
       await this.#proxy?.ready()
     } finally {
       this.#starting.stop()
@@ -358,20 +359,13 @@ export class MysqlDatabase implements DatabaseEngine {
 
   // -------------------------------------------------------------- changes
 
-  /** Runs a change after those before it. */
-  #change(change: () => Promise<void>): Promise<void> {
-    const done = this.#changed.then(change)
-    this.#changed = done.catch(() => {})
-    return done
-  }
-
   /** A server that is not running gets changes with its next start. */
   async #whileRunning(use: (query: Query) => Promise<void>): Promise<void> {
     if (this.#server.state.name === 'running') await this.#server.session(use, CHANGE_DEADLINE_MS)
   }
 
   configure(changes: Partial<EngineChanges>): Promise<void> {
-    return this.#change(async () => {
+    return this.#changeQueue.run(async () => {
       this.#changes = { ...this.#changes, ...changes }
       await this.#applyChanges()
     })
@@ -444,7 +438,7 @@ export class MysqlDatabase implements DatabaseEngine {
     this.#source = source
     // A server that is starting gets the source when it is ready.
     if (this.#server.state.name !== 'running' || !this.#followRequests.isNew(source, performance.now())) return
-    return this.#change(() => this.#whileRunning((query) => this.#replicate(query)))
+    return this.#changeQueue.run(() => this.#whileRunning((query) => this.#replicate(query)))
   }
 
   async retryRefusedParameters(): Promise<void> {

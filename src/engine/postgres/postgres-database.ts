@@ -5,7 +5,7 @@
 
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { makeOwnedFolder } from '../../system/files/owned-files.ts'
+import { SerialQueue } from '../../system/time/serial-queue.ts'
 import { TopologyFile } from '../files/topology-file.ts'
 import type { Execution, WantedStatement } from '../interface/database-advisor.ts'
 import type {
@@ -24,15 +24,15 @@ import type { ReplicationStall } from '../interface/fault-request.ts'
 import type { SqlAnswer } from '../interface/sql-request.ts'
 import { stallReader } from '../supervision/replication-stall.ts'
 import { ExecutionCapture } from './advice/execution-capture.ts'
+import { prepareData } from './data-preparation.ts'
 import { slotWalBytesMax } from './defaults/slot-wal-limit.ts'
 import { checkpointWalFile } from './files/checkpoint-wal.ts'
-import { checkDataDirectory, createDataDirectory, readControlFile, removeSlots } from './files/data-directory.ts'
+import { readControlFile, removeSlots } from './files/data-directory.ts'
 import { prepareReaderWal } from './files/reader-wal.ts'
 import { prepareTemporaryFiles } from './files/temporary-files-folder.ts'
 import { hasUnloggedRelations } from './files/unlogged-relations.ts'
 import { WAL_COPIES } from './files/wal-copier.ts'
 import { completeInstallation, installPostgres, type PostgresBinaries } from './installation/binaries.ts'
-import { ensureTemplate } from './installation/template.ts'
 import { type DataNeed, readDataNeeds, withDataNeeds } from './parameter-trials/data-needs.ts'
 import { openTriedParameters } from './parameter-trials/parameter-trials.ts'
 import { refusalReason } from './parameter-trials/trial-start.ts'
@@ -108,9 +108,9 @@ export class PostgresDatabase implements DatabaseEngine {
   /** Counts changes of the configuration. */
   #changeCount = 0
   /** The last write of the configuration; writes are serialised. */
-  #reconfigured: Promise<void> = Promise.resolve()
+  readonly #reconfigurations = new SerialQueue()
   /** The last test of parameters; tests are serialised. */
-  #accepting: Promise<void> = Promise.resolve()
+  readonly #parameterTrials = new SerialQueue()
   /** Set while the engine is starting. */
   #starting: StartWatch | undefined
   /** Set while the engine answers queries. */
@@ -145,14 +145,7 @@ export class PostgresDatabase implements DatabaseEngine {
     const binaries = await installPostgres(home, selectVersion(version), account)
     const { upgradesFrom } = instance
     const carried = upgradesFrom === undefined ? undefined : await upgradeData(instance, upgradesFrom, binaries)
-    try {
-      await checkDataDirectory(paths.data, binaries.version)
-    } catch (error) {
-      if (role === 'reader' || !(error instanceof EngineError) || error.code !== 'NotADataDirectory') throw error
-      await createDataDirectory(await ensureTemplate(binaries), paths.data, account)
-    }
-    // The members of the cluster are written there before the first start.
-    await makeOwnedFolder(paths.run, account)
+    await prepareData(binaries, instance)
     const temporaryBytesMax = await prepareTemporaryFiles(paths, account)
     if (role === 'reader') {
       await removeSlots(paths.data)
@@ -273,24 +266,20 @@ export class PostgresDatabase implements DatabaseEngine {
 
   /** Tests new values first, which starts a trial engine. */
   #acceptParameters(): Promise<void> {
-    const done = this.#accepting.then(async () => {
+    return this.#parameterTrials.run(async () => {
       const wanted = withoutCopyGuard(this.#changes.parameters)
       this.#accepted = withDataNeeds(await this.#tried.accept(wanted), this.#dataNeeds)
     })
-    this.#accepting = done.catch(() => {})
-    return done
   }
 
   #reconfigure(): Promise<void> {
     this.#changeCount++
-    const done = this.#reconfigured.then(async () => {
+    return this.#reconfigurations.run(async () => {
       // Otherwise, the engine reads the configuration when it starts.
       const { name } = this.#server.state
       if (this.#isRestarting) return
       if (name === 'running' || name === 'starting') await this.#server.reconfigure(this.#configuration())
     })
-    this.#reconfigured = done.catch(() => {})
-    return done
   }
 
   async configure(changes: Partial<EngineChanges>): Promise<void> {

@@ -2,7 +2,6 @@
  * A PostgreSQL server that clients never reach directly: a program of its instance connects to its Unix socket, as any role. It is
  * always a primary, and has no master user and none of Aurora's functions. On a reader's overlay, its changes are lost when it ends.
  */
-import { makeOwnedFolder } from '../../system/files/owned-files.ts'
 import type {
   DatabaseEngine,
   EngineChanges,
@@ -11,12 +10,11 @@ import type {
   EngineReport,
   EngineState,
 } from '../interface/database-engine.ts'
-import { EngineError } from '../interface/engine-error.ts'
-import { checkDataDirectory, createDataDirectory, removeSlots } from './files/data-directory.ts'
+import { prepareData } from './data-preparation.ts'
+import { removeSlots } from './files/data-directory.ts'
 import { prepareReaderWal } from './files/reader-wal.ts'
 import { prepareTemporaryFiles, temporaryFilesFolder } from './files/temporary-files-folder.ts'
 import { installPostgres } from './installation/binaries.ts'
-import { ensureTemplate } from './installation/template.ts'
 import type { Configuration } from './parameters/configuration.ts'
 import { PostgresServer, type ServerOptions } from './process/postgres-server.ts'
 import { EngineWatch, StartWatch } from './supervision/engine-watch.ts'
@@ -49,13 +47,7 @@ export class PrivateDatabase implements DatabaseEngine {
   static async open(instance: EngineInstance, events: EngineEvents): Promise<PrivateDatabase> {
     const { paths, home, version, role, account, cgroup } = instance
     const binaries = await installPostgres(home, selectVersion(version), account)
-    try {
-      await checkDataDirectory(paths.data, binaries.version)
-    } catch (error) {
-      if (role === 'reader' || !(error instanceof EngineError) || error.code !== 'NotADataDirectory') throw error
-      await createDataDirectory(await ensureTemplate(binaries), paths.data, account)
-    }
-    await makeOwnedFolder(paths.run, account)
+    await prepareData(binaries, instance)
     const temporaryBytesMax = await prepareTemporaryFiles(paths, account)
     if (role === 'reader') await Promise.all([removeSlots(paths.data), prepareReaderWal(paths, account)])
     const place = { binaries, dataDirectory: paths.data, folders: paths, account, cgroup, home }

@@ -7,7 +7,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync } from 'node:fs'
 import { join } from 'node:path'
 import { isMainThread } from 'node:worker_threads'
-import { writeLogLine } from '../../system/log-line.ts'
+import { logWithTime } from '../../system/log-line.ts'
 import type { Account } from '../../system/process/account.ts'
 import { type Cgroup, cgroupFolders } from '../../system/sandbox/cgroup.ts'
 import { createMountNamespace } from '../../system/sandbox/mount-namespace.ts'
@@ -54,8 +54,7 @@ function openSandbox({ files, command: [program = ''] }: EngineProcessOptions): 
   if (files === undefined) return undefined
   try {
     const namespace = createMountNamespace(engineSandbox(files, program))
-    if (namespace === undefined)
-      writeLogLine(`${new Date().toISOString()} the engine has no sandbox: mount namespaces are not available`)
+    if (namespace === undefined) logWithTime('the engine has no sandbox: mount namespaces are not available')
     return namespace
   } catch (cause) {
     throw new EngineError('MachineNotReady', `the engine's sandbox cannot be created: ${messageOf(cause)}`, { cause })

@@ -12,7 +12,7 @@ import { writeDurably } from '../../system/files/secret-file.ts'
 import { messageOf } from '../../system/user-error.ts'
 import { type Home, instanceFolder } from '../home/home.ts'
 import type { ClientOperations, EndpointsRequest, HostDescription } from '../interface/client-operations.ts'
-import type { Answers, Takes } from '../interface/host-agent.ts'
+import type { Handlers } from '../interface/host-agent.ts'
 import { describeCgroups } from '../machine/engine-cgroups.ts'
 import { openHostChanges } from '../machine/host-change-kinds.ts'
 import { transferOperations } from '../transfers/host-transfers.ts'
@@ -34,8 +34,6 @@ export interface ClientServicesOptions {
   readonly isCutOff: () => boolean
   readonly say: (line: string) => void
 }
-
-type Operations = { readonly [O in keyof ClientOperations]: (argument: Takes<O>) => Promise<Answers<O>> }
 
 const balancedEndpoints = (endpoints: readonly Endpoint[]): readonly BalancedEndpointSettings[] =>
   endpoints.flatMap(({ dnsName, balancer, port, addresses }) =>
@@ -72,7 +70,7 @@ export class ClientServices {
   /** undefined unless the administrator has given this host an external range. */
   readonly #external: ExternalEndpoints | undefined
 
-  readonly operations: Operations = {
+  readonly operations: Handlers<keyof ClientOperations> = {
     publishEndpoints: async (request) => {
       // Clients of a failover must not wait for the file.
       await this.#publish(request)

@@ -8,6 +8,7 @@ import { type ProcessState, SupervisedProcess } from '../../ipc/supervised-proce
 import type { EtcdMember } from '../../system/etcd/etcd-client.ts'
 import { writeDurably } from '../../system/files/secret-file.ts'
 import { titleOf } from '../../system/process/processes.ts'
+import { SerialQueue } from '../../system/time/serial-queue.ts'
 import { placeOfCells } from '../../volume/registry/sqlite-pointer.ts'
 import { type Home, logFile } from '../home/home.ts'
 import {
@@ -145,7 +146,7 @@ class Member {
 export class EtcdProcess {
   readonly #options: EtcdProcessOptions
   #member: Member | undefined
-  #changes: Promise<unknown> = Promise.resolve()
+  readonly #changes = new SerialQueue()
 
   constructor(options: EtcdProcessOptions) {
     this.#options = options
@@ -157,7 +158,7 @@ export class EtcdProcess {
    */
   update(membership: Membership | undefined): Promise<void> {
     const machine = membership?.machines.find(({ name, isManager }) => name === membership.self && isManager)
-    return this.#inTurn(async () => {
+    return this.#changes.run(async () => {
       if (machine === undefined) return this.#remove(membership)
       if (this.#member !== undefined || usesExternalEtcd(this.#options.home)) return
       this.#member = new Member(machine, this.#options)
@@ -171,7 +172,7 @@ export class EtcdProcess {
    * @returns whether it was restarted
    */
   renewTrust(): Promise<boolean> {
-    return this.#inTurn(async () => {
+    return this.#changes.run(async () => {
       const earlier = this.#member
       if (earlier?.commandLine === undefined || hasCurrentTrust(this.#options.home, earlier.commandLine)) return false
       this.#options.say('etcd is restarted, so that it refuses removed hosts')
@@ -184,17 +185,11 @@ export class EtcdProcess {
 
   /** Keeps the data. */
   stop(): Promise<void> {
-    return this.#inTurn(() => this.#stop())
+    return this.#changes.run(() => this.#stop())
   }
 
   status(): { readonly state: ProcessState; readonly pid: number | null } {
     return { state: this.#member?.process.state ?? 'stopped', pid: this.#member?.process.pid ?? null }
-  }
-
-  #inTurn<T>(change: () => Promise<T>): Promise<T> {
-    const done = this.#changes.then(change)
-    this.#changes = done.catch(() => {})
-    return done
   }
 
   async #stop(): Promise<void> {

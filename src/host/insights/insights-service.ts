@@ -5,10 +5,11 @@ import { engineNamed } from '../../engine/engines.ts'
 import type { Execution } from '../../engine/interface/database-advisor.ts'
 import { type Assignment, historyFile, type RunningInstance } from '../../insights/assignment.ts'
 import { runFolder } from '../../instance/resources/instance-folder.ts'
+import { SerialQueue } from '../../system/time/serial-queue.ts'
 import { messageOf } from '../../system/user-error.ts'
 import { type Home, insightsFolder, instanceFolder, instanceSocket } from '../home/home.ts'
 import type { HeldExecution } from '../interface/advice-operations.ts'
-import type { Answers, Takes } from '../interface/host-agent.ts'
+import type { Answers, Handlers, Takes } from '../interface/host-agent.ts'
 import type { InsightsOperations } from '../interface/insights-operations.ts'
 import type { ObservedInstance } from '../interface/observed-instance.ts'
 import { captureExecutions, HeldExecutions } from './held-executions.ts'
@@ -30,8 +31,6 @@ export interface InsightsServiceOptions {
   readonly copyEveryMs?: number
 }
 
-type Operations = { readonly [O in keyof InsightsOperations]: (argument: Takes<O>) => Promise<Answers<O>> }
-
 export class InsightsService {
   readonly #options: InsightsServiceOptions
   /** The instances that are available, by name. */
@@ -41,10 +40,10 @@ export class InsightsService {
   #thread: InsightsThread | undefined
   #copyTimer: NodeJS.Timeout | undefined
   /** One change of the thread at a time. */
-  #changes: Promise<void> = Promise.resolve()
+  readonly #changes = new SerialQueue()
   #explaining = 0
 
-  readonly operations: Operations = {
+  readonly operations: Handlers<keyof InsightsOperations> = {
     assignInsights: async (assigned) => {
       const invalid = assigned.assignments.find(({ id }) => !RESOURCE_ID.test(id))
       if (invalid !== undefined) throw new Error(`${JSON.stringify(invalid.id)} is not the resource id of an instance`)
@@ -84,15 +83,13 @@ export class InsightsService {
   }
 
   async #ready(): Promise<InsightsThread> {
-    await this.#changes
+    await this.#changes.settled
     if (this.#thread === undefined) throw new Error('Performance Insights has not started on this host yet')
     return this.#thread
   }
 
   #update(): Promise<void> {
-    const change = this.#changes.then(() => this.#apply())
-    this.#changes = change.catch(() => {})
-    return change
+    return this.#changes.run(() => this.#apply())
   }
 
   async #apply(): Promise<void> {
@@ -119,7 +116,7 @@ export class InsightsService {
   #copyLater(thread: InsightsThread, waitMs: number): void {
     const { say, copyEveryMs = COPY_EVERY_MS } = this.#options
     this.#copyTimer = setTimeout(async () => {
-      await this.#changes
+      await this.#changes.settled
       await this.#copy(thread, this.#assigned?.assignments ?? []).catch((error: unknown) =>
         say(`Performance Insights: copying fails: ${messageOf(error)}`),
       )

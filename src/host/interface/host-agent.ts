@@ -200,6 +200,10 @@ export interface HostOperations extends AdviceOperations, ClientOperations, Insi
 export type HostOperation = keyof HostOperations
 export type Takes<O extends HostOperation> = HostOperations[O]['takes']
 export type Answers<O extends HostOperation> = HostOperations[O]['answers']
+/** The functions with which an agent serves these operations. */
+export type Handlers<Served extends HostOperation> = {
+  readonly [O in Served]: (argument: Takes<O>) => Promise<Answers<O>>
+}
 
 export type HostEvent =
   /** The whole state, for a listener that has just subscribed or connected again. */

@@ -4,7 +4,7 @@
  * (`chmod o+x`), but not listing or reading.
  */
 import { chmodSync, realpathSync, statSync } from 'node:fs'
-import { dirname } from 'node:path'
+import { foldersTo } from '../../system/process/account.ts'
 import { UserError } from '../../system/user-error.ts'
 import type { HostChanges, HostSetting } from './host-changes.ts'
 
@@ -22,9 +22,6 @@ export const folderMode: HostSetting = {
   describe: (folder, before, after) =>
     `mode of ${folder}: ${after} instead of ${before}, so that engines can pass through it`,
 }
-
-const foldersTo = (folder: string): string[] =>
-  folder === dirname(folder) ? [folder] : [...foldersTo(dirname(folder)), folder]
 
 /** @param path a folder that engines use @throws UserError when the mode of a folder above it cannot be changed */
 export async function openFolders(changes: HostChanges, path: string): Promise<void> {

@@ -77,10 +77,6 @@ export class HostChanges {
     this.#file = join(folder, 'changes.json')
   }
 
-  #valueOf(kind: string): HostSetting | undefined {
-    return this.#values[kind]
-  }
-
   #read(): readonly ListedChange[] {
     if (!existsSync(this.#file)) return []
     const { format, changes } = JSON.parse(readFileSync(this.#file, 'utf8')) as ChangesFile
@@ -134,7 +130,7 @@ export class HostChanges {
   /** Reverts changes that no home needs, unless the value was changed by others since. @returns the remaining changes */
   #undoUnneeded(changes: readonly ListedChange[]): readonly ListedChange[] {
     return changes.filter(({ kind, target, before, after, homes }) => {
-      const value = this.#valueOf(kind)
+      const value = this.#values[kind]
       // A later version has made the change, and can revert it.
       if (Object.keys(homes).length > 0 || value === undefined) return true
       try {
@@ -153,7 +149,7 @@ export class HostChanges {
    * @throws the system's error when the value cannot be changed; nothing is listed then
    */
   async apply(kind: string, target: string, wanted: (now: string) => string | undefined): Promise<void> {
-    const value = this.#valueOf(kind)
+    const value = this.#values[kind]
     if (value === undefined) throw new Error(`unknown kind of setting: ${kind}`)
     const isFine = wanted(value.read(target) ?? '') === undefined
     if (isFine && !existsSync(this.#file)) return
@@ -196,7 +192,7 @@ export class HostChanges {
   }
 
   #describe({ kind, target, before, after }: HostChange): string {
-    return this.#valueOf(kind)?.describe(target, before, after) ?? `${target}: ${before} -> ${after}`
+    return this.#values[kind]?.describe(target, before, after) ?? `${target}: ${before} -> ${after}`
   }
 
   /** Descriptions of the changes that this home needs, for users. */

@@ -8,7 +8,7 @@
  */
 
 import { parseLine, sendLine, serveLines } from '../../ipc/control-socket.ts'
-import { writeLogLine } from '../../system/log-line.ts'
+import { logWithTime } from '../../system/log-line.ts'
 import { saveCompiledCode } from '../../system/process/compile-cache.ts'
 import { list, record, text } from '../../system/text/json-fields.ts'
 import { messageOf } from '../../system/user-error.ts'
@@ -19,7 +19,6 @@ import { Relay } from './relay.ts'
 import type { RelayAnswer } from './relay-control.ts'
 
 const home = homeAt(process.argv[2] ?? '')
-const log = (line: string): void => writeLogLine(`${new Date().toISOString()} ${line}`)
 
 let relay: Relay | undefined
 let appliedRevision: string | undefined
@@ -34,7 +33,7 @@ function apply(line: string): void {
   const local = list(request.local, 'local', text)
   const settings = { membership, credentials: readCredentials(home), routes: readRoutes(home), local }
   if (relay === undefined) {
-    relay = new Relay(home, settings, log)
+    relay = new Relay(home, settings, logWithTime)
     void relay.renewIfDue()
   } else relay.configure(settings)
   appliedRevision = revision
@@ -65,6 +64,6 @@ try {
   process.stdout.write('ready\n')
   saveCompiledCode()
 } catch (error) {
-  log(messageOf(error))
+  logWithTime(messageOf(error))
   process.exit(1)
 }

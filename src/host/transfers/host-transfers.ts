@@ -1,15 +1,13 @@
 /** Gives a manager on another host the transfer files of this host's instances. All access is through `TransferFile`. */
 import { PassThrough } from 'node:stream'
 import { UserError } from '../../system/user-error.ts'
-import type { Answers, Takes } from '../interface/host-agent.ts'
+import type { Handlers } from '../interface/host-agent.ts'
 import {
   TRANSFER_PART_BYTES,
   TRANSFER_RENEWAL_MS,
   type Transfer,
   type TransferOperations,
 } from '../interface/transfer-operations.ts'
-
-type Operations = { readonly [O in keyof TransferOperations]: (argument: Takes<O>) => Promise<Answers<O>> }
 
 class OpenTransfer {
   readonly file: Transfer
@@ -42,7 +40,9 @@ class OpenTransfer {
 }
 
 /** @param openFile opens the transfer file of an instance's request */
-export function transferOperations(openFile: (instance: string, id: string) => Promise<Transfer>): Operations {
+export function transferOperations(
+  openFile: (instance: string, id: string) => Promise<Transfer>,
+): Handlers<keyof TransferOperations> {
   const transfers = new Map<string, { readonly opened: Promise<OpenTransfer>; readonly expiry: NodeJS.Timeout }>()
   const find = (token: string): Promise<OpenTransfer> => {
     const transfer = transfers.get(token)

@@ -12,6 +12,7 @@ import {
   below,
   type ConfinedPath,
   openFile,
+  readPart,
   statEntry,
   withEntry,
   withFolder,
@@ -35,14 +36,12 @@ export class TransferFile implements Transfer {
   readonly #working: ConfinedPath
   readonly #folder: ConfinedPath
   readonly #owner: Account
-  readonly #uid: number
 
   private constructor(folder: string, id: string, { uid, gid }: Account) {
     this.#folder = below(folder)
     this.#path = below(folder, id)
     this.#working = below(folder, `${id}.working`)
     this.#owner = { uid, gid }
-    this.#uid = uid
   }
 
   /** @throws UserError for an id that no SQL function has created */
@@ -69,20 +68,10 @@ export class TransferFile implements Transfer {
   }
 
   async read<T>(use: (content: TransferContent) => Promise<T>): Promise<T> {
-    const file = await openFile(this.#path)
-    try {
-      const found = await file.stat()
-      if (found.uid !== this.#uid) throw new UserError('the data of the request cannot be read')
-      return await use({
-        bytes: found.size,
-        read: async (offset, length) => {
-          const { buffer, bytesRead } = await file.read(Buffer.alloc(length), 0, length, offset)
-          return buffer.subarray(0, bytesRead)
-        },
-      })
-    } finally {
-      await file.close()
-    }
+    await using file = await openFile(this.#path)
+    const found = await file.stat()
+    if (found.uid !== this.#owner.uid) throw new UserError('the data of the request cannot be read')
+    return await use({ bytes: found.size, read: (offset, length) => readPart(file, offset, length) })
   }
 
   async write(content: AsyncIterable<Uint8Array>): Promise<number> {

@@ -3,6 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import type { DataFiles } from '../../engine/interface/file-rules.ts'
 import { PART_BYTES_MAX } from '../../engine/interface/head-files.ts'
 import type { VolumeId } from '../../protocol/lsn.ts'
+import { SerialQueue } from '../../system/time/serial-queue.ts'
 import { messageOf } from '../../system/user-error.ts'
 import type { VolumeView } from '../../volume/reading/volume-view.ts'
 import type { Fleet } from '../../volume/tcp-fleet.ts'
@@ -30,7 +31,7 @@ export class HeadView {
   #head: Head | undefined
   #expiry: NodeJS.Timeout | undefined
   #nextPollAtMs = 0
-  #work: Promise<unknown> = Promise.resolve()
+  readonly #work = new SerialQueue()
 
   constructor(fleet: Fleet, volume: VolumeId) {
     this.#fleet = fleet
@@ -39,7 +40,7 @@ export class HeadView {
 
   /** Requests are answered one after the other. */
   answer({ id, after, call }: HeadRequest): Promise<HeadAnswer> {
-    return this.#inTurn(async () => {
+    return this.#work.run(async () => {
       try {
         const before = this.#head ?? (await this.#open(after ?? 0))
         const head = call.do === 'advance' && before.lsn === after ? await this.#advance(before) : before
@@ -51,19 +52,13 @@ export class HeadView {
     })
   }
 
-  #inTurn<T>(work: () => T | Promise<T>): Promise<T> {
-    const done = this.#work.then(work)
-    this.#work = done
-    return done
-  }
-
   async #open(lsnMin: number): Promise<Head> {
     const view = await this.#fleet.volumes.view(this.#volume)
     try {
       // Nodes that were restarted may know an earlier durable point.
       if (view.readPoint < lsnMin) throw new Error(`the storage nodes do not report LSN ${lsnMin} as durable yet`)
       const head = await this.#attach(view)
-      this.#expiry = setTimeout(() => this.#inTurn(() => this.#close()), VIEW_MS).unref()
+      this.#expiry = setTimeout(() => this.#work.run(() => this.#close()), VIEW_MS).unref()
       return head
     } catch (error) {
       view.close().catch(() => {})

@@ -9,13 +9,11 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { EncryptedDevice } from '../../filesystem/devices/encrypted-device.ts'
 import { FileSystem } from '../../filesystem/file-system.ts'
-import { FsError } from '../../filesystem/interface/fs-error.ts'
 import { type FuseMount, type HandedDescriptor, serveFiles } from '../../fuse/fuse-mount.ts'
 import { BlockCipher } from '../../system/crypto/block-cipher.ts'
 import { SparseFile } from '../../system/files/sparse-file.ts'
-import { ourAccount } from '../files/engine-owners.ts'
-import { localClock } from '../files/history-files.ts'
-import type { TemporaryFilesLeft } from '../files/volume-files.ts'
+import { localClock } from '../files/local-clock.ts'
+import { formatIfNew, type TemporaryFilesLeft } from '../files/volume-files.ts'
 import { ServedLogFolder } from './served-log-folder.ts'
 
 /** Larger blocks take less time for each byte, but more for small files. */
@@ -67,12 +65,8 @@ export class TemporaryFiles {
       blockBytes: BLOCK_BYTES,
       waitForSpace: spaceWait(onError),
     })
-    try {
-      await FileSystem.format(device, { now: localClock, owner: ourAccount() })
-    } catch (error) {
-      // An earlier file server has used it.
-      if (!(error instanceof FsError) || error.code !== 'EEXIST') throw error
-    }
+    // An earlier file server may have used it.
+    await formatIfNew(device)
     const files = await FileSystem.attach(device, { now: localClock, stillOpen: left?.openOrphans ?? [] })
     return new TemporaryFiles(device, files, options)
   }

@@ -2,19 +2,13 @@
 import type { FileRules } from '../../engine/interface/file-rules.ts'
 import { overlayDevice, viewDevice } from '../../filesystem/devices/volume-devices.ts'
 import { FileSystem } from '../../filesystem/file-system.ts'
-import type { Timestamp } from '../../filesystem/interface/file-operations.ts'
 import { FsError } from '../../filesystem/interface/fs-error.ts'
 import { OverlayStore } from '../../volume/reading/overlay-store.ts'
 import { OverlayView } from '../../volume/reading/overlay-view.ts'
 import type { BlockView } from '../../volume/reading/volume-view.ts'
 import { VolumeDataFiles } from './data-files.ts'
+import { localClock } from './local-clock.ts'
 import type { ScratchFileLimit } from './volume-files.ts'
-
-/** The clock for the times of files that are changed locally. */
-export const localClock = (): Timestamp => {
-  const ms = Date.now()
-  return { seconds: Math.floor(ms / 1000), nanoseconds: (ms % 1000) * 1_000_000 }
-}
 
 /**
  * @param scratch the file for changes, which are lost when it is closed; without it, the files are read-only (EROFS)

@@ -4,7 +4,7 @@ import type { FileRules } from '../../engine/interface/file-rules.ts'
 import { ScratchDevice } from '../../filesystem/devices/volume-devices.ts'
 import { FileSystem } from '../../filesystem/file-system.ts'
 import type { BlockDevice } from '../../filesystem/interface/block-device.ts'
-import type { FileOperations, Ino, Timestamp } from '../../filesystem/interface/file-operations.ts'
+import type { FileOperations, Ino } from '../../filesystem/interface/file-operations.ts'
 import { FsError } from '../../filesystem/interface/fs-error.ts'
 import { ScratchDirectories } from '../../filesystem/scratch-directories.ts'
 import type { SavedPage } from '../../fuse/held-pages.ts'
@@ -17,14 +17,11 @@ import type { Fleet } from '../../volume/tcp-fleet.ts'
 import type { VolumeWriter } from '../../volume/writing/writer.ts'
 import type { WriterOptions } from '../../volume/writing/writer-options.ts'
 import { DATA_FOLDER } from '../resources/instance-folder.ts'
+import { ourAccount } from './engine-owners.ts'
+import { localClock } from './local-clock.ts'
 import { waitWhileHeld } from './write-hold.ts'
 
 const OPEN_PAUSE_MS = 250
-
-const now = (): Timestamp => {
-  const ms = Date.now()
-  return { seconds: Math.floor(ms / 1000), nanoseconds: (ms % 1000) * 1_000_000 }
-}
 
 /**
  * Opens the volume; retries while its storage nodes do not answer, and waits while an upgrade holds its writes.
@@ -52,11 +49,11 @@ export async function openVolume(
   }
 }
 
-async function formatIfNew(device: BlockDevice): Promise<void> {
+export async function formatIfNew(device: BlockDevice): Promise<void> {
   // In the namespaces of an ordinary user there is no other user, so the root directory has to belong to it.
-  const owner = { uid: process.getuid?.() ?? 0, gid: process.getgid?.() ?? 0 }
+  const owner = ourAccount()
   try {
-    await FileSystem.format(device, { now, owner })
+    await FileSystem.format(device, { now: localClock, owner })
   } catch (error) {
     // There is a file system already. If it is something else, attaching it fails.
     if (!(error instanceof FsError) || error.code !== 'EEXIST') throw error
@@ -138,12 +135,17 @@ export async function attachFiles(
 ): Promise<AttachedFiles> {
   if (left === undefined) await formatIfNew(volume)
   const stillOpen = left?.openOrphans ?? []
-  const main = await FileSystem.attach(volume, { now, stillOpen })
+  const main = await FileSystem.attach(volume, { now: localClock, stillOpen })
   const directories = localFolders.map((path) => `${DATA_FOLDER}/${path}`)
   const store = new OverlayStore(scratch.file, volume.blockBytes, scratch.bytesMax, scratch.cipher)
   if (left !== undefined) store.load(left.scratch)
   const scratchDevice = new ScratchDevice(store, volume.blockBytes)
-  const files = await ScratchDirectories.attach(main, { now, device: scratchDevice, directories, stillOpen })
+  const files = await ScratchDirectories.attach(main, {
+    now: localClock,
+    device: scratchDevice,
+    directories,
+    stillOpen,
+  })
   return {
     files,
     usedBytes: () => main.usedBytes(),

@@ -1,30 +1,10 @@
 /** Kills processes of an engine whose instance was killed. Most of them end by themselves; this is for those that do not. */
-import { readdirSync, readlinkSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
-import { isAlive, killAll } from '../../system/process/processes.ts'
+import { killAll, processesBelow } from '../../system/process/processes.ts'
 
 const POLL_MS = 10
 /** The time for processes to end. They cannot wait for files any longer, as the file server has ended. */
 const END_MS_MAX = 10_000
-
-/**
- * Processes whose working directory is in a folder. The folder itself is not accessed, as it may be a dead mount. It must
- * still be mounted: after an unmount, the kernel shows the working directories of remaining processes with other paths.
- */
-function processesBelow(folder: string): number[] {
-  const isBelow = (pid: string): boolean => {
-    try {
-      const place = readlinkSync(`/proc/${pid}/cwd`)
-      return place === folder || place.startsWith(`${folder}/`)
-    } catch {
-      return false
-    }
-  }
-  return readdirSync('/proc')
-    .filter((name) => /^\d+$/.test(name) && isBelow(name))
-    .map(Number)
-    .filter(isAlive)
-}
 
 /** Kills the processes in a mount, before it is unmounted. Those that wait for the file server end when it does. */
 export function killProcessesBelow(mount: string): void {

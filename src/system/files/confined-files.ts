@@ -148,7 +148,8 @@ export async function withFile<T>(
   return await use(file)
 }
 
-async function readPart(file: FileHandle, offset: number, length: number): Promise<Buffer> {
+/** Reads up to `length` bytes with one call. */
+export async function readPart(file: FileHandle, offset: number, length: number): Promise<Buffer> {
   const { buffer, bytesRead } = await file.read(Buffer.alloc(length), 0, length, offset)
   return buffer.subarray(0, bytesRead)
 }

@@ -54,7 +54,8 @@ async function canSearch(folder: string, { uid, gid }: Account): Promise<boolean
   return (mode & bit) !== 0
 }
 
-const foldersTo = (folder: string): string[] =>
+/** Lists a folder and those above it, from the root down. */
+export const foldersTo = (folder: string): string[] =>
   folder === dirname(folder) ? [folder] : [...foldersTo(dirname(folder)), folder]
 
 /** Folders above `path` whose mode does not let the account pass through, from the root down. */

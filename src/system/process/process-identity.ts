@@ -1,7 +1,7 @@
 /** Identifies processes by id and start time, because ids are reused. */
 import { readFileSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
-import { statusOf } from './processes.ts'
+import { signal, statusOf } from './processes.ts'
 
 export interface ProcessIdentity {
   readonly pid: number
@@ -31,20 +31,12 @@ async function waitUntilEnded(processes: readonly ProcessIdentity[], msMax: numb
   }
 }
 
-function sendSignal({ pid }: ProcessIdentity, signal: NodeJS.Signals): void {
-  try {
-    process.kill(pid, signal)
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error
-  }
-}
-
 /** Ends the processes that still run: with SIGTERM, and after `msMax` with SIGKILL. @returns how many there were */
 export async function endAll(processes: readonly ProcessIdentity[], msMax: number): Promise<number> {
   const left = processes.filter(isAlive)
-  for (const each of left) sendSignal(each, 'SIGTERM')
+  for (const each of left) signal(each.pid, 'SIGTERM')
   if (await waitUntilEnded(left, msMax)) return left.length
-  for (const each of left.filter(isAlive)) sendSignal(each, 'SIGKILL')
+  for (const each of left.filter(isAlive)) signal(each.pid, 'SIGKILL')
   await waitUntilEnded(left, msMax)
   return left.length
 }

@@ -15,9 +15,17 @@ export function readOrUndefined<T>(question: () => T): T | undefined {
   }
 }
 
+const workingFolderOf = (pid: number): string | undefined => readOrUndefined(() => readlinkSync(`/proc/${pid}/cwd`))
+
 /** Processes with this working directory. An engine's processes work in its data directory, whatever their parent is. */
-export const processesIn = (folder: string): number[] =>
-  processIds().filter((pid) => readOrUndefined(() => readlinkSync(`/proc/${pid}/cwd`)) === folder)
+export const processesIn = (folder: string): number[] => processIds().filter((pid) => workingFolderOf(pid) === folder)
+
+/**
+ * Processes whose working directory is in a folder. The folder itself is not accessed, as it may be a dead mount. It must
+ * still be mounted: after an unmount, the kernel shows the working directories of remaining processes with other paths.
+ */
+export const processesBelow = (folder: string): number[] =>
+  processIds().filter((pid) => `${workingFolderOf(pid)}/`.startsWith(`${folder}/`) && isAlive(pid))
 
 /** The fields of `/proc/PID/stat` from the third on. They follow the name, which may contain any text and ends with the last `)`. */
 export const statusOf = (pid: number): string[] | undefined =>

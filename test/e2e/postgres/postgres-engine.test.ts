@@ -22,6 +22,7 @@ import { selectVersion } from '../../../src/engine/postgres/versions/versions.ts
 import { issueClient, replicationName } from '../../../src/system/crypto/certificates.ts'
 import { processesIn } from '../../../src/system/process/processes.ts'
 import { authority, installed, PostgresInstance, VOLUME } from '../../support/engines/postgres-instance.ts'
+import { ping, promote, readLag, readVersion } from '../../support/engines/server-queries.ts'
 import { endWithUs } from '../../support/harness/child-processes.ts'
 import { until } from '../../support/harness/waiting.ts'
 
@@ -81,8 +82,10 @@ describe('a new cluster', () => {
   })
 
   it('has the requested version, and accepts connections at once', async () => {
-    assert.equal(await instance.engine.version(), instance.place.binaries.version.name)
-    assert.ok((await instance.engine.probe(PROBE_MS_MAX)) < PROBE_MS_MAX)
+    assert.equal(await instance.engine.session(readVersion), instance.place.binaries.version.name)
+    const startedMs = performance.now()
+    await instance.engine.session(ping, PROBE_MS_MAX)
+    assert.ok(performance.now() - startedMs < PROBE_MS_MAX)
     await instance.engine.checkpoint()
   })
 
@@ -261,7 +264,7 @@ describe('an engine is stopped', () => {
 
   it('even when it is frozen', async () => {
     process.kill(pidOf(instance), 'SIGSTOP')
-    await assert.rejects(instance.engine.probe(200), failsWith('TimedOut', /200 ms/))
+    await assert.rejects(instance.engine.session(ping, 200), failsWith('TimedOut', /200 ms/))
     assert.equal(await instance.engine.stop('fast', 200), 'kill')
     await instance.engine.start(instance.configuration)
   })
@@ -300,7 +303,7 @@ describe('an engine is refused with a one-line message', () => {
     const second = new PostgresServer({ ...instance.place })
     await assert.rejects(second.start(instance.configuration), failsWith('InUse', /in use by process \d+/))
     assert.deepEqual(second.state, { name: 'stopped' })
-    await instance.engine.probe(PROBE_MS_MAX)
+    await instance.engine.session(ping, PROBE_MS_MAX)
   })
 
   it('on a directory without data', async () => {
@@ -349,13 +352,14 @@ describe('a standby', () => {
     const count = () => standby.engine.session((query) => query('SELECT count(*)::int AS n FROM public.kept'))
     await until('the row has arrived', async () => (await count())[0]?.n === 2)
     const lag = await until('nothing is left to replay', async () => {
-      const now = await standby.engine.lag()
+      const now = await standby.engine.session(readLag)
       return now.streaming && now.lagMs === 0 && now
     })
     assert.equal(lag.receivedLsn, lag.replayedLsn)
-    await assert.rejects(primary.engine.lag(), failsWith('WrongState', /primary/))
+    await assert.rejects(primary.engine.session(readLag), failsWith('WrongState', /primary/))
     await primary.engine.kill()
-    await standby.engine.promote()
+    await standby.engine.session(promote, 60_000)
+    await standby.engine.reconfigure(standby.configuration)
     await standby.engine.session((query) => query('INSERT INTO public.kept VALUES (3)'))
     await standby.engine.stop('immediate', STOP_MS)
     // Restart it as a primary, with a configuration without a primary to follow.
@@ -408,7 +412,7 @@ describe('the installation of PostgreSQL', () => {
   for (const version of others) {
     it(`also supports ${version}`, async () => {
       const instance = keep(await PostgresInstance.running(`v${version}`, await installed(version)))
-      assert.equal(await instance.engine.version(), selectVersion(version).name)
+      assert.equal(await instance.engine.session(readVersion), selectVersion(version).name)
       await instance.query('CREATE TABLE kept AS SELECT 1 AS id')
       process.kill(pidOf(instance), 'SIGKILL')
       await until('the engine has failed', () => instance.engine.state.name === 'failed')

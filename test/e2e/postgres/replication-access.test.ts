@@ -12,6 +12,7 @@ import {
   replicationName,
 } from '../../../src/system/crypto/certificates.ts'
 import { authority, installed, MASTER, PostgresInstance, VOLUME } from '../../support/engines/postgres-instance.ts'
+import { readLag } from '../../support/engines/server-queries.ts'
 import { until } from '../../support/harness/waiting.ts'
 
 const validity = { nowMs: Date.now(), days: 1 }
@@ -74,7 +75,7 @@ for (const version of ['14', '18']) {
         const { address: host, port } = writer.configuration
         await writer.query('CREATE ROLE watcher LOGIN IN ROLE pg_monitor')
         await standby.engine.start({ ...standby.configuration, primary: { host, port, credentials } })
-        await until('the standby is streaming', async () => (await standby.engine.lag()).streaming)
+        await until('the standby is streaming', async () => (await standby.engine.session(readLag)).streaming)
         await until('the standby has replayed the role', async () => {
           const roles = await standby.engine.session((query) => query(`SELECT FROM pg_roles WHERE rolname = 'watcher'`))
           return roles.length > 0

@@ -19,7 +19,7 @@ import type {
 } from '../../../src/host/interface/host-agent.ts'
 import type { HostHeadroom } from '../../../src/host/interface/host-headroom.ts'
 import { type ObservedInstance, updateObserved } from '../../../src/host/interface/observed-instance.ts'
-import { localClock } from '../../../src/instance/files/history-files.ts'
+import { localClock } from '../../../src/instance/files/local-clock.ts'
 import type { InstanceCommand } from '../../../src/instance/messages/instance-command.ts'
 import type { InstanceReport } from '../../../src/instance/messages/instance-report.ts'
 import { DATA_FOLDER } from '../../../src/instance/resources/instance-folder.ts'

@@ -1,6 +1,6 @@
 /** Creates the accounts and roles of the service on a writer, and restores them (`service-accounts.ts`). */
 import { EngineError } from '../../interface/engine-error.ts'
-import { listClients } from '../sql/process-list.ts'
+import { endSession, listClients } from '../sql/process-list.ts'
 import { identifier, literal, MysqlError, type Query } from '../sql/session.ts'
 import { MASTER_ROLE, TOKEN_USER } from '../sql/user-names.ts'
 import { accountText, type Membership, readAccounts } from './account-state.ts'
@@ -17,14 +17,8 @@ const LOCK_ACCOUNTS = `LOCK TABLES ${[
   .map((table) => `mysql.${table} WRITE`)
   .join(', ')}`
 
-/** ER_NO_SUCH_THREAD */
-const NO_SUCH_SESSION = 1094
-
 async function endSessions(query: Query): Promise<void> {
-  for (const { id } of await listClients(query))
-    await query(`KILL CONNECTION ${id}`).catch((error: unknown) => {
-      if (!(error instanceof MysqlError && error.number === NO_SUCH_SESSION)) throw error
-    })
+  for (const { id } of await listClients(query)) await endSession(query, id)
 }
 
 /** Users can name any definer that is not protected yet. Their code would run as the account of the service. */

@@ -2,6 +2,8 @@
  * A member's requests for the DDL lock. During a *turn* with the lock it is the only one that writes. All its sessions share one
  * turn: a statement may wait for a lock of another session, which is about to change the schema as well.
  */
+
+import { within } from '../../../system/time/within.ts'
 import { EngineError } from '../../interface/engine-error.ts'
 
 /** Covers the restart of a member, and the expulsion of its earlier process. */
@@ -20,16 +22,6 @@ interface Turn {
 
 /** Ends the use of a turn. Resolves when the other members have applied the changes, unless other sessions still use the turn. */
 export type ReleaseDdlLock = () => Promise<void>
-
-async function within(ms: number, promise: Promise<void>): Promise<boolean> {
-  const late = Promise.withResolvers<boolean>()
-  const timer = setTimeout(late.resolve, ms, false).unref()
-  try {
-    return await Promise.race([promise.then(() => true), late.promise])
-  } finally {
-    clearTimeout(timer)
-  }
-}
 
 export class DdlLock {
   readonly #onChange: () => void
@@ -53,7 +45,8 @@ export class DdlLock {
     this.#current ??= { number: ++this.#count, granted, settled, users: 0 }
     const turn = this.#current
     if (turn.users++ === 0) this.#onChange()
-    if (await within(GRANT_MS_MAX, turn.granted.promise)) return () => this.#end(turn)
+    const isGranted = turn.granted.promise.then(() => true)
+    if (await within(GRANT_MS_MAX, isGranted, { ref: false })) return () => this.#end(turn)
     await this.#end(turn)
     throw new EngineError('TimedOut', `the other writers have not paused within ${GRANT_MS_MAX / 1000} s`)
   }
@@ -64,7 +57,7 @@ export class DdlLock {
     this.#onChange()
     if (turn.version === undefined) return
     this.#unsettled.push(turn)
-    await within(SETTLE_MS_MAX, turn.settled.promise)
+    await within(SETTLE_MS_MAX, turn.settled.promise, { ref: false })
   }
 
   /** Does nothing if the turn is no longer wanted. */

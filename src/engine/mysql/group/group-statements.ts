@@ -38,7 +38,6 @@ const ignoring =
   }
 
 const NO_SUCH_CHANNEL = 3074
-const NO_SUCH_SESSION = 1094
 const LOCK_WAIT_TIMEOUT = 1205
 
 /** Removes the channels that the data names. Their relay logs were on the local disk of an earlier process. */
@@ -146,8 +145,4 @@ export async function readLocks(query: Query): Promise<LockState> {
     })),
     isFlushing: sessions.some(({ User, State }) => User === 'system user' && State === 'Waiting for table flush'),
   }
-}
-
-export async function endSession(query: Query, id: number): Promise<void> {
-  await query(`KILL CONNECTION ${id}`).catch(ignoring(NO_SUCH_SESSION))
 }

@@ -4,6 +4,7 @@
  * connections, which is the truthful answer for commits that the group may or may not have.
  */
 import { setTimeout as pause } from 'node:timers/promises'
+import { SerialQueue } from '../../../system/time/serial-queue.ts'
 import { messageOf } from '../../../system/user-error.ts'
 import {
   type GroupCommand,
@@ -13,6 +14,7 @@ import {
 } from '../../interface/writer-group.ts'
 import { repeat } from '../../supervision/repeat.ts'
 import type { Access } from '../proxy/proxy-messages.ts'
+import { endSession } from '../sql/process-list.ts'
 import { KeptSession, type Query, withSession } from '../sql/session.ts'
 import { blockingSessions } from './blocking-sessions.ts'
 import { DdlLock } from './ddl-lock.ts'
@@ -20,7 +22,6 @@ import {
   acceptWrites,
   allowPurging,
   catchUp,
-  endSession,
   fetchTransactions,
   forgetChannels,
   foundGroup,
@@ -66,7 +67,7 @@ export class Membership {
   readonly #end = new AbortController()
   #status: ServerStatus
   /** Statuses are read one after the other, so that an earlier one never replaces a later one. */
-  #reading: Promise<void> = Promise.resolve()
+  readonly #reads = new SerialQueue()
   #state: GroupReport['state'] = 'outside'
   /** Whether `START GROUP_REPLICATION` has returned. */
   #hasEntered = false
@@ -131,16 +132,14 @@ export class Membership {
   }
 
   #refresh(): Promise<void> {
-    const read = async (): Promise<void> => {
+    return this.#reads.run(async () => {
       this.#end.signal.throwIfAborted()
       const hadEntered = this.#hasEntered
       this.#status = await readStatus((statement) => this.#session.query(statement, ANSWER_MS_MAX))
       if (hadEntered && !['ONLINE', 'RECOVERING'].includes(this.#status.state))
         this.#leave('it has dropped out of the group of writers')
       this.#announce()
-    }
-    this.#reading = this.#reading.then(read, read)
-    return this.#reading
+    })
   }
 
   /** Whether writes wait for a schema change, here or on another member. */

@@ -7,7 +7,7 @@ import { mkdir, readdir, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { Account } from '../../../system/process/account.ts'
 import { checkReachable } from '../../files/reachable-paths.ts'
-import { makeTemporaryFolder, moveIntoPlace } from '../../installation/installation-folder.ts'
+import { moveIntoPlace, withTemporaryFolder } from '../../installation/installation-folder.ts'
 import { EngineError } from '../../interface/engine-error.ts'
 import { PackageClient } from '../../packages/package-client.ts'
 import { debianSource, HOST_REPOSITORIES, hostRepositories, type PackageSource } from '../../packages/package-source.ts'
@@ -46,8 +46,7 @@ const packageNamed = (names: readonly string[], name: string): string | undefine
   names.findLast((each) => each === name || /^-\d+\.\d+$/.test(each.slice(name.length)))
 
 async function installPackages(folder: string, version: MysqlVersion): Promise<void> {
-  const temporary = await makeTemporaryFolder(folder)
-  try {
+  await withTemporaryFolder(folder, async (temporary) => {
     const source = await packageSource()
     const index = join(temporary, 'index')
     await mkdir(index)
@@ -62,9 +61,7 @@ async function installPackages(folder: string, version: MysqlVersion): Promise<v
     await programs.check(SERVER)
     await checkSeries(programs.command(SERVER), version)
     await moveIntoPlace(prefix, folder)
-  } finally {
-    await rm(temporary, { recursive: true, force: true })
-  }
+  })
 }
 
 async function checkSeries([program, ...args]: readonly [string, ...string[]], version: MysqlVersion): Promise<void> {
@@ -75,14 +72,11 @@ async function checkSeries([program, ...args]: readonly [string, ...string[]], v
 }
 
 async function recordHostServer(folder: string, server: HostServer): Promise<void> {
-  const temporary = await makeTemporaryFolder(folder)
-  try {
+  await withTemporaryFolder(folder, async (temporary) => {
     await writeFile(join(temporary, HOST_SERVER_FILE), `${JSON.stringify(server)}\n`, { mode: 0o644 })
     await rm(folder, { recursive: true, force: true })
     await moveIntoPlace(temporary, folder)
-  } finally {
-    await rm(temporary, { recursive: true, force: true })
-  }
+  })
 }
 
 function hostInstallation(folder: string, { program }: HostServer, version: MysqlVersion): MysqlInstallation {

@@ -8,7 +8,7 @@ import { chown, mkdir, readdir, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { engineAccount, letThrough } from '../../../system/process/account.ts'
 import { checkReachable } from '../../files/reachable-paths.ts'
-import { makeTemporaryFolder, moveIntoPlace } from '../../installation/installation-folder.ts'
+import { moveIntoPlace, withTemporaryFolder } from '../../installation/installation-folder.ts'
 import { EngineError } from '../../interface/engine-error.ts'
 import { runProgram } from '../../process/program.ts'
 import { DATABASE_FILE, LOWER_CASE_FILE } from '../files/data-directory.ts'
@@ -86,11 +86,8 @@ export async function ensureTemplate(installation: MysqlInstallation, hasLowerCa
     .digest('hex')
   const folder = join(dirname(installation.folder), `mysql-template-${installation.cacheKey}-${hash.slice(0, 8)}`)
   if (existsSync(join(folder, DATABASE_FILE))) return folder
-  const temporary = await makeTemporaryFolder(folder)
-  try {
+  await withTemporaryFolder(folder, async (temporary) => {
     await moveIntoPlace(await initialise(installation, temporary, hasLowerCaseNames), folder)
-  } finally {
-    await rm(temporary, { recursive: true, force: true })
-  }
+  })
   return folder
 }

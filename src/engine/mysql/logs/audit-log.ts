@@ -95,11 +95,6 @@ export class AuditLog {
     if (this.#sessions.size > SESSIONS_MAX && oldest !== undefined) this.#sessions.delete(oldest)
   }
 
-  /** Whether there are logins that may still be refused. */
-  get isWaiting(): boolean {
-    return this.#logins.size > 0
-  }
-
   /** @returns the lines of logins that were not refused */
   flush(nowMs: number): string {
     const done = [...this.#logins].filter(([, { timeMs }]) => nowMs - timeMs >= REFUSAL_MS)

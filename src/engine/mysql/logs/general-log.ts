@@ -4,10 +4,10 @@
  */
 
 import { constants } from 'node:fs'
-import { setTimeout as pause } from 'node:timers/promises'
 import { inItsFolder, removeEntry, withFile } from '../../../system/files/confined-files.ts'
 import { openOwnedLog } from '../../../system/files/owned-files.ts'
 import type { EngineInstance } from '../../interface/database-engine.ts'
+import { repeat } from '../../supervision/repeat.ts'
 import { AuditLog, type AuditSettings, type GeneralLogEntry } from './audit-log.ts'
 import { auditLog, discardedLog } from './log-files.ts'
 import { discardSlowLog, isRedirected, redirectTable, restoreTables, type TableFile } from './log-table.ts'
@@ -124,7 +124,8 @@ export class AuditedGeneralLog {
     if (!settings.keepsTables) await discardSlowLog(instance.paths)
     const file = await redirectTable(instance.paths, instance.account, 1)
     const opened = new AuditedGeneralLog(instance, settings, reopen, file)
-    opened.#following = opened.#follow()
+    // Text that cannot be written is lost, as when the server writes it.
+    opened.#following = repeat(opened.#ended.signal, POLL_MS, () => opened.#copy())
     return opened
   }
 
@@ -149,13 +150,6 @@ export class AuditedGeneralLog {
   /** @see AuditLog.addSession */
   addSession(...session: Parameters<AuditLog['addSession']>): void {
     this.#audit.addSession(...session)
-  }
-
-  async #follow(): Promise<void> {
-    const { signal } = this.#ended
-    // Text that cannot be written is lost, as when the server writes it.
-    for (; !signal.aborted; await pause(POLL_MS, undefined, { signal }).catch(() => {}))
-      await this.#copy().catch(() => {})
   }
 
   async #copy(): Promise<void> {

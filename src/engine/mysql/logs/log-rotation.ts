@@ -1,8 +1,8 @@
 /** Renames the log files of a server each hour, as RDS does, and deletes old ones. */
 
-import { setTimeout as pause } from 'node:timers/promises'
 import { below, moveEntry, statEntry } from '../../../system/files/confined-files.ts'
 import { deleteExpiredLogs } from '../../logs/log-expiry.ts'
+import { repeat } from '../../supervision/repeat.ts'
 import { withSession } from '../sql/session.ts'
 import { CURRENT_LOGS, EARLIER_LOG } from './log-files.ts'
 
@@ -64,21 +64,16 @@ export class LogRotation {
 
   /** @param onError logs an error; the next check tries again */
   constructor(logFolder: string, runFolder: string, onError: (what: string, error: unknown) => void) {
-    void this.#repeat(logFolder, runFolder, onError)
+    const reopen = () => withSession(runFolder, STATEMENT_MS_MAX, (query) => query(REOPEN_LOGS))
+    let checkedMs: number | undefined
+    void repeat(this.#end.signal, CHECK_MS, async () => {
+      const nowMs = Date.now()
+      await rotateLogs(logFolder, reopen, checkedMs, nowMs).catch((error: unknown) => onError('its log files', error))
+      checkedMs = nowMs
+    })
   }
 
   stop(): void {
     this.#end.abort()
-  }
-
-  async #repeat(logFolder: string, runFolder: string, onError: (what: string, error: unknown) => void): Promise<void> {
-    const { signal } = this.#end
-    const reopen = () => withSession(runFolder, STATEMENT_MS_MAX, (query) => query(REOPEN_LOGS))
-    let checkedMs: number | undefined
-    for (; !signal.aborted; await pause(CHECK_MS, undefined, { signal }).catch(() => {})) {
-      const nowMs = Date.now()
-      await rotateLogs(logFolder, reopen, checkedMs, nowMs).catch((error: unknown) => onError('its log files', error))
-      checkedMs = nowMs
-    }
   }
 }

@@ -3,6 +3,7 @@
  * with an emoji or with binary data runs. It also takes three times as much processor time as `SHOW PROCESSLIST`.
  */
 import type { Query, Row } from './session.ts'
+import { MysqlError } from './session.ts'
 import { ADMINISTRATOR, REPLICATION_USER } from './user-names.ts'
 
 export interface ClientSession {
@@ -48,4 +49,14 @@ export async function listClients(query: Query, statement = 'SHOW PROCESSLIST'):
       state: row.State ?? '',
       text: row.Info ?? '',
     }))
+}
+
+/** ER_NO_SUCH_THREAD */
+const NO_SUCH_SESSION = 1094
+
+/** Kills a session, unless it has ended already. */
+export async function endSession(query: Query, id: number): Promise<void> {
+  await query(`KILL CONNECTION ${id}`).catch((error: unknown) => {
+    if (!(error instanceof MysqlError && error.number === NO_SUCH_SESSION)) throw error
+  })
 }

@@ -1,4 +1,6 @@
 /** Resizes InnoDB's buffer pool while the server runs, and reads how it is used. */
+
+import { SerialQueue } from '../../../system/time/serial-queue.ts'
 import type { CacheUse, EngineMemory, ResizableCache } from '../../interface/engine-memory.ts'
 import { resizablePoolBytes } from '../parameters/serverless-settings.ts'
 import { KeptSession } from '../sql/session.ts'
@@ -16,8 +18,8 @@ export class BufferPool implements EngineMemory, ResizableCache {
   readonly cache: ResizableCache = this
   readonly bytesFor = resizablePoolBytes
   readonly #session: KeptSession
-  /** The last statement: a session runs one at a time. */
-  #asked: Promise<unknown> = Promise.resolve()
+  /** A session runs one statement at a time. */
+  readonly #statements = new SerialQueue()
   /** Pages that were used once stay in memory when they become free. */
   #touchedPages = 0
 
@@ -26,9 +28,7 @@ export class BufferPool implements EngineMemory, ResizableCache {
   }
 
   #query(statement: string): ReturnType<KeptSession['query']> {
-    const answer = this.#asked.then(() => this.#session.query(statement, ANSWER_MS_MAX))
-    this.#asked = answer.catch(() => {})
-    return answer
+    return this.#statements.run(() => this.#session.query(statement, ANSWER_MS_MAX))
   }
 
   async #status(): Promise<(name: (typeof COUNTERS)[number]) => number> {

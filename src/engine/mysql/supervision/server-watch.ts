@@ -3,8 +3,8 @@
  * connection every other time.
  */
 
-import { setTimeout as pause } from 'node:timers/promises'
 import { AnswerDeadline } from '../../supervision/answer-deadline.ts'
+import { pauseUnlessAborted } from '../../supervision/repeat.ts'
 import { type LagState, lagOf, readReplicaStatus } from '../replication/replica-status.ts'
 import { listClients } from '../sql/process-list.ts'
 import { KeptSession, MysqlError, withSession } from '../sql/session.ts'
@@ -83,7 +83,7 @@ export class ServerWatch {
       // A check that fails leaves `answeredAtMs` as it is.
       await Promise.allSettled(checks)
       const restMs = Math.max(0, startedAtMs + QUERY_MS - performance.now())
-      await pause(restMs, undefined, { signal }).catch(() => {})
+      await pauseUnlessAborted(restMs, signal)
     }
   }
 

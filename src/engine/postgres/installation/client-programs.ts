@@ -1,9 +1,8 @@
 /** `psql`, `pg_dump` and others, of a release that is at least as new as the server: older ones refuse to dump it. */
 import { existsSync } from 'node:fs'
-import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { enginesFolder } from '../../installation/engines-folder.ts'
-import { makeTemporaryFolder } from '../../installation/installation-folder.ts'
+import { withTemporaryFolder } from '../../installation/installation-folder.ts'
 import { EngineError } from '../../interface/engine-error.ts'
 import { runProgram } from '../../process/program.ts'
 import { availableVersions, type PostgresVersion, selectVersion } from '../versions/versions.ts'
@@ -51,15 +50,12 @@ export async function findClientProgram(
   say(`downloading ${program} ${version.major} (this happens once)`)
   const folder = join(enginesFolder(home), `postgres-client-${version.id}`)
   const { installDebianClient } = await import('./debian-build.ts')
-  const temporary = await makeTemporaryFolder(folder)
   try {
-    await installDebianClient(version, temporary, folder)
+    await withTemporaryFolder(folder, (temporary) => installDebianClient(version, temporary, folder))
   } catch (error) {
     if (!(error instanceof EngineError)) throw error
     say(`${error.message}: the host's ${program} is used`)
     return undefined
-  } finally {
-    await rm(temporary, { recursive: true, force: true })
   }
   const path = join(folder, programFolder(version), program)
   return existsSync(path) ? path : undefined

@@ -9,7 +9,7 @@ import { chown, mkdir, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { letThrough, namedAccount } from '../../../system/process/account.ts'
 import { checkReachable } from '../../files/reachable-paths.ts'
-import { makeTemporaryFolder, moveIntoPlace } from '../../installation/installation-folder.ts'
+import { moveIntoPlace, withTemporaryFolder } from '../../installation/installation-folder.ts'
 import { EngineError } from '../../interface/engine-error.ts'
 import { runProgram } from '../../process/program.ts'
 import { WAL_FILE_MIB } from '../defaults/settings.ts'
@@ -88,11 +88,8 @@ export async function ensureTemplate(binaries: PostgresBinaries): Promise<string
   const options = createHash('sha256').update(initdbArguments(binaries.version).join(' ')).digest('hex')
   const folder = join(dirname(binaries.folder), `template-${binaries.version.id}-${options.slice(0, 8)}`)
   if (existsSync(join(folder, 'PG_VERSION'))) return folder
-  const temporary = await makeTemporaryFolder(folder)
-  try {
+  await withTemporaryFolder(folder, async (temporary) => {
     await moveIntoPlace(await runInitdb(binaries, temporary), folder)
-  } finally {
-    await rm(temporary, { recursive: true, force: true })
-  }
+  })
   return folder
 }

@@ -3,11 +3,11 @@
  * `pg_settings` of a single-user server on a copy of the template, which takes a tenth of a second. It is stored next to the
  * engine's programs.
  */
-import { chmod, chown, cp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
+import { chmod, chown, cp, readdir, readFile, rename, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { type Account, letThrough, namedAccount } from '../../../system/process/account.ts'
 import { checkReachable } from '../../files/reachable-paths.ts'
-import { makeTemporaryFolder } from '../../installation/installation-folder.ts'
+import { withTemporaryFolder } from '../../installation/installation-folder.ts'
 import { EngineError } from '../../interface/engine-error.ts'
 import { runProgram } from '../../process/program.ts'
 import type { PostgresBinaries } from '../installation/binaries.ts'
@@ -77,14 +77,11 @@ async function reportedParameters(binaries: PostgresBinaries): Promise<readonly 
   const path = join(folder, `parameters-${binaries.version.id}-${FORMAT}.json`)
   const stored = await readFile(path, 'utf8').catch(() => undefined)
   if (stored !== undefined) return JSON.parse(stored) as EngineParameter[]
-  const temporary = await makeTemporaryFolder(path)
-  try {
+  return withTemporaryFolder(path, async (temporary) => {
     const parameters = await queryParameters(binaries, temporary)
     const file = join(temporary, 'parameters.json')
     await writeFile(file, `${JSON.stringify(parameters, null, 1)}\n`)
     await rename(file, path)
     return parameters
-  } finally {
-    await rm(temporary, { recursive: true, force: true })
-  }
+  })
 }

@@ -6,6 +6,7 @@ import { privateSocketPath } from '../../../ipc/confined-socket.ts'
 import { below, inItsFolder, removeEntry, resolveFolder } from '../../../system/files/confined-files.ts'
 import type { Account } from '../../../system/process/account.ts'
 import type { Cgroup } from '../../../system/sandbox/cgroup.ts'
+import { within } from '../../../system/time/within.ts'
 import { messageOf } from '../../../system/user-error.ts'
 import { checkReachable } from '../../files/reachable-paths.ts'
 import { EngineError } from '../../interface/engine-error.ts'
@@ -31,7 +32,6 @@ import {
   configurationFile,
   type InstanceFolders,
   NO_USER,
-  type Primary,
   socketFile,
   writeConfiguration,
   writeIdent,
@@ -43,7 +43,6 @@ import { isDatabaseClosed, isNotAccepting, type Query, reopenDatabase, withSessi
 import { Postmaster } from './postmaster.ts'
 import { makeSocketPrivate } from './private-socket.ts'
 import { Promotion, promotionSettings } from './promotion.ts'
-import { type ReplicationLag, readLag } from './replication-lag.ts'
 
 export type StopMode = 'smart' | 'fast' | 'immediate' | 'kill'
 
@@ -77,7 +76,6 @@ const START_DEADLINE_MS = 600_000
 const READY_POLL_MS = 15
 const QUERY_DEADLINE_MS = 5_000
 const CHECKPOINT_DEADLINE_MS = 120_000
-const PROMOTION_DEADLINE_MS = 60_000
 
 /** The signal for each way to stop, and the next harder way. */
 const STOP_MODES = {
@@ -397,11 +395,7 @@ export class PostgresServer {
       const { signal, harder } = STOP_MODES[current]
       postmaster.signal(signal)
       postmaster.resume()
-      const timer = new AbortController()
-      const late = pause(deadlineMs, true, { signal: timer.signal }).catch(() => false)
-      const isLate = await Promise.race([late, postmaster.ended.then(() => false)])
-      timer.abort()
-      if (!isLate) return current
+      if ((await within(deadlineMs, postmaster.ended)) !== undefined) return current
       current = harder
     }
   }
@@ -436,36 +430,8 @@ export class PostgresServer {
     }
   }
 
-  /** @returns how long a new session and a query took, in milliseconds @throws EngineError `TimedOut`, `OperationFailed` */
-  async probe(deadlineMs: number): Promise<number> {
-    const startedMs = performance.now()
-    await this.session(ping, deadlineMs)
-    return performance.now() - startedMs
-  }
-
-  /** The running version, such as `17.10`. */
-  async version(): Promise<string> {
-    const [row] = await this.session((query) => query('SHOW server_version'))
-    // Debian's builds append the version of the package.
-    return `${row?.server_version}`.split(' ')[0] ?? ''
-  }
-
   async checkpoint(deadlineMs = CHECKPOINT_DEADLINE_MS): Promise<void> {
     await this.session((query) => query('CHECKPOINT'), deadlineMs)
-  }
-
-  /** Promotes a standby: it replays the WAL that it has, and then accepts writes on a new timeline. */
-  async promote(deadlineMs = PROMOTION_DEADLINE_MS): Promise<void> {
-    const seconds = Math.ceil(deadlineMs / 1000)
-    const [row] = await this.session((query) => query('SELECT pg_promote(true, $1) AS done', [seconds]), deadlineMs)
-    if (row?.done !== true) throw new EngineError('TimedOut', `PostgreSQL was not promoted within ${seconds} s`)
-    const { primary: _, ...configuration } = this.#configuration!
-    await this.reconfigure(configuration)
-  }
-
-  /** Makes a standby replicate from another primary without a restart. @param primary null: from none */
-  async follow(primary: Primary | null): Promise<void> {
-    await this.reconfigure({ ...this.#configuration!, primary })
   }
 
   /** Writes a new configuration and makes the server read it. Some settings only take effect at the next start. */
@@ -476,10 +442,5 @@ export class PostgresServer {
     this.#configuration = configuration
     postmaster.rotateLogs(logRotation(configuration.parameters))
     postmaster.signal('SIGHUP')
-  }
-
-  /** The replication lag of a standby. @throws EngineError `WrongState` on a primary */
-  lag(): Promise<ReplicationLag> {
-    return this.session(readLag)
   }
 }

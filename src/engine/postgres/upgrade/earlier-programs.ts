@@ -3,10 +3,10 @@
  * replaced by those of another release whose control file has the same layout.
  */
 import { existsSync } from 'node:fs'
-import { chmod, mkdir, rm, symlink, writeFile } from 'node:fs/promises'
+import { chmod, mkdir, symlink, writeFile } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
 import type { Account } from '../../../system/process/account.ts'
-import { makeTemporaryFolder, moveIntoPlace } from '../../installation/installation-folder.ts'
+import { moveIntoPlace, withTemporaryFolder } from '../../installation/installation-folder.ts'
 import { installPostgres, type PostgresBinaries } from '../installation/binaries.ts'
 import { availableVersions, type Major, type PostgresVersion, selectVersion } from '../versions/versions.ts'
 
@@ -42,8 +42,7 @@ async function addMissingPrograms(home: string, { folder, postgres }: PostgresBi
   if (existsSync(target)) return target
   const other = await installPostgres(home, debianVersion(SAME_CONTROL_FILE) ?? selectVersion(), account)
   const programs = relative(target, dirname(other.postgres))
-  const temporary = await makeTemporaryFolder(target)
-  try {
+  await withTemporaryFolder(target, async (temporary) => {
     const made = join(temporary, 'programs')
     await mkdir(made)
     for (const name of ['postgres', 'pg_ctl'])
@@ -57,9 +56,7 @@ async function addMissingPrograms(home: string, { folder, postgres }: PostgresBi
       await chmod(join(made, name), 0o755)
     }
     await moveIntoPlace(made, target)
-  } finally {
-    await rm(temporary, { recursive: true, force: true })
-  }
+  })
   return target
 }
 

@@ -4,11 +4,11 @@
  */
 
 import { dirname, join } from 'node:path'
-import { setTimeout as pause } from 'node:timers/promises'
 import { inItsFolder, readText, removeEntry } from '../../../system/files/confined-files.ts'
 import { createOwned } from '../../../system/files/owned-files.ts'
 import type { Account } from '../../../system/process/account.ts'
 import type { Cgroup } from '../../../system/sandbox/cgroup.ts'
+import { within } from '../../../system/time/within.ts'
 import { EngineError } from '../../interface/engine-error.ts'
 import { spawnEngine } from '../../process/engine-process.ts'
 import type { EngineFiles } from '../../process/engine-sandbox.ts'
@@ -76,12 +76,7 @@ export async function runUpgradeProcess(
       environment: { PGOPTIONS: SESSION_OPTIONS },
     })
     const ended = new Promise<number | null>((resolve) => child.once('exit', resolve))
-    const timer = new AbortController()
-    const isLate = await Promise.race([
-      ended.then(() => false),
-      pause(deadlineMs, true, { signal: timer.signal }).catch(() => false),
-    ])
-    timer.abort()
+    const isLate = (await within(deadlineMs, ended)) === undefined
     if (isLate) child.kill('SIGKILL')
     const status = await ended
     if (isLate) throw new EngineError('TimedOut', `${command[0]} did not end within ${deadlineMs / 1000} s`)

@@ -1,6 +1,21 @@
-/** Measures how far a standby is behind its primary. */
-import { EngineError } from '../../interface/engine-error.ts'
-import type { Query } from '../sql/session.ts'
+/** Queries with which tests inspect and promote a `PostgresServer`: pass them to its `session`. */
+import assert from 'node:assert/strict'
+import { EngineError } from '../../../src/engine/interface/engine-error.ts'
+import type { Query } from '../../../src/engine/postgres/sql/session.ts'
+
+export const ping = (query: Query): Promise<unknown> => query('SELECT 1')
+
+/** Returns the running version, such as `17.10`. */
+export async function readVersion(query: Query): Promise<string | undefined> {
+  const [row] = await query('SHOW server_version')
+  // Debian's builds append the version of the package.
+  return `${row?.server_version}`.split(' ')[0]
+}
+
+/** Makes a standby replay the WAL that it has, and then accept writes on a new timeline. */
+export async function promote(query: Query): Promise<void> {
+  assert.deepEqual(await query('SELECT pg_promote(true, 60) AS done'), [{ done: true }])
+}
 
 export interface ReplicationLag {
   /** Whether the standby receives WAL. It may replay without being connected. */

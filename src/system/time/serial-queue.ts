@@ -1,0 +1,11 @@
+/** Runs asynchronous tasks one after the other, in the order of the calls. A task that fails does not affect later ones. */
+export class SerialQueue {
+  /** Resolves when the tasks that are queued now have ended. */
+  settled: Promise<unknown> = Promise.resolve()
+
+  run<T>(task: () => T | Promise<T>): Promise<T> {
+    const done = this.settled.then(task)
+    this.settled = done.catch(() => {})
+    return done
+  }
+}
