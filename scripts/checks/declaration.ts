@@ -21,9 +21,10 @@ export interface E2eFile extends Declaration {
 
 export const E2E_FILES = 'test/{e2e,external}/**/*.test.ts'
 export const DECLARATION_FORMAT = `// e2e: SECONDS s, ${TIERS.join('|')}[, alone]`
+export const DECLARATION = /^\/\/ e2e: ([1-9]\d*) s, ([a-z-]+)(, alone)?$/m
 
 export function parseDeclaration(text: string): Declaration | undefined {
-  const [, seconds, word, alone] = /^\/\/ e2e: ([1-9]\d*) s, ([a-z-]+)(, alone)?$/m.exec(text) ?? []
+  const [, seconds, word, alone] = DECLARATION.exec(text) ?? []
   const tier = TIERS.find((each) => each === word)
   return tier === undefined ? undefined : { seconds: Number(seconds), tier, isAlone: alone !== undefined }
 }

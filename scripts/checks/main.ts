@@ -5,6 +5,7 @@
 import { recentChanges } from './changes.ts'
 import { readE2eFiles } from './declaration.ts'
 import { DueTests } from './due-tests.ts'
+import { Inputs } from './inputs.ts'
 import { Progress } from './progress.ts'
 import { parseSelection, usage } from './selection.ts'
 import { type Run, STAGES, type Stage } from './stages.ts'
@@ -23,7 +24,9 @@ function prepareRun(root: string): Run {
     process.exit(2)
   }
   const due = new DueTests(root, (path) => !e2eFiles.some((file) => file.path === path))
-  return { ...chosen, e2eFiles, due, passed: new Progress(chosen.progress) }
+  const file = chosen.progress
+  const passed = new Progress(file === undefined ? undefined : { file, inputs: new Inputs(root) })
+  return { ...chosen, e2eFiles, due, passed }
 }
 
 interface Result extends Outcome {

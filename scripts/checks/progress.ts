@@ -1,40 +1,42 @@
-/** Records what has passed, so that an interrupted run can continue. The caller must use another file for other code. */
+/** Records what has passed, so that a later run only repeats what has failed, or what changed files can affect. */
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
+import type { Inputs } from './inputs.ts'
 import type { Tally } from './tally.ts'
 
-export class Progress {
-  readonly #file: string | undefined
-  readonly #passed: Map<string, Tally>
+interface Passed {
+  readonly tally: Tally
+  /** The hash of the files that the result depends on. */
+  readonly inputs: string
+}
 
-  /** @param file without one, nothing is stored */
-  constructor(file?: string) {
-    this.#file = file
-    const stored: [string, Tally][] = file && existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : []
-    this.#passed = new Map(stored)
+interface Storage {
+  readonly file: string
+  readonly inputs: Pick<Inputs, 'hashOfResult'>
+}
+
+export class Progress {
+  readonly #storage: Storage | undefined
+  readonly #passed: Map<string, Passed>
+
+  /** @param storage without one, nothing is recorded */
+  constructor(storage?: Storage) {
+    this.#storage = storage
+    this.#passed = new Map(storage && existsSync(storage.file) ? JSON.parse(readFileSync(storage.file, 'utf8')) : [])
   }
 
-  /** @param name a stage, or the test files of a process @returns its result, if it has passed */
+  /** @param name a stage, or the test files of a process @returns its result, if it has passed with the present files */
   passed(name: string): Tally | undefined {
-    return this.#passed.get(name)
+    const { tally, inputs } = this.#passed.get(name) ?? {}
+    return tally && inputs === this.#storage?.inputs.hashOfResult(name, tally) ? tally : undefined
   }
 
   note(name: string, tally: Tally): void {
-    if (tally.failed > 0 || tally.passed === 0) return
-    this.#passed.set(name, tally)
-    this.#save()
-  }
-
-  /** Makes the test files whose path contains a text run again. */
-  forget(part: string): void {
-    for (const name of this.#passed.keys()) if (name.includes(part)) this.#passed.delete(name)
-    this.#save()
-  }
-
-  #save(): void {
-    if (this.#file === undefined) return
-    mkdirSync(dirname(this.#file), { recursive: true })
-    writeFileSync(`${this.#file}.tmp`, JSON.stringify([...this.#passed]))
-    renameSync(`${this.#file}.tmp`, this.#file)
+    if (this.#storage === undefined || tally.failed > 0 || tally.passed === 0) return
+    const { file, inputs } = this.#storage
+    this.#passed.set(name, { tally, inputs: inputs.hashOfResult(name, tally) })
+    mkdirSync(dirname(file), { recursive: true })
+    writeFileSync(`${file}.tmp`, JSON.stringify([...this.#passed]))
+    renameSync(`${file}.tmp`, file)
   }
 }

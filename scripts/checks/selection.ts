@@ -35,7 +35,7 @@ export const usage = ({ stages, areas }: Names): string => `usage: npm test -- [
                       areas of e2e: ${areas.join(', ')}
   --list              prints the test files instead of running them
   --since COMMIT      counts the files that differ from this commit as changed
-  --progress FILE     records what has passed, and does not run it again`
+  --progress FILE     records what has passed, and repeats it only after a change that can affect it`
 
 const ALIASES = new Map([
   ['processes', 'e2e'],

@@ -4,7 +4,6 @@ import { mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
-import { Progress } from './progress.ts'
 import type { Job } from './schedule.ts'
 import { divideFiles } from './shared-process.ts'
 import type { Outcome } from './test-files.ts'
@@ -15,6 +14,8 @@ interface Settings {
   readonly jobs?: readonly Partial<Job>[]
   readonly isStrict?: boolean
   readonly processMs?: number
+  /** The file whose inputs have changed. */
+  readonly changed?: string
 }
 
 /** A directory with test files. Each notes its start, and `isFirst` tells it whether that is its first one. */
@@ -31,13 +32,14 @@ function project(files: Readonly<Record<string, string>>) {
     writeFileSync(at(`${name}.mjs`), start + body)
   }
   const eachFile = Object.keys(files).map((name) => ({ paths: [`${name}.mjs`] }))
-  function run({ jobs = eachFile, isStrict = false, processMs = 100_000 }: Settings = {}) {
+  function run({ jobs = eachFile, isStrict = false, processMs = 100_000, changed }: Settings = {}) {
     const program = `
       import { Progress } from ${moduleAt('progress.ts')}
       import { runJobs } from ${moduleAt('test-files.ts')}
       const results = []
+      const inputs = { hashOfResult: (name) => String(name === '${changed}') }
       const outcome = await runJobs(${JSON.stringify(jobs.map((job) => ({ isAlone: false, isRequired: true, ...job })))}, {
-        atOnce: 1, deadlineSeconds: 1000, isStrict: ${isStrict}, progress: new Progress('progress.json'),
+        atOnce: 1, deadlineSeconds: 1000, isStrict: ${isStrict}, progress: new Progress({ file: 'progress.json', inputs }),
         limitsOf: () => ({ testMs: 100_000, processMs: ${processMs} }),
         onResult: (paths, hasPassed) => results.push([paths.join(), hasPassed]),
       })
@@ -113,15 +115,14 @@ describe('test files', () => {
     assert.match(stdout, /\d s {2}\(declared 5 s\) +b\.mjs\nleft out, as it would not finish in time: a\.mjs\n/)
   })
 
-  it('that have passed do not run again when a run continues', () => {
+  it('that have passed do not run again when a run continues, unless their inputs have changed', () => {
     using files = project({
       a: PASSES,
       b: "it('fails first', () => { if (isFirst) throw new Error('no') })",
       c: PASSES,
     })
     files.run()
-    new Progress(files.at('progress.json')).forget('c.mjs')
-    const { tally, starts } = files.run()
+    const { tally, starts } = files.run({ changed: 'c.mjs' })
     assert.deepEqual([tally, starts], [{ passed: 3, failed: 0, skipped: 0 }, 'abcbc'])
   })
 

@@ -1,9 +1,8 @@
-/** `npm run release -- VERSION`: prepares a release, unless a test or an upgrade fails. On the same commit, it continues an earlier attempt. */
+/** `npm run release -- VERSION`: prepares a release, unless a test or an upgrade fails. It continues an earlier attempt. */
 import { join } from 'node:path'
 import { UserError } from '../../src/system/user-error.ts'
-import { recentChanges } from '../checks/changes.ts'
 import { checkWithTally, checkWithTool } from '../checks/program.ts'
-import { Progress } from '../checks/progress.ts'
+import { PACKER, provideHomes } from './packed-homes.ts'
 import { prepareRelease } from './release.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
@@ -15,7 +14,7 @@ const npmTest = (...args: readonly string[]) => checkWithTally(['npm', 'test', '
 
 /** In a process of its own: the helpers of tests set environment variables, which `npm test` must not inherit. */
 async function packHomes(version: string): Promise<void> {
-  const { failed } = await checkWithTool([process.execPath, 'test/support/released-homes/pack.ts', version], LIMIT_MS)
+  const { failed } = await checkWithTool([process.execPath, PACKER, version], LIMIT_MS)
   if (failed > 0) throw new UserError('the homes of this version could not be packed')
 }
 
@@ -26,22 +25,13 @@ if (version === undefined || version.startsWith('-') || rest.length > 0) {
 }
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => process.exit(1))
 
-// A release refuses uncommitted changes, so the commit identifies the code that has passed.
-const progressOf = (step: string): string =>
-  join(ROOT, 'node_modules/.cache', `release-${recentChanges(ROOT).commit}-${version}-${step}.json`)
-
-function testEverything() {
-  const progress = progressOf('everything')
-  // Each attempt packs the homes of this version again.
-  new Progress(progress).forget(UPGRADES)
-  return npmTest('--release', '--progress', progress)
-}
+const progressOf = (step: string): string => join(ROOT, 'node_modules/.cache', `release-${version}-${step}.json`)
 
 try {
   await prepareRelease(ROOT, version, new Date().toISOString().slice(0, 10), {
     testUpgrades: () => npmTest('--release', '--progress', progressOf('upgrades'), '--only', 'e2e', UPGRADES),
-    packHomes,
-    testEverything,
+    packHomes: () => provideHomes(ROOT, version, () => packHomes(version)),
+    testEverything: () => npmTest('--release', '--progress', progressOf('everything')),
   })
   console.log(`\n${version} is prepared. Read its section of CHANGELOG.md, then:\n`)
   console.log(`    git add --all && git commit --message "Release ${version}" && git tag v${version}`)

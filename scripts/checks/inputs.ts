@@ -1,0 +1,82 @@
+/** Hashes the files that a result can depend on, so that `Progress` keeps it while they stay the same. */
+import { execFileSync } from 'node:child_process'
+import { hash } from 'node:crypto'
+import { readFileSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { isTest, parseSource, type SourceFile } from '../../test/rules/source-file.ts'
+import { DECLARATION } from './declaration.ts'
+import { findUses, type Uses } from './dependents.ts'
+import type { Tally } from './tally.ts'
+
+const FIXTURES = 'test/fixtures/'
+const ALLOWED_SKIPS = 'scripts/checks/allowed-skips.ts'
+const SIMULATOR_RESULTS = ['sim', 'sim/mutants.test.ts']
+
+/**
+ * Whether a file only counts for the programs that import or name it. All others count for every program: the product, the
+ * packages, the test runner, and files of unknown use.
+ */
+function countsOnlyIfUsed(path: string): boolean {
+  if (path.endsWith('.md') || path.startsWith(FIXTURES) || path === ALLOWED_SKIPS) return true
+  return path.endsWith('.ts') && (isTest(path) || !/^(src|scripts\/checks)\//.test(path))
+}
+
+function listFiles(root: string): string[] {
+  const args = ['ls-files', '-z', '--cached', '--others', '--exclude-standard']
+  return execFileSync('git', args, { cwd: root, encoding: 'utf8', maxBuffer: 64 * 2 ** 20 })
+    .split('\0')
+    .filter((path) => statSync(join(root, path), { throwIfNoEntry: false })?.isFile())
+    .sort()
+}
+
+/** The files of a checkout at one moment, with uncommitted changes. */
+export class Inputs {
+  readonly #paths: readonly string[]
+  /** The hash of each file, without the declaration of an end-to-end test. */
+  readonly #hashes = new Map<string, string>()
+  readonly #everything: string
+  readonly #uses: Uses
+
+  constructor(root: string) {
+    this.#paths = listFiles(root)
+    const sources: SourceFile[] = []
+    const exact: string[] = []
+    for (const path of this.#paths) {
+      const content = readFileSync(join(root, path))
+      const text = path.endsWith('.ts') && countsOnlyIfUsed(path) ? content.toString() : undefined
+      exact.push(path, hash('sha1', content))
+      this.#hashes.set(path, hash('sha1', text?.replace(DECLARATION, '') ?? content))
+      if (text !== undefined) sources.push(parseSource(path, text))
+    }
+    this.#everything = hash('sha1', exact.join('\n'))
+    const uses = new Map(findUses(sources, this.#paths))
+    // The names of fixtures are often computed, so code that names their directory uses all of them.
+    const fixtures = this.#paths.filter((path) => path.startsWith(FIXTURES))
+    for (const { path, code } of sources)
+      if (code.includes('fixtures')) uses.set(path, new Set([...(uses.get(path) ?? []), ...fixtures]))
+    this.#uses = uses
+  }
+
+  /** Returns the files that these programs can depend on. */
+  filesOf(programs: readonly string[]): string[] {
+    const used = new Set(programs)
+    // A set also iterates over entries that are added meanwhile.
+    for (const path of used) for (const each of this.#uses.get(path) ?? []) used.add(each)
+    return this.#paths.filter((path) => used.has(path) || !countsOnlyIfUsed(path))
+  }
+
+  hashOf(programs: readonly string[]): string {
+    const lines = this.filesOf(programs).map((path) => `${path} ${this.#hashes.get(path)}`)
+    return hash('sha1', lines.join('\n'))
+  }
+
+  /** @param name a stage, or the test files of a process */
+  hashOfResult(name: string, { skipped }: Tally): string {
+    const skips = skipped > 0 ? [ALLOWED_SKIPS] : []
+    // The simulator loads its scenarios by computed names.
+    if (SIMULATOR_RESULTS.includes(name))
+      return this.hashOf([...this.#paths.filter((path) => /^sim\/.*\.ts$/.test(path)), ...skips])
+    // The other stages are short, and some of their tests read the whole repository.
+    return /^test\/(e2e|external)\//.test(name) ? this.hashOf([...name.split(' '), ...skips]) : this.#everything
+  }
+}
