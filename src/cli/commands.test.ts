@@ -89,6 +89,11 @@ describe('arguments', () => {
       assert.deepEqual([values.at, positionals, passedOn], ['-5m', ['demo'], ['--help', '-h', 'x', '--', 'y']])
     }
   })
+
+  it('go to a client program without a leading --', async () => {
+    for (const command of ['psql demo', 'psql demo --at -5m', 'mysql shop', 'dsql psql shop --processor 2'])
+      assert.deepEqual((await parse(`${command} -- -c --at -- y`)).passedOn, ['-c', '--at', '--', 'y'], command)
+  })
 })
 
 describe('a mistake is named, with a suggestion if something is similar', () => {

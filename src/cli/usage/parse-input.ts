@@ -8,6 +8,7 @@ export const isHelpOption = (word: string | undefined): boolean => word === '--h
 
 /**
  * Separates the arguments of a command from those for another program. The command's own options may be anywhere.
+ * A `--` before the first argument for the program is dropped, and everything after it is passed on.
  * @returns the command's own, and those that it passes on
  */
 export function splitArguments(definition: CommandDefinition, args: readonly string[]): [string[], string[]] {
@@ -18,6 +19,7 @@ export function splitArguments(definition: CommandDefinition, args: readonly str
   let missing = definition.arguments?.length ?? 0
   for (let i = 0; i < args.length; i++) {
     const word = args[i]!
+    if (word === '--' && missing === 0 && passedOn.length === 0) return [own, args.slice(i + 1)]
     // With an equals sign, a value may begin with a dash.
     if (options.includes(word)) own.push(`${word}=${args[++i] ?? ''}`)
     else if (options.some((option) => word.startsWith(`${option}=`))) own.push(word)
