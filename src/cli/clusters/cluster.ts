@@ -4,6 +4,7 @@ import type { DBCluster, DBInstance, ModifyDBClusterMessage, RDS } from '@aws-sd
 import { waitText } from '../../cluster/reconcile/cluster-waits.ts'
 import { type HistoryPoint, parseHistoryPoint, unixTimeHint } from '../../cluster/volumes/history-point.ts'
 import { engineNamed, findEngine } from '../../engine/engines.ts'
+import { reportInstallations } from '../../engine/installation/installation-reports.ts'
 import { generatePassword } from '../../engine/logins/generated-password.ts'
 import type { Home } from '../../host/home/home.ts'
 import { defaultInstanceClass } from '../../records/settings/defaults.ts'
@@ -42,6 +43,7 @@ async function create(home: Home, { values, positionals }: Input['create']): Pro
   const DBInstanceClass = parseInstanceClass(values.class ?? (scaling ? SERVERLESS_CLASS : defaultInstanceClass()))
   const name = parseNewClusterName(positionals[0])
   const Tags = values.proxy ? proxyTags(engine) : undefined
+  const endReports = reportInstallations(home.root, print)
   await withApi(home, async (rds) => {
     await rds.createDBCluster({
       DBClusterIdentifier: name,
@@ -68,7 +70,7 @@ async function create(home: Home, { values, positionals }: Input['create']): Pro
     await printAvailable(home, name)
     if (engine.proxy !== undefined && !values.proxy && readers > 0)
       print(`drivers for Aurora only recognise its readers with the proxy: ${COMMAND} cluster modify ${name} --proxy`)
-  })
+  }).finally(endReports)
 }
 
 async function branch(home: Home, { values, positionals }: Input['branch']): Promise<void> {
