@@ -13,7 +13,7 @@ jobs:
         with:
           path: ~/.cache/borealis
           key: borealis-${{ hashFiles('package-lock.json') }}
-      # Ubuntu 24.04 restricts user namespaces. Without this, the database works in a folder.
+      # Ubuntu 24.04 restricts user namespaces. Without this, the database runs without a volume.
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: npm ci
       - run: npx borealis doctor

@@ -2,7 +2,7 @@
 test:
   image: node:22
   variables:
-    # GitLab only caches what is in the folder of the project.
+    # GitLab only caches what is in the project directory.
     BOREALIS_CACHE: $CI_PROJECT_DIR/.borealis
   cache:
     key:

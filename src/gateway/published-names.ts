@@ -33,7 +33,7 @@ export interface NamesStatus {
   /** null when the file does not contain the names. */
   readonly hostsFile: string | null
   readonly dns: string | null
-  /** Why names do not resolve on this machine, and what to do instead; null when they do. */
+  /** Why names do not resolve on this host, and what to do instead; null when they do. */
   readonly advice: string | null
 }
 
@@ -248,7 +248,7 @@ export class PublishedNames {
       ? `they are in ${hostsFile}, but the system's resolver does not use it`
       : (this.#hostsProblem ?? 'BOREALIS_HOSTS_FILE is none')
     const server = dns === null ? '' : `, or let the system's resolver ask ${dns} for ${namespace.domain}`
-    return { ...names, advice: `names do not resolve on this machine (${reason}): connect to the address${server}` }
+    return { ...names, advice: `names do not resolve on this host (${reason}): connect to the address${server}` }
   }
 
   /** Removes the names from the hosts file, and stops the DNS server. */

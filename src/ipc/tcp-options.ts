@@ -71,7 +71,7 @@ export function socketFrom(source: string, isForeign = false): Socket {
   setOption(fd, IP_BIND_ADDRESS_NO_PORT, 1)
   if (isForeign) setOption(fd, IP_TRANSPARENT, 1)
   if (libc.bind(fd, name.address, name.bytes.length) === 0) return new Socket({ fd, allowHalfOpen: true })
-  const failure = libcFailure(`this machine cannot connect from ${source}`, errno())
+  const failure = libcFailure(`this host cannot connect from ${source}`, errno())
   libc.close(fd)
   throw failure
 }

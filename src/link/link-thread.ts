@@ -64,7 +64,7 @@ export class LinkThread {
     const code = await running.calls.call('configure', configuration)
     if (code === null) running.applied = configuration
     else if (code === 'EADDRNOTAVAIL')
-      throw new UserError(`${configuration.listen.address} is not an address of this machine`)
+      throw new UserError(`${configuration.listen.address} is not an address of this host`)
     else throw new UserError(`${addressText(configuration.listen)} cannot be used (${code})`)
   }
 

@@ -7,7 +7,7 @@ export type AwsCredentials =
 
 /** The end of a message that names what was configured. */
 export const NEEDS_CREDENTIALS =
-  'needs credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE, or AWS_EC2_METADATA_DISABLED=false for the role of this machine'
+  'needs credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE, or AWS_EC2_METADATA_DISABLED=false for the role of this host'
 
 /** Reads the variables that AWS's tools use. @returns undefined if they name no credentials */
 export function awsCredentials(env: NodeJS.ProcessEnv): AwsCredentials | undefined {

@@ -316,7 +316,7 @@ export class Volumes {
           () => false,
         )
         if (answers.size === 0)
-          throw new VolumeError('Unreachable', `no full member of ${volumeName(current.id)} answered`)
+          throw new VolumeError('Unreachable', `no full member of ${volumeName(current.id)} responded`)
         const found = [...answers.values()].reduce(
           (best: Lsn | null, at) => (at !== null && (best === null || at > best) ? at : best),
           null,

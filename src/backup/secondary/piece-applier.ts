@@ -69,7 +69,7 @@ export class PieceApplier {
   /** Continues at the position in a volume that was just opened. @throws SecondaryError `Empty`, `Promoted`; VolumeError */
   static async open(volume: AppliedVolume, options: ApplierOptions): Promise<PieceApplier> {
     const stored = await readPosition(volume)
-    if (stored === undefined) throw new SecondaryError('Empty', 'the volume has no complete copy of its source')
+    if (stored === undefined) throw new SecondaryError('Empty', 'the volume has no base backup of its source')
     if (stored.takeover !== undefined) throw new SecondaryError('Promoted', 'the volume was promoted')
     return new PieceApplier(volume, stored.position, options)
   }

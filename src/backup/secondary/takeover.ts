@@ -31,7 +31,7 @@ export const fenceVolume = (volumes: Volumes, volume: VolumeId): Promise<SourceP
 export const promoteVolume = (volumes: Volumes, volume: VolumeId, term: number): Promise<Takeover> =>
   withWriter(volumes, volume, async (writer) => {
     const stored = await readPosition(writer)
-    if (stored === undefined) throw new SecondaryError('Empty', 'the volume has no complete copy of its source')
+    if (stored === undefined) throw new SecondaryError('Empty', 'the volume has no base backup of its source')
     const { position } = stored
     const from = { volume: position.volume, lsn: position.lsn }
     const to = stored.takeover?.to ?? { volume, lsn: writer.vdl }

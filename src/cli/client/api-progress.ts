@@ -69,7 +69,7 @@ export async function findSnapshot(rds: RDS, name: string): Promise<DBClusterSna
 
 async function failureReason(home: Home, instance: string): Promise<string> {
   const { instances } = await ask(home, 'status', {})
-  return instances.find(({ name }) => name === instance)?.reason ?? 'its engine ends repeatedly'
+  return instances.find(({ name }) => name === instance)?.reason ?? 'its engine crashes repeatedly'
 }
 
 /** Waits until all are available. @throws UserError when one of them fails or is deleted */

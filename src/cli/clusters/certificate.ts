@@ -24,7 +24,7 @@ async function list(home: Home): Promise<void> {
         .map(({ DBInstanceIdentifier: name }) => name)
         .join(', '),
     ])
-    print(formatTable([['AUTHORITY', 'VALID UNTIL', 'INSTANCES'], ...rows]))
+    print(formatTable([['CA', 'VALID UNTIL', 'INSTANCES'], ...rows]))
   })
 }
 

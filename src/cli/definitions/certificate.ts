@@ -1,6 +1,6 @@
 import type { GroupDefinition } from '../usage/definition.ts'
 
-const AUTHORITY = { name: 'AUTHORITY', text: 'as `certificate list` shows it' } as const
+const CA = { name: 'CA', text: 'as `certificate list` shows it' } as const
 const page = 'operate/security.md#rotating-the-ca'
 
 export const definition = {
@@ -24,14 +24,14 @@ export const definition = {
     use: {
       summary: 'give all instances certificates from a CA',
       details: 'Sessions continue.',
-      arguments: [AUTHORITY],
-      examples: ['certificate use AUTHORITY'],
+      arguments: [CA],
+      examples: ['certificate use CA'],
       page,
     },
     delete: {
       summary: 'delete a CA that no instance uses',
-      arguments: [AUTHORITY],
-      examples: ['certificate delete AUTHORITY'],
+      arguments: [CA],
+      examples: ['certificate delete CA'],
       page,
     },
   },

@@ -19,7 +19,7 @@ const CAPACITY = {
 } as const
 
 export const definition = {
-  summary: 'create, branch, show, change and delete clusters',
+  summary: 'create, clone, show, change and delete clusters',
   subcommands: {
     create: {
       summary: 'create a cluster with a writer',
@@ -54,20 +54,20 @@ export const definition = {
       arguments: [CLUSTER_NAME, NEW_CLUSTER],
       options: {
         ...AT,
-        ttl: { value: 'DURATION', text: 'delete the branch after this time, such as `2h`', defaultText: 'never' },
+        ttl: { value: 'DURATION', text: 'delete the clone after this time, such as `2h`', defaultText: 'never' },
       },
       examples: ['cluster branch demo copy', 'cluster branch demo before --at "10 minutes ago" --ttl 2h'],
       page: 'use/earlier-data.md#clones',
     },
     branches: {
-      summary: 'list branches, with the space that each one uses',
-      arguments: [{ ...CLUSTER_NAME, text: 'list only the branches of this cluster', isOptional: true }],
+      summary: 'list clones, with the space that each one uses',
+      arguments: [{ ...CLUSTER_NAME, text: 'list only the clones of this cluster', isOptional: true }],
       examples: ['cluster branches demo'],
     },
     reset: {
-      summary: 'give a branch the present data of its source',
-      details: 'The branch keeps its settings.',
-      arguments: [{ ...CLUSTER_NAME, name: 'BRANCH', text: 'the branch' }],
+      summary: 'give a clone the current data of its source',
+      details: 'The clone keeps its settings.',
+      arguments: [{ ...CLUSTER_NAME, name: 'CLONE', text: 'the clone' }],
       examples: ['cluster reset copy'],
       page: 'use/earlier-data.md#back-to-the-sources-data',
     },
@@ -117,8 +117,8 @@ export const definition = {
         'no-deletion-protection': { text: 'allow the cluster to be deleted' },
         ...PROXY,
         'no-proxy': { text: 'remove the proxy, unless IAM needs it; its sessions end' },
-        ttl: { value: 'DURATION', text: 'delete the branch after this time, such as `2h`' },
-        'no-ttl': { text: 'keep the branch until it is deleted' },
+        ttl: { value: 'DURATION', text: 'delete the clone after this time, such as `2h`' },
+        'no-ttl': { text: 'keep the clone until it is deleted' },
         ...NO_WAIT,
       },
       examples: [

@@ -48,7 +48,7 @@ export const definition = {
         processor: { value: 'N', text: 'connect to this processor', defaultText: 'any' },
         user: { value: 'ROLE', text: 'the role to log in as', default: 'admin' },
       },
-      passesOn: 'arguments for psql',
+      passesOn: 'go to `psql`',
       examples: ['dsql psql shop', 'dsql psql shop --processor 2 -c "SELECT 1"'],
       page,
     },

@@ -6,11 +6,11 @@ export const definition = {
   arguments: [
     {
       name: 'PRESET',
-      text: '`dedicated` fails over within seconds; `shared` tolerates machines that other programs keep busy',
+      text: '`dedicated` fails over within seconds; `shared` tolerates hosts that other programs keep busy',
       isOptional: true,
       completes: ['dedicated', 'shared'],
     },
   ],
   examples: ['failure-detection', 'failure-detection shared'],
-  page: 'use/failover.md#busy-machines',
+  page: 'use/failover.md#busy-hosts',
 } as const satisfies CommandDefinition

@@ -54,7 +54,7 @@ export const definition = {
     failover: {
       summary: "make this region's cluster the primary, because the primary's region is lost",
       details:
-        'Transactions that have not arrived here are missing. They are kept in a branch when that region returns.',
+        'Transactions that have not arrived here are missing. They are kept in a clone when that region returns.',
       arguments: [GLOBAL],
       options: { 'allow-data-loss': { text: 'confirm that the latest transactions may be missing' }, ...NO_WAIT },
       examples: ['global failover world --allow-data-loss'],
@@ -77,7 +77,7 @@ export const definition = {
       page,
     },
     authorities: {
-      summary: 'print the certificate authorities of this and all paired regions',
+      summary: 'print the CA certificates of this and all paired regions',
       details: 'Clients of a global writer endpoint need them all.',
       examples: ['global authorities'],
       page: 'use/global-databases.md#the-global-writer-endpoint',

@@ -17,7 +17,7 @@ const start = {
 const backups = 'operate/running-hosts.md#backups-of-etcd'
 
 export const definition = {
-  summary: 'run the region on several machines',
+  summary: 'run the region on several hosts',
   subcommands: {
     invite: {
       summary: 'print a token with which other machines can join for 15 minutes',
@@ -69,7 +69,7 @@ export const definition = {
       page: `${page}#removing-a-host`,
     },
     single: {
-      summary: 'turn the last host into a single machine, without etcd',
+      summary: 'return to a single host, without etcd',
       details: 'Its databases restart.',
       examples: ['host single'],
       page: `${page}#removing-a-host`,

@@ -5,7 +5,7 @@ const page = 'use/global-databases.md#pairing-regions'
 const pairing = {
   address: {
     value: 'ADDRESS',
-    text: 'the IP address of this machine at which other regions reach it; not with several hosts',
+    text: 'the IP address of this host at which other regions reach it; not with several hosts',
     defaultText: 'as before, or 127.0.0.1',
   },
   port: {

@@ -67,7 +67,7 @@ export const definition = {
     },
     key: {
       summary: 'print the recovery key',
-      details: 'Keep it elsewhere: without it, snapshots are worthless when this machine is lost.',
+      details: 'Keep it elsewhere: without it, snapshots are worthless when this host is lost.',
       examples: ['snapshot key'],
       page: 'operate/backups.md#the-recovery-key',
     },

@@ -29,7 +29,7 @@ export const definition = {
     },
     listen: { value: 'ADDRESS:PORT', text: 'accept connections to the writer of `demo` there, too' },
     'export-folder': {
-      value: 'FOLDER',
+      value: 'DIRECTORY',
       text: 'let users of the API export into this directory and below it; replaces `BOREALIS_EXPORT_FOLDERS`',
       isRepeatable: true,
       completes: 'path',

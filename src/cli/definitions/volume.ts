@@ -12,7 +12,7 @@ export const definition = {
     },
     mount: {
       summary: 'mount the files of a cluster, until Ctrl-C',
-      arguments: [CLUSTER_NAME, { name: 'FOLDER', text: 'an empty directory', keepsCase: true, completes: 'path' }],
+      arguments: [CLUSTER_NAME, { name: 'DIRECTORY', text: 'an empty directory', keepsCase: true, completes: 'path' }],
       options: { ...AT, overlay: { text: 'allow changes, which are discarded when the mount ends' } },
       examples: ['volume mount demo /mnt/past --at "10 minutes ago"'],
       page: 'use/earlier-data.md#the-files-of-an-earlier-state',

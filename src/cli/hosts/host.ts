@@ -15,7 +15,7 @@ import { parseHostPlace } from './host-place.ts'
 
 type Input = Inputs<typeof definition>
 
-const SINGLE = `the region runs on a single machine: ${COMMAND} host invite --address ADDRESS lets others join`
+const SINGLE = `the region runs on a single host: ${COMMAND} host invite --address ADDRESS lets others join`
 /** The process of `borealis up` starts again when it is converted. */
 const RESTART_MS_MAX = 30_000
 const POLL_MS = 50
@@ -35,7 +35,7 @@ async function invite(home: Home, { values: { address, port } }: Input['invite']
   const membership = readMembership(home)
   if (membership === undefined) {
     if (place === undefined)
-      throw new UsageError('the first invitation needs --address, the IP address of this machine')
+      throw new UsageError('the first invitation needs --address, the IP address of this host')
     await ask(home, 'convert', place, tell)
     print(await askAfterRestart(home, 'invite'))
   } else {
@@ -90,10 +90,10 @@ async function remove(home: Home, { positionals: [host] }: Input['remove']): Pro
 async function single(home: Home): Promise<void> {
   requireSeveral(home)
   await ask(home, 'revert', {})
-  if (readMembership(home) !== undefined) throw new UserError('a machine has joined meanwhile: remove it first')
+  if (readMembership(home) !== undefined) throw new UserError('a host has joined meanwhile: remove it first')
   const [problem] = await askAfterRestart(home, 'ready')
   if (problem !== undefined) throw new UserError(`${problem}; the region is up: see ${home.logs}`)
-  print('the region runs on a single machine again, without etcd')
+  print('the region runs on a single host again, without etcd')
 }
 
 const join = async (home: Home, input: Input['join']): Promise<void> =>

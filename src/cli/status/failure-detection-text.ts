@@ -3,7 +3,7 @@ import type { RegionStatus } from '../../region/status/region-status.ts'
 
 const PURPOSES: Readonly<Record<Preset, string>> = {
   dedicated: 'fails over within seconds',
-  shared: 'tolerates busy machines, and fails over later',
+  shared: 'tolerates busy hosts, and fails over later',
 }
 
 /** Returns the line about failure detection. Versions without presets behave like `dedicated`. */

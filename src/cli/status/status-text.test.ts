@@ -32,7 +32,7 @@ const STATUS: RegionStatus = {
 }
 
 it('`up` and `status` warn when a power cut may lose committed data', () => {
-  const problem = '/home is on tmpfs in memory: all databases are lost when this machine stops'
+  const problem = '/home is on tmpfs in memory: all databases are lost when this host stops'
   for (const text of [connectionText, statusText]) {
     assert.equal(text(STATUS).includes('null'), false)
     assert(

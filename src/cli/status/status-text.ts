@@ -22,17 +22,17 @@ const MIB = 1 << 20
 function namesText({ hostsFile, dns, advice }: NamesStatus): string {
   if (advice !== null) return advice
   const file = hostsFile === null ? '' : ` (${hostsFile})`
-  return `names resolve on this machine${file}${dns === null ? '' : `; DNS server ${dns}`}`
+  return `names resolve on this host${file}${dns === null ? '' : `; DNS server ${dns}`}`
 }
 
 export const externalText = ({ range, dns }: NonNullable<RegionStatus['external']>): string =>
   `other machines reach the endpoints at addresses of ${range}${dns === null ? '' : `; DNS server ${dns}`}`
 
 export const hostChangesText = (changes: readonly string[]): string =>
-  ['changes to this machine, undone when the region stops:', ...changes.map((each) => `  ${each}`)].join('\n')
+  ['changes to this host, undone when the region stops:', ...changes.map((each) => `  ${each}`)].join('\n')
 
 export const backupText = (store: string): string =>
-  `all changes are backed up to ${store}; only the recovery key opens the backups when this machine is lost: ${COMMAND} snapshot key`
+  `all changes are backed up to ${store}; only the recovery key opens the backups when this host is lost: ${COMMAND} snapshot key`
 
 /** Formats how far a node is behind: `4 MiB (1 copy behind)`, or `0 (2 copies full)`. */
 function lagText({ lagBytes = null, unreadyCopies = [] }: Omit<StorageNodeFigures, 'freeBytes'>): string | null {

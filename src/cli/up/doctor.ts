@@ -81,7 +81,7 @@ function checkMemory(): Finding {
   const text = `${sizeText(total)} of memory, ${sizeText(freemem())} free`
   return total >= MEMORY_BYTES_MIN
     ? ok(text)
-    : warning(`${text}: start with --copies 1 --readers 0, or give the machine ${sizeText(MEMORY_BYTES_MIN)}`)
+    : warning(`${text}: start with --copies 1 --readers 0, or give the host ${sizeText(MEMORY_BYTES_MIN)}`)
 }
 
 async function checkPort(home: Home): Promise<Finding> {

@@ -282,7 +282,7 @@ export function secondaryWait({ name }: InstanceRecord, { secondary, hasData }: 
   if (state.is === 'rejoining') return 'the volume to continue with the log of the new primary'
   // It would be restarted in a moment, and slow the switchover down until then.
   if (hasStoppedWriting(state) && state.writer === name) return 'the switchover to end'
-  return hasData ? undefined : 'the complete copy of its source'
+  return hasData ? undefined : 'the base backup of its source'
 }
 
 export function planSecondaryWait(instance: InstanceRecord, cluster: ClusterRecord): Plan<never> | undefined {

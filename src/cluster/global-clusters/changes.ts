@@ -132,7 +132,7 @@ export function beginSwitchover(record: GlobalRecord, region: string, to: string
  */
 export function failOver(record: GlobalRecord, region: string, hasData: boolean): GlobalRecord {
   const { id, facts } = requireSecondary(record, memberIn(record, region)?.id ?? '')
-  if (!hasData) refuse('ClusterState', `DB cluster ${facts.cluster} does not have a complete copy of the data yet.`)
+  if (!hasData) refuse('ClusterState', `DB cluster ${facts.cluster} has not received its base backup yet.`)
   return { ...record, term: nextTerm(record, id, 'failover') }
 }
 

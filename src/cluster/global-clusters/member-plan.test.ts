@@ -144,7 +144,7 @@ describe('a failover', () => {
   })
 
   it('is refused without a complete copy', () => {
-    assert.throws(() => failOver(threeRegions().b.record, 'b', false), /complete copy/)
+    assert.throws(() => failOver(threeRegions().b.record, 'b', false), /base backup/)
   })
 })
 

@@ -158,7 +158,7 @@ function planSecondary(global: GlobalRecord, self: GlobalMember, role: Role<'sec
   if (global.term?.primary === self.id)
     return data.hasData
       ? become(global, self, { is: 'promoting', term }, { is: 'promoting' })
-      : wait('a complete copy of the data')
+      : wait('the base backup')
   return isSameTerm(term, global.term) ? wait(null) : planNewSource(global, self)
 }
 

@@ -35,7 +35,7 @@ export class ReleasedVolumes {
       if (await Promise.race([removal, pause(CHECK_MS, false, { ref: false })])) return
     }
     await update(this.#fleet.dependencies.registry, PREFIX + volumeName(id), () => CELL)
-    this.#say(`volume ${volumeName(id)} is deleted when all copies of its clones answer`)
+    this.#say(`volume ${volumeName(id)} is deleted when all copies of its clones respond`)
     // A removal that has begun continues when the host is back.
     const running = this.#removals.get(id)
     if (running !== undefined) this.#reportEnd(id, running)

@@ -56,7 +56,7 @@ describe('volumes that belong to no cluster', () => {
       [...messages].sort(),
       [
         `volume ${volumeName(dying)}, whose deletion had been interrupted, was deleted`,
-        `volume ${volumeName(other)} belongs to no cluster and is kept: borealis volume mount ${volumeName(other)} FOLDER shows its files`,
+        `volume ${volumeName(other)} belongs to no cluster and is kept: borealis volume mount ${volumeName(other)} DIRECTORY shows its files`,
       ].sort(),
     )
     assert.deepEqual(await removeOrphanedVolumes(volumes, (id) => id === own || id === other), [])

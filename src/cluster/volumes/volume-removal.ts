@@ -66,7 +66,7 @@ export async function removeOrphanedVolumes(
     const { stage } = await volumes.get(id)
     if (stage !== 'deleting') {
       messages.push(
-        `volume ${name} belongs to no cluster and is kept: borealis volume mount ${name} FOLDER shows its files`,
+        `volume ${name} belongs to no cluster and is kept: borealis volume mount ${name} DIRECTORY shows its files`,
       )
       continue
     }

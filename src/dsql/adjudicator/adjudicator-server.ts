@@ -322,7 +322,7 @@ export class AdjudicatorServer {
     const nowMs = this.#nowMs()
     let needed = this.position
     for (const { stream, heardAtMs, needed: its } of this.#followers) {
-      if (nowMs - heardAtMs > SILENCE_MS_MAX) stream.destroy(new Error('the server was silent for too long'))
+      if (nowMs - heardAtMs > SILENCE_MS_MAX) stream.destroy(new Error('the server was unresponsive for too long'))
       needed = Math.min(needed, its)
     }
     const released = this.#retention.release(nowMs, Math.min(needed, ...this.#basePositions.values()))

@@ -1,5 +1,5 @@
 /**
- * Elects a leader among the three copies of a journal, and replicates its entries: Raft with trial elections, as a pure reducer
+ * Elects a leader among the three copies of a journal, and replicates its entries: Raft with pre-vote, as a pure reducer
  * (docs/spec/dsql.md#two-regions-and-a-witness). No decision about safety depends on a clock. The caller has three duties:
  *
  * 1. It carries out the effects in their order, each after the earlier ones are durable. So a leader has what it sends, and the
@@ -15,7 +15,7 @@ import { commonEnd, isSameHistory, lastTerm, type TermHistory, withTerm } from '
 export const TICK_MS = 100
 const HEARTBEAT_TICKS = 2
 /** A copy that has heard its leader within this time helps nobody to replace it. */
-const LOYAL_TICKS = 12
+const LEADER_STICKINESS_TICKS = 12
 /** A leader without answers resigns after this time, and the first region begins an election. */
 const SILENT_TICKS = 20
 /** Each further region waits this much longer, so that votes are rarely split. */
@@ -173,7 +173,7 @@ function answerCandidate<Entry>(state: Replication, from: string, asked: Message
   const vote = send<Entry>(from, { kind: 'vote', term, isTrial })
   if (!hasEverything) return only<Entry>(state)
   if (isTrial) {
-    const hasLeader = state.role.is === 'leader' || (leaderOf(state) !== null && state.ticks < LOYAL_TICKS)
+    const hasLeader = state.role.is === 'leader' || (leaderOf(state) !== null && state.ticks < LEADER_STICKINESS_TICKS)
     return hasLeader ? only<Entry>(state) : only(state, vote)
   }
   if (state.votedFor !== null && state.votedFor !== from) return only<Entry>(state)

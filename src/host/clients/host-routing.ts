@@ -119,7 +119,7 @@ export class HostRouting {
     const substitutes = 'instances on this host see clients on other machines as 127.22.C.D'
     const problems: string[] = []
     if (range !== undefined && !hasExternalRoute(range))
-      problems.push(`this machine lacks the addresses of ${range}${advice([externalRouteCommand(range)])}`)
+      problems.push(`this host lacks the addresses of ${range}${advice([externalRouteCommand(range)])}`)
     if (!hasClientRules()) problems.push(`${substitutes}, as routing rules are missing${advice(CLIENT_RULE_COMMANDS)}`)
     if (!mayUseForeignAddresses()) problems.push(`${substitutes}, as Borealis lacks the capability CAP_NET_RAW`)
     return problems

@@ -74,5 +74,5 @@ export const clientRules = routingSetting(
 export const externalRoute = routingSetting(
   hasExternalRoute,
   (range, isWanted) => setLocalRoute(range, LOCAL_TABLE, isWanted),
-  (range) => `a local route: this machine has the addresses of ${range}`,
+  (range) => `a local route: this host has the addresses of ${range}`,
 )

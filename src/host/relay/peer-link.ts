@@ -105,7 +105,7 @@ export class PeerLink {
   }
 
   #onBeat(): void {
-    if (this.isLost) this.#dependencies.log(`${this.machine.name} answers again`)
+    if (this.isLost) this.#dependencies.log(`${this.machine.name} responds again`)
     this.#silentMs = 0
     this.#isLost = false
   }

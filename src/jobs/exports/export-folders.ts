@@ -63,7 +63,7 @@ export class ExportFolders {
     this.#permits.delete(keyOf(wanted))
     if (!isPermitted && !this.#listed.some((each) => isWithin(folder, each)))
       throw new UserError(
-        `${folder} is not below an export directory of this region: its operator lists them with borealis up --export-folder FOLDER, or in ${EXPORT_FOLDERS}`,
+        `${folder} is not below an export directory of this region: its operator lists them with borealis up --export-folder DIRECTORY, or in ${EXPORT_FOLDERS}`,
       )
     await checkExportFolder(folder)
     const names = await listNames(fromRoot(join(folder, name))).catch((error: unknown) => {

@@ -76,7 +76,7 @@ export class SecondaryCommands {
     if (state === undefined) refuseState(cluster, 'is not a secondary')
     else if (!isReceiving(state)) refuseState(cluster, 'is still becoming a secondary')
     else if (!cluster.hasData || (state.is === 'copying' && until !== null))
-      refuseState(cluster, 'does not have a complete copy of its source yet')
+      refuseState(cluster, 'has not received its base backup yet')
     this.decide(cluster, { kind: 'promote', term, until, isSwitchover })
   }
 

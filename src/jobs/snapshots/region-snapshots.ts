@@ -52,7 +52,7 @@ function findSource({ store, databases }: RegionSnapshotsOptions, name: string):
   if (cluster.keyProblem !== undefined) throw new ControlPlaneError('KeyNotAccessible', cluster.keyProblem.reason)
   // Its volume has a part of the blocks, which a restored cluster would take for an empty volume.
   if (cluster.secondary !== undefined && !cluster.hasData)
-    throw new ControlPlaneError('ClusterState', `DB cluster ${name} does not have a complete copy of its source yet.`)
+    throw new ControlPlaneError('ClusterState', `DB cluster ${name} has not received its base backup yet.`)
   return sourceOf(cluster)
 }
 

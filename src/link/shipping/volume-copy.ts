@@ -72,12 +72,12 @@ export function decodeCopyPart({ content, next }: CopyPart, from: BlockNumber, b
   const numbers = new DataView(entries.buffer, entries.byteOffset, entries.length)
   const entryBytes = NUMBER_BYTES + blockBytes
   if (entries.length % entryBytes !== 0 || (next !== null && next <= from))
-    throw new VolumeError('Corrupt', 'a part of the complete copy is incomplete')
+    throw new VolumeError('Corrupt', 'a part of the base backup is incomplete')
   const blocks: CopiedBlock[] = []
   for (let at = 0; at < entries.length; at += entryBytes) {
     const block = blockNumber(readU64(numbers, at))
     if (block <= (blocks.at(-1)?.block ?? from - 1) || block >= (next ?? BLOCKS_MAX))
-      throw new VolumeError('Corrupt', `block ${block} is out of order in the complete copy`)
+      throw new VolumeError('Corrupt', `block ${block} is out of order in the base backup`)
     blocks.push({ block, bytes: entries.subarray(at + NUMBER_BYTES, at + entryBytes) })
   }
   return blocks

@@ -351,7 +351,7 @@ export const EVENTS = {
     'BOREALIS-EVENT-0151',
     'db-cluster',
     'notification',
-    'The secondary DB cluster has a complete copy of its source.',
+    'The secondary DB cluster has been seeded with a base backup of its source.',
   ),
   secondaryPromoted: event(
     'BOREALIS-EVENT-0152',

@@ -19,7 +19,7 @@ export async function addAuthority(region: Region, keyType?: KeyType): Promise<s
 export async function useAuthority(region: Region, id: string): Promise<number> {
   const { authority, store } = region
   await region.control.provideAuthority(id)
-  if (!authority.list().some((each) => each.id === id)) throw new UserError(`there is no certificate authority ${id}`)
+  if (!authority.list().some((each) => each.id === id)) throw new UserError(`there is no CA ${id}`)
   region.control.useAuthority(id)
   await sendAuthorities(region)
   return store.instances().length

@@ -66,7 +66,7 @@ export class MembershipLoop {
 
   get list(): MachineList {
     const list = machineList(this.#region.store.database)
-    if (list === undefined) throw new Error('the control plane has no list of machines')
+    if (list === undefined) throw new Error('the control plane has no list of hosts')
     return list
   }
 

@@ -15,7 +15,7 @@ export function parseHostAddress(text: string): string {
   const unreachable = new BlockList()
   for (const network of ['0.0.0.0', '127.0.0.0']) unreachable.addSubnet(network, 8)
   unreachable.addSubnet('::', 127, 'ipv6')
-  if (unreachable.check(text, family)) throw new UsageError(`--address ${text}: other machines cannot reach it`)
+  if (unreachable.check(text, family)) throw new UsageError(`--address ${text}: other hosts cannot reach it`)
   return new SocketAddress({ address: text, family }).address
 }
 
@@ -36,7 +36,7 @@ const isOwnAddress = async (address: string): Promise<boolean> => (await listenE
 /** Checks that the relay and etcd can listen. @throws UserError */
 export async function checkPorts(machine: Pick<Machine, 'address' | 'port'>): Promise<void> {
   const { address } = machine
-  if (!(await isOwnAddress(address))) throw new UserError(`${address} is not an address of this machine`)
+  if (!(await isOwnAddress(address))) throw new UserError(`${address} is not an address of this host`)
   for (const port of [machine.port, etcdClientPort(machine), etcdPeerPort(machine)]) {
     const code = await listenError(address, port)
     if (code !== undefined)
@@ -51,6 +51,6 @@ export async function checkOwnHome({ root }: Home, membership: Membership): Prom
   if (address === undefined) throw new UserError(`${self} was removed from its region: delete its home, ${root}`)
   if (await isOwnAddress(address)) return
   throw new UserError(
-    `${root} is the home of ${self}, whose address ${address} is not an address of this machine; a new host needs an empty home and borealis host join`,
+    `${root} is the home of ${self}, whose address ${address} is not an address of this host; a new host needs an empty home and borealis host join`,
   )
 }

@@ -146,7 +146,7 @@ export class Pairing {
   /** @throws UserError */
   #checkPartner({ name, linkAuthority, role }: PairedRegion): void {
     const own = this.#links.identity.name
-    const advice = `a name is chosen when a home is created, as in BOREALIS_REGION=${name === 'local-2' ? 'local-3' : 'local-2'} BOREALIS_HOME=FOLDER borealis up`
+    const advice = `a name is chosen when a home is created, as in BOREALIS_REGION=${name === 'local-2' ? 'local-3' : 'local-2'} BOREALIS_HOME=DIRECTORY borealis up`
     if (linkAuthority === this.#settings().authority.certificate)
       throw new UserError('the token is from this region, or from a copy of its home: join in the other region')
     if (name === own) throw new UserError(`both regions are named ${name}, and need different names: ${advice}`)

@@ -101,7 +101,7 @@ describe('certificate authorities', () => {
     })
 
   it('are never all deleted', () => {
-    assert.throws(() => authority.remove(FIRST), /only certificate authority/)
+    assert.throws(() => authority.remove(FIRST), /only CA/)
     assert.throws(() => authority.remove(SECOND), /there is no/)
   })
 })

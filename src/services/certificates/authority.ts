@@ -198,8 +198,8 @@ export class Authority implements CertificateAuthorities {
   remove(id: string): void {
     const removed = this.#all.find((each) => each.id === id)
     const left = this.#all.filter((each) => each !== removed)
-    if (removed === undefined) throw new UserError(`there is no certificate authority ${id}`)
-    if (left.length === 0) throw new UserError(`${id} is the only certificate authority: create another one first`)
+    if (removed === undefined) throw new UserError(`there is no CA ${id}`)
+    if (left.length === 0) throw new UserError(`${id} is the only CA: create another one first`)
     this.#writeCertificates(left)
     this.#all = left
     rmSync(keyFile(this.#home, removed), { force: true })

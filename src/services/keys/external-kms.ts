@@ -62,7 +62,7 @@ export class ExternalKms {
       const cause = error as Error
       const isRefused = cause instanceof KMSServiceException && !isTemporary(cause)
       const code = isRefused ? (cause.name as KeyErrorCode) : 'KeyUnavailableException'
-      throw new KeyError(code, `The KMS of ${arn} answered: ${messageOf(cause) || cause.name}`, { cause })
+      throw new KeyError(code, `The KMS of ${arn} responded: ${messageOf(cause) || cause.name}`, { cause })
     }
   }
 

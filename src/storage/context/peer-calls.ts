@@ -228,7 +228,7 @@ export class PeerCalls {
       // A peer answers in order, so a call that a later one has overtaken is lost.
       const isLost = sent.order < peer.answeredOrder && now - sent.sentAtMs >= OVERDUE_MS
       if (isLost || silentMs >= SILENT_MS_MAX) {
-        const error = new VolumeError('TimedOut', 'a peer did not answer')
+        const error = new VolumeError('TimedOut', 'a peer did not respond')
         if (!isLost) for (const { done } of peer.queue.splice(0)) done({ error })
         this.#end(peer, request, { error })
       } else if (silentMs >= overdueMs) {

@@ -119,7 +119,7 @@ export class RealDisk implements Disk {
   #at(path: string): string {
     this.#flush?.settle()
     if (path.startsWith('/') || path.split('/').includes('..')) {
-      throw new VolumeError('BadRequest', `${path} is outside of the node's folder`)
+      throw new VolumeError('BadRequest', `${path} is outside of the node's directory`)
     }
     return join(this.folder, path)
   }

@@ -225,7 +225,7 @@ export class ColumnRepair {
       return
     }
     if (answer.next < column.cursor.block || answer.next > column.range.to)
-      throw new VolumeError('BadRequest', 'the answer is about blocks that were not requested')
+      throw new VolumeError('BadRequest', 'the response is about blocks that were not requested')
     if (answer.damaged) {
       this.#refused.add(column.cursor.block, Math.max(answer.next, column.cursor.block + 1))
       this.#install(column, column.cursor.block)

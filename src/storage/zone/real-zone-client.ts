@@ -15,7 +15,7 @@ export async function askZone(path: string, command?: ZoneCommand): Promise<Zone
   const socket = connectLocally(path)
   const failed = new Promise<never>((_, reject) => socket.once('error', reject))
   failed.catch(() => {})
-  socket.setTimeout(ANSWER_MS_MAX, () => socket.destroy(new Error(`${path} does not answer`)))
+  socket.setTimeout(ANSWER_MS_MAX, () => socket.destroy(new Error(`${path} does not respond`)))
   try {
     const lines = createInterface({ input: socket })
     lines.on('error', () => {})

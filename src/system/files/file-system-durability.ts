@@ -21,7 +21,7 @@ const NO_FLUSH = ['nobarrier', 'barrier=0', 'fsync_mode=nobarrier']
 export function powerCutRisk(mount: Mount, below?: Mount): string | undefined {
   const { type, source, options } = mount
   if (IN_MEMORY.has(type) || MEMORY_DEVICE.test(source))
-    return `${type} in memory: all databases are lost when this machine stops`
+    return `${type} in memory: all databases are lost when this host stops`
   if (type === 'overlay') {
     if (options.includes('volatile'))
       return 'an overlay mounted with "volatile", which ignores fsync: a power cut can lose or damage all databases'

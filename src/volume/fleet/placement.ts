@@ -189,7 +189,7 @@ export function rearrangedMembers(
     .flatMap(({ members }) => members)
   const missed = next.find(isMissed)
   if (missed !== undefined)
-    throw new VolumeError('NoQuorum', `node ${missed.node} must answer before the other copies are removed`)
+    throw new VolumeError('NoQuorum', `node ${missed.node} must respond before the other copies are removed`)
   const isSame = next.length === config.members.length && next.every((member) => config.members.includes(member))
   return isSame ? undefined : next
 }

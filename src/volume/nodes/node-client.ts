@@ -318,14 +318,14 @@ export class NodeClient {
       if (!this.#isExpired(pending, now)) continue
       this.#reads.delete(request)
       this.#expired.set(request, pending)
-      pending.done(new VolumeError('TimedOut', `${pending.address} did not answer a read`))
+      pending.done(new VolumeError('TimedOut', `${pending.address} did not respond to a read`))
     }
     for (const [request, pending] of this.#calls) {
       if (!this.#isExpired(pending, now)) continue
       this.#calls.delete(request)
       this.#expired.set(request, pending)
       if (this.isAway(pending.address)) this.#unanswered.add(pending.address)
-      pending.reject(new VolumeError('TimedOut', `${pending.address} did not answer in time`))
+      pending.reject(new VolumeError('TimedOut', `${pending.address} did not respond in time`))
     }
   }
 }

@@ -33,7 +33,7 @@ async function findStoredLsn(dependencies: VolumeDependencies, record: VolumeRec
     () => false,
   )
   if (answers.size === 0 && addresses.size > 0)
-    throw errors[0] ?? new VolumeError('Unreachable', 'no node of the volume answered')
+    throw errors[0] ?? new VolumeError('Unreachable', 'no node of the volume responded')
   let stored = ZERO_LSN
   for (const config of groups) {
     const reports = config.members.map(({ address }): SegmentReport | undefined =>

@@ -46,7 +46,7 @@ export async function findDurableLsn(dependencies: VolumeDependencies, record: V
     },
     (some) => isSatisfied(quorum, (index) => some.has(index)),
   )
-  if (answers.size === 0) throw errors[0] ?? new VolumeError('Unreachable', 'no node of the volume answered')
+  if (answers.size === 0) throw errors[0] ?? new VolumeError('Unreachable', 'no node of the volume responded')
   // A restarted node knows only the durable point in its log, which may be older. Cutoff and pins were durable in any case.
   const known = [...answers.values(), ...record.pins.map(({ lsn }) => lsn)]
   return known.reduce(maxLsn, maxLsn(record.base, record.cutoff))

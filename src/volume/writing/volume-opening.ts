@@ -157,7 +157,7 @@ export class VolumeOpening {
     const { registry, clock } = this.#dependencies
     checkLive((await readVolume(registry, this.#volume)).record)
     if (clock.now() - this.#progressAtMs >= this.#timeoutMs) {
-      const message = `opening the volume failed while ${what}: too few nodes answered in time`
+      const message = `opening the volume failed while ${what}: too few nodes responded in time`
       throw new VolumeError('NoQuorum', message, { cause })
     }
     // Only an opening that is fetching log backs off: one that waits for nodes must notice their return at once.

@@ -1,5 +1,5 @@
 // e2e: 300 s, release, alone
-/** Three hosts on a machine that other programs keep busy (docs/use/failover.md#busy-machines). */
+/** Three hosts on a machine that other programs keep busy (docs/use/failover.md#busy-hosts). */
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'

@@ -24,9 +24,9 @@ describe('the hosts of a region', { skip: await hostsProblem() }, () => {
   it('are named in a warning while there are two', async () => {
     await assert.rejects(
       host(1).borealis('host', 'invite', '--address', '10.66.0.9'),
-      /is not an address of this machine/,
+      /is not an address of this host/,
     )
-    assert.match(await host(1).borealis('host', 'list'), /single machine/)
+    assert.match(await host(1).borealis('host', 'list'), /single host/)
     const token = await host(1).borealis('host', 'invite', '--address', '10.66.0.1')
     assert.match(await host(2).join(token), /snapshots in .* stay on the host/)
     await host(2).statusWhen('there is a warning', ({ hostLossWarning }) => hostLossWarning !== null)
@@ -44,7 +44,7 @@ describe('the hosts of a region', { skip: await hostsProblem() }, () => {
     delete host(4).home.environment.BOREALIS_BACKUP_STORE
     const peers = join(host(4).home.root, 'region/peers')
     cpSync(join(host(1).home.root, 'region/peers'), peers, { recursive: true })
-    await assert.rejects(host(4).up(), /home of host-1, whose address 10\.66\.0\.1 is not an address of this machine/)
+    await assert.rejects(host(4).up(), /home of host-1, whose address 10\.66\.0\.1 is not an address of this host/)
     await assert.rejects(host(4).join(token), /has the data of host-1 already/)
     assert.deepEqual(host(4).machine.pids(), [])
     rmSync(peers, { recursive: true })

@@ -214,10 +214,10 @@ describe('the names of endpoints', { skip }, () => {
     assert.match(output, new RegExp(`host +${writer.address}\\n +name +${writer.dnsName}\\n`))
     assert.match(
       output,
-      /^names do not resolve on this machine .*connect to the address, or let the system's resolver ask/m,
+      /^names do not resolve on this host .*connect to the address, or let the system's resolver ask/m,
     )
     const { output: shown } = await home.borealis('status')
-    assert.match(shown, /^names do not resolve on this machine/m)
+    assert.match(shown, /^names do not resolve on this host/m)
     assert.equal(readFileSync(hosts, 'utf8'), HOSTS)
   })
 

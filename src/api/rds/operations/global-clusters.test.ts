@@ -147,7 +147,7 @@ describe('global clusters', () => {
     const state = 'InvalidDBClusterStateFault'
     await refuses(west.switchoverGlobalCluster(target), state, /not synchronized/)
     await refuses(west.failoverGlobalCluster(target), state, /not synchronized/)
-    await refuses(east.failoverGlobalCluster({ ...target, AllowDataLoss: true }), state, /complete copy/)
+    await refuses(east.failoverGlobalCluster({ ...target, AllowDataLoss: true }), state, /base backup/)
     const both = west.failoverGlobalCluster({ ...target, AllowDataLoss: true, Switchover: true })
     await refuses(both, 'InvalidParameterCombination', /together/)
     await refuses(east.switchoverGlobalCluster({ ...global, TargetDbClusterIdentifier: primary }), state, /already/)

@@ -91,7 +91,7 @@ function ActionForm({ action }: { readonly action: Action }): View {
     }
     <div class="dialog-foot">
       ${errorNotice(state.error)}
-      ${isPartial && notice('busy', `${countText(completed.size, 'request')} succeeded before, and will not be repeated.`)}
+      ${isPartial && notice('busy', `${countText(completed.size, 'request')} succeeded before, and will not be retried.`)}
       <div class="tools">
         ${button('Cancel', close, { look: 'cancel' })}
         <button type="submit" class=${action.isDangerous ? 'danger filled' : 'primary'} disabled=${!isReady}

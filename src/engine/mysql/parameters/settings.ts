@@ -91,7 +91,7 @@ export const serverSettings = ({
     value: `${128 * 1024}`,
     reason: 'a start reads the last binary log file twice, and each piece of this size is a request to the file server',
   },
-  { name: 'binlog_expire_logs_seconds', value: '86400', reason: 'readers that were away for a day are created anew' },
+  { name: 'binlog_expire_logs_seconds', value: '86400', reason: 'readers that were away for a day are reseeded' },
   { name: 'performance_schema', value: 'OFF', reason: "RDS's default: it takes 240 MB, and a start a second longer" },
   {
     name: 'log_bin_trust_function_creators',

@@ -247,7 +247,7 @@ const memory = (options: SettingsOptions): Setting[] => [
     name: 'dynamic_shared_memory_type',
     value: 'sysv',
     reason:
-      'parallel joins may need more than the 64 MB that /dev/shm has in containers; this type has no such limit, and can use large pages',
+      'parallel joins may need more than the 64 MB that /dev/shm has in containers; this type has no such limit, and can use huge pages',
   },
 ]
 
@@ -311,13 +311,13 @@ const replication = ({ slotWalBytesMax }: SettingsOptions): Setting[] => [
     name: 'wal_retrieve_retry_interval',
     value: '5s',
     reason:
-      'an attempt costs 25 ms of processor time; readers are told when their writer is available, and then connect at once',
+      'an attempt costs 25 ms of CPU time; readers are told when their writer is available, and then connect at once',
   },
   { name: 'wal_receiver_timeout', value: '10s', reason: 'a reader reconnects if the writer sends nothing' },
   {
     name: 'wal_sender_timeout',
     value: '30s',
-    reason: 'a writer closes the connection of a reader that does not answer',
+    reason: 'a writer closes the connection of an unresponsive reader',
   },
 ]
 

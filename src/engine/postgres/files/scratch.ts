@@ -17,7 +17,7 @@ export const SCRATCH_PATHS: readonly ScratchPath[] = [
     path: 'base/pgsql_tmp',
     kind: 'folder',
     reason:
-      'sorts and hashes larger than work_mem; created when needed, removed at start. An instance replaces it by a link to a local folder, as it contains most of the data',
+      'sorts and hashes larger than work_mem; created when needed, removed at start. An instance replaces it by a link to a local directory, as it contains most of the data',
   },
   {
     path: 'pg_stat_tmp',

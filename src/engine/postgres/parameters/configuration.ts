@@ -195,7 +195,7 @@ export function configurationText(
 export const hbaText = (tlsOnly: boolean, localUser?: string, iam?: IamLogins): string =>
   [
     '# Written at each start.',
-    `# The instance itself. Only the owner of the data can access the socket's folder.`,
+    `# The instance itself. Only the owner of the data can access the socket's directory.`,
     `local all ${SUPERUSER} peer map=instance`,
     ...(localUser === undefined ? [] : [`local all "${localUser.toLowerCase()}" peer map=instance`]),
     'local all all scram-sha-256',

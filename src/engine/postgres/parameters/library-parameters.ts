@@ -44,7 +44,7 @@ const librariesOf =
 
 const INSTALLED_EXTENSIONS = refused('only extensions that are installed with the engine can be used')
 const NO_CODE = refused('parameters cannot run code')
-const NO_FILES = refused('parameters cannot give access to files of the machine')
+const NO_FILES = refused('parameters cannot give access to files on the host')
 
 /** Text parameters of PostgreSQL itself, without those that `parameters.ts` refuses. */
 const ENGINE: Rules = {
@@ -93,7 +93,7 @@ const LIBRARIES: Readonly<Record<string, Rules>> = {
     log_statement log_statement_once role`),
   pglogical: {
     ...harmless('batch_inserts conflict_log_level conflict_resolution synchronous_commit use_spi'),
-    extra_connection_options: refused('options of connections can name files and sockets of the machine'),
+    extra_connection_options: refused('options of connections can name files and sockets on the host'),
     subscription_owner: refused('a cluster cannot be a subscriber'),
     temp_directory: NO_FILES,
   },
