@@ -50,7 +50,7 @@ export const definition = {
       ],
     },
     branch: {
-      summary: "create a cluster from another one's data, at once",
+      summary: 'clone a cluster, without copying its data',
       arguments: [CLUSTER_NAME, NEW_CLUSTER],
       options: {
         ...AT,

@@ -34,8 +34,7 @@ async function invite(home: Home, { values: { address, port } }: Input['invite']
   const place = address === undefined ? undefined : parseHostPlace(address, port)
   const membership = readMembership(home)
   if (membership === undefined) {
-    if (place === undefined)
-      throw new UsageError('the first invitation needs --address, the IP address of this host')
+    if (place === undefined) throw new UsageError('the first invitation needs --address, the IP address of this host')
     await ask(home, 'convert', place, tell)
     print(await askAfterRestart(home, 'invite'))
   } else {

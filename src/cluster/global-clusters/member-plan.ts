@@ -156,9 +156,7 @@ function planSecondary(global: GlobalRecord, self: GlobalMember, role: Role<'sec
   // Even if that term is over: every later step assumes that the data belongs to it.
   if (data.is !== 'following' || !isSameTerm(data.term, term)) return { do: 'follow', term, continuation } as const
   if (global.term?.primary === self.id)
-    return data.hasData
-      ? become(global, self, { is: 'promoting', term }, { is: 'promoting' })
-      : wait('the base backup')
+    return data.hasData ? become(global, self, { is: 'promoting', term }, { is: 'promoting' }) : wait('the base backup')
   return isSameTerm(term, global.term) ? wait(null) : planNewSource(global, self)
 }
 

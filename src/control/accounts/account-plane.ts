@@ -160,8 +160,7 @@ export class AccountPlane extends ResourceCommands implements ControlPlane {
 
   /** The choice is for all clusters of the region. */
   override setDefaultAuthority(id: string): void {
-    if (this.isMember)
-      refuse('AccessDenied', "Only the region's first account can choose the default CA.")
+    if (this.isMember) refuse('AccessDenied', "Only the region's first account can choose the default CA.")
     super.setDefaultAuthority(id)
   }
 }

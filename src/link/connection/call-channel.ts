@@ -87,7 +87,8 @@ export class CallChannel {
   }
 
   #beat(): void {
-    if (++this.#silentBeats > SILENT_BEATS_MAX) this.#stream.destroy(new Error('the connection has become unresponsive'))
+    if (++this.#silentBeats > SILENT_BEATS_MAX)
+      this.#stream.destroy(new Error('the connection has become unresponsive'))
     else this.#send({})
   }
 

@@ -63,8 +63,7 @@ export async function promoteFollower(
     throw new UserError(
       `cluster ${name} follows a paired region: use borealis global, or PromoteReadReplicaDBCluster for a replica`,
     )
-  if (!hasData)
-    throw new UserError(`cluster ${name} has not received its base backup yet: see borealis status`)
+  if (!hasData) throw new UserError(`cluster ${name} has not received its base backup yet: see borealis status`)
   try {
     if (!allowsLoss && secondary.state.is !== 'promoting') await secondaries.catchUp(resourceId, client)
   } catch (cause) {

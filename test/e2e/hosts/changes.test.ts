@@ -22,10 +22,7 @@ describe('the hosts of a region', { skip: await hostsProblem() }, () => {
   const host = (number: number): RegionHost => hosts.region.host(number)
 
   it('are named in a warning while there are two', async () => {
-    await assert.rejects(
-      host(1).borealis('host', 'invite', '--address', '10.66.0.9'),
-      /is not an address of this host/,
-    )
+    await assert.rejects(host(1).borealis('host', 'invite', '--address', '10.66.0.9'), /is not an address of this host/)
     assert.match(await host(1).borealis('host', 'list'), /single host/)
     const token = await host(1).borealis('host', 'invite', '--address', '10.66.0.1')
     assert.match(await host(2).join(token), /snapshots in .* stay on the host/)
