@@ -1,15 +1,19 @@
 /**
  * The program of a query processor: its commit path, and the endpoint for clients. After any failure it ends, and the processor is
- * started again on a new view of the base.
+ * started again on a new view of the base. It parses input from clients that have not logged in, so it gives up root before it listens.
  */
+import { flushCompileCache } from 'node:module'
 import { checkToken } from '../engine/logins/token-check.ts'
 import { withSession } from '../engine/postgres/sql/session.ts'
+import { dropRoot } from '../proxy/privileges.ts'
+import { namedAccount } from '../system/process/account.ts'
 import { AdjudicatorConnector } from './adjudicator-connections.ts'
 import { Catalog } from './catalog/catalog.ts'
 import { Processor } from './processor/processor.ts'
 import { Program } from './program.ts'
 import { LIMITS } from './rules/limits.ts'
 import { loadParser } from './rules/parse-text.ts'
+import { preloadParserThread } from './rules/parser-thread.ts'
 import { Endpoint } from './session/endpoint.ts'
 import type { Login, LoginDecision } from './session/endpoint-options.ts'
 
@@ -38,7 +42,8 @@ Program.run('processor', async (program) => {
   const connector = new AdjudicatorConnector(program)
   const catalog = new Catalog()
   let loginMs = Number.NEGATIVE_INFINITY
-  await Promise.all([program.untilDatabaseRuns(), loadParser()])
+  const named = await namedAccount()
+  await Promise.all([program.untilDatabaseRuns(), loadParser(), named && preloadParserThread()])
   const [processor, sessions] = await Promise.all([
     Processor.start({
       ...{ postgres, catalog, log, journalId: program.settings.journal, connect: () => connector.connect() },
@@ -46,6 +51,10 @@ Program.run('processor', async (program) => {
     }),
     sessionsMax(program),
   ])
+  // From here on, the installation and the compile cache may be inaccessible.
+  flushCompileCache()
+  // Peer authentication needs a user with a name, and must not accept the engine's own `dblink`.
+  dropRoot(program.settings.account, { peerUid: named?.uid })
   const endpoint = await Endpoint.start({
     ...{ processor, log, socketPath: postgres.socketPath, limits: { sessions } },
     catalog: await catalog.startServices({ processor, postgres, log }),

@@ -55,6 +55,8 @@ export const libc = ffi.dlopen('libc.so.6', {
   unshare: { return: 'i32', arguments: ['i32'] },
   setns: { return: 'i32', arguments: ['i32', 'i32'] },
   prctl: { return: 'i32', arguments: ['i32', 'u64'] },
+  setresuid: { return: 'i32', arguments: ['u32', 'u32', 'u32'] },
+  setfsuid: { return: 'i32', arguments: ['u32'] },
   capset: { return: 'i32', arguments: ['pointer', 'pointer'] },
   waitpid: { return: 'i32', arguments: ['i32', 'pointer', 'i32'] },
   // The number of arguments that the longest call needs; the kernel ignores the others.

@@ -1,6 +1,7 @@
 /** Parses the texts of all sessions of an endpoint: short ones at once and with a cache, long ones in a thread. */
-import { Worker } from 'node:worker_threads'
+import type { Worker } from 'node:worker_threads'
 import { loadParser, parseText } from './parse-text.ts'
+import { startParserThread } from './parser-thread.ts'
 import type { ParsedText } from './statement.ts'
 
 /** The parser needs about 1 ms for each KiB. A longer text would delay the other sessions, and the applier. */
@@ -59,7 +60,7 @@ export class StatementParser {
   #parseInThread(text: string): Promise<ParsedText> {
     clearTimeout(this.#idleTimer)
     // An error is followed by `exit`.
-    this.#thread ??= new Worker(new URL('parser-worker.ts', import.meta.url), { name: 'parser' }).on('error', () => {})
+    this.#thread ??= startParserThread().on('error', () => {})
     const thread = this.#thread
     return new Promise((resolve) => {
       const onExit = (): void => {

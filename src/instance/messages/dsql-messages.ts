@@ -3,6 +3,7 @@
  * cluster's writer is its base, whose program is the adjudicator. Each reader is a query processor.
  */
 import type { EngineAddress, EngineCredentials } from '../../engine/interface/database-engine.ts'
+import type { Account } from '../../system/process/account.ts'
 import { integer, record, text } from '../../system/text/json-fields.ts'
 
 /** The settings that come from the control plane. */
@@ -29,6 +30,8 @@ export interface ProgramSettings extends DsqlSettings {
   /** The name of the instance. */
   readonly name: string
   readonly run: number
+  /** The engine's user, to which a processor changes; undefined: the supervisor is not root. */
+  readonly account: Account | undefined
   /** The registry's address. */
   readonly registry: string
   /** The volume of the base, which certificates between the instances contain. */
@@ -100,4 +103,13 @@ export function readDsqlReport(raw: Readonly<Record<string, unknown>>): DsqlRepo
     ...{ saved: numberAt('saved') ?? undefined, unapplied: numberAt('unapplied') ?? undefined },
     health: readHealth(raw.health),
   }
+}
+
+/** A processor has fewer rights than its supervisor, which therefore takes only known fields from it. */
+export function readProgramReport(sent: unknown): ProgramReport {
+  const raw: Readonly<Record<string, unknown>> = Object(sent)
+  const { pid: _, ...report } = readDsqlReport(raw)
+  const isConnected = typeof raw.isConnected === 'boolean' ? raw.isConnected : null
+  const sessions = typeof raw.sessions === 'number' ? raw.sessions : 0
+  return { ...report, isReady: raw.isReady === true, sessions, isConnected }
 }

@@ -56,6 +56,7 @@ export class DsqlEngine implements DatabaseEngine {
     this.#settings = {
       ...{ ...dsql, name, run, registry, volume, address, credentials, authorityCertificate },
       database: { folder: paths.run, port: address.port },
+      account: instance.account,
       base: source,
       clientCredentials: instance.replicationCredentials,
       isDatabaseRunning: false,

@@ -1,7 +1,7 @@
 /** One run of the program of a DSQL instance, a child of the supervisor that ends with it. */
 import { join } from 'node:path'
 import { type Child, type ExitReason, startChild } from '../../ipc/child.ts'
-import type { ProgramReport, ProgramSettings } from '../messages/dsql-messages.ts'
+import { type ProgramReport, type ProgramSettings, readProgramReport } from '../messages/dsql-messages.ts'
 import type { Role } from '../messages/settings-file.ts'
 
 const PROGRAMS: Readonly<Record<Role, string>> = { writer: 'adjudicator-main.ts', reader: 'processor-main.ts' }
@@ -34,11 +34,16 @@ export class DsqlProgram {
 
   constructor(role: Role, settings: ProgramSettings, events: ProgramEvents) {
     const program = join(import.meta.dirname, '..', '..', 'dsql', PROGRAMS[role])
+    const { PATH, NODE_OPTIONS, NODE_COMPILE_CACHE, GLIBC_TUNABLES } = process.env
     this.#child = startChild({
       // A program that hangs would not notice that its channel was closed, and would keep its port.
       wrapper: ['setpriv', '--pdeathsig', 'KILL', '--'],
-      args: ['--import', OWN_IMPORTS, program],
-      onMessage: (report: ProgramReport) => {
+      // The engine's user may send signals to a processor, and SIGUSR1 would open Node's debugger.
+      args: ['--disable-sigusr1', '--import', OWN_IMPORTS, program],
+      // Our environment may contain credentials.
+      env: role === 'reader' ? { PATH, NODE_OPTIONS, NODE_COMPILE_CACHE, GLIBC_TUNABLES } : process.env,
+      onMessage: (sent) => {
+        const report = readProgramReport(sent)
         const before = this.report
         this.report = report
         this.reportedAtMs = performance.now()

@@ -1,7 +1,7 @@
 // e2e: 135 s, always
 /** A DSQL cluster in a region: its commands, endpoints and snapshots, and the ends of its processes (docs/use/dsql.md). */
 import assert from 'node:assert/strict'
-import { readdirSync, writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { homeAt } from '../../../src/host/home/home.ts'
@@ -68,6 +68,28 @@ describe('a DSQL cluster in a region', () => {
     assert.deepEqual([searched > 0, found], [true, []])
     assert.match(await borealis('status'), new RegExp(`${cluster.identifier}-2 +processor +\\w +available`))
     assert.match(await borealis('dsql', 'logs', 'shop'), /ready to accept connections/)
+  })
+
+  it('serves clients without the privileges of root, also those with long statements', async () => {
+    const { programPid, enginePid } = (await cluster.status()).processors[0] ?? assert.fail()
+    const field = (task: unknown, name: string): string[] =>
+      new RegExp(`^${name}:(.*)$`, 'm').exec(readFileSync(`/proc/${task}/status`, 'utf8'))?.[1]?.match(/\w+/g) ?? []
+    for (const thread of readdirSync(`/proc/${programPid}/task`)) {
+      const task = `${programPid}/task/${thread}`
+      assert.equal(field(task, 'Uid')[0], field(enginePid, 'Uid')[0])
+      for (const name of ['Uid', 'Gid', 'Groups']) assert(!field(task, name).includes('0'), name)
+      if (process.getuid?.() === 0) assert.deepEqual(field(task, 'CapPrm'), ['0'.repeat(16)])
+    }
+    assert.deepEqual(await cluster.query(0, `SELECT length('${'x'.repeat(10_000)}')`), [{ length: 10_000 }])
+  })
+
+  it('ends the program of a processor with its supervisor, even if it hangs', async () => {
+    const { pid, programPid, run } = (await cluster.status()).processors[1] ?? assert.fail()
+    signal(programPid ?? assert.fail(), 'SIGSTOP')
+    kill(pid)
+    await until('the program has exited', () => !isAlive(programPid ?? assert.fail()))
+    await cluster.untilAvailable((now) => (now.processors[1]?.run ?? 0) > run)
+    await checkWrite(1, 0)
   })
 
   it('replaces a processor whose program was killed, while the sessions of the other one continue', async () => {

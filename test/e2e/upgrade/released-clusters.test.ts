@@ -10,7 +10,7 @@ import { mysqlProblem } from '../../support/engines/mysql-packages.ts'
 import { whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
 import { succeeds } from '../../support/global/paired-regions.ts'
 import { until } from '../../support/harness/waiting.ts'
-import { SKEWED_CLOCK } from '../../support/hosts/hosts-region.ts'
+import { skewedClock } from '../../support/hosts/hosts-region.ts'
 import { hostsProblem } from '../../support/hosts/loaded-hosts.ts'
 import { MultiMasterCluster } from '../../support/region/multi-master-cluster.ts'
 import { RegionHome } from '../../support/region/region-home.ts'
@@ -47,13 +47,13 @@ for (const release of releasesOf('multi-master'))
 async function packedHistory(home: RegionHome): Promise<string[]> {
   const packedMs = Date.parse(readFileSync(join(home.root, PACKED_AT), 'utf8'))
   const systemClockOffset = packedMs - Date.now()
-  Object.assign(home.environment, { NODE_OPTIONS: `--import=${SKEWED_CLOCK}`, CLOCK_SKEW_MS: `${systemClockOffset}` })
+  Object.assign(home.environment, skewedClock(systemClockOffset))
   await home.up()
   const config = { ...(await clientConfig(home)), systemClockOffset }
   const { DBInstances: [instance] = [] } = await new RDS(config).describeDBInstances({})
   const statements = await sampledStatements(new PI(config), instance?.DbiResourceId, packedMs)
   await home.down()
-  home.environment.CLOCK_SKEW_MS = '0'
+  Object.assign(home.environment, skewedClock(0))
   return statements
 }
 

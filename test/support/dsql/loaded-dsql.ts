@@ -1,6 +1,6 @@
 /** A DSQL cluster of a region under load on all its endpoints, whose processes can be killed. */
 import assert from 'node:assert/strict'
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type pg from 'pg'
 import type { Random } from '../../../sim/random.ts'
@@ -45,6 +45,8 @@ const stepsFolder = (home: RegionHome): string => join(home.root, 'steps')
 /** Lets `kill` stop processes at a step. It must be called before the region starts. */
 export function enableSteps(home: RegionHome): void {
   mkdirSync(stepsFolder(home))
+  // A processor deletes its requests after it has given up root.
+  chmodSync(stepsFolder(home), 0o777)
   const preload = new URL('./stop-at-step.ts', import.meta.url)
   preload.searchParams.set('folder', stepsFolder(home))
   home.environment.NODE_OPTIONS = `--import=${preload.href}`

@@ -9,7 +9,8 @@ import { RegionHome } from '../region/region-home.ts'
 import { type AddressFamily, Network, type NetworkHost } from './network.ts'
 
 export const THIS_CHECKOUT = join(import.meta.dirname, '../../..')
-export const SKEWED_CLOCK = pathToFileURL(join(import.meta.dirname, 'skewed-clock.ts'))
+const SKEWED_CLOCK = pathToFileURL(join(import.meta.dirname, 'skewed-clock.ts'))
+export const skewedClock = (ms: number | undefined) => ({ NODE_OPTIONS: `--import=${SKEWED_CLOCK}?ms=${ms}` })
 /** The clocks of the hosts differ, but less than `host join` allows. */
 const SKEWS_MS = [0, 10_000, -10_000]
 /** Covers a takeover, a failover and a repair on a busy machine. */
@@ -86,13 +87,12 @@ export class HostsRegion implements AsyncDisposable {
       BOREALIS_INSIGHTS: 'off',
       BOREALIS_API: '127.0.0.1:8200',
       BOREALIS_LARGE_PAGES: 'none',
-      NODE_OPTIONS: `--import=${SKEWED_CLOCK}`,
     }
     const network = await Network.create(count, family)
     const hosts: RegionHost[] = []
     for (const machine of network.hosts) {
       const home = await RegionHome.make([])
-      Object.assign(home.environment, environment, { CLOCK_SKEW_MS: `${SKEWS_MS[hosts.length % SKEWS_MS.length]}` })
+      Object.assign(home.environment, environment, skewedClock(SKEWS_MS[hosts.length % SKEWS_MS.length]))
       hosts.push(new RegionHost(machine, home, upArguments))
     }
     return new HostsRegion(network, hosts)

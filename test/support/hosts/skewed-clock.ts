@@ -1,5 +1,5 @@
-/** Loaded by `NODE_OPTIONS`: moves the wall clock of a program by `CLOCK_SKEW_MS`. Namespaces cannot do that. */
-const skewMs = Number(process.env.CLOCK_SKEW_MS)
+/** Loaded by `NODE_OPTIONS`: moves the wall clock of a program by the `ms` in this module's URL. Namespaces cannot do that. */
+const skewMs = Number(new URL(import.meta.url).searchParams.get('ms'))
 const trueNow = Date.now
 
 Date.now = () => trueNow() + skewMs

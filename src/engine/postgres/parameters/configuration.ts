@@ -243,12 +243,14 @@ export const identText = (user: string, volume: string, localUser?: string): str
  * @param user the operating system user that peer authentication accepts
  */
 export function writeIdent(
-  { isPrivate, volume, localUser }: Configuration,
+  { isPrivate, isDisposable, volume, localUser }: Configuration,
   { run }: InstanceFolders,
   account: Account | undefined,
   user = currentUserName(),
 ): Promise<void> {
-  const text = isPrivate ? `instance "${user}" all\n` : identText(user, volume, localUser)
+  // A DSQL processor connects as `nobody` after giving up root. Other processes of that user cannot enter the socket's directory.
+  const processor = isDisposable && account !== undefined ? 'instance nobody all\n' : ''
+  const text = isPrivate ? `instance "${user}" all\n${processor}` : identText(user, volume, localUser)
   return replaceOwned(identFile(run), text, account)
 }
 
