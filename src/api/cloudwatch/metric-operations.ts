@@ -1,17 +1,5 @@
 /** Operations of CloudWatch that read metrics. */
-import type {
-  Datapoint,
-  Dimension,
-  GetMetricDataInput,
-  GetMetricDataOutput,
-  GetMetricStatisticsInput,
-  GetMetricStatisticsOutput,
-  ListMetricsInput,
-  ListMetricsOutput,
-  Metric,
-  MetricDataQuery,
-  MetricDataResult,
-} from '@aws-sdk/client-cloudwatch'
+import type * as aws from '@aws-sdk/client-cloudwatch'
 import {
   DAY_MS,
   type Dimensions,
@@ -34,7 +22,7 @@ export interface MetricsCall {
 const LISTED_METRICS_MAX = 500
 
 /** A page ends between two groups of series, and its token is the number of the next group. */
-export function listMetrics(input: ListMetricsInput, { metrics, nowMs }: MetricsCall): ListMetricsOutput {
+export function listMetrics(input: aws.ListMetricsInput, { metrics, nowMs }: MetricsCall): aws.ListMetricsOutput {
   const { Namespace: namespace, MetricName: name, Dimensions: wanted = [], NextToken: token = '0' } = input
   if (!/^\d{1,15}$/.test(token)) throw invalidValue('The parameter NextToken is invalid.')
   if (namespace !== undefined && namespace !== NAMESPACE) return { Metrics: [] }
@@ -43,7 +31,7 @@ export function listMetrics(input: ListMetricsInput, { metrics, nowMs }: Metrics
     wanted.every(
       ({ Name = '', Value }) => Object.hasOwn(dimensions, Name) && (Value === undefined || Value === dimensions[Name]),
     )
-  const found: Metric[] = []
+  const found: aws.Metric[] = []
   for (const group of metrics.groups()) {
     if (group.number < Number(token) || !isWanted(group.dimensions)) continue
     const names = group.metrics().filter((metric) => name === undefined || name === metric)
@@ -63,7 +51,7 @@ function statisticNamed(given: string): (statistics: Statistics) => number {
 
 interface StatisticsRequest {
   readonly metric: string
-  readonly dimensions: readonly Dimension[]
+  readonly dimensions: readonly aws.Dimension[]
   readonly period: number
   readonly from: Date | undefined
   readonly to: Date | undefined
@@ -81,14 +69,17 @@ function queryStatistics(call: MetricsCall, { metric, dimensions, period, from, 
   return { unit: series?.unit, statistics: found ?? [] }
 }
 
-export function getMetricStatistics(input: GetMetricStatisticsInput, call: MetricsCall): GetMetricStatisticsOutput {
+export function getMetricStatistics(
+  input: aws.GetMetricStatisticsInput,
+  call: MetricsCall,
+): aws.GetMetricStatisticsOutput {
   const { MetricName: metric = '', Dimensions: dimensions = [], Period: period = 0 } = input
   const of = { metric: input.Namespace === NAMESPACE ? metric : '', dimensions, period }
   const wanted = (input.Statistics ?? []).map((name) => [name, statisticNamed(name)] as const)
   if (wanted.length === 0) throw missingParameter('Statistics')
   const { unit, statistics } = queryStatistics(call, { ...of, from: input.StartTime, to: input.EndTime })
   const points = statistics.map(
-    (each): Datapoint => ({
+    (each): aws.Datapoint => ({
       Timestamp: new Date(each.atMs),
       Unit: unit,
       ...Object.fromEntries(wanted.map(([name, statistic]) => [name, statistic(each)])),
@@ -97,7 +88,7 @@ export function getMetricStatistics(input: GetMetricStatisticsInput, call: Metri
   return { Label: metric, Datapoints: points }
 }
 
-function runQuery(query: MetricDataQuery, input: GetMetricDataInput, call: MetricsCall): MetricDataResult {
+function runQuery(query: aws.MetricDataQuery, input: aws.GetMetricDataInput, call: MetricsCall): aws.MetricDataResult {
   const { Id, Label, MetricStat: stat } = query
   if (stat === undefined)
     throw new ApiError('ValidationError', 400, `The query ${Id} must have a MetricStat: expressions are not supported.`)
@@ -119,7 +110,7 @@ function runQuery(query: MetricDataQuery, input: GetMetricDataInput, call: Metri
   }
 }
 
-export function getMetricData(input: GetMetricDataInput, call: MetricsCall): GetMetricDataOutput {
+export function getMetricData(input: aws.GetMetricDataInput, call: MetricsCall): aws.GetMetricDataOutput {
   const queries = (input.MetricDataQueries ?? []).filter(({ ReturnData }) => ReturnData !== false)
   return { MetricDataResults: queries.map((query) => runQuery(query, input, call)), Messages: [] }
 }

@@ -2,20 +2,13 @@
  * Parameters of features that this region does not have. Requests that need one are refused, never silently accepted.
  * `request-members.test.ts` compares this with AWS's schema.
  */
-import type {
-  CreateDBClusterMessage,
-  CreateDBInstanceMessage,
-  ModifyDBClusterMessage,
-  ModifyDBInstanceMessage,
-  RestoreDBClusterFromSnapshotMessage,
-  RestoreDBClusterToPointInTimeMessage,
-} from '@aws-sdk/client-rds'
+import type * as aws from '@aws-sdk/client-rds'
 import { invalidCombination } from '../errors/api-error.ts'
 import { memberAlternatives } from './alternatives.ts'
 
-type RestoreMessage = RestoreDBClusterFromSnapshotMessage & RestoreDBClusterToPointInTimeMessage
-type ClusterMember = keyof (CreateDBClusterMessage & ModifyDBClusterMessage & RestoreMessage)
-type InstanceMember = keyof (CreateDBInstanceMessage & ModifyDBInstanceMessage)
+type RestoreMessage = aws.RestoreDBClusterFromSnapshotMessage & aws.RestoreDBClusterToPointInTimeMessage
+type ClusterMember = keyof (aws.CreateDBClusterMessage & aws.ModifyDBClusterMessage & RestoreMessage)
+type InstanceMember = keyof (aws.CreateDBInstanceMessage & aws.ModifyDBInstanceMessage)
 
 /**
  * The values that ask for nothing special, for each parameter. An empty list stands for `false`, 0, and empty lists and structures.

@@ -1,11 +1,6 @@
 /** Operations that read log events. */
 
-import type {
-  FilterLogEventsRequest,
-  FilterLogEventsResponse,
-  GetLogEventsRequest,
-  GetLogEventsResponse,
-} from '@aws-sdk/client-cloudwatch-logs'
+import type * as aws from '@aws-sdk/client-cloudwatch-logs'
 import { type EventPosition, type LogEvent, readEvents } from '../../../services/logs/log-reading.ts'
 import type { LogGroupRecord } from '../../../services/logs/log-store.ts'
 import { pageSize, refuseToken } from '../../calls/pages.ts'
@@ -72,7 +67,7 @@ function take(
 
 // -------------------------------------------------------------- one stream
 
-export const getLogEvents: LogsOperation<GetLogEventsRequest, GetLogEventsResponse> = (input, call) => {
+export const getLogEvents: LogsOperation<aws.GetLogEventsRequest, aws.GetLogEventsResponse> = (input, call) => {
   const { logStreamName: name, nextToken, startFromHead = false } = input
   const stream = streamNamed(call, groupNamed(call, input, name ?? ''), name)
   const countMax = pageSize(EVENT_PAGING, input)
@@ -96,7 +91,7 @@ export const getLogEvents: LogsOperation<GetLogEventsRequest, GetLogEventsRespon
 function searchedStreams(
   call: LogsCall,
   group: LogGroupRecord,
-  { logStreamNames: names, logStreamNamePrefix: prefix }: FilterLogEventsRequest,
+  { logStreamNames: names, logStreamNamePrefix: prefix }: aws.FilterLogEventsRequest,
 ): ReadonlyMap<number, string> {
   if (names !== undefined && prefix !== undefined)
     refuse('InvalidParameterException', 'logStreamNames and logStreamNamePrefix cannot both be specified.')
@@ -110,7 +105,10 @@ function* ofStreams(events: Iterable<LogEvent>, streams: ReadonlyMap<number, str
   for (const event of events) if (streams.has(event.stream)) yield event
 }
 
-export const filterLogEvents: LogsOperation<FilterLogEventsRequest, FilterLogEventsResponse> = (input, call) => {
+export const filterLogEvents: LogsOperation<aws.FilterLogEventsRequest, aws.FilterLogEventsResponse> = (
+  input,
+  call,
+) => {
   const { nextToken, filterPattern = '', startFromHead = true } = input
   const group = groupNamed(call, input)
   const countMax = pageSize(EVENT_PAGING, input)

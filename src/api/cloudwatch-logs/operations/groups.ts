@@ -1,13 +1,5 @@
 /** Operations on log groups. */
-import type {
-  CreateLogGroupRequest,
-  DeleteLogGroupRequest,
-  DeleteRetentionPolicyRequest,
-  DescribeLogGroupsRequest,
-  DescribeLogGroupsResponse,
-  LogGroup,
-  PutRetentionPolicyRequest,
-} from '@aws-sdk/client-cloudwatch-logs'
+import type * as aws from '@aws-sdk/client-cloudwatch-logs'
 import { replaceTags } from '../../../records/resources/tags.ts'
 import type { LogGroupRecord } from '../../../services/logs/log-store.ts'
 import { requestedTagKeys } from '../../calls/authorization.ts'
@@ -30,7 +22,7 @@ const RETENTION_DAYS: readonly number[] = [
   ...[1096, 1827, 2192, 2557, 2922, 3288, 3653],
 ]
 
-export const createLogGroup: LogsOperation<CreateLogGroupRequest, undefined> = (input, call) => {
+export const createLogGroup: LogsOperation<aws.CreateLogGroupRequest, undefined> = (input, call) => {
   const { logGroupName: name = '', kmsKeyId, logGroupClass = STANDARD, deletionProtectionEnabled } = input
   const tags = parseGroupTags(input.tags)
   authorizeGroup(call, name, { keys: requestedTagKeys(tags) })
@@ -52,14 +44,14 @@ export const createLogGroup: LogsOperation<CreateLogGroupRequest, undefined> = (
   return undefined
 }
 
-export const deleteLogGroup: LogsOperation<DeleteLogGroupRequest, undefined> = (input, call) => {
+export const deleteLogGroup: LogsOperation<aws.DeleteLogGroupRequest, undefined> = (input, call) => {
   const group = groupNamed(call, input)
   call.logs.deleteGroup(group)
   replaceTags(call.context.plane.database, groupArn(call, group.name), [])
   return undefined
 }
 
-const describe = (call: LogsCall, group: LogGroupRecord): LogGroup => ({
+const describe = (call: LogsCall, group: LogGroupRecord): aws.LogGroup => ({
   logGroupName: group.name,
   creationTime: group.createdMs,
   retentionInDays: group.retentionDays ?? undefined,
@@ -71,7 +63,10 @@ const describe = (call: LogsCall, group: LogGroupRecord): LogGroup => ({
   deletionProtectionEnabled: false,
 })
 
-export const describeLogGroups: LogsOperation<DescribeLogGroupsRequest, DescribeLogGroupsResponse> = (input, call) => {
+export const describeLogGroups: LogsOperation<aws.DescribeLogGroupsRequest, aws.DescribeLogGroupsResponse> = (
+  input,
+  call,
+) => {
   const { logGroupNamePrefix: prefix = '', logGroupNamePattern: pattern = '', logGroupClass = STANDARD } = input
   authorizeGroup(call, '')
   if (prefix !== '' && pattern !== '')
@@ -87,7 +82,7 @@ export const describeLogGroups: LogsOperation<DescribeLogGroupsRequest, Describe
   return { logGroups: items.map((each) => describe(call, each)), nextToken }
 }
 
-export const putRetentionPolicy: LogsOperation<PutRetentionPolicyRequest, undefined> = (input, call) => {
+export const putRetentionPolicy: LogsOperation<aws.PutRetentionPolicyRequest, undefined> = (input, call) => {
   const { retentionInDays: days = 0 } = input
   const group = groupNamed(call, input)
   if (!RETENTION_DAYS.includes(days))
@@ -96,7 +91,7 @@ export const putRetentionPolicy: LogsOperation<PutRetentionPolicyRequest, undefi
   return undefined
 }
 
-export const deleteRetentionPolicy: LogsOperation<DeleteRetentionPolicyRequest, undefined> = (input, call) => {
+export const deleteRetentionPolicy: LogsOperation<aws.DeleteRetentionPolicyRequest, undefined> = (input, call) => {
   call.logs.setRetention(groupNamed(call, input), null)
   return undefined
 }

@@ -1,9 +1,5 @@
 /** Operations on log streams. */
-import type {
-  DeleteLogStreamRequest,
-  DescribeLogStreamsRequest,
-  DescribeLogStreamsResponse,
-} from '@aws-sdk/client-cloudwatch-logs'
+import type * as aws from '@aws-sdk/client-cloudwatch-logs'
 import { timesOf } from '../../../services/logs/log-reading.ts'
 import type { LogGroupRecord, LogStreamRecord } from '../../../services/logs/log-store.ts'
 import { refuse } from '../../errors/api-error.ts'
@@ -13,7 +9,7 @@ export const streamNamed = ({ logs }: LogsCall, group: LogGroupRecord, name: str
   logs.streams(group).find((each) => each.name === name) ??
   refuse('ResourceNotFoundException', 'The specified log stream does not exist.')
 
-export const describeLogStreams: LogsOperation<DescribeLogStreamsRequest, DescribeLogStreamsResponse> = (
+export const describeLogStreams: LogsOperation<aws.DescribeLogStreamsRequest, aws.DescribeLogStreamsResponse> = (
   input,
   call,
 ) => {
@@ -42,7 +38,7 @@ export const describeLogStreams: LogsOperation<DescribeLogStreamsRequest, Descri
   }
 }
 
-export const deleteLogStream: LogsOperation<DeleteLogStreamRequest, undefined> = (input, call) => {
+export const deleteLogStream: LogsOperation<aws.DeleteLogStreamRequest, undefined> = (input, call) => {
   const { logStreamName: name = '' } = input
   call.logs.deleteStream(streamNamed(call, groupNamed(call, input, name), name))
   return undefined

@@ -1,13 +1,5 @@
 /** Tags of log groups, also with the operations that AWS has replaced by others. */
-import type {
-  ListTagsForResourceRequest,
-  ListTagsForResourceResponse,
-  ListTagsLogGroupRequest,
-  TagLogGroupRequest,
-  TagResourceRequest,
-  UntagLogGroupRequest,
-  UntagResourceRequest,
-} from '@aws-sdk/client-cloudwatch-logs'
+import type * as aws from '@aws-sdk/client-cloudwatch-logs'
 import { removeTags, type Tag, tagsOf } from '../../../records/resources/tags.ts'
 import { authorize, requestedTagKeys } from '../../calls/authorization.ts'
 import { addTags, type TagProblem, tagProblem } from '../../calls/tag-rules.ts'
@@ -50,23 +42,25 @@ function remove(call: LogsCall, group: string | undefined, keys: readonly string
   return undefined
 }
 
-const list = (call: LogsCall, group: string | undefined): ListTagsForResourceResponse => {
+const list = (call: LogsCall, group: string | undefined): aws.ListTagsForResourceResponse => {
   const tags = tagsOf(call.context.plane.database, taggedGroup(call, group))
   return { tags: Object.fromEntries(tags.map(({ key, value }) => [key, value])) }
 }
 
-export const tagResource: LogsOperation<TagResourceRequest, undefined> = (input, call) =>
+export const tagResource: LogsOperation<aws.TagResourceRequest, undefined> = (input, call) =>
   add(call, input.resourceArn, input.tags)
-export const untagResource: LogsOperation<UntagResourceRequest, undefined> = (input, call) =>
+export const untagResource: LogsOperation<aws.UntagResourceRequest, undefined> = (input, call) =>
   remove(call, input.resourceArn, input.tagKeys)
-export const listTagsForResource: LogsOperation<ListTagsForResourceRequest, ListTagsForResourceResponse> = (
+export const listTagsForResource: LogsOperation<aws.ListTagsForResourceRequest, aws.ListTagsForResourceResponse> = (
   input,
   call,
 ) => list(call, input.resourceArn)
 
-export const tagLogGroup: LogsOperation<TagLogGroupRequest, undefined> = (input, call) =>
+export const tagLogGroup: LogsOperation<aws.TagLogGroupRequest, undefined> = (input, call) =>
   add(call, input.logGroupName, input.tags)
-export const untagLogGroup: LogsOperation<UntagLogGroupRequest, undefined> = (input, call) =>
+export const untagLogGroup: LogsOperation<aws.UntagLogGroupRequest, undefined> = (input, call) =>
   remove(call, input.logGroupName, input.tags)
-export const listTagsLogGroup: LogsOperation<ListTagsLogGroupRequest, ListTagsForResourceResponse> = (input, call) =>
-  list(call, input.logGroupName)
+export const listTagsLogGroup: LogsOperation<aws.ListTagsLogGroupRequest, aws.ListTagsForResourceResponse> = (
+  input,
+  call,
+) => list(call, input.logGroupName)

@@ -1,18 +1,6 @@
 /** Creating, describing, changing and deleting clusters. */
 import { hash } from 'node:crypto'
-import type {
-  CreateClusterInput,
-  CreateClusterOutput,
-  DeleteClusterInput,
-  DeleteClusterOutput,
-  EncryptionDetails,
-  GetClusterInput,
-  GetClusterOutput,
-  ListClustersInput,
-  ListClustersOutput,
-  UpdateClusterInput,
-  UpdateClusterOutput,
-} from '@aws-sdk/client-dsql'
+import type * as aws from '@aws-sdk/client-dsql'
 import type { DsqlCluster } from '../../../records/clusters/cluster-records.ts'
 import { dsqlArnOf, PROCESSORS_MIN } from '../../../records/clusters/dsql-records.ts'
 import { tagsOf } from '../../../records/resources/tags.ts'
@@ -35,7 +23,7 @@ const summaryOf = ({ plane, dsql }: DsqlCall, cluster: DsqlCluster) => ({
   creationTime: new Date(cluster.createdMs),
 })
 
-const encryptionOf = ({ dsql, storageKey, keyProblem }: DsqlCluster): EncryptionDetails => ({
+const encryptionOf = ({ dsql, storageKey, keyProblem }: DsqlCluster): aws.EncryptionDetails => ({
   encryptionType: dsql.hasOwnKey ? 'CUSTOMER_MANAGED_KMS_KEY' : DEFAULT_KEY,
   kmsKeyArn: dsql.hasOwnKey ? storageKey.kmsKey : undefined,
   encryptionStatus: keyProblem === undefined ? 'ENABLED' : 'KMS_KEY_INACCESSIBLE',
@@ -49,7 +37,7 @@ const describe = (call: DsqlCall, cluster: DsqlCluster) => ({
   multiRegionProperties: multiRegionOf(call, cluster),
 })
 
-function checkCommonMembers(input: CreateClusterInput | UpdateClusterInput): void {
+function checkCommonMembers(input: aws.CreateClusterInput | aws.UpdateClusterInput): void {
   checkClientToken(input.clientToken)
   if ((input.metricGroups ?? []).length > 0)
     throw invalid('metricGroups is not supported: this region collects no statistics of statements in DSQL clusters.')
@@ -70,7 +58,7 @@ function createdBefore({ dsql }: DsqlCall, creation: DsqlCluster['dsql']['creati
   throw conflict(found.name, 'The client token was used for a request with other parameters.')
 }
 
-export const createCluster: DsqlOperation<CreateClusterInput, CreateClusterOutput> = async (input, call) => {
+export const createCluster: DsqlOperation<aws.CreateClusterInput, aws.CreateClusterOutput> = async (input, call) => {
   const { plane, dsql } = call
   const tags = requestedTags(input.tags)
   const access = { resource: dsqlArnOf(plane, '*'), keys: requestedTagKeys(tags) }
@@ -109,7 +97,7 @@ export const createCluster: DsqlOperation<CreateClusterInput, CreateClusterOutpu
   })
 }
 
-export const getCluster: DsqlOperation<GetClusterInput, GetClusterOutput> = ({ identifier }, call) => {
+export const getCluster: DsqlOperation<aws.GetClusterInput, aws.GetClusterOutput> = ({ identifier }, call) => {
   const cluster = describe(call, authorizedCluster(call, identifier))
   return { ...cluster, tags: tagMap(tagsOf(call.plane.database, cluster.arn)) }
 }
@@ -121,7 +109,7 @@ const page = pager({
   errors: { size: 'ValidationException', token: 'ValidationException' },
 })
 
-export const listClusters: DsqlOperation<ListClustersInput, ListClustersOutput> = (input, call) => {
+export const listClusters: DsqlOperation<aws.ListClustersInput, aws.ListClustersOutput> = (input, call) => {
   const { plane, dsql } = call
   authorize(call, { action: 'dsql:ListClusters', resource: dsqlArnOf(plane, '*') })
   const { items, nextToken } = page(dsql.all(), input, ({ name }) => name)
@@ -129,7 +117,7 @@ export const listClusters: DsqlOperation<ListClustersInput, ListClustersOutput> 
 }
 
 /** Another KMS key encrypts the same data key again, so the data stays as it is. */
-export const updateCluster: DsqlOperation<UpdateClusterInput, UpdateClusterOutput> = async (input, call) => {
+export const updateCluster: DsqlOperation<aws.UpdateClusterInput, aws.UpdateClusterOutput> = async (input, call) => {
   const { kmsEncryptionKey, deletionProtectionEnabled } = input
   const before = authorizedCluster(call, input.identifier)
   checkCommonMembers(input)
@@ -149,7 +137,7 @@ export const updateCluster: DsqlOperation<UpdateClusterInput, UpdateClusterOutpu
   return summaryOf(call, cluster)
 }
 
-export const deleteCluster: DsqlOperation<DeleteClusterInput, DeleteClusterOutput> = (input, call) => {
+export const deleteCluster: DsqlOperation<aws.DeleteClusterInput, aws.DeleteClusterOutput> = (input, call) => {
   const { name } = authorizedCluster(call, input.identifier)
   checkClientToken(input.clientToken)
   return summaryOf(call, call.dsql.delete(name))

@@ -1,12 +1,5 @@
 /** Policies of clusters. They apply to this API, and to logins (`login-token.ts`). */
-import type {
-  DeleteClusterPolicyInput,
-  DeleteClusterPolicyOutput,
-  GetClusterPolicyInput,
-  GetClusterPolicyOutput,
-  PutClusterPolicyInput,
-  PutClusterPolicyOutput,
-} from '@aws-sdk/client-dsql'
+import type * as aws from '@aws-sdk/client-dsql'
 import type { DsqlCluster } from '../../../records/clusters/cluster-records.ts'
 import { type DsqlPolicy, dsqlArnOf } from '../../../records/clusters/dsql-records.ts'
 import { PrincipalDirectory } from '../../../services/iam/principal-directory.ts'
@@ -21,7 +14,7 @@ function changePolicy(
   call: DsqlCall,
   cluster: DsqlCluster,
   policy: DsqlPolicy | undefined,
-  { expectedPolicyVersion: expected, clientToken: token }: DeleteClusterPolicyInput,
+  { expectedPolicyVersion: expected, clientToken: token }: aws.DeleteClusterPolicyInput,
 ): { readonly policyVersion: string } {
   checkClientToken(token)
   const { policy: before, policyToken, ...rest } = cluster.dsql
@@ -39,7 +32,7 @@ function changePolicy(
   return { policyVersion: `${policyVersion}` }
 }
 
-export const getClusterPolicy: DsqlOperation<GetClusterPolicyInput, GetClusterPolicyOutput> = (
+export const getClusterPolicy: DsqlOperation<aws.GetClusterPolicyInput, aws.GetClusterPolicyOutput> = (
   { identifier },
   call,
 ) => {
@@ -50,12 +43,14 @@ export const getClusterPolicy: DsqlOperation<GetClusterPolicyInput, GetClusterPo
   return { policy: shown, policyVersion: `${policyVersion}` }
 }
 
-export const putClusterPolicy: DsqlOperation<PutClusterPolicyInput, PutClusterPolicyOutput> = (input, call) => {
+export const putClusterPolicy: DsqlOperation<aws.PutClusterPolicyInput, aws.PutClusterPolicyOutput> = (input, call) => {
   const cluster = authorizedCluster(call, input.identifier)
   const policy = parseClusterPolicy(call, input.policy ?? '')
   checkLockout(call, dsqlArnOf(call.plane, cluster.name), policy, input)
   return changePolicy(call, cluster, policy, input)
 }
 
-export const deleteClusterPolicy: DsqlOperation<DeleteClusterPolicyInput, DeleteClusterPolicyOutput> = (input, call) =>
-  changePolicy(call, authorizedCluster(call, input.identifier), undefined, input)
+export const deleteClusterPolicy: DsqlOperation<aws.DeleteClusterPolicyInput, aws.DeleteClusterPolicyOutput> = (
+  input,
+  call,
+) => changePolicy(call, authorizedCluster(call, input.identifier), undefined, input)

@@ -1,10 +1,5 @@
 /** Tags of clusters. */
-import type {
-  ListTagsForResourceInput,
-  ListTagsForResourceOutput,
-  TagResourceInput,
-  UntagResourceInput,
-} from '@aws-sdk/client-dsql'
+import type * as aws from '@aws-sdk/client-dsql'
 import type { DsqlCluster } from '../../../records/clusters/cluster-records.ts'
 import { dsqlArnOf, PROCESSORS_MIN, PROCESSORS_TAG } from '../../../records/clusters/dsql-records.ts'
 import { removeTags, tagsOf } from '../../../records/resources/tags.ts'
@@ -34,7 +29,7 @@ async function changeTags(call: DsqlCall, { name }: DsqlCluster, processors: num
   })
 }
 
-export const listTagsForResource: DsqlOperation<ListTagsForResourceInput, ListTagsForResourceOutput> = (
+export const listTagsForResource: DsqlOperation<aws.ListTagsForResourceInput, aws.ListTagsForResourceOutput> = (
   { resourceArn = '' },
   call,
 ) => {
@@ -42,7 +37,7 @@ export const listTagsForResource: DsqlOperation<ListTagsForResourceInput, ListTa
   return { tags: tagMap(tagsOf(call.plane.database, resourceArn)) }
 }
 
-export const tagResource: DsqlOperation<TagResourceInput, void> = ({ resourceArn = '', tags: map }, call) => {
+export const tagResource: DsqlOperation<aws.TagResourceInput, void> = ({ resourceArn = '', tags: map }, call) => {
   const tags = requestedTags(map)
   const cluster = taggedCluster(call, resourceArn, requestedTagKeys(tags))
   return changeTags(call, cluster, requestedProcessors(tags), () =>
@@ -52,7 +47,10 @@ export const tagResource: DsqlOperation<TagResourceInput, void> = ({ resourceArn
   )
 }
 
-export const untagResource: DsqlOperation<UntagResourceInput, void> = ({ resourceArn = '', tagKeys = [] }, call) => {
+export const untagResource: DsqlOperation<aws.UntagResourceInput, void> = (
+  { resourceArn = '', tagKeys = [] },
+  call,
+) => {
   const cluster = taggedCluster(call, resourceArn, { 'aws:TagKeys': tagKeys })
   const processors = tagKeys.includes(PROCESSORS_TAG) ? PROCESSORS_MIN : undefined
   return changeTags(call, cluster, processors, () => removeTags(call.plane.database, resourceArn, tagKeys))

@@ -1,12 +1,5 @@
 /** Access keys of users. Keys of the root user are managed with `borealis credentials`. */
-import type {
-  CreateAccessKeyRequest,
-  CreateAccessKeyResponse,
-  DeleteAccessKeyRequest,
-  ListAccessKeysRequest,
-  ListAccessKeysResponse,
-  UpdateAccessKeyRequest,
-} from '@aws-sdk/client-iam'
+import type * as aws from '@aws-sdk/client-iam'
 import { newAccessKey } from '../../../records/accounts/account.ts'
 import { deleteUserKey, keysOfUser, putUserKey, type UserKey } from '../../../services/iam/identity-records.ts'
 import {
@@ -31,7 +24,7 @@ function userName(call: IamCall, name: string | undefined): string {
   return identityNamed(call, 'user', name ?? record?.name).name
 }
 
-export const createAccessKey: IamOperation<CreateAccessKeyRequest, CreateAccessKeyResponse> = (input, call) => {
+export const createAccessKey: IamOperation<aws.CreateAccessKeyRequest, aws.CreateAccessKeyResponse> = (input, call) => {
   const user = userName(call, input.UserName)
   if (keysOfUser(call.database, user).length >= KEYS_MAX)
     throw limitExceeded(`Cannot exceed quota for AccessKeysPerUser: ${KEYS_MAX}`)
@@ -48,7 +41,7 @@ export const createAccessKey: IamOperation<CreateAccessKeyRequest, CreateAccessK
   }
 }
 
-export const listAccessKeys: IamOperation<ListAccessKeysRequest, ListAccessKeysResponse> = (input, call) => {
+export const listAccessKeys: IamOperation<aws.ListAccessKeysRequest, aws.ListAccessKeysResponse> = (input, call) => {
   const { items, ...rest } = page(keysOfUser(call.database, userName(call, input.UserName)), input)
   const AccessKeyMetadata = items.map(({ id, user, isActive, createdMs }) => ({
     UserName: user,
@@ -65,7 +58,7 @@ function keyNamed(call: IamCall, user: string | undefined, id = ''): UserKey {
   return found
 }
 
-export const updateAccessKey: IamOperation<UpdateAccessKeyRequest, undefined> = (input, call) => {
+export const updateAccessKey: IamOperation<aws.UpdateAccessKeyRequest, undefined> = (input, call) => {
   if (input.Status !== 'Active' && input.Status !== 'Inactive') throw invalidInput('Status must be Active or Inactive.')
   putUserKey(call.database, {
     ...keyNamed(call, input.UserName, input.AccessKeyId),
@@ -74,7 +67,7 @@ export const updateAccessKey: IamOperation<UpdateAccessKeyRequest, undefined> = 
   return undefined
 }
 
-export const deleteAccessKey: IamOperation<DeleteAccessKeyRequest, undefined> = (input, call) => {
+export const deleteAccessKey: IamOperation<aws.DeleteAccessKeyRequest, undefined> = (input, call) => {
   deleteUserKey(call.database, keyNamed(call, input.UserName, input.AccessKeyId).id)
   return undefined
 }

@@ -1,11 +1,5 @@
 /** Policies of users, groups and roles: inline ones, attached managed ones, and boundaries. */
-import type {
-  AttachedPermissionsBoundary,
-  AttachUserPolicyRequest,
-  GetUserPolicyResponse,
-  ListAttachedUserPoliciesResponse,
-  ListUserPoliciesResponse,
-} from '@aws-sdk/client-iam'
+import type * as aws from '@aws-sdk/client-iam'
 import { type IdentityKind, type IdentityRecord, putIdentity } from '../../../services/iam/identity-records.ts'
 import { parsePolicy } from '../../../services/iam/policy-document.ts'
 import {
@@ -49,7 +43,7 @@ export function requireNoPolicies({ inline, attached }: IdentityRecord): void {
 
 // -------------------------------------------------------------- managed policies
 
-type AttachRequest = Named & Pick<AttachUserPolicyRequest, 'PolicyArn'>
+type AttachRequest = Named & Pick<aws.AttachUserPolicyRequest, 'PolicyArn'>
 
 const attach =
   (kind: IdentityKind): IamOperation<AttachRequest, undefined> =>
@@ -80,7 +74,7 @@ type ListRequest = Named & {
 }
 
 const listAttached =
-  (kind: IdentityKind): IamOperation<ListRequest, ListAttachedUserPoliciesResponse> =>
+  (kind: IdentityKind): IamOperation<ListRequest, aws.ListAttachedUserPoliciesResponse> =>
   (input, call) => {
     const { items, ...rest } = page(named(call, kind, input).attached, input)
     const AttachedPolicies = items.map((arn) => ({ PolicyName: arn.slice(arn.lastIndexOf('/') + 1), PolicyArn: arn }))
@@ -126,13 +120,13 @@ function inlineNamed(kind: IdentityKind, { inline }: IdentityRecord, name = ''):
 }
 
 const get =
-  (kind: IdentityKind): IamOperation<PolicyRequest, GetUserPolicyResponse> =>
+  (kind: IdentityKind): IamOperation<PolicyRequest, aws.GetUserPolicyResponse> =>
   (input, call) => {
     const identity = named(call, kind, input)
     const document = inlineNamed(kind, identity, input.PolicyName)
     const name = { user: 'UserName', group: 'GroupName', role: 'RoleName' }[kind]
     const shown = { PolicyName: input.PolicyName, PolicyDocument: encodeDocument(document) }
-    return { [name]: identity.name, ...shown } as unknown as GetUserPolicyResponse
+    return { [name]: identity.name, ...shown } as unknown as aws.GetUserPolicyResponse
   }
 
 const remove =
@@ -146,7 +140,7 @@ const remove =
   }
 
 const list =
-  (kind: IdentityKind): IamOperation<ListRequest, ListUserPoliciesResponse> =>
+  (kind: IdentityKind): IamOperation<ListRequest, aws.ListUserPoliciesResponse> =>
   (input, call) => {
     const { items, ...rest } = page(Object.keys(named(call, kind, input).inline).sort(), input)
     return { ...rest, PolicyNames: items }
@@ -170,7 +164,7 @@ export const listRolePolicies = list('role')
 export const attachedBoundary = (call: IamCall, arn: string | undefined): Pick<IdentityRecord, 'boundary'> =>
   arn === undefined ? {} : { boundary: requirePolicy(call, arn) }
 
-export const showBoundary = ({ boundary }: IdentityRecord): AttachedPermissionsBoundary | undefined =>
+export const showBoundary = ({ boundary }: IdentityRecord): aws.AttachedPermissionsBoundary | undefined =>
   boundary === undefined
     ? undefined
     : { PermissionsBoundaryType: 'PermissionsBoundaryPolicy' as never, PermissionsBoundaryArn: boundary }

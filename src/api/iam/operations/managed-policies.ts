@@ -1,25 +1,5 @@
 /** Managed policies and their versions. */
-import type {
-  CreatePolicyRequest,
-  CreatePolicyResponse,
-  CreatePolicyVersionRequest,
-  CreatePolicyVersionResponse,
-  DeletePolicyRequest,
-  DeletePolicyVersionRequest,
-  GetPolicyRequest,
-  GetPolicyResponse,
-  GetPolicyVersionRequest,
-  GetPolicyVersionResponse,
-  ListEntitiesForPolicyRequest,
-  ListEntitiesForPolicyResponse,
-  ListPoliciesRequest,
-  ListPoliciesResponse,
-  ListPolicyVersionsRequest,
-  ListPolicyVersionsResponse,
-  Policy,
-  PolicyVersion,
-  SetDefaultPolicyVersionRequest,
-} from '@aws-sdk/client-iam'
+import type * as aws from '@aws-sdk/client-iam'
 import { newIamId } from '../../../records/accounts/account.ts'
 import { replaceTags } from '../../../records/resources/tags.ts'
 import { BUILTIN_POLICIES, builtinPolicy } from '../../../services/iam/builtin-policies.ts'
@@ -94,7 +74,7 @@ const usersOf = (
 const countUses = (call: IamCall, arn: string, use: 'attached' | 'boundary'): number =>
   KINDS.reduce((sum, kind) => sum + usersOf(call, arn, kind, use).length, 0)
 
-const show = (call: IamCall, policy: ManagedPolicy, hasDetails = true): Policy => ({
+const show = (call: IamCall, policy: ManagedPolicy, hasDetails = true): aws.Policy => ({
   PolicyName: policy.name,
   PolicyId: policy.id,
   Arn: policy.arn,
@@ -108,7 +88,7 @@ const show = (call: IamCall, policy: ManagedPolicy, hasDetails = true): Policy =
   ...(hasDetails && { Description: policy.description, Tags: showTags(call, policy.arn) }),
 })
 
-const showVersion = (policy: ManagedPolicy, id: string, hasDocument = true): PolicyVersion => {
+const showVersion = (policy: ManagedPolicy, id: string, hasDocument = true): aws.PolicyVersion => {
   const version = policy.versions.find((each) => each.id === id)
   if (version === undefined)
     throw noSuchEntity(`Policy ${policy.arn} version ${id.slice(0, 32)} does not exist or is not attachable.`)
@@ -120,7 +100,7 @@ const showVersion = (policy: ManagedPolicy, id: string, hasDocument = true): Pol
   }
 }
 
-export const createPolicy: IamOperation<CreatePolicyRequest, CreatePolicyResponse> = (input, call) => {
+export const createPolicy: IamOperation<aws.CreatePolicyRequest, aws.CreatePolicyResponse> = (input, call) => {
   const name = parseName('PolicyName', input.PolicyName, NAME_CHARS_MAX)
   const path = parsePath(input.Path)
   const document = parseDocument(input.PolicyDocument)
@@ -144,11 +124,11 @@ export const createPolicy: IamOperation<CreatePolicyRequest, CreatePolicyRespons
   return { Policy: show(call, policy) }
 }
 
-export const getPolicy: IamOperation<GetPolicyRequest, GetPolicyResponse> = (input, call) => ({
+export const getPolicy: IamOperation<aws.GetPolicyRequest, aws.GetPolicyResponse> = (input, call) => ({
   Policy: show(call, policyNamed(call, input.PolicyArn)),
 })
 
-export const listPolicies: IamOperation<ListPoliciesRequest, ListPoliciesResponse> = (input, call) => {
+export const listPolicies: IamOperation<aws.ListPoliciesRequest, aws.ListPoliciesResponse> = (input, call) => {
   const { Scope: scope = 'All', PathPrefix: path = '/' } = input
   const all = [
     ...(scope === 'Local' ? [] : BUILTIN_POLICIES),
@@ -162,7 +142,7 @@ export const listPolicies: IamOperation<ListPoliciesRequest, ListPoliciesRespons
   return { ...rest, Policies: items }
 }
 
-export const deletePolicy: IamOperation<DeletePolicyRequest, undefined> = (input, call) => {
+export const deletePolicy: IamOperation<aws.DeletePolicyRequest, undefined> = (input, call) => {
   const policy = ownPolicy(call, input.PolicyArn)
   if (countUses(call, policy.arn, 'attached') + countUses(call, policy.arn, 'boundary') > 0)
     throw deleteConflict('Cannot delete a policy attached to entities.')
@@ -175,7 +155,7 @@ export const deletePolicy: IamOperation<DeletePolicyRequest, undefined> = (input
   return undefined
 }
 
-export const createPolicyVersion: IamOperation<CreatePolicyVersionRequest, CreatePolicyVersionResponse> = (
+export const createPolicyVersion: IamOperation<aws.CreatePolicyVersionRequest, aws.CreatePolicyVersionResponse> = (
   input,
   call,
 ) => {
@@ -195,11 +175,14 @@ export const createPolicyVersion: IamOperation<CreatePolicyVersionRequest, Creat
   return { PolicyVersion: showVersion(changed, id, false) }
 }
 
-export const getPolicyVersion: IamOperation<GetPolicyVersionRequest, GetPolicyVersionResponse> = (input, call) => ({
+export const getPolicyVersion: IamOperation<aws.GetPolicyVersionRequest, aws.GetPolicyVersionResponse> = (
+  input,
+  call,
+) => ({
   PolicyVersion: showVersion(policyNamed(call, input.PolicyArn), input.VersionId ?? ''),
 })
 
-export const listPolicyVersions: IamOperation<ListPolicyVersionsRequest, ListPolicyVersionsResponse> = (
+export const listPolicyVersions: IamOperation<aws.ListPolicyVersionsRequest, aws.ListPolicyVersionsResponse> = (
   input,
   call,
 ) => {
@@ -208,7 +191,7 @@ export const listPolicyVersions: IamOperation<ListPolicyVersionsRequest, ListPol
   return { ...rest, Versions: items.map(({ id }) => showVersion(policy, id, false)) }
 }
 
-export const setDefaultPolicyVersion: IamOperation<SetDefaultPolicyVersionRequest, undefined> = (input, call) => {
+export const setDefaultPolicyVersion: IamOperation<aws.SetDefaultPolicyVersionRequest, undefined> = (input, call) => {
   const policy = ownPolicy(call, input.PolicyArn)
   const { VersionId: id = '' } = input
   showVersion(policy, id)
@@ -216,7 +199,7 @@ export const setDefaultPolicyVersion: IamOperation<SetDefaultPolicyVersionReques
   return undefined
 }
 
-export const deletePolicyVersion: IamOperation<DeletePolicyVersionRequest, undefined> = (input, call) => {
+export const deletePolicyVersion: IamOperation<aws.DeletePolicyVersionRequest, undefined> = (input, call) => {
   const policy = ownPolicy(call, input.PolicyArn)
   const { VersionId: id = '' } = input
   showVersion(policy, id)
@@ -225,10 +208,10 @@ export const deletePolicyVersion: IamOperation<DeletePolicyVersionRequest, undef
   return undefined
 }
 
-export const listEntitiesForPolicy: IamOperation<ListEntitiesForPolicyRequest, ListEntitiesForPolicyResponse> = (
-  input,
-  call,
-) => {
+export const listEntitiesForPolicy: IamOperation<
+  aws.ListEntitiesForPolicyRequest,
+  aws.ListEntitiesForPolicyResponse
+> = (input, call) => {
   const { arn } = policyNamed(call, input.PolicyArn)
   const use = input.PolicyUsageFilter === 'PermissionsBoundary' ? 'boundary' : 'attached'
   const wanted = (kind: IdentityKind, filter: string): IdentityRecord[] =>

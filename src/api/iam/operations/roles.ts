@@ -1,17 +1,4 @@
-import type {
-  CreateRoleRequest,
-  CreateRoleResponse,
-  DeleteRoleRequest,
-  GetRoleRequest,
-  GetRoleResponse,
-  ListInstanceProfilesForRoleRequest,
-  ListInstanceProfilesForRoleResponse,
-  ListRolesRequest,
-  ListRolesResponse,
-  Role,
-  UpdateAssumeRolePolicyRequest,
-  UpdateRoleRequest,
-} from '@aws-sdk/client-iam'
+import type * as aws from '@aws-sdk/client-iam'
 import { newIamId } from '../../../records/accounts/account.ts'
 import { replaceTags } from '../../../records/resources/tags.ts'
 import { deleteIdentity, type IdentityRecord, identities, putIdentity } from '../../../services/iam/identity-records.ts'
@@ -54,7 +41,7 @@ function parseDetails(description = '', maxSessionSeconds: number = SESSION_SECO
   return { description, maxSessionSeconds }
 }
 
-function show(call: IamCall, role: IdentityRecord, hasDetails = true): Role {
+function show(call: IamCall, role: IdentityRecord, hasDetails = true): aws.Role {
   const Arn = call.identities.arn('role', role)
   const trust = role.role && new PrincipalDirectory(call.database).showPolicy(role.role.trust, role.role.principalIds)
   return {
@@ -70,7 +57,7 @@ function show(call: IamCall, role: IdentityRecord, hasDetails = true): Role {
   }
 }
 
-export const createRole: IamOperation<CreateRoleRequest, CreateRoleResponse> = (input, call) => {
+export const createRole: IamOperation<aws.CreateRoleRequest, aws.CreateRoleResponse> = (input, call) => {
   const name = parseName('RoleName', input.RoleName, NAME_CHARS_MAX)
   const path = parsePath(input.Path)
   const tags = parseTags(input.Tags)
@@ -88,17 +75,17 @@ export const createRole: IamOperation<CreateRoleRequest, CreateRoleResponse> = (
   return { Role: show(call, role) }
 }
 
-export const getRole: IamOperation<GetRoleRequest, GetRoleResponse> = (input, call) => ({
+export const getRole: IamOperation<aws.GetRoleRequest, aws.GetRoleResponse> = (input, call) => ({
   Role: show(call, identityNamed(call, 'role', input.RoleName)),
 })
 
-export const listRoles: IamOperation<ListRolesRequest, ListRolesResponse> = (input, call) => {
+export const listRoles: IamOperation<aws.ListRolesRequest, aws.ListRolesResponse> = (input, call) => {
   const found = identities(call.database, 'role').filter(({ path }) => path.startsWith(input.PathPrefix ?? '/'))
   const { items, ...rest } = page(found, input)
   return { ...rest, Roles: items.map((each) => show(call, each, false)) }
 }
 
-export const updateRole: IamOperation<UpdateRoleRequest, object> = (input, call) => {
+export const updateRole: IamOperation<aws.UpdateRoleRequest, object> = (input, call) => {
   const record = identityNamed(call, 'role', input.RoleName)
   const { trust = '', description, maxSessionSeconds } = record.role ?? {}
   const details = parseDetails(input.Description ?? description, input.MaxSessionDuration ?? maxSessionSeconds)
@@ -106,7 +93,7 @@ export const updateRole: IamOperation<UpdateRoleRequest, object> = (input, call)
   return {}
 }
 
-export const updateAssumeRolePolicy: IamOperation<UpdateAssumeRolePolicyRequest, undefined> = (input, call) => {
+export const updateAssumeRolePolicy: IamOperation<aws.UpdateAssumeRolePolicyRequest, undefined> = (input, call) => {
   const record = identityNamed(call, 'role', input.RoleName)
   const trust = parseTrust(call, input.PolicyDocument)
   putIdentity(call.database, { ...record, role: { ...parseDetails(), ...record.role, ...trust } })
@@ -115,14 +102,14 @@ export const updateAssumeRolePolicy: IamOperation<UpdateAssumeRolePolicyRequest,
 
 /** Lists nothing, as there are no virtual machines. Terraform asks before it deletes a role. */
 export const listInstanceProfilesForRole: IamOperation<
-  ListInstanceProfilesForRoleRequest,
-  ListInstanceProfilesForRoleResponse
+  aws.ListInstanceProfilesForRoleRequest,
+  aws.ListInstanceProfilesForRoleResponse
 > = (input, call) => {
   identityNamed(call, 'role', input.RoleName)
   return { InstanceProfiles: [], IsTruncated: false }
 }
 
-export const deleteRole: IamOperation<DeleteRoleRequest, undefined> = (input, call) => {
+export const deleteRole: IamOperation<aws.DeleteRoleRequest, undefined> = (input, call) => {
   const role = identityNamed(call, 'role', input.RoleName)
   requireNoPolicies(role)
   deleteIdentity(call.database, role)

@@ -1,14 +1,4 @@
-import type {
-  CreateUserRequest,
-  CreateUserResponse,
-  DeleteUserRequest,
-  GetUserRequest,
-  GetUserResponse,
-  ListUsersRequest,
-  ListUsersResponse,
-  UpdateUserRequest,
-  User,
-} from '@aws-sdk/client-iam'
+import type * as aws from '@aws-sdk/client-iam'
 import { newIamId } from '../../../records/accounts/account.ts'
 import { moveTags, replaceTags } from '../../../records/resources/tags.ts'
 import {
@@ -40,7 +30,7 @@ import { attachedBoundary, requireNoPolicies, showBoundary } from './attachments
 export const USERS_MAX = 5000
 const NAME_CHARS_MAX = 64
 
-export function showUser(call: IamCall, user: IdentityRecord, hasDetails = true): User {
+export function showUser(call: IamCall, user: IdentityRecord, hasDetails = true): aws.User {
   const Arn = call.identities.arn('user', user)
   return {
     Path: user.path,
@@ -52,7 +42,7 @@ export function showUser(call: IamCall, user: IdentityRecord, hasDetails = true)
   }
 }
 
-export const createUser: IamOperation<CreateUserRequest, CreateUserResponse> = (input, call) => {
+export const createUser: IamOperation<aws.CreateUserRequest, aws.CreateUserResponse> = (input, call) => {
   const name = parseName('UserName', input.UserName, NAME_CHARS_MAX)
   const path = parsePath(input.Path)
   const tags = parseTags(input.Tags)
@@ -68,7 +58,7 @@ export const createUser: IamOperation<CreateUserRequest, CreateUserResponse> = (
   return { User: showUser(call, user) }
 }
 
-export const getUser: IamOperation<GetUserRequest, GetUserResponse> = (input, call) => {
+export const getUser: IamOperation<aws.GetUserRequest, aws.GetUserResponse> = (input, call) => {
   const { record, principal, userId } = call.caller
   if (input.UserName !== undefined || record?.kind === 'user')
     return { User: showUser(call, identityNamed(call, 'user', input.UserName ?? record?.name)) }
@@ -77,13 +67,13 @@ export const getUser: IamOperation<GetUserRequest, GetUserResponse> = (input, ca
   return { User: { Path: '/', UserName: userId, UserId: userId, Arn: principal.arn, CreateDate: date(0) } }
 }
 
-export const listUsers: IamOperation<ListUsersRequest, ListUsersResponse> = (input, call) => {
+export const listUsers: IamOperation<aws.ListUsersRequest, aws.ListUsersResponse> = (input, call) => {
   const found = identities(call.database, 'user').filter(({ path }) => path.startsWith(input.PathPrefix ?? '/'))
   const { items, ...rest } = page(found, input)
   return { ...rest, Users: items.map((each) => showUser(call, each, false)) }
 }
 
-export const updateUser: IamOperation<UpdateUserRequest, undefined> = (input, call) => {
+export const updateUser: IamOperation<aws.UpdateUserRequest, undefined> = (input, call) => {
   const user = identityNamed(call, 'user', input.UserName)
   const name = parseName('NewUserName', input.NewUserName ?? user.name, NAME_CHARS_MAX)
   const existing = call.identities.find('user', name)
@@ -97,7 +87,7 @@ export const updateUser: IamOperation<UpdateUserRequest, undefined> = (input, ca
   return undefined
 }
 
-export const deleteUser: IamOperation<DeleteUserRequest, undefined> = (input, call) => {
+export const deleteUser: IamOperation<aws.DeleteUserRequest, undefined> = (input, call) => {
   const user = identityNamed(call, 'user', input.UserName)
   requireNoPolicies(user)
   const keys = keysOfUser(call.database, user.name)

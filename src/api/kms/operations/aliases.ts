@@ -1,11 +1,5 @@
 /** Other names of keys. */
-import type {
-  CreateAliasRequest,
-  DeleteAliasRequest,
-  ListAliasesRequest,
-  ListAliasesResponse,
-  UpdateAliasRequest,
-} from '@aws-sdk/client-kms'
+import type * as aws from '@aws-sdk/client-kms'
 import {
   type AliasRecord,
   alias,
@@ -47,7 +41,7 @@ function existing({ keys }: KmsCall, name: string): AliasRecord {
   return alias(keys.database, name) ?? refuse('NotFoundException', `Alias ${keys.arn(name)} is not found.`)
 }
 
-export const createAlias: KmsOperation<CreateAliasRequest, undefined> = async (input, call) => {
+export const createAlias: KmsOperation<aws.CreateAliasRequest, undefined> = async (input, call) => {
   const name = parseName(input.AliasName)
   authorizeAlias(call, name)
   const key = await changeableKey(call, input.TargetKeyId)
@@ -60,7 +54,7 @@ export const createAlias: KmsOperation<CreateAliasRequest, undefined> = async (i
   return undefined
 }
 
-export const updateAlias: KmsOperation<UpdateAliasRequest, undefined> = async (input, call) => {
+export const updateAlias: KmsOperation<aws.UpdateAliasRequest, undefined> = async (input, call) => {
   const name = parseName(input.AliasName)
   authorizeAlias(call, name)
   const key = await changeableKey(call, input.TargetKeyId)
@@ -68,7 +62,7 @@ export const updateAlias: KmsOperation<UpdateAliasRequest, undefined> = async (i
   return undefined
 }
 
-export const deleteAlias: KmsOperation<DeleteAliasRequest, undefined> = async (input, call) => {
+export const deleteAlias: KmsOperation<aws.DeleteAliasRequest, undefined> = async (input, call) => {
   const { name, key } = existing(call, parseName(input.AliasName))
   authorizeAlias(call, name)
   await ownKey(call, key)
@@ -76,7 +70,7 @@ export const deleteAlias: KmsOperation<DeleteAliasRequest, undefined> = async (i
   return undefined
 }
 
-export const listAliases: KmsOperation<ListAliasesRequest, ListAliasesResponse> = async (input, call) => {
+export const listAliases: KmsOperation<aws.ListAliasesRequest, aws.ListAliasesResponse> = async (input, call) => {
   authorizeAll(call)
   const { keys } = call
   const only = input.KeyId === undefined ? undefined : await keyNamed(call, input.KeyId)

@@ -1,19 +1,6 @@
 /** Encrypts and decrypts messages, and creates data keys. */
 import { randomBytes } from 'node:crypto'
-import type {
-  DecryptRequest,
-  DecryptResponse,
-  EncryptRequest,
-  EncryptResponse,
-  GenerateDataKeyRequest,
-  GenerateDataKeyResponse,
-  GenerateDataKeyWithoutPlaintextRequest,
-  GenerateDataKeyWithoutPlaintextResponse,
-  GenerateRandomRequest,
-  GenerateRandomResponse,
-  ReEncryptRequest,
-  ReEncryptResponse,
-} from '@aws-sdk/client-kms'
+import type * as aws from '@aws-sdk/client-kms'
 import type { KeyRecord } from '../../../services/keys/key-records.ts'
 import type { EncryptionContext } from '../../../services/keys/key-service.ts'
 import { refuse } from '../../errors/api-error.ts'
@@ -85,7 +72,7 @@ async function decryptMessage(
   return { key, plaintext: await call.keys.decrypt(message, context) }
 }
 
-export const encrypt: KmsOperation<EncryptRequest, EncryptResponse> = async (input, call) => {
+export const encrypt: KmsOperation<aws.EncryptRequest, aws.EncryptResponse> = async (input, call) => {
   checkOptions(input, input.EncryptionAlgorithm)
   const plaintext = checkSize('Plaintext', input.Plaintext, PLAINTEXT_BYTES_MAX)
   const context = parseContext(input.EncryptionContext)
@@ -94,7 +81,7 @@ export const encrypt: KmsOperation<EncryptRequest, EncryptResponse> = async (inp
   return unlessDryRun(input, { CiphertextBlob, KeyId: call.keys.keyArn(key), EncryptionAlgorithm: ALGORITHM })
 }
 
-export const decrypt: KmsOperation<DecryptRequest, DecryptResponse> = async (input, call) => {
+export const decrypt: KmsOperation<aws.DecryptRequest, aws.DecryptResponse> = async (input, call) => {
   checkOptions(input, input.EncryptionAlgorithm)
   const message = checkSize('CiphertextBlob', input.CiphertextBlob, CIPHERTEXT_BYTES_MAX)
   const context = parseContext(input.EncryptionContext)
@@ -106,7 +93,7 @@ export const decrypt: KmsOperation<DecryptRequest, DecryptResponse> = async (inp
   })
 }
 
-export const reEncrypt: KmsOperation<ReEncryptRequest, ReEncryptResponse> = async (input, call) => {
+export const reEncrypt: KmsOperation<aws.ReEncryptRequest, aws.ReEncryptResponse> = async (input, call) => {
   checkOptions(input, input.SourceEncryptionAlgorithm, input.DestinationEncryptionAlgorithm)
   const message = checkSize('CiphertextBlob', input.CiphertextBlob, CIPHERTEXT_BYTES_MAX)
   const contexts = [input.SourceEncryptionContext, input.DestinationEncryptionContext].map(parseContext)
@@ -128,7 +115,7 @@ export const reEncrypt: KmsOperation<ReEncryptRequest, ReEncryptResponse> = asyn
 
 const KEY_BYTES: Readonly<Record<string, number>> = { AES_128: 16, AES_256: 32 }
 
-function dataKeyBytes({ KeySpec: spec, NumberOfBytes: bytes }: GenerateDataKeyRequest): number {
+function dataKeyBytes({ KeySpec: spec, NumberOfBytes: bytes }: aws.GenerateDataKeyRequest): number {
   if ((spec === undefined) === (bytes === undefined))
     return refuse('ValidationException', 'Please specify either number of bytes or key spec.')
   const wanted = spec === undefined ? bytes : Object.hasOwn(KEY_BYTES, spec) ? KEY_BYTES[spec] : undefined
@@ -142,7 +129,10 @@ function checkRandomBytes(bytes: number | undefined): number {
   return bytes
 }
 
-export const generateDataKey: KmsOperation<GenerateDataKeyRequest, GenerateDataKeyResponse> = async (input, call) => {
+export const generateDataKey: KmsOperation<aws.GenerateDataKeyRequest, aws.GenerateDataKeyResponse> = async (
+  input,
+  call,
+) => {
   checkOptions(input)
   const bytes = dataKeyBytes(input)
   const context = parseContext(input.EncryptionContext)
@@ -153,14 +143,14 @@ export const generateDataKey: KmsOperation<GenerateDataKeyRequest, GenerateDataK
 }
 
 export const generateDataKeyWithoutPlaintext: KmsOperation<
-  GenerateDataKeyWithoutPlaintextRequest,
-  GenerateDataKeyWithoutPlaintextResponse
+  aws.GenerateDataKeyWithoutPlaintextRequest,
+  aws.GenerateDataKeyWithoutPlaintextResponse
 > = async (input, call) => {
   const { CiphertextBlob, KeyId } = await generateDataKey(input, call)
   return { CiphertextBlob, KeyId }
 }
 
-export const generateRandom: KmsOperation<GenerateRandomRequest, GenerateRandomResponse> = (input, call) => {
+export const generateRandom: KmsOperation<aws.GenerateRandomRequest, aws.GenerateRandomResponse> = (input, call) => {
   authorizeAll(call)
   checkOptions(input)
   if (input.CustomKeyStoreId !== undefined)

@@ -1,16 +1,7 @@
 /** Grants: rights to use a key, without a change of its policy. */
 
 import { createHash, randomBytes } from 'node:crypto'
-import type {
-  CreateGrantRequest,
-  CreateGrantResponse,
-  GrantListEntry,
-  ListGrantsRequest,
-  ListGrantsResponse,
-  ListRetirableGrantsRequest,
-  RetireGrantRequest,
-  RevokeGrantRequest,
-} from '@aws-sdk/client-kms'
+import type * as aws from '@aws-sdk/client-kms'
 import type { PrincipalIds } from '../../../services/iam/named-principals.ts'
 import { PrincipalDirectory, UnknownPrincipal } from '../../../services/iam/principal-directory.ts'
 import { deleteGrant, type GrantRecord, grants, grantsOf, putGrant } from '../../../services/keys/key-records.ts'
@@ -55,7 +46,7 @@ function idsOf({ keys }: KmsCall, principals: readonly string[]): PrincipalIds {
 const isSame = (one: GrantRecord, other: GrantRecord): boolean =>
   JSON.stringify({ ...one, id: '', createdMs: 0 }) === JSON.stringify({ ...other, id: '', createdMs: 0 })
 
-export const createGrant: KmsOperation<CreateGrantRequest, CreateGrantResponse> = async (input, call) => {
+export const createGrant: KmsOperation<aws.CreateGrantRequest, aws.CreateGrantResponse> = async (input, call) => {
   const { Name: name, Operations: operations = [], Constraints: constraints, RetiringPrincipal: retiring } = input
   if (name !== undefined && !/^[\w:/-]+$/.test(name.slice(0, NAME_CHARS_MAX + 1)))
     refuse('ValidationException', 'Name must contain only letters, digits, :, /, _ and -.')
@@ -99,7 +90,7 @@ function withPresentNames({ keys }: KmsCall, stored: readonly GrantRecord[]): re
   }))
 }
 
-const show = ({ keys }: KmsCall, grant: GrantRecord): GrantListEntry => ({
+const show = ({ keys }: KmsCall, grant: GrantRecord): aws.GrantListEntry => ({
   KeyId: keys.arn(`key/${grant.key}`),
   GrantId: grant.id,
   Name: grant.name ?? '',
@@ -107,16 +98,20 @@ const show = ({ keys }: KmsCall, grant: GrantRecord): GrantListEntry => ({
   GranteePrincipal: grant.grantee,
   RetiringPrincipal: grant.retiring,
   IssuingAccount: `arn:aws:iam::${keys.arn('').split(':')[4]}:root`,
-  Operations: [...grant.operations] as NonNullable<GrantListEntry['Operations']>,
+  Operations: [...grant.operations] as NonNullable<aws.GrantListEntry['Operations']>,
   Constraints: grant.constraints,
 })
 
-function list(call: KmsCall, found: readonly GrantRecord[], input: ListGrantsRequest | ListRetirableGrantsRequest) {
+function list(
+  call: KmsCall,
+  found: readonly GrantRecord[],
+  input: aws.ListGrantsRequest | aws.ListRetirableGrantsRequest,
+) {
   const { items, ...rest } = page(found, input, ({ id }) => id)
   return { ...rest, Grants: items.map((each) => show(call, each)) }
 }
 
-export const listGrants: KmsOperation<ListGrantsRequest, ListGrantsResponse> = async (input, call) => {
+export const listGrants: KmsOperation<aws.ListGrantsRequest, aws.ListGrantsResponse> = async (input, call) => {
   const key = await keyNamed(call, input.KeyId)
   const found = withPresentNames(call, grantsOf(call.keys.database, key.id)).filter(
     ({ id, grantee }) =>
@@ -126,7 +121,10 @@ export const listGrants: KmsOperation<ListGrantsRequest, ListGrantsResponse> = a
   return list(call, found, input)
 }
 
-export const listRetirableGrants: KmsOperation<ListRetirableGrantsRequest, ListGrantsResponse> = (input, call) => {
+export const listRetirableGrants: KmsOperation<aws.ListRetirableGrantsRequest, aws.ListGrantsResponse> = (
+  input,
+  call,
+) => {
   authorizeAll(call)
   const found = withPresentNames(call, grants(call.keys.database)).filter(
     ({ retiring }) => retiring === input.RetiringPrincipal,
@@ -134,7 +132,7 @@ export const listRetirableGrants: KmsOperation<ListRetirableGrantsRequest, ListG
   return list(call, found, input)
 }
 
-export const revokeGrant: KmsOperation<RevokeGrantRequest, undefined> = async (input, call) => {
+export const revokeGrant: KmsOperation<aws.RevokeGrantRequest, undefined> = async (input, call) => {
   const key = await ownKey(call, input.KeyId)
   if (!grantsOf(call.keys.database, key.id).some(({ id }) => id === input.GrantId))
     refuse('NotFoundException', `Grant ${input.GrantId?.slice(0, 128)} is not found.`)
@@ -144,7 +142,7 @@ export const revokeGrant: KmsOperation<RevokeGrantRequest, undefined> = async (i
   return undefined
 }
 
-export const retireGrant: KmsOperation<RetireGrantRequest, undefined> = async (input, call) => {
+export const retireGrant: KmsOperation<aws.RetireGrantRequest, undefined> = async (input, call) => {
   const { GrantToken: token, GrantId, KeyId } = input
   const key = KeyId === undefined ? undefined : await call.keys.find(KeyId)
   const found = grants(call.keys.database).find(({ id, key: of }) =>

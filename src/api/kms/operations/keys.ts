@@ -1,20 +1,5 @@
 /** Creates, describes, enables, disables and deletes keys. */
-import type {
-  CancelKeyDeletionRequest,
-  CancelKeyDeletionResponse,
-  CreateKeyRequest,
-  CreateKeyResponse,
-  DescribeKeyRequest,
-  DescribeKeyResponse,
-  DisableKeyRequest,
-  EnableKeyRequest,
-  KeyMetadata,
-  ListKeysRequest,
-  ListKeysResponse,
-  ScheduleKeyDeletionRequest,
-  ScheduleKeyDeletionResponse,
-  UpdateKeyDescriptionRequest,
-} from '@aws-sdk/client-kms'
+import type * as aws from '@aws-sdk/client-kms'
 import { putTags } from '../../../records/resources/tags.ts'
 import { type KeyRecord, keyRecords, putKey } from '../../../services/keys/key-records.ts'
 import { authorize, requestedTagKeys } from '../../calls/authorization.ts'
@@ -36,7 +21,7 @@ const DAY_MS = 86_400_000
 const WAITING_DAYS = { min: 7, max: 30 }
 const DESCRIPTION_CHARS_MAX = 8192
 
-function describe({ keys }: KmsCall, key: KeyRecord): KeyMetadata {
+function describe({ keys }: KmsCall, key: KeyRecord): aws.KeyMetadata {
   const { state } = key
   const arn = keys.keyArn(key)
   return {
@@ -64,7 +49,7 @@ function parseDescription(description = ''): string {
   return description
 }
 
-export const createKey: KmsOperation<CreateKeyRequest, CreateKeyResponse> = async (input, call) => {
+export const createKey: KmsOperation<aws.CreateKeyRequest, aws.CreateKeyResponse> = async (input, call) => {
   const wanted = {
     KeySpec: [input.KeySpec ?? input.CustomerMasterKeySpec, 'SYMMETRIC_DEFAULT'],
     KeyUsage: [input.KeyUsage, 'ENCRYPT_DECRYPT'],
@@ -88,18 +73,18 @@ export const createKey: KmsOperation<CreateKeyRequest, CreateKeyResponse> = asyn
   })
 }
 
-export const describeKey: KmsOperation<DescribeKeyRequest, DescribeKeyResponse> = async ({ KeyId }, call) => ({
+export const describeKey: KmsOperation<aws.DescribeKeyRequest, aws.DescribeKeyResponse> = async ({ KeyId }, call) => ({
   KeyMetadata: describe(call, await keyNamed(call, KeyId)),
 })
 
-export const listKeys: KmsOperation<ListKeysRequest, ListKeysResponse> = (input, call) => {
+export const listKeys: KmsOperation<aws.ListKeysRequest, aws.ListKeysResponse> = (input, call) => {
   authorizeAll(call)
   const { keys } = call
   const { items, ...rest } = page(keyRecords(keys.database), input, ({ id }) => id)
   return { ...rest, Keys: items.map((key) => ({ KeyId: key.id, KeyArn: keys.keyArn(key) })) }
 }
 
-export const updateKeyDescription: KmsOperation<UpdateKeyDescriptionRequest, undefined> = async (input, call) => {
+export const updateKeyDescription: KmsOperation<aws.UpdateKeyDescriptionRequest, undefined> = async (input, call) => {
   const description = parseDescription(input.Description)
   putKey(call.keys.database, { ...(await changeableKey(call, input.KeyId)), description })
   return undefined
@@ -111,20 +96,20 @@ function changeState(call: KmsCall, key: KeyRecord, state: KeyRecord['state']): 
   call.context.plane.checkKeys().catch(() => {})
 }
 
-export const enableKey: KmsOperation<EnableKeyRequest, undefined> = async ({ KeyId }, call) => {
+export const enableKey: KmsOperation<aws.EnableKeyRequest, undefined> = async ({ KeyId }, call) => {
   changeState(call, await changeableKey(call, KeyId), { is: 'Enabled' })
   return undefined
 }
 
-export const disableKey: KmsOperation<DisableKeyRequest, undefined> = async ({ KeyId }, call) => {
+export const disableKey: KmsOperation<aws.DisableKeyRequest, undefined> = async ({ KeyId }, call) => {
   changeState(call, await changeableKey(call, KeyId), { is: 'Disabled' })
   return undefined
 }
 
-export const scheduleKeyDeletion: KmsOperation<ScheduleKeyDeletionRequest, ScheduleKeyDeletionResponse> = async (
-  { KeyId, PendingWindowInDays: days = WAITING_DAYS.max },
-  call,
-) => {
+export const scheduleKeyDeletion: KmsOperation<
+  aws.ScheduleKeyDeletionRequest,
+  aws.ScheduleKeyDeletionResponse
+> = async ({ KeyId, PendingWindowInDays: days = WAITING_DAYS.max }, call) => {
   if (!Number.isInteger(days) || days < WAITING_DAYS.min || days > WAITING_DAYS.max)
     refuse('ValidationException', `PendingWindowInDays must be between ${WAITING_DAYS.min} and ${WAITING_DAYS.max}.`)
   const key = await changeableKey(call, KeyId)
@@ -139,7 +124,7 @@ export const scheduleKeyDeletion: KmsOperation<ScheduleKeyDeletionRequest, Sched
 }
 
 /** The key is disabled afterwards, as on AWS. */
-export const cancelKeyDeletion: KmsOperation<CancelKeyDeletionRequest, CancelKeyDeletionResponse> = async (
+export const cancelKeyDeletion: KmsOperation<aws.CancelKeyDeletionRequest, aws.CancelKeyDeletionResponse> = async (
   { KeyId },
   call,
 ) => {

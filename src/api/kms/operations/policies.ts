@@ -1,12 +1,6 @@
 /** Key policies. A key has one, which is called `default`. */
 
-import type {
-  GetKeyPolicyRequest,
-  GetKeyPolicyResponse,
-  ListKeyPoliciesRequest,
-  ListKeyPoliciesResponse,
-  PutKeyPolicyRequest,
-} from '@aws-sdk/client-kms'
+import type * as aws from '@aws-sdk/client-kms'
 import { PolicyError } from '../../../services/iam/policy-document.ts'
 import { PrincipalDirectory, UnknownPrincipal } from '../../../services/iam/principal-directory.ts'
 import { type KeyRecord, putKey } from '../../../services/keys/key-records.ts'
@@ -55,20 +49,23 @@ function checkName(name = NAME): void {
   if (name !== NAME) refuse('NotFoundException', `No such policy exists: ${name.slice(0, 128)}`)
 }
 
-export const getKeyPolicy: KmsOperation<GetKeyPolicyRequest, GetKeyPolicyResponse> = async (input, call) => {
+export const getKeyPolicy: KmsOperation<aws.GetKeyPolicyRequest, aws.GetKeyPolicyResponse> = async (input, call) => {
   checkName(input.PolicyName)
   const { policy, principalIds } = await keyNamed(call, input.KeyId)
   return { Policy: new PrincipalDirectory(call.keys.database).showPolicy(policy, principalIds), PolicyName: NAME }
 }
 
-export const putKeyPolicy: KmsOperation<PutKeyPolicyRequest, undefined> = async (input, call) => {
+export const putKeyPolicy: KmsOperation<aws.PutKeyPolicyRequest, undefined> = async (input, call) => {
   checkName(input.PolicyName)
   const key = await ownKey(call, input.KeyId)
   putKey(call.keys.database, { ...key, ...parsePolicy(call, input.Policy ?? '', input) })
   return undefined
 }
 
-export const listKeyPolicies: KmsOperation<ListKeyPoliciesRequest, ListKeyPoliciesResponse> = async (input, call) => {
+export const listKeyPolicies: KmsOperation<aws.ListKeyPoliciesRequest, aws.ListKeyPoliciesResponse> = async (
+  input,
+  call,
+) => {
   await keyNamed(call, input.KeyId)
   return { PolicyNames: [NAME], Truncated: false }
 }

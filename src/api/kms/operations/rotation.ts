@@ -1,14 +1,5 @@
 /** New material for keys. Earlier material still decrypts. */
-import type {
-  DisableKeyRotationRequest,
-  EnableKeyRotationRequest,
-  GetKeyRotationStatusRequest,
-  GetKeyRotationStatusResponse,
-  ListKeyRotationsRequest,
-  ListKeyRotationsResponse,
-  RotateKeyOnDemandRequest,
-  RotateKeyOnDemandResponse,
-} from '@aws-sdk/client-kms'
+import type * as aws from '@aws-sdk/client-kms'
 import { materialsOf, putKey } from '../../../services/keys/key-records.ts'
 import { ROTATION_DAYS } from '../../../services/keys/key-service.ts'
 import { refuse } from '../../errors/api-error.ts'
@@ -17,7 +8,7 @@ import { changeableKey, date, type KmsOperation, keyNamed, page } from '../reque
 const DAY_MS = 86_400_000
 const PERIOD_DAYS = { min: 90, max: 2560 }
 
-export const enableKeyRotation: KmsOperation<EnableKeyRotationRequest, undefined> = async (input, call) => {
+export const enableKeyRotation: KmsOperation<aws.EnableKeyRotationRequest, undefined> = async (input, call) => {
   const { RotationPeriodInDays: given } = input
   if (given !== undefined && (!Number.isInteger(given) || given < PERIOD_DAYS.min || given > PERIOD_DAYS.max))
     refuse('ValidationException', `RotationPeriodInDays must be between ${PERIOD_DAYS.min} and ${PERIOD_DAYS.max}.`)
@@ -29,15 +20,15 @@ export const enableKeyRotation: KmsOperation<EnableKeyRotationRequest, undefined
   return undefined
 }
 
-export const disableKeyRotation: KmsOperation<DisableKeyRotationRequest, undefined> = async (input, call) => {
+export const disableKeyRotation: KmsOperation<aws.DisableKeyRotationRequest, undefined> = async (input, call) => {
   putKey(call.keys.database, { ...call.keys.requireUsable(await changeableKey(call, input.KeyId)), rotation: null })
   return undefined
 }
 
-export const getKeyRotationStatus: KmsOperation<GetKeyRotationStatusRequest, GetKeyRotationStatusResponse> = async (
-  input,
-  call,
-) => {
+export const getKeyRotationStatus: KmsOperation<
+  aws.GetKeyRotationStatusRequest,
+  aws.GetKeyRotationStatusResponse
+> = async (input, call) => {
   const key = await keyNamed(call, input.KeyId)
   const { rotation } = key
   return {
@@ -47,7 +38,7 @@ export const getKeyRotationStatus: KmsOperation<GetKeyRotationStatusRequest, Get
   }
 }
 
-export const rotateKeyOnDemand: KmsOperation<RotateKeyOnDemandRequest, RotateKeyOnDemandResponse> = async (
+export const rotateKeyOnDemand: KmsOperation<aws.RotateKeyOnDemandRequest, aws.RotateKeyOnDemandResponse> = async (
   input,
   call,
 ) => {
@@ -56,7 +47,7 @@ export const rotateKeyOnDemand: KmsOperation<RotateKeyOnDemandRequest, RotateKey
   return { KeyId: call.keys.keyArn(key) }
 }
 
-export const listKeyRotations: KmsOperation<ListKeyRotationsRequest, ListKeyRotationsResponse> = async (
+export const listKeyRotations: KmsOperation<aws.ListKeyRotationsRequest, aws.ListKeyRotationsResponse> = async (
   input,
   call,
 ) => {

@@ -1,11 +1,5 @@
 /** Tags of keys. */
-import type {
-  Tag as KeyTag,
-  ListResourceTagsRequest,
-  ListResourceTagsResponse,
-  TagResourceRequest,
-  UntagResourceRequest,
-} from '@aws-sdk/client-kms'
+import type * as aws from '@aws-sdk/client-kms'
 import { removeTags, type Tag, tagsOf } from '../../../records/resources/tags.ts'
 import { addTags, type TagProblem, tagProblem } from '../../calls/tag-rules.ts'
 import { refuse } from '../../errors/api-error.ts'
@@ -14,13 +8,13 @@ import { changeableKey, type KmsOperation, keyNamed, page } from '../requests/km
 const refuseTags = ({ what, message }: TagProblem): never =>
   refuse(what === 'too many' ? 'LimitExceededException' : 'TagException', message)
 
-export function parseKeyTags(tags: readonly KeyTag[] = []): Tag[] {
+export function parseKeyTags(tags: readonly aws.Tag[] = []): Tag[] {
   const parsed = tags.map(({ TagKey: key = '', TagValue: value = '' }) => ({ key, value }))
   const problem = tagProblem(parsed)
   return problem === undefined ? parsed : refuseTags(problem)
 }
 
-export const tagResource: KmsOperation<TagResourceRequest, undefined> = async (input, call) => {
+export const tagResource: KmsOperation<aws.TagResourceRequest, undefined> = async (input, call) => {
   const tags = parseKeyTags(input.Tags)
   const { keys } = call
   const arn = keys.keyArn(await changeableKey(call, input.KeyId))
@@ -28,12 +22,12 @@ export const tagResource: KmsOperation<TagResourceRequest, undefined> = async (i
   return undefined
 }
 
-export const untagResource: KmsOperation<UntagResourceRequest, undefined> = async (input, call) => {
+export const untagResource: KmsOperation<aws.UntagResourceRequest, undefined> = async (input, call) => {
   removeTags(call.keys.database, call.keys.keyArn(await changeableKey(call, input.KeyId)), input.TagKeys ?? [])
   return undefined
 }
 
-export const listResourceTags: KmsOperation<ListResourceTagsRequest, ListResourceTagsResponse> = async (
+export const listResourceTags: KmsOperation<aws.ListResourceTagsRequest, aws.ListResourceTagsResponse> = async (
   input,
   call,
 ) => {

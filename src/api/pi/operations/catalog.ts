@@ -1,12 +1,5 @@
 /** Operations that say which metrics and dimensions an instance has. */
-import type {
-  GetResourceMetadataRequest,
-  GetResourceMetadataResponse,
-  ListAvailableResourceDimensionsRequest,
-  ListAvailableResourceDimensionsResponse,
-  ListAvailableResourceMetricsRequest,
-  ListAvailableResourceMetricsResponse,
-} from '@aws-sdk/client-pi'
+import type * as aws from '@aws-sdk/client-pi'
 import { refusalOf } from '../../calls/authorization.ts'
 import { pager } from '../../calls/pages.ts'
 import { DIMENSIONS } from '../requests/dimensions.ts'
@@ -23,7 +16,7 @@ const FINE_GRAINED_ACTIONS = ['DescribeDimensionKeys', 'GetDimensionKeyDetails',
 /** Statistics count as enabled if some were recorded in this time. */
 const RECENT_SECONDS = 120
 
-export const getResourceMetadata: PiOperation<GetResourceMetadataRequest, GetResourceMetadataResponse> = async (
+export const getResourceMetadata: PiOperation<aws.GetResourceMetadataRequest, aws.GetResourceMetadataResponse> = async (
   input,
   call,
 ) => {
@@ -38,8 +31,8 @@ export const getResourceMetadata: PiOperation<GetResourceMetadataRequest, GetRes
 }
 
 export const listAvailableResourceMetrics: PiOperation<
-  ListAvailableResourceMetricsRequest,
-  ListAvailableResourceMetricsResponse
+  aws.ListAvailableResourceMetricsRequest,
+  aws.ListAvailableResourceMetricsResponse
 > = async (input, call) => {
   const { engine } = readableInstance(call, input)
   const { MetricTypes: types = [] } = input
@@ -57,8 +50,8 @@ export const listAvailableResourceMetrics: PiOperation<
 }
 
 export const listAvailableResourceDimensions: PiOperation<
-  ListAvailableResourceDimensionsRequest,
-  ListAvailableResourceDimensionsResponse
+  aws.ListAvailableResourceDimensionsRequest,
+  aws.ListAvailableResourceDimensionsResponse
 > = (input, call) => {
   readableInstance(call, input)
   const { Metrics = [], AuthorizedActions = [] } = input

@@ -1,14 +1,5 @@
 /** Operations that read the history of an instance. */
-import type {
-  DataPoint,
-  DescribeDimensionKeysRequest,
-  DescribeDimensionKeysResponse,
-  DimensionKeyDetail,
-  GetDimensionKeyDetailsRequest,
-  GetDimensionKeyDetailsResponse,
-  GetResourceMetricsRequest,
-  GetResourceMetricsResponse,
-} from '@aws-sdk/client-pi'
+import type * as aws from '@aws-sdk/client-pi'
 import { LOAD } from '../../../insights/history/load-block.ts'
 import type { SeriesQuery } from '../../../insights/queries/query-types.ts'
 import { pager } from '../../calls/pages.ts'
@@ -26,7 +17,7 @@ const RESPONSE_POINTS_MAX = 60_000
 const pageOfKeys = pager(paging(LIMIT_MAX))
 const pageOfQueries = pager(paging(LIMIT_MAX))
 
-export const getResourceMetrics: PiOperation<GetResourceMetricsRequest, GetResourceMetricsResponse> = async (
+export const getResourceMetrics: PiOperation<aws.GetResourceMetricsRequest, aws.GetResourceMetricsResponse> = async (
   input,
   call,
 ) => {
@@ -63,7 +54,10 @@ export const getResourceMetrics: PiOperation<GetResourceMetricsRequest, GetResou
       return {
         Key: { Metric: items[i]?.Metric, Dimensions: group && choice && showDimensions(choice, group) },
         DataPoints: points.map(
-          (value, index): DataPoint => ({ Timestamp: dateOf(first + index * range.period), Value: value ?? undefined }),
+          (value, index): aws.DataPoint => ({
+            Timestamp: dateOf(first + index * range.period),
+            Value: value ?? undefined,
+          }),
         ),
       }
     }),
@@ -71,10 +65,10 @@ export const getResourceMetrics: PiOperation<GetResourceMetricsRequest, GetResou
   return { ...showRange(range), Identifier: input.Identifier, MetricList, ...next }
 }
 
-export const describeDimensionKeys: PiOperation<DescribeDimensionKeysRequest, DescribeDimensionKeysResponse> = async (
-  input,
-  call,
-) => {
+export const describeDimensionKeys: PiOperation<
+  aws.DescribeDimensionKeysRequest,
+  aws.DescribeDimensionKeysResponse
+> = async (input, call) => {
   const choice = parseGroup(input.GroupBy ?? refuseArgument('GroupBy is required.'))
   const partition = input.PartitionBy && parseGroup(input.PartitionBy)
   const dimensions = [...choice.dimensions, ...(partition?.dimensions ?? []), ...Object.keys(input.Filter ?? {})]
@@ -105,8 +99,8 @@ const STATEMENT = 'db.sql.statement'
 const PLAN = 'db.sql.plan'
 
 export const getDimensionKeyDetails: PiOperation<
-  GetDimensionKeyDetailsRequest,
-  GetDimensionKeyDetailsResponse
+  aws.GetDimensionKeyDetailsRequest,
+  aws.GetDimensionKeyDetailsResponse
 > = async (input, call) => {
   const { Group, GroupIdentifier: id = '', RequestedDimensions } = input
   if (Group !== 'db.sql') refuseArgument('Group must be db.sql.')
@@ -118,7 +112,7 @@ export const getDimensionKeyDetails: PiOperation<
   // A plan shows most of its statement.
   const { name } = readableInstance(call, input, [STATEMENT, ...wanted])
   const { insights } = call.context.plane
-  const detail = async (Dimension: string): Promise<DimensionKeyDetail> => {
+  const detail = async (Dimension: string): Promise<aws.DimensionKeyDetail> => {
     if (Dimension === STATEMENT) {
       const found = await insights.query(name, 'statement', { id })
       return { Dimension, Value: found?.text, Status: found === null ? 'UNAVAILABLE' : 'AVAILABLE' }

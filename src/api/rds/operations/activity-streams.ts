@@ -1,10 +1,5 @@
 /** Operations on database activity streams. */
-import type {
-  StartActivityStreamRequest,
-  StartActivityStreamResponse,
-  StopActivityStreamRequest,
-  StopActivityStreamResponse,
-} from '@aws-sdk/client-rds'
+import type * as aws from '@aws-sdk/client-rds'
 import { engineNamed } from '../../../engine/engines.ts'
 import { streamName } from '../../../jobs/activity/activity-streams.ts'
 import type { Cluster } from '../../../records/clusters/descriptions.ts'
@@ -45,7 +40,7 @@ const requireAvailable = ({ name, status }: Cluster): void => {
     throw fault('InvalidDBClusterStateFault', `DB cluster ${name} is not in available state: it is ${status}.`)
 }
 
-export const startActivityStream: Operation<StartActivityStreamRequest, StartActivityStreamResponse> = async (
+export const startActivityStream: Operation<aws.StartActivityStreamRequest, aws.StartActivityStreamResponse> = async (
   input,
   call,
 ) => {
@@ -80,7 +75,10 @@ export const startActivityStream: Operation<StartActivityStreamRequest, StartAct
   })
 }
 
-export const stopActivityStream: Operation<StopActivityStreamRequest, StopActivityStreamResponse> = (input, call) => {
+export const stopActivityStream: Operation<aws.StopActivityStreamRequest, aws.StopActivityStreamResponse> = (
+  input,
+  call,
+) => {
   const cluster = clusterWithArn(call, input.ResourceArn)
   const { plane } = call
   return plane.transaction(() => {

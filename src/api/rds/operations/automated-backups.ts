@@ -3,13 +3,7 @@
  * clusters.
  */
 
-import type {
-  DBClusterAutomatedBackup,
-  DBClusterAutomatedBackupMessage,
-  DeleteDBClusterAutomatedBackupMessage,
-  DeleteDBClusterAutomatedBackupResult,
-  DescribeDBClusterAutomatedBackupsMessage,
-} from '@aws-sdk/client-rds'
+import type * as aws from '@aws-sdk/client-rds'
 import { engineNamed } from '../../../engine/engines.ts'
 import type { SnapshotCluster } from '../../../jobs/snapshots/snapshot.ts'
 import { vpcOf } from '../../../services/network/connection-rules.ts'
@@ -38,7 +32,7 @@ function describeBackup(
   cluster: BackedUp,
   status: 'active' | 'retained',
   { earliestMs, latestMs }: RestoreWindow,
-): DBClusterAutomatedBackup {
+): aws.DBClusterAutomatedBackup {
   const { settings } = cluster
   const time = (ms: number | null): Date | undefined => (ms === null ? undefined : new Date(ms))
   return {
@@ -67,7 +61,7 @@ function describeBackup(
   }
 }
 
-function allBackups(call: Call): DBClusterAutomatedBackup[] {
+function allBackups(call: Call): aws.DBClusterAutomatedBackup[] {
   const active = call.plane
     .clusters()
     .filter(({ volume }) => volume.earliestRestorableMs !== null)
@@ -88,8 +82,8 @@ const notFound = (id: string): Error =>
   fault('DBClusterAutomatedBackupNotFoundFault', `DBClusterAutomatedBackup ${id} not found.`)
 
 export const describeDBClusterAutomatedBackups: Operation<
-  DescribeDBClusterAutomatedBackupsMessage,
-  DBClusterAutomatedBackupMessage
+  aws.DescribeDBClusterAutomatedBackupsMessage,
+  aws.DBClusterAutomatedBackupMessage
 > = (input, call) => {
   const { DbClusterResourceId: id, DBClusterIdentifier: given } = input
   const name = given === undefined ? undefined : resourceName(call, 'cluster', given)
@@ -108,8 +102,8 @@ export const describeDBClusterAutomatedBackups: Operation<
 }
 
 export const deleteDBClusterAutomatedBackup: Operation<
-  DeleteDBClusterAutomatedBackupMessage,
-  DeleteDBClusterAutomatedBackupResult
+  aws.DeleteDBClusterAutomatedBackupMessage,
+  aws.DeleteDBClusterAutomatedBackupResult
 > = ({ DbClusterResourceId: id = '' }, call) => {
   const found = allBackups(call).find(({ DbClusterResourceId }) => DbClusterResourceId === id)
   if (found === undefined) throw notFound(id)

@@ -1,23 +1,6 @@
 /** Operations that describe what users can choose from: versions, instance classes, quotas. */
 
-import type {
-  AccountAttributesMessage,
-  DBEngineVersion,
-  DBEngineVersionMessage,
-  DescribeAccountAttributesMessage,
-  DescribeDBEngineVersionsMessage,
-  DescribeDBMajorEngineVersionsRequest,
-  DescribeDBMajorEngineVersionsResponse,
-  DescribeOrderableDBInstanceOptionsMessage,
-  DescribePendingMaintenanceActionsMessage,
-  DescribeSourceRegionsMessage,
-  DescribeValidDBInstanceModificationsMessage,
-  DescribeValidDBInstanceModificationsResult,
-  OrderableDBInstanceOption,
-  OrderableDBInstanceOptionsMessage,
-  PendingMaintenanceActionsMessage,
-  SourceRegionMessage,
-} from '@aws-sdk/client-rds'
+import type * as aws from '@aws-sdk/client-rds'
 import { INSTANCE_CLASSES } from '../../../instance/resources/instance-classes.ts'
 import { parseArn } from '../../../records/names/arn.ts'
 import { CLUSTER_INSTANCES_MAX, CLUSTERS_MAX } from '../../../records/quotas.ts'
@@ -34,7 +17,7 @@ import { validAuthorities } from './certificates.ts'
 import { clusterNamed } from './clusters.ts'
 import { instanceNamed } from './instances.ts'
 
-const describeVersion = ({ plane }: Call, { engine, version }: VersionOfEngine): DBEngineVersion => ({
+const describeVersion = ({ plane }: Call, { engine, version }: VersionOfEngine): aws.DBEngineVersion => ({
   Engine: engine.name,
   EngineVersion: version.name,
   MajorEngineVersion: version.major,
@@ -72,7 +55,7 @@ const describeVersion = ({ plane }: Call, { engine, version }: VersionOfEngine):
   SupportedCACertificateIdentifiers: validAuthorities(plane),
 })
 
-export const describeDBEngineVersions: Operation<DescribeDBEngineVersionsMessage, DBEngineVersionMessage> = (
+export const describeDBEngineVersions: Operation<aws.DescribeDBEngineVersionsMessage, aws.DBEngineVersionMessage> = (
   input,
   call,
 ) => {
@@ -98,8 +81,8 @@ export const describeDBEngineVersions: Operation<DescribeDBEngineVersionsMessage
 }
 
 export const describeDBMajorEngineVersions: Operation<
-  DescribeDBMajorEngineVersionsRequest,
-  DescribeDBMajorEngineVersionsResponse
+  aws.DescribeDBMajorEngineVersionsRequest,
+  aws.DescribeDBMajorEngineVersionsResponse
 > = (input) => {
   const { Engine: engine, MajorEngineVersion: wanted } = input
   const majors = majorVersions()
@@ -122,8 +105,8 @@ export const describeDBMajorEngineVersions: Operation<
 }
 
 export const describeOrderableDBInstanceOptions: Operation<
-  DescribeOrderableDBInstanceOptionsMessage,
-  OrderableDBInstanceOptionsMessage
+  aws.DescribeOrderableDBInstanceOptionsMessage,
+  aws.OrderableDBInstanceOptionsMessage
 > = (input, { plane }) => {
   const { EngineVersion: wantedVersion, DBInstanceClass: wanted, LicenseModel: license } = input
   const { Vpc: inVpc = true, AvailabilityZoneGroup: zoneGroup = plane.region } = input
@@ -137,7 +120,7 @@ export const describeOrderableDBInstanceOptions: Operation<
   )
   const options = versions.flatMap(({ engine, version }) =>
     INSTANCE_CLASSES.filter((each) => wanted === undefined || wanted === each.name).map(
-      (each): OrderableDBInstanceOption => ({
+      (each): aws.OrderableDBInstanceOption => ({
         Engine: engine.name,
         EngineVersion: version.name,
         DBInstanceClass: each.name,
@@ -173,10 +156,10 @@ export const describeOrderableDBInstanceOptions: Operation<
 }
 
 /** Lists AWS's account quotas that this region enforces. */
-export const describeAccountAttributes: Operation<DescribeAccountAttributesMessage, AccountAttributesMessage> = (
-  _,
-  { plane },
-) => {
+export const describeAccountAttributes: Operation<
+  aws.DescribeAccountAttributesMessage,
+  aws.AccountAttributesMessage
+> = (_, { plane }) => {
   const quota = (AccountQuotaName: string, Used: number, Max: number) => ({ AccountQuotaName, Used, Max })
   const { database, zones } = plane
   return {
@@ -192,7 +175,7 @@ export const describeAccountAttributes: Operation<DescribeAccountAttributesMessa
 }
 
 /** Always empty, because snapshots and replicas of other regions are not supported. */
-export const describeSourceRegions: Operation<DescribeSourceRegionsMessage, SourceRegionMessage> = (input) => {
+export const describeSourceRegions: Operation<aws.DescribeSourceRegionsMessage, aws.SourceRegionMessage> = (input) => {
   const { items, marker } = paginate([], input, () => '')
   return { Marker: marker, SourceRegions: [...items] }
 }
@@ -207,8 +190,8 @@ function checkResource(call: Call, given: string): void {
 
 /** Always empty, because clusters are only upgraded on request. */
 export const describePendingMaintenanceActions: Operation<
-  DescribePendingMaintenanceActionsMessage,
-  PendingMaintenanceActionsMessage
+  aws.DescribePendingMaintenanceActionsMessage,
+  aws.PendingMaintenanceActionsMessage
 > = (input, call) => {
   if (input.ResourceIdentifier !== undefined) checkResource(call, input.ResourceIdentifier)
   const none: readonly string[] = []
@@ -219,8 +202,8 @@ export const describePendingMaintenanceActions: Operation<
 
 /** Storage grows automatically, so there are no sizes to choose from. */
 export const describeValidDBInstanceModifications: Operation<
-  DescribeValidDBInstanceModificationsMessage,
-  DescribeValidDBInstanceModificationsResult
+  aws.DescribeValidDBInstanceModificationsMessage,
+  aws.DescribeValidDBInstanceModificationsResult
 > = (input, call) => {
   const { settings } = clusterNamed(call, instanceNamed(call, input.DBInstanceIdentifier).cluster)
   return {

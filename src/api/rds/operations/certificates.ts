@@ -1,12 +1,6 @@
 /** Certificate authorities: those of the region. */
 import { X509Certificate } from 'node:crypto'
-import type {
-  Certificate,
-  CertificateMessage,
-  DescribeCertificatesMessage,
-  ModifyCertificatesMessage,
-  ModifyCertificatesResult,
-} from '@aws-sdk/client-rds'
+import type * as aws from '@aws-sdk/client-rds'
 import { AWS_AUTHORITIES, type CertificateAuthority } from '../../../services/certificates/authority.ts'
 import { invalidCombination } from '../../errors/api-error.ts'
 import { fault } from '../requests/fault.ts'
@@ -33,7 +27,7 @@ export async function requireAuthority({ plane }: Call, id: string | undefined):
 /** An authority for clusters that name none. */
 const defaultId = ({ authorities }: Call['plane']): string => authorities.resolve('default').id
 
-function describe({ plane }: Call, { id, certificate }: CertificateAuthority): Certificate {
+function describe({ plane }: Call, { id, certificate }: CertificateAuthority): aws.Certificate {
   const { validFromDate, validToDate, fingerprint } = new X509Certificate(certificate)
   return {
     CertificateIdentifier: id,
@@ -46,7 +40,10 @@ function describe({ plane }: Call, { id, certificate }: CertificateAuthority): C
   }
 }
 
-export const describeCertificates: Operation<DescribeCertificatesMessage, CertificateMessage> = async (input, call) => {
+export const describeCertificates: Operation<aws.DescribeCertificatesMessage, aws.CertificateMessage> = async (
+  input,
+  call,
+) => {
   const { CertificateIdentifier: name } = input
   await requireAuthority(call, name)
   const all = call.plane.authorities.list()
@@ -56,7 +53,7 @@ export const describeCertificates: Operation<DescribeCertificatesMessage, Certif
 }
 
 /** Chooses the default authority. Without a choice, it is the oldest. */
-export const modifyCertificates: Operation<ModifyCertificatesMessage, ModifyCertificatesResult> = async (
+export const modifyCertificates: Operation<aws.ModifyCertificatesMessage, aws.ModifyCertificatesResult> = async (
   input,
   call,
 ) => {

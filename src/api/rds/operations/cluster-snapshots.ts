@@ -1,22 +1,6 @@
 /** Operations on snapshots of clusters. */
 
-import type {
-  CopyDBClusterSnapshotMessage,
-  CopyDBClusterSnapshotResult,
-  CreateDBClusterSnapshotMessage,
-  CreateDBClusterSnapshotResult,
-  DBClusterSnapshot,
-  DBClusterSnapshotMessage,
-  DeleteDBClusterSnapshotMessage,
-  DeleteDBClusterSnapshotResult,
-  DescribeDBClusterSnapshotAttributesMessage,
-  DescribeDBClusterSnapshotAttributesResult,
-  DescribeDBClusterSnapshotsMessage,
-  ModifyDBClusterSnapshotAttributeMessage,
-  ModifyDBClusterSnapshotAttributeResult,
-  RestoreDBClusterFromSnapshotMessage,
-  RestoreDBClusterFromSnapshotResult,
-} from '@aws-sdk/client-rds'
+import type * as aws from '@aws-sdk/client-rds'
 import { EVERYONE } from '../../../control/accounts/account-snapshots.ts'
 import { engineNamed } from '../../../engine/engines.ts'
 import type { Snapshot } from '../../../jobs/snapshots/snapshot.ts'
@@ -55,7 +39,7 @@ export const sharedSnapshot = (call: Pick<Call, 'plane'>, given: string): Snapsh
 const snapshotArn = ({ plane }: Pick<Call, 'plane'>, { name, account = plane.account }: Snapshot): string =>
   arnOf({ region: plane.region, account }, 'cluster-snapshot', name)
 
-function describeSnapshot(call: Call, snapshot: Snapshot): DBClusterSnapshot {
+function describeSnapshot(call: Call, snapshot: Snapshot): aws.DBClusterSnapshot {
   const { name, cluster, copyOf } = snapshot
   const { settings } = cluster
   const own = snapshotArn(call, snapshot)
@@ -88,10 +72,10 @@ function describeSnapshot(call: Call, snapshot: Snapshot): DBClusterSnapshot {
   }
 }
 
-export const createDBClusterSnapshot: Operation<CreateDBClusterSnapshotMessage, CreateDBClusterSnapshotResult> = async (
-  input,
-  call,
-) => {
+export const createDBClusterSnapshot: Operation<
+  aws.CreateDBClusterSnapshotMessage,
+  aws.CreateDBClusterSnapshotResult
+> = async (input, call) => {
   const name = parseIdentifier('DBClusterSnapshotIdentifier', input.DBClusterSnapshotIdentifier ?? '')
   const cluster = clusterNamed(call, input.DBClusterIdentifier)
   const tags = parseTags(input.Tags)
@@ -113,7 +97,7 @@ function listedSnapshots(
     SnapshotType: type,
     IncludeShared: isShared = false,
     IncludePublic: isPublic = false,
-  }: DescribeDBClusterSnapshotsMessage,
+  }: aws.DescribeDBClusterSnapshotsMessage,
 ): readonly Snapshot[] {
   const isEveryones = ({ sharedWith }: Snapshot): boolean => sharedWith.includes(EVERYONE)
   const { snapshots } = plane
@@ -125,10 +109,10 @@ function listedSnapshots(
   return [...own, ...others.filter((each) => (isEveryones(each) ? isPublic : isShared))]
 }
 
-export const describeDBClusterSnapshots: Operation<DescribeDBClusterSnapshotsMessage, DBClusterSnapshotMessage> = (
-  input,
-  call,
-) => {
+export const describeDBClusterSnapshots: Operation<
+  aws.DescribeDBClusterSnapshotsMessage,
+  aws.DBClusterSnapshotMessage
+> = (input, call) => {
   const { DBClusterSnapshotIdentifier: named, DBClusterIdentifier: of, SnapshotType: type } = input
   if (named !== undefined && of !== undefined)
     throw invalidCombination('DBClusterIdentifier and DBClusterSnapshotIdentifier cannot both be specified.')
@@ -151,10 +135,10 @@ export const describeDBClusterSnapshots: Operation<DescribeDBClusterSnapshotsMes
   return { Marker: marker, DBClusterSnapshots: items.map((each) => describeSnapshot(call, each)) }
 }
 
-export const deleteDBClusterSnapshot: Operation<DeleteDBClusterSnapshotMessage, DeleteDBClusterSnapshotResult> = (
-  input,
-  call,
-) => {
+export const deleteDBClusterSnapshot: Operation<
+  aws.DeleteDBClusterSnapshotMessage,
+  aws.DeleteDBClusterSnapshotResult
+> = (input, call) => {
   const { name } = snapshotNamed(call, input.DBClusterSnapshotIdentifier)
   return { DBClusterSnapshot: describeSnapshot(call, call.plane.snapshots.delete(name)) }
 }
@@ -163,10 +147,10 @@ export const deleteDBClusterSnapshot: Operation<DeleteDBClusterSnapshotMessage, 
 const isForeignArn = ({ plane }: Call, identifier: string): boolean =>
   /^arn:aws:rds:[\w-]+:\d{12}:cluster-snapshot:/.test(identifier) && parseArn(plane, identifier) === undefined
 
-export const copyDBClusterSnapshot: Operation<CopyDBClusterSnapshotMessage, CopyDBClusterSnapshotResult> = async (
-  input,
-  call,
-) => {
+export const copyDBClusterSnapshot: Operation<
+  aws.CopyDBClusterSnapshotMessage,
+  aws.CopyDBClusterSnapshotResult
+> = async (input, call) => {
   const { plane } = call
   const name = parseIdentifier('TargetDBClusterSnapshotIdentifier', input.TargetDBClusterSnapshotIdentifier ?? '')
   const given = parseTags(input.Tags)
@@ -196,8 +180,8 @@ export const copyDBClusterSnapshot: Operation<CopyDBClusterSnapshotMessage, Copy
 }
 
 export const restoreDBClusterFromSnapshot: Operation<
-  RestoreDBClusterFromSnapshotMessage,
-  RestoreDBClusterFromSnapshotResult
+  aws.RestoreDBClusterFromSnapshotMessage,
+  aws.RestoreDBClusterFromSnapshotResult
 > = async (input, call) => {
   const name = parseIdentifier('DBClusterIdentifier', input.DBClusterIdentifier ?? '')
   const shared = sharedSnapshot(call, input.SnapshotIdentifier ?? '')
@@ -241,13 +225,13 @@ const attributesOf = ({ name, sharedWith }: Snapshot) => ({
 })
 
 export const describeDBClusterSnapshotAttributes: Operation<
-  DescribeDBClusterSnapshotAttributesMessage,
-  DescribeDBClusterSnapshotAttributesResult
+  aws.DescribeDBClusterSnapshotAttributesMessage,
+  aws.DescribeDBClusterSnapshotAttributesResult
 > = (input, call) => attributesOf(snapshotNamed(call, input.DBClusterSnapshotIdentifier))
 
 export const modifyDBClusterSnapshotAttribute: Operation<
-  ModifyDBClusterSnapshotAttributeMessage,
-  ModifyDBClusterSnapshotAttributeResult
+  aws.ModifyDBClusterSnapshotAttributeMessage,
+  aws.ModifyDBClusterSnapshotAttributeResult
 > = async (input, call) => {
   const { name, sharedWith, cluster } = snapshotNamed(call, input.DBClusterSnapshotIdentifier)
   const { kmsKey } = cluster

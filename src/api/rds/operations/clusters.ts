@@ -1,21 +1,6 @@
 /** Operations on clusters. */
 
-import type {
-  CreateDBClusterMessage,
-  CreateDBClusterResult,
-  DBClusterMessage,
-  DeleteDBClusterMessage,
-  DeleteDBClusterResult,
-  DescribeDBClustersMessage,
-  FailoverDBClusterMessage,
-  FailoverDBClusterResult,
-  ModifyDBClusterMessage,
-  ModifyDBClusterResult,
-  StartDBClusterMessage,
-  StartDBClusterResult,
-  StopDBClusterMessage,
-  StopDBClusterResult,
-} from '@aws-sdk/client-rds'
+import type * as aws from '@aws-sdk/client-rds'
 import { engineNamed } from '../../../engine/engines.ts'
 import type { Cluster } from '../../../records/clusters/descriptions.ts'
 import { requireFeature } from '../../../records/clusters/kind-features.ts'
@@ -72,7 +57,10 @@ export function checkZones({ plane }: Call, zones: readonly string[] | undefined
   return zones === undefined || zones.length === 0 ? null : zones
 }
 
-export const createDBCluster: Operation<CreateDBClusterMessage, CreateDBClusterResult> = async (given, call) => {
+export const createDBCluster: Operation<aws.CreateDBClusterMessage, aws.CreateDBClusterResult> = async (
+  given,
+  call,
+) => {
   const name = parseIdentifier('DBClusterIdentifier', given.DBClusterIdentifier ?? '')
   const checkUnused = (): void => {
     if (call.plane.cluster(name) !== undefined) throw fault('DBClusterAlreadyExistsFault', 'DB Cluster already exists')
@@ -131,7 +119,7 @@ export const createDBCluster: Operation<CreateDBClusterMessage, CreateDBClusterR
   return created
 }
 
-export const describeDBClusters: Operation<DescribeDBClustersMessage, DBClusterMessage> = (input, call) => {
+export const describeDBClusters: Operation<aws.DescribeDBClustersMessage, aws.DBClusterMessage> = (input, call) => {
   const named = input.DBClusterIdentifier
   const only = named === undefined ? undefined : [clusterNamed(call, named)]
   const isWanted = parseFilters<Cluster>(input, {
@@ -147,7 +135,10 @@ export const describeDBClusters: Operation<DescribeDBClustersMessage, DBClusterM
   return { Marker: marker, DBClusters: items.map((cluster) => showCluster(call, cluster)) }
 }
 
-export const modifyDBCluster: Operation<ModifyDBClusterMessage, ModifyDBClusterResult> = async (input, call) => {
+export const modifyDBCluster: Operation<aws.ModifyDBClusterMessage, aws.ModifyDBClusterResult> = async (
+  input,
+  call,
+) => {
   const cluster = clusterNamed(call, input.DBClusterIdentifier)
   checkOptionGroup(cluster, input.OptionGroupName)
   const upgrade = upgradeFrom(input, cluster, call)
@@ -185,7 +176,7 @@ export const modifyDBCluster: Operation<ModifyDBClusterMessage, ModifyDBClusterR
   return { DBCluster: showCluster(call, changed) }
 }
 
-export const deleteDBCluster: Operation<DeleteDBClusterMessage, DeleteDBClusterResult> = (input, call) => {
+export const deleteDBCluster: Operation<aws.DeleteDBClusterMessage, aws.DeleteDBClusterResult> = (input, call) => {
   const cluster = clusterNamed(call, input.DBClusterIdentifier)
   const { SkipFinalSnapshot: skip = false, FinalDBSnapshotIdentifier: snapshot } = input
   if (skip && snapshot !== undefined)
@@ -215,7 +206,7 @@ export const deleteDBCluster: Operation<DeleteDBClusterMessage, DeleteDBClusterR
   })
 }
 
-export const startDBCluster: Operation<StartDBClusterMessage, StartDBClusterResult> = async (input, call) => {
+export const startDBCluster: Operation<aws.StartDBClusterMessage, aws.StartDBClusterResult> = async (input, call) => {
   const { name, keyProblem } = clusterNamed(call, input.DBClusterIdentifier)
   if (keyProblem !== null) {
     await call.plane.checkKeys()
@@ -227,12 +218,15 @@ export const startDBCluster: Operation<StartDBClusterMessage, StartDBClusterResu
   return { DBCluster: showCluster(call, call.plane.startCluster(name)) }
 }
 
-export const stopDBCluster: Operation<StopDBClusterMessage, StopDBClusterResult> = (input, call) => {
+export const stopDBCluster: Operation<aws.StopDBClusterMessage, aws.StopDBClusterResult> = (input, call) => {
   const { name } = clusterNamed(call, input.DBClusterIdentifier)
   return { DBCluster: showCluster(call, call.plane.stopCluster(name)) }
 }
 
-export const failoverDBCluster: Operation<FailoverDBClusterMessage, FailoverDBClusterResult> = (input, call) => {
+export const failoverDBCluster: Operation<aws.FailoverDBClusterMessage, aws.FailoverDBClusterResult> = (
+  input,
+  call,
+) => {
   const { name } = clusterNamed(call, input.DBClusterIdentifier)
   call.plane.requireFeature(name, 'failover')
   const given = input.TargetDBInstanceIdentifier

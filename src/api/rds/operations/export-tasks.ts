@@ -1,11 +1,5 @@
 /** Operations on exports to Parquet. */
-import type {
-  ExportTask as AwsExportTask,
-  CancelExportTaskMessage,
-  DescribeExportTasksMessage,
-  ExportTasksMessage,
-  StartExportTaskMessage,
-} from '@aws-sdk/client-rds'
+import type * as aws from '@aws-sdk/client-rds'
 import type { ExportTask, NewExport } from '../../../jobs/exports/export-task.ts'
 import { parseArn } from '../../../records/names/arn.ts'
 import { invalidValue } from '../../errors/api-error.ts'
@@ -22,7 +16,7 @@ const CHARS_MAX = 60
 
 const optionalDate = (ms: number | null): Date | undefined => (ms === null ? undefined : new Date(ms))
 
-const describeTask = (task: ExportTask): AwsExportTask => ({
+const describeTask = (task: ExportTask): aws.ExportTask => ({
   ExportTaskIdentifier: task.name,
   SourceArn: task.source.arn,
   SourceType: task.source.type === 'cluster' ? 'CLUSTER' : 'SNAPSHOT',
@@ -55,7 +49,7 @@ function parseSource(call: Call, given = ''): NewExport['source'] {
   throw invalidValue(`The parameter SourceArn must be the ARN of a DB cluster or a DB cluster snapshot: ${given}`)
 }
 
-export const startExportTask: Operation<StartExportTaskMessage, AwsExportTask> = async (input, call) => {
+export const startExportTask: Operation<aws.StartExportTaskMessage, aws.ExportTask> = async (input, call) => {
   const name = parseIdentifier('ExportTaskIdentifier', input.ExportTaskIdentifier ?? '', CHARS_MAX)
   const source = parseSource(call, input.SourceArn)
   const { S3BucketName: bucket = '', S3Prefix: prefix = '', ExportOnly: only = [] } = input
@@ -65,7 +59,7 @@ export const startExportTask: Operation<StartExportTaskMessage, AwsExportTask> =
   return describeTask(await call.plane.exports.start({ name, source, only, bucket, prefix, ...shown }))
 }
 
-export const describeExportTasks: Operation<DescribeExportTasksMessage, ExportTasksMessage> = (input, call) => {
+export const describeExportTasks: Operation<aws.DescribeExportTasksMessage, aws.ExportTasksMessage> = (input, call) => {
   const { ExportTaskIdentifier: named, SourceArn: source, SourceType: type } = input
   const tasks = call.plane.exports
     .all()
@@ -87,5 +81,5 @@ export const describeExportTasks: Operation<DescribeExportTasksMessage, ExportTa
   return { Marker: marker, ExportTasks: items.map(describeTask) }
 }
 
-export const cancelExportTask: Operation<CancelExportTaskMessage, AwsExportTask> = (input, call) =>
+export const cancelExportTask: Operation<aws.CancelExportTaskMessage, aws.ExportTask> = (input, call) =>
   describeTask(call.plane.exports.cancel((input.ExportTaskIdentifier ?? '').toLowerCase()))

@@ -1,22 +1,5 @@
 /** Operations on global clusters and cross-region replicas. Each answers when the regions that can be reached know its change. */
-import type {
-  CreateGlobalClusterMessage,
-  CreateGlobalClusterResult,
-  DeleteGlobalClusterMessage,
-  DeleteGlobalClusterResult,
-  DescribeGlobalClustersMessage,
-  FailoverGlobalClusterMessage,
-  FailoverGlobalClusterResult,
-  GlobalClustersMessage,
-  ModifyGlobalClusterMessage,
-  ModifyGlobalClusterResult,
-  PromoteReadReplicaDBClusterMessage,
-  PromoteReadReplicaDBClusterResult,
-  RemoveFromGlobalClusterMessage,
-  RemoveFromGlobalClusterResult,
-  SwitchoverGlobalClusterMessage,
-  SwitchoverGlobalClusterResult,
-} from '@aws-sdk/client-rds'
+import type * as aws from '@aws-sdk/client-rds'
 import { engineVersionOf } from '../../../cluster/global-clusters/global-status.ts'
 import type { NewDefinition } from '../../../control/global/global-commands.ts'
 import { engineNamed } from '../../../engine/engines.ts'
@@ -47,7 +30,7 @@ async function shared(call: Call, record: GlobalRecord) {
 
 type DataDefinition = Pick<NewDefinition, 'engine' | 'engineVersion' | 'databaseName' | 'isEncrypted'>
 
-function emptyDefinition(input: CreateGlobalClusterMessage): DataDefinition {
+function emptyDefinition(input: aws.CreateGlobalClusterMessage): DataDefinition {
   if (input.Engine === undefined)
     throw invalidValue('When creating standalone global cluster, value for engineName should be specified')
   const engine = parseEngine(input.Engine)
@@ -58,7 +41,7 @@ function emptyDefinition(input: CreateGlobalClusterMessage): DataDefinition {
 }
 
 /** Values that only repeat those of the source are accepted. */
-function sourceDefinition(input: CreateGlobalClusterMessage, source: Cluster): DataDefinition {
+function sourceDefinition(input: aws.CreateGlobalClusterMessage, source: Cluster): DataDefinition {
   const { engine, engineVersion, databaseName } = source
   const isEncrypted = source.storageKey !== null
   const own = {
@@ -82,7 +65,10 @@ function sourceNamed(call: Call, given: string): Cluster {
   return clusterNamed(call, given)
 }
 
-export const createGlobalCluster: Operation<CreateGlobalClusterMessage, CreateGlobalClusterResult> = (input, call) => {
+export const createGlobalCluster: Operation<aws.CreateGlobalClusterMessage, aws.CreateGlobalClusterResult> = (
+  input,
+  call,
+) => {
   const name = parseIdentifier('GlobalClusterIdentifier', input.GlobalClusterIdentifier ?? '')
   const source = input.SourceDBClusterIdentifier ? sourceNamed(call, input.SourceDBClusterIdentifier) : undefined
   const definition = {
@@ -96,7 +82,7 @@ export const createGlobalCluster: Operation<CreateGlobalClusterMessage, CreateGl
   return shared(call, call.plane.globals.create(definition, source?.name))
 }
 
-export const describeGlobalClusters: Operation<DescribeGlobalClustersMessage, GlobalClustersMessage> = (
+export const describeGlobalClusters: Operation<aws.DescribeGlobalClustersMessage, aws.GlobalClustersMessage> = (
   input,
   call,
 ) => {
@@ -110,7 +96,7 @@ export const describeGlobalClusters: Operation<DescribeGlobalClustersMessage, Gl
 }
 
 /** @returns undefined if the version stays */
-function majorUpgradeFrom(input: ModifyGlobalClusterMessage, record: GlobalRecord): string | undefined {
+function majorUpgradeFrom(input: aws.ModifyGlobalClusterMessage, record: GlobalRecord): string | undefined {
   const { AllowMajorVersionUpgrade: isAllowed = false, EngineVersion: wanted } = input
   const { engine } = record.definition
   const current = engineVersionOf(record)
@@ -127,7 +113,7 @@ function majorUpgradeFrom(input: ModifyGlobalClusterMessage, record: GlobalRecor
   return engineVersion
 }
 
-export const modifyGlobalCluster: Operation<ModifyGlobalClusterMessage, ModifyGlobalClusterResult> = async (
+export const modifyGlobalCluster: Operation<aws.ModifyGlobalClusterMessage, aws.ModifyGlobalClusterResult> = async (
   input,
   call,
 ) => {
@@ -148,7 +134,10 @@ export const modifyGlobalCluster: Operation<ModifyGlobalClusterMessage, ModifyGl
   return shared(call, globals.modify(record, change))
 }
 
-export const deleteGlobalCluster: Operation<DeleteGlobalClusterMessage, DeleteGlobalClusterResult> = (input, call) => {
+export const deleteGlobalCluster: Operation<aws.DeleteGlobalClusterMessage, aws.DeleteGlobalClusterResult> = (
+  input,
+  call,
+) => {
   const record = globalNamed(call, input.GlobalClusterIdentifier)
   if (record.definition.deletionProtection)
     throw invalidCombination(
@@ -168,15 +157,15 @@ function memberNamed(record: GlobalRecord, given = ''): GlobalMember {
   return member
 }
 
-export const removeFromGlobalCluster: Operation<RemoveFromGlobalClusterMessage, RemoveFromGlobalClusterResult> = (
-  input,
-  call,
-) => {
+export const removeFromGlobalCluster: Operation<
+  aws.RemoveFromGlobalClusterMessage,
+  aws.RemoveFromGlobalClusterResult
+> = (input, call) => {
   const record = globalNamed(call, input.GlobalClusterIdentifier)
   return shared(call, call.plane.globals.remove(record, memberNamed(record, input.DbClusterIdentifier)))
 }
 
-async function changePrimary(how: 'switchover' | 'failover', input: SwitchoverGlobalClusterMessage, call: Call) {
+async function changePrimary(how: 'switchover' | 'failover', input: aws.SwitchoverGlobalClusterMessage, call: Call) {
   const record = globalNamed(call, input.GlobalClusterIdentifier)
   const { id: to } = memberNamed(record, input.TargetDbClusterIdentifier)
   const changed = await call.plane.globals.request(record, { do: how, to }, call.caller?.identity.principal.arn)
@@ -184,12 +173,12 @@ async function changePrimary(how: 'switchover' | 'failover', input: SwitchoverGl
   return how === 'failover' ? { GlobalCluster: showGlobalCluster(call, changed) } : shared(call, changed)
 }
 
-export const switchoverGlobalCluster: Operation<SwitchoverGlobalClusterMessage, SwitchoverGlobalClusterResult> = (
-  input,
-  call,
-) => changePrimary('switchover', input, call)
+export const switchoverGlobalCluster: Operation<
+  aws.SwitchoverGlobalClusterMessage,
+  aws.SwitchoverGlobalClusterResult
+> = (input, call) => changePrimary('switchover', input, call)
 
-export const failoverGlobalCluster: Operation<FailoverGlobalClusterMessage, FailoverGlobalClusterResult> = (
+export const failoverGlobalCluster: Operation<aws.FailoverGlobalClusterMessage, aws.FailoverGlobalClusterResult> = (
   input,
   call,
 ) => {
@@ -199,8 +188,8 @@ export const failoverGlobalCluster: Operation<FailoverGlobalClusterMessage, Fail
 }
 
 export const promoteReadReplicaDBCluster: Operation<
-  PromoteReadReplicaDBClusterMessage,
-  PromoteReadReplicaDBClusterResult
+  aws.PromoteReadReplicaDBClusterMessage,
+  aws.PromoteReadReplicaDBClusterResult
 > = async (input, call) => {
   const { globals } = call.plane
   const { name, resourceId } = clusterNamed(call, input.DBClusterIdentifier)

@@ -1,17 +1,6 @@
 /** Operations on instances. */
 
-import type {
-  CreateDBInstanceMessage,
-  CreateDBInstanceResult,
-  DBInstanceMessage,
-  DeleteDBInstanceMessage,
-  DeleteDBInstanceResult,
-  DescribeDBInstancesMessage,
-  ModifyDBInstanceMessage,
-  ModifyDBInstanceResult,
-  RebootDBInstanceMessage,
-  RebootDBInstanceResult,
-} from '@aws-sdk/client-rds'
+import type * as aws from '@aws-sdk/client-rds'
 import { engineNamed } from '../../../engine/engines.ts'
 import { instanceClass } from '../../../instance/resources/instance-classes.ts'
 import type { Cluster, Instance } from '../../../records/clusters/descriptions.ts'
@@ -89,7 +78,7 @@ function refuseClusterLevelParameters(input: object, cluster: Cluster): void {
     )
 }
 
-function checkEngineSettings(cluster: Cluster, input: CreateDBInstanceMessage | ModifyDBInstanceMessage): void {
+function checkEngineSettings(cluster: Cluster, input: aws.CreateDBInstanceMessage | aws.ModifyDBInstanceMessage): void {
   checkOptionGroup(cluster, input.OptionGroupName)
   const { licenseModel } = engineNamed(cluster.engine)
   if (input.LicenseModel !== undefined && input.LicenseModel !== licenseModel)
@@ -98,7 +87,7 @@ function checkEngineSettings(cluster: Cluster, input: CreateDBInstanceMessage | 
 
 /** @returns only the settings that the request contains */
 function instanceSettingsFrom(
-  input: CreateDBInstanceMessage | ModifyDBInstanceMessage,
+  input: aws.CreateDBInstanceMessage | aws.ModifyDBInstanceMessage,
   cluster: Cluster,
 ): Partial<InstanceSettings> {
   const { PromotionTier: tier, PreferredMaintenanceWindow: window, CACertificateIdentifier: authority } = input
@@ -114,7 +103,10 @@ function instanceSettingsFrom(
   }
 }
 
-export const createDBInstance: Operation<CreateDBInstanceMessage, CreateDBInstanceResult> = async (input, call) => {
+export const createDBInstance: Operation<aws.CreateDBInstanceMessage, aws.CreateDBInstanceResult> = async (
+  input,
+  call,
+) => {
   const name = parseIdentifier('DBInstanceIdentifier', input.DBInstanceIdentifier ?? '')
   const engine = parseEngine(input.Engine)
   if (input.DBClusterIdentifier === undefined)
@@ -158,7 +150,7 @@ export const createDBInstance: Operation<CreateDBInstanceMessage, CreateDBInstan
   })
 }
 
-export const describeDBInstances: Operation<DescribeDBInstancesMessage, DBInstanceMessage> = (input, call) => {
+export const describeDBInstances: Operation<aws.DescribeDBInstancesMessage, aws.DBInstanceMessage> = (input, call) => {
   const named = input.DBInstanceIdentifier
   const only = named === undefined ? undefined : [instanceNamed(call, named)]
   const isWanted = parseFilters<Instance>(input, {
@@ -173,7 +165,10 @@ export const describeDBInstances: Operation<DescribeDBInstancesMessage, DBInstan
   return { Marker: marker, DBInstances: showInstances(call, items) }
 }
 
-export const modifyDBInstance: Operation<ModifyDBInstanceMessage, ModifyDBInstanceResult> = async (input, call) => {
+export const modifyDBInstance: Operation<aws.ModifyDBInstanceMessage, aws.ModifyDBInstanceResult> = async (
+  input,
+  call,
+) => {
   const instance = instanceNamed(call, input.DBInstanceIdentifier)
   const cluster = clusterNamed(call, instance.cluster)
   const engine = engineNamed(instance.engine)
@@ -204,7 +199,7 @@ export const modifyDBInstance: Operation<ModifyDBInstanceMessage, ModifyDBInstan
   return { DBInstance: showInstance(call, changed) }
 }
 
-export const deleteDBInstance: Operation<DeleteDBInstanceMessage, DeleteDBInstanceResult> = (input, call) => {
+export const deleteDBInstance: Operation<aws.DeleteDBInstanceMessage, aws.DeleteDBInstanceResult> = (input, call) => {
   const { name } = instanceNamed(call, input.DBInstanceIdentifier)
   // The data belongs to the cluster, so there are no instance snapshots.
   if (input.FinalDBSnapshotIdentifier !== undefined)
@@ -212,7 +207,7 @@ export const deleteDBInstance: Operation<DeleteDBInstanceMessage, DeleteDBInstan
   return { DBInstance: showInstance(call, call.plane.deleteInstance(name)) }
 }
 
-export const rebootDBInstance: Operation<RebootDBInstanceMessage, RebootDBInstanceResult> = (input, call) => {
+export const rebootDBInstance: Operation<aws.RebootDBInstanceMessage, aws.RebootDBInstanceResult> = (input, call) => {
   const { name } = instanceNamed(call, input.DBInstanceIdentifier)
   return { DBInstance: showInstance(call, call.plane.rebootInstance(name, input.ForceFailover ?? false)) }
 }

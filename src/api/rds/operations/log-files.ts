@@ -1,10 +1,5 @@
 /** Operations on the engines' log files. */
-import type {
-  DescribeDBLogFilesMessage,
-  DescribeDBLogFilesResponse,
-  DownloadDBLogFilePortionDetails,
-  DownloadDBLogFilePortionMessage,
-} from '@aws-sdk/client-rds'
+import type * as aws from '@aws-sdk/client-rds'
 import type { LogFile } from '../../../records/clusters/descriptions.ts'
 import { invalidValue } from '../../errors/api-error.ts'
 import { fault } from '../requests/fault.ts'
@@ -18,7 +13,7 @@ const PORTION_LINES_MAX = 10_000
 
 const NEWLINE = 0x0a
 
-export const describeDBLogFiles: Operation<DescribeDBLogFilesMessage, DescribeDBLogFilesResponse> = async (
+export const describeDBLogFiles: Operation<aws.DescribeDBLogFilesMessage, aws.DescribeDBLogFilesResponse> = async (
   input,
   call,
 ) => {
@@ -83,8 +78,8 @@ function parseOffset(marker: string): number {
  * what follows that portion. So clients can follow a file that is still written.
  */
 export const downloadDBLogFilePortion: Operation<
-  DownloadDBLogFilePortionMessage,
-  DownloadDBLogFilePortionDetails
+  aws.DownloadDBLogFilePortionMessage,
+  aws.DownloadDBLogFilePortionDetails
 > = async (input, call) => {
   const { name: instance } = instanceNamed(call, input.DBInstanceIdentifier)
   const { Marker: marker, NumberOfLines = 0 } = input

@@ -1,23 +1,5 @@
 /** Operations on parameter groups of clusters and of instances, which differ only in the names of their parameters. */
-import type {
-  CopyDBClusterParameterGroupMessage,
-  CopyDBClusterParameterGroupResult,
-  CopyDBParameterGroupMessage,
-  CopyDBParameterGroupResult,
-  CreateDBClusterParameterGroupMessage,
-  CreateDBClusterParameterGroupResult,
-  CreateDBParameterGroupMessage,
-  CreateDBParameterGroupResult,
-  DBClusterParameterGroup,
-  DBClusterParameterGroupsMessage,
-  DBParameterGroup,
-  DBParameterGroupsMessage,
-  DeleteDBClusterParameterGroupMessage,
-  DeleteDBParameterGroupMessage,
-  DescribeDBClusterParameterGroupsMessage,
-  DescribeDBParameterGroupsMessage,
-  Tag,
-} from '@aws-sdk/client-rds'
+import type * as aws from '@aws-sdk/client-rds'
 import type { ArnType } from '../../../records/names/arn.ts'
 import {
   createParameterGroup,
@@ -46,14 +28,17 @@ const TRAITS = {
   instance: { arn: 'pg', what: 'DBParameterGroup', member: 'DBParameterGroupName' },
 } as const satisfies Record<GroupKind, { arn: ArnType; what: string; member: string }>
 
-const describeClusterGroup = (call: Call, { name, family, description }: ParameterGroup): DBClusterParameterGroup => ({
+const describeClusterGroup = (
+  call: Call,
+  { name, family, description }: ParameterGroup,
+): aws.DBClusterParameterGroup => ({
   DBClusterParameterGroupName: name,
   DBParameterGroupFamily: family,
   Description: description,
   DBClusterParameterGroupArn: arn(call, 'cluster-pg', name),
 })
 
-const describeInstanceGroup = (call: Call, { name, family, description }: ParameterGroup): DBParameterGroup => ({
+const describeInstanceGroup = (call: Call, { name, family, description }: ParameterGroup): aws.DBParameterGroup => ({
   DBParameterGroupName: name,
   DBParameterGroupFamily: family,
   Description: description,
@@ -69,7 +54,7 @@ export function groupNamed(call: Call, kind: GroupKind, given: string | undefine
   return group
 }
 
-function insertGroup(call: Call, group: ParameterGroup, tags: readonly Tag[] | undefined): ParameterGroup {
+function insertGroup(call: Call, group: ParameterGroup, tags: readonly aws.Tag[] | undefined): ParameterGroup {
   const { database } = call.plane
   const { kind, name } = group
   const given = parseTags(tags)
@@ -92,7 +77,7 @@ interface NewGroup {
   readonly name: string | undefined
   readonly family: string | undefined
   readonly description: string | undefined
-  readonly tags: readonly Tag[] | undefined
+  readonly tags: readonly aws.Tag[] | undefined
 }
 
 const create = (call: Call, kind: GroupKind, { name, family, description = '', tags }: NewGroup): ParameterGroup => {
@@ -101,8 +86,8 @@ const create = (call: Call, kind: GroupKind, { name, family, description = '', t
 }
 
 export const createDBClusterParameterGroup: Operation<
-  CreateDBClusterParameterGroupMessage,
-  CreateDBClusterParameterGroupResult
+  aws.CreateDBClusterParameterGroupMessage,
+  aws.CreateDBClusterParameterGroupResult
 > = (input, call) => {
   const { DBClusterParameterGroupName: name, DBParameterGroupFamily: family, Description: description, Tags } = input
   return {
@@ -113,7 +98,7 @@ export const createDBClusterParameterGroup: Operation<
   }
 }
 
-export const createDBParameterGroup: Operation<CreateDBParameterGroupMessage, CreateDBParameterGroupResult> = (
+export const createDBParameterGroup: Operation<aws.CreateDBParameterGroupMessage, aws.CreateDBParameterGroupResult> = (
   { DBParameterGroupName: name, DBParameterGroupFamily: family, Description: description, Tags },
   call,
 ) => ({
@@ -127,17 +112,17 @@ function list(call: Call, kind: GroupKind, named: string | undefined, paged: Lis
 }
 
 export const describeDBClusterParameterGroups: Operation<
-  DescribeDBClusterParameterGroupsMessage,
-  DBClusterParameterGroupsMessage
+  aws.DescribeDBClusterParameterGroupsMessage,
+  aws.DBClusterParameterGroupsMessage
 > = (input, call) => {
   const { items, marker } = list(call, 'cluster', input.DBClusterParameterGroupName, input)
   return { Marker: marker, DBClusterParameterGroups: items.map((group) => describeClusterGroup(call, group)) }
 }
 
-export const describeDBParameterGroups: Operation<DescribeDBParameterGroupsMessage, DBParameterGroupsMessage> = (
-  input,
-  call,
-) => {
+export const describeDBParameterGroups: Operation<
+  aws.DescribeDBParameterGroupsMessage,
+  aws.DBParameterGroupsMessage
+> = (input, call) => {
   const { items, marker } = list(call, 'instance', input.DBParameterGroupName, input)
   return { Marker: marker, DBParameterGroups: items.map((group) => describeInstanceGroup(call, group)) }
 }
@@ -162,19 +147,19 @@ function remove(call: Call, kind: GroupKind, given: string | undefined): undefin
   })
 }
 
-export const deleteDBClusterParameterGroup: Operation<DeleteDBClusterParameterGroupMessage, undefined> = (
+export const deleteDBClusterParameterGroup: Operation<aws.DeleteDBClusterParameterGroupMessage, undefined> = (
   input,
   call,
 ) => remove(call, 'cluster', input.DBClusterParameterGroupName)
 
-export const deleteDBParameterGroup: Operation<DeleteDBParameterGroupMessage, undefined> = (input, call) =>
+export const deleteDBParameterGroup: Operation<aws.DeleteDBParameterGroupMessage, undefined> = (input, call) =>
   remove(call, 'instance', input.DBParameterGroupName)
 
 interface GroupCopy {
   readonly source: string | undefined
   readonly name: string | undefined
   readonly description: string | undefined
-  readonly tags: readonly Tag[] | undefined
+  readonly tags: readonly aws.Tag[] | undefined
 }
 
 function copy(call: Call, kind: GroupKind, { source, name, description = '', tags }: GroupCopy): ParameterGroup {
@@ -193,8 +178,8 @@ function copy(call: Call, kind: GroupKind, { source, name, description = '', tag
 }
 
 export const copyDBClusterParameterGroup: Operation<
-  CopyDBClusterParameterGroupMessage,
-  CopyDBClusterParameterGroupResult
+  aws.CopyDBClusterParameterGroupMessage,
+  aws.CopyDBClusterParameterGroupResult
 > = (input, call) => {
   const made = copy(call, 'cluster', {
     source: input.SourceDBClusterParameterGroupIdentifier,
@@ -205,7 +190,7 @@ export const copyDBClusterParameterGroup: Operation<
   return { DBClusterParameterGroup: describeClusterGroup(call, made) }
 }
 
-export const copyDBParameterGroup: Operation<CopyDBParameterGroupMessage, CopyDBParameterGroupResult> = (
+export const copyDBParameterGroup: Operation<aws.CopyDBParameterGroupMessage, aws.CopyDBParameterGroupResult> = (
   input,
   call,
 ) => {

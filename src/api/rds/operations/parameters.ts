@@ -1,21 +1,5 @@
 /** Operations on the parameters of parameter groups. */
-import type {
-  DBClusterParameterGroupDetails,
-  DBClusterParameterGroupNameMessage,
-  DBParameterGroupDetails,
-  DBParameterGroupNameMessage,
-  DescribeDBClusterParametersMessage,
-  DescribeDBParametersMessage,
-  DescribeEngineDefaultClusterParametersMessage,
-  DescribeEngineDefaultClusterParametersResult,
-  DescribeEngineDefaultParametersMessage,
-  DescribeEngineDefaultParametersResult,
-  ModifyDBClusterParameterGroupMessage,
-  ModifyDBParameterGroupMessage,
-  Parameter,
-  ResetDBClusterParameterGroupMessage,
-  ResetDBParameterGroupMessage,
-} from '@aws-sdk/client-rds'
+import type * as aws from '@aws-sdk/client-rds'
 import { valueProblem } from '../../../cluster/parameters/parameter-values.ts'
 import { toParameterValue } from '../../../cluster/parameters/typed-value.ts'
 import type { ParameterDefinition, ParameterDefinitions } from '../../../engine/interface/parameter-definition.ts'
@@ -44,7 +28,7 @@ const SOURCES = ['user', 'system', 'engine-default']
 /** Instance parameter groups have only the parameters in which instances of a cluster may differ. */
 const isInGroup = (kind: GroupKind, { level }: ParameterDefinition): boolean => kind === 'cluster' || level === 'any'
 
-function describeParameter(definition: ParameterDefinition, set: ParameterValue | undefined): Parameter {
+function describeParameter(definition: ParameterDefinition, set: ParameterValue | undefined): aws.Parameter {
   return {
     ParameterName: definition.name,
     ParameterValue: set?.value ?? definition.defaultValue ?? undefined,
@@ -86,13 +70,13 @@ async function defaults(call: Call, kind: GroupKind, family: string | undefined,
 }
 
 export const describeEngineDefaultParameters: Operation<
-  DescribeEngineDefaultParametersMessage,
-  DescribeEngineDefaultParametersResult
+  aws.DescribeEngineDefaultParametersMessage,
+  aws.DescribeEngineDefaultParametersResult
 > = (input, call) => defaults(call, 'instance', input.DBParameterGroupFamily, input)
 
 export const describeEngineDefaultClusterParameters: Operation<
-  DescribeEngineDefaultClusterParametersMessage,
-  DescribeEngineDefaultClusterParametersResult
+  aws.DescribeEngineDefaultClusterParametersMessage,
+  aws.DescribeEngineDefaultClusterParametersResult
 > = (input, call) => defaults(call, 'cluster', input.DBParameterGroupFamily, input)
 
 async function describe(call: Call, kind: GroupKind, given: string | undefined, paged: ListRequest, source?: string) {
@@ -110,12 +94,14 @@ async function describe(call: Call, kind: GroupKind, given: string | undefined, 
   return { Marker: marker, Parameters: [...items] }
 }
 
-export const describeDBParameters: Operation<DescribeDBParametersMessage, DBParameterGroupDetails> = (input, call) =>
-  describe(call, 'instance', input.DBParameterGroupName, input, input.Source)
+export const describeDBParameters: Operation<aws.DescribeDBParametersMessage, aws.DBParameterGroupDetails> = (
+  input,
+  call,
+) => describe(call, 'instance', input.DBParameterGroupName, input, input.Source)
 
 export const describeDBClusterParameters: Operation<
-  DescribeDBClusterParametersMessage,
-  DBClusterParameterGroupDetails
+  aws.DescribeDBClusterParametersMessage,
+  aws.DBClusterParameterGroupDetails
 > = (input, call) => describe(call, 'cluster', input.DBClusterParameterGroupName, input, input.Source)
 
 function definitionNamed(definitions: ParameterDefinitions, kind: GroupKind, given: string): ParameterDefinition {
@@ -134,7 +120,7 @@ function parseApplyMethod(given: string | undefined): ParameterValue['applyMetho
   return method
 }
 
-function parseParameterValue(definitions: ParameterDefinitions, kind: GroupKind, given: Parameter): ParameterValue {
+function parseParameterValue(definitions: ParameterDefinitions, kind: GroupKind, given: aws.Parameter): ParameterValue {
   if (given.ParameterName === undefined) throw missingParameter('Parameters.Parameter.ParameterName')
   if (given.ParameterValue === undefined) throw missingParameter('Parameters.Parameter.ParameterValue')
   const definition = definitionNamed(definitions, kind, given.ParameterName)
@@ -155,7 +141,7 @@ function parseParameterValue(definitions: ParameterDefinitions, kind: GroupKind,
 function parseParameterValues(
   definitions: ParameterDefinitions,
   kind: GroupKind,
-  parameters: readonly Parameter[],
+  parameters: readonly aws.Parameter[],
 ): ParameterValue[] {
   const problems: ApiError[] = []
   const values = parameters.flatMap((parameter) => {
@@ -219,7 +205,7 @@ async function checkWithEngine(call: Call, family: string, values: readonly Para
   }
 }
 
-async function modify(call: Call, kind: GroupKind, given: string | undefined, parameters: readonly Parameter[]) {
+async function modify(call: Call, kind: GroupKind, given: string | undefined, parameters: readonly aws.Parameter[]) {
   const { family } = modifiableGroup(call, kind, given)
   const definitions = await call.parameters.definitions(family)
   checkCount(parameters.length)
@@ -238,21 +224,23 @@ async function modify(call: Call, kind: GroupKind, given: string | undefined, pa
   })
 }
 
-export const modifyDBParameterGroup: Operation<ModifyDBParameterGroupMessage, DBParameterGroupNameMessage> = async (
-  input,
-  call,
-) => ({ DBParameterGroupName: await modify(call, 'instance', input.DBParameterGroupName, input.Parameters ?? []) })
+export const modifyDBParameterGroup: Operation<
+  aws.ModifyDBParameterGroupMessage,
+  aws.DBParameterGroupNameMessage
+> = async (input, call) => ({
+  DBParameterGroupName: await modify(call, 'instance', input.DBParameterGroupName, input.Parameters ?? []),
+})
 
 export const modifyDBClusterParameterGroup: Operation<
-  ModifyDBClusterParameterGroupMessage,
-  DBClusterParameterGroupNameMessage
+  aws.ModifyDBClusterParameterGroupMessage,
+  aws.DBClusterParameterGroupNameMessage
 > = async (input, call) => ({
   DBClusterParameterGroupName: await modify(call, 'cluster', input.DBClusterParameterGroupName, input.Parameters ?? []),
 })
 
 interface Reset {
   readonly ResetAllParameters?: boolean | undefined
-  readonly Parameters?: readonly Parameter[] | undefined
+  readonly Parameters?: readonly aws.Parameter[] | undefined
 }
 
 async function reset(call: Call, kind: GroupKind, given: string | undefined, input: Reset) {
@@ -277,14 +265,14 @@ async function reset(call: Call, kind: GroupKind, given: string | undefined, inp
   })
 }
 
-export const resetDBParameterGroup: Operation<ResetDBParameterGroupMessage, DBParameterGroupNameMessage> = async (
-  input,
-  call,
-) => ({ DBParameterGroupName: await reset(call, 'instance', input.DBParameterGroupName, input) })
+export const resetDBParameterGroup: Operation<
+  aws.ResetDBParameterGroupMessage,
+  aws.DBParameterGroupNameMessage
+> = async (input, call) => ({ DBParameterGroupName: await reset(call, 'instance', input.DBParameterGroupName, input) })
 
 export const resetDBClusterParameterGroup: Operation<
-  ResetDBClusterParameterGroupMessage,
-  DBClusterParameterGroupNameMessage
+  aws.ResetDBClusterParameterGroupMessage,
+  aws.DBClusterParameterGroupNameMessage
 > = async (input, call) => ({
   DBClusterParameterGroupName: await reset(call, 'cluster', input.DBClusterParameterGroupName, input),
 })

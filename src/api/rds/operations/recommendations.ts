@@ -1,11 +1,5 @@
 /** Operations on recommendations. */
-import type {
-  DBRecommendation,
-  DBRecommendationMessage,
-  DBRecommendationsMessage,
-  DescribeDBRecommendationsMessage,
-  ModifyDBRecommendationMessage,
-} from '@aws-sdk/client-rds'
+import type * as aws from '@aws-sdk/client-rds'
 import type { Recommendation, RecommendationType } from '../../../jobs/recommendations/finding.ts'
 import { allRecommendations, putRecommendation } from '../../../jobs/recommendations/recommendation-records.ts'
 import { invalidValue } from '../../errors/api-error.ts'
@@ -40,7 +34,7 @@ function currentRecommendations(call: Call): Addressed[] {
   })
 }
 
-const showRecommendation = ({ record, resourceArn }: Addressed): DBRecommendation => ({
+const showRecommendation = ({ record, resourceArn }: Addressed): aws.DBRecommendation => ({
   RecommendationId: record.id,
   TypeId: record.type,
   Severity: record.severity,
@@ -68,10 +62,10 @@ function checkLocale(locale: string | undefined): void {
   if (locale && !/^en([_-][a-z]{2})?$/i.test(locale)) throw invalidValue('Recommendations only exist in the Locale en.')
 }
 
-export const describeDBRecommendations: Operation<DescribeDBRecommendationsMessage, DBRecommendationsMessage> = (
-  input,
-  call,
-) => {
+export const describeDBRecommendations: Operation<
+  aws.DescribeDBRecommendationsMessage,
+  aws.DBRecommendationsMessage
+> = (input, call) => {
   const fromMs = input.LastUpdatedAfter?.getTime() ?? 0
   const toMs = input.LastUpdatedBefore?.getTime() ?? Number.POSITIVE_INFINITY
   checkLocale(input.Locale)
@@ -90,7 +84,7 @@ export const describeDBRecommendations: Operation<DescribeDBRecommendationsMessa
   return { Marker: marker, DBRecommendations: items.map(showRecommendation) }
 }
 
-export const modifyDBRecommendation: Operation<ModifyDBRecommendationMessage, DBRecommendationMessage> = (
+export const modifyDBRecommendation: Operation<aws.ModifyDBRecommendationMessage, aws.DBRecommendationMessage> = (
   input,
   call,
 ) => {

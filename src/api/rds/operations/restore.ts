@@ -3,11 +3,7 @@
  * backup.
  */
 
-import type {
-  RestoreDBClusterFromSnapshotMessage,
-  RestoreDBClusterToPointInTimeMessage,
-  RestoreDBClusterToPointInTimeResult,
-} from '@aws-sdk/client-rds'
+import type * as aws from '@aws-sdk/client-rds'
 import type { RetainedBackup } from '../../../jobs/archives/retained-backups.ts'
 import { retainedPartAt } from '../../../jobs/archives/retained-part.ts'
 import type { Cluster, NewStorageKey } from '../../../records/clusters/descriptions.ts'
@@ -52,7 +48,7 @@ const originOf = (call: Call, source: Cluster): RestoreOrigin => ({
 })
 
 /** @returns the cluster that the request names by identifier or resource id */
-function findOrigin(call: Call, input: RestoreDBClusterToPointInTimeMessage): RestoreOrigin {
+function findOrigin(call: Call, input: aws.RestoreDBClusterToPointInTimeMessage): RestoreOrigin {
   const { SourceDBClusterIdentifier: name, SourceDbClusterResourceId: id } = input
   if (name !== undefined && id !== undefined)
     throw invalidCombination('SourceDBClusterIdentifier and SourceDbClusterResourceId cannot both be specified.')
@@ -72,7 +68,7 @@ const isoTime = (ms: number): string => new Date(ms).toISOString()
 
 /** @returns null for the latest restorable time */
 function parseRestoreTime(
-  input: RestoreDBClusterToPointInTimeMessage,
+  input: aws.RestoreDBClusterToPointInTimeMessage,
   { source: { name }, earliestMs: earliest, latestMs: last, retained }: RestoreOrigin,
 ): number | null {
   const { RestoreToTime: time, UseLatestRestorableTime: latest = false, RestoreType: type = 'full-copy' } = input
@@ -99,7 +95,7 @@ export function restoredSettings(
   call: Call,
   name: string,
   source: Pick<Cluster, 'engine' | 'engineVersion' | 'settings'>,
-  input: RestoreDBClusterToPointInTimeMessage | RestoreDBClusterFromSnapshotMessage,
+  input: aws.RestoreDBClusterToPointInTimeMessage | aws.RestoreDBClusterFromSnapshotMessage,
 ): ClusterSettings {
   checkOptionGroup(source, input.OptionGroupName)
   const { port, backupRetentionDays, backupWindow } = source.settings
@@ -121,8 +117,8 @@ export function restoredSettings(
 }
 
 export const restoreDBClusterToPointInTime: Operation<
-  RestoreDBClusterToPointInTimeMessage,
-  RestoreDBClusterToPointInTimeResult
+  aws.RestoreDBClusterToPointInTimeMessage,
+  aws.RestoreDBClusterToPointInTimeResult
 > = async (input, call) => {
   const name = parseIdentifier('DBClusterIdentifier', input.DBClusterIdentifier ?? '')
   const origin = findOrigin(call, input)
@@ -136,7 +132,7 @@ export const restoreDBClusterToPointInTime: Operation<
   if (plane.cluster(name) !== undefined) throw fault('DBClusterAlreadyExistsFault', 'DB Cluster already exists')
   const spec = { name, zones: null, settings, storageKey: await origin.newStorageKey(input.KmsKeyId) }
   await checkInsightsKey(call, input, spec.storageKey?.key.kmsKey)
-  const restore = (create: () => Cluster): RestoreDBClusterToPointInTimeResult =>
+  const restore = (create: () => Cluster): aws.RestoreDBClusterToPointInTimeResult =>
     plane.transaction(() => {
       const cluster = create()
       replaceTags(plane.database, arn(call, 'cluster', name), tags)

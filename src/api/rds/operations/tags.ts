@@ -1,10 +1,5 @@
 /** Operations on tags. */
-import type {
-  AddTagsToResourceMessage,
-  ListTagsForResourceMessage,
-  RemoveTagsFromResourceMessage,
-  TagListMessage,
-} from '@aws-sdk/client-rds'
+import type * as aws from '@aws-sdk/client-rds'
 import { PROXY_TAG } from '../../../cluster/endpoints/proxy-tag.ts'
 import { parseArn } from '../../../records/names/arn.ts'
 import { putTags, removeTags, type Tag, tagsOf } from '../../../records/resources/tags.ts'
@@ -60,7 +55,7 @@ async function changeGlobalTags({ plane }: Call, name: string, removed: readonly
   return undefined
 }
 
-export const addTagsToResource: Operation<AddTagsToResourceMessage, undefined> = (input, call) => {
+export const addTagsToResource: Operation<aws.AddTagsToResourceMessage, undefined> = (input, call) => {
   const global = globalNameIn(call.plane, input.ResourceName)
   if (global !== undefined) return changeGlobalTags(call, global, [], parseTags(input.Tags))
   const arn = resource(call, input.ResourceName)
@@ -78,7 +73,7 @@ export const addTagsToResource: Operation<AddTagsToResourceMessage, undefined> =
   )
 }
 
-export const removeTagsFromResource: Operation<RemoveTagsFromResourceMessage, undefined> = (input, call) => {
+export const removeTagsFromResource: Operation<aws.RemoveTagsFromResourceMessage, undefined> = (input, call) => {
   const global = globalNameIn(call.plane, input.ResourceName)
   if (global !== undefined) return changeGlobalTags(call, global, input.TagKeys ?? [], [])
   const [arn, keys] = [resource(call, input.ResourceName), input.TagKeys ?? []]
@@ -86,7 +81,7 @@ export const removeTagsFromResource: Operation<RemoveTagsFromResourceMessage, un
   return applyTags(call, arn, keys)
 }
 
-export const listTagsForResource: Operation<ListTagsForResourceMessage, TagListMessage> = (input, call) => {
+export const listTagsForResource: Operation<aws.ListTagsForResourceMessage, aws.TagListMessage> = (input, call) => {
   const global = globalNameIn(call.plane, input.ResourceName)
   if (global !== undefined) return { TagList: awsTags(call.plane.globals.named(global).definition.tags) }
   return { TagList: awsTags(tagsOf(call.plane.database, resource(call, input.ResourceName))) }

@@ -1,9 +1,5 @@
 /** Settings from the parameters that `CreateDBCluster` and `ModifyDBCluster` have in common. */
-import type {
-  CloudwatchLogsExportConfiguration,
-  CreateDBClusterMessage,
-  ModifyDBClusterMessage,
-} from '@aws-sdk/client-rds'
+import type * as aws from '@aws-sdk/client-rds'
 import type { ClusterSettings } from '../../../records/settings/cluster-settings.ts'
 import { invalidCombination, invalidValue } from '../../errors/api-error.ts'
 import { fault } from './fault.ts'
@@ -12,8 +8,8 @@ import { versionPolicyFrom } from './version-policy.ts'
 import { parseBackupWindow, parseMaintenanceWindow } from './windows.ts'
 
 type ClusterSettingsInput = Pick<
-  CreateDBClusterMessage & ModifyDBClusterMessage,
-  Extract<keyof CreateDBClusterMessage, keyof ModifyDBClusterMessage>
+  aws.CreateDBClusterMessage & aws.ModifyDBClusterMessage,
+  Extract<keyof aws.CreateDBClusterMessage, keyof aws.ModifyDBClusterMessage>
 >
 
 const PORT_MIN = 1150
@@ -30,7 +26,7 @@ function storageType(given: string): ClusterSettings['storageType'] {
 }
 
 /** Refuses log exports for instances: the cluster decides which logs are exported. */
-export function refuseLogExports(exports: CloudwatchLogsExportConfiguration | undefined): void {
+export function refuseLogExports(exports: aws.CloudwatchLogsExportConfiguration | undefined): void {
   if (exports?.EnableLogTypes?.length)
     throw invalidCombination(
       'The DB instance is a member of a DB cluster. Set CloudwatchLogsExportConfiguration for the DB cluster.',

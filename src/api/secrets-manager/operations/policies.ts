@@ -1,13 +1,6 @@
 /** Policies of secrets. */
 
-import type {
-  DeleteResourcePolicyRequest,
-  DeleteResourcePolicyResponse,
-  GetResourcePolicyRequest,
-  GetResourcePolicyResponse,
-  PutResourcePolicyRequest,
-  PutResourcePolicyResponse,
-} from '@aws-sdk/client-secrets-manager'
+import type * as aws from '@aws-sdk/client-secrets-manager'
 import { PolicyError } from '../../../services/iam/policy-document.ts'
 import { PrincipalDirectory, UnknownPrincipal } from '../../../services/iam/principal-directory.ts'
 import { putSecret } from '../../../services/secrets/secret-records.ts'
@@ -33,7 +26,7 @@ function parseResourcePolicy({ secrets }: SecretsCall, text = '') {
   }
 }
 
-export const getResourcePolicy: SecretsOperation<GetResourcePolicyRequest, GetResourcePolicyResponse> = (
+export const getResourcePolicy: SecretsOperation<aws.GetResourcePolicyRequest, aws.GetResourcePolicyResponse> = (
   { SecretId },
   call,
 ) => {
@@ -42,7 +35,7 @@ export const getResourcePolicy: SecretsOperation<GetResourcePolicyRequest, GetRe
   return { ARN: arn, Name: name, ResourcePolicy: shown }
 }
 
-export const putResourcePolicy: SecretsOperation<PutResourcePolicyRequest, PutResourcePolicyResponse> = (
+export const putResourcePolicy: SecretsOperation<aws.PutResourcePolicyRequest, aws.PutResourcePolicyResponse> = (
   input,
   call,
 ) => {
@@ -52,10 +45,10 @@ export const putResourcePolicy: SecretsOperation<PutResourcePolicyRequest, PutRe
   return { ARN: secret.arn, Name: secret.name }
 }
 
-export const deleteResourcePolicy: SecretsOperation<DeleteResourcePolicyRequest, DeleteResourcePolicyResponse> = (
-  { SecretId },
-  call,
-) => {
+export const deleteResourcePolicy: SecretsOperation<
+  aws.DeleteResourcePolicyRequest,
+  aws.DeleteResourcePolicyResponse
+> = ({ SecretId }, call) => {
   const { policy: _, principalIds: __, ...secret } = secretNamed(call, SecretId)
   putSecret(call.secrets.database, secret)
   return { ARN: secret.arn, Name: secret.name }

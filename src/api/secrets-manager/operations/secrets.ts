@@ -1,18 +1,5 @@
 /** Creates, describes, changes and deletes secrets. */
-import type {
-  CreateSecretRequest,
-  CreateSecretResponse,
-  DeleteSecretRequest,
-  DeleteSecretResponse,
-  DescribeSecretRequest,
-  DescribeSecretResponse,
-  ListSecretsRequest,
-  ListSecretsResponse,
-  RestoreSecretRequest,
-  RestoreSecretResponse,
-  UpdateSecretRequest,
-  UpdateSecretResponse,
-} from '@aws-sdk/client-secrets-manager'
+import type * as aws from '@aws-sdk/client-secrets-manager'
 import { replaceTags } from '../../../records/resources/tags.ts'
 import { putSecret, type SecretRecord, secretRecord, versionsOf } from '../../../services/secrets/secret-records.ts'
 import { CURRENT, type SecretValue } from '../../../services/secrets/secret-service.ts'
@@ -50,7 +37,10 @@ function parseName(name = ''): string {
   return name
 }
 
-export const createSecret: SecretsOperation<CreateSecretRequest, CreateSecretResponse> = async (input, call) => {
+export const createSecret: SecretsOperation<aws.CreateSecretRequest, aws.CreateSecretResponse> = async (
+  input,
+  call,
+) => {
   const { secrets } = call
   const name = parseName(input.Name)
   if (input.AddReplicaRegions?.length)
@@ -80,7 +70,10 @@ export const createSecret: SecretsOperation<CreateSecretRequest, CreateSecretRes
   })
 }
 
-export const updateSecret: SecretsOperation<UpdateSecretRequest, UpdateSecretResponse> = async (input, call) => {
+export const updateSecret: SecretsOperation<aws.UpdateSecretRequest, aws.UpdateSecretResponse> = async (
+  input,
+  call,
+) => {
   const { secrets } = call
   const secret = ownSecret(call, input.SecretId)
   const value: SecretValue | undefined = givenValue(input)
@@ -101,16 +94,18 @@ export const updateSecret: SecretsOperation<UpdateSecretRequest, UpdateSecretRes
   return { ARN, Name, VersionId: id }
 }
 
-export const describeSecret: SecretsOperation<DescribeSecretRequest, DescribeSecretResponse> = ({ SecretId }, call) =>
-  describeRecord(call, anySecret(call, SecretId))
+export const describeSecret: SecretsOperation<aws.DescribeSecretRequest, aws.DescribeSecretResponse> = (
+  { SecretId },
+  call,
+) => describeRecord(call, anySecret(call, SecretId))
 
-export const listSecrets: SecretsOperation<ListSecretsRequest, ListSecretsResponse> = (input, call) => {
+export const listSecrets: SecretsOperation<aws.ListSecretsRequest, aws.ListSecretsResponse> = (input, call) => {
   authorizeAll(call)
   const { items, ...rest } = page(listed(call, input), input)
   return { ...rest, SecretList: [...items] }
 }
 
-export const deleteSecret: SecretsOperation<DeleteSecretRequest, DeleteSecretResponse> = (input, call) => {
+export const deleteSecret: SecretsOperation<aws.DeleteSecretRequest, aws.DeleteSecretResponse> = (input, call) => {
   const { RecoveryWindowInDays: days, ForceDeleteWithoutRecovery: isForced = false, SecretId: id = '' } = input
   if (isForced && days !== undefined)
     refuse(
@@ -137,7 +132,10 @@ export const deleteSecret: SecretsOperation<DeleteSecretRequest, DeleteSecretRes
   return { ARN: secret.arn, Name: secret.name, DeletionDate: date(deletionMs) }
 }
 
-export const restoreSecret: SecretsOperation<RestoreSecretRequest, RestoreSecretResponse> = ({ SecretId }, call) => {
+export const restoreSecret: SecretsOperation<aws.RestoreSecretRequest, aws.RestoreSecretResponse> = (
+  { SecretId },
+  call,
+) => {
   const secret = anySecret(call, SecretId)
   putSecret(call.secrets.database, { ...secret, deletionMs: null })
   return { ARN: secret.arn, Name: secret.name }

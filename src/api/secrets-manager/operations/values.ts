@@ -1,17 +1,5 @@
 /** Reads and writes the values of secrets. */
-import type {
-  APIErrorType,
-  BatchGetSecretValueRequest,
-  BatchGetSecretValueResponse,
-  GetSecretValueRequest,
-  GetSecretValueResponse,
-  ListSecretVersionIdsRequest,
-  ListSecretVersionIdsResponse,
-  PutSecretValueRequest,
-  PutSecretValueResponse,
-  UpdateSecretVersionStageRequest,
-  UpdateSecretVersionStageResponse,
-} from '@aws-sdk/client-secrets-manager'
+import type * as aws from '@aws-sdk/client-secrets-manager'
 import { SecretError } from '../../../services/secrets/secret-error.ts'
 import { putSecret, type SecretRecord, type Stage, versionsOf } from '../../../services/secrets/secret-records.ts'
 import { CURRENT, type SecretValue } from '../../../services/secrets/secret-service.ts'
@@ -79,7 +67,10 @@ export async function storeVersion(
   })
 }
 
-export const getSecretValue: SecretsOperation<GetSecretValueRequest, GetSecretValueResponse> = async (input, call) => {
+export const getSecretValue: SecretsOperation<aws.GetSecretValueRequest, aws.GetSecretValueResponse> = async (
+  input,
+  call,
+) => {
   const { VersionId: id, VersionStage: stage } = input
   const { secrets, passwords, nowMs } = call
   const keys = { 'secretsmanager:VersionId': id, 'secretsmanager:VersionStage': stage ?? CURRENT }
@@ -102,10 +93,10 @@ export const getSecretValue: SecretsOperation<GetSecretValueRequest, GetSecretVa
   }
 }
 
-export const batchGetSecretValue: SecretsOperation<BatchGetSecretValueRequest, BatchGetSecretValueResponse> = async (
-  input,
-  call,
-) => {
+export const batchGetSecretValue: SecretsOperation<
+  aws.BatchGetSecretValueRequest,
+  aws.BatchGetSecretValueResponse
+> = async (input, call) => {
   authorizeAll(call)
   const { SecretIdList: ids, Filters: filters } = input
   if ((ids === undefined) === (filters === undefined))
@@ -114,8 +105,8 @@ export const batchGetSecretValue: SecretsOperation<BatchGetSecretValueRequest, B
     refuse('InvalidParameterException', `SecretIdList can have at most ${BATCH_MAX} secrets.`)
   const wanted = ids ?? listed(call, { Filters: filters }).map(({ ARN = '' }) => ARN)
   const { items, ...rest } = page(wanted, { ...input, MaxResults: input.MaxResults ?? BATCH_MAX })
-  const values: GetSecretValueResponse[] = []
-  const errors: APIErrorType[] = []
+  const values: aws.GetSecretValueResponse[] = []
+  const errors: aws.APIErrorType[] = []
   for (const SecretId of items) {
     try {
       values.push(await getSecretValue({ SecretId }, { ...call, operation: 'GetSecretValue' }))
@@ -127,7 +118,10 @@ export const batchGetSecretValue: SecretsOperation<BatchGetSecretValueRequest, B
   return { ...rest, SecretValues: values, Errors: errors }
 }
 
-export const putSecretValue: SecretsOperation<PutSecretValueRequest, PutSecretValueResponse> = async (input, call) => {
+export const putSecretValue: SecretsOperation<aws.PutSecretValueRequest, aws.PutSecretValueResponse> = async (
+  input,
+  call,
+) => {
   const secret = ownSecret(call, input.SecretId)
   const value = givenValue(input)
   if (value === undefined)
@@ -140,10 +134,10 @@ export const putSecretValue: SecretsOperation<PutSecretValueRequest, PutSecretVa
   return { ARN: secret.arn, Name: secret.name, VersionId: version.id, VersionStages: [...version.stages] }
 }
 
-export const listSecretVersionIds: SecretsOperation<ListSecretVersionIdsRequest, ListSecretVersionIdsResponse> = (
-  input,
-  call,
-) => {
+export const listSecretVersionIds: SecretsOperation<
+  aws.ListSecretVersionIdsRequest,
+  aws.ListSecretVersionIdsResponse
+> = (input, call) => {
   const secret = secretNamed(call, input.SecretId)
   const all = versionsOf(call.secrets.database, secret.arn).filter(
     ({ stages }) => stages.length > 0 || input.IncludeDeprecated,
@@ -163,8 +157,8 @@ export const listSecretVersionIds: SecretsOperation<ListSecretVersionIdsRequest,
 }
 
 export const updateSecretVersionStage: SecretsOperation<
-  UpdateSecretVersionStageRequest,
-  UpdateSecretVersionStageResponse
+  aws.UpdateSecretVersionStageRequest,
+  aws.UpdateSecretVersionStageResponse
 > = (input, call) => {
   const { VersionStage: stage = '', RemoveFromVersionId: from, MoveToVersionId: to } = input
   const { secrets } = call

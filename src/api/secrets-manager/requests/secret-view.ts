@@ -1,10 +1,5 @@
 /** Secrets in the format of `DescribeSecret` and `ListSecrets`. */
-import type {
-  DescribeSecretResponse,
-  Filter,
-  ListSecretsRequest,
-  SecretListEntry,
-} from '@aws-sdk/client-secrets-manager'
+import type * as aws from '@aws-sdk/client-secrets-manager'
 import { tagsOf } from '../../../records/resources/tags.ts'
 import { periodDays } from '../../../services/secrets/rotation-schedule.ts'
 import { type SecretRecord, secretRecords, versionsOf } from '../../../services/secrets/secret-records.ts'
@@ -14,7 +9,7 @@ import { date, type SecretsCall } from './secrets-call.ts'
 export function describeRecord(
   { secrets }: SecretsCall,
   secret: SecretRecord,
-): SecretListEntry & DescribeSecretResponse {
+): aws.SecretListEntry & aws.DescribeSecretResponse {
   const { arn, name, managed } = secret
   const stages = versionsOf(secrets.database, arn).filter((each) => each.stages.length > 0)
   const days = managed && periodDays(managed.schedule)
@@ -41,7 +36,7 @@ export function describeRecord(
   }
 }
 
-const FILTERS: Readonly<Record<string, (secret: SecretListEntry) => readonly (string | undefined)[]>> = {
+const FILTERS: Readonly<Record<string, (secret: aws.SecretListEntry) => readonly (string | undefined)[]>> = {
   name: ({ Name }) => [Name],
   description: ({ Description }) => [Description],
   'tag-key': ({ Tags = [] }) => Tags.map(({ Key }) => Key),
@@ -51,7 +46,7 @@ const FILTERS: Readonly<Record<string, (secret: SecretListEntry) => readonly (st
 }
 
 /** Values are the beginnings of words, and `!` in front of one excludes it. */
-function matches(secret: SecretListEntry, { Key: key = 'all', Values: values = [] }: Filter): boolean {
+function matches(secret: aws.SecretListEntry, { Key: key = 'all', Values: values = [] }: aws.Filter): boolean {
   const texts = key === 'all' ? Object.values(FILTERS).flatMap((of) => of(secret)) : FILTERS[key]?.(secret)
   if (texts === undefined) return refuse('InvalidParameterException', `Invalid filter ${key.slice(0, 64)}.`)
   const has = (value: string): boolean => texts.some((text) => text?.toLowerCase().startsWith(value.toLowerCase()))
@@ -59,7 +54,7 @@ function matches(secret: SecretListEntry, { Key: key = 'all', Values: values = [
 }
 
 /** @returns the secrets that a request selects, sorted */
-export function listed(call: SecretsCall, input: ListSecretsRequest): readonly SecretListEntry[] {
+export function listed(call: SecretsCall, input: aws.ListSecretsRequest): readonly aws.SecretListEntry[] {
   const all = secretRecords(call.secrets.database)
     .filter(({ deletionMs }) => deletionMs === null || (input.IncludePlannedDeletion && deletionMs > call.nowMs))
     .sort((a, b) => a.createdMs - b.createdMs)
