@@ -32,8 +32,9 @@ import { serveGlobalRequests } from './global/global-server.ts'
 import { NO_LINKS } from './global/no-links.ts'
 import { RegionGlobals } from './global/region-globals.ts'
 import type { RegionPlane } from './interface/control-plane.ts'
+import type { ResourceCommandsOptions, SharedParts } from './resources/cluster-commands.ts'
 import { pinAuthorities } from './resources/pinned-authorities.ts'
-import { ResourceCommands, type ResourceCommandsOptions, type SharedParts } from './resources/resource-commands.ts'
+import { ResourceCommands } from './resources/resource-commands.ts'
 
 export interface RegionControlOptions
   extends Omit<ResourceCommandsOptions, 'activityStreams' | 'regionInsights'>,

@@ -25,7 +25,8 @@ import {
 } from '../global/member-refusals.ts'
 import type { RegionGlobals } from '../global/region-globals.ts'
 import type { ControlPlane } from '../interface/control-plane.ts'
-import { ResourceCommands, type ResourceCommandsOptions, type SharedParts } from '../resources/resource-commands.ts'
+import type { ResourceCommandsOptions, SharedParts } from '../resources/cluster-commands.ts'
+import { ResourceCommands } from '../resources/resource-commands.ts'
 import { AccountSnapshots } from './account-snapshots.ts'
 
 /** Exports write to buckets and folders with the rights of the region's user, so they are only for the first account. */

@@ -3,7 +3,7 @@
 import type { Snapshot, Snapshots } from '../../jobs/snapshots/snapshot.ts'
 import { ControlPlaneError } from '../../records/control-plane-error.ts'
 import type { ControlPlane } from '../interface/control-plane.ts'
-import { refuseForeignName } from '../resources/resource-commands.ts'
+import { refuseForeignName } from '../resources/cluster-commands.ts'
 
 /** The entry for all accounts in the list of those that may restore a snapshot. */
 export const EVERYONE = 'all'

@@ -27,7 +27,7 @@ import { type SecurityOptions, SecurityServices } from '../../services/security-
 import { UserError } from '../../system/user-error.ts'
 import type { RegionPlane } from '../interface/control-plane.ts'
 import type { AccountServices, ServiceDefinition } from '../interface/service-definition.ts'
-import type { ResourceCommandsOptions } from '../resources/resource-commands.ts'
+import type { ResourceCommandsOptions } from '../resources/cluster-commands.ts'
 import { AccountPlane, type AccountRegion } from './account-plane.ts'
 import { storePrincipalIds } from './principal-migration.ts'
 
