@@ -13,6 +13,5 @@ export const NO_LINKS: RegionLinks = {
   refresh: async () => {},
   progress: () => [],
   onProgress: () => () => {},
-  onConnect: () => {},
   beforeRemoval: () => {},
 }

@@ -83,8 +83,6 @@ export interface RegionLinks {
   regions(): readonly PairedRegion[]
   /** Whether the region has answered in the last seconds. */
   isReachable(region: string): boolean
-  /** Calls the listener whenever a region has become reachable. */
-  onConnect(listener: (region: string) => void): void
   /**
    * Sends a request once, after the barrier. Argument and result are JSON of at most 1 MiB.
    * @throws LinkError

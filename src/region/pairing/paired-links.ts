@@ -73,7 +73,6 @@ export class PairedLinks implements RegionLinks {
   readonly #server: RequestServer
   readonly #openHandlers = new Map<string, (argument: unknown) => unknown>()
   readonly #removalChecks: ((region: string) => readonly PairingUse[])[] = []
-  readonly #connectListeners: ((region: string) => void)[] = []
   readonly #links = new Map<string, Link>()
   /** Resolves when the region has started; with undefined if it was stopped before. */
   readonly #storageKeys = Promise.withResolvers<Pick<StorageKeys, 'decrypt'> | undefined>()
@@ -244,7 +243,6 @@ export class PairedLinks implements RegionLinks {
     link.greetAtMs = state.is === 'connected' ? performance.now() + GREET_EVERY_MS : 0
     if (!hasChanged) return
     this.#options.say(state.is === 'unreachable' ? state.problem : `region ${name} is connected`)
-    if (state.is === 'connected') for (const listener of this.#connectListeners) listener(name)
   }
 
   #onHello(described: PairedRegion, known: PairedRegion): null {
@@ -261,10 +259,6 @@ export class PairedLinks implements RegionLinks {
 
   isReachable(region: string): boolean {
     return this.stateOf(region).is === 'connected'
-  }
-
-  onConnect(listener: (region: string) => void): void {
-    this.#connectListeners.push(listener)
   }
 
   // -------------------------------------------------------------- requests
