@@ -6,7 +6,8 @@ import { groupIndex, lsn } from '../../protocol/lsn.ts'
 import type { VolumeView } from '../../volume/reading/volume-view.ts'
 import type { Change } from '../../volume/records/change.ts'
 import type { Volumes } from '../../volume/volumes.ts'
-import { decodeChunk, decodeIndex, type SnapshotContents } from '../snapshots/snapshot-contents.ts'
+import { chunkNumberOf, chunksPerGroup, listRestoredChunks } from '../snapshots/restore-state.ts'
+import { decodeChunk, type SnapshotContents } from '../snapshots/snapshot-contents.ts'
 import { StoreError } from '../stores/store-error.ts'
 import { type ArchiveChain, type ArchivePoint, findChains, lastPoint, type RestorePlan } from './archive-objects.ts'
 import { replayLog } from './archive-restore.ts'
@@ -22,18 +23,8 @@ interface Sample {
   readonly blocks: Map<number, Uint8Array>
 }
 
-const chunksPerGroup = ({ blocksPerGroup, blocksPerChunk }: SnapshotContents): number =>
-  Math.ceil(blocksPerGroup / blocksPerChunk)
-
 async function sampleBase(archive: VolumeArchive, contents: SnapshotContents, random: () => number): Promise<Sample> {
-  const all: { readonly number: number; readonly first: number; readonly id: string }[] = []
-  for (const { group, index } of contents.groups)
-    for (const { number, id } of decodeIndex(await archive.repository.readContent(index)))
-      all.push({
-        number: group * chunksPerGroup(contents) + number,
-        first: group * contents.blocksPerGroup + number * contents.blocksPerChunk,
-        id,
-      })
+  const all = await listRestoredChunks(archive.repository, contents)
   const chunks = new Set<number>()
   const blocks = new Map<number, Uint8Array>()
   while (chunks.size < SAMPLED_CHUNKS && all.length > 0) {
@@ -117,12 +108,8 @@ async function checkPoint(
   try {
     const contents = await archive.readBase(plan.base)
     const sample = await sampleBase(archive, contents, random)
-    const { blockBytes, blocksPerGroup, blocksPerChunk } = contents
-    const isSampled = (block: number): boolean =>
-      sample.chunks.has(
-        Math.floor(block / blocksPerGroup) * chunksPerGroup(contents) +
-          Math.floor((block % blocksPerGroup) / blocksPerChunk),
-      )
+    const { blockBytes, blocksPerGroup } = contents
+    const isSampled = (block: number): boolean => sample.chunks.has(chunkNumberOf(contents, block))
     const write = (change: Change): void => {
       if (!('trim' in change)) {
         if (isSampled(change.block)) sample.blocks.set(change.block, change.bytes)

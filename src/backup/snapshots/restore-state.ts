@@ -91,7 +91,7 @@ export interface RestoredChunk {
   readonly first: number
 }
 
-const chunksPerGroup = ({ blocksPerGroup, blocksPerChunk }: SnapshotContents): number =>
+export const chunksPerGroup = ({ blocksPerGroup, blocksPerChunk }: SnapshotContents): number =>
   Math.ceil(blocksPerGroup / blocksPerChunk)
 
 /** The number of the chunk that a block belongs to. */
