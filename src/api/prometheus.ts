@@ -43,149 +43,128 @@ export class ApiMetrics {
   readonly #requests: Histogram<'service' | 'status'>
 
   constructor(plane: RegionPlane) {
-    const registers = [this.#registry]
     this.#requests = new Histogram({
       name: 'borealis_api_request_seconds',
       help: 'How long requests of the API took, by service and HTTP status.',
       labelNames: ['service', 'status'],
       buckets: BUCKETS,
-      registers,
+      registers: [this.#registry],
     })
-    new Gauge({
-      name: 'borealis_cluster_info',
-      help: '1 for each cluster, with its status.',
-      labelNames: ['cluster', 'engine_version', 'status'],
-      registers,
-      async collect() {
-        this.reset()
+    this.#gauge(
+      'borealis_cluster_info',
+      '1 for each cluster, with its status.',
+      ['cluster', 'engine_version', 'status'],
+      async (gauge) => {
         await forEachInSlices(plane.clustersFrom(''), ({ name, engineVersion, status }) => {
-          this.set({ cluster: name, engine_version: engineVersion, status }, 1)
+          gauge.set({ cluster: name, engine_version: engineVersion, status }, 1)
         })
       },
-    })
-    new Gauge({
-      name: 'borealis_instance_info',
-      help: '1 for each instance, with its role and status.',
-      labelNames: ['cluster', 'instance', 'class', 'zone', 'role', 'status'],
-      registers,
-      async collect() {
-        this.reset()
+    )
+    this.#gauge(
+      'borealis_instance_info',
+      '1 for each instance, with its role and status.',
+      ['cluster', 'instance', 'class', 'zone', 'role', 'status'],
+      async (gauge) => {
         await forEachInSlices(plane.instancesFrom(''), ({ name, cluster, zone, role, status, settings }) => {
-          this.set({ cluster, instance: name, class: settings.instanceClass, zone, role, status }, 1)
+          gauge.set({ cluster, instance: name, class: settings.instanceClass, zone, role, status }, 1)
         })
       },
-    })
-    new Gauge({
-      name: 'borealis_volume_bytes_used',
-      help: 'Bytes of the volume of a cluster that are in use.',
-      labelNames: ['cluster'],
-      registers,
-      async collect() {
-        this.reset()
+    )
+    this.#gauge(
+      'borealis_volume_bytes_used',
+      'Bytes of the volume of a cluster that are in use.',
+      ['cluster'],
+      async (gauge) => {
         await forEachInSlices(plane.clustersFrom(''), ({ name, volume }) => {
-          if (volume.bytesUsed !== null) this.set({ cluster: name }, volume.bytesUsed)
+          if (volume.bytesUsed !== null) gauge.set({ cluster: name }, volume.bytesUsed)
         })
       },
-    })
-    new Gauge({
-      name: 'borealis_replica_lag_seconds',
-      help: 'How far a reader is behind its writer.',
-      labelNames: ['cluster', 'instance'],
-      registers,
-      async collect() {
-        this.reset()
+    )
+    this.#gauge(
+      'borealis_replica_lag_seconds',
+      'How far a reader is behind its writer.',
+      ['cluster', 'instance'],
+      async (gauge) => {
         await forEachInSlices(plane.instancesFrom(''), ({ name, cluster, lagMs }) => {
-          if (lagMs !== null) this.set({ cluster, instance: name }, lagMs / 1000)
+          if (lagMs !== null) gauge.set({ cluster, instance: name }, lagMs / 1000)
         })
       },
-    })
+    )
     this.#measureStorage(plane)
     this.#measureCopies(plane)
     this.#countEngines(plane)
     this.#measureLoad(plane)
   }
 
+  /** Registers a gauge that is reset and filled again for each request. */
+  #gauge(name: string, help: string, labelNames: string[], fill: (gauge: Gauge) => void | Promise<void>): void {
+    new Gauge({
+      name,
+      help,
+      labelNames,
+      registers: [this.#registry],
+      collect() {
+        this.reset()
+        return fill(this)
+      },
+    })
+  }
+
   /** Only instances with Performance Insights have these. */
   #measureLoad(plane: RegionPlane): void {
     for (const [name, figure, help] of LOAD_GAUGES)
-      new Gauge({
-        name,
-        help,
-        labelNames: ['cluster', 'instance'],
-        registers: [this.#registry],
-        collect() {
-          this.reset()
-          for (const { cluster, instance, load } of plane.insights.currentLoads())
-            this.set({ cluster, instance }, figure(load))
-        },
+      this.#gauge(name, help, ['cluster', 'instance'], (gauge) => {
+        for (const { cluster, instance, load } of plane.insights.currentLoads())
+          gauge.set({ cluster, instance }, figure(load))
       })
   }
 
   #measureCopies(plane: RegionPlane): void {
     for (const [name, figure, help] of LAG_GAUGES)
-      new Gauge({
-        name,
-        help,
-        labelNames: ['node'],
-        registers: [this.#registry],
-        collect() {
-          this.reset()
-          for (const lag of plane.storage.lag ?? []) {
-            const value = figure(lag)
-            if (value !== null) this.set({ node: lag.node }, value)
-          }
-        },
+      this.#gauge(name, help, ['node'], (gauge) => {
+        for (const lag of plane.storage.lag ?? []) {
+          const value = figure(lag)
+          if (value !== null) gauge.set({ node: lag.node }, value)
+        }
       })
   }
 
   /** Disk space. Alerts should use `borealis_storage_level`, which follows the storage nodes' own limits. */
   #measureStorage(plane: RegionPlane): void {
-    const registers = [this.#registry]
-    new Gauge({
-      name: 'borealis_storage_node_free_bytes',
-      help: 'Bytes that are free on the disk of a storage node.',
-      labelNames: ['node'],
-      registers,
-      collect() {
-        this.reset()
-        for (const { node, freeBytes } of plane.storage.space?.nodes ?? []) this.set({ node }, freeBytes)
+    this.#gauge(
+      'borealis_storage_node_free_bytes',
+      'Bytes that are free on the disk of a storage node.',
+      ['node'],
+      (gauge) => {
+        for (const { node, freeBytes } of plane.storage.space?.nodes ?? []) gauge.set({ node }, freeBytes)
       },
-    })
-    new Gauge({
-      name: 'borealis_storage_level',
-      help: 'Room of the storage: 0 ample, 1 low, 2 the past is kept for a shorter time, 3 tables do not grow, 4 writes wait.',
-      registers,
-      collect() {
+    )
+    this.#gauge(
+      'borealis_storage_level',
+      'Room of the storage: 0 ample, 1 low, 2 the past is kept for a shorter time, 3 tables do not grow, 4 writes wait.',
+      [],
+      (gauge) => {
         const { space } = plane.storage
-        this.reset()
-        if (space !== null) this.set(SPACE_LEVELS.indexOf(space.level))
+        if (space !== null) gauge.set(SPACE_LEVELS.indexOf(space.level))
       },
-    })
-    new Gauge({
-      name: 'borealis_local_storage_free_bytes',
-      help: 'Bytes that are free on the disk for temporary files and logs of instances.',
-      registers,
-      collect() {
+    )
+    this.#gauge(
+      'borealis_local_storage_free_bytes',
+      'Bytes that are free on the disk for temporary files and logs of instances.',
+      [],
+      (gauge) => {
         const { localFreeBytes } = plane.storage
-        this.reset()
-        if (localFreeBytes !== null) this.set(localFreeBytes)
+        if (localFreeBytes !== null) gauge.set(localFreeBytes)
       },
-    })
+    )
   }
 
   /** Counters of the engines since they started. */
   #countEngines(plane: RegionPlane): void {
-    new Gauge({
-      name: 'borealis_connections',
-      help: 'Client sessions of an instance.',
-      labelNames: ['cluster', 'instance'],
-      registers: [this.#registry],
-      async collect() {
-        this.reset()
-        await forEachInSlices(plane.instancesFrom(''), ({ name, cluster, connections }) => {
-          if (connections !== null) this.set({ cluster, instance: name }, connections)
-        })
-      },
+    this.#gauge('borealis_connections', 'Client sessions of an instance.', ['cluster', 'instance'], async (gauge) => {
+      await forEachInSlices(plane.instancesFrom(''), ({ name, cluster, connections }) => {
+        if (connections !== null) gauge.set({ cluster, instance: name }, connections)
+      })
     })
     for (const [name, figure, help] of ENGINE_COUNTERS)
       new Counter({

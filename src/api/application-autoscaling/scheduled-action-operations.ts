@@ -2,6 +2,7 @@
 import type * as aws from '@aws-sdk/client-application-auto-scaling'
 import { nextRunMs, type Timing } from '../../services/auto-scaling/action-schedule.ts'
 import { putTarget, type ScheduledAction } from '../../services/auto-scaling/scaling-records.ts'
+import { optionalDate } from '../calls/dates.ts'
 import { refuse } from '../errors/api-error.ts'
 import {
   checkLimits,
@@ -73,16 +74,14 @@ export const deleteScheduledAction: Operation<aws.DeleteScheduledActionRequest> 
   return {}
 }
 
-const dateOf = (ms: number | undefined): Date | undefined => (ms === undefined ? undefined : new Date(ms))
-
 const showAction = (cluster: string, action: ScheduledAction): aws.ScheduledAction => ({
   ...targetMembers(cluster),
   ScheduledActionName: action.name,
   ScheduledActionARN: action.arn,
   Schedule: action.schedule,
   Timezone: action.timezone,
-  StartTime: dateOf(action.startMs),
-  EndTime: dateOf(action.endMs),
+  StartTime: optionalDate(action.startMs),
+  EndTime: optionalDate(action.endMs),
   ScalableTargetAction: { MinCapacity: action.limits.min, MaxCapacity: action.limits.max },
   CreationTime: new Date(action.createdMs),
 })

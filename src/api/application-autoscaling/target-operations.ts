@@ -12,7 +12,7 @@ import {
   scalableTargets,
 } from '../../services/auto-scaling/scaling-records.ts'
 import { type ConditionKeys, refusalOf, requestedTagKeys } from '../calls/authorization.ts'
-import { addTags, type TagProblem, tagProblem } from '../calls/tag-rules.ts'
+import { addTags, checkTags, fromTagMap, type TagProblem, toTagMap } from '../calls/tag-rules.ts'
 import { refuse } from '../errors/api-error.ts'
 import {
   authorizeCall,
@@ -38,11 +38,7 @@ const ROLE =
 const refuseTags = ({ what, message }: TagProblem): never =>
   refuse(what === 'too many' ? 'TooManyTagsException' : 'ValidationException', message)
 
-function parseTags(given: Readonly<Record<string, string>> = {}): Tag[] {
-  const tags = Object.entries(given).map(([key, value]) => ({ key, value }))
-  const problem = tagProblem(tags)
-  return problem === undefined ? tags : refuseTags(problem)
-}
+const parseTags = (given: Readonly<Record<string, string>> = {}): Tag[] => checkTags(fromTagMap(given), refuseTags)
 
 /** Auto scaling must not do for callers what they may not do themselves. */
 function checkInstanceRights(call: ScalingCall): void {
@@ -147,5 +143,5 @@ export const listTagsForResource: Operation<aws.ListTagsForResourceRequest, aws.
   call,
 ) => {
   const tags = tagsOf(call.plane.database, taggedArn(call, input.ResourceARN))
-  return { Tags: Object.fromEntries(tags.map(({ key, value }) => [key, value])) }
+  return { Tags: toTagMap(tags) }
 }

@@ -16,8 +16,8 @@ import {
 import { authorize, type ConditionKeys, requestedTagKeys } from '../calls/authorization.ts'
 import { pager, pageSize, refuseToken } from '../calls/pages.ts'
 import type { RequestContext } from '../calls/service.ts'
-import { addTags, tagProblem } from '../calls/tag-rules.ts'
-import { ApiError, invalidValue } from '../errors/api-error.ts'
+import { addTags, checkTags, fromTagList, type TagProblem, toTagList } from '../calls/tag-rules.ts'
+import { ApiError, refuse } from '../errors/api-error.ts'
 import { oneOf, parseAlarm, parseDimensions, showAlarm, validationError } from './alarm-definition.ts'
 
 /** Runs in a transaction. */
@@ -66,12 +66,9 @@ const byName = (a: Alarm, b: Alarm): number => (nameOf(a) < nameOf(b) ? -1 : 1)
 
 const hasMetricAlarms = (types: readonly string[] = []): boolean => types.length === 0 || types.includes('MetricAlarm')
 
-function parseTags(given: readonly aws.Tag[] = []): Tag[] {
-  const tags = given.map(({ Key: key = '', Value: value = '' }) => ({ key, value }))
-  const problem = tagProblem(tags)
-  if (problem !== undefined) throw invalidValue(problem.message)
-  return tags
-}
+const refuseTags = ({ message }: TagProblem): never => refuse('InvalidParameterValue', message)
+
+const parseTags = (given: readonly aws.Tag[] = []): Tag[] => checkTags(fromTagList(given), refuseTags)
 
 /** The tags of the request apply only to a new alarm, as on AWS. */
 export const putMetricAlarm: Operation<aws.PutMetricAlarmInput> = (input, context) => {
@@ -217,15 +214,13 @@ export const listTagsForResource: Operation<aws.ListTagsForResourceInput, aws.Li
   context,
 ) => {
   const tags = tagsOf(context.plane.database, taggedAlarm(context, 'ListTagsForResource', input.ResourceARN))
-  return { Tags: tags.map(({ key, value }) => ({ Key: key, Value: value })) }
+  return { Tags: toTagList(tags) }
 }
 
 export const tagResource: Operation<aws.TagResourceInput> = (input, context) => {
   const tags = parseTags(input.Tags)
   const arn = taggedAlarm(context, 'TagResource', input.ResourceARN, requestedTagKeys(tags))
-  addTags(context.plane.database, arn, tags, ({ message }) => {
-    throw invalidValue(message)
-  })
+  addTags(context.plane.database, arn, tags, refuseTags)
 }
 
 export const untagResource: Operation<aws.UntagResourceInput> = ({ ResourceARN, TagKeys: keys = [] }, context) => {

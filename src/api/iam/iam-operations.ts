@@ -3,6 +3,7 @@ import * as client from '@aws-sdk/client-iam'
 import { PolicyError } from '../../services/iam/policy-document.ts'
 import { accessDenied, authorize, requestedTagKeys } from '../calls/authorization.ts'
 import type { Operations, RequestContext } from '../calls/service.ts'
+import { fromTagList } from '../calls/tag-rules.ts'
 import { ApiError } from '../errors/api-error.ts'
 import { queryResponder } from '../protocols/query-protocol.ts'
 import { exportedOperations } from '../query/exported-operations.ts'
@@ -51,9 +52,7 @@ function resourceOf({ plane, caller: { identity } }: RequestContext, name: strin
 function authorizeIam(context: RequestContext, name: string, input: Input): void {
   const { of, session } = context.caller.identity
   if (session !== undefined && of !== 'role') throw accessDenied(`Cannot call ${name} with session credentials`)
-  const tags = Array.isArray(input.Tags)
-    ? input.Tags.map(({ Key: key = '', Value: value = '' }) => ({ key, value }))
-    : undefined
+  const tags = Array.isArray(input.Tags) ? fromTagList(input.Tags) : undefined
   const text = (value: unknown): string | undefined => (typeof value === 'string' ? value : undefined)
   const keys = {
     'iam:PolicyARN': text(input.PolicyArn),

@@ -6,6 +6,7 @@ import { tagsOf } from '../../records/resources/tags.ts'
 import { authorize, type ConditionKeys, requestedTagKeys, taggedKeys } from '../calls/authorization.ts'
 import { authorizeRemote } from '../calls/remote-access.ts'
 import type { RequestContext } from '../calls/service.ts'
+import { fromTagList } from '../calls/tag-rules.ts'
 import { authorizeServiceKey } from '../kms/requests/key-access.ts'
 import { sharedSnapshot } from './operations/cluster-snapshots.ts'
 import { parseClusterArn } from './requests/global-membership.ts'
@@ -137,19 +138,12 @@ function resourcesOf(context: RequestContext, operation: string, input: Input): 
   return [listed === undefined ? '*' : arnOf(plane, listed, '*')]
 }
 
-interface AwsTag {
-  readonly Key?: string
-  readonly Value?: string
-}
-
 function keysOf({ plane }: RequestContext, resource: string, input: Input): ConditionKeys {
   const type = parseArn(plane, resource)?.type
   const globalName = globalNameIn(plane, resource)
   const global = globalName === undefined ? undefined : plane.globals.find(globalName)
   const { Tags: given, TagKeys: removed } = input
-  const requested = Array.isArray(given)
-    ? given.map(({ Key: key = '', Value: value = '' }: AwsTag) => ({ key, value }))
-    : undefined
+  const requested = Array.isArray(given) ? fromTagList(given) : undefined
   return {
     ...Object.fromEntries(
       Object.entries(CONDITIONS).map(([member, key]) => [

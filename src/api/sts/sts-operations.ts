@@ -17,6 +17,7 @@ import { PolicyError, parsePolicy } from '../../services/iam/policy-document.ts'
 import { createSession, type Session } from '../../services/iam/session-tokens.ts'
 import { accessDenied, authorize, ownerOfArn, refusalOf, requestedTagKeys } from '../calls/authorization.ts'
 import type { Operations, RequestContext } from '../calls/service.ts'
+import { fromTagList, TAGS_MAX, toTagMap } from '../calls/tag-rules.ts'
 import { ApiError } from '../errors/api-error.ts'
 import { queryResponder } from '../protocols/query-protocol.ts'
 import { operationShapes } from '../query/shapes.ts'
@@ -27,7 +28,6 @@ const ROOT_SESSION_MAX = 3600
 const ROLE_SESSION = { min: 900, default: 3600, chainedMax: 3600 }
 const POLICIES_MAX = 10
 const POLICY_CHARS_MAX = 2048
-const TAGS_MAX = 50
 
 const invalid = (message: string): ApiError => new ApiError('ValidationError', 400, message)
 
@@ -113,7 +113,7 @@ function assumeRole(input: AssumeRoleRequest, context: RequestContext): AssumeRo
   const { plane, caller } = context
   if (!/^[\w+=,.@-]{2,64}$/.test(sessionName))
     throw invalid('RoleSessionName must have 2 to 64 letters, digits, or any of _+=,.@-')
-  const tags = (input.Tags ?? []).map(({ Key: key = '', Value: value = '' }) => ({ key, value }))
+  const tags = fromTagList(input.Tags ?? [])
   if (tags.length > TAGS_MAX || tags.some(({ key, value }) => key === '' || key.length > 128 || value.length > 256))
     throw invalid(
       `A session can have at most ${TAGS_MAX} tags, with keys of 1 to 128 and values of up to 256 characters.`,
@@ -142,7 +142,7 @@ function assumeRole(input: AssumeRoleRequest, context: RequestContext): AssumeRo
       id: role.id,
       sessionName,
       ...(policies && { policies }),
-      tags: Object.fromEntries(tags.map(({ key, value }) => [key, value])),
+      tags: toTagMap(tags),
     }),
     AssumedRoleUser: {
       AssumedRoleId: `${role.id}:${sessionName}`,

@@ -14,7 +14,7 @@ import { describeEndpoint } from '../../cluster/resource-descriptions.ts'
 import type { CustomEndpoint } from '../../records/clusters/descriptions.ts'
 import { AWS_AUTHORITIES } from '../../services/certificates/authority.ts'
 import { createKey } from '../../system/crypto/certificates.ts'
-import { type ResourceCommandsOptions } from './cluster-commands.ts'
+import type { ResourceCommandsOptions } from './cluster-commands.ts'
 import { InstanceCommands } from './instance-commands.ts'
 import { pinAuthorities } from './pinned-authorities.ts'
 

@@ -41,14 +41,12 @@ export const createLogGroup: LogsOperation<aws.CreateLogGroupRequest, undefined>
     refuse('ResourceAlreadyExistsException', 'The specified log group already exists')
   replaceTags(call.context.plane.database, groupArn(call, name), tags)
   call.logs.createGroup(name, call.nowMs)
-  return undefined
 }
 
 export const deleteLogGroup: LogsOperation<aws.DeleteLogGroupRequest, undefined> = (input, call) => {
   const group = groupNamed(call, input)
   call.logs.deleteGroup(group)
   replaceTags(call.context.plane.database, groupArn(call, group.name), [])
-  return undefined
 }
 
 const describe = (call: LogsCall, group: LogGroupRecord): aws.LogGroup => ({
@@ -88,10 +86,8 @@ export const putRetentionPolicy: LogsOperation<aws.PutRetentionPolicyRequest, un
   if (!RETENTION_DAYS.includes(days))
     refuse('InvalidParameterException', `retentionInDays must be one of ${RETENTION_DAYS.join(', ')}.`)
   call.logs.setRetention(group, days)
-  return undefined
 }
 
 export const deleteRetentionPolicy: LogsOperation<aws.DeleteRetentionPolicyRequest, undefined> = (input, call) => {
   call.logs.setRetention(groupNamed(call, input), null)
-  return undefined
 }

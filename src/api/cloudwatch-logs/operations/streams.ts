@@ -41,5 +41,4 @@ export const describeLogStreams: LogsOperation<aws.DescribeLogStreamsRequest, aw
 export const deleteLogStream: LogsOperation<aws.DeleteLogStreamRequest, undefined> = (input, call) => {
   const { logStreamName: name = '' } = input
   call.logs.deleteStream(streamNamed(call, groupNamed(call, input, name), name))
-  return undefined
 }

@@ -2,18 +2,15 @@
 import type * as aws from '@aws-sdk/client-cloudwatch-logs'
 import { removeTags, type Tag, tagsOf } from '../../../records/resources/tags.ts'
 import { authorize, requestedTagKeys } from '../../calls/authorization.ts'
-import { addTags, type TagProblem, tagProblem } from '../../calls/tag-rules.ts'
+import { addTags, checkTags, fromTagMap, type TagProblem, toTagMap } from '../../calls/tag-rules.ts'
 import { refuse } from '../../errors/api-error.ts'
 import { groupArn, groupName, type LogsCall, type LogsOperation } from '../requests/logs-call.ts'
 
 const refuseTags = ({ what, message }: TagProblem): never =>
   refuse(what === 'too many' ? 'TooManyTagsException' : 'InvalidParameterException', message)
 
-export function parseGroupTags(tags: Readonly<Record<string, string>> = {}): Tag[] {
-  const parsed = Object.entries(tags).map(([key, value]) => ({ key, value }))
-  const problem = tagProblem(parsed)
-  return problem === undefined ? parsed : refuseTags(problem)
-}
+export const parseGroupTags = (tags: Readonly<Record<string, string>> = {}): Tag[] =>
+  checkTags(fromTagMap(tags), refuseTags)
 
 /** @returns the ARN of a group whose tags the caller may use. Other requests have the ARN of a stream. */
 function taggedGroup(call: LogsCall, identifier: string | undefined, tags?: readonly Tag[]): string {
@@ -34,17 +31,15 @@ function add(
   const arn = taggedGroup(call, group, tags)
   const { plane } = call.context
   plane.transaction(() => addTags(plane.database, arn, tags, refuseTags))
-  return undefined
 }
 
 function remove(call: LogsCall, group: string | undefined, keys: readonly string[] = []): undefined {
   removeTags(call.context.plane.database, taggedGroup(call, group), keys)
-  return undefined
 }
 
 const list = (call: LogsCall, group: string | undefined): aws.ListTagsForResourceResponse => {
   const tags = tagsOf(call.context.plane.database, taggedGroup(call, group))
-  return { tags: Object.fromEntries(tags.map(({ key, value }) => [key, value])) }
+  return { tags: toTagMap(tags) }
 }
 
 export const tagResource: LogsOperation<aws.TagResourceRequest, undefined> = (input, call) =>

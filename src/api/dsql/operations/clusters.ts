@@ -6,9 +6,10 @@ import { dsqlArnOf, PROCESSORS_MIN } from '../../../records/clusters/dsql-record
 import { tagsOf } from '../../../records/resources/tags.ts'
 import { authorize, requestedTagKeys } from '../../calls/authorization.ts'
 import { pager } from '../../calls/pages.ts'
+import { toTagMap } from '../../calls/tag-rules.ts'
 import { authorizeServiceKey } from '../../kms/requests/key-access.ts'
 import { checkLockout, parseClusterPolicy } from '../requests/cluster-policy.ts'
-import { requestedProcessors, requestedTags, tagMap } from '../requests/cluster-tags.ts'
+import { requestedProcessors, requestedTags } from '../requests/cluster-tags.ts'
 import { authorizedCluster, checkClientToken, type DsqlCall, type DsqlOperation } from '../requests/dsql-call.ts'
 import { conflict, invalid } from '../requests/dsql-errors.ts'
 import { multiRegionOf, requestedMultiRegion, withPeer } from '../requests/multi-region.ts'
@@ -99,7 +100,7 @@ export const createCluster: DsqlOperation<aws.CreateClusterInput, aws.CreateClus
 
 export const getCluster: DsqlOperation<aws.GetClusterInput, aws.GetClusterOutput> = ({ identifier }, call) => {
   const cluster = describe(call, authorizedCluster(call, identifier))
-  return { ...cluster, tags: tagMap(tagsOf(call.plane.database, cluster.arn)) }
+  return { ...cluster, tags: toTagMap(tagsOf(call.plane.database, cluster.arn)) }
 }
 
 const page = pager({

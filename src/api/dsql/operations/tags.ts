@@ -4,8 +4,8 @@ import type { DsqlCluster } from '../../../records/clusters/cluster-records.ts'
 import { dsqlArnOf, PROCESSORS_MIN, PROCESSORS_TAG } from '../../../records/clusters/dsql-records.ts'
 import { removeTags, tagsOf } from '../../../records/resources/tags.ts'
 import { type ConditionKeys, requestedTagKeys } from '../../calls/authorization.ts'
-import { addTags } from '../../calls/tag-rules.ts'
-import { requestedProcessors, requestedTags, tagMap } from '../requests/cluster-tags.ts'
+import { addTags, toTagMap } from '../../calls/tag-rules.ts'
+import { refuseTags, requestedProcessors, requestedTags } from '../requests/cluster-tags.ts'
 import { authorizedCluster, type DsqlCall, type DsqlOperation } from '../requests/dsql-call.ts'
 import { invalid } from '../requests/dsql-errors.ts'
 
@@ -34,16 +34,14 @@ export const listTagsForResource: DsqlOperation<aws.ListTagsForResourceInput, aw
   call,
 ) => {
   taggedCluster(call, resourceArn)
-  return { tags: tagMap(tagsOf(call.plane.database, resourceArn)) }
+  return { tags: toTagMap(tagsOf(call.plane.database, resourceArn)) }
 }
 
 export const tagResource: DsqlOperation<aws.TagResourceInput, void> = ({ resourceArn = '', tags: map }, call) => {
   const tags = requestedTags(map)
   const cluster = taggedCluster(call, resourceArn, requestedTagKeys(tags))
   return changeTags(call, cluster, requestedProcessors(tags), () =>
-    addTags(call.plane.database, resourceArn, tags, ({ message }) => {
-      throw invalid(message)
-    }),
+    addTags(call.plane.database, resourceArn, tags, refuseTags),
   )
 }
 

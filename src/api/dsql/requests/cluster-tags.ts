@@ -1,20 +1,16 @@
 /** The tags of requests. One of them sets the number of processors: AWS has no such setting, and its clients send no unknown fields. */
 import { PROCESSORS_MAX, PROCESSORS_MIN, PROCESSORS_TAG } from '../../../records/clusters/dsql-records.ts'
 import type { Tag } from '../../../records/resources/tags.ts'
-import { tagProblem } from '../../calls/tag-rules.ts'
+import { checkTags, fromTagMap, type TagProblem } from '../../calls/tag-rules.ts'
 import { invalid } from './dsql-errors.ts'
 
-type TagMap = Readonly<Record<string, string>>
-
-export const tagMap = (tags: readonly Tag[]): TagMap => Object.fromEntries(tags.map(({ key, value }) => [key, value]))
+export function refuseTags({ message }: TagProblem): never {
+  throw invalid(message)
+}
 
 /** @throws ApiError `ValidationException` */
-export function requestedTags(map: TagMap = {}): Tag[] {
-  const tags = Object.entries(map).map(([key, value]) => ({ key, value }))
-  const problem = tagProblem(tags)
-  if (problem !== undefined) throw invalid(problem.message)
-  return tags
-}
+export const requestedTags = (map: Readonly<Record<string, string>> = {}): Tag[] =>
+  checkTags(fromTagMap(map), refuseTags)
 
 /** @returns undefined without the tag @throws ApiError `ValidationException` */
 export function requestedProcessors(tags: readonly Tag[]): number | undefined {

@@ -2,7 +2,7 @@
 
 import type { Tag } from '../../../records/resources/tags.ts'
 import { type AddressFamily, cidrProblem } from '../../../system/network/address-ranges.ts'
-import { tagProblem } from '../../calls/tag-rules.ts'
+import { checkTags } from '../../calls/tag-rules.ts'
 import { invalidValue, refuse } from '../../errors/api-error.ts'
 import { type FormNode, formValue } from '../../query/form.ts'
 import { isNode } from './ec2-protocol.ts'
@@ -70,7 +70,5 @@ export function refuseParameters(input: FormNode, names: readonly string[], inst
 
 export function parseTags(nodes: readonly FormNode[]): Tag[] {
   const tags = nodes.map((node) => ({ key: formValue(node, 'Key') ?? '', value: formValue(node, 'Value') ?? '' }))
-  const problem = tagProblem(tags)
-  if (problem !== undefined) throw invalidValue(problem.message)
-  return tags
+  return checkTags(tags, ({ message }) => refuse('InvalidParameterValue', message))
 }

@@ -3,7 +3,6 @@ import type * as aws from '@aws-sdk/client-iam'
 import { newAccessKey } from '../../../records/accounts/account.ts'
 import { deleteUserKey, keysOfUser, putUserKey, type UserKey } from '../../../services/iam/identity-records.ts'
 import {
-  date,
   type IamCall,
   type IamOperation,
   identityNamed,
@@ -36,7 +35,7 @@ export const createAccessKey: IamOperation<aws.CreateAccessKeyRequest, aws.Creat
       AccessKeyId: id,
       Status: 'Active',
       SecretAccessKey: secret,
-      CreateDate: date(call.nowMs),
+      CreateDate: new Date(call.nowMs),
     },
   }
 }
@@ -47,7 +46,7 @@ export const listAccessKeys: IamOperation<aws.ListAccessKeysRequest, aws.ListAcc
     UserName: user,
     AccessKeyId: id,
     Status: isActive ? ('Active' as const) : ('Inactive' as const),
-    CreateDate: date(createdMs),
+    CreateDate: new Date(createdMs),
   }))
   return { ...rest, AccessKeyMetadata }
 }
@@ -64,10 +63,8 @@ export const updateAccessKey: IamOperation<aws.UpdateAccessKeyRequest, undefined
     ...keyNamed(call, input.UserName, input.AccessKeyId),
     isActive: input.Status === 'Active',
   })
-  return undefined
 }
 
 export const deleteAccessKey: IamOperation<aws.DeleteAccessKeyRequest, undefined> = (input, call) => {
   deleteUserKey(call.database, keyNamed(call, input.UserName, input.AccessKeyId).id)
-  return undefined
 }

@@ -3,7 +3,6 @@ import { newIamId } from '../../../records/accounts/account.ts'
 import { deleteIdentity, type IdentityRecord, identities, putIdentity } from '../../../services/iam/identity-records.ts'
 import {
   alreadyExists,
-  date,
   deleteConflict,
   type IamCall,
   type IamOperation,
@@ -25,7 +24,7 @@ const show = ({ identities: service }: IamCall, group: IdentityRecord): aws.Grou
   GroupName: group.name,
   GroupId: group.id,
   Arn: service.arn('group', group),
-  CreateDate: date(group.createdMs),
+  CreateDate: new Date(group.createdMs),
 })
 
 export const createGroup: IamOperation<aws.CreateGroupRequest, aws.CreateGroupResponse> = (input, call) => {
@@ -72,14 +71,12 @@ export const addUserToGroup: IamOperation<aws.AddUserToGroupRequest, undefined> 
   if (groups.length > GROUPS_OF_USER_MAX)
     throw limitExceeded(`Cannot exceed quota for GroupsPerUser: ${GROUPS_OF_USER_MAX}`)
   putIdentity(call.database, { ...user, groups })
-  return undefined
 }
 
 export const removeUserFromGroup: IamOperation<aws.RemoveUserFromGroupRequest, undefined> = (input, call) => {
   const { name } = identityNamed(call, 'group', input.GroupName)
   const user = identityNamed(call, 'user', input.UserName)
   putIdentity(call.database, { ...user, groups: (user.groups ?? []).filter((each) => each !== name) })
-  return undefined
 }
 
 export const deleteGroup: IamOperation<aws.DeleteGroupRequest, undefined> = (input, call) => {
@@ -88,5 +85,4 @@ export const deleteGroup: IamOperation<aws.DeleteGroupRequest, undefined> = (inp
   if (membersOf(call, group).length > 0)
     throw deleteConflict('Cannot delete entity, must remove users from group first.')
   deleteIdentity(call.database, group)
-  return undefined
 }

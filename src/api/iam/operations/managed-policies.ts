@@ -17,7 +17,6 @@ import { parsePolicy } from '../../../services/iam/policy-document.ts'
 import { accessDenied } from '../../calls/authorization.ts'
 import {
   alreadyExists,
-  date,
   deleteConflict,
   encodeDocument,
   type IamCall,
@@ -83,8 +82,8 @@ const show = (call: IamCall, policy: ManagedPolicy, hasDetails = true): aws.Poli
   AttachmentCount: countUses(call, policy.arn, 'attached'),
   PermissionsBoundaryUsageCount: countUses(call, policy.arn, 'boundary'),
   IsAttachable: true,
-  CreateDate: date(policy.createdMs),
-  UpdateDate: date(policy.updatedMs),
+  CreateDate: new Date(policy.createdMs),
+  UpdateDate: new Date(policy.updatedMs),
   ...(hasDetails && { Description: policy.description, Tags: showTags(call, policy.arn) }),
 })
 
@@ -96,7 +95,7 @@ const showVersion = (policy: ManagedPolicy, id: string, hasDocument = true): aws
     ...(hasDocument && { Document: encodeDocument(version.document) }),
     VersionId: id,
     IsDefaultVersion: id === policy.defaultVersion,
-    CreateDate: date(version.createdMs),
+    CreateDate: new Date(version.createdMs),
   }
 }
 
@@ -152,7 +151,6 @@ export const deletePolicy: IamOperation<aws.DeletePolicyRequest, undefined> = (i
     )
   deleteManagedPolicy(call.database, policy.arn)
   replaceTags(call.database, policy.arn, [])
-  return undefined
 }
 
 export const createPolicyVersion: IamOperation<aws.CreatePolicyVersionRequest, aws.CreatePolicyVersionResponse> = (
@@ -196,7 +194,6 @@ export const setDefaultPolicyVersion: IamOperation<aws.SetDefaultPolicyVersionRe
   const { VersionId: id = '' } = input
   showVersion(policy, id)
   putManagedPolicy(call.database, { ...policy, defaultVersion: id, updatedMs: call.nowMs })
-  return undefined
 }
 
 export const deletePolicyVersion: IamOperation<aws.DeletePolicyVersionRequest, undefined> = (input, call) => {
@@ -205,7 +202,6 @@ export const deletePolicyVersion: IamOperation<aws.DeletePolicyVersionRequest, u
   showVersion(policy, id)
   if (id === policy.defaultVersion) throw deleteConflict('Cannot delete the default version of a policy.')
   putManagedPolicy(call.database, { ...policy, versions: policy.versions.filter((each) => each.id !== id) })
-  return undefined
 }
 
 export const listEntitiesForPolicy: IamOperation<

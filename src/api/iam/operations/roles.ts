@@ -5,7 +5,6 @@ import { deleteIdentity, type IdentityRecord, identities, putIdentity } from '..
 import { PrincipalDirectory } from '../../../services/iam/principal-directory.ts'
 import {
   alreadyExists,
-  date,
   encodeDocument,
   type IamCall,
   type IamOperation,
@@ -49,7 +48,7 @@ function show(call: IamCall, role: IdentityRecord, hasDetails = true): aws.Role 
     RoleName: role.name,
     RoleId: role.id,
     Arn,
-    CreateDate: date(role.createdMs),
+    CreateDate: new Date(role.createdMs),
     AssumeRolePolicyDocument: encodeDocument(trust ?? ''),
     Description: role.role?.description || undefined,
     MaxSessionDuration: role.role?.maxSessionSeconds,
@@ -97,7 +96,6 @@ export const updateAssumeRolePolicy: IamOperation<aws.UpdateAssumeRolePolicyRequ
   const record = identityNamed(call, 'role', input.RoleName)
   const trust = parseTrust(call, input.PolicyDocument)
   putIdentity(call.database, { ...record, role: { ...parseDetails(), ...record.role, ...trust } })
-  return undefined
 }
 
 /** Lists nothing, as there are no virtual machines. Terraform asks before it deletes a role. */
@@ -114,5 +112,4 @@ export const deleteRole: IamOperation<aws.DeleteRoleRequest, undefined> = (input
   requireNoPolicies(role)
   deleteIdentity(call.database, role)
   replaceTags(call.database, call.identities.arn('role', role), [])
-  return undefined
 }

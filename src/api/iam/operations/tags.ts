@@ -29,12 +29,10 @@ const arnOf = (call: IamCall, { UserName, RoleName, PolicyArn }: Tagged): string
 const tag: IamOperation<Tagged & { readonly Tags?: readonly Tag[] | undefined }, undefined> = (input, call) => {
   const arn = arnOf(call, input)
   addTags(call.database, arn, parseTags(input.Tags), refuseTags)
-  return undefined
 }
 
 const untag: IamOperation<Tagged & { readonly TagKeys?: readonly string[] | undefined }, undefined> = (input, call) => {
   removeTags(call.database, arnOf(call, input), input.TagKeys ?? [])
-  return undefined
 }
 
 type ListRequest = Tagged & { readonly Marker?: string | undefined; readonly MaxItems?: number | undefined }

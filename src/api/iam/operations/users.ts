@@ -12,7 +12,6 @@ import {
 } from '../../../services/iam/identity-records.ts'
 import {
   alreadyExists,
-  date,
   deleteConflict,
   type IamCall,
   type IamOperation,
@@ -37,7 +36,7 @@ export function showUser(call: IamCall, user: IdentityRecord, hasDetails = true)
     UserName: user.name,
     UserId: user.id,
     Arn,
-    CreateDate: date(user.createdMs),
+    CreateDate: new Date(user.createdMs),
     ...(hasDetails && { PermissionsBoundary: showBoundary(user), Tags: showTags(call, Arn) }),
   }
 }
@@ -64,7 +63,7 @@ export const getUser: IamOperation<aws.GetUserRequest, aws.GetUserResponse> = (i
     return { User: showUser(call, identityNamed(call, 'user', input.UserName ?? record?.name)) }
   if (record !== undefined) throw invalidInput('Must specify userName when calling with non-User credentials')
   // The root user.
-  return { User: { Path: '/', UserName: userId, UserId: userId, Arn: principal.arn, CreateDate: date(0) } }
+  return { User: { Path: '/', UserName: userId, UserId: userId, Arn: principal.arn, CreateDate: new Date(0) } }
 }
 
 export const listUsers: IamOperation<aws.ListUsersRequest, aws.ListUsersResponse> = (input, call) => {
@@ -84,7 +83,6 @@ export const updateUser: IamOperation<aws.UpdateUserRequest, undefined> = (input
   for (const key of keysOfUser(call.database, user.name)) putUserKey(call.database, { ...key, user: name })
   const [before, after] = [user, changed].map((each) => call.identities.arn('user', each))
   if (before !== after) moveTags(call.database, before ?? '', after ?? '')
-  return undefined
 }
 
 export const deleteUser: IamOperation<aws.DeleteUserRequest, undefined> = (input, call) => {
@@ -96,5 +94,4 @@ export const deleteUser: IamOperation<aws.DeleteUserRequest, undefined> = (input
   for (const { id } of keys) deleteUserKey(call.database, id)
   deleteIdentity(call.database, user)
   replaceTags(call.database, call.identities.arn('user', user), [])
-  return undefined
 }

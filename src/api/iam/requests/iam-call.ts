@@ -6,7 +6,7 @@ import { type Tag, tagsOf } from '../../../records/resources/tags.ts'
 import type { IdentityKind, IdentityRecord } from '../../../services/iam/identity-records.ts'
 import type { CallerIdentity, IdentityService } from '../../../services/iam/identity-service.ts'
 import { pager } from '../../calls/pages.ts'
-import { type TagProblem, tagProblem } from '../../calls/tag-rules.ts'
+import { checkTags, fromTagList, type TagProblem, toTagList } from '../../calls/tag-rules.ts'
 import { ApiError } from '../../errors/api-error.ts'
 
 export interface IamCall {
@@ -24,8 +24,6 @@ export const alreadyExists = (message: string): ApiError => new ApiError('Entity
 export const deleteConflict = (message: string): ApiError => new ApiError('DeleteConflict', 409, message)
 export const limitExceeded = (message: string): ApiError => new ApiError('LimitExceeded', 409, message)
 export const invalidInput = (message: string): ApiError => new ApiError('ValidationError', 400, message)
-
-export const date = (ms: number): Date => new Date(ms)
 
 /** @throws ApiError `NoSuchEntity` */
 export function identityNamed({ identities }: IamCall, kind: IdentityKind, name = ''): IdentityRecord {
@@ -52,14 +50,10 @@ export function refuseTags({ what, message }: TagProblem): never {
   throw what === 'duplicate' ? new ApiError('InvalidInput', 400, message) : invalidInput(message)
 }
 
-export function parseTags(tags: readonly IamTag[] = []): Tag[] {
-  const parsed = tags.map(({ Key: key = '', Value: value = '' }) => ({ key, value }))
-  const problem = tagProblem(parsed, (key) => key.toLowerCase())
-  return problem === undefined ? parsed : refuseTags(problem)
-}
+export const parseTags = (tags: readonly IamTag[] = []): Tag[] =>
+  checkTags(fromTagList(tags), refuseTags, (key) => key.toLowerCase())
 
-export const showTags = ({ database }: IamCall, arn: string): IamTag[] =>
-  tagsOf(database, arn).map(({ key, value }) => ({ Key: key, Value: value }))
+export const showTags = ({ database }: IamCall, arn: string): IamTag[] => toTagList(tagsOf(database, arn))
 
 export const page = pager({
   size: { member: 'MaxItems', default: 100, max: 1000 },

@@ -12,7 +12,6 @@ import { refuse } from '../../errors/api-error.ts'
 import {
   authorizeAll,
   changeableKey,
-  date,
   type KmsCall,
   type KmsOperation,
   keyNamed,
@@ -51,7 +50,6 @@ export const createAlias: KmsOperation<aws.CreateAliasRequest, undefined> = asyn
   if (aliases(keys.database).filter((each) => each.key === key.id).length >= ALIASES_MAX)
     refuse('LimitExceededException', `A key can have at most ${ALIASES_MAX} aliases.`)
   putAlias(keys.database, { name, key: key.id, createdMs: nowMs, updatedMs: nowMs })
-  return undefined
 }
 
 export const updateAlias: KmsOperation<aws.UpdateAliasRequest, undefined> = async (input, call) => {
@@ -59,7 +57,6 @@ export const updateAlias: KmsOperation<aws.UpdateAliasRequest, undefined> = asyn
   authorizeAlias(call, name)
   const key = await changeableKey(call, input.TargetKeyId)
   putAlias(call.keys.database, { ...existing(call, name), key: key.id, updatedMs: call.nowMs })
-  return undefined
 }
 
 export const deleteAlias: KmsOperation<aws.DeleteAliasRequest, undefined> = async (input, call) => {
@@ -67,7 +64,6 @@ export const deleteAlias: KmsOperation<aws.DeleteAliasRequest, undefined> = asyn
   authorizeAlias(call, name)
   await ownKey(call, key)
   deleteAliasRecord(call.keys.database, name)
-  return undefined
 }
 
 export const listAliases: KmsOperation<aws.ListAliasesRequest, aws.ListAliasesResponse> = async (input, call) => {
@@ -82,8 +78,8 @@ export const listAliases: KmsOperation<aws.ListAliasesRequest, aws.ListAliasesRe
       AliasName: name,
       AliasArn: keys.arn(name),
       TargetKeyId: key,
-      CreationDate: date(createdMs),
-      LastUpdatedDate: date(updatedMs),
+      CreationDate: new Date(createdMs),
+      LastUpdatedDate: new Date(updatedMs),
     })),
   }
 }

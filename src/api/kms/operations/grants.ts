@@ -7,7 +7,7 @@ import { PrincipalDirectory, UnknownPrincipal } from '../../../services/iam/prin
 import { deleteGrant, type GrantRecord, grants, grantsOf, putGrant } from '../../../services/keys/key-records.ts'
 import { refuse } from '../../errors/api-error.ts'
 import { isPrincipal } from '../requests/key-access.ts'
-import { authorizeAll, date, type KmsCall, type KmsOperation, keyNamed, ownKey, page } from '../requests/kms-call.ts'
+import { authorizeAll, type KmsCall, type KmsOperation, keyNamed, ownKey, page } from '../requests/kms-call.ts'
 
 /** The operations of symmetric keys. */
 const OPERATIONS: ReadonlySet<string> = new Set([
@@ -94,7 +94,7 @@ const show = ({ keys }: KmsCall, grant: GrantRecord): aws.GrantListEntry => ({
   KeyId: keys.arn(`key/${grant.key}`),
   GrantId: grant.id,
   Name: grant.name ?? '',
-  CreationDate: date(grant.createdMs),
+  CreationDate: new Date(grant.createdMs),
   GranteePrincipal: grant.grantee,
   RetiringPrincipal: grant.retiring,
   IssuingAccount: `arn:aws:iam::${keys.arn('').split(':')[4]}:root`,
@@ -139,7 +139,6 @@ export const revokeGrant: KmsOperation<aws.RevokeGrantRequest, undefined> = asyn
   if (input.DryRun)
     refuse('DryRunOperationException', 'The request would have succeeded, but the DryRun option is set.')
   deleteGrant(call.keys.database, input.GrantId ?? '')
-  return undefined
 }
 
 export const retireGrant: KmsOperation<aws.RetireGrantRequest, undefined> = async (input, call) => {

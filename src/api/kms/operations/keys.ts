@@ -7,7 +7,6 @@ import { refuse } from '../../errors/api-error.ts'
 import {
   authorizeAll,
   changeableKey,
-  date,
   type KmsCall,
   type KmsOperation,
   keyNamed,
@@ -28,12 +27,12 @@ function describe({ keys }: KmsCall, key: KeyRecord): aws.KeyMetadata {
     AWSAccountId: arn.split(':')[4],
     KeyId: key.id,
     Arn: arn,
-    CreationDate: date(key.createdMs),
+    CreationDate: new Date(key.createdMs),
     Enabled: state.is === 'Enabled',
     Description: key.description,
     KeyUsage: 'ENCRYPT_DECRYPT',
     KeyState: state.is,
-    DeletionDate: state.is === 'PendingDeletion' ? date(state.deletionMs) : undefined,
+    DeletionDate: state.is === 'PendingDeletion' ? new Date(state.deletionMs) : undefined,
     Origin: 'AWS_KMS',
     KeyManager: key.manager,
     CustomerMasterKeySpec: 'SYMMETRIC_DEFAULT',
@@ -87,7 +86,6 @@ export const listKeys: KmsOperation<aws.ListKeysRequest, aws.ListKeysResponse> =
 export const updateKeyDescription: KmsOperation<aws.UpdateKeyDescriptionRequest, undefined> = async (input, call) => {
   const description = parseDescription(input.Description)
   putKey(call.keys.database, { ...(await changeableKey(call, input.KeyId)), description })
-  return undefined
 }
 
 function changeState(call: KmsCall, key: KeyRecord, state: KeyRecord['state']): void {
@@ -98,12 +96,10 @@ function changeState(call: KmsCall, key: KeyRecord, state: KeyRecord['state']): 
 
 export const enableKey: KmsOperation<aws.EnableKeyRequest, undefined> = async ({ KeyId }, call) => {
   changeState(call, await changeableKey(call, KeyId), { is: 'Enabled' })
-  return undefined
 }
 
 export const disableKey: KmsOperation<aws.DisableKeyRequest, undefined> = async ({ KeyId }, call) => {
   changeState(call, await changeableKey(call, KeyId), { is: 'Disabled' })
-  return undefined
 }
 
 export const scheduleKeyDeletion: KmsOperation<
@@ -117,7 +113,7 @@ export const scheduleKeyDeletion: KmsOperation<
   changeState(call, key, { is: 'PendingDeletion', deletionMs })
   return {
     KeyId: call.keys.keyArn(key),
-    DeletionDate: date(deletionMs),
+    DeletionDate: new Date(deletionMs),
     KeyState: 'PendingDeletion',
     PendingWindowInDays: days,
   }

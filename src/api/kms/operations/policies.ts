@@ -59,7 +59,6 @@ export const putKeyPolicy: KmsOperation<aws.PutKeyPolicyRequest, undefined> = as
   checkName(input.PolicyName)
   const key = await ownKey(call, input.KeyId)
   putKey(call.keys.database, { ...key, ...parsePolicy(call, input.Policy ?? '', input) })
-  return undefined
 }
 
 export const listKeyPolicies: KmsOperation<aws.ListKeyPoliciesRequest, aws.ListKeyPoliciesResponse> = async (

@@ -3,7 +3,7 @@ import type * as aws from '@aws-sdk/client-kms'
 import { materialsOf, putKey } from '../../../services/keys/key-records.ts'
 import { ROTATION_DAYS } from '../../../services/keys/key-service.ts'
 import { refuse } from '../../errors/api-error.ts'
-import { changeableKey, date, type KmsOperation, keyNamed, page } from '../requests/kms-call.ts'
+import { changeableKey, type KmsOperation, keyNamed, page } from '../requests/kms-call.ts'
 
 const DAY_MS = 86_400_000
 const PERIOD_DAYS = { min: 90, max: 2560 }
@@ -22,7 +22,6 @@ export const enableKeyRotation: KmsOperation<aws.EnableKeyRotationRequest, undef
 
 export const disableKeyRotation: KmsOperation<aws.DisableKeyRotationRequest, undefined> = async (input, call) => {
   putKey(call.keys.database, { ...call.keys.requireUsable(await changeableKey(call, input.KeyId)), rotation: null })
-  return undefined
 }
 
 export const getKeyRotationStatus: KmsOperation<
@@ -34,7 +33,7 @@ export const getKeyRotationStatus: KmsOperation<
   return {
     KeyId: call.keys.keyArn(key),
     KeyRotationEnabled: rotation !== null && key.state.is !== 'PendingDeletion',
-    ...(rotation && { RotationPeriodInDays: rotation.periodDays, NextRotationDate: date(rotation.nextMs) }),
+    ...(rotation && { RotationPeriodInDays: rotation.periodDays, NextRotationDate: new Date(rotation.nextMs) }),
   }
 }
 
@@ -58,7 +57,7 @@ export const listKeyRotations: KmsOperation<aws.ListKeyRotationsRequest, aws.Lis
     ...rest,
     Rotations: items.map(({ createdMs, reason }) => ({
       KeyId: call.keys.keyArn(key),
-      RotationDate: date(createdMs),
+      RotationDate: new Date(createdMs),
       RotationType: reason === 'AUTOMATIC' ? 'AUTOMATIC' : 'ON_DEMAND',
     })),
   }

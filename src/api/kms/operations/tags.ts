@@ -1,7 +1,7 @@
 /** Tags of keys. */
 import type * as aws from '@aws-sdk/client-kms'
 import { removeTags, type Tag, tagsOf } from '../../../records/resources/tags.ts'
-import { addTags, type TagProblem, tagProblem } from '../../calls/tag-rules.ts'
+import { addTags, checkTags, type TagProblem } from '../../calls/tag-rules.ts'
 import { refuse } from '../../errors/api-error.ts'
 import { changeableKey, type KmsOperation, keyNamed, page } from '../requests/kms-call.ts'
 
@@ -10,8 +10,7 @@ const refuseTags = ({ what, message }: TagProblem): never =>
 
 export function parseKeyTags(tags: readonly aws.Tag[] = []): Tag[] {
   const parsed = tags.map(({ TagKey: key = '', TagValue: value = '' }) => ({ key, value }))
-  const problem = tagProblem(parsed)
-  return problem === undefined ? parsed : refuseTags(problem)
+  return checkTags(parsed, refuseTags)
 }
 
 export const tagResource: KmsOperation<aws.TagResourceRequest, undefined> = async (input, call) => {
@@ -19,12 +18,10 @@ export const tagResource: KmsOperation<aws.TagResourceRequest, undefined> = asyn
   const { keys } = call
   const arn = keys.keyArn(await changeableKey(call, input.KeyId))
   keys.transaction(() => addTags(keys.database, arn, tags, refuseTags))
-  return undefined
 }
 
 export const untagResource: KmsOperation<aws.UntagResourceRequest, undefined> = async (input, call) => {
   removeTags(call.keys.database, call.keys.keyArn(await changeableKey(call, input.KeyId)), input.TagKeys ?? [])
-  return undefined
 }
 
 export const listResourceTags: KmsOperation<aws.ListResourceTagsRequest, aws.ListResourceTagsResponse> = async (

@@ -18,8 +18,6 @@ export interface KmsCall {
 
 export type KmsOperation<Input, Output> = (input: Input, call: KmsCall) => Output | Promise<Output>
 
-export const date = (ms: number): Date => new Date(ms)
-
 /** Authorizes a request that concerns no key. */
 export const authorizeAll = ({ context, operation }: KmsCall): void =>
   authorize(context, { action: `kms:${operation}`, resource: '*' })

@@ -10,7 +10,7 @@ import {
 } from '../../../services/insights/analysis-records.ts'
 import { authorize, type ConditionKeys, requestedTagKeys } from '../../calls/authorization.ts'
 import { pager } from '../../calls/pages.ts'
-import { addTags, type TagProblem, tagProblem } from '../../calls/tag-rules.ts'
+import { addTags, checkTags, fromTagList, type TagProblem, toTagList } from '../../calls/tag-rules.ts'
 import { findInsights, REPORTED_DIMENSIONS } from '../requests/findings.ts'
 import {
   instanceTagKeys,
@@ -34,14 +34,9 @@ const page = pager(paging(25))
 
 const refuseTags = ({ message }: TagProblem): never => refuseArgument(message)
 
-function parseTags(given: readonly Pi.Tag[] = []): Tag[] {
-  const tags = given.map(({ Key = '', Value = '' }) => ({ key: Key, value: Value }))
-  const problem = tagProblem(tags)
-  return problem === undefined ? tags : refuseTags(problem)
-}
+const parseTags = (given: readonly Pi.Tag[] = []): Tag[] => checkTags(fromTagList(given), refuseTags)
 
-const showTags = ({ context }: PiCall, arn: string): Pi.Tag[] =>
-  tagsOf(context.plane.database, arn).map(({ key, value }) => ({ Key: key, Value: value }))
+const showTags = ({ context }: PiCall, arn: string): Pi.Tag[] => toTagList(tagsOf(context.plane.database, arn))
 
 const reportArn = (call: PiCall, { Identifier }: ResourceInput, id = '*'): string =>
   piArn(call, `perf-reports/rds/${Identifier}/${id}`)

@@ -7,6 +7,7 @@ import type * as aws from '@aws-sdk/client-rds'
 import { engineNamed } from '../../../engine/engines.ts'
 import type { SnapshotCluster } from '../../../jobs/snapshots/snapshot.ts'
 import { vpcOf } from '../../../services/network/connection-rules.ts'
+import { optionalDate } from '../../calls/dates.ts'
 import { engineModeOf } from '../requests/engine-mode.ts'
 import { fault } from '../requests/fault.ts'
 import { arn, type Call, type Operation, resourceName } from '../requests/operation.ts'
@@ -34,7 +35,6 @@ function describeBackup(
   { earliestMs, latestMs }: RestoreWindow,
 ): aws.DBClusterAutomatedBackup {
   const { settings } = cluster
-  const time = (ms: number | null): Date | undefined => (ms === null ? undefined : new Date(ms))
   return {
     DBClusterIdentifier: cluster.name,
     DbClusterResourceId: cluster.resourceId,
@@ -42,7 +42,7 @@ function describeBackup(
     DBClusterAutomatedBackupsArn: arn(call, 'cluster-auto-backup', nameOf(cluster)),
     Region: call.plane.region,
     Status: status,
-    RestoreWindow: { EarliestTime: time(earliestMs), LatestTime: time(latestMs) },
+    RestoreWindow: { EarliestTime: optionalDate(earliestMs), LatestTime: optionalDate(latestMs) },
     BackupRetentionPeriod: settings.backupRetentionDays,
     PreferredBackupWindow: settings.backupWindow,
     ClusterCreateTime: new Date(cluster.createdMs),

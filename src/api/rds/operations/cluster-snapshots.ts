@@ -7,6 +7,7 @@ import type { Snapshot } from '../../../jobs/snapshots/snapshot.ts'
 import { arnOf, parseArn } from '../../../records/names/arn.ts'
 import { replaceTags, tagsOf } from '../../../records/resources/tags.ts'
 import { vpcOf } from '../../../services/network/connection-rules.ts'
+import { toTagList } from '../../calls/tag-rules.ts'
 import { invalidCombination, invalidValue } from '../../errors/api-error.ts'
 import { placeInVpc } from '../requests/cluster-network.ts'
 import { engineModeOf } from '../requests/engine-mode.ts'
@@ -14,7 +15,7 @@ import { parseEngine, parseUpgrade } from '../requests/engine-versions.ts'
 import { fault } from '../requests/fault.ts'
 import { parseIdentifier } from '../requests/identifiers.ts'
 import { checkInsightsKey } from '../requests/monitoring.ts'
-import { arn, awsTags, type Call, type Operation, parseTags, resourceName } from '../requests/operation.ts'
+import { arn, type Call, type Operation, parseTags, resourceName } from '../requests/operation.ts'
 import { applyFilters, paginate } from '../requests/pagination.ts'
 import { newSnapshotTags } from '../requests/snapshot-tags.ts'
 import { showEncryption, snapshotStorageKey, usableKmsKey } from '../requests/storage-encryption.ts'
@@ -68,7 +69,7 @@ function describeSnapshot(call: Call, snapshot: Snapshot): aws.DBClusterSnapshot
     ...showEncryption(cluster.kmsKey),
     StorageType: settings.storageType,
     IAMDatabaseAuthenticationEnabled: settings.iamAuthentication,
-    TagList: awsTags(tagsOf(call.plane.database, own)),
+    TagList: toTagList(tagsOf(call.plane.database, own)),
   }
 }
 

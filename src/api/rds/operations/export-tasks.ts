@@ -2,6 +2,7 @@
 import type * as aws from '@aws-sdk/client-rds'
 import type { ExportTask, NewExport } from '../../../jobs/exports/export-task.ts'
 import { parseArn } from '../../../records/names/arn.ts'
+import { optionalDate } from '../../calls/dates.ts'
 import { invalidValue } from '../../errors/api-error.ts'
 import { fault } from '../requests/fault.ts'
 import { parseIdentifier } from '../requests/identifiers.ts'
@@ -13,8 +14,6 @@ import { clusterNamed } from './clusters.ts'
 const GIB = 1 << 30
 /** The maximum length of an identifier. */
 const CHARS_MAX = 60
-
-const optionalDate = (ms: number | null): Date | undefined => (ms === null ? undefined : new Date(ms))
 
 const describeTask = (task: ExportTask): aws.ExportTask => ({
   ExportTaskIdentifier: task.name,

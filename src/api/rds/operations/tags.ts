@@ -3,17 +3,16 @@ import type * as aws from '@aws-sdk/client-rds'
 import { PROXY_TAG } from '../../../cluster/endpoints/proxy-tag.ts'
 import { parseArn } from '../../../records/names/arn.ts'
 import { putTags, removeTags, type Tag, tagsOf } from '../../../records/resources/tags.ts'
+import { TAGS_MAX, toTagList } from '../../calls/tag-rules.ts'
 import { invalidValue } from '../../errors/api-error.ts'
 import { fault } from '../requests/fault.ts'
 import { changedTags, globalNameIn } from '../requests/global-tags.ts'
 import { subnetGroupFor } from '../requests/group-choice.ts'
-import { awsTags, type Call, type Operation, parseTags, resourceName } from '../requests/operation.ts'
+import { type Call, type Operation, parseTags, resourceName } from '../requests/operation.ts'
 import { snapshotNamed } from './cluster-snapshots.ts'
 import { clusterNamed } from './clusters.ts'
 import { instanceNamed } from './instances.ts'
 import { groupNamed } from './parameter-groups.ts'
-
-const TAGS_MAX = 50
 
 /** Checks that throw when a resource does not exist, by the resource type in an ARN. */
 const CHECKS: Readonly<Record<string, (call: Call, name: string) => unknown>> = {
@@ -83,6 +82,6 @@ export const removeTagsFromResource: Operation<aws.RemoveTagsFromResourceMessage
 
 export const listTagsForResource: Operation<aws.ListTagsForResourceMessage, aws.TagListMessage> = (input, call) => {
   const global = globalNameIn(call.plane, input.ResourceName)
-  if (global !== undefined) return { TagList: awsTags(call.plane.globals.named(global).definition.tags) }
-  return { TagList: awsTags(tagsOf(call.plane.database, resource(call, input.ResourceName))) }
+  if (global !== undefined) return { TagList: toTagList(call.plane.globals.named(global).definition.tags) }
+  return { TagList: toTagList(tagsOf(call.plane.database, resource(call, input.ResourceName))) }
 }

@@ -7,6 +7,7 @@ import type { ControlPlane } from '../../../control/interface/control-plane.ts'
 import { type ArnType, arnOf, parseArn } from '../../../records/names/arn.ts'
 import type { Tag } from '../../../records/resources/tags.ts'
 import type { RequestContext } from '../../calls/service.ts'
+import { fromTagList, KEY_CHARS_MAX, TAGS_MAX, VALUE_CHARS_MAX } from '../../calls/tag-rules.ts'
 import { invalidValue } from '../../errors/api-error.ts'
 
 export interface Call {
@@ -37,20 +38,15 @@ export function resourceName({ plane }: Call, type: ArnType, identifier: string)
   return (parsed?.type === type ? parsed.name : identifier).toLowerCase()
 }
 
-const TAGS_MAX = 50
-const TAG_KEY_CHARS_MAX = 128
-const TAG_VALUE_CHARS_MAX = 256
-
 /** @throws ApiError for tags that AWS would refuse */
 export function parseTags(tags: readonly AwsTag[] | undefined): Tag[] {
-  const given = (tags ?? []).map(({ Key: key = '', Value: value = '' }) => ({ key, value }))
+  const given = fromTagList(tags ?? [])
   if (given.length > TAGS_MAX) throw invalidValue(`A resource can have at most ${TAGS_MAX} tags.`)
   for (const { key, value } of given) {
-    if (key === '' || key.length > TAG_KEY_CHARS_MAX)
-      throw invalidValue(`Tag keys must have 1 to ${TAG_KEY_CHARS_MAX} characters.`)
+    if (key === '' || key.length > KEY_CHARS_MAX)
+      throw invalidValue(`Tag keys must have 1 to ${KEY_CHARS_MAX} characters.`)
     if (/^(aws|rds):/i.test(key)) throw invalidValue(`Tag keys must not start with aws: or rds:, as ${key} does.`)
-    if (value.length > TAG_VALUE_CHARS_MAX)
-      throw invalidValue(`Tag values can have at most ${TAG_VALUE_CHARS_MAX} characters.`)
+    if (value.length > VALUE_CHARS_MAX) throw invalidValue(`Tag values can have at most ${VALUE_CHARS_MAX} characters.`)
     if (key === PROXY_TAG && parseProxyTag(value) === undefined)
       throw invalidValue(`The value of the tag ${PROXY_TAG} must be on or off.`)
   }
@@ -58,6 +54,3 @@ export function parseTags(tags: readonly AwsTag[] | undefined): Tag[] {
   if (keys.size < given.length) throw invalidValue('Tag keys must be unique.')
   return given
 }
-
-export const awsTags = (tags: readonly Tag[] = []): AwsTag[] =>
-  tags.map(({ key, value }) => ({ Key: key, Value: value }))

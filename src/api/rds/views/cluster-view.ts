@@ -4,17 +4,17 @@ import type { DBCluster } from '@aws-sdk/client-rds'
 import type { Cluster } from '../../../records/clusters/descriptions.ts'
 import { associatedRoles } from '../../../records/resources/associated-roles.ts'
 import { tagsOf } from '../../../records/resources/tags.ts'
+import { optionalDate } from '../../calls/dates.ts'
+import { toTagList } from '../../calls/tag-rules.ts'
 import { showSecurityGroups } from '../requests/cluster-network.ts'
 import { engineModeOf } from '../requests/engine-mode.ts'
 import { showMonitoring } from '../requests/monitoring.ts'
-import { arn, awsTags, type Call } from '../requests/operation.ts'
+import { arn, type Call } from '../requests/operation.ts'
 import { showServerless } from '../requests/serverless-scaling.ts'
 import { showEncryption } from '../requests/storage-encryption.ts'
 import { showVersionPolicy } from '../requests/version-policy.ts'
 import { showActivityStream } from './activity-stream-view.ts'
 import { showReplication } from './global-cluster-view.ts'
-
-const date = (ms: number | null): Date | undefined => (ms === null ? undefined : new Date(ms))
 
 export function showCluster(call: Call, cluster: Cluster): DBCluster {
   const { settings, pending, volume, name } = cluster
@@ -27,7 +27,7 @@ export function showCluster(call: Call, cluster: Cluster): DBCluster {
     AvailabilityZones: [...cluster.zones],
     BackupRetentionPeriod: settings.backupRetentionDays,
     BacktrackWindow: settings.backtrackSeconds,
-    EarliestBacktrackTime: date(cluster.earliestBacktrackMs),
+    EarliestBacktrackTime: optionalDate(cluster.earliestBacktrackMs),
     BacktrackConsumedChangeRecords: settings.backtrackSeconds
       ? call.plane.storage.changeRecords?.get(cluster.resourceId)?.stored
       : undefined,
@@ -36,9 +36,9 @@ export function showCluster(call: Call, cluster: Cluster): DBCluster {
     DBClusterParameterGroup: settings.parameterGroup,
     DBSubnetGroup: settings.subnetGroup,
     Status: cluster.status,
-    AutomaticRestartTime: date(cluster.restartsMs),
-    EarliestRestorableTime: date(volume.earliestRestorableMs),
-    LatestRestorableTime: date(volume.latestRestorableMs),
+    AutomaticRestartTime: optionalDate(cluster.restartsMs),
+    EarliestRestorableTime: optionalDate(volume.earliestRestorableMs),
+    LatestRestorableTime: optionalDate(volume.latestRestorableMs),
     Endpoint: cluster.writerEndpoint,
     ReaderEndpoint: cluster.readerEndpoint,
     CustomEndpoints: endpoints.map(({ host }) => host),
@@ -79,7 +79,7 @@ export function showCluster(call: Call, cluster: Cluster): DBCluster {
     CopyTagsToSnapshot: settings.copyTagsToSnapshot,
     CrossAccountClone: false,
     DomainMemberships: [],
-    TagList: awsTags(tagsOf(call.plane.database, own)),
+    TagList: toTagList(tagsOf(call.plane.database, own)),
     ...showVersionPolicy(settings),
     // AWS omits the standard type.
     StorageType: settings.storageType === 'aurora' ? undefined : settings.storageType,

@@ -14,7 +14,8 @@ import {
   secondariesOf,
 } from '../../../records/global/global-records.ts'
 import { arnOf, globalArnOf } from '../../../records/names/arn.ts'
-import { awsTags, type Call } from '../requests/operation.ts'
+import { toTagList } from '../../calls/tag-rules.ts'
+import type { Call } from '../requests/operation.ts'
 
 export const memberArn = (member: GlobalMember): string => arnOf(member, 'cluster', member.facts.cluster)
 
@@ -62,7 +63,7 @@ export function showGlobalCluster(call: Call, record: GlobalRecord): GlobalClust
       ToDbClusterArn: change.to && memberArn(change.to),
       IsDataLossAllowed: change.status === 'failing-over',
     },
-    TagList: awsTags(definition.tags),
+    TagList: toTagList(definition.tags),
   }
 }
 

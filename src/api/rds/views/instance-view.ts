@@ -3,9 +3,10 @@ import type { DBInstance, DBSubnetGroup } from '@aws-sdk/client-rds'
 import { engineNamed } from '../../../engine/engines.ts'
 import type { Instance } from '../../../records/clusters/descriptions.ts'
 import { tagsOf } from '../../../records/resources/tags.ts'
+import { toTagList } from '../../calls/tag-rules.ts'
 import { showSecurityGroups } from '../requests/cluster-network.ts'
 import { showMonitoring } from '../requests/monitoring.ts'
-import { arn, awsTags, type Call } from '../requests/operation.ts'
+import { arn, type Call } from '../requests/operation.ts'
 import { defaultOptionGroup } from '../requests/option-group-names.ts'
 import { showEncryption } from '../requests/storage-encryption.ts'
 import { showVersionPolicy } from '../requests/version-policy.ts'
@@ -84,7 +85,7 @@ function show(call: Call, instance: Instance, subnetGroups: ReadonlyMap<string, 
     ...showMonitoring(settings, cluster?.storageKey?.kmsKey),
     DeletionProtection: false,
     AssociatedRoles: [],
-    TagList: awsTags(tagsOf(call.plane.database, own)),
+    TagList: toTagList(tagsOf(call.plane.database, own)),
     CustomerOwnedIpEnabled: false,
     ActivityStreamStatus: 'stopped',
     BackupTarget: 'region',

@@ -4,13 +4,13 @@ import { replaceTags } from '../../../records/resources/tags.ts'
 import { putSecret, type SecretRecord, secretRecord, versionsOf } from '../../../services/secrets/secret-records.ts'
 import { CURRENT, type SecretValue } from '../../../services/secrets/secret-service.ts'
 import { authorize, requestedTagKeys } from '../../calls/authorization.ts'
+import { optionalDate } from '../../calls/dates.ts'
 import { refuse } from '../../errors/api-error.ts'
 import { describeRecord, listed } from '../requests/secret-view.ts'
 import {
   anySecret,
   authorizeAll,
   authorizeSecretKey,
-  date,
   ownSecret,
   page,
   type SecretsOperation,
@@ -122,14 +122,14 @@ export const deleteSecret: SecretsOperation<aws.DeleteSecretRequest, aws.DeleteS
     // As on AWS, such a request succeeds again.
     const resource = id.startsWith('arn:') ? id : secrets.newArn(id)
     authorize(call.context, { action: 'secretsmanager:DeleteSecret', resource })
-    return { Name: id, DeletionDate: date(nowMs) }
+    return { Name: id, DeletionDate: optionalDate(nowMs) }
   }
   const secret = isForced ? anySecret(call, id) : ownSecret(call, id)
   if (secret.managed !== undefined) ownSecret(call, id)
   const deletionMs = isForced ? nowMs : nowMs + (days ?? WINDOW_DAYS.max) * DAY_MS
   if (isForced) secrets.delete(secret)
   else putSecret(secrets.database, { ...secret, deletionMs })
-  return { ARN: secret.arn, Name: secret.name, DeletionDate: date(deletionMs) }
+  return { ARN: secret.arn, Name: secret.name, DeletionDate: optionalDate(deletionMs) }
 }
 
 export const restoreSecret: SecretsOperation<aws.RestoreSecretRequest, aws.RestoreSecretResponse> = (

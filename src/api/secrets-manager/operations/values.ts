@@ -3,12 +3,12 @@ import type * as aws from '@aws-sdk/client-secrets-manager'
 import { SecretError } from '../../../services/secrets/secret-error.ts'
 import { putSecret, type SecretRecord, type Stage, versionsOf } from '../../../services/secrets/secret-records.ts'
 import { CURRENT, type SecretValue } from '../../../services/secrets/secret-service.ts'
+import { optionalDate } from '../../calls/dates.ts'
 import { ApiError, refuse } from '../../errors/api-error.ts'
 import { listed } from '../requests/secret-view.ts'
 import {
   authorizeAll,
   authorizeSecretKey,
-  date,
   ownSecret,
   page,
   type SecretsCall,
@@ -89,7 +89,7 @@ export const getSecretValue: SecretsOperation<aws.GetSecretValueRequest, aws.Get
     VersionId: version.id,
     ...(version.type === 'text' ? { SecretString: value.toString() } : { SecretBinary: value }),
     VersionStages: [...version.stages],
-    CreatedDate: date(version.createdMs),
+    CreatedDate: optionalDate(version.createdMs),
   }
 }
 
@@ -150,7 +150,7 @@ export const listSecretVersionIds: SecretsOperation<
     Versions: items.map(({ id, stages, createdMs, key }) => ({
       VersionId: id,
       VersionStages: [...stages],
-      CreatedDate: date(createdMs),
+      CreatedDate: optionalDate(createdMs),
       KmsKeyIds: [key],
     })),
   }

@@ -3,8 +3,10 @@ import type * as aws from '@aws-sdk/client-secrets-manager'
 import { tagsOf } from '../../../records/resources/tags.ts'
 import { periodDays } from '../../../services/secrets/rotation-schedule.ts'
 import { type SecretRecord, secretRecords, versionsOf } from '../../../services/secrets/secret-records.ts'
+import { optionalDate } from '../../calls/dates.ts'
+import { toTagList } from '../../calls/tag-rules.ts'
 import { refuse } from '../../errors/api-error.ts'
-import { date, type SecretsCall } from './secrets-call.ts'
+import type { SecretsCall } from './secrets-call.ts'
 
 export function describeRecord(
   { secrets }: SecretsCall,
@@ -21,15 +23,15 @@ export function describeRecord(
     ...(managed && {
       RotationEnabled: true,
       RotationRules: { ScheduleExpression: managed.schedule, AutomaticallyAfterDays: days },
-      LastRotatedDate: date(managed.rotatedMs),
-      NextRotationDate: date(managed.nextRotationMs),
+      LastRotatedDate: optionalDate(managed.rotatedMs),
+      NextRotationDate: optionalDate(managed.nextRotationMs),
       OwningService: 'rds',
     }),
-    LastChangedDate: date(secret.changedMs),
-    LastAccessedDate: date(secret.accessedMs),
-    DeletedDate: date(secret.deletionMs),
-    Tags: tagsOf(secrets.database, arn).map(({ key, value }) => ({ Key: key, Value: value })),
-    CreatedDate: date(secret.createdMs),
+    LastChangedDate: optionalDate(secret.changedMs),
+    LastAccessedDate: optionalDate(secret.accessedMs),
+    DeletedDate: optionalDate(secret.deletionMs),
+    Tags: toTagList(tagsOf(secrets.database, arn)),
+    CreatedDate: optionalDate(secret.createdMs),
     ...(stages.length > 0 && {
       VersionIdsToStages: Object.fromEntries(stages.map((each) => [each.id, [...each.stages]])),
     }),

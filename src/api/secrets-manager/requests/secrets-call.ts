@@ -21,8 +21,6 @@ export interface SecretsCall {
 
 export type SecretsOperation<Input, Output> = (input: Input, call: SecretsCall) => Output | Promise<Output>
 
-export const date = (ms: number | null | undefined): Date | undefined => (ms == null ? undefined : new Date(ms))
-
 /** Authorizes a request that concerns no secret. */
 export const authorizeAll = ({ context, operation }: SecretsCall): void =>
   authorize(context, { action: `secretsmanager:${operation}`, resource: '*' })
