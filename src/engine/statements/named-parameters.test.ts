@@ -32,10 +32,12 @@ describe('named parameters', () => {
   it("are not in MySQL's strings, names, comments and labels, nor are semicolons", () => {
     for (const sql of [
       'SELECT \'\\\':a;\', "\\":a;?", `c:a;`, @v := 1 /* :a; */ # :a;\n-- :b;',
+      "SELECT /*!99999 it's :c; ? */ 2*/* :c */3",
       'CREATE PROCEDURE p() outer_block:BEGIN SELECT 1; SELECT 2; END',
     ])
       assert.deepEqual(mysql(sql), { text: sql, names: [] })
     assert.deepEqual(mysql('SELECT 1--:a').names, ['a'])
+    assert.deepEqual(mysql("SELECT /*!99999 it's :b */ :a").names, ['a'])
   })
 
   it("are refused without a value, beside the engine's placeholders, and in several statements", () => {

@@ -5,7 +5,8 @@ import { DEFAULT_QUOTING, lex } from '../wire/lexer.ts'
 const STORED_PROGRAMS = ['procedure', 'function', 'trigger', 'event']
 
 export const MYSQL_DIALECT: Dialect = {
-  lex: (sql) => lex(sql, DEFAULT_QUOTING),
+  // Only the server knows whether it runs a versioned comment, which may contain any text.
+  lex: (sql) => lex(sql, { ...DEFAULT_QUOTING, skipsExecutableComments: true }),
   hasBody: (words) =>
     ['create', 'alter'].includes(words[0] ?? '') && STORED_PROGRAMS.some((word) => words.includes(word)),
   placeholder: () => '?',

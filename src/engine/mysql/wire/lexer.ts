@@ -10,6 +10,8 @@ export interface Quoting {
   readonly hasBackslashEscapes: boolean
   /** Whether `$tag$` begins a string, as in the routines of MySQL 9. In earlier versions it is a name. */
   readonly hasDollarQuotes?: boolean
+  /** Whether an executable comment is one comment, as for a server that skips it, instead of code between marks. */
+  readonly skipsExecutableComments?: boolean
 }
 
 export const DEFAULT_QUOTING: Quoting = { hasBackslashEscapes: true }
@@ -59,7 +61,9 @@ function scan(sql: string, at: number, quoting: Quoting, isInMarks: boolean): re
   if (first === "'" || first === '"') return ['text', quotedEnd(sql, at, quoting.hasBackslashEscapes)]
   if (first === '`') return ['name', quotedEnd(sql, at, false)]
   if (first === '/' && sql[at + 1] === '*')
-    return sql[at + 2] === '!' ? ['comment', endOf(OPENING_MARK, sql, at)] : ['comment', behind('*/', sql, at + 2)]
+    return sql[at + 2] === '!' && !quoting.skipsExecutableComments
+      ? ['comment', endOf(OPENING_MARK, sql, at)]
+      : ['comment', behind('*/', sql, at + 2)]
   if (isInMarks && sql.startsWith('*/', at)) return ['comment', at + 2]
   const tagEnd = first === '$' && quoting.hasDollarQuotes ? endOf(DOLLAR_QUOTE, sql, at) : 0
   if (tagEnd > 0) return ['text', behind(sql.slice(at, tagEnd), sql, tagEnd)]
@@ -80,7 +84,7 @@ export function* lex(sql: string, quoting: Quoting): Generator<Token> {
     const [kind, found] = scan(sql, start, quoting, isInMarks)
     const end = Math.min(found, sql.length)
     const token = { kind, start, end, source: sql.slice(start, end), isUnterminated: found > end }
-    if (isMark(token)) isInMarks = sql[start] === '/'
+    if (isMark(token) && !quoting.skipsExecutableComments) isInMarks = sql[start] === '/'
     yield token
     start = end
   }
