@@ -28,6 +28,9 @@ export interface ChannelEvents {
   consume(bytes: Buffer, start: number, end: number): number
   /** Called after each read, and when the channel is no longer congested. */
   onChange(): void
+  /** Called when the other end has closed the connection, maybe twice. The backlog can still be consumed. */
+  onEnd(): void
+  /** Called when `consume` has thrown. */
   onClose(): void
 }
 
@@ -50,8 +53,8 @@ export class Channel {
     for (let rest: Buffer | null = socket.read(); rest !== null; rest = socket.read()) this.#keep(rest, 0, rest.length)
     setOnRead(socket, (length) => this.#receive(length))
     socket.on('drain', events.onChange).on('error', () => {})
-    socket.once('end', events.onClose).once('close', events.onClose)
-    if (socket.destroyed || socket.readableEnded) queueMicrotask(events.onClose)
+    socket.once('end', events.onEnd).once('close', events.onEnd)
+    if (socket.destroyed || socket.readableEnded) queueMicrotask(events.onEnd)
   }
 
   get backlogBytes(): number {
@@ -92,7 +95,7 @@ export class Channel {
 
   /** Presents the backlog to `consume` again. */
   retry(): void {
-    if (this.#start === this.#end || this.#socket.writableEnded) return
+    if (this.#start === this.#end) return
     this.#start = this.#consume(this.#backlog, this.#start, this.#end)
     if (this.#start < this.#end) return
     this.#backlog = EMPTY

@@ -125,6 +125,29 @@ for (const hasTls of [false, true])
       await Promise.all([transfer(), transfer()])
     })
 
+    it('runs the complete commands that wait when the client closes', async () => {
+      for (const hooks of [[], [handleAll]]) {
+        const { client, server, accepted } = await open({ hasTls, hooks })
+        const commands = ['a', 'b', 'c'].map((text) => queryPacket(text))
+        client.end(Buffer.concat([...commands, queryPacket('incomplete').subarray(0, 8)]))
+        await once(accepted, 'close')
+        for (const command of commands) {
+          await expect(server, command)
+          server.write(OK)
+        }
+        assert.equal((await buffer(server)).length, 0)
+      }
+    })
+
+    it('waits for a limited time for a statement whose client has closed', async (t) => {
+      const { client, server, accepted } = await open({ hasTls })
+      t.mock.timers.enable({ apis: ['setTimeout'] })
+      client.end(Buffer.concat([queryPacket('a'), queryPacket('b')]))
+      await once(accepted, 'close')
+      t.mock.timers.tick(10_000)
+      assert.deepEqual(await buffer(server), queryPacket('a'))
+    })
+
     it("delivers a server's last error", async () => {
       const { client, server } = await open({ hasTls })
       server.end(DENIED)

@@ -14,6 +14,8 @@ import { Channel } from './channel.ts'
 
 /** A client is not read while more bytes than this wait for earlier commands. */
 const WAITING_BYTES_MAX = 1 << 16
+/** After a client has closed, each of its commands has this long before the rest is dropped and the server's connection is freed. */
+const DRAIN_MS_MAX = 10_000
 
 /** Runs a hook's handler. @param filter the default for the commands that it sends */
 type BoundHandler = (command: Buffer, filter?: ResponseFilter) => Promise<Buffer>
@@ -31,13 +33,19 @@ class Session<Command> {
   #state: State = { is: 'passing' }
   /** The size of a command that has not arrived completely; otherwise 0. */
   #incompleteBytes = 0
+  /** Set while the commands of a client that has closed still run. */
+  #drainTimer: NodeJS.Timeout | undefined
 
   constructor(login: ProxiedLogin<Command>) {
     this.#login = login
     this.#exchange = login.exchange
     const events = { onChange: () => this.advance(), onClose: () => this.#close() }
-    this.#client = new Channel(login.client, { ...events, consume: this.#fromClient.bind(this) })
-    this.#server = new Channel(login.server, { ...events, consume: this.#fromServer.bind(this) })
+    this.#client = new Channel(login.client, {
+      ...events,
+      onEnd: () => this.#drain(),
+      consume: this.#fromClient.bind(this),
+    })
+    this.#server = new Channel(login.server, { ...events, onEnd: events.onClose, consume: this.#fromServer.bind(this) })
   }
 
   /** Continues with bytes that had to wait, and applies back pressure. */
@@ -46,9 +54,23 @@ class Session<Command> {
     const server = this.#server
     server.retry()
     client.retry()
+    if (this.#drainTimer !== undefined && this.#isDrained) this.#close()
     if (this.#state.is === 'closed') return
     client.setPaused(server.isCongested || client.backlogBytes > Math.max(WAITING_BYTES_MAX, this.#incompleteBytes))
     server.setPaused(client.isCongested || (this.#state.is === 'handling' && server.backlogBytes > 0))
+  }
+
+  /** Runs the commands that wait when the client closes, as a server would. */
+  #drain(): void {
+    if (this.#state.is === 'closed' || this.#drainTimer !== undefined) return
+    if (this.#client.backlogBytes === 0) this.#close()
+    else this.#drainTimer = setTimeout(() => this.#close(), DRAIN_MS_MAX)
+    this.advance()
+  }
+
+  /** Bytes that remain although the server is ready are an incomplete command. */
+  get #isDrained(): boolean {
+    return this.#state.is === 'passing' && (this.#client.backlogBytes === 0 || this.#exchange.state !== 'busy')
   }
 
   #become(state: State): void {
@@ -59,6 +81,7 @@ class Session<Command> {
     if (this.#state.is === 'closed') return
     if (this.#state.is === 'awaiting') this.#state.reject(new Error('the session has ended'))
     this.#become({ is: 'closed' })
+    clearTimeout(this.#drainTimer)
     this.#client.close()
     this.#server.close()
   }
@@ -88,6 +111,7 @@ class Session<Command> {
       at = next
     }
     this.#server.write(bytes, start, at)
+    if (at + handledBytes > start) this.#drainTimer?.refresh()
     return at + handledBytes
   }
 

@@ -41,3 +41,21 @@ it('disconnects a TLS client whose server is gone after its greeting', { timeout
   secure.write(packet(2, login))
   assert.deepEqual([(await result) === undefined, accepted.destroyed], [true, true])
 })
+
+it("leaves the server's connection to the session when the client closes", { timeout: 60_000 }, async (t) => {
+  const server = createServer((socket) => socket.resume().write(packet(0, encodeGreeting('8.4.0', newScramble()))))
+  const proxy = createServer({ pauseOnConnect: true })
+  for (const listener of [server, proxy]) {
+    await once(listener.listen(0, host), 'listening')
+    t.after(() => listener.close())
+  }
+  const client = connect((proxy.address() as AddressInfo).port, host).on('error', () => {})
+  t.after(() => client.destroy())
+  client.write(packet(1, encodeLogin('jane')))
+  const [accepted] = await once(proxy, 'connection')
+  const context = { server: { host, port: (server.address() as AddressInfo).port }, s3: {} } as ProxyContext
+  const login = await acceptClient(accepted, context)
+  t.after(() => login?.server.destroy())
+  await once(accepted.destroy(), 'close')
+  assert.equal(login?.server.writable, true)
+})

@@ -109,7 +109,7 @@ export async function acceptClient(client: Socket, context: ProxyContext): Promi
     client.destroy()
     server.destroy()
   }
-  client.on('error', close).once('close', close)
+  client.on('error', () => {}).once('close', close)
   server.on('error', () => {})
   // The limit also holds for a client that stays connected after an error.
   const late = setTimeout(close, LOGIN_MS_MAX)
@@ -118,6 +118,8 @@ export async function acceptClient(client: Socket, context: ProxyContext): Promi
     const handshake = await shakeHands(client, server, context)
     if (handshake === undefined) return void client.resume()
     clearTimeout(late)
+    // The session decides when the server's connection ends.
+    client.off('close', close)
     return withHooks(handshake, context)
   } catch {
     return void close()
