@@ -84,3 +84,33 @@ it('a hang is detected by the first check above the limit, counted from the last
   detector.reset()
   assert.deepEqual(checks(4), [undefined, undefined, 3000, undefined])
 })
+
+describe('an untrusted child', () => {
+  it('exchanges messages, and writes only single lines to the log, through its parent', async () => {
+    const lines: string[] = []
+    const { send, exited, messages } = start(
+      `console.error('a\\rb\\nc'); const send = connectToParent((message) => send(message, () => process.exit(3)))`,
+      { untrusted: { log: (line) => lines.push(line) } },
+    )
+    // Node's own channel would interpret this message.
+    const message = { cmd: 'NODE_HANDLE_ACK', text: 'ä\n'.repeat(1 << 16) }
+    send(message)
+    assert.equal((await exited).how, 'status 3')
+    assert.deepEqual([messages, lines], [[message], ['a?b', 'c']])
+    send(message)
+  })
+
+  it('is killed for a message that is not JSON or is too long', async () => {
+    for (const text of [`'{\\n1\\n'`, `'1'.repeat(1 << 23)`]) {
+      const lines: string[] = []
+      const { exited, messages } = start(
+        `setInterval(() => {}, 1000); process.stdout.on('error', () => {}).write(${text})`,
+        {
+          untrusted: { log: (line) => lines.push(line) },
+        },
+      )
+      assert.equal((await exited).how, 'SIGKILL')
+      assert.deepEqual([messages, lines], [[], ['it has sent a malformed message']])
+    }
+  })
+})

@@ -1,10 +1,14 @@
 /** A Node program that exits with its parent. Both exchange messages on a channel, which is closed however the parent exits. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, openSync, renameSync, statSync } from 'node:fs'
+import { loggable } from '../system/log-line.ts'
+import { onLines } from './lines.ts'
 
 /** A larger file is renamed, and replaces the previous one. */
 const LOG_BYTES_MAX = 16 << 20
 const CHECK_MS = 1000
+/** The limit for a message or a log line of an untrusted child. */
+const LINE_CHARS_MAX = 4 << 20
 
 /** Opens the log file of a process for appending. */
 export function openLog(path: string): number {
@@ -38,6 +42,11 @@ export interface ChildOptions<FromChild> {
   readonly log?: string
   /** The encoding of messages. Default: JSON. `advanced` also carries buffers and maps. */
   readonly serialization?: 'advanced'
+  /**
+   * Set this for a child with fewer rights. Malformed bytes on Node's channel would crash this process, so messages are lines of JSON
+   * on stdin and stdout. The child has no descriptor of a log: `log` gets each line of its stderr, without control characters.
+   */
+  readonly untrusted?: { log(line: string): void }
   /** The child is killed when it sends no message for longer. */
   readonly silentMsMax?: number
   readonly onMessage: (message: FromChild) => void
@@ -63,30 +72,62 @@ export interface Child<ToChild> {
 export const describeExit = ({ hasRun, how }: ExitReason, log: string): string =>
   hasRun ? `has ended (${how}): see ${log}` : `cannot be started: ${how}`
 
+/** Reads the output of an untrusted child, and kills it at its first malformed message. */
+function readUntrusted(child: ChildProcess, log: (line: string) => void, onMessage: (message: unknown) => void): void {
+  const { stdin, stdout, stderr } = child
+  if (!stdin || !stdout || !stderr) return
+  const reject = (): void => {
+    child.kill('SIGKILL')
+    log('it has sent a malformed message')
+  }
+  stdin.on('error', () => {})
+  for (const stream of [stdout, stderr]) stream.on('error', () => {})
+  onLines(stderr, LINE_CHARS_MAX, (line) => log(loggable(line)))
+  // `onLines` closes the stream after a line that is too long.
+  stdout.once('close', () => stdout.readableEnded || child.killed || reject())
+  onLines(stdout, LINE_CHARS_MAX, (line) => {
+    if (child.killed) return
+    let message: unknown
+    try {
+      message = JSON.parse(line)
+    } catch {
+      reject()
+      return
+    }
+    onMessage(message)
+  })
+}
+
 /** Starts a program that calls `connectToParent`. @throws Error when the log cannot be opened */
 export function startChild<ToChild extends object, FromChild>(options: ChildOptions<FromChild>): Child<ToChild> {
-  const { wrapper = [], env, log, serialization, silentMsMax, onMessage } = options
+  const { wrapper = [], env, log, serialization, untrusted, silentMsMax, onMessage } = options
   const [program = '', ...args] = [...wrapper, process.execPath, ...options.args]
   const output = log === undefined ? 2 : openLog(log)
   let child: ChildProcess
   try {
-    child = spawn(program, args, { env, serialization, stdio: ['ignore', output, output, 'ipc'] })
+    child = spawn(program, args, { env, serialization, stdio: untrusted ? 'pipe' : ['ignore', output, output, 'ipc'] })
   } finally {
     if (log !== undefined) closeSync(output)
   }
   const kill = (): void => void child.kill('SIGKILL')
   const hang = new HangDetector()
   const checks = silentMsMax && setInterval(() => hang.check(CHECK_MS, silentMsMax) && kill(), CHECK_MS).unref()
-  child.on('message', (message) => {
+  const receive = (message: unknown): void => {
     hang.reset()
     onMessage(message as FromChild)
-  })
+  }
+  if (untrusted) readUntrusted(child, untrusted.log, receive)
+  else child.on('message', receive)
   const exited = new Promise<ExitReason>((resolve) => {
     child.on('error', ({ message }) => child.pid === undefined && resolve({ hasRun: false, how: message }))
     child.once('close', (status, signal) => resolve({ hasRun: true, how: signal ?? `status ${status}` }))
   })
   void exited.then(() => clearInterval(checks))
-  return { pid: child.pid, exited, kill, send: (message) => void (child.connected && child.send(message, () => {})) }
+  const send = (message: ToChild): void => {
+    if (child.connected) child.send(message, () => {})
+    else if (child.stdin?.writable) child.stdin.write(`${JSON.stringify(message)}\n`)
+  }
+  return { pid: child.pid, exited, kill, send }
 }
 
 /**
@@ -100,7 +141,7 @@ export function connectToParent<ToChild, FromChild>(
   onParentExit: () => void = () => process.exit(0),
   lineEnd = '\n',
 ): (message: FromChild, onSent?: () => void) => void {
-  // A region that keeps running while this release is installed starts its children without a channel.
+  // An untrusted child has no channel, nor has that of a region that keeps running while this release is installed.
   if (process.send === undefined) {
     const lines = process.getBuiltinModule('node:readline').createInterface({ input: process.stdin })
     lines.on('line', (line) => onMessage(JSON.parse(line))).once('close', onParentExit)

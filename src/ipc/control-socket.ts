@@ -1,7 +1,8 @@
 /** Servers for lines of JSON on Unix sockets. They accept only processes of the same user. */
 import { createServer, type Server, type Socket } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
-import { isOurs, listenLocally, onLines } from './local-stream.ts'
+import { onLines } from './lines.ts'
+import { isOurs, listenLocally } from './local-stream.ts'
 
 export interface LineLimits {
   /** A client that sends a longer line is disconnected. */

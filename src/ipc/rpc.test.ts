@@ -67,3 +67,17 @@ describe('calls over a channel', () => {
     await assert.rejects(client.call('add', 1, 1), /gone/)
   })
 })
+
+it('rejects malformed messages and undeclared methods, without a call', async () => {
+  const [sent, calls]: [unknown[], unknown[]] = [[], []]
+  const own = { count: 0, note: (...values: unknown[]): void => void calls.push(values) }
+  const rpc = new Rpc<Pick<typeof own, 'note'>, object>((message) => sent.push(message), own)
+  const malformed = [null, 'note', [], {}, { error: 1 }, { method: 'note' }, { method: 'note', values: 'ab' }]
+  for (const message of [...malformed, { method: ['note'], values: [] }, { id: {}, method: 'note', values: [] }])
+    await assert.rejects(rpc.receive(message), { code: 'InvalidField' })
+  for (const method of ['constructor', 'toString', '__defineGetter__', '__proto__', 'count', 'other']) {
+    await rpc.receive({ id: 1, method, values: [] })
+    assert.deepEqual(sent.splice(0), [{ id: 1, error: 'message.method must be a declared method' }])
+  }
+  assert.deepEqual(calls, [])
+})

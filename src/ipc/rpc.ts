@@ -1,4 +1,5 @@
 /** Calls to another thread, process or host, several at a time. */
+import { integer, invalidField, list, record, text } from '../system/text/json-fields.ts'
 import { messageOf } from '../system/user-error.ts'
 
 interface PendingCall<Result> extends PromiseWithResolvers<Result> {
@@ -43,11 +44,24 @@ export class PendingCalls<Result, Id = number> {
 
 type Methods<T> = { readonly [M in keyof T]: (...values: never[]) => unknown }
 
+/** The methods for an end with fewer rights, which must check their arguments. */
+export type Untrusted<T extends Methods<T>> = { readonly [M in keyof T]: (...values: unknown[]) => ReturnType<T[M]> }
+
 export type RpcMessage =
   /** A call; without an id, a notification. */
   | { readonly id?: number; readonly method: string; readonly values: readonly unknown[] }
   | { readonly id: number; readonly result?: unknown }
   | { readonly id: number; readonly error: unknown }
+
+/** @throws SystemError `InvalidField` */
+function parseMessage(raw: unknown): RpcMessage {
+  const message = record(raw, 'message')
+  const id = (): number => integer(message.id, 'message.id')
+  if ('error' in message) return { id: id(), error: message.error }
+  if (!('method' in message)) return { id: id(), result: message.result }
+  const values = list(message.values, 'message.values', (value) => value)
+  return { ...(message.id !== undefined && { id: id() }), method: text(message.method, 'message.method'), values }
+}
 
 /** The form in which errors cross a channel. */
 export interface ErrorCodec {
@@ -57,7 +71,7 @@ export interface ErrorCodec {
 
 const MESSAGE_ONLY: ErrorCodec = { encode: messageOf, decode: (message) => new Error(String(message)) }
 
-/** One end of a channel with typed calls in both directions. Messages are not validated, so both ends must trust each other. */
+/** One end of a channel with typed calls in both directions. It checks the form of messages, but not arguments or results. */
 export class Rpc<Own extends Methods<Own>, Other extends Methods<Other>> {
   readonly #send: (message: RpcMessage) => void
   readonly #own: Own
@@ -72,12 +86,15 @@ export class Rpc<Own extends Methods<Own>, Other extends Methods<Other>> {
     this.#errors = errors
   }
 
-  /** Takes a message of the other end. Rejects only if the method of a notification throws. */
-  async receive(message: RpcMessage): Promise<void> {
+  /** Takes a message of the other end. Rejects only if it is malformed, or is a notification that fails. */
+  async receive(raw: unknown): Promise<void> {
+    const message = parseMessage(raw)
     if ('error' in message) return this.#pending.reject(message.id, this.#errors.decode(message.error))
     if (!('method' in message)) return this.#pending.resolve(message.id, message.result)
     const { id, method, values } = message
     try {
+      if (method in Object.prototype || typeof this.#own[method as keyof Own] !== 'function')
+        invalidField('message.method', 'a declared method')
       const result = await this.#own[method as keyof Own](...(values as never[]))
       if (id !== undefined) this.#send({ id, result })
     } catch (error) {

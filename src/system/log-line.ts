@@ -11,6 +11,12 @@ export const isDiskFull = (error: unknown): boolean =>
   error instanceof Error &&
   (('code' in error && DISK_FULL.has(error.code)) || ('errcode' in error && error.errcode === SQLITE_FULL))
 
+const FOREIGN_CHARS_MAX = 1000
+
+/** Makes text from a process with fewer rights safe as a part of one log line. */
+export const loggable = (text: string): string =>
+  text.slice(0, FOREIGN_CHARS_MAX).replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, '?')
+
 /** Writes synchronously, so that the last line is written before the process ends. */
 export function writeLogLine(line: string): void {
   try {

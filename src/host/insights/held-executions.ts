@@ -5,7 +5,8 @@
 import { CAPTURE_MS_MAX, type Execution, type WantedStatement } from '../../engine/interface/database-advisor.ts'
 import type { CaptureAnswer, CaptureRequest } from '../../instance/messages/capture-messages.ts'
 import { parseLine } from '../../ipc/control-socket.ts'
-import { connectLocally, onLines } from '../../ipc/local-stream.ts'
+import { onLines } from '../../ipc/lines.ts'
+import { connectLocally } from '../../ipc/local-stream.ts'
 
 /** An analysis uses ten, and an open recommendation keeps its own from one analysis to the next. */
 const HELD_FOR_INSTANCE_MAX = 50

@@ -5,7 +5,8 @@
 
 import type { Socket } from 'node:net'
 import { dirname } from 'node:path'
-import { connectLocally, onLines } from '../../ipc/local-stream.ts'
+import { onLines } from '../../ipc/lines.ts'
+import { connectLocally } from '../../ipc/local-stream.ts'
 import { PendingCalls } from '../../ipc/rpc.ts'
 import { type ErrorCode, VolumeError } from '../../protocol/errors.ts'
 import { LINE_CHARS_MAX, type RegistryAnswer, type RegistryRequest } from './real-registry-server.ts'

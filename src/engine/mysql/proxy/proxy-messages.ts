@@ -1,7 +1,11 @@
 /** The calls between an instance's supervisor and its proxy. Both belong to the same release. */
+import type { Untrusted } from '../../../ipc/rpc.ts'
+import { loggable } from '../../../system/log-line.ts'
+import { integer, invalidField, record } from '../../../system/text/json-fields.ts'
 import type { EngineAddress } from '../../interface/database-engine.ts'
+import { isRequestId } from '../../interface/engine-messages.ts'
 import type { LoginServer } from '../../logins/token-check.ts'
-import type { RegionCallMethods } from './region-calls.ts'
+import type { RegionCall, RegionCallMethods } from './region-calls.ts'
 
 export interface ProxySettings {
   readonly listen: EngineAddress
@@ -41,3 +45,21 @@ export interface SupervisorMethods extends DdlLockMethods, RegionCallMethods {
   listening(): void
   logError(what: string, message: string): void
 }
+
+const logText = (value: unknown, path: string): string =>
+  typeof value === 'string' ? loggable(value) : invalidField(path, 'a string')
+
+const callId = (value: unknown): string => (isRequestId(value) ? value : invalidField('call.id', 'a UUID'))
+
+/** Checks the arguments that the proxy sends. `callRegion` parses the rest of its call with `parseSqlRequest`. */
+export const withChecks = (methods: SupervisorMethods): Untrusted<SupervisorMethods> => ({
+  listening: () => methods.listening(),
+  logError: (what, message) => methods.logError(logText(what, 'what'), logText(message, 'message')),
+  callRegion: (raw) => {
+    const call = record(raw, 'call')
+    return methods.callRegion({ ...call, id: callId(call.id) } as RegionCall)
+  },
+  cancelCall: (id) => methods.cancelCall(callId(id)),
+  acquireDdlLock: (id) => methods.acquireDdlLock(integer(id, 'id')),
+  releaseDdlLock: (id) => methods.releaseDdlLock(integer(id, 'id')),
+})

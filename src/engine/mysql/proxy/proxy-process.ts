@@ -2,11 +2,20 @@
 import { join } from 'node:path'
 import { type Child, startChild } from '../../../ipc/child.ts'
 import { PendingCalls, Rpc, type RpcMessage } from '../../../ipc/rpc.ts'
+import { loggable } from '../../../system/log-line.ts'
 import type { Account } from '../../../system/process/account.ts'
+import { messageOf } from '../../../system/user-error.ts'
 import { checkRoomFor, parseSqlRequest } from '../../interface/engine-messages.ts'
 import type { Crash } from '../../interface/fault-request.ts'
 import type { SqlAnswer, SqlRequest } from '../../interface/sql-request.ts'
-import type { Access, DdlLockMethods, ProxyMethods, ProxySettings, SupervisorMethods } from './proxy-messages.ts'
+import {
+  type Access,
+  type DdlLockMethods,
+  type ProxyMethods,
+  type ProxySettings,
+  type SupervisorMethods,
+  withChecks,
+} from './proxy-messages.ts'
 import type { RegionCall } from './region-calls.ts'
 
 const PROGRAM = join(import.meta.dirname, '../../../proxy/proxy-main.ts')
@@ -61,26 +70,30 @@ export class ProxyProcess {
 
   #start(): void {
     const { group, onChange, onError } = this.#events
-    const proxy = new Rpc<SupervisorMethods, ProxyMethods>((message) => child.send(message), {
+    // Each line begins with our own words, so that the proxy cannot imitate one of the supervisor.
+    const log = (line: string): void => onError('the proxy', line)
+    const methods = withChecks({
       listening: () => {
         this.#isReady = true
         this.#onReady()
         onChange()
       },
-      logError: onError,
+      logError: (what, message) => log(`${what}: ${message}`),
       callRegion: (call) => this.#callRegion(call),
       cancelCall: (id) => this.answer(id, { problem: 'the call was cancelled' }),
       acquireDdlLock: async (id) => group?.acquireDdlLock(id),
       releaseDdlLock: async (id) => group?.releaseDdlLock(id),
     })
+    const proxy = new Rpc<SupervisorMethods, ProxyMethods>((message) => child.send(message), methods)
     const user = this.#account === undefined ? [] : [`${this.#account.uid}`, `${this.#account.gid}`]
-    const child: Child<RpcMessage> = startChild<RpcMessage, RpcMessage>({
+    const child: Child<RpcMessage> = startChild<RpcMessage, unknown>({
       // The engine's user may send it signals, and SIGUSR1 would open Node's debugger.
       args: ['--disable-sigusr1', PROGRAM, 'mysql', ...user],
       // Our environment may contain credentials.
       env: {},
+      untrusted: { log },
       onMessage: (message) => {
-        if (!this.#isStopped) proxy.receive(message).catch((error: unknown) => onError('the proxy', error))
+        if (!this.#isStopped) proxy.receive(message).catch((error: unknown) => log(loggable(messageOf(error))))
       },
     })
     this.#child = child

@@ -32,7 +32,7 @@ export function serveClients(startSession: StartSession): void {
 
   function listen({ host, port }: EngineAddress): void {
     const onChange = (): void =>
-      listener?.state === 'listening' ? supervisor.notify('listening') : logError('the proxy', listener?.problem)
+      listener?.state === 'listening' ? supervisor.notify('listening') : logError('listening', listener?.problem)
     // The server limits the sessions.
     const options = { onChange, allowHalfOpen: false, connectionsMax: Number.POSITIVE_INFINITY }
     listener ??= new Listener({ address: host, port }, (client) => void accept(client), options)
