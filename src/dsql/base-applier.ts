@@ -6,6 +6,7 @@ import type { Duplex } from 'node:stream'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { BaseHealth, ProgramReport } from '../instance/messages/dsql-messages.ts'
 import { backoffMs } from '../ipc/backoff.ts'
+import { SerialQueue } from '../system/time/serial-queue.ts'
 import { messageOf } from '../system/user-error.ts'
 import { REASON_CHARS_MAX, reportFailure } from './adjudicator/apply-failures.ts'
 import { ApplyError } from './interface/dsql-error.ts'
@@ -44,7 +45,7 @@ export class BaseApplier {
   /** Whether PostgreSQL has ended since the applier was last started, which explains an error. */
   #hasDatabaseEnded = false
   /** A start ends all other connections to PostgreSQL, so it must not overlap with saving the journal. */
-  #lastTurn: Promise<unknown> = Promise.resolve()
+  readonly #turns = new SerialQueue()
   #isPreparing = false
   #caughtUp: string | undefined
   #saved: Position | undefined
@@ -99,7 +100,7 @@ export class BaseApplier {
       if (this.#hasDatabaseEnded) [failures, failingSinceMs] = [1, undefined]
       this.#hasDatabaseEnded = false
       try {
-        const base = await this.#inTurn(() => Base.start({ ...this.#options, ...events, catalog: new Catalog() }))
+        const base = await this.#turns.run(() => Base.start({ ...this.#options, ...events, catalog: new Catalog() }))
         failingSinceMs = undefined
         await this.#follow(base)
         if (this.#interruptions.count === 1) failures = 1
@@ -110,12 +111,6 @@ export class BaseApplier {
       }
       await backOff(failures)
     }
-  }
-
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const turn = this.#lastTurn.then(work)
-    this.#lastTurn = turn.catch(() => {})
-    return turn
   }
 
   /** Resolves when the base has ended. */
@@ -193,7 +188,7 @@ export class BaseApplier {
     try {
       if (this.#failure === undefined) return (await this.#base?.catchUp()) !== undefined
       const { saveJournal } = await import('./processor/saved-entries.ts')
-      await this.#inTurn(() => saveJournal(this.#options, onSaved))
+      await this.#turns.run(() => saveJournal(this.#options, onSaved))
       return true
     } catch (error) {
       this.#program.log(`base: it is not ready for a snapshot: ${messageOf(error)}`)

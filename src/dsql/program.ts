@@ -9,7 +9,7 @@ import type { EngineCredentials } from '../engine/interface/database-engine.ts'
 import { SUPERUSER } from '../engine/postgres/sql/role-names.ts'
 import type { ProgramReport, ProgramSettings } from '../instance/messages/dsql-messages.ts'
 import { connectToParent } from '../ipc/child.ts'
-import { writeLogLine } from '../system/log-line.ts'
+import { logWithTime } from '../system/log-line.ts'
 import { saveCompiledCode } from '../system/process/compile-cache.ts'
 import { onHeartbeat } from '../system/time/heartbeat.ts'
 import { messageOf } from '../system/user-error.ts'
@@ -34,7 +34,7 @@ export class Program {
   /** Runs a program until `body` settles. Its supervisor decides what follows. @param name for the log */
   static run(name: string, body: (program: Program) => Promise<Error | undefined>): void {
     const end = (error: unknown): never => {
-      writeLogLine(`${new Date().toISOString()} ${name} ends: ${messageOf(error ?? 'it was closed')}`)
+      logWithTime(`${name} ends: ${messageOf(error ?? 'it was closed')}`)
       process.exit(1)
     }
     let program: Program | undefined
@@ -71,8 +71,7 @@ export class Program {
   }
 
   /** Line breaks in what clients have sent must not begin lines of the log. */
-  readonly log = (line: string): void =>
-    writeLogLine(`${new Date().toISOString()} ${this.#name}: ${line.replace(/\p{Cc}/gu, ' ')}`)
+  readonly log = (line: string): void => logWithTime(`${this.#name}: ${line.replace(/\p{Cc}/gu, ' ')}`)
 
   onChange(listener: () => void): void {
     this.#changes.on('change', listener)

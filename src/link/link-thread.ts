@@ -1,9 +1,9 @@
 /** The region's end of the thread of its links. The thread runs only while there is a configuration. */
 
-import { setTimeout as pause } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { Worker } from 'node:worker_threads'
 import { Rpc } from '../ipc/rpc.ts'
+import { within } from '../system/time/within.ts'
 import { messageOf, UserError } from '../system/user-error.ts'
 import { LinkError } from './interface/link-error.ts'
 import { addressText } from './interface/paired-region.ts'
@@ -72,7 +72,8 @@ export class LinkThread {
     const running = this.#running
     if (running === undefined) return
     this.#running = undefined
-    await Promise.race([running.calls.call('close').catch(() => {}), pause(CLOSE_MS_MAX, undefined, { ref: false })])
+    const closed = running.calls.call('close').catch(() => {})
+    await within(CLOSE_MS_MAX, closed, { ref: false })
     await running.worker.terminate()
   }
 }

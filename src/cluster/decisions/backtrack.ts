@@ -21,7 +21,7 @@ import type {
 } from '../../records/clusters/cluster-records.ts'
 import { pendingDetachment } from '../../records/clusters/detachment.ts'
 import { isAvailable } from './availability.ts'
-import type { ClusterState, DesiredState } from './cluster-state.ts'
+import { type ClusterState, type DesiredState, writerOf } from './cluster-state.ts'
 import { decide, type Plan, waitFor } from './plan-steps.ts'
 
 /** Older backtracks are no longer listed. */
@@ -111,7 +111,7 @@ export function planBacktrack(state: ClusterState): Plan<BacktrackDecision> | un
     case 'retiring':
       return [{ do: 'retire-volume' }]
     case 'starting': {
-      const writer = instances.find(({ name }) => name === cluster.writer)
+      const writer = writerOf(state)
       const isDone =
         cluster.wanted === 'stopped' || instances.length === 0 || (writer !== undefined && isAvailable(writer, state))
       return isDone ? decide({ kind: 'backtrack-completed' }) : waitFor('the writer to start after the backtrack')

@@ -3,7 +3,7 @@
 import type { EndpointRecord } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
 import type { CustomEndpoint } from '../../records/clusters/descriptions.ts'
-import { ControlPlaneError } from '../../records/control-plane-error.ts'
+import { refuse } from '../../records/control-plane-error.ts'
 import { newResourceId } from '../../records/names/resource-id.ts'
 
 /** AWS's quota for a cluster. */
@@ -14,24 +14,20 @@ export type CustomEndpointChange = Partial<Pick<CustomEndpoint, 'type' | 'static
 
 /** @throws ControlPlaneError `EndpointNotFound` */
 export function findCustomEndpoint(store: ControlStore, name: string): EndpointRecord {
-  const record = store.endpoint(name)
-  if (record === undefined) throw new ControlPlaneError('EndpointNotFound', `DB cluster endpoint ${name} not found.`)
-  return record
+  return store.endpoint(name) ?? refuse('EndpointNotFound', `DB cluster endpoint ${name} not found.`)
 }
 
 function checkMembers(store: ControlStore, cluster: string, names: readonly string[]): void {
   for (const name of names)
-    if (store.instance(name)?.cluster !== cluster)
-      throw new ControlPlaneError('InstanceNotFound', `DBInstance ${name} not found.`)
+    if (store.instance(name)?.cluster !== cluster) refuse('InstanceNotFound', `DBInstance ${name} not found.`)
 }
 
 /** @throws ControlPlaneError `EndpointExists`, `EndpointQuota`, `InstanceNotFound` */
 export function createCustomEndpoint(store: ControlStore, spec: NewCustomEndpoint, address: string): EndpointRecord {
   const { name, cluster, staticMembers, excludedMembers } = spec
-  if (store.endpoint(name) !== undefined)
-    throw new ControlPlaneError('EndpointExists', `DB cluster endpoint ${name} already exists.`)
+  if (store.endpoint(name) !== undefined) refuse('EndpointExists', `DB cluster endpoint ${name} already exists.`)
   if (store.endpointsOf(cluster).length >= CUSTOM_ENDPOINTS_MAX)
-    throw new ControlPlaneError('EndpointQuota', `DB cluster ${cluster} has ${CUSTOM_ENDPOINTS_MAX} custom endpoints.`)
+    refuse('EndpointQuota', `DB cluster ${cluster} has ${CUSTOM_ENDPOINTS_MAX} custom endpoints.`)
   checkMembers(store, cluster, [...staticMembers, ...excludedMembers])
   return store.putEndpoint({
     ...spec,

@@ -8,19 +8,16 @@
  */
 import type { ClusterRecord, InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import type { Observation } from '../decisions/availability.ts'
-import type { DesiredState } from '../decisions/cluster-state.ts'
+import { type DesiredState, writerOf } from '../decisions/cluster-state.ts'
 
 /** Leaves enough addresses for the quota of clusters. An older one is one of 32,000, from which new ones are chosen at random. */
 export const FORMER_ADDRESSES_MAX = 8
 
-const writerAddress = ({ cluster, instances }: DesiredState): string | undefined =>
-  instances.find(({ name }) => name === cluster.writer)?.address
-
 /** Returns the cluster after a decision, with the address that its writer has left by it, if any. */
 export function withFormerWriter(before: DesiredState, after: DesiredState): ClusterRecord {
   const { cluster, instances } = after
-  const left = writerAddress(before)
-  if (left === undefined || left === writerAddress(after)) return cluster
+  const left = writerOf(before)?.address
+  if (left === undefined || left === writerOf(after)?.address) return cluster
   const all = [...(cluster.formerWriterAddresses ?? []).filter((address) => address !== left), left]
   const isKept = (address: string, i: number): boolean =>
     i >= all.length - FORMER_ADDRESSES_MAX || instances.some((each) => each.address === address)

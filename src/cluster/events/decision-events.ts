@@ -92,6 +92,9 @@ export function eventsOfDecision(
 ): readonly DecisionEvent[] {
   const find: FindInstance = (name) => instances.find((instance) => instance.name === name)
   const forEach = (kind: EventKind): DecisionEvent[] => instances.map(({ name }) => ({ kind, of: 'db', name }))
+  const ofCluster = (kind: EventKind, details?: DecisionEvent['details']): DecisionEvent[] => [
+    { kind, of: 'cluster', name: cluster.name, ...(details && { details }) },
+  ]
   switch (decision.kind) {
     case 'failover': {
       const { to, why: reason, isLost } = decision
@@ -108,10 +111,8 @@ export function eventsOfDecision(
       const { instance: name, machine: to, why: reason } = decision
       return [{ kind: 'instanceMoved', of: 'db', name, details: { from: machineOf(find(name) ?? {}), to, reason } }]
     }
-    case 'failover-completed': {
-      const { name, writer } = cluster
-      return writer === null ? [] : [{ kind: 'failoverCompleted', of: 'cluster', name, details: { instance: writer } }]
-    }
+    case 'failover-completed':
+      return cluster.writer === null ? [] : ofCluster('failoverCompleted', { instance: cluster.writer })
     case 'first-available': {
       const { instance: name } = decision
       return find(name)?.wasAvailable === false ? [{ kind: 'instanceCreated', of: 'db', name }] : []
@@ -131,9 +132,7 @@ export function eventsOfDecision(
     }
     case 'detached': {
       const stopped = decision.stopped.join(', ')
-      return stopped === ''
-        ? []
-        : [{ kind: 'replicationDetached', of: 'cluster', name: cluster.name, details: { stopped } }]
+      return stopped === '' ? [] : ofCluster('replicationDetached', { stopped })
     }
     case 'renamed': {
       const { instance: from, to } = decision
@@ -142,26 +141,19 @@ export function eventsOfDecision(
     case 'removed':
       return [{ kind: 'instanceDeleted', of: 'db', name: decision.instance }]
     case 'backtrack-completed':
-      return [
-        { kind: 'clusterBacktracked', of: 'cluster', name: cluster.name, details: { time: backtrackTime(cluster) } },
-      ]
+      return ofCluster('clusterBacktracked', { time: backtrackTime(cluster) })
     case 'backtrack-failed':
-      return [{ kind: 'backtrackFailed', of: 'cluster', name: cluster.name, details: { reason: decision.why } }]
-    case 'upgrade-failed': {
-      const { name, engineVersion: version } = cluster
-      return [{ kind: 'upgradeFailed', of: 'cluster', name, details: { version, reason: decision.why } }]
-    }
+      return ofCluster('backtrackFailed', { reason: decision.why })
+    case 'upgrade-failed':
+      return ofCluster('upgradeFailed', { version: cluster.engineVersion, reason: decision.why })
     case 'upgrade-restored-data':
-      return [{ kind: 'clusterUpgradeStarted', of: 'cluster', name: cluster.name }]
+      return ofCluster('clusterUpgradeStarted')
     case 'upgrade-completed':
-      return [{ kind: 'clusterUpgraded', of: 'cluster', name: cluster.name }]
-    case 'key-refused': {
-      const { reason } = decision.problem
-      const kind = isKeyLost(decision.problem) ? 'keyLost' : 'keyRefused'
-      return [{ kind, of: 'cluster', name: cluster.name, details: { reason } }]
-    }
+      return ofCluster('clusterUpgraded')
+    case 'key-refused':
+      return ofCluster(isKeyLost(decision.problem) ? 'keyLost' : 'keyRefused', { reason: decision.problem.reason })
     case 'key-usable':
-      return [{ kind: 'keyUsable', of: 'cluster', name: cluster.name }]
+      return ofCluster('keyUsable')
     case 'pause':
       return forEach('instancePausing')
     case 'paused':
@@ -169,21 +161,17 @@ export function eventsOfDecision(
     case 'resume':
       return forEach('instanceResuming')
     case 'resume-late':
-      return [{ kind: 'resumeLate', of: 'cluster', name: cluster.name, details: { reason: decision.why } }]
+      return ofCluster('resumeLate', { reason: decision.why })
     case 'copy-needed':
-      return [{ kind: 'secondaryCopying', of: 'cluster', name: cluster.name, details: { reason: decision.why } }]
+      return ofCluster('secondaryCopying', { reason: decision.why })
     case 'copy-completed':
-      return [{ kind: 'secondaryCopied', of: 'cluster', name: cluster.name }]
-    case 'promoted': {
-      const time = new Date(decision.takeover.timeMs).toISOString()
-      return [{ kind: 'secondaryPromoted', of: 'cluster', name: cluster.name, details: { time } }]
-    }
+      return ofCluster('secondaryCopied')
+    case 'promoted':
+      return ofCluster('secondaryPromoted', { time: new Date(decision.takeover.timeMs).toISOString() })
     case 'rejoined': {
       const { unshipped } = decision
-      const rejoined = { kind: 'primaryRejoined', of: 'cluster', name: cluster.name } as const
-      return unshipped === null
-        ? [rejoined]
-        : [{ ...rejoined, kind: 'unshippedKept', details: { cluster: unshipped } }, rejoined]
+      const kept = unshipped === null ? [] : ofCluster('unshippedKept', { cluster: unshipped })
+      return [...kept, ...ofCluster('primaryRejoined')]
     }
     case 'follow-source':
     case 'source-described':

@@ -7,7 +7,7 @@ import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
 import { volumeOfMember, type WriterGroup } from '../../records/clusters/writer-group.ts'
 import type { Decision } from '../decisions/decision.ts'
 import { groupDecision } from '../decisions/group-decision.ts'
-import type { Step } from '../decisions/plan-steps.ts'
+import { type Step, waitFor } from '../decisions/plan-steps.ts'
 import {
   countsEndedServer,
   hasEnded,
@@ -33,7 +33,6 @@ export const FAILED_JOINS_MAX = 3
 export const decideGroup = (...change: Parameters<typeof groupDecision>): Steps => [
   { do: 'decide', decision: groupDecision(...change) },
 ]
-const waitFor = (what: string): Steps => [{ do: 'wait', for: what }]
 const namesOf = (writers: readonly Writer[]): string => writers.map(({ instance }) => instance.name).join(', ')
 
 /** Sends an order, unless the server has it. */

@@ -40,15 +40,17 @@ export function evaluateFormula(text: string, variables: FormulaVariables): numb
   const fail = (): never => {
     throw new SyntaxError(`${text} is not a valid formula`)
   }
+  const accept = (token: string): boolean => {
+    const isNext = tokens[at] === token
+    if (isNext) at++
+    return isNext
+  }
   const expect = (token: string): void => {
     if (tokens[at++] !== token) fail()
   }
   const values = (): number[] => {
     const list = [sum()]
-    while (tokens[at] === ',') {
-      at++
-      list.push(sum())
-    }
+    while (accept(',')) list.push(sum())
     return list
   }
   const factor = (): number => {
@@ -70,25 +72,17 @@ export function evaluateFormula(text: string, variables: FormulaVariables): numb
   const product = (): number => {
     let value = factor()
     for (;;) {
-      if (tokens[at] === '*') {
-        at++
-        value *= factor()
-      } else if (tokens[at] === '/') {
-        at++
-        value /= factor()
-      } else return value
+      if (accept('*')) value *= factor()
+      else if (accept('/')) value /= factor()
+      else return value
     }
   }
   const sum = (): number => {
     let value = product()
     for (;;) {
-      if (tokens[at] === '+') {
-        at++
-        value += product()
-      } else if (tokens[at] === '-') {
-        at++
-        value -= product()
-      } else return value
+      if (accept('+')) value += product()
+      else if (accept('-')) value -= product()
+      else return value
     }
   }
   const value = sum()

@@ -1,4 +1,5 @@
 /** The loops of all clusters of a region. Each exists as long as its cluster. */
+import { SerialQueue } from '../../system/time/serial-queue.ts'
 import { nextSlice } from '../../system/time/time-slices.ts'
 import { ClusterLoop, type ClusterLoopDependencies, configureInstance, type FailingStep } from './cluster-loop.ts'
 import type { ClusterWait } from './cluster-waits.ts'
@@ -9,7 +10,7 @@ export class ClusterLoops {
   readonly #loops = new Map<string, ClusterLoop>()
   readonly #beforeRemoval: ((instance: string) => Promise<void>)[] = []
   #isRunning = false
-  #configured: Promise<void> = Promise.resolve()
+  readonly #configurations = new SerialQueue()
 
   constructor(dependencies: Omit<ClusterLoopDependencies, 'beforeRemoval'>) {
     const beforeRemoval = async (instance: string): Promise<void> => {
@@ -48,15 +49,14 @@ export class ClusterLoops {
   configureInstances(cluster: string): Promise<void> {
     this.#loops.get(cluster)?.settingsChanged()
     // One after the other, so that earlier settings do not arrive last.
-    this.#configured = this.#configured
-      .then(async () => {
+    return this.#configurations
+      .run(async () => {
         // Endpoints stop leading to a proxy before it ends.
         this.#handleChange(cluster)
         for (const { name } of this.#dependencies.store.instancesOf(cluster))
           await configureInstance(this.#dependencies, name)
       })
       .catch((error: unknown) => this.#dependencies.logError(`configuring the instances of ${cluster}`, error))
-    return this.#configured
   }
 
   failingStep(cluster: string, instance: string): FailingStep | undefined {

@@ -6,12 +6,13 @@ import type { KeyObject } from 'node:crypto'
 import type { InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import type { CertificateAuthority } from '../../services/certificates/authority.ts'
 import { createKey } from '../../system/crypto/certificates.ts'
+import { SerialQueue } from '../../system/time/serial-queue.ts'
 
 export class ServerKeys {
   /** Keys by the names of instances. `owner` tells apart instances that had the same name, and their authorities. */
   readonly #kept = new Map<string, { readonly owner: string; readonly key: Promise<KeyObject> }>()
   /** One key is created at a time: the threads that do it also serve the region's files. */
-  #creating: Promise<unknown> = Promise.resolve()
+  readonly #creations = new SerialQueue()
 
   /** @returns a private key of the authority's type */
   keyFor({ name, resourceId }: InstanceRecord, { id, keyType }: CertificateAuthority): Promise<KeyObject> {
@@ -19,8 +20,8 @@ export class ServerKeys {
     const owner = `${resourceId} ${id}`
     const kept = this.#kept.get(name)
     if (kept?.owner === owner) return kept.key
-    const key = this.#creating.then(() => createKey(keyType))
-    this.#creating = key.catch(() => this.#kept.delete(name))
+    const key = this.#creations.run(() => createKey(keyType))
+    key.catch(() => this.#kept.delete(name))
     this.#kept.set(name, { owner, key })
     return key
   }

@@ -2,8 +2,8 @@
  * Deletes the volumes of deleted clusters. Every full copy of a clone first copies what it reads from such a volume, which is
  * impossible while the host of one is away. The cluster does not wait for that: its volume is *released*, and deleted later.
  */
-import { setTimeout as pause } from 'node:timers/promises'
 import { parseVolumeName, type VolumeId, volumeName } from '../../protocol/lsn.ts'
+import { within } from '../../system/time/within.ts'
 import { messageOf } from '../../system/user-error.ts'
 import { update } from '../../volume/registry/registry.ts'
 import type { Fleet } from '../../volume/tcp-fleet.ts'
@@ -32,7 +32,7 @@ export class ReleasedVolumes {
   async remove(id: VolumeId): Promise<void> {
     for (let removal: Promise<boolean> | undefined; !(await this.#isBlocked(id)); ) {
       removal ??= this.#removalOf(id).then(() => true)
-      if (await Promise.race([removal, pause(CHECK_MS, false, { ref: false })])) return
+      if (await within(CHECK_MS, removal, { ref: false })) return
     }
     await update(this.#fleet.dependencies.registry, PREFIX + volumeName(id), () => CELL)
     this.#say(`volume ${volumeName(id)} is deleted when all copies of its clones respond`)

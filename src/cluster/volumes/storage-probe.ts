@@ -1,6 +1,6 @@
 /** Checks whether storage answers the control plane. This is only needed while an instance reports that it does not. */
-import { setTimeout as pause } from 'node:timers/promises'
 import { VolumeError } from '../../protocol/errors.ts'
+import { within } from '../../system/time/within.ts'
 import type { UnreadyCopy } from '../../volume/fleet/copy-survey.ts'
 import { listNodes } from '../../volume/fleet/fleet-nodes.ts'
 import type { Fleet } from '../../volume/tcp-fleet.ts'
@@ -14,7 +14,7 @@ async function answers({ dependencies: context }: Fleet, address: string): Promi
     ({ value }) => value.level !== 'full',
     (error: unknown) => error instanceof VolumeError && error.code !== 'Unreachable' && error.code !== 'TimedOut',
   )
-  return Promise.race([answer, pause(ANSWER_MS_MAX, false, { ref: false })])
+  return (await within(ANSWER_MS_MAX, answer, { ref: false })) ?? false
 }
 
 /** @param unready copies that cannot acknowledge a write. Their nodes do not count: a restarted writer would wait for them too */

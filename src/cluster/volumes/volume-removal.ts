@@ -25,16 +25,12 @@ export async function detachVolume(volumes: Volumes, id: VolumeId): Promise<void
   await volumes.detach(id)
 }
 
-async function exists(volumes: Volumes, id: VolumeId): Promise<boolean> {
-  return (await volumes.list()).includes(id)
-}
-
 /**
  * Does nothing when the volume does not exist.
  * @throws VolumeError when too few nodes answer, or when a branch has its pin but no volume yet, as it is just being created
  */
 export async function removeVolume(volumes: Volumes, id: VolumeId): Promise<void> {
-  for (let attempts = 1; await exists(volumes, id); attempts++) {
+  for (let attempts = 1; (await volumes.list()).includes(id); attempts++) {
     try {
       await detachBranches(volumes, id)
       return await volumes.delete(id)

@@ -3,7 +3,7 @@ import type { PostgresAddress } from '../interface/server-options.ts'
 import type { TransactionConnection } from '../interface/transaction.ts'
 import { BackendConnection } from '../processor/backend-connection.ts'
 import { CONNECTION_SETTINGS } from '../processor/postgres-settings.ts'
-import { SqlStateError } from '../rules/errors.ts'
+import { sqlError } from '../rules/errors.ts'
 import type { ActionResults, Submitter } from './actions.ts'
 import { type DdlRequest, Definitions, type PreparedDdl } from './definitions.ts'
 import { newIdentifier } from './identifier.ts'
@@ -112,14 +112,14 @@ export class CatalogServices {
         case 'flush':
           return this.#connection.query('SELECT FROM pg_dsql.wal_flush FOR KEY SHARE').then(() => 'flushed')
         default:
-          throw new SqlStateError({ sqlState: '08P01', message: 'unknown request' })
+          throw sqlError('08P01', 'unknown request')
       }
     }
   }
 
   async #jobStatus(jobId: string): Promise<string> {
     const [[status] = []] = await this.#connection.query('SELECT status FROM pg_dsql.jobs WHERE job_id = $1', [jobId])
-    if (typeof status !== 'string') throw new SqlStateError({ sqlState: '42704', message: 'the job does not exist' })
+    if (typeof status !== 'string') throw sqlError('42704', 'the job does not exist')
     return status
   }
 }

@@ -4,12 +4,13 @@
  */
 import { BackendError } from '../../engine/postgres/wire/errors.ts'
 import { readErrorFields } from '../../engine/postgres/wire/messages.ts'
+import { SerialQueue } from '../../system/time/serial-queue.ts'
 import type { Additions } from '../interface/catalog-hooks.ts'
 import type { PostgresAddress } from '../interface/server-options.ts'
 import type { Transaction, TransactionConnection } from '../interface/transaction.ts'
 import { BackendConnection } from '../processor/backend-connection.ts'
 import { CONNECTION_SETTINGS } from '../processor/postgres-settings.ts'
-import { SqlStateError } from '../rules/errors.ts'
+import { sqlError } from '../rules/errors.ts'
 import type { Definition } from '../rules/statement.ts'
 import { bodiesOf, bodyOf, type NodeType, relationName, typeOf } from '../rules/syntax-tree.ts'
 import type { ActionResult, ActionResults, CatalogAction, SessionState, Submitter } from './actions.ts'
@@ -98,15 +99,14 @@ const withOutcome = (action: CatalogAction, { jobFailure }: ActionResult): Catal
 async function readSession(connection: TransactionConnection): Promise<SessionState> {
   const [[hex] = []] = await connection.query('SELECT pg_catalog.dsql_session()')
   const { user, role, settings, isReadOnly } = JSON.parse(Buffer.from(hex ?? '', 'hex').toString())
-  if (isReadOnly)
-    throw new SqlStateError({ sqlState: '25006', message: 'cannot execute ddl in a read-only transaction' })
+  if (isReadOnly) throw sqlError('25006', 'cannot execute ddl in a read-only transaction')
   return { user, role, settings }
 }
 
 export class Definitions {
   readonly #dependencies: DefinitionDependencies
   /** Trials run one after the other, because they would wait for each other's locks. */
-  #lastTrial: Promise<unknown> = Promise.resolve()
+  readonly #trials = new SerialQueue()
   /** Kept open, because the first trial of a backend plans all its queries. */
   #connection: BackendConnection | undefined
   #isClosed = false
@@ -145,7 +145,7 @@ export class Definitions {
   }
 
   #inTurn<Result>(run: (connection: BackendConnection) => Promise<Result>): Promise<Result> {
-    const turn = this.#lastTrial.then(async () => {
+    return this.#trials.run(async () => {
       this.#connection ??= await BackendConnection.open(this.#dependencies.postgres, TRIAL_SETTINGS, () => {
         this.#connection = undefined
       })
@@ -155,8 +155,6 @@ export class Definitions {
         if (this.#isClosed) this.close()
       }
     })
-    this.#lastTrial = turn.catch(() => {})
-    return turn
   }
 
   /** Repeats a trial that other transactions have blocked. The commit would end them anyway. */

@@ -18,6 +18,7 @@ import {
   parameterStatus,
   readyForQuery,
 } from '../../engine/postgres/wire/messages.ts'
+import { within } from '../../system/time/within.ts'
 import { DsqlError } from '../interface/dsql-error.ts'
 import { DSQL_ERRORS, type ErrorRule, SqlStateError } from '../rules/errors.ts'
 
@@ -51,14 +52,6 @@ function readRequest(message: Buffer): readonly string[] {
   const request: unknown = typeOf(message) === 'Q' && JSON.parse(new FieldReader(message).lossyText())
   if (Array.isArray(request) && request.every((part) => typeof part === 'string')) return request
   throw protocolViolation('the message is not a request')
-}
-
-/** Returns the answer, or `pending` if it takes long. */
-function answerSoon(answer: Promise<Buffer>): Promise<Buffer> {
-  const { promise, resolve } = Promise.withResolvers<Buffer>()
-  const timer = setTimeout(() => resolve(tag('pending')), PENDING_AFTER_MS)
-  void answer.then(resolve)
-  return promise.finally(() => clearTimeout(timer))
 }
 
 export class RequestServer {
@@ -108,7 +101,7 @@ export class RequestServer {
         const request = readRequest(message)
         // The request of a cancelled statement may still be running, and must not overtake this one.
         if (request[0] !== 'continue') answer = answer.then(() => handle(request)).then(tag, failure)
-        socket.write(await answerSoon(answer))
+        socket.write((await within(PENDING_AFTER_MS, answer)) ?? tag('pending'))
       }
     }
   }

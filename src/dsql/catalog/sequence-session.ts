@@ -1,5 +1,5 @@
 /** The state of sequences in one session: the values that it has taken from the journal, and those that it has returned. */
-import { SqlStateError } from '../rules/errors.ts'
+import { SqlStateError, sqlError } from '../rules/errors.ts'
 import type { ActionResult, CatalogAction } from './actions.ts'
 
 export interface SequenceName {
@@ -29,7 +29,7 @@ interface Block {
 const BULK = { afterValues: 16, divisor: 4, countMax: 256 }
 
 const undefinedValue = (subject: string): SqlStateError =>
-  new SqlStateError({ sqlState: '55000', message: `${subject} is not yet defined in this session` })
+  sqlError('55000', `${subject} is not yet defined in this session`)
 
 export class SequenceSession {
   readonly #dependencies: SequenceDependencies

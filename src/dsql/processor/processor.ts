@@ -1,4 +1,5 @@
 /** The commit path of a query processor: it gives sessions their transactions, and keeps its PostgreSQL at the journal's end. */
+import { SerialQueue } from '../../system/time/serial-queue.ts'
 import type { Additions } from '../interface/catalog-hooks.ts'
 import type { Position } from '../interface/journal.ts'
 import type { ProcessorOptions } from '../interface/server-options.ts'
@@ -36,8 +37,8 @@ export class Processor implements TransactionProcessor {
   readonly #transactions = new Set<OpenTransaction>()
   readonly #transactionDependencies: TransactionDependencies
   readonly #blockers: BlockerDependencies
-  /** The last work that was given priority. Two at a time would end each other. */
-  #lastTurn: Promise<unknown> = Promise.resolve()
+  /** The work that is given priority. Two at a time would end each other. */
+  readonly #turns = new SerialQueue()
 
   private constructor(options: ProcessorOptions, { life, position, maintenance, writer, decoding }: Opened) {
     this.#life = life
@@ -147,8 +148,6 @@ export class Processor implements TransactionProcessor {
     backend: { readonly pid: number; readonly changesSchema: boolean },
     work: () => Promise<void>,
   ): Promise<void> {
-    const turn = this.#lastTurn.then(() => withoutBlockers(this.#blockers, backend, work()))
-    this.#lastTurn = turn.catch(() => {})
-    return turn
+    return this.#turns.run(() => withoutBlockers(this.#blockers, backend, work()))
   }
 }

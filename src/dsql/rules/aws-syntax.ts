@@ -1,6 +1,6 @@
 /** Finds the syntax that DSQL adds to PostgreSQL's by its tokens, and replaces it by spaces, so that positions stay the same. */
 import { parseSync, type ScanToken, scanSync } from 'libpg-query'
-import { SqlStateError } from './errors.ts'
+import { sqlError } from './errors.ts'
 import type { Definition } from './statement.ts'
 import { bodyOf, textOf } from './syntax-tree.ts'
 
@@ -57,7 +57,7 @@ function roleMapping(tokens: readonly ScanToken[]): Definition {
   if (role === undefined || arn === undefined || isValid.includes(false)) {
     const wrong = tokens[isValid.indexOf(false)]
     const place = wrong === undefined ? 'at end of input' : `at or near "${wrong.text}"`
-    throw new SqlStateError({ sqlState: '42601', message: `syntax error ${place}` })
+    throw sqlError('42601', `syntax error ${place}`)
   }
   // PostgreSQL's parser decodes the name and the string.
   const comment = bodyOf(parseSync(`COMMENT ON ROLE ${role.text} IS ${arn.text}`).stmts?.[0]?.stmt, 'CommentStmt')

@@ -61,6 +61,10 @@ export class SqlStateError extends CodedError<string> {
   }
 }
 
+/** Makes an error that `DSQL_ERRORS` does not have. */
+export const sqlError = (sqlState: string, message: string, details?: ErrorDetails): SqlStateError =>
+  new SqlStateError(rule(sqlState, message), details)
+
 /** Refuses something that PostgreSQL has and DSQL lacks. */
 export const notSupported = (message: string, details?: ErrorDetails): SqlStateError =>
-  new SqlStateError(rule('0A000', message), details)
+  sqlError('0A000', message, details)

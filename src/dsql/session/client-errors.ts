@@ -1,7 +1,7 @@
 /** Turns the errors of the commit path, the catalog and PostgreSQL into those that clients of DSQL expect. */
 import { BackendError, type ErrorFields, ProtocolError } from '../../engine/postgres/wire/errors.ts'
 import { DsqlError, type DsqlErrorCode } from '../interface/dsql-error.ts'
-import { notSupported, SqlStateError, type SqlStateErrorName } from '../rules/errors.ts'
+import { notSupported, SqlStateError, type SqlStateErrorName, sqlError } from '../rules/errors.ts'
 import type { Statement } from '../rules/statement.ts'
 
 const COMMIT_ERRORS: Readonly<Record<Exclude<DsqlErrorCode, 'Unsupported'>, SqlStateErrorName>> = {
@@ -32,7 +32,7 @@ export const isForClient = (error: unknown): boolean =>
 
 function wordedError(error: unknown, isDdl: boolean): SqlStateError | BackendError {
   if (error instanceof SqlStateError) return error
-  if (error instanceof ProtocolError) return new SqlStateError({ sqlState: error.code, message: error.message })
+  if (error instanceof ProtocolError) return sqlError(error.code, error.message)
   if (error instanceof BackendError) {
     if (!LOCAL_CONFLICTS.includes(error.code) || /\(OC00\d\)$/.test(error.message)) return error
     // Only a wait for a table has a position, that of the table's name, and only DDL holds such a lock.

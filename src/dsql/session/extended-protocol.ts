@@ -12,7 +12,7 @@ import {
   NO_PARAMETERS,
   PARSE_COMPLETE,
 } from '../../engine/postgres/wire/messages.ts'
-import { SqlStateError } from '../rules/errors.ts'
+import { sqlError } from '../rules/errors.ts'
 import { errorOf, type Statement } from '../rules/statement.ts'
 import type { StatementParser } from '../rules/statement-parser.ts'
 import type { Backend } from './backend.ts'
@@ -54,10 +54,7 @@ export class ExtendedProtocol {
     const parsed = await parser.parse(fields.text())
     if ('refusal' in parsed) throw errorOf(parsed.refusal)
     if (parsed.statements.length > 1)
-      throw new SqlStateError({
-        sqlState: '42601',
-        message: 'cannot insert multiple commands into a prepared statement',
-      })
+      throw sqlError('42601', 'cannot insert multiple commands into a prepared statement')
     const statement = parsed.statements[0] ?? EMPTY_STATEMENT
     // The copy lets go of the chunk in which the message has arrived.
     const entry = { statement, parse: name === '' ? message : Buffer.from(message) }

@@ -1,6 +1,6 @@
 /** The prepared statements and portals of a session. They are kept here, so that statements outlive the session's backend. */
 import { nameOfKey } from '../../engine/postgres/wire/fields.ts'
-import { SqlStateError } from '../rules/errors.ts'
+import { sqlError } from '../rules/errors.ts'
 import type { Statement } from '../rules/statement.ts'
 
 /** The sum of the sizes of a session's Parse messages. Each counts as at least `STATEMENT_BYTES_MIN`. */
@@ -19,8 +19,6 @@ export interface Portal {
   /** The format of the first column of the result: 0 for text. Only local statements need it. */
   readonly format: number
 }
-
-const sqlError = (sqlState: string, message: string): SqlStateError => new SqlStateError({ sqlState, message })
 
 const sizeOf = ({ parse }: PreparedStatement): number => Math.max(parse.length, STATEMENT_BYTES_MIN)
 

@@ -4,7 +4,7 @@
  */
 import type { TransactionStatus } from '../../engine/postgres/wire/messages.ts'
 import type { Transaction } from '../interface/transaction.ts'
-import { SqlStateError } from '../rules/errors.ts'
+import { SqlStateError, sqlError } from '../rules/errors.ts'
 import type { Statement } from '../rules/statement.ts'
 import type { Backend } from './backend.ts'
 import { FatalError } from './client-errors.ts'
@@ -61,8 +61,6 @@ export interface TransactionDependencies {
 }
 
 const IDLE: State = { name: 'idle' }
-
-const sqlError = (sqlState: string, message: string): SqlStateError => new SqlStateError({ sqlState, message })
 
 export const outsideOfBlock = (statement: string): SqlStateError =>
   sqlError('25P01', `${statement} can only be used in transaction blocks`)

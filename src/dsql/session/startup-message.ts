@@ -5,7 +5,7 @@ import {
   readStartupParameters,
   versionOf,
 } from '../../engine/postgres/wire/handshake.ts'
-import { notSupported, SqlStateError } from '../rules/errors.ts'
+import { notSupported, sqlError } from '../rules/errors.ts'
 import { DATABASE } from '../rules/limits.ts'
 import { checkParameter } from '../rules/session-parameters.ts'
 
@@ -42,14 +42,10 @@ export function parseStartup(packet: Buffer): Startup {
   }
 
   const user = take('user')
-  if (user === '')
-    throw new SqlStateError({ sqlState: '28000', message: 'no PostgreSQL user name specified in startup packet' })
+  if (user === '') throw sqlError('28000', 'no PostgreSQL user name specified in startup packet')
   const database = take('database') || user
   if (database !== DATABASE)
-    throw new SqlStateError(
-      { sqlState: '3D000', message: `database "${database}" does not exist` },
-      { hint: `The only database is "${DATABASE}".` },
-    )
+    throw sqlError('3D000', `database "${database}" does not exist`, { hint: `The only database is "${DATABASE}".` })
   if (!/^(?:|false|off|no|0)$/i.test(take('replication'))) throw notSupported('replication not supported')
   const extensions = [...fields.keys()].filter((name) => name.startsWith('_pq_.'))
   for (const name of extensions) fields.delete(name)

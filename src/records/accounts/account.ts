@@ -2,7 +2,7 @@
 
 import { randomBytes, randomInt } from 'node:crypto'
 import type { DatabaseSync } from 'node:sqlite'
-import { statement } from '../../system/files/sqlite-statements.ts'
+import { hasTable, statement } from '../../system/files/sqlite-statements.ts'
 import { AccountDatabase } from '../database/account-database.ts'
 import { DEFAULT_REGION } from '../names/region-name.ts'
 import { openSecret, sealSecret } from '../sealing/secret-texts.ts'
@@ -46,8 +46,7 @@ export const recordRegion = (database: DatabaseSync, name: string): unknown =>
 
 /** The region's name. A home that only earlier versions have used has no record of it. */
 export function recordedRegion(database: DatabaseSync): string {
-  const isRecorded = database.prepare(`SELECT 1 FROM sqlite_schema WHERE name = 'region'`).get() !== undefined
-  return isRecorded ? String(database.prepare('SELECT name FROM region').get()?.name) : DEFAULT_REGION
+  return hasTable(database, 'region') ? String(database.prepare('SELECT name FROM region').get()?.name) : DEFAULT_REGION
 }
 
 /** Twelve digits. */

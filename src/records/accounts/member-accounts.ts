@@ -1,6 +1,6 @@
 /** The records of member accounts: all accounts of a region but the first one. They have a table in the control plane's database. */
 import type { DatabaseSync } from 'node:sqlite'
-import { statement } from '../../system/files/sqlite-statements.ts'
+import { hasTable, statement } from '../../system/files/sqlite-statements.ts'
 
 export interface MemberAccount {
   /** Twelve digits. */
@@ -16,7 +16,7 @@ export const createMemberTable = (database: DatabaseSync): void =>
 
 /** Oldest first. A home that only earlier versions have used has no table. */
 export function memberAccounts(database: DatabaseSync): MemberAccount[] {
-  if (statement(database, `SELECT 1 FROM sqlite_schema WHERE name = 'member_account'`).get() === undefined) return []
+  if (!hasTable(database, 'member_account')) return []
   return statement(database, 'SELECT id, name, created_ms FROM member_account ORDER BY created_ms, id')
     .all()
     .map(({ id, name, created_ms }) => ({ id: String(id), name: String(name), createdMs: Number(created_ms) }))

@@ -53,29 +53,9 @@ export type Feature = keyof typeof FEATURES
 /** A string is the reason for refusing the feature. It completes "DB cluster NAME is ..., so". */
 type Cells = Readonly<Record<Feature, true | string>>
 
-/** The cells of a kind that has only those features which it overrides. */
-const allRefused = (reason: string): Cells => ({
-  rdsApi: reason,
-  moreInstances: reason,
-  customEndpoints: reason,
-  readerEndpoints: reason,
-  autoScaling: reason,
-  failover: reason,
-  stop: reason,
-  serverless: reason,
-  pausing: reason,
-  masterPassword: reason,
-  minorUpgrade: reason,
-  majorUpgrade: reason,
-  backtrackWindow: reason,
-  backtrack: reason,
-  clones: reason,
-  snapshots: reason,
-  backups: reason,
-  encryption: reason,
-  globalPrimary: reason,
-  severalHosts: reason,
-})
+/** Gives all features the same cell, also those that are added later. */
+const allFeatures = (cell: Cells[Feature]): Cells =>
+  Object.fromEntries(Object.keys(FEATURES).map((feature) => [feature, cell])) as Cells
 
 const ONLY_WRITERS = 'it has no readers: all its instances are writers'
 const OWN_VOLUMES = 'it cannot be backtracked: each writer has its own volume. Restore it to a point in time instead'
@@ -83,31 +63,7 @@ const NO_ROLLING_UPGRADE = 'it cannot be upgraded: its writers would run differe
 const NO_HISTORY = 'it has no history to clone, query or backtrack to'
 
 export const KINDS: Readonly<Record<Kind, { readonly is: string; readonly features: Cells }>> = {
-  standard: {
-    is: 'a cluster with one writer',
-    features: {
-      rdsApi: true,
-      moreInstances: true,
-      customEndpoints: true,
-      readerEndpoints: true,
-      autoScaling: true,
-      failover: true,
-      stop: true,
-      serverless: true,
-      pausing: true,
-      masterPassword: true,
-      minorUpgrade: true,
-      majorUpgrade: true,
-      backtrackWindow: true,
-      backtrack: true,
-      clones: true,
-      snapshots: true,
-      backups: true,
-      encryption: true,
-      globalPrimary: true,
-      severalHosts: true,
-    },
-  },
+  standard: { is: 'a cluster with one writer', features: allFeatures(true) },
   secondary: {
     is: 'a read-only secondary',
     features: {
@@ -190,7 +146,7 @@ export const KINDS: Readonly<Record<Kind, { readonly is: string; readonly featur
   dsql: {
     is: 'a DSQL cluster',
     features: {
-      ...allRefused('it has its own API and commands: see borealis dsql --help'),
+      ...allFeatures('it has its own API and commands: see borealis dsql --help'),
       failover: 'it has no writer that could fail over: its processors keep their sessions while its base restarts',
       snapshots: true,
       encryption: true,
@@ -200,7 +156,7 @@ export const KINDS: Readonly<Record<Kind, { readonly is: string; readonly featur
   temporary: {
     is: 'a temporary cluster',
     features: {
-      ...allRefused('only the job that created it can use it'),
+      ...allFeatures('only the job that created it can use it'),
       encryption: true,
       severalHosts: true,
     },

@@ -8,52 +8,40 @@ import type { ClusterSettings } from '../settings/cluster-settings.ts'
 import type { Backtrack, BranchPoint, ClusterRecord, InstanceRecord, RestoredData } from './cluster-records.ts'
 import type { ClusterSpec, InstanceSpec } from './descriptions.ts'
 import { pendingDetachment } from './detachment.ts'
+import { inheritedFrom } from './inherited.ts'
 
 const withOneWriter = ({ engineMode: _, ...settings }: ClusterSettings): ClusterSettings => settings
 
-export const newCluster = (
-  {
-    name,
-    engine,
-    engineVersion,
-    masterUser,
-    masterPassword,
-    databaseName,
-    settings,
-    storageKey,
-    isTemporary,
-    account,
-    follows,
-  }: ClusterSpec,
+export function newCluster(
+  spec: ClusterSpec,
   branchOf: BranchPoint | null,
   chosen: Pick<ClusterRecord, 'volume' | 'readerAddress'>,
-): ClusterRecord => ({
-  name,
-  ...ownedBy(account),
-  resourceId: storageKey?.resourceId ?? newResourceId('cluster'),
-  createdMs: Date.now(),
-  engine,
-  engineVersion,
-  masterUser,
-  masterPassword,
-  databaseName,
-  // These only get the data of another cluster.
-  settings: isTemporary === true || follows !== undefined ? withOneWriter(settings) : settings,
-  pending: {},
-  ...(storageKey === null ? {} : { storageKey: storageKey.key }),
-  branchOf,
-  stage: 'creating',
-  hasData: branchOf !== null,
-  ...(branchOf === null ? {} : { dataSinceMs: Date.now(), detachment: pendingDetachment(chosen.volume, Date.now()) }),
-  wanted: 'running',
-  stoppedMs: null,
-  writer: null,
-  term: 0,
-  failover: null,
-  ...(isTemporary === true ? { isTemporary } : {}),
-  ...(follows && { secondary: { ...follows, state: { is: 'copying', volume: chosen.volume } } }),
-  ...chosen,
-})
+): ClusterRecord {
+  const { name, settings, storageKey, isTemporary, account, follows } = spec
+  return {
+    name,
+    ...ownedBy(account),
+    resourceId: storageKey?.resourceId ?? newResourceId('cluster'),
+    createdMs: Date.now(),
+    ...inheritedFrom(spec),
+    // These only get the data of another cluster.
+    settings: isTemporary === true || follows !== undefined ? withOneWriter(settings) : settings,
+    pending: {},
+    ...(storageKey === null ? {} : { storageKey: storageKey.key }),
+    branchOf,
+    stage: 'creating',
+    hasData: branchOf !== null,
+    ...(branchOf === null ? {} : { dataSinceMs: Date.now(), detachment: pendingDetachment(chosen.volume, Date.now()) }),
+    wanted: 'running',
+    stoppedMs: null,
+    writer: null,
+    term: 0,
+    failover: null,
+    ...(isTemporary === true ? { isTemporary } : {}),
+    ...(follows && { secondary: { ...follows, state: { is: 'copying', volume: chosen.volume } } }),
+    ...chosen,
+  }
+}
 
 export function withRestoredData(
   empty: ClusterRecord,

@@ -1,6 +1,6 @@
 /** The global clusters that a region knows, including those without a member here. */
 import type { DatabaseSync } from 'node:sqlite'
-import { statement } from '../../system/files/sqlite-statements.ts'
+import { hasTable } from '../../system/files/sqlite-statements.ts'
 import { accountId } from '../accounts/account.ts'
 import { memberAccounts } from '../accounts/member-accounts.ts'
 import { AccountDatabase } from '../database/account-database.ts'
@@ -26,7 +26,7 @@ const parse = (row: Readonly<Record<string, unknown>>): GlobalRecord => JSON.par
 
 /** Returns none if the table is missing, as in a home that only earlier versions have started. */
 function accountsIn(database: DatabaseSync): AccountDatabase[] {
-  if (statement(database, `SELECT 1 FROM sqlite_schema WHERE name = 'global_cluster'`).get() === undefined) return []
+  if (!hasTable(database, 'global_cluster')) return []
   const ids = [accountId(database), ...memberAccounts(database).map(({ id }) => id)]
   return ids.map((id) => new AccountDatabase(database, id))
 }

@@ -1,6 +1,7 @@
 /** The region's setting for failure detection. A region that has never changed it has no table. */
 import type { DatabaseSync } from 'node:sqlite'
 import type { Preset, Stage } from '../../instance/failure-detection/timeouts.ts'
+import { hasTable } from '../../system/files/sqlite-statements.ts'
 
 export interface DetectionSetting {
   readonly preset: Preset
@@ -11,8 +12,9 @@ export interface DetectionSetting {
 export const stageOf = ({ preset, isChanging }: DetectionSetting): Stage => (isChanging ? 'changing' : preset)
 
 export function readDetectionSetting(database: DatabaseSync): DetectionSetting {
-  const hasTable = database.prepare(`SELECT 1 FROM sqlite_schema WHERE name = 'failure_detection'`).get() !== undefined
-  const row = hasTable ? database.prepare('SELECT record FROM failure_detection').get() : undefined
+  const row = hasTable(database, 'failure_detection')
+    ? database.prepare('SELECT record FROM failure_detection').get()
+    : undefined
   return row === undefined ? { preset: 'dedicated', isChanging: false } : JSON.parse(String(row.record))
 }
 

@@ -1,7 +1,7 @@
 /** The machines of a region with several hosts, and the invitations with which others join. A region that has never had several has no tables. */
 import type { DatabaseSync } from 'node:sqlite'
 import { type Machine, SINGLE_MACHINE } from '../../host/peers/machine.ts'
-import { statement } from '../../system/files/sqlite-statements.ts'
+import { hasTable, statement } from '../../system/files/sqlite-statements.ts'
 
 export interface MachineRecord extends Omit<Machine, 'state'> {
   /** `joining`: its agent has never answered. */
@@ -24,7 +24,7 @@ export const createMachineTables = (database: DatabaseSync): void =>
 
 /** @returns undefined in a region that has never had several hosts */
 export function machineList(database: DatabaseSync): MachineList | undefined {
-  if (statement(database, `SELECT 1 FROM sqlite_schema WHERE name = 'machine_list'`).get() === undefined) return
+  if (!hasTable(database, 'machine_list')) return
   const row = statement(database, 'SELECT record FROM machine_list').get()
   return row && (JSON.parse(String(row.record)) as MachineList)
 }

@@ -2,7 +2,7 @@
 import type { DatabaseSync } from 'node:sqlite'
 import { isFullPair, type LinkAddress, type PairedRegion } from '../../link/interface/paired-region.ts'
 import type { Certified } from '../../system/crypto/certificates.ts'
-import { statement } from '../../system/files/sqlite-statements.ts'
+import { hasTable, statement } from '../../system/files/sqlite-statements.ts'
 
 /** Created by the first `region invite` or `region join`. */
 export interface LinkSettings {
@@ -15,9 +15,6 @@ export interface LinkSettings {
   /** Times of expiry by the hash of the secret, which has the prefix `witness:` for that role. */
   readonly invitations: Readonly<Record<string, number>>
 }
-
-const hasTable = (database: DatabaseSync, table: string): boolean =>
-  statement(database, 'SELECT 1 FROM sqlite_schema WHERE name = ?').get(table) !== undefined
 
 function readRecords<T>(database: DatabaseSync, table: string): T[] {
   if (!hasTable(database, table)) return []

@@ -6,7 +6,7 @@
  */
 import type { DatabaseSync } from 'node:sqlite'
 import { seal, unseal } from '../../system/crypto/sealing.ts'
-import { statement } from '../../system/files/sqlite-statements.ts'
+import { hasTable, statement } from '../../system/files/sqlite-statements.ts'
 import { KeyError } from './key-error.ts'
 
 /** The purpose of a secret. It is authenticated, so that none can take the place of another one. */
@@ -43,8 +43,7 @@ export const secretsKeyOf = (database: DatabaseSync): Uint8Array | undefined => 
 
 /** The key is stored in the transaction that encrypts the secrets. */
 export const hasSealedSecrets = (database: DatabaseSync): boolean =>
-  statement(database, `SELECT 1 FROM sqlite_schema WHERE name = 'secrets_key'`).get() !== undefined &&
-  statement(database, 'SELECT 1 FROM secrets_key').get() !== undefined
+  hasTable(database, 'secrets_key') && statement(database, 'SELECT 1 FROM secrets_key').get() !== undefined
 
 /** Whether secrets cannot be read, because the key that encrypts them is missing. */
 export const areSecretsLocked = (database: DatabaseSync): boolean =>
@@ -147,24 +146,15 @@ function changeBackup<T extends BackupSecrets>(record: T, change: Change): T {
   return copyOf ? { ...changed, copyOf: changeForeignKey(copyOf, change) } : changed
 }
 
-const sealing =
-  (database: DatabaseSync): Change =>
-  (text, use) =>
-    sealSecret(database, text, use)
-const reading =
-  (database: DatabaseSync): Change =>
-  (text, use) =>
-    readSecret(database, text, use)
-
 /** Seals a record for the table `cluster`. @throws KeyError as `sealSecret` */
 export const sealCluster = <T extends ClusterSecrets>(database: DatabaseSync, record: T): T =>
-  changeCluster(record, sealing(database))
+  changeCluster(record, (text, use) => sealSecret(database, text, use))
 /** @see readSecret */
 export const readCluster = <T extends ClusterSecrets>(database: DatabaseSync, record: T): T =>
-  changeCluster(record, reading(database))
+  changeCluster(record, (text, use) => readSecret(database, text, use))
 /** Seals the record of a snapshot or a continuous backup. @throws KeyError as `sealSecret` */
 export const sealBackup = <T extends BackupSecrets>(database: DatabaseSync, record: T): T =>
-  changeBackup(record, sealing(database))
+  changeBackup(record, (text, use) => sealSecret(database, text, use))
 /** @see readSecret */
 export const readBackup = <T extends BackupSecrets>(database: DatabaseSync, record: T): T =>
-  changeBackup(record, reading(database))
+  changeBackup(record, (text, use) => readSecret(database, text, use))

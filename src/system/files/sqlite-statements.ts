@@ -47,3 +47,6 @@ export function emptyLog(database: DatabaseSync): boolean {
     database.exec(`PRAGMA busy_timeout = ${timeout}`)
   }
 }
+
+export const hasTable = (database: DatabaseSync, name: string): boolean =>
+  statement(database, 'SELECT 1 FROM sqlite_schema WHERE name = ?').get(name) !== undefined

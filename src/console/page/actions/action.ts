@@ -1,6 +1,6 @@
 /** An action is data: a form, the requests that its values stand for, and how to see that the region has carried them out. */
 import { Observable } from '../api/observable.ts'
-import type { Choice } from '../ui/elements.ts'
+import { type ButtonOptions, button, type Choice } from '../ui/elements.ts'
 import type { View } from '../ui/html.ts'
 import type { Step } from './aws-command.ts'
 
@@ -58,11 +58,19 @@ export type ActionSource = () => Action | Promise<Action>
 /** The action whose dialog is open. */
 export const openAction = new Observable<{ readonly source: ActionSource } | undefined>(undefined)
 
-/** Returns a handler that opens the dialog of an action. */
-export const opens = (source: ActionSource) => (): void => openAction.set({ source })
+/** Shows a button that opens the dialog of an action. */
+export const actionButton = (text: string, source: ActionSource, options?: ButtonOptions): View =>
+  button(text, () => openAction.set({ source }), options)
 
 /** Infers the type of the values from `initial`. */
 export const defineAction = <V extends Values>(action: Action<V>): Action => action as unknown as Action
+
+/** Defines an action whose form has no fields. */
+export const simpleAction = (action: Omit<Action, 'initial' | 'fields'>): Action => ({
+  ...action,
+  initial: {},
+  fields: () => [],
+})
 
 /** The API's rule for names of clusters, instances, snapshots and groups. */
 export const IDENTIFIER = {

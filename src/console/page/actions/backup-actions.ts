@@ -7,7 +7,7 @@ import type { Input } from '../api/query-input.ts'
 import { nowMs } from '../api/transport.ts'
 import { ChangedTables } from '../ui/changed-tables.ts'
 import { timeFieldValue, timeText, timeZone } from '../ui/format.ts'
-import { type Action, defineAction, type Field, IDENTIFIER } from './action.ts'
+import { type Action, defineAction, type Field, IDENTIFIER, simpleAction } from './action.ts'
 import type { Step } from './aws-command.ts'
 import { BACKTRACK_SECONDS_MAX } from './cluster-actions.ts'
 import {
@@ -44,14 +44,12 @@ export const createSnapshot = ({ name }: Cluster): Action =>
   })
 
 export const deleteSnapshot = ({ name }: Snapshot): Action =>
-  defineAction({
+  simpleAction({
     title: `Delete the snapshot ${name}`,
     submit: 'Delete',
     text: 'This cannot be undone.',
     isDangerous: true,
     confirmation: name,
-    initial: {},
-    fields: () => [],
     steps: () => [{ operation: 'DeleteDBClusterSnapshot', input: { DBClusterSnapshotIdentifier: name } }],
     track: () => trackSnapshot(`Delete ${name}`, name, 'deleted'),
   })

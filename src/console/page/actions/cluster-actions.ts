@@ -3,7 +3,7 @@ import { describeSnapshots } from '../api/backups.ts'
 import { describeClasses, describeEngines, describeGroups, describeVersions } from '../api/catalog.ts'
 import { type Cluster, describeCluster, writerOf } from '../api/clusters.ts'
 import { clusterHref, hrefOf, replaceRoute } from '../ui/route.ts'
-import { type Action, changed, defineAction, IDENTIFIER } from './action.ts'
+import { type Action, changed, defineAction, IDENTIFIER, simpleAction } from './action.ts'
 import type { Step } from './aws-command.ts'
 import {
   checkInstanceNames,
@@ -209,15 +209,13 @@ export function failOver(cluster: Cluster): Action {
 
 export function startOrStop({ name, status }: Cluster): Action {
   const verb = status === 'stopped' ? 'Start' : 'Stop'
-  return defineAction({
+  return simpleAction({
     title: `${verb} ${name}`,
     submit: verb,
     text:
       verb === 'Start'
         ? 'All instances start.'
         : 'All instances stop, and the data is kept. The cluster starts again by itself after seven days.',
-    initial: {},
-    fields: () => [],
     steps: () => [{ operation: `${verb}DBCluster`, input: { DBClusterIdentifier: name } }],
     track: () => trackCluster(`${verb} ${name}`, name),
   })

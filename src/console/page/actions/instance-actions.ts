@@ -1,7 +1,7 @@
 /** Actions on the instances of a cluster. */
 import { describeClasses, describeEngines, describeGroups, familyOf } from '../api/catalog.ts'
 import { type Cluster, type Instance, writerOf } from '../api/clusters.ts'
-import { type Action, changed, defineAction, IDENTIFIER } from './action.ts'
+import { type Action, changed, defineAction, IDENTIFIER, simpleAction } from './action.ts'
 import { SERVERLESS } from './instance-fields.ts'
 import { done, trackCluster } from './progress-checks.ts'
 
@@ -96,12 +96,10 @@ export async function modifyInstance(cluster: Cluster, instance: Instance): Prom
 }
 
 export const enableInsights = ({ name }: Instance): Action =>
-  defineAction({
+  simpleAction({
     title: `Turn on Performance Insights for ${name}`,
     submit: 'Turn on',
     text: 'The sessions of the instance are sampled every second from now on. It does not restart.',
-    initial: {},
-    fields: () => [],
     steps: () => [
       { operation: 'ModifyDBInstance', input: { DBInstanceIdentifier: name, EnablePerformanceInsights: true } },
     ],
@@ -112,12 +110,10 @@ const isOnlyWriter = ({ instances }: Cluster, name: string): boolean =>
   instances.every((each) => each.isWriter === (each.name === name))
 
 export const rebootInstance = (cluster: Cluster, { name }: Instance): Action =>
-  defineAction({
+  simpleAction({
     title: `Reboot ${name}`,
     submit: 'Reboot',
     text: `Its connections end${isOnlyWriter(cluster, name) ? ', and the cluster accepts no writes until it has started' : ''}.`,
-    initial: {},
-    fields: () => [],
     steps: () => [{ operation: 'RebootDBInstance', input: { DBInstanceIdentifier: name } }],
     track: () => trackCluster(`Reboot ${name}`, cluster.name, () => done(`${name} is available`)),
   })
@@ -131,14 +127,12 @@ function deletionText(cluster: Cluster, { name }: Instance): string {
 }
 
 export const deleteInstance = (cluster: Cluster, instance: Instance): Action =>
-  defineAction({
+  simpleAction({
     title: `Delete ${instance.name}`,
     submit: 'Delete',
     text: deletionText(cluster, instance),
     isDangerous: true,
     confirmation: instance.name,
-    initial: {},
-    fields: () => [],
     steps: () => [{ operation: 'DeleteDBInstance', input: { DBInstanceIdentifier: instance.name } }],
     track: () => trackCluster(`Delete ${instance.name}`, cluster.name, () => done(`${instance.name} is deleted`)),
   })

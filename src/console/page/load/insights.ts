@@ -122,11 +122,9 @@ async function findStatisticNames(instance: Instance): Promise<string[]> {
     NextToken = page.NextToken
   } while (NextToken !== undefined)
   const names = STATISTICS.flatMap(([, ...all]) => all.map((name) => `${STATISTICS_TYPE}.${name}`))
-  statisticNames.set(
-    instance.resourceId,
-    names.filter((name) => listed.includes(name)),
-  )
-  return findStatisticNames(instance)
+  const available = names.filter((name) => listed.includes(name))
+  statisticNames.set(instance.resourceId, available)
+  return available
 }
 
 interface MetricPage {

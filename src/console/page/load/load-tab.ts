@@ -1,7 +1,7 @@
 /** The tab with the load of an instance. All choices are in the address, so that a link shows the same to a colleague. */
 import { h } from 'preact'
 import { useState } from 'preact/hooks'
-import { opens } from '../actions/action.ts'
+import { actionButton } from '../actions/action.ts'
 import { enableInsights } from '../actions/instance-actions.ts'
 import type { Instance } from '../api/clusters.ts'
 import { nowMs } from '../api/transport.ts'
@@ -56,14 +56,7 @@ function readChoices({ query }: TabProps) {
 function withoutInsights(instance: Instance | undefined, range: TimeRange, slider: View): View {
   return html`<div class="chart blank">${slider}
     <div class="empty"><p>${instance ? `Performance Insights is off for ${instance.name}.` : 'The cluster has no instance.'}</p>
-      ${
-        instance &&
-        button(
-          'Turn on',
-          opens(() => enableInsights(instance)),
-          { look: 'primary' },
-        )
-      }</div>
+      ${instance && actionButton('Turn on', () => enableInsights(instance), { look: 'primary' })}</div>
     <p class="ends muted"><span>${timeText(range.fromMs)}</span><span>${timeText(range.toMs)}</span></p>
   </div>`
 }

@@ -1,6 +1,6 @@
 /** The slider that chooses a moment, and what can be done with the data of that moment. */
 import { h } from 'preact'
-import { opens } from '../actions/action.ts'
+import { actionButton } from '../actions/action.ts'
 import { restoreToTime, rewind } from '../actions/backup-actions.ts'
 import type { Cluster } from '../api/clusters.ts'
 import { nowMs } from '../api/transport.ts'
@@ -43,16 +43,9 @@ export function momentCard(cluster: Cluster, atMs: number, onClose: () => void):
   if (cluster.earliestMs === undefined || atMs < cluster.earliestMs)
     return card(timeText(atMs), notice('quiet', 'The data of this time is not kept.'), close)
   return card(timeText(atMs), h(ChangedTables, { cluster: cluster.name, sinceMs: atMs }), [
-    button(
-      'Clone this moment',
-      opens(() => restoreToTime(cluster, atMs)),
-    ),
+    actionButton('Clone this moment', () => restoreToTime(cluster, atMs)),
     html`<a class="button" href=${clusterHref(cluster.name, 'sql', { at: String(atMs / 1000) })}>Query as of then</a>`,
-    button(
-      'Rewind to here',
-      opens(() => rewind(cluster, atMs)),
-      { look: 'danger' },
-    ),
+    actionButton('Rewind to here', () => rewind(cluster, atMs), { look: 'danger' }),
     close,
   ])
 }

@@ -1,5 +1,5 @@
 /** The two things that the editor needs: the Data API, and a secret with a user's password. */
-import { type Action, defineAction } from '../actions/action.ts'
+import { type Action, defineAction, simpleAction } from '../actions/action.ts'
 import { dataApiStep } from '../actions/cluster-actions.ts'
 import type { Cluster } from '../api/clusters.ts'
 import { callJson } from '../api/services.ts'
@@ -26,12 +26,10 @@ export async function listSecrets(): Promise<Secret[]> {
 export const secretPrefix = ({ name }: Cluster): string => `rds-db-credentials/${name}/`
 
 export const enableDataApi = ({ name, arn }: Cluster): Action =>
-  defineAction({
+  simpleAction({
     title: `Turn on the Data API for ${name}`,
     submit: 'Turn on',
     text: 'Users of the account can then run SQL over HTTP, if IAM allows it and they may read a secret with a password.',
-    initial: {},
-    fields: () => [],
     steps: () => [dataApiStep(arn, true)],
     track: () => undefined,
   })

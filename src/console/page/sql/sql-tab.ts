@@ -1,7 +1,7 @@
 /** The SQL editor, for the present data or that of an earlier time. */
 import { h } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
-import { opens } from '../actions/action.ts'
+import { actionButton } from '../actions/action.ts'
 import { describeEngine } from '../api/catalog.ts'
 import { nowMs } from '../api/transport.ts'
 import { badge, button, card, errorNotice, segments, select } from '../ui/elements.ts'
@@ -45,11 +45,9 @@ function useSecret({ cluster }: TabProps): { readonly arn: string; readonly cont
     ...(masterSecret ? [[masterSecret, `${masterUser} (master user)`] as const] : arn ? [] : [['', 'none'] as const]),
     ...others.map(({ ARN, Name }) => [ARN, Name.replace(secretPrefix(cluster), '')] as const),
   ]
-  const store = button(
-    'Store a password',
-    opens(() => storeSecret(cluster, setChosen)),
-    { look: arn ? 'link' : 'primary' },
-  )
+  const store = actionButton('Store a password', () => storeSecret(cluster, setChosen), {
+    look: arn ? 'link' : 'primary',
+  })
   return { arn, control: [select('Secret', arn, choices, setChosen), store] }
 }
 
@@ -153,10 +151,6 @@ export function SqlTab(props: TabProps): View {
   return card(
     'SQL editor',
     html`<div class="empty"><p>The editor uses the Data API, which is off for ${cluster.name}.</p>
-      ${button(
-        'Turn on',
-        opens(() => enableDataApi(cluster)),
-        { look: 'primary' },
-      )}</div>`,
+      ${actionButton('Turn on', () => enableDataApi(cluster), { look: 'primary' })}</div>`,
   )
 }

@@ -1,10 +1,10 @@
 /** Snapshots and continuous backups, of one cluster or of the account. */
-import { opens } from '../actions/action.ts'
+import { actionButton } from '../actions/action.ts'
 import { createSnapshot, deleteSnapshot, restoreSnapshot, restoreToTime, rewind } from '../actions/backup-actions.ts'
 import { describeBacktracks, describeRetainedBackups, describeSnapshots, type Snapshot } from '../api/backups.ts'
 import type { Cluster } from '../api/clusters.ts'
 import { nowMs } from '../api/transport.ts'
-import { badge, button, card, empty, errorNotice, facts, whenLoaded } from '../ui/elements.ts'
+import { badge, card, empty, errorNotice, facts, whenLoaded } from '../ui/elements.ts'
 import { countText, timeText } from '../ui/format.ts'
 import { useLoaded } from '../ui/hooks.ts'
 import { html, type View } from '../ui/html.ts'
@@ -21,17 +21,13 @@ function snapshotTable(snapshots: readonly Snapshot[], cluster?: Cluster): View 
     const { name, status, type } = snapshot
     const disabled = status !== 'available' && `The snapshot is ${status}.`
     return [
-      button(
-        'Restore',
-        opens(() => restoreSnapshot(snapshot, cluster)),
-        { look: 'small', label: `Restore ${name}`, disabled },
-      ),
+      actionButton('Restore', () => restoreSnapshot(snapshot, cluster), {
+        look: 'small',
+        label: `Restore ${name}`,
+        disabled,
+      }),
       type === 'manual' &&
-        button(
-          'Delete',
-          opens(() => deleteSnapshot(snapshot)),
-          { look: 'small danger', label: `Delete ${name}` },
-        ),
+        actionButton('Delete', () => deleteSnapshot(snapshot), { look: 'small danger', label: `Delete ${name}` }),
     ]
   }
   const source: Column<Snapshot>[] = cluster ? [] : [{ title: 'Cluster', cell: (row) => row.cluster }]
@@ -66,15 +62,10 @@ function history(cluster: Cluster): View {
       ['Retention', countText(retentionDays, 'day')],
     ])}<p class="muted">To find the right moment, use the slider over <a href=${clusterHref(name, 'load')}>the load chart</a>.</p>`,
     [
-      button(
-        'Restore to a time',
-        opens(() => restoreToTime(cluster)),
-      ),
-      button(
-        'Rewind',
-        opens(() => rewind(cluster, Math.max(earliestMs + 1000, nowMs() - REWIND_MS))),
-        { look: 'danger' },
-      ),
+      actionButton('Restore to a time', () => restoreToTime(cluster)),
+      actionButton('Rewind', () => rewind(cluster, Math.max(earliestMs + 1000, nowMs() - REWIND_MS)), {
+        look: 'danger',
+      }),
     ],
   )
 }
@@ -97,11 +88,10 @@ export function ClusterBackups({ cluster }: TabProps): View {
         look: 'buttons',
         cell: ({ fromMs, status }) =>
           status === 'completed' &&
-          button(
-            'Undo',
-            opens(() => rewind(cluster, fromMs)),
-            { look: 'small', label: `Undo the rewind of ${timeText(fromMs)}` },
-          ),
+          actionButton('Undo', () => rewind(cluster, fromMs), {
+            look: 'small',
+            label: `Undo the rewind of ${timeText(fromMs)}`,
+          }),
       },
     ],
   })
@@ -110,10 +100,7 @@ export function ClusterBackups({ cluster }: TabProps): View {
     ${card(
       'Snapshots',
       whenLoaded(snapshots, (all) => snapshotTable(all, cluster)),
-      button(
-        'New snapshot',
-        opens(() => createSnapshot(cluster)),
-      ),
+      actionButton('New snapshot', () => createSnapshot(cluster)),
     )}
     ${errorNotice(backtracks.error)}${Boolean(backtracks.data?.length) && card('Rewinds', rewinds)}`
 }
@@ -135,11 +122,7 @@ export function AllBackups(): View {
           title: 'Actions',
           look: 'buttons',
           cell: (row) =>
-            button(
-              'Restore',
-              opens(() => restoreToTime(row)),
-              { look: 'small', label: `Restore ${row.name}` },
-            ),
+            actionButton('Restore', () => restoreToTime(row), { look: 'small', label: `Restore ${row.name}` }),
         },
       ],
     }),

@@ -1,10 +1,10 @@
 import { useState } from 'preact/hooks'
 import type { Branch } from '../../protocol/borealis-api.ts'
-import { opens } from '../actions/action.ts'
+import { actionButton } from '../actions/action.ts'
 import { createCluster } from '../actions/cluster-actions.ts'
 import { type Cluster, describeClusters, writerOf } from '../api/clusters.ts'
 import { borealis } from '../api/services.ts'
-import { badge, button, contains, search, toneOf, whenLoaded } from '../ui/elements.ts'
+import { badge, contains, search, toneOf, whenLoaded } from '../ui/elements.ts'
 import { countText, timeText } from '../ui/format.ts'
 import { useLoaded } from '../ui/hooks.ts'
 import { html, type View } from '../ui/html.ts'
@@ -41,7 +41,7 @@ export function ClusterList(): View {
   }
   return html`
     <div class="page-head"><h1>Clusters</h1><div class="tools">
-      ${search('Filter clusters', filter, setFilter)}${button('Create cluster', opens(createCluster), { look: 'primary' })}
+      ${search('Filter clusters', filter, setFilter)}${actionButton('Create cluster', createCluster, { look: 'primary' })}
     </div></div>
     <div class="card">${whenLoaded(clusters, (all) =>
       table({

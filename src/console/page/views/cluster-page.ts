@@ -1,13 +1,13 @@
 /** The page of a cluster: its actions and its tabs. */
 import { h } from 'preact'
-import { opens } from '../actions/action.ts'
+import { actionButton } from '../actions/action.ts'
 import { createSnapshot, restoreToTime } from '../actions/backup-actions.ts'
 import { deleteCluster, failOver, modifyCluster, startOrStop } from '../actions/cluster-actions.ts'
 import { type Cluster, describeCluster } from '../api/clusters.ts'
 import { hasCode } from '../api/transport.ts'
 import { LoadTab } from '../load/load-tab.ts'
 import { SqlTab } from '../sql/sql-tab.ts'
-import { badge, button, empty, whenLoaded } from '../ui/elements.ts'
+import { badge, empty, whenLoaded } from '../ui/elements.ts'
 import { useLoaded } from '../ui/hooks.ts'
 import { html, type View } from '../ui/html.ts'
 import { clusterHref } from '../ui/route.ts'
@@ -38,35 +38,19 @@ function actionButtons(cluster: Cluster): View {
   const hasReader = instances.some((each) => !each.isWriter && each.status === 'available')
   const isStopped = status === 'stopped'
   return [
-    button(
-      'Fail over',
-      opens(() => failOver(cluster)),
-      { disabled: unavailable || (!hasReader && 'No reader is available.') },
-    ),
-    button(
-      'Take snapshot',
-      opens(() => createSnapshot(cluster)),
-      { disabled: unavailable },
-    ),
-    button(
-      'Restore',
-      opens(() => restoreToTime(cluster)),
-      { disabled: earliestMs === undefined && 'It has no data yet.' },
-    ),
-    button(
-      'Modify',
-      opens(() => modifyCluster(cluster)),
-    ),
-    button(
-      isStopped ? 'Start' : 'Stop',
-      opens(() => startOrStop(cluster)),
-      { disabled: !isStopped && unavailable },
-    ),
-    button(
-      'Delete',
-      opens(() => deleteCluster(cluster)),
-      { look: 'danger', disabled: status === 'deleting' && unavailable },
-    ),
+    actionButton('Fail over', () => failOver(cluster), {
+      disabled: unavailable || (!hasReader && 'No reader is available.'),
+    }),
+    actionButton('Take snapshot', () => createSnapshot(cluster), { disabled: unavailable }),
+    actionButton('Restore', () => restoreToTime(cluster), {
+      disabled: earliestMs === undefined && 'It has no data yet.',
+    }),
+    actionButton('Modify', () => modifyCluster(cluster)),
+    actionButton(isStopped ? 'Start' : 'Stop', () => startOrStop(cluster), { disabled: !isStopped && unavailable }),
+    actionButton('Delete', () => deleteCluster(cluster), {
+      look: 'danger',
+      disabled: status === 'deleting' && unavailable,
+    }),
   ]
 }
 

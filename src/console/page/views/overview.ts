@@ -1,11 +1,11 @@
 /** The first tab of a cluster: the drawing, its instances, how to connect, and its settings. */
 import type { Branch } from '../../protocol/borealis-api.ts'
-import { opens } from '../actions/action.ts'
+import { actionButton } from '../actions/action.ts'
 import { addInstance, deleteInstance, modifyInstance, rebootInstance } from '../actions/instance-actions.ts'
 import { describeEngine } from '../api/catalog.ts'
 import type { Cluster, Instance } from '../api/clusters.ts'
 import { borealis } from '../api/services.ts'
-import { badge, button, card, copyable, facts, whenLoaded } from '../ui/elements.ts'
+import { badge, card, copyable, facts, whenLoaded } from '../ui/elements.ts'
 import { countText, durationText, sizeText, timeText } from '../ui/format.ts'
 import { useLoaded } from '../ui/hooks.ts'
 import { html, type View } from '../ui/html.ts'
@@ -32,21 +32,9 @@ function instanceTable(cluster: Cluster): View {
   const buttons = (instance: Instance): View => {
     const about = (verb: string, look = '') => ({ look: `small ${look}`, label: `${verb} ${instance.name}` })
     return [
-      button(
-        'Modify',
-        opens(() => modifyInstance(cluster, instance)),
-        about('Modify'),
-      ),
-      button(
-        'Reboot',
-        opens(() => rebootInstance(cluster, instance)),
-        about('Reboot'),
-      ),
-      button(
-        'Delete',
-        opens(() => deleteInstance(cluster, instance)),
-        about('Delete', 'danger'),
-      ),
+      actionButton('Modify', () => modifyInstance(cluster, instance), about('Modify')),
+      actionButton('Reboot', () => rebootInstance(cluster, instance), about('Reboot')),
+      actionButton('Delete', () => deleteInstance(cluster, instance), about('Delete', 'danger')),
     ]
   }
   return table({
@@ -124,11 +112,11 @@ export function Overview({ cluster }: TabProps): View {
   const client = useLoaded(engine, () => describeEngine(engine)).data?.Client
   const clones = branches.filter((each) => each.SourceExists && each.SourceDBClusterIdentifier === name)
   const own = branches.find((each) => each.DBClusterIdentifier === name)
-  const add = opens(() => addInstance(cluster, topology.data?.AvailabilityZones ?? []))
+  const add = () => addInstance(cluster, topology.data?.AvailabilityZones ?? [])
   return html`
     <section class="card"><h2 class="unseen">Instances and copies by zone</h2>
       ${whenLoaded(topology, (each) => drawing(cluster, each))}</section>
-    ${card('Instances', instanceTable(cluster), button(cluster.instances.length === 0 ? 'Add writer' : 'Add reader', add))}
+    ${card('Instances', instanceTable(cluster), actionButton(cluster.instances.length === 0 ? 'Add writer' : 'Add reader', add))}
     <div class="pair">${card('Connect', connection(cluster, client))}${card('Settings', settings(cluster, own))}</div>
     ${clones.length > 0 && card('Clones', cloneTable(clones))}`
 }

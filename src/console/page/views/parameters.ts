@@ -1,6 +1,6 @@
 /** The parameters of a cluster's group, or of an instance's. */
 import { useState } from 'preact/hooks'
-import { opens } from '../actions/action.ts'
+import { actionButton } from '../actions/action.ts'
 import { changeParameter, type GroupUse } from '../actions/parameter-actions.ts'
 import { describeParameters, type Parameter } from '../api/catalog.ts'
 import { badge, button, card, checkbox, contains, notice, search, select, whenLoaded } from '../ui/elements.ts'
@@ -27,11 +27,10 @@ export function Parameters({ cluster, query }: TabProps): View {
   )
   const change = (parameter: Parameter): View =>
     parameter.isModifiable &&
-    button(
-      'Change',
-      opens(() => changeParameter(cluster, use, parameter)),
-      { look: 'small', label: `Change ${parameter.name}` },
-    )
+    actionButton('Change', () => changeParameter(cluster, use, parameter), {
+      look: 'small',
+      label: `Change ${parameter.name}`,
+    })
 
   const content = whenLoaded(loaded, (all) => {
     const rank = ({ name, isChanged, isModifiable }: Parameter): number =>
