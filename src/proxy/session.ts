@@ -14,7 +14,7 @@ import { Channel } from './channel.ts'
 
 /** A client is not read while more bytes than this wait for earlier commands. */
 const WAITING_BYTES_MAX = 1 << 16
-/** After a client has closed, each of its commands has this long before the rest is dropped and the server's connection is freed. */
+/** The time for each command of a client that has closed. Then the rest is dropped, which frees the server's connection. */
 const DRAIN_MS_MAX = 10_000
 
 /** Runs a hook's handler. @param filter the default for the commands that it sends */
