@@ -3,11 +3,10 @@
  * extensions, which it would download, are not used.
  */
 import { existsSync } from 'node:fs'
-import { rm } from 'node:fs/promises'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { enginesFolder } from '../engine/installation/engines-folder.ts'
-import { makeTemporaryFolder, moveIntoPlace } from '../engine/installation/installation-folder.ts'
+import { moveIntoPlace, withTemporaryFolder } from '../engine/installation/installation-folder.ts'
 import { EngineError } from '../engine/interface/engine-error.ts'
 import { downloadPackages, type NpmPackage } from '../engine/packages/npm-packages.ts'
 
@@ -58,13 +57,10 @@ export async function installDuckDb(home: string): Promise<string> {
   const integrity = INTEGRITY[process.arch]
   if (integrity === undefined) throw new EngineError('NotInstalled', `there is no build of DuckDB for ${process.arch}`)
   const program = { name: `@duckdb/node-bindings-linux-${process.arch}`, version: VERSION, integrity }
-  const temporary = await makeTemporaryFolder(folder)
-  try {
+  await withTemporaryFolder(folder, async (temporary) => {
     await downloadPackages('DuckDB, which exports need,', [...SHARED, program], temporary)
     await moveIntoPlace(temporary, folder)
-  } finally {
-    await rm(temporary, { recursive: true, force: true })
-  }
+  })
   return folder
 }
 

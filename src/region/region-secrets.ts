@@ -3,7 +3,6 @@
  * run continue, and everything else waits until the key can be used.
  */
 
-import { setTimeout as pause } from 'node:timers/promises'
 import { AWS_SERVICES } from '../api/aws-services.ts'
 import { addAccountColumn, removeExpiredCopy } from '../control/database/account-column.ts'
 import { createResourceTables } from '../control/database/resource-tables.ts'
@@ -16,6 +15,7 @@ import { hasSealedSecrets, secretsKeyOf } from '../records/sealing/secret-texts.
 import { configuredExternalKey, type DataKeys, RegionDataKeys } from '../services/keys/data-keys.ts'
 import { KeyService } from '../services/keys/key-service.ts'
 import { configuredRootKey, type RootKey } from '../services/keys/root-key.ts'
+import { within } from '../system/time/within.ts'
 import { messageOf, UserError } from '../system/user-error.ts'
 
 export interface RegionSecretsOptions {
@@ -74,8 +74,7 @@ export class RegionSecrets {
 
   /** Resolves when secrets are open, their key was refused, or the KMS has not answered in time. */
   async open(answerMsMax: number): Promise<void> {
-    const opened = this.#open()
-    await Promise.race([opened, pause(answerMsMax, undefined, { ref: false })])
+    await within(answerMsMax, this.#open(), { ref: false })
     if (!this.#isOpen && this.#problem === undefined)
       this.#report(new KeyError('KeyUnavailableException', 'The KMS does not respond.'))
   }

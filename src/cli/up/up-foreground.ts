@@ -2,7 +2,6 @@
 
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
-import { setTimeout as pause } from 'node:timers/promises'
 import type { NewCluster } from '../../control/new-clusters.ts'
 import { engineNamed } from '../../engine/engines.ts'
 import { reportInstallations } from '../../engine/installation/installation-reports.ts'
@@ -15,6 +14,7 @@ import { buildStatus } from '../../region/commands/region-report.ts'
 import { DEMO } from '../../region/endpoints/listen-target.ts'
 import { nameSettings } from '../../region/endpoints/region-names.ts'
 import { Region } from '../../region/region.ts'
+import { within } from '../../system/time/within.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
 import { wantsInsights } from '../input/insights-default.ts'
 import { print } from '../output/print.ts'
@@ -129,7 +129,7 @@ export async function runRegion(options: UpOptions, host: OwnHost): Promise<'sto
   } finally {
     forwarder?.close()
     // Lets responses to commands be sent.
-    await Promise.race([once(server.close(), 'close'), pause(RESPONSES_MS_MAX)])
+    await within(RESPONSES_MS_MAX, once(server.close(), 'close'))
   }
 }
 

@@ -17,6 +17,7 @@ import { ManagerConnection, NoManager } from '../../region/hosts/manager-connect
 import { ManagerProcess } from '../../region/hosts/manager-process.ts'
 import { completeRestore } from '../../region/hosts/restore.ts'
 import { completeReversion, decideReversion, isReverting } from '../../region/hosts/reversion.ts'
+import { within } from '../../system/time/within.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
 import { print } from '../output/print.ts'
 import { connectionText } from './connection-text.ts'
@@ -114,7 +115,7 @@ export async function runMember(
     await (isReverting(home) ? completeReversion(home, () => host.process.stop()) : host.process.stop())
     managers.close()
     stopped.resolve(null)
-    await Promise.race([once(commands.close(), 'close'), pause(RESPONSES_MS_MAX)])
+    await within(RESPONSES_MS_MAX, once(commands.close(), 'close'))
   }
   return end
 }

@@ -1,10 +1,10 @@
 /** Asks hosts where new clusters and instances fit: their free ports, and what they have left. */
 
-import { setTimeout as pause } from 'node:timers/promises'
 import type { InstanceHosts } from '../../host/interface/host-agent.ts'
 import { type InstanceRecord, machineOf } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
 import type { CandidateHost } from '../../services/auto-scaling/reader-placement.ts'
+import { within } from '../../system/time/within.ts'
 import { messageOf } from '../../system/user-error.ts'
 
 /** The measurement takes a second. A request to an agent that is restarted would wait much longer. */
@@ -16,11 +16,10 @@ export function measureCandidates(
   hosts: InstanceHosts,
   instances: readonly InstanceRecord[],
 ): Promise<CandidateHost[]> {
-  const measure = (name: string) =>
-    Promise.race([
-      hosts.headroomOf(name).catch((error: unknown) => ({ problem: messageOf(error) })),
-      pause(ANSWER_MS_MAX, NO_ANSWER, { ref: false }),
-    ])
+  const measure = async (name: string) => {
+    const headroom = hosts.headroomOf(name).catch((error: unknown) => ({ problem: messageOf(error) }))
+    return (await within(ANSWER_MS_MAX, headroom, { ref: false })) ?? NO_ANSWER
+  }
   const active = hosts.machines().filter(({ state }) => state === 'active')
   return Promise.all(
     active.map(async ({ name, contact }) => ({

@@ -75,11 +75,11 @@ export const refuseForeignName = (code: ControlPlaneErrorCode, name: string): ne
 export abstract class ClusterCommands extends VisibleResources {
   abstract readonly account: string
   protected abstract readonly shared: SharedParts
-  readonly #options: ResourceCommandsOptions
+  protected readonly options: ResourceCommandsOptions
 
   constructor(options: ResourceCommandsOptions) {
     super(options)
-    this.#options = options
+    this.options = options
   }
 
   /** @param holder the cluster that has the name, or whose instance or endpoint has it */
@@ -89,7 +89,7 @@ export abstract class ClusterCommands extends VisibleResources {
   }
 
   protected newAddress(machine?: string): string {
-    return this.#options.hosts.newAddress(this.store.addresses(), machine)
+    return this.options.hosts.newAddress(this.store.addresses(), machine)
   }
 
   protected recordEvent(
@@ -106,11 +106,11 @@ export abstract class ClusterCommands extends VisibleResources {
   }
 
   refusalOf(cluster: string, feature: Feature): string | undefined {
-    return refusalOf(this.findCluster(cluster), feature, this.#options.databases)
+    return refusalOf(this.findCluster(cluster), feature, this.options.databases)
   }
 
   requireFeature(cluster: string, feature: Feature): void {
-    requireFeature(this.findCluster(cluster), feature, this.#options.databases)
+    requireFeature(this.findCluster(cluster), feature, this.options.databases)
   }
 
   #checkNewCluster(name: string): void {
@@ -135,11 +135,11 @@ export abstract class ClusterCommands extends VisibleResources {
   }
 
   get canEncrypt(): boolean {
-    return supports(kindOf({}, this.#options.databases), 'encryption')
+    return supports(kindOf({}, this.options.databases), 'encryption')
   }
 
   get hasBackupStore(): boolean {
-    return this.#options.backups.isConfigured
+    return this.options.backups.isConfigured
   }
 
   restoreRetained(spec: RestoreSpec, resourceId: string, timeMs: number | null): Cluster {
@@ -163,7 +163,7 @@ export abstract class ClusterCommands extends VisibleResources {
     if (!record.hasData) refuse('NotRestorable', `DB cluster ${name} has no data yet.`)
     if (at === null) await this.shared.catchUp(record.volume)
     return new Promise((resolve, reject) => {
-      withRestorePoint(this.#options.volumes, record, at, async (point) => {
+      withRestorePoint(this.options.volumes, record, at, async (point) => {
         resolve(body(point))
         await this.#untilBranched(point)
       }).catch(reject)
@@ -181,14 +181,14 @@ export abstract class ClusterCommands extends VisibleResources {
    */
   createClusterFrom(spec: ClusterSpec, branchOf: BranchPoint | null, restored?: RestoredData): Cluster {
     const { name } = spec
-    const { databases, hosts } = this.#options
+    const { databases, hosts } = this.options
     this.#checkNewCluster(name)
     refuseDsqlData(spec)
     if (branchOf !== null || restored !== undefined) requireVolume(databases, 'clones and restored clusters')
     const others = this.store.clusters().filter(({ account, isTemporary }) => account === spec.account && !isTemporary)
     if (others.length >= CLUSTERS_MAX) refuse('ClusterQuota', `There are ${CLUSTERS_MAX} DB clusters.`)
     const record = newCluster(spec, branchOf, {
-      volume: this.#options.volumes.newId(),
+      volume: this.options.volumes.newId(),
       readerAddress: this.newAddress(),
     })
     if (kindOf(record) !== 'standard') requireVolume(databases, `${kindOf(record)} clusters`)
@@ -225,7 +225,7 @@ export abstract class ClusterCommands extends VisibleResources {
         this.needReboot('cluster', this.store.instancesOf(name))
       this.needReboot('cluster', needsResizing(record, now, this.store.instancesOf(name)))
       if (masterPassword !== undefined) {
-        sendMasterPassword({ store: this.store, hosts: this.#options.hosts }, now)
+        sendMasterPassword({ store: this.store, hosts: this.options.hosts }, now)
         this.recordEvent('clusterCredentialsReset', 'cluster', name)
       }
       if (newName !== undefined && newName !== name) this.#rename(name, newName)
@@ -313,7 +313,7 @@ export abstract class ClusterCommands extends VisibleResources {
     this.requireFeature(name, 'backtrack')
     const record = this.requireCluster(name, ['available', 'stopped'])
     requirePresentVersion(name, to)
-    const backtrack = newBacktrack(to, toMs, this.#options.volumes.newId())
+    const backtrack = newBacktrack(to, toMs, this.options.volumes.newId())
     this.store.putCluster(addBacktrack(record, backtrack))
     this.shared.loops.wake(name)
     return backtrack

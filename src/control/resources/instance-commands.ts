@@ -14,19 +14,12 @@ import type { InstanceChange } from '../../records/settings/instance-settings.ts
 import { withInheritedMonitoring } from '../../records/settings/monitoring-settings.ts'
 import type { CandidateHost } from '../../services/auto-scaling/reader-placement.ts'
 import { measureCandidates } from './candidate-hosts.ts'
-import { ClusterCommands, type ResourceCommandsOptions } from './cluster-commands.ts'
+import { ClusterCommands } from './cluster-commands.ts'
 
 /** An instance that does not start may need another class, another parameter group or a reboot. */
 const CHANGEABLE = ['available', 'failed', 'incompatible-parameters'] as const
 
 export abstract class InstanceCommands extends ClusterCommands {
-  readonly #options: ResourceCommandsOptions
-
-  constructor(options: ResourceCommandsOptions) {
-    super(options)
-    this.#options = options
-  }
-
   /** Also refuses names that other instances will get. @param renamed the instance that gets the name */
   #checkNewInstance(name: string, renamed?: string): void {
     this.checkNotForeign(name, this.store.instance(name)?.cluster, 'InstanceExists')
@@ -40,7 +33,7 @@ export abstract class InstanceCommands extends ClusterCommands {
   }
 
   measureHosts(cluster: string): Promise<readonly CandidateHost[]> {
-    return measureCandidates(this.#options.hosts, this.store.instancesOf(this.findCluster(cluster).name))
+    return measureCandidates(this.options.hosts, this.store.instancesOf(this.findCluster(cluster).name))
   }
 
   createInstance(spec: InstanceSpec): Instance {
@@ -54,7 +47,7 @@ export abstract class InstanceCommands extends ClusterCommands {
     if (others.length > 0) this.requireFeature(cluster, 'moreInstances')
     if (others.length >= CLUSTER_INSTANCES_MAX)
       refuse('InstanceQuota', `DB cluster ${cluster} has ${CLUSTER_INSTANCES_MAX} DB instances.`)
-    const { zones, hosts, databases } = this.#options
+    const { zones, hosts, databases } = this.options
     const wanted = hosts.machines().length > 1 ? hosts.machines().find((each) => each.name === spec.machine) : undefined
     const chosen = wanted?.zone ?? zones.find((each) => this.region + each === zone) ?? leastUsedZone(zones, others)
     const placement = { machines: hosts.machines(), hasLocalData: databases !== undefined, cluster: record }

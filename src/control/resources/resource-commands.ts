@@ -14,18 +14,10 @@ import { describeEndpoint } from '../../cluster/resource-descriptions.ts'
 import type { CustomEndpoint } from '../../records/clusters/descriptions.ts'
 import { AWS_AUTHORITIES } from '../../services/certificates/authority.ts'
 import { createKey } from '../../system/crypto/certificates.ts'
-import type { ResourceCommandsOptions } from './cluster-commands.ts'
 import { InstanceCommands } from './instance-commands.ts'
 import { pinAuthorities } from './pinned-authorities.ts'
 
 export abstract class ResourceCommands extends InstanceCommands {
-  readonly #options: ResourceCommandsOptions
-
-  constructor(options: ResourceCommandsOptions) {
-    super(options)
-    this.#options = options
-  }
-
   // -------------------------------------------------------------- custom endpoints
 
   createCustomEndpoint(spec: NewCustomEndpoint): CustomEndpoint {
@@ -36,7 +28,7 @@ export abstract class ResourceCommands extends InstanceCommands {
     const record = createCustomEndpoint(this.store, spec, this.newAddress())
     this.shared.loops.wake(spec.cluster)
     void this.shared.loops.configureInstances(spec.cluster)
-    return describeEndpoint(record, this.#options.names)
+    return describeEndpoint(record, this.options.names)
   }
 
   modifyCustomEndpoint(name: string, change: CustomEndpointChange): CustomEndpoint {
@@ -44,14 +36,14 @@ export abstract class ResourceCommands extends InstanceCommands {
     if (change.type === 'READER' && type !== 'READER') this.requireFeature(cluster, 'readerEndpoints')
     const now = modifyCustomEndpoint(this.store, name, change)
     this.shared.loops.wake(now.cluster)
-    return describeEndpoint(now, this.#options.names)
+    return describeEndpoint(now, this.options.names)
   }
 
   deleteCustomEndpoint(name: string): CustomEndpoint {
     const record = this.findEndpoint(name)
     this.store.removeEndpoint(name)
     this.shared.loops.wake(record.cluster)
-    return { ...describeEndpoint(record, this.#options.names), status: 'deleting' }
+    return { ...describeEndpoint(record, this.options.names), status: 'deleting' }
   }
 
   // -------------------------------------------------------------- certificates

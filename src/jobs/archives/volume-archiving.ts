@@ -1,5 +1,4 @@
 /** Follows the log of one volume, and hands over what belongs into its archive. */
-import { randomInt } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { ArchivePoint } from '../../backup/archive/archive-objects.ts'
 import { LogCollector, type LogPiece, PIECE_LIMITS, type PieceLimits } from '../../backup/archive/log-collector.ts'
@@ -8,6 +7,7 @@ import type { Repository } from '../../backup/repository/repository.ts'
 import { StoreError } from '../../backup/stores/store-error.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { type Lsn, lsn, volumeName } from '../../protocol/lsn.ts'
+import { randomId } from '../../system/crypto/random-id.ts'
 import { clockDistanceMs } from '../../system/time/wall-clock.ts'
 import type { ArchiveRecord } from '../snapshots/archive-records.ts'
 import { originOf } from './archive-origin.ts'
@@ -46,7 +46,7 @@ const END_TRIES_MAX = 100
 const END_PAUSE_MS = 50
 
 const REAL_SYSTEM: ArchivingSystem = {
-  newId: () => Array.from({ length: ID_CHARS }, () => randomInt(36).toString(36)).join(''),
+  newId: () => randomId(ID_CHARS),
   now: () => performance.now(),
   pause,
   pieces: PIECE_LIMITS,

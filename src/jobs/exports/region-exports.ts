@@ -5,7 +5,6 @@
  * One export runs at a time. The others wait with their data fixed, but without a server.
  */
 
-import { randomInt } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import { isS3, openStore } from '../../backup/repository/store-location.ts'
 import { isStuck } from '../../cluster/decisions/start-failures.ts'
@@ -29,6 +28,7 @@ import { parameterFamily } from '../../records/resources/parameter-family.ts'
 import { defaultGroupName, parameterGroup } from '../../records/resources/parameter-groups.ts'
 import { defaultClusterSettings, defaultInstanceSettings } from '../../records/settings/defaults.ts'
 import type { StorageKeys } from '../../services/keys/storage-keys.ts'
+import { randomId } from '../../system/crypto/random-id.ts'
 import { messageOf } from '../../system/user-error.ts'
 import type { BackupStores } from '../snapshots/backup-stores.ts'
 import type { SnapshotCluster } from '../snapshots/snapshot.ts'
@@ -105,9 +105,6 @@ const EVENTS = {
   snapshot: { complete: 'snapshotExported', canceled: 'snapshotExportCanceled', failed: 'snapshotExportFailed' },
 } as const
 
-const temporaryName = (): string =>
-  `${NAME_PREFIX}${Array.from({ length: NAME_CHARS }, () => randomInt(36).toString(36)).join('')}`
-
 const instanceOf = ({ cluster }: ExportRecord): string => `${cluster}-1`
 
 function warningOf({ skipped }: ExportResult): string | null {
@@ -140,6 +137,22 @@ function specOf(
     storageKey,
     settings: own,
     isTemporary: true,
+  }
+}
+
+/** Deletes the temporary clusters whose names begin with `prefix`, and their instances. */
+export function removeTemporaryClusters(
+  { store, clusters }: Pick<RegionExportsOptions, 'store' | 'clusters'>,
+  prefix: string,
+  except: readonly string[] = [],
+): void {
+  for (const { name, isTemporary, stage } of store.clusters()) {
+    if (isTemporary !== true || stage === 'deleting' || !name.startsWith(prefix) || except.includes(name)) continue
+    store.transaction(() => {
+      for (const instance of store.instancesOf(name))
+        if (instance.stage === 'live') clusters.deleteInstance(instance.name)
+      clusters.deleteCluster(name, null)
+    })
   }
 }
 
@@ -229,7 +242,7 @@ export class RegionExports implements Exports {
     const record = store.transaction(() => {
       // Another request may have been faster.
       this.#checkNew(spec)
-      const cluster = temporaryName()
+      const cluster = NAME_PREFIX + randomId(NAME_CHARS)
       clusters.createClusterFrom(specOf(this.#options, cluster, source, storageKey), branchOf, restored)
       const times = { createdMs: Date.now(), snapshotMs, startedMs: null, endedMs: null }
       return putExportRecord(store.database, {
@@ -305,17 +318,9 @@ export class RegionExports implements Exports {
 
   /** Removes the temporary clusters of exports that have ended. */
   #removeUnusedClusters(): void {
-    const { store, clusters } = this.#options
-    const used = exportRecords(store.database).filter(isActive)
-    for (const { name, isTemporary, stage } of store.clusters()) {
-      if (isTemporary !== true || !name.startsWith(NAME_PREFIX)) continue
-      if (stage === 'deleting' || used.some(({ cluster }) => cluster === name)) continue
-      store.transaction(() => {
-        for (const instance of store.instancesOf(name))
-          if (instance.stage === 'live') clusters.deleteInstance(instance.name)
-        clusters.deleteCluster(name, null)
-      })
-    }
+    const active = exportRecords(this.#options.store.database).filter(isActive)
+    const used = active.map(({ cluster }) => cluster)
+    removeTemporaryClusters(this.#options, NAME_PREFIX, used)
   }
 
   async #run(record: ExportRecord): Promise<void> {

@@ -11,14 +11,12 @@ export function createRecommendationTable(database: DatabaseSync): void {
   `)
 }
 
-const parse = ({ record }: Record<string, unknown>): Recommendation => JSON.parse(String(record)) as Recommendation
-
 /** Includes those of clusters that were deleted in the last hour. */
 export const allRecommendations = (database: AccountDatabase): Recommendation[] =>
-  database.all('SELECT record FROM recommendation WHERE account = :account').map(parse)
+  database.records('SELECT record FROM recommendation WHERE account = :account')
 
 export const recommendationsOf = (database: AccountDatabase, clusterId: string): Recommendation[] =>
-  database.all('SELECT record FROM recommendation WHERE account = :account AND cluster = ?', clusterId).map(parse)
+  database.records('SELECT record FROM recommendation WHERE account = :account AND cluster = ?', clusterId)
 
 export function putRecommendation(database: AccountDatabase, record: Recommendation): Recommendation {
   const values = [record.clusterId, record.id, JSON.stringify(record)]

@@ -9,6 +9,7 @@ import type { Descriptions } from '../../records/clusters/descriptions.ts'
 import { kindOf, supports } from '../../records/clusters/kind-features.ts'
 import type { InstanceInsights } from '../../services/insights/instance-insights.ts'
 import { DAY_MS, type MetricHistory, MINUTE_MS, STATISTICS } from '../../services/metrics/metric-history.ts'
+import { SerialQueue } from '../../system/time/serial-queue.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
 import { bloatFinding } from './evidence.ts'
 import type { Examination, Recommendation } from './finding.ts'
@@ -60,7 +61,7 @@ export class RegionAdvisor {
   readonly #stopped = new AbortController()
   /** When statements were last measured without a request, by the resource id of the cluster and their id. */
   readonly #triedMs = new Map<string, number>()
-  #queue: Promise<unknown> = Promise.resolve()
+  readonly #queue = new SerialQueue()
   #timer: NodeJS.Timeout | undefined
 
   constructor(options: RegionAdvisorOptions) {
@@ -82,16 +83,14 @@ export class RegionAdvisor {
     this.#stopped.abort(new UserError('the region is stopping'))
     clearTimeout(this.#timer)
     this.#timer = undefined
-    await this.#queue
+    await this.#queue.settled
   }
 
   #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const result = this.#queue.then(() => {
+    return this.#queue.run(() => {
       this.#stopped.signal.throwIfAborted()
       return work()
     })
-    this.#queue = result.catch(() => {})
-    return result
   }
 
   /** Hosts may need minutes to answer, which must not delay the end of the region. */

@@ -10,7 +10,7 @@ import { inheritedFrom, withVersion } from '../../records/clusters/inherited.ts'
 import { defaultClusterSettings, defaultInstanceSettings } from '../../records/settings/defaults.ts'
 import type { StorageKeys } from '../../services/keys/storage-keys.ts'
 import { UserError } from '../../system/user-error.ts'
-import type { ExportClusters } from '../exports/region-exports.ts'
+import { type ExportClusters, removeTemporaryClusters } from '../exports/region-exports.ts'
 
 export interface CloneDependencies {
   readonly store: ControlStore
@@ -29,16 +29,7 @@ const START_MS_MAX = 300_000
 const CHECK_MS = 250
 
 /** Deletes all clones, also those that an earlier region has left. */
-export function removeClones({ store, clusters }: CloneDependencies): void {
-  for (const { name, isTemporary, stage } of store.clusters()) {
-    if (isTemporary !== true || stage === 'deleting' || !name.startsWith(PREFIX)) continue
-    store.transaction(() => {
-      for (const instance of store.instancesOf(name))
-        if (instance.stage === 'live') clusters.deleteInstance(instance.name)
-      clusters.deleteCluster(name, null)
-    })
-  }
-}
+export const removeClones = (dependencies: CloneDependencies): void => removeTemporaryClusters(dependencies, PREFIX)
 
 /** The clone has the present parameter groups of its source, as these decide about plans, and the default class. */
 async function createClone(

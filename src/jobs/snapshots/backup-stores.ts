@@ -3,7 +3,6 @@
  * proves that the region owns its part of a store are in the control plane's database. That proof also identifies a store that
  * has moved.
  */
-import { randomInt } from 'node:crypto'
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
@@ -18,6 +17,7 @@ import type { Home } from '../../host/home/home.ts'
 import { FIRST_MACHINE } from '../../host/peers/machine.ts'
 import { openSecret, sealSecret } from '../../records/sealing/secret-texts.ts'
 import type { Barrier } from '../../system/barrier.ts'
+import { randomId } from '../../system/crypto/random-id.ts'
 import { clockDistanceMs } from '../../system/time/wall-clock.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
 import { recordStoreMove } from './store-move.ts'
@@ -284,7 +284,7 @@ export class BackupStores {
     const owner = await RepositoryOwner.claim(store, region, {
       knownTokens: tokens.map(({ token }) => String(token)),
       hasClaimed: this.#hasClaimed(location),
-      newToken: () => Array.from({ length: TOKEN_CHARS }, () => randomInt(36).toString(36)).join(''),
+      newToken: () => randomId(TOKEN_CHARS),
       remember: (token) => void database.prepare('INSERT INTO backup_claim VALUES (?, ?)').run(location, token),
     })
     database.prepare('INSERT OR IGNORE INTO backup_claimed VALUES (?)').run(location)

@@ -1,6 +1,5 @@
 /** The snapshots of a region: commands, their worker, and the volumes of restored clusters. */
 
-import { setTimeout as pause } from 'node:timers/promises'
 import { restoreArchive } from '../../backup/archive/archive-restore.ts'
 import { VolumeArchive } from '../../backup/archive/volume-archive.ts'
 import { formatRestoreState, parseRestoreState } from '../../backup/snapshots/restore-state.ts'
@@ -15,6 +14,7 @@ import { kindOf, requireFeature, supports } from '../../records/clusters/kind-fe
 import { ControlPlaneError } from '../../records/control-plane-error.ts'
 import type { ArnScope } from '../../records/names/arn.ts'
 import { forEachInSlices } from '../../system/time/time-slices.ts'
+import { within } from '../../system/time/within.ts'
 import { messageOf } from '../../system/user-error.ts'
 import type { Volumes } from '../../volume/volumes.ts'
 import type { BackupStores } from './backup-stores.ts'
@@ -137,7 +137,7 @@ export class RegionSnapshots extends SnapshotControl {
   async stop(): Promise<void> {
     this.#isStopped = true
     this.#stopped.resolve(undefined)
-    await Promise.race([this.#worker.stop(), pause(STOP_MS_MAX)])
+    await within(STOP_MS_MAX, this.#worker.stop())
   }
 
   /** The operations that fail at present, and are tried again; null when there are none. */

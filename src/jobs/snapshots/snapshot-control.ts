@@ -1,6 +1,5 @@
 /** Commands on snapshots. They change records; the worker (`snapshot-worker.ts`) carries them out. */
 
-import { randomInt } from 'node:crypto'
 import type { DatabaseSync } from 'node:sqlite'
 import { VolumeError } from '../../protocol/errors.ts'
 import type { VolumeId } from '../../protocol/lsn.ts'
@@ -10,6 +9,7 @@ import { type ArnScope, arnOf } from '../../records/names/arn.ts'
 import { MANUAL_SNAPSHOTS_MAX } from '../../records/quotas.ts'
 import { replaceTags } from '../../records/resources/tags.ts'
 import { DEFAULT_KMS_KEY } from '../../services/keys/storage-keys.ts'
+import { randomId } from '../../system/crypto/random-id.ts'
 import { messageOf } from '../../system/user-error.ts'
 import { recordBackupEvent } from './backup-events.ts'
 import type { ForeignSnapshot } from './foreign-snapshots.ts'
@@ -47,8 +47,6 @@ export interface SnapshotDependencies {
 }
 
 const ID_CHARS = 20
-
-const newSnapshotId = (): string => Array.from({ length: ID_CHARS }, () => randomInt(36).toString(36)).join('')
 
 const STATUS = {
   requested: 'creating',
@@ -169,7 +167,7 @@ export class SnapshotControl implements Snapshots {
     this.#checkNew(name, type, source.account)
     return this.#dependencies.transaction(() => {
       const record = this.#put({
-        id: newSnapshotId(),
+        id: randomId(ID_CHARS),
         name,
         ...ownedBy(source.account),
         type,
@@ -258,7 +256,7 @@ export class SnapshotControl implements Snapshots {
     this.#checkNew(name, 'manual', source.account)
     const times = { createdMs: Date.now(), volume: null }
     return this.#describe(
-      this.#put({ id: newSnapshotId(), name, type: 'manual', ...times, ...source, state: { is: 'copying' } }),
+      this.#put({ id: randomId(ID_CHARS), name, type: 'manual', ...times, ...source, state: { is: 'copying' } }),
     )
   }
 

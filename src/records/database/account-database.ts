@@ -29,6 +29,16 @@ export class AccountDatabase {
     return statement(this.connection, sql).all({ account: this.account }, ...values)
   }
 
+  /** Returns the JSON in the column `record` of each row, parsed. */
+  records<T>(sql: AccountSql, ...values: SQLInputValue[]): T[] {
+    return this.all(sql, ...values).map(({ record }) => JSON.parse(String(record)) as T)
+  }
+
+  /** Returns the record of a statement that selects at most one row. */
+  record<T>(sql: AccountSql, ...values: SQLInputValue[]): T | undefined {
+    return this.records<T>(sql, ...values)[0]
+  }
+
   run(sql: AccountSql, ...values: SQLInputValue[]): void {
     statement(this.connection, sql).run({ account: this.account }, ...values)
   }

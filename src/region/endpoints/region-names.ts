@@ -1,5 +1,4 @@
 /** Names of this region's endpoints: its unique part, the settings, and where the names are published. */
-import { randomInt } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { type EndpointNamespace, namespaceProblem } from '../../gateway/endpoint-name.ts'
 import { writeHostsFile } from '../../gateway/hosts-file.ts'
@@ -9,6 +8,7 @@ import type { Home } from '../../host/home/home.ts'
 import { readMembership } from '../../host/peers/membership.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { configuredRegion, DEFAULT_REGION } from '../../records/names/region-name.ts'
+import { randomId } from '../../system/crypto/random-id.ts'
 import { UserError } from '../../system/user-error.ts'
 import { RegistryFile } from '../../volume/registry/real-registry-file.ts'
 import { type Registry, update } from '../../volume/registry/registry.ts'
@@ -21,8 +21,6 @@ export type RegionIdentity = Pick<EndpointNamespace, 'hash' | 'region'>
 /** The length of the hash in Aurora's names: 62 bits. */
 const HASH_CHARS = 12
 
-const newHash = (): string => Array.from({ length: HASH_CHARS }, () => randomInt(36).toString(36)).join('')
-
 /**
  * Created once for each home, and kept when the home is moved.
  * @param wanted the region's name
@@ -32,7 +30,8 @@ export async function regionIdentity(registry: Registry, wanted?: string): Promi
   await update(
     registry,
     IDENTITY,
-    (value) => value ?? JSON.stringify({ format: FORMAT, hash: newHash(), region: wanted ?? DEFAULT_REGION }),
+    (value) =>
+      value ?? JSON.stringify({ format: FORMAT, hash: randomId(HASH_CHARS), region: wanted ?? DEFAULT_REGION }),
   )
   const raw = JSON.parse((await registry.get(IDENTITY))?.value ?? '{}') as RegionIdentity & { readonly format: number }
   if (raw.format !== FORMAT)

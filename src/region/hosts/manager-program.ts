@@ -2,7 +2,6 @@
 
 import { once } from 'node:events'
 import { join } from 'node:path'
-import { setTimeout as pause } from 'node:timers/promises'
 import { offerAddedServers } from '../../engine/interface/added-servers.ts'
 import { mirrorEtcd } from '../../host/etcd/etcd-mirror.ts'
 import { type Home, homeAt } from '../../host/home/home.ts'
@@ -18,6 +17,7 @@ import { ControlStore } from '../../records/clusters/control-store.ts'
 import { machineList, machineOf } from '../../records/machines/machine-records.ts'
 import { waitForLock } from '../../system/files/folder-lock.ts'
 import { saveCompiledCode } from '../../system/process/compile-cache.ts'
+import { within } from '../../system/time/within.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
 import { regionHandlers } from '../commands/command-handlers.ts'
 import { type Say, serveCommands } from '../commands/control-socket.ts'
@@ -48,7 +48,7 @@ function readMachines(home: Home, self: string): MachinesOptions['machines'] {
 
 /** @returns what is not available, and why */
 async function waitUntilReady({ machines }: Region, commands: RegionCommands): Promise<string[]> {
-  const problems = await Promise.race([commands.waitForInstances(), pause(READY_MS_MAX, undefined, { ref: false })])
+  const problems = await within(READY_MS_MAX, commands.waitForInstances(), { ref: false })
   if (problems !== undefined) return problems
   // Hosts are often started one after the other. `up` then only warns.
   return machines.list().some(({ name }) => machines.isSilent(name)) ? [] : commands.closedClusters()

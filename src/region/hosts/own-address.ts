@@ -1,10 +1,10 @@
 /** Checks the address at which other hosts reach this machine. */
 
-import { once } from 'node:events'
-import { BlockList, createServer, isIP, SocketAddress } from 'node:net'
+import { BlockList, isIP, SocketAddress } from 'node:net'
 import type { Home } from '../../host/home/home.ts'
 import { etcdClientPort, etcdPeerPort, type Machine } from '../../host/peers/machine.ts'
 import { type Membership, ownMachine } from '../../host/peers/membership.ts'
+import { listenError } from '../../system/network/listen-error.ts'
 import { UsageError, UserError } from '../../system/user-error.ts'
 
 /** @returns the address as the kernel writes it @throws UsageError unless other machines could reach it */
@@ -17,18 +17,6 @@ export function parseHostAddress(text: string): string {
   unreachable.addSubnet('::', 127, 'ipv6')
   if (unreachable.check(text, family)) throw new UsageError(`--address ${text}: other hosts cannot reach it`)
   return new SocketAddress({ address: text, family }).address
-}
-
-/** @param port 0: any @returns the code of the error with which listening fails */
-async function listenError(address: string, port: number): Promise<string | undefined> {
-  const server = createServer()
-  try {
-    await once(server.listen({ host: address, port, exclusive: true }), 'listening')
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code ?? String(error)
-  }
-  await once(server.close(), 'close')
-  return undefined
 }
 
 const isOwnAddress = async (address: string): Promise<boolean> => (await listenError(address, 0)) === undefined

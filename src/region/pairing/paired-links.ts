@@ -27,6 +27,7 @@ import {
 } from '../../records/regions/paired-regions.ts'
 import type { StorageKeys } from '../../services/keys/storage-keys.ts'
 import type { Barrier } from '../../system/barrier.ts'
+import { SerialQueue } from '../../system/time/serial-queue.ts'
 import { messageOf } from '../../system/user-error.ts'
 import { LinkIdentity, type LinkIdentityOptions } from './link-identity.ts'
 import { checkRole, RequestServer } from './request-server.ts'
@@ -77,7 +78,7 @@ export class PairedLinks implements RegionLinks {
   /** Resolves when the region has started; with undefined if it was stopped before. */
   readonly #storageKeys = Promise.withResolvers<Pick<StorageKeys, 'decrypt'> | undefined>()
   #thread: LinkThread | undefined
-  #updated: Promise<unknown> = Promise.resolve()
+  readonly #updates = new SerialQueue()
   #timer: NodeJS.Timeout | undefined
   #isStopped = false
   #holds = 0
@@ -111,11 +112,7 @@ export class PairedLinks implements RegionLinks {
 
   /** Makes the thread match the records. @throws UserError if this region cannot listen */
   update(): Promise<void> {
-    return this.#storageKeys.promise.then((keys) => {
-      const next = this.#updated.then(() => keys && this.#update(keys))
-      this.#updated = next.catch(() => {})
-      return next
-    })
+    return this.#storageKeys.promise.then((keys) => this.#updates.run(() => keys && this.#update(keys)))
   }
 
   async refresh(): Promise<void> {
@@ -221,7 +218,7 @@ export class PairedLinks implements RegionLinks {
     this.#storageKeys.resolve(undefined)
     clearTimeout(this.#timer)
     for (const { channel } of this.#links.values()) channel.close()
-    await this.#updated
+    await this.#updates.settled
     await this.#thread?.stop()
   }
 

@@ -1,6 +1,4 @@
 /** Pairs this region with others, and ends pairings (docs/spec/link.md#pairing). */
-import { once } from 'node:events'
-import { createServer } from 'node:net'
 import type { DatabaseSync } from 'node:sqlite'
 import { authorityHash } from '../../host/peers/host-certificates.ts'
 import {
@@ -12,13 +10,7 @@ import {
   secretHash,
 } from '../../host/peers/invitation.ts'
 import { LinkError } from '../../link/interface/link-error.ts'
-import {
-  addressText,
-  isFullPair,
-  type LinkAddress,
-  type PairedRegion,
-  type PairingRole,
-} from '../../link/interface/paired-region.ts'
+import { addressText, isFullPair, type PairedRegion, type PairingRole } from '../../link/interface/paired-region.ts'
 import {
   type LinkSettings,
   linkSettings,
@@ -26,6 +18,8 @@ import {
   putPairedRegion,
   removePairedRegion,
 } from '../../records/regions/paired-regions.ts'
+import { listenError } from '../../system/network/listen-error.ts'
+import { SerialQueue } from '../../system/time/serial-queue.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
 import type { PairedLinks } from './paired-links.ts'
 import {
@@ -51,20 +45,9 @@ const INVITATIONS_MAX = 64
 const PAIR_MS_MAX = 20_000
 const UNPAIR_MS_MAX = 3000
 
-async function isFree({ address, port }: LinkAddress): Promise<boolean> {
-  const server = createServer()
-  try {
-    await once(server.listen({ host: address, port, exclusive: true }), 'listening')
-  } catch (error) {
-    // Other errors are reported when the region listens.
-    return (error as NodeJS.ErrnoException).code !== 'EADDRINUSE'
-  }
-  await once(server.close(), 'close')
-  return true
-}
-
 async function defaultPort(address: string): Promise<number> {
-  for (const port of DEFAULT_PORTS) if (await isFree({ address, port })) return port
+  // Other errors are reported when the region listens.
+  for (const port of DEFAULT_PORTS) if ((await listenError(address, port)) !== 'EADDRINUSE') return port
   throw new UserError(`ports ${DEFAULT_PORTS[0]} to ${DEFAULT_PORTS.at(-1)} of ${address} are in use: give a --port`)
 }
 
@@ -86,7 +69,7 @@ export class Pairing {
   readonly #database: DatabaseSync
   readonly #say: Say
   /** Commands that change the settings run one after the other. */
-  #turn: Promise<unknown> = Promise.resolve()
+  readonly #turns = new SerialQueue()
 
   readonly handlers = {
     inviteRegion: (place: PairingRequest, say: Say) => this.#inTurn(() => this.#invite(place, say)),
@@ -109,9 +92,7 @@ export class Pairing {
   }
 
   #inTurn<T>(body: () => Promise<T>): Promise<T> {
-    const result = this.#turn.then(() => this.#links.whileListening(body))
-    this.#turn = result.catch(() => {})
-    return result
+    return this.#turns.run(() => this.#links.whileListening(body))
   }
 
   #settings(): LinkSettings {

@@ -9,6 +9,7 @@ import { recordResourceEvent } from '../../records/events/resource-events.ts'
 import type { ArnScope } from '../../records/names/arn.ts'
 import type { StorageKeys } from '../../services/keys/storage-keys.ts'
 import { KEY_BYTES } from '../../system/crypto/sealing.ts'
+import { within } from '../../system/time/within.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
 
 export interface ShipmentsOptions extends ArnScope {
@@ -63,8 +64,8 @@ export class Shipments {
     for (const id of this.#keys.keys()) if (!usable.some(({ resourceId }) => resourceId === id)) this.#keys.delete(id)
     const missing = usable.filter(({ resourceId }) => !this.#keys.has(resourceId))
     if (missing.length === 0) return
-    const late = new Promise((resolve) => setTimeout(resolve, KEY_WAIT_MS).unref())
-    await Promise.race([Promise.all(missing.map((cluster) => this.#loadKey(cluster, storageKeys))), late])
+    const loaded = Promise.all(missing.map((cluster) => this.#loadKey(cluster, storageKeys)))
+    await within(KEY_WAIT_MS, loaded, { ref: false })
   }
 
   async #loadKey({ resourceId, storageKey }: ClusterRecord, storageKeys: Pick<StorageKeys, 'decrypt'>): Promise<void> {

@@ -6,6 +6,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { Broadcast } from '../../host/broadcast.ts'
 import type { Machines } from '../../host/machines.ts'
 import type { CopyCount } from '../../protocol/group.ts'
+import { SerialQueue } from '../../system/time/serial-queue.ts'
 import { UserError } from '../../system/user-error.ts'
 import { waitUntilCaughtUp } from '../../volume/fleet/catch-up.ts'
 import { writeCopyCount } from '../../volume/fleet/copy-count.ts'
@@ -46,7 +47,7 @@ export class RegionStorage {
   #state: 'idle' | 'changing' | 'stopped' = 'idle'
   #lost: ReadonlySet<string> = new Set()
   /** Plans are made and recorded one after the other. */
-  #applying: Promise<unknown> = Promise.resolve()
+  readonly #applying = new SerialQueue()
   /** Undefined until the nodes have been checked. */
   #unready: readonly UnreadyCopy[] | undefined
   #lossWarning: string | null = null
@@ -148,9 +149,7 @@ export class RegionStorage {
   }
 
   #inTurn(work: () => Promise<void>): Promise<void> {
-    const done = this.#applying.then(() => (this.#state === 'stopped' ? undefined : work()))
-    this.#applying = done.catch(() => {})
-    return done
+    return this.#applying.run(() => (this.#state === 'stopped' ? undefined : work()))
   }
 
   /** Records the plan, so that nodes are started and stopped. */

@@ -10,6 +10,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import type { HostEvent, ZoneStatus } from '../../host/interface/host-agent.ts'
 import type { Machines } from '../../host/machines.ts'
 import type { NodeFault } from '../../storage/zone/node-faults.ts'
+import { SerialQueue } from '../../system/time/serial-queue.ts'
 import { messageOf } from '../../system/user-error.ts'
 import type { Registry } from '../../volume/registry/registry.ts'
 import {
@@ -73,7 +74,7 @@ export class StorageZones {
   #records: readonly NodeRecord[] | undefined
   #locations: readonly NodeLocation[] | undefined
   /** Changes of the records, one after the other. */
-  #recording: Promise<unknown> = Promise.resolve()
+  readonly #recording = new SerialQueue()
   #nextChange = Promise.withResolvers<void>()
   /** `delaying`: the last zone waits for `startRest`. */
   #state: 'delaying' | 'running' | 'closed' = 'running'
@@ -115,14 +116,12 @@ export class StorageZones {
   }
 
   #changeRecords(change: (records: readonly NodeRecord[]) => Promise<readonly NodeRecord[]>): Promise<void> {
-    const changed = this.#recording.then(async () => {
+    return this.#recording.run(async () => {
       if (this.#state === 'closed') return
       this.#records = await change(this.#records ?? [])
       this.#publishNodes()
       this.#advance()
     })
-    this.#recording = changed.catch(() => {})
-    return changed
   }
 
   /**
@@ -363,7 +362,7 @@ export class StorageZones {
   async close(): Promise<void> {
     this.#state = 'closed'
     this.#advance()
-    await this.#recording
+    await this.#recording.settled
   }
 
   /** Stops the zones of this machine. */

@@ -60,10 +60,8 @@ export function createAlarmTables(database: DatabaseSync): void {
   `)
 }
 
-const alarmOf = ({ record }: Record<string, unknown>): Alarm => JSON.parse(String(record)) as Alarm
-
 export const alarms = (database: AccountDatabase): Alarm[] =>
-  database.all('SELECT record FROM alarm WHERE account = :account').map(alarmOf)
+  database.records('SELECT record FROM alarm WHERE account = :account')
 
 export const alarmNames = (database: AccountDatabase): string[] =>
   database.all('SELECT name FROM alarm WHERE account = :account').map(({ name }) => String(name))
@@ -71,10 +69,8 @@ export const alarmNames = (database: AccountDatabase): string[] =>
 export const alarmCount = (database: AccountDatabase): number =>
   Number(database.get('SELECT count(*) AS count FROM alarm WHERE account = :account')?.count)
 
-export function findAlarm(database: AccountDatabase, name: string): Alarm | undefined {
-  const row = database.get('SELECT record FROM alarm WHERE account = :account AND name = ?', name)
-  return row === undefined ? undefined : alarmOf(row)
-}
+export const findAlarm = (database: AccountDatabase, name: string): Alarm | undefined =>
+  database.record('SELECT record FROM alarm WHERE account = :account AND name = ?', name)
 
 function putAlarm(database: AccountDatabase, alarm: Alarm): void {
   database.run('INSERT OR REPLACE INTO alarm VALUES (:account, ?, ?)', alarm.definition.name, JSON.stringify(alarm))

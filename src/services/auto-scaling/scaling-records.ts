@@ -90,15 +90,11 @@ export function createScalingTables(database: DatabaseSync): void {
   `)
 }
 
-const parse = <T>({ record }: Record<string, unknown>): T => JSON.parse(String(record)) as T
-
 export const scalableTargets = (database: AccountDatabase): ScalableTarget[] =>
-  database.all('SELECT record FROM scalable_target WHERE account = :account').map(parse<ScalableTarget>)
+  database.records('SELECT record FROM scalable_target WHERE account = :account')
 
-export function findTarget(database: AccountDatabase, cluster: string): ScalableTarget | undefined {
-  const row = database.get('SELECT record FROM scalable_target WHERE account = :account AND cluster = ?', cluster)
-  return row && parse(row)
-}
+export const findTarget = (database: AccountDatabase, cluster: string): ScalableTarget | undefined =>
+  database.record('SELECT record FROM scalable_target WHERE account = :account AND cluster = ?', cluster)
 
 export function putTarget(database: AccountDatabase, target: ScalableTarget): ScalableTarget {
   database.run('INSERT OR REPLACE INTO scalable_target VALUES (:account, ?, ?)', target.cluster, JSON.stringify(target))
@@ -128,15 +124,15 @@ export function endActivity(
   number: number,
   end: Required<Pick<ScalingActivity, 'status' | 'message' | 'endedMs'>>,
 ): void {
-  const row = database.get('SELECT record FROM scaling_activity WHERE account = :account AND number = ?', number)
-  if (row !== undefined) putActivity(database, { ...parse<ScalingActivity>(row), ...end })
+  const sql = 'SELECT record FROM scaling_activity WHERE account = :account AND number = ?'
+  const activity = database.record<ScalingActivity>(sql, number)
+  if (activity !== undefined) putActivity(database, { ...activity, ...end })
 }
 
 export function latestActivity(database: AccountDatabase, cluster: string): ScalingActivity | undefined {
   const sql =
     'SELECT record FROM scaling_activity WHERE account = :account AND cluster = ? ORDER BY number DESC LIMIT 1'
-  const row = database.get(sql, cluster)
-  return row && parse(row)
+  return database.record(sql, cluster)
 }
 
 export interface ActivityQuery {
@@ -152,8 +148,7 @@ export function scalingActivities(database: AccountDatabase, query: ActivityQuer
   const { cluster = null, includesNotScaled, before = Number.MAX_SAFE_INTEGER, limit } = query
   const sql = `SELECT record FROM scaling_activity WHERE account = :account AND cluster = coalesce(?, cluster)
     AND number < ? AND at_ms >= ? AND (? OR record -> '$.notScaled' IS NULL) ORDER BY number DESC LIMIT ?` as const
-  const rows = database.all(sql, cluster, before, nowMs - ACTIVITY_MS, Number(includesNotScaled), limit)
-  return rows.map(parse<ScalingActivity>)
+  return database.records(sql, cluster, before, nowMs - ACTIVITY_MS, Number(includesNotScaled), limit)
 }
 
 /** The resource ids of the instances that auto scaling has created. Users can change names and tags, but not these. */

@@ -73,7 +73,7 @@ async function readManifest(access: ObjectAccess, address: ObjectAddress): Promi
   const what = `the manifest ${address.uri}`
   const { entries } = record(parseJson(decodeUserText(Buffer.concat(parts)), what), what)
   const wanted = list(entries, 'entries', (entry, path) => {
-    const { url, mandatory = false } = fields(entry, path, ['url'], ['url', 'mandatory'])
+    const { url, mandatory = false } = fields(entry, path, ['url'], ['mandatory'])
     const isMandatory = flag(mandatory, `${path}.mandatory`)
     return { address: parseObjectAddress(text(url, `${path}.url`)), isMandatory }
   })
@@ -112,12 +112,7 @@ export interface LoadedObject {
 }
 
 export function parseLoadRequest(raw: unknown): LoadRequest {
-  const { source, uri, lineEnd } = fields(
-    raw,
-    'arguments',
-    ['source', 'uri', 'lineEnd'],
-    ['source', 'uri', 'lineEnd', 'role'],
-  )
+  const { source, uri, lineEnd } = fields(raw, 'arguments', ['source', 'uri', 'lineEnd'], ['role'])
   return {
     source: oneOf(source, 'source', LOAD_SOURCES),
     address: parseObjectAddress(text(uri, 'uri')),
@@ -171,11 +166,7 @@ export interface SaveRequest {
 
 export function parseSaveRequest(raw: unknown): SaveRequest {
   const names = ['isCheck', 'uri', 'overwrites', 'hasManifest', 'header'] as const
-  const { isCheck, uri, overwrites, hasManifest, header } = fields(raw, 'arguments', names, [
-    ...names,
-    'kmsKey',
-    'role',
-  ])
+  const { isCheck, uri, overwrites, hasManifest, header } = fields(raw, 'arguments', names, ['kmsKey', 'role'])
   return {
     address: parseObjectAddress(text(uri, 'uri')),
     isCheck: flag(isCheck, 'isCheck'),

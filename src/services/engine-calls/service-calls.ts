@@ -213,11 +213,9 @@ export class ServiceCalls {
   }
 
   async #invoke(caller: Caller, given: unknown, file: Transfer): Promise<object> {
-    const names = ['function', 'region', 'type', 'timeoutMs']
-    const all = fields(given, 'arguments', ['function', 'type', 'timeoutMs'], names)
+    const all = fields(given, 'arguments', ['function', 'type', 'timeoutMs'], ['region'])
     const { identities, region } = this.#dependencies
-    const wanted = optionalText(all.region, 'region') ?? region
-    if (wanted !== region) throw new UserError(`the region must be ${region}, the region of the cluster, not ${wanted}`)
+    checkRegion(optionalText(all.region, 'region'), region)
     const name = functionName(text(all.function, 'function_name'))
     const timeoutMs = integer(all.timeoutMs, 'aws_lambda.request_timeout_ms', 1, TIMEOUT_MS_MAX)
     const resource = `arn:aws:lambda:${region}:${identities.account}:function:${name}`

@@ -22,9 +22,7 @@ export function createAnalysisTable(database: DatabaseSync): void {
 }
 
 export const analysisRecords = (database: AccountDatabase): AnalysisRecord[] =>
-  database
-    .all('SELECT record FROM analysis_report WHERE account = :account')
-    .map(({ record }) => JSON.parse(`${record}`))
+  database.records('SELECT record FROM analysis_report WHERE account = :account')
 
 export function putAnalysis(database: AccountDatabase, record: AnalysisRecord): void {
   database.run('INSERT INTO analysis_report VALUES (:account, ?, ?)', record.id, JSON.stringify(record))

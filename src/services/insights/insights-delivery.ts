@@ -8,6 +8,7 @@ import type { Assignment, FigurePosition, InstanceFigures, LocalInstance } from 
 import { SERVERLESS_CLASS } from '../../instance/resources/capacity-units.ts'
 import { instanceClass } from '../../instance/resources/instance-classes.ts'
 import { type ClusterRecord, type InstanceRecord, machineOf } from '../../records/clusters/cluster-records.ts'
+import { SerialQueue } from '../../system/time/serial-queue.ts'
 import type { LogStore } from '../logs/log-store.ts'
 import type { MetricHistory } from '../metrics/metric-history.ts'
 import { historyMachines } from './history-placement.ts'
@@ -43,7 +44,7 @@ const isMonitored = ({ settings }: InstanceRecord): boolean =>
 export class InsightsDelivery {
   readonly #options: InsightsDeliveryOptions
   readonly #hosts = new Map<string, HostState>()
-  #work: Promise<void> = Promise.resolve()
+  readonly #work = new SerialQueue()
   #isStopped = false
 
   constructor(options: InsightsDeliveryOptions) {
@@ -53,9 +54,7 @@ export class InsightsDelivery {
 
   /** Call it every second. @param isUrgent asks the hosts now, and so notices an agent that was restarted */
   run(isUrgent = false): Promise<void> {
-    const work = this.#work.then(() => this.#run(isUrgent))
-    this.#work = work.catch(() => {})
-    return work
+    return this.#work.run(() => this.#run(isUrgent))
   }
 
   /** Answers that come later are not recorded. */

@@ -125,23 +125,18 @@ export class KeyService {
     throw new KeyError('NotFoundException', `Alias ${this.arn(resource.slice(0, 2048))} is not found.`)
   }
 
-  async #createManaged(name: string): Promise<KeyRecord> {
-    const root = await this.#root()
-    try {
-      return this.transaction(() => {
-        // Another request may have been faster.
-        const existing = alias(this.database, name)
-        if (existing !== undefined) return this.key(existing.key)
-        const description = MANAGED_ALIASES[name] ?? ''
-        const key = this.#create(root, { description, manager: 'AWS', policy: this.defaultPolicy() })
-        const nowMs = this.#now()
-        putAlias(this.database, { name, key: key.id, createdMs: nowMs, updatedMs: nowMs })
-        const rotation = { periodDays: ROTATION_DAYS, nextMs: nowMs + ROTATION_DAYS * DAY_MS }
-        return putKey(this.database, { ...key, rotation })
-      })
-    } finally {
-      root.fill(0)
-    }
+  #createManaged(name: string): Promise<KeyRecord> {
+    return this.#transactionWithRoot((root) => {
+      // Another request may have been faster.
+      const existing = alias(this.database, name)
+      if (existing !== undefined) return this.key(existing.key)
+      const description = MANAGED_ALIASES[name] ?? ''
+      const key = this.#create(root, { description, manager: 'AWS', policy: this.defaultPolicy() })
+      const nowMs = this.#now()
+      putAlias(this.database, { name, key: key.id, createdMs: nowMs, updatedMs: nowMs })
+      const rotation = { periodDays: ROTATION_DAYS, nextMs: nowMs + ROTATION_DAYS * DAY_MS }
+      return putKey(this.database, { ...key, rotation })
+    })
   }
 
   // -------------------------------------------------------------- the root key
@@ -162,6 +157,16 @@ export class KeyService {
         )
     })
     return root
+  }
+
+  /** Runs a transaction that needs the root key, and erases the key afterwards. */
+  async #transactionWithRoot<T>(body: (root: Buffer) => T): Promise<T> {
+    const root = await this.#root()
+    try {
+      return this.transaction(() => body(root))
+    } finally {
+      root.fill(0)
+    }
   }
 
   /** @throws KeyError `KeyUnavailableException` if there are keys that cannot be used because of the root key */
@@ -201,16 +206,11 @@ export class KeyService {
   }
 
   /** @param recorded is called in the same transaction, with the new key */
-  async create<T>(
+  create<T>(
     spec: Pick<KeyRecord, 'description' | 'policy' | 'principalIds'>,
     recorded: (key: KeyRecord) => T,
   ): Promise<T> {
-    const root = await this.#root()
-    try {
-      return this.transaction(() => recorded(this.#create(root, { ...spec, manager: 'CUSTOMER' })))
-    } finally {
-      root.fill(0)
-    }
+    return this.#transactionWithRoot((root) => recorded(this.#create(root, { ...spec, manager: 'CUSTOMER' })))
   }
 
   /** Returns the context that binds a sealed material to its key and generation. */
@@ -226,29 +226,18 @@ export class KeyService {
   }
 
   /** Later messages are encrypted with new material. The old one still decrypts. @throws KeyError */
-  async rotate(id: string, reason: 'AUTOMATIC' | 'ON_DEMAND'): Promise<KeyRecord> {
-    const root = await this.#root()
-    try {
-      return this.transaction(() => {
-        const key = this.requireUsable(this.key(id))
-        const earlier = materialsOf(this.database, id)
-        if (
-          reason === 'ON_DEMAND' &&
-          earlier.filter((each) => each.reason === reason).length >= ROTATIONS_ON_DEMAND_MAX
-        )
-          throw new KeyError(
-            'LimitExceededException',
-            `A key can be rotated ${ROTATIONS_ON_DEMAND_MAX} times on demand.`,
-          )
-        const generation = key.generation + 1
-        this.#addMaterial(root, key, generation, reason)
-        const { rotation } = key
-        const next = rotation && { ...rotation, nextMs: this.#now() + rotation.periodDays * DAY_MS }
-        return putKey(this.database, { ...key, generation, rotation: reason === 'AUTOMATIC' ? next : rotation })
-      })
-    } finally {
-      root.fill(0)
-    }
+  rotate(id: string, reason: 'AUTOMATIC' | 'ON_DEMAND'): Promise<KeyRecord> {
+    return this.#transactionWithRoot((root) => {
+      const key = this.requireUsable(this.key(id))
+      const earlier = materialsOf(this.database, id)
+      if (reason === 'ON_DEMAND' && earlier.filter((each) => each.reason === reason).length >= ROTATIONS_ON_DEMAND_MAX)
+        throw new KeyError('LimitExceededException', `A key can be rotated ${ROTATIONS_ON_DEMAND_MAX} times on demand.`)
+      const generation = key.generation + 1
+      this.#addMaterial(root, key, generation, reason)
+      const { rotation } = key
+      const next = rotation && { ...rotation, nextMs: this.#now() + rotation.periodDays * DAY_MS }
+      return putKey(this.database, { ...key, generation, rotation: reason === 'AUTOMATIC' ? next : rotation })
+    })
   }
 
   /** Destroys keys whose waiting period has ended, and rotates those that are due. */

@@ -12,20 +12,15 @@ export function createUsageTable(database: DatabaseSync): void {
   `)
 }
 
-const parse = ({ record }: Record<string, unknown>): DailyUsage => JSON.parse(String(record)) as DailyUsage
-
 /** Oldest first. */
 export const storedUsage = (database: AccountDatabase, cluster: string): DailyUsage[] =>
-  database
-    .all('SELECT record FROM cluster_usage WHERE account = :account AND cluster = ? ORDER BY day', cluster)
-    .map(parse)
+  database.records('SELECT record FROM cluster_usage WHERE account = :account AND cluster = ? ORDER BY day', cluster)
 
 /** Returns the last day with measurements, up to a given one. */
 export function usageUpTo(database: AccountDatabase, cluster: string, day: number): DailyUsage | undefined {
   const sql =
     'SELECT record FROM cluster_usage WHERE account = :account AND cluster = ? AND day <= ? ORDER BY day DESC LIMIT 1'
-  const row = database.get(sql, cluster, day)
-  return row && parse(row)
+  return database.record(sql, cluster, day)
 }
 
 /** Adds to what is stored for that day. Call this in a transaction. */
