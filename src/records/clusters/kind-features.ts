@@ -53,9 +53,9 @@ export type Feature = keyof typeof FEATURES
 /** A string is the reason for refusing the feature. It completes "DB cluster NAME is ..., so". */
 type Cells = Readonly<Record<Feature, true | string>>
 
-/** Gives all features the same cell, also those that are added later. */
-const allFeatures = (cell: Cells[Feature]): Cells =>
-  Object.fromEntries(Object.keys(FEATURES).map((feature) => [feature, cell])) as Cells
+/** The cells of a kind that has only those features which it overrides. */
+const allRefused = (reason: string): Cells =>
+  Object.fromEntries(Object.keys(FEATURES).map((feature) => [feature, reason])) as Cells
 
 const ONLY_WRITERS = 'it has no readers: all its instances are writers'
 const OWN_VOLUMES = 'it cannot be backtracked: each writer has its own volume. Restore it to a point in time instead'
@@ -63,7 +63,31 @@ const NO_ROLLING_UPGRADE = 'it cannot be upgraded: its writers would run differe
 const NO_HISTORY = 'it has no history to clone, query or backtrack to'
 
 export const KINDS: Readonly<Record<Kind, { readonly is: string; readonly features: Cells }>> = {
-  standard: { is: 'a cluster with one writer', features: allFeatures(true) },
+  standard: {
+    is: 'a cluster with one writer',
+    features: {
+      rdsApi: true,
+      moreInstances: true,
+      customEndpoints: true,
+      readerEndpoints: true,
+      autoScaling: true,
+      failover: true,
+      stop: true,
+      serverless: true,
+      pausing: true,
+      masterPassword: true,
+      minorUpgrade: true,
+      majorUpgrade: true,
+      backtrackWindow: true,
+      backtrack: true,
+      clones: true,
+      snapshots: true,
+      backups: true,
+      encryption: true,
+      globalPrimary: true,
+      severalHosts: true,
+    },
+  },
   secondary: {
     is: 'a read-only secondary',
     features: {
@@ -146,7 +170,7 @@ export const KINDS: Readonly<Record<Kind, { readonly is: string; readonly featur
   dsql: {
     is: 'a DSQL cluster',
     features: {
-      ...allFeatures('it has its own API and commands: see borealis dsql --help'),
+      ...allRefused('it has its own API and commands: see borealis dsql --help'),
       failover: 'it has no writer that could fail over: its processors keep their sessions while its base restarts',
       snapshots: true,
       encryption: true,
@@ -156,7 +180,7 @@ export const KINDS: Readonly<Record<Kind, { readonly is: string; readonly featur
   temporary: {
     is: 'a temporary cluster',
     features: {
-      ...allFeatures('only the job that created it can use it'),
+      ...allRefused('only the job that created it can use it'),
       encryption: true,
       severalHosts: true,
     },
