@@ -1,5 +1,6 @@
 /** Parses the texts of all sessions of an endpoint: short ones at once and with a cache, long ones in a thread. */
 import type { Worker } from 'node:worker_threads'
+import { SerialQueue } from '../../system/time/serial-queue.ts'
 import { loadParser, parseText } from './parse-text.ts'
 import { startParserThread } from './parser-thread.ts'
 import type { ParsedText } from './statement.ts'
@@ -22,8 +23,8 @@ export class StatementParser {
   #cachedCharacters = 0
   #thread: Worker | undefined
   #idleTimer: NodeJS.Timeout | undefined
-  /** The last request to the thread. It gets one text at a time, so that a text that ends it fails alone. */
-  #lastRequest: Promise<unknown> = Promise.resolve()
+  /** The thread gets one text at a time, so that a text that ends it fails alone. */
+  readonly #requests = new SerialQueue()
 
   static async load(): Promise<StatementParser> {
     await loadParser()
@@ -32,9 +33,7 @@ export class StatementParser {
 
   parse(text: string): ParsedText | Promise<ParsedText> {
     if (text.length <= SHORT_TEXT_MAX) return this.#parseCached(text)
-    const request = this.#lastRequest.then(() => this.#parseInThread(text))
-    this.#lastRequest = request
-    return request
+    return this.#requests.run(() => this.#parseInThread(text))
   }
 
   close(): void {
