@@ -25,13 +25,13 @@ if (version === undefined || version.startsWith('-') || rest.length > 0) {
 }
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => process.exit(1))
 
-const progressOf = (step: string): string => join(ROOT, 'node_modules/.cache', `release-${version}-${step}.json`)
+const progress = join(ROOT, 'node_modules/.cache', `release-${version}-tests.json`)
 
 try {
   await prepareRelease(ROOT, version, new Date().toISOString().slice(0, 10), {
-    testUpgrades: () => npmTest('--release', '--progress', progressOf('upgrades'), '--only', 'e2e', UPGRADES),
     packHomes: () => provideHomes(ROOT, version, () => packHomes(version)),
-    testEverything: () => npmTest('--release', '--progress', progressOf('everything')),
+    testUpgrades: () => npmTest('--release', '--progress', progress, '--only', 'e2e', UPGRADES),
+    testEverything: () => npmTest('--release', '--progress', progress),
   })
   console.log(`\n${version} is prepared. Read its section of CHANGELOG.md, then:\n`)
   console.log(`    git add --all && git commit --message "Release ${version}" && git tag v${version}`)

@@ -6,10 +6,10 @@ import { UserError } from '../../src/system/user-error.ts'
 import { type Tally, tallyLine } from '../checks/tally.ts'
 
 export interface ReleaseSteps {
-  /** Opens the homes and backup stores of all earlier releases. */
-  testUpgrades(): Promise<Tally>
   /** Writes `KIND-VERSION.tar.zst` into `test/fixtures` for each kind of home. */
   packHomes(version: string): Promise<void>
+  /** Opens the homes and backup stores of all releases. */
+  testUpgrades(): Promise<Tally>
   testEverything(): Promise<Tally>
 }
 
@@ -40,11 +40,6 @@ export async function prepareRelease(root: string, version: string, date: string
   const texts = releasedTexts(root, version, date)
   if (git('status', '--porcelain') !== '') throw new UserError('there are uncommitted changes: commit them first')
 
-  const upgrades = await steps.testUpgrades()
-  // A skipped test proves nothing, for example on a machine that cannot mount file systems.
-  if (upgrades.passed === 0 || upgrades.failed + upgrades.skipped > 0)
-    throw new UserError(`all tests of upgrades must run and pass: ${tallyLine(upgrades)}`)
-
   const undo = (): void => {
     git('checkout', '--quiet', '--', ...CHANGED_FILES)
     git('clean', '--quiet', '--force', '--', `test/fixtures/*-${version}.tar.zst`)
@@ -53,6 +48,10 @@ export async function prepareRelease(root: string, version: string, date: string
   try {
     for (const [i, name] of CHANGED_FILES.entries()) writeFileSync(join(root, name), texts[i] ?? '')
     await steps.packHomes(version)
+    const upgrades = await steps.testUpgrades()
+    // A skipped test proves nothing, for example on a machine that cannot mount file systems.
+    if (upgrades.passed === 0 || upgrades.failed + upgrades.skipped > 0)
+      throw new UserError(`all tests of upgrades must run and pass: ${tallyLine(upgrades)}`)
     const tests = await steps.testEverything()
     if (tests.passed === 0 || tests.failed > 0) throw new UserError(`all tests must pass: ${tallyLine(tests)}`)
   } catch (error) {
