@@ -47,7 +47,8 @@ const CLIENTS: Readonly<Record<string, Client>> = {
   sequelize: node('sequelize', 'sequelize'),
   typeorm: node('typeorm', 'typeorm', 'reflect-metadata'),
   drizzle: node('drizzle', 'drizzle-orm'),
-  prisma: node('prisma', 'prisma', '@prisma/client', '@prisma/adapter-mariadb'),
+  // The program is written for the interface of version 7.
+  prisma: node('prisma', 'prisma@7', '@prisma/client@7', '@prisma/adapter-mariadb@7'),
   sqlalchemy: python('sqlalchemy', 'sqlalchemy'),
   django: python('django', 'django'),
   // Its program is shared with PostgreSQL.
