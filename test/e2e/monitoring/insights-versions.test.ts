@@ -88,7 +88,12 @@ describe('Performance Insights', { concurrency: true }, () => {
         captureExecutions(instanceSocket(homeAt(home.root), `${cluster.name}-1`), [{ ...wanted, ...more }])
       void keepRunning(await cluster.connect(), text, [VALUE, '0.2'])
       const id = await cluster.statementId(text, { 'db.wait_event.name': 'Timeout:PgSleep' })
-      assert.match((await cluster.plan(id)).text, /Function Scan on pg_sleep/)
+      // A host plans only a few statements at once, and all versions run concurrently.
+      const plan = await until('the host has time to plan', async () => {
+        const { text } = await cluster.plan(id)
+        return !text.endsWith('try again.') && text
+      })
+      assert.match(plan, /Function Scan on pg_sleep/)
       await checkStatistics(cluster, id, ['calls_per_sec', 'avg_latency_per_call', 'rows_per_call'])
       assert.deepEqual(await capture(), [{ text, values: [VALUE, '0.2'], user: 'postgres', database: 'postgres' }])
 
