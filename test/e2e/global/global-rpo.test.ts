@@ -102,6 +102,8 @@ for (const engine of [POSTGRES, MYSQL])
 
     test('acknowledges nothing while it is cut off, also after a reboot, until the parameter is reset', async () => {
       const { primary, regions } = database
+      // The status may still show the hold of the previous test.
+      await until('commits do not wait', async () => !(await isHeld()), PATIENCE_MS)
       regions.relay.cut('silent')
       await until('commits wait', isHeld, PATIENCE_MS)
       await reboot()
