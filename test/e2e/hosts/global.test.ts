@@ -1,4 +1,4 @@
-// e2e: 300 s, release, alone
+// e2e: 180 s, release, alone
 /** A global cluster whose primary is in a region of three hosts, and whose secondary is on a fourth machine. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
