@@ -26,7 +26,7 @@ describe('the hosts of a region', { skip: await hostsProblem() }, () => {
     assert.match(await host(1).borealis('host', 'list'), /single host/)
     const token = await host(1).borealis('host', 'invite', '--address', '10.66.0.1')
     assert.match(await host(2).join(token), /snapshots in .* stay on the host/)
-    await host(2).statusWhen('there is a warning', ({ hostLossWarning }) => hostLossWarning !== null)
+    await host(2).statusWhen('a warning names host-1', ({ hostLossWarning }) => /host-1/.test(hostLossWarning ?? ''))
     assert.match(await host(2).borealis('status'), /host-1 is the only manager.*host-1/s)
     await host(3).join(token)
     hosts.members = hosts.region.hosts.slice(0, 3)
