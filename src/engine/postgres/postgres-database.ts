@@ -56,6 +56,7 @@ import { NO_FIGURES, StartWatch } from './supervision/engine-watch.ts'
 import { IamUsers } from './supervision/iam-users.ts'
 import { PostgresMemory } from './supervision/postgres-memory.ts'
 import { RunningEngine } from './supervision/running-engine.ts'
+import { SqlRequests } from './surface/sql-requests.ts'
 import { completeStatistics } from './upgrade/collect-statistics.ts'
 import { completeUpgrade } from './upgrade/complete-upgrade.ts'
 import { type CarriedObjects, QUIET, upgradeData } from './upgrade/upgrade-data.ts'
@@ -115,6 +116,8 @@ export class PostgresDatabase implements DatabaseEngine {
   #starting: StartWatch | undefined
   /** Set while the engine answers queries. */
   #running: RunningEngine | undefined
+  /** Open from before a start until the engine has ended. */
+  #requests: SqlRequests | undefined
   #members: readonly ClusterMember[] = []
   #detached: EngineReport['detached']
   readonly #iamUsers: IamUsers
@@ -179,6 +182,7 @@ export class PostgresDatabase implements DatabaseEngine {
   #changedState(state: EngineState): void {
     if (state.name === 'starting') this.#events.onStarting()
     if (state.name !== 'failed' && state.name !== 'stopped') return
+    if (this.#starting === undefined) this.#requests?.close()
     this.#running?.stop()
     this.#running = undefined
     this.#iamUsers.watch(this.#running !== undefined, this.#parameters())
@@ -198,7 +202,7 @@ export class PostgresDatabase implements DatabaseEngine {
       rebuildReason: this.#running?.rebuildReason ?? null,
       refusedParameters: this.#accepted?.refused ?? null,
       source: this.#source,
-      sqlRequests: this.#running?.sqlRequests ?? [],
+      sqlRequests: this.#requests?.waiting ?? [],
       detached: this.#detached,
     }
   }
@@ -302,7 +306,7 @@ export class PostgresDatabase implements DatabaseEngine {
   // -------------------------------------------------------------- starting
 
   async start(writable?: Promise<void>): Promise<void> {
-    const { name, role, paths, account, address, reservedDiskBytes } = this.#instance
+    const { name, role, paths, address, reservedDiskBytes } = this.#instance
     const socket = { folder: paths.run, port: address.port }
     this.#starting = new StartWatch(socket)
     try {
@@ -311,13 +315,14 @@ export class PostgresDatabase implements DatabaseEngine {
       if (this.#server.state.name === 'running') await this.#server.kill()
       throw error
     } finally {
+      if (this.#server.state.name !== 'running') this.#requests?.close()
       this.#starting.stop()
       this.#starting = undefined
     }
     const { state } = this.#server
     // The engine may have ended already.
     if (state.name !== 'running') return
-    const options = { name, role, socket, paths, account, reservedDiskBytes, pid: state.pid }
+    const options = { name, role, socket, paths, reservedDiskBytes, pid: state.pid }
     this.#running = new RunningEngine(options, this.#events, {
       isWriterless: () => this.#isWriterless,
       missingSettings: () => this.#missingSettings(),
@@ -336,6 +341,7 @@ export class PostgresDatabase implements DatabaseEngine {
   async #startServer(writable: Promise<void> | undefined): Promise<void> {
     const { role } = this.#instance
     if (writable !== undefined) this.#server.holdClientsUntil(writable)
+    await this.#openRequests()
     if (role === 'reader') this.#primarySettings = await this.#readPrimarySettings()
     else this.#dataNeeds = await readDataNeeds(this.#instance.paths.data)
     // A standby may need later WAL than its view has, before it accepts connections.
@@ -369,6 +375,16 @@ export class PostgresDatabase implements DatabaseEngine {
     await this.#tried.recordSuccess(accepted)
     // The configuration has changed since its files were written, or they have settings for the recovery.
     if (changeCount !== this.#changeCount || this.#server.startsByPromotion) await this.#reconfigure()
+  }
+
+  /** If it fails, the engine runs without the functions that make requests. */
+  async #openRequests(): Promise<void> {
+    const { paths, account } = this.#instance
+    try {
+      this.#requests = await SqlRequests.open(paths.run, account, this.#events)
+    } catch (error) {
+      this.#events.onError('receiving requests of SQL functions', error)
+    }
   }
 
   #rebuildIndexes(): Promise<void> {
@@ -447,7 +463,7 @@ export class PostgresDatabase implements DatabaseEngine {
   }
 
   answerSqlRequest(id: string, answer: SqlAnswer): void {
-    this.#running?.answerSqlRequest(id, answer)
+    this.#requests?.answer(id, answer)
   }
 
   captureExecutions(wanted: readonly WantedStatement[]): Promise<(Execution | null)[]> {

@@ -239,6 +239,21 @@ describe('the test library', { timeout: 300_000 }, () => {
     }
   })
 
+  it('handles the requests of SQL functions from the first moment of an engine', async () => {
+    const db = await startClusterWith(REGION_PROGRAM, { storage: 'folder' })
+    try {
+      await db.snapshot()
+      for (let round = 1; round <= 10; round++) {
+        // The second one waits for an engine to start.
+        await Promise.all([db.reset(), db.reset()])
+        const client = await connect(db.url)
+        await assert.rejects(client.query(`SELECT aurora_inject_crash('instance')`), /terminat|ECONNRESET/)
+      }
+    } finally {
+      await db.stop()
+    }
+  })
+
   const found = OrdinaryUser.find()
   after(async () => {
     const user = await found

@@ -1,11 +1,9 @@
 /**
- * A PostgreSQL that answers queries: its health, progress and limits are watched, and requests that arrive by SQL are
- * handled. A reader that gets no WAL from its writer is given copies from the volume.
+ * A PostgreSQL that answers queries: its health, progress and limits are watched, and a writer gets Aurora's SQL
+ * functions. A reader that gets no WAL from its writer is given copies from the volume.
  */
-import type { Account } from '../../../system/process/account.ts'
 import type { ClusterMember, EngineEvents, EnginePaths } from '../../interface/database-engine.ts'
 import type { EngineActivity } from '../../interface/engine-activity.ts'
-import type { SqlAnswer, SqlRequest } from '../../interface/sql-request.ts'
 import { temporaryFilesFolder } from '../files/temporary-files-folder.ts'
 import type { PlanEntry } from '../plans/captured-plan.ts'
 import { PlanCapture } from '../plans/plan-capture.ts'
@@ -13,10 +11,13 @@ import { ReplayWaker } from '../process/startup-process.ts'
 import { isStalled, nextStall, type StalledReplay } from '../replication/stalled-replay.ts'
 import { NO_SEARCH, nextSearch, type WalSearch } from '../replication/wal-fallback.ts'
 import type { SessionAddress } from '../sql/session.ts'
-import { SqlSurface } from '../surface/sql-surface.ts'
+import { AuroraSurface } from '../surface/aurora-surface.ts'
 import { ActivityWatch } from './activity-watch.ts'
 import { type EngineFigures, EngineWatch, NO_FIGURES } from './engine-watch.ts'
 import { ResourceLimits } from './resource-limits.ts'
+
+/** A restored database gets its functions within this time. */
+const INSTALL_MS = 10_000
 
 export interface RunningEngineOptions {
   /** The instance's name. */
@@ -24,7 +25,6 @@ export interface RunningEngineOptions {
   readonly role: 'writer' | 'reader'
   readonly socket: SessionAddress
   readonly paths: EnginePaths
-  readonly account: Account | undefined
   readonly reservedDiskBytes: number
   /** The process id of the postmaster. */
   readonly pid: number
@@ -67,7 +67,7 @@ export class RunningEngine {
   #search: WalSearch = NO_SEARCH
   #missingSettings: string | null = null
   #readerIndex = 0
-  #sql: SqlSurface | undefined
+  readonly #installing: NodeJS.Timeout | undefined
   #isStopped = false
 
   constructor(options: RunningEngineOptions, events: EngineEvents, replication: ReplicationControl) {
@@ -87,10 +87,14 @@ export class RunningEngine {
       role === 'writer' ? (slots) => this.#limits.checkSlots(slots) : undefined,
     )
     this.#activity.start()
-    this.#plans = new PlanCapture(socket, (what, error) => {
+    // Errors are expected when the engine ends meanwhile.
+    const onError = (what: string, error: unknown): void => {
       if (!this.#isStopped) events.onError(what, error)
-    })
-    this.hasFunctions = this.#openSql()
+    }
+    this.#plans = new PlanCapture(socket, onError)
+    const surface = role === 'writer' ? new AuroraSurface(socket, onError) : undefined
+    this.hasFunctions = surface?.install() ?? Promise.resolve()
+    this.#installing = surface && setInterval(() => void surface.install(), INSTALL_MS)
   }
 
   get figures(): EngineFigures {
@@ -108,14 +112,6 @@ export class RunningEngine {
 
   get rebuildReason(): string | null {
     return this.#search.rebuildReason ?? this.#stallReason ?? this.#missingSettings
-  }
-
-  get sqlRequests(): readonly SqlRequest[] {
-    return this.#sql?.sqlRequests ?? []
-  }
-
-  answerSqlRequest(id: string, answer: SqlAnswer): void {
-    this.#sql?.answerSqlRequest(id, answer)
   }
 
   /** Only sessions of writers capture plans. */
@@ -140,7 +136,7 @@ export class RunningEngine {
     this.#activity.stop()
     this.#limits.stop()
     this.#plans.close()
-    this.#sql?.close()
+    clearInterval(this.#installing)
   }
 
   #receive(figures: EngineFigures): void {
@@ -188,18 +184,5 @@ export class RunningEngine {
     this.#stall = nextStall(this.#stall, sample, performance.now())
     if (isStalled(this.#stall, sample, performance.now()))
       this.#stallReason = `it cannot replay the log in the volume from ${sample.walLsn} on`
-  }
-
-  /** When it fails, the instance runs without Aurora's functions. */
-  async #openSql(): Promise<void> {
-    const { socket, role, account } = this.#options
-    try {
-      const sql = await SqlSurface.open({ ...socket, account }, role, this.#events)
-      if (this.#isStopped) sql.close()
-      else this.#sql = sql
-      await sql.installed
-    } catch (error) {
-      this.#events.onError('what SQL may ask for', error)
-    }
   }
 }
