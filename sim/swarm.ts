@@ -74,6 +74,7 @@ export interface Swarm {
     readonly memoryBytesMax: number
     readonly layerBytes: number
     readonly indexCacheBytes: number
+    readonly openLayersMax: number
     readonly scrubBytesPerSecond: number
     readonly gapMs: number
     readonly gossipMs: number
@@ -189,7 +190,11 @@ function chooseIndependently(random: Random): Swarm {
       flushBytes,
       memoryBytesMax: flushBytes * random.between(2, 12),
       layerBytes: random.magnitude(2_000, 60_000),
-      indexCacheBytes: random.pick([0, 4_096, 1 << 20]),
+      ...random.pick([
+        { indexCacheBytes: 0, openLayersMax: 1 },
+        { indexCacheBytes: 4_096, openLayersMax: 4 },
+        { indexCacheBytes: 1 << 20, openLayersMax: 512 },
+      ]),
       scrubBytesPerSecond: random.pick([100_000, 10_000_000]),
       gapMs: random.pick([2, 10, 50]),
       gossipMs: random.pick([20, 100, 1_000]),

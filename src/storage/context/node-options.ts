@@ -16,8 +16,10 @@ export interface NodeOptions {
   readonly memoryBytesMax: number
   /** Target size of a layer file. */
   readonly layerBytes: number
-  /** Layer indexes held in memory. */
+  /** Memory for pieces of layer indexes. */
   readonly indexCacheBytes: number
+  /** Layer files that stay open: a TiB of full ones. A zone lowers it if its process may open fewer files. */
+  readonly openLayersMax: number
   /** The free space below which the region warns. */
   readonly lowBytes: number
   /** The free space below which optional data is removed: history of volumes, log that is kept for peers. */
@@ -47,6 +49,7 @@ export const DEFAULT_NODE_OPTIONS: NodeOptions = {
   memoryBytesMax: 192 * MiB,
   layerBytes: 64 * MiB,
   indexCacheBytes: 64 * MiB,
+  openLayersMax: 16_384,
   lowBytes: 4096 * MiB,
   scarceBytes: 2048 * MiB,
   growthReserveBytes: 1024 * MiB,

@@ -7,8 +7,8 @@
  */
 import { invariant } from '../../protocol/errors.ts'
 import type { Lsn } from '../../protocol/lsn.ts'
-import type { LayerIndex } from './layer-file.ts'
 import { BLOCK_END, GROUP_ENDS_IN_ZEROS } from './layer-file.ts'
+import type { LayerIndex } from './layer-index.ts'
 import type { LayerRef } from './layer-ref.ts'
 import type { LayerSet } from './layer-set.ts'
 import { TrimIndex } from './range-trims.ts'
@@ -160,16 +160,16 @@ function* countBlocks(layers: LayerSet, region: Region, cutoff: number): Generat
   for (let counted = 1; ; counted++) {
     if (counted % BLOCKS_PER_SLICE === 0) yield
     let block = BLOCK_END
-    for (const c of cursors) if (c.g < c.end && c.index.block[c.g]! < block) block = c.index.block[c.g]!
+    for (const c of cursors) if (c.g < c.end && c.index.block.at(c.g) < block) block = c.index.block.at(c.g)
     if (block === BLOCK_END) return count
     let image = false
     let dead = false
     for (const c of cursors) {
-      if (c.g === c.end || c.index.block[c.g] !== block) continue
-      while (c.g < c.end && c.index.block[c.g] === block) c.g++
+      if (c.g === c.end || c.index.block.at(c.g) !== block) continue
+      while (c.g < c.end && c.index.block.at(c.g) === block) c.g++
       image ||= c.image
-      dead = c.settled && (c.index.flags[c.g - 1]! & GROUP_ENDS_IN_ZEROS) !== 0
-      dead ||= trims.length > 0 && trims.newest(block, cutoff, false) > c.index.firstLsn[c.g - 1]!
+      dead = c.settled && (c.index.flags.at(c.g - 1) & GROUP_ENDS_IN_ZEROS) !== 0
+      dead ||= trims.length > 0 && trims.newest(block, cutoff, false) > c.index.firstLsn.at(c.g - 1)
     }
     if (!dead) count.live++
     if (image) count.image++

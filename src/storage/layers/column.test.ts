@@ -57,7 +57,7 @@ function spoil(copy: Copy, from: number, to: number): void {
     const { index } = copy.layers.reader(ref)
     const [first, last] = [Math.max(from, ref.fromBlock), Math.min(to, ref.toBlock)]
     for (let g = index.lowerBound(first); first < last && g < index.lowerBound(last); g++)
-      file!.bytes[index.offset[g]! + 20]! ^= 0xff
+      file!.bytes[index.offset.at(g) + 20]! ^= 0xff
   }
 }
 

@@ -38,7 +38,7 @@ export function blocksOf(
     const end = Math.min(to, ref.toBlock)
     if (start >= end) continue
     const { index } = source.layers.reader(ref)
-    for (let g = index.lowerBound(start); g < index.groups && index.block[g]! < end; g++) found.add(index.block[g]!)
+    for (let g = index.lowerBound(start); g < index.groups && index.block.at(g) < end; g++) found.add(index.block.at(g))
   }
   for (const memtable of source.memtables) {
     for (const block of memtable.blockNumbers()) if (block >= from && block < to) found.add(block)

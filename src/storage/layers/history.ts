@@ -56,10 +56,10 @@ export function* entriesOf(
     if (!reachesInto(ref, { after, upTo })) continue
     const reader = layers.reader(ref)
     const { index } = reader
-    for (let g = index.lowerBound(block); g < index.groups && index.block[g] === block; g++) {
-      if (index.firstLsn[g]! > upTo) break
+    for (let g = index.lowerBound(block); index.isGroupOf(g, block); g++) {
+      if (index.firstLsn.at(g) > upTo) break
       // If the next group starts at or before `after`, this one contains only older entries.
-      if (index.block[g + 1] === block && index.firstLsn[g + 1]! <= after) continue
+      if (index.isGroupOf(g + 1, block) && index.firstLsn.at(g + 1) <= after) continue
       const bytes = reader.readGroup(g)
       const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
       for (let at = GROUP_HEADER_BYTES; at < bytes.length; at += entryLength(view, at)) {

@@ -1,64 +1,82 @@
-/** Limits the memory for layer indexes and the number of open files of a whole node. */
+/** Limits the memory for pieces of layer indexes and the number of open layer files of a whole node. */
 import { GroupBuffers } from './group-buffers.ts'
 
-/** An element of the cache. It can be closed at any time, and its next use opens it again. */
+/** An element of a cache. It can be evicted at any time, and its next use loads it again. */
 export interface Cached {
-  /** Set by each use. The cache clears it instead of closing the element. */
+  /** Set by each use. The cache clears it instead of evicting the element. */
   touched: boolean
-  close(): void
+  /** Its share of the cache's limit. */
+  readonly weight: number
+  evict(): void
+}
+
+/** Evicts the least recently used elements by the clock algorithm: a use only sets a flag, so it costs reads almost nothing. */
+export class ClockCache {
+  readonly #weightMax: number
+  readonly #ring: Cached[] = []
+  readonly #places = new Map<Cached, number>()
+  #hand = 0
+  #weight = 0
+
+  constructor(weightMax: number) {
+    this.#weightMax = weightMax
+  }
+
+  get weight(): number {
+    return this.#weight
+  }
+
+  /** Evicts others until the element fits. It is added even if it exceeds the limit alone. */
+  add(element: Cached): void {
+    while (this.#ring.length > 0 && this.#weight + element.weight > this.#weightMax) {
+      this.#hand = (this.#hand + 1) % this.#ring.length
+      const next = this.#ring[this.#hand]!
+      if (next.touched) next.touched = false
+      else this.remove(next)
+    }
+    this.#places.set(element, this.#ring.push(element) - 1)
+    this.#weight += element.weight
+  }
+
+  remove(element: Cached): void {
+    const place = this.#places.get(element)
+    if (place === undefined) return
+    const last = this.#ring.pop()!
+    if (last !== element) {
+      this.#ring[place] = last
+      this.#places.set(last, place)
+    }
+    this.#places.delete(element)
+    this.#weight -= element.weight
+    element.evict()
+  }
 }
 
 export interface LayerCacheLimits {
-  /** Memory for indexes. */
+  /** Memory for pieces of indexes. */
   readonly bytesMax: number
   readonly filesMax: number
 }
 
-/** 256 MiB are enough for the indexes of about 10 million groups, or 80 GB of whole blocks. 512 files are half of the usual limit. */
 const DEFAULT_LIMITS: LayerCacheLimits = { bytesMax: 256 << 20, filesMax: 512 }
 
-/**
- * Closes the least recently used elements, as determined by the second-chance algorithm: a use only sets a flag, so it costs reads
- * almost nothing.
- */
+/** Pieces of 1,024 groups have 4 KiB in most columns. Smaller ones would save little: the disk decrypts 16 KiB at a time. */
+const PIECE_BITS_MAX = 10
+/** Pieces are smaller in a cache that could not hold 256 of them. */
+const PIECES_MIN = 256
+
 export class LayerCache {
-  readonly limits: LayerCacheLimits
   readonly groups = new GroupBuffers()
-  readonly #held = new Map<Cached, number>()
-  #bytes = 0
+  readonly pieces: ClockCache
+  readonly files: ClockCache
+  /** A piece of an index describes 2 ** `pieceBits` groups. */
+  readonly pieceBits: number
 
   constructor(limits: Partial<LayerCacheLimits> = {}) {
-    this.limits = { ...DEFAULT_LIMITS, ...limits }
-  }
-
-  get bytes(): number {
-    return this.#bytes
-  }
-  get files(): number {
-    return this.#held.size
-  }
-
-  /** Adds an element that was opened, and closes others if a limit is exceeded. */
-  opened(thing: Cached, bytes: number): void {
-    this.#held.set(thing, bytes)
-    this.#bytes += bytes
-    thing.touched = true
-    while (this.#held.size > 1 && (this.#bytes > this.limits.bytesMax || this.#held.size > this.limits.filesMax)) {
-      const [oldest, itsBytes] = this.#held.entries().next().value!
-      this.#held.delete(oldest)
-      if (oldest.touched || oldest === thing) {
-        oldest.touched = false
-        this.#held.set(oldest, itsBytes)
-      } else {
-        this.#bytes -= itsBytes
-        oldest.close()
-      }
-    }
-  }
-
-  /** Removes an element that was closed. */
-  closed(thing: Cached): void {
-    this.#bytes -= this.#held.get(thing) ?? 0
-    this.#held.delete(thing)
+    const { bytesMax, filesMax } = { ...DEFAULT_LIMITS, ...limits }
+    this.pieces = new ClockCache(bytesMax)
+    this.files = new ClockCache(filesMax)
+    const groups = bytesMax / PIECES_MIN / Uint32Array.BYTES_PER_ELEMENT
+    this.pieceBits = Math.max(1, Math.min(PIECE_BITS_MAX, Math.floor(Math.log2(groups))))
   }
 }

@@ -111,17 +111,17 @@ describe('layer file', () => {
     const file = w.disk.files.get(path(w))!
     const { index } = w.layers.reader(w.layers.refs[0]!)
     const places = Array.from({ length: index.groups }, (_, g) => g).filter(
-      (g) => index.block[g]! >= 200 && index.block[g]! < 300,
+      (g) => index.block.at(g) >= 200 && index.block.at(g) < 300,
     )
-    const from = index.offset[places[0]!]!
-    const same = file.bytes.slice(from, index.offset[places[0]! + 1])
+    const from = index.offset.at(places[0]!)
+    const same = file.bytes.slice(from, index.offset.at(places[0]! + 1))
     const target = w.layers.reader(w.layers.refs[0]!).index
     for (let g = 0; g < target.groups; g++) {
-      const at = target.offset[g]!
-      if (at === from || target.offset[g + 1]! - at < same.length) continue
+      const at = target.offset.at(g)
+      if (at === from || target.offset.at(g + 1) - at < same.length) continue
       const before = file.bytes.slice(at, at + same.length)
       file.bytes.set(same, at)
-      const block = target.block[g]!
+      const block = target.block.at(g)
       if (block !== CONTROL_BLOCK) throws(() => w.read(block, w.head), /checksum/)
       file.bytes.set(before, at)
     }
@@ -136,7 +136,7 @@ describe('layer file', () => {
       const bytes = reader.readGroup(g)
       const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
       for (let at = GROUP_HEADER_BYTES; at < bytes.length; at += entryLength(view, at)) {
-        const encoded = entryToRecord(decodeEntry(bytes, view, at, reader.index.block[g]!), groupIndex(3))
+        const encoded = entryToRecord(decodeEntry(bytes, view, at, reader.index.block.at(g)), groupIndex(3))
         if (encoded === undefined) continue
         const record = decodeRecord(encoded, new DataView(encoded.buffer), 0)
         ok(w.points.includes(record.lsn))
@@ -148,26 +148,6 @@ describe('layer file', () => {
     }
     // The range trim is in the index area.
     equal(records, w.points.length - 1)
-  })
-})
-
-describe('layer cache', () => {
-  it('limits memory and open files for any reads', () => {
-    const cache = new LayerCache({ bytesMax: 30_000, filesMax: 4 })
-    const w = new Workload({ layerBytes: 1000, cache })
-    const dice = new Dice(5)
-    for (let round = 0; round < 8; round++) {
-      for (let i = 0; i < 100; i++) w.write(dice)
-      w.flush()
-    }
-    ok(w.layers.refs.length > 20)
-    w.checkAll()
-    ok(w.disk.openFiles <= 4)
-    ok(cache.bytes <= 30_000)
-    w.layers.close()
-    equal(w.disk.openFiles, 0)
-    equal(cache.bytes, 0)
-    w.checkAll()
   })
 })
 

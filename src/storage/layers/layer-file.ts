@@ -4,7 +4,7 @@
  *
  *     header, 40 bytes   magic, version, volume, group, layer, bytes of a block, crc32
  *     groups             u32 crc32 of the rest, u32 block, u32 length of the group, entries (`entry.ts`)
- *     index              columns over the groups, then range trims
+ *     index              columns over the groups, then range trims (`layer-index.ts`)
  *     footer, 128 bytes  the same identity, LSN range, position and crc32 of the index, crc32
  *
  * A group contains entries of one block and can be read alone. Only the first version in the first group of a block may apply to a
@@ -15,7 +15,7 @@
 import { crc32 } from 'node:zlib'
 import { VolumeError } from '../../protocol/errors.ts'
 import { type GroupIndex, groupIndex, readU64, type VolumeId, volumeId, writeU64 } from '../../protocol/lsn.ts'
-import { RANGE_TRIM_BYTES, readRangeTrim, TrimIndex } from './range-trims.ts'
+import { RANGE_TRIM_BYTES } from './range-trims.ts'
 
 /** Increment this when the previous version of Borealis could not read the files. */
 const LAYER_FORMAT_VERSION = 3
@@ -165,71 +165,3 @@ export const GROUP_ENDS_IN_ZEROS = 2
 
 /** The size of a layer's index. The columns are f64, u32, u32, u32, u8, u8, in this order. */
 export const indexBytes = (groups: number, trims: number): number => groups * 22 + 4 + trims * RANGE_TRIM_BYTES
-
-/** The index of a layer in memory: columns with one value for each group, in the order of the file. */
-export class LayerIndex {
-  readonly groups: number
-  /** LSN of the first entry. */
-  readonly firstLsn: Float64Array
-  readonly block: Uint32Array
-  /** Offsets in the file. The additional last one is the end of the groups. */
-  readonly offset: Uint32Array
-  readonly crc: Uint32Array
-  /** The number of deltas after the last base of the group, or all deltas if it has no base. */
-  readonly deltas: Uint8Array
-  /** `GROUP_BASED`, `GROUP_ENDS_IN_ZEROS`. */
-  readonly flags: Uint8Array
-  readonly trims: TrimIndex
-  /** The memory that the index uses. */
-  readonly bytes: number
-
-  /** @param bytes the index in the file; copied unless it starts at a multiple of 8 in its buffer */
-  constructor(bytes: Uint8Array, groups: number, trims: number) {
-    if (bytes.length !== indexBytes(groups, trims)) {
-      throw new VolumeError('Corrupt', `index of ${bytes.length} bytes for ${groups} groups and ${trims} trims`)
-    }
-    const own = bytes.byteOffset % 8 === 0 ? bytes : bytes.slice()
-    let at = own.byteOffset
-    const next = (length: number): number => {
-      at += length
-      return at - length
-    }
-    this.groups = groups
-    this.firstLsn = new Float64Array(own.buffer, next(groups * 8), groups)
-    this.block = new Uint32Array(own.buffer, next(groups * 4), groups)
-    this.offset = new Uint32Array(own.buffer, next(groups * 4 + 4), groups + 1)
-    this.crc = new Uint32Array(own.buffer, next(groups * 4), groups)
-    this.deltas = new Uint8Array(own.buffer, next(groups), groups)
-    this.flags = new Uint8Array(own.buffer, next(groups), groups)
-    const view = viewOf(own)
-    const start = at - own.byteOffset
-    this.trims = new TrimIndex(
-      Array.from({ length: trims }, (_, i) => readRangeTrim(view, start + i * RANGE_TRIM_BYTES)),
-    )
-    this.bytes = own.length + trims * 120 + 600
-  }
-
-  /** The first group of `block` or a higher block; `groups` if there is none. */
-  lowerBound(block: number): number {
-    const blocks = this.block
-    let low = 0
-    let high = this.groups
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      if (blocks[middle]! < block) low = middle + 1
-      else high = middle
-    }
-    return low
-  }
-
-  /** The last group of `block`; -1 if there is none. */
-  lastGroupOf(block: number): number {
-    const g = this.lowerBound(block + 1) - 1
-    return g >= 0 && this.block[g] === block ? g : -1
-  }
-
-  /** The size of the groups of the blocks [from, to). */
-  bytesIn(from: number, to: number): number {
-    return this.offset[this.lowerBound(to)]! - this.offset[this.lowerBound(from)]!
-  }
-}

@@ -22,25 +22,36 @@ import {
   GROUP_HEADER_BYTES,
   LAYER_FOOTER_BYTES,
   LAYER_HEADER_BYTES,
-  LayerIndex,
   type SegmentIdentity,
 } from './layer-file.ts'
+import { LayerIndex, type ReadPiece } from './layer-index.ts'
 
 /** Offsets of entries in the current group. Shared, because reads do not overlap. */
 const places: number[] = []
 
+const INDEX_MISMATCH = 'index does not match its checksum'
+
+/** Reads the index, or a piece of it. @throws VolumeError `Corrupt` */
+function readIndex(file: DiskFile, offset: number, length: number, checksum: number): Uint8Array {
+  const bytes = file.read(offset, length)
+  if (crc32(bytes) !== checksum) throw new VolumeError('Corrupt', INDEX_MISMATCH)
+  return bytes
+}
+
 export class LayerReader implements Cached {
   touched = true
+  readonly weight = 1
   readonly id: number
   readonly path: string
   readonly #disk: Disk
   readonly #segment: SegmentIdentity
   readonly #indexCrc: number
   readonly #cache: LayerCache
-  #open: { readonly file: DiskFile; readonly index: LayerIndex } | undefined
+  #file: DiskFile | undefined
+  #index: LayerIndex | undefined
 
   /**
-   * Does not open the file. File and index are loaded at the first use, and again after the cache has closed them.
+   * Does not open the file. It is opened at the first use, and again after the cache has closed it.
    * @param ref the reference to the layer
    */
   constructor(
@@ -60,35 +71,47 @@ export class LayerReader implements Cached {
 
   /** @throws LayerDamage if the index does not match its checksums, or belongs to another layer */
   get index(): LayerIndex {
-    return this.#opened().index
+    this.#index ??= this.#withFile((file) => this.#load(file))
+    return this.#index
   }
 
+  /** Closes the file and forgets the index, so that the next use verifies them again. */
   close(): void {
-    if (this.#open === undefined) return
-    this.#open.file.close()
-    this.#open = undefined
-    this.#cache.closed(this)
+    this.#cache.files.remove(this)
+    this.#index?.evict()
+    this.#index = undefined
   }
 
-  #opened(): { readonly file: DiskFile; readonly index: LayerIndex } {
+  /** Closes the file. The index stays valid, as its pieces are checked against its root. */
+  evict(): void {
+    this.#file?.close()
+    this.#file = undefined
+  }
+
+  /** @throws LayerDamage if the file is missing */
+  #opened(): DiskFile {
     this.touched = true
-    if (this.#open !== undefined) return this.#open
-    let file: DiskFile
+    if (this.#file !== undefined) return this.#file
     try {
-      file = this.#disk.open(this.path)
+      this.#file = this.#disk.open(this.path)
     } catch (cause) {
       if (cause instanceof VolumeError && cause.code === 'NotFound') throw this.#damage('file is missing', cause)
       throw cause
     }
+    this.#cache.files.add(this)
+    return this.#file
+  }
+
+  /** For reads outside of the groups, whose damage affects the whole layer. */
+  #withFile<T>(read: (file: DiskFile) => T): T {
+    const file = this.#opened()
     try {
-      this.#open = { file, index: this.#load(file) }
+      return read(file)
     } catch (cause) {
-      file.close()
+      this.#cache.files.remove(this)
       if (cause instanceof VolumeError && cause.code === 'Corrupt') throw this.#damage(cause.message, cause)
       throw cause
     }
-    this.#cache.opened(this, this.#open.index.bytes)
-    return this.#open
   }
 
   #load(file: DiskFile): LayerIndex {
@@ -102,26 +125,25 @@ export class LayerReader implements Cached {
     if (footer.indexOffset + footer.indexBytes + LAYER_FOOTER_BYTES !== size) {
       throw new VolumeError('Corrupt', `file of ${size} bytes, which is not what its footer says`)
     }
-    const bytes = file.read(footer.indexOffset, footer.indexBytes)
-    if (crc32(bytes) !== footer.indexCrc || footer.indexCrc !== this.#indexCrc) {
-      throw new VolumeError('Corrupt', 'index does not match its checksum')
-    }
-    return new LayerIndex(bytes, footer.groups, footer.trims)
+    if (footer.indexCrc !== this.#indexCrc) throw new VolumeError('Corrupt', INDEX_MISMATCH)
+    const bytes = readIndex(file, footer.indexOffset, footer.indexBytes, footer.indexCrc)
+    return new LayerIndex(bytes, footer, this.#cache, this.#readPiece)
   }
+
+  readonly #readPiece: ReadPiece = (offset, length, checksum) =>
+    this.#withFile((file) => readIndex(file, offset, length, checksum))
 
   /** @param g the damaged group; undefined: the index or the file is damaged */
   #damage(what: string, cause?: unknown, g?: number): LayerDamage {
-    const index = this.#open?.index
-    const isGroup = g !== undefined && index !== undefined
-    const place = isGroup ? { layer: this.id, block: index.block[g]! } : { layer: this.id }
-    const where = isGroup ? `block ${index.block[g]}, offset ${index.offset[g]}: ` : ''
+    const block = g === undefined ? undefined : this.index.block.at(g)
+    const place = block === undefined ? { layer: this.id } : { layer: this.id, block }
+    const where = g === undefined ? '' : `block ${block}, offset ${this.index.offset.at(g)}: `
     return new LayerDamage(place, `layer ${this.id} (${this.path}): ${where}${what}`, { cause })
   }
 
   /** Checks the bytes of group g. @throws LayerDamage if they do not match both checksums */
   check(g: number, bytes: Uint8Array): void {
-    const { index } = this.#opened()
-    const expected = index.crc[g]!
+    const expected = this.index.crc.at(g)
     const crc = crc32(bytes.subarray(4))
     const beside = (bytes[0]! | (bytes[1]! << 8) | (bytes[2]! << 16) | (bytes[3]! << 24)) >>> 0
     if (crc === expected && beside === expected) return
@@ -135,10 +157,11 @@ export class LayerReader implements Cached {
    * @throws LayerDamage for the first group that the disk cannot read
    */
   readGroups(from: number, to: number, into?: Uint8Array): Uint8Array {
-    const { file, index } = this.#opened()
-    const start = index.offset[from]!
+    const start = this.index.offset.at(from)
+    const length = this.index.offset.at(to) - start
+    const file = this.#opened()
     try {
-      return file.read(start, index.offset[to]! - start, into)
+      return file.read(start, length, into)
     } catch (cause) {
       if (!(cause instanceof VolumeError) || cause.code !== 'Corrupt') throw cause
       if (to > from + 1) for (let g = from; g < to; g++) this.readGroups(g, g + 1)
@@ -155,15 +178,15 @@ export class LayerReader implements Cached {
 
   /** Reads a group like `readGroup`, and in a run of blocks also the groups of the next blocks. */
   #readGroupOfRun(g: number): Uint8Array {
-    const { index } = this.#opened()
+    const { index } = this
     const { groups } = this.#cache
     let held = groups.of(this)
     if (held === undefined || g < held.from || g >= held.to) {
-      if (groups.runEnd <= index.block[g]! + 1) return this.readGroup(g)
+      if (groups.runEnd <= index.block.at(g) + 1) return this.readGroup(g)
       held = this.#holdGroups(g, groups.runEnd)
       if (held === undefined) return this.readGroup(g)
     }
-    const bytes = held.bytes.subarray(index.offset[g]! - held.offset, index.offset[g + 1]! - held.offset)
+    const bytes = held.bytes.subarray(index.offset.at(g) - held.offset, index.offset.at(g + 1) - held.offset)
     this.check(g, bytes)
     return bytes
   }
@@ -173,10 +196,10 @@ export class LayerReader implements Cached {
    * @returns undefined if only the first one does, or if the disk cannot read all of them
    */
   #holdGroups(from: number, runEnd: number): HeldGroups | undefined {
-    const { index } = this.#opened()
-    const offset = index.offset[from]!
+    const { index } = this
+    const offset = index.offset.at(from)
     let to = from
-    while (to < index.groups && index.block[to]! < runEnd && index.offset[to + 1]! - offset <= GROUP_READ_BYTES_MAX)
+    while (to < index.groups && index.block.at(to) < runEnd && index.offset.at(to + 1) - offset <= GROUP_READ_BYTES_MAX)
       to++
     if (to <= from + 1) return undefined
     const { groups } = this.#cache
@@ -196,12 +219,13 @@ export class LayerReader implements Cached {
    * @param byLsn true: `bound` is the highest LSN to include; false: it is a read point
    */
   collect(block: number, bound: number, byLsn: boolean, chain: Chain): void {
-    const { index } = this.#opened()
+    const { index } = this
     const trim = index.trims.length === 0 ? 0 : index.trims.newest(block, bound, byLsn)
     let g = index.lastGroupOf(block)
     let read = false
-    while (g >= 0 && index.block[g] === block && index.firstLsn[g]! > bound) g--
-    for (; g >= 0 && index.block[g] === block; g--) {
+    // Most reads are of the newest version, and need no LSNs from the index.
+    if (bound < index.hi) while (index.isGroupOf(g, block) && index.firstLsn.at(g) > bound) g--
+    for (; index.isGroupOf(g, block); g--) {
       // Each group except for the first starts with a base, so usually only one has to be read.
       const bytes = this.#readGroupOfRun(g)
       read = true
@@ -242,9 +266,9 @@ export class LayerReader implements Cached {
    * least the number of deltas that a read of the newest version applies.
    */
   depth(block: number): { readonly deltas: number; readonly based: boolean } {
-    const { index } = this.#opened()
+    const { index } = this
     const g = index.lastGroupOf(block)
     if (g < 0) return { deltas: 0, based: false }
-    return { deltas: index.deltas[g]!, based: (index.flags[g]! & GROUP_BASED) !== 0 }
+    return { deltas: index.deltas.at(g), based: (index.flags.at(g) & GROUP_BASED) !== 0 }
   }
 }

@@ -5,7 +5,8 @@
 import { CONTROL_BLOCK } from '../../protocol/lsn.ts'
 import type { Chain } from './chain.ts'
 import { entryLength } from './entry.ts'
-import { BLOCK_END, GROUP_HEADER_BYTES, type LayerIndex } from './layer-file.ts'
+import { BLOCK_END, GROUP_HEADER_BYTES } from './layer-file.ts'
+import type { LayerIndex } from './layer-index.ts'
 import type { LayerReader } from './layer-reader.ts'
 import { type LayerWriter, SLICE_BYTES } from './layer-writer.ts'
 
@@ -30,12 +31,12 @@ export class LayerScan {
     this.index = reader.index
     this.#g = this.index.lowerBound(from)
     this.#end = this.index.lowerBound(to)
-    this.block = this.#g < this.#end ? this.index.block[this.#g]! : BLOCK_END
+    this.block = this.#g < this.#end ? this.index.block.at(this.#g) : BLOCK_END
   }
 
   /** The size of the groups from the next one up to block `to`. */
   bytesTo(to: number): number {
-    return this.index.offset[Math.min(this.index.lowerBound(to), this.#end)]! - this.index.offset[this.#g]!
+    return this.index.offset.at(Math.min(this.index.lowerBound(to), this.#end)) - this.index.offset.at(this.#g)
   }
 
   /** Copies the groups of the next block without decoding them. @throws VolumeError `Corrupt` */
@@ -45,7 +46,8 @@ export class LayerScan {
       const g = this.#g
       const group = this.#group()
       if (block === CONTROL_BLOCK) this.#entries(group, (bytes, view, at) => writer.append(block, bytes, view, at))
-      else writer.appendGroup(block, group, index.firstLsn[g]!, index.crc[g]!, index.deltas[g]!, index.flags[g]!)
+      else
+        writer.appendGroup(block, group, index.firstLsn.at(g), index.crc.at(g), index.deltas.at(g), index.flags.at(g))
     }
   }
 
@@ -75,18 +77,18 @@ export class LayerScan {
     const g = this.#g
     const { offset, block } = this.index
     if (g >= this.#pieceTo || g < this.#pieceFrom) this.#read(g)
-    const base = offset[this.#pieceFrom]!
-    const group = this.#piece.subarray(offset[g]! - base, offset[g + 1]! - base)
+    const base = offset.at(this.#pieceFrom)
+    const group = this.#piece.subarray(offset.at(g) - base, offset.at(g + 1) - base)
     this.#reader.check(g, group)
     this.#g++
-    this.block = this.#g < this.#end ? block[this.#g]! : BLOCK_END
+    this.block = this.#g < this.#end ? block.at(this.#g) : BLOCK_END
     return group
   }
 
   #read(from: number): void {
     const { offset } = this.index
     let to = from + 1
-    while (to < this.#end && offset[to + 1]! - offset[from]! <= SLICE_BYTES) to++
+    while (to < this.#end && offset.at(to + 1) - offset.at(from) <= SLICE_BYTES) to++
     this.#piece = this.#reader.readGroups(from, to)
     this.#view = new DataView(this.#piece.buffer, this.#piece.byteOffset, this.#piece.byteLength)
     this.#pieceFrom = from

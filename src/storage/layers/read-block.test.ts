@@ -95,7 +95,8 @@ describe('a run of blocks', () => {
     const w = new Workload()
     for (let block = 0; block < 20; block++) w.full(block, block + 1)
     w.flush()
-    w.read(0, w.head)
+    // Loads the index.
+    readTogether(w, 0, 20)
     const before = w.disk.reads
     equal(readTogether(w, 3, 17).versions.length, 14)
     equal(w.disk.reads - before, 1)
@@ -112,7 +113,7 @@ describe('a run of blocks', () => {
     for (let block = 0; block < 20; block++) w.full(block, block + 1)
     w.flush()
     const [ref] = w.layers.refs
-    const offset = w.layers.reader(ref!).index.offset[7]!
+    const offset = w.layers.reader(ref!).index.offset.at(7)
     w.disk.files.get(`segment/${ref!.file}`)!.bytes[offset + 20]! ^= 1
     const whole = readTogether(w, 0, 20)
     equal(whole.versions.length, 7)

@@ -40,8 +40,8 @@ export function* scrub(layers: LayerSet, layer?: number): Generator<ScrubStep, S
         const visible = refsOf(ref.id)
         if (visible.length === 0) break
         const from = g
-        const start = index.offset[from]!
-        while (g < index.groups && (g === from || index.offset[g + 1]! - start <= SLICE_BYTES)) g++
+        const start = index.offset.at(from)
+        while (g < index.groups && (g === from || index.offset.at(g + 1) - start <= SLICE_BYTES)) g++
         const known = report.damages.length
         for (const damage of damagesIn(reader, from, g)) {
           // Hidden blocks are never read, and are removed with the file.
@@ -50,7 +50,7 @@ export function* scrub(layers: LayerSet, layer?: number): Generator<ScrubStep, S
           if (isVisible && (last?.layer !== ref.id || last.block !== damage.block)) report.damages.push(damage)
         }
         report.groups += g - from
-        const bytes = index.offset[g]! - start
+        const bytes = index.offset.at(g) - start
         report.bytes += bytes
         yield { bytes, damages: report.damages.slice(known) }
       }
@@ -67,14 +67,14 @@ export function* scrub(layers: LayerSet, layer?: number): Generator<ScrubStep, S
 /** The damage in the groups [from, to). */
 function damagesIn(reader: LayerReader, from: number, to: number): LayerDamage[] {
   const { index } = reader
-  const start = index.offset[from]!
+  const start = index.offset.at(from)
   // If the disk cannot read a part, the groups are read one by one.
   const bytes = readUnlessDamaged(() => reader.readGroups(from, to))
   const damages: LayerDamage[] = []
   for (let g = from; g < to; g++) {
     try {
       if (bytes === undefined) reader.readGroup(g)
-      else reader.check(g, bytes.subarray(index.offset[g]! - start, index.offset[g + 1]! - start))
+      else reader.check(g, bytes.subarray(index.offset.at(g) - start, index.offset.at(g + 1) - start))
     } catch (error) {
       if (!(error instanceof LayerDamage)) throw error
       damages.push(error)

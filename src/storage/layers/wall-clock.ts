@@ -61,7 +61,7 @@ export function lsnAt(source: Times, wallMs: number): WallClockEntry | undefined
     if (ref.wallMs![0] > wallMs) continue
     const reader = source.layers.reader(ref)
     const { index } = reader
-    for (let g = index.lastGroupOf(CONTROL_BLOCK); g >= 0 && index.block[g] === CONTROL_BLOCK; g--) {
+    for (let g = index.lastGroupOf(CONTROL_BLOCK); index.isGroupOf(g, CONTROL_BLOCK); g--) {
       const found = entriesOfGroup(reader, g).findLast((entry) => entry.wallMs <= wallMs)
       if (found !== undefined) return found
     }
@@ -75,7 +75,7 @@ export function* wallClock(source: Times): Generator<WallClockEntry, void> {
   for (const ref of layersWithTimes(source.layers)) {
     const reader = source.layers.reader(ref)
     const { index } = reader
-    for (let g = index.lastGroupOf(CONTROL_BLOCK); g >= 0 && index.block[g] === CONTROL_BLOCK; g--) {
+    for (let g = index.lastGroupOf(CONTROL_BLOCK); index.isGroupOf(g, CONTROL_BLOCK); g--) {
       yield* entriesOfGroup(reader, g).reverse()
     }
   }

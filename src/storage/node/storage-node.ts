@@ -91,7 +91,7 @@ export class StorageNode implements NodePort {
       encryption,
       node: identity.node,
       incarnation: identity.incarnation,
-      layerCache: new LayerCache({ bytesMax: options.indexCacheBytes }),
+      layerCache: new LayerCache({ bytesMax: options.indexCacheBytes, filesMax: options.openLayersMax }),
       layerBytes: options.layerBytes,
       readLog: (position, keyId) => encryption.log.decryptEntry(keyId, this.#log.read(position)),
       lastLogEntry: () => this.#appends.last,

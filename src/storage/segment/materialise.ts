@@ -17,8 +17,11 @@ function endOfBlocks({ memory, layers, volume }: Segment): number {
   let end = 0
   for (const memtable of memory.memtables)
     for (const block of memtable.blockNumbers()) if (block < blocksPerGroup) end = Math.max(end, block + 1)
-  for (const ref of layers.refs)
-    end = Math.max(end, (layers.reader(ref).index.block.findLast((block) => block < blocksPerGroup) ?? -1) + 1)
+  for (const ref of layers.refs) {
+    const { index } = layers.reader(ref)
+    const last = index.lowerBound(blocksPerGroup) - 1
+    if (last >= 0) end = Math.max(end, index.block.at(last) + 1)
+  }
   return end
 }
 

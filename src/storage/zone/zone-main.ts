@@ -51,6 +51,10 @@ function parseNode(text: string): NodeArgument {
   return { node: nodeId(name), folder, port: Number(port) }
 }
 
+/** The limit of this process, which Node has raised to the hard limit. */
+const openFilesMax = (): number =>
+  Number(/^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1] ?? Number.POSITIVE_INFINITY)
+
 function parseArguments(args: readonly string[]) {
   try {
     const { values } = parseArgs({
@@ -69,7 +73,10 @@ function parseArguments(args: readonly string[]) {
     })
     if (values.zone === undefined || values.node === undefined) throw new UsageError('--zone and --node are needed')
     if (!LOOPBACK.test(values.host)) throw new UsageError(`--host ${values.host} must be a loopback address`)
-    const options = nodeOptionsFrom(values.set)
+    const wanted = nodeOptionsFrom(values.set)
+    // The other half is for connections, logs and new layers.
+    const filesForEach = Math.floor(openFilesMax() / 2 / values.node.length)
+    const options = { ...wanted, openLayersMax: Math.min(wanted.openLayersMax, filesForEach) }
     return { ...values, zone: values.zone, nodes: values.node.map(parseNode), options }
   } catch (error) {
     throw new UsageError(messageOf(error))

@@ -50,7 +50,7 @@ export function spoil(node: LocalNode, { layers, folder }: Segment, block: numbe
     const { index } = layers.reader(ref)
     const end = Math.min(index.lowerBound(block + 1), index.lowerBound(ref.toBlock))
     for (let g = index.lowerBound(Math.max(block, ref.fromBlock)); g < end; g++, spoiled++)
-      node.disk.flip(`${folder}/${ref.file}`, (index.offset[g] as number) + 20)
+      node.disk.flip(`${folder}/${ref.file}`, index.offset.at(g) + 20)
   }
   assert.ok(spoiled > 0, `block ${block} was in no layer of ${node.name}`)
 }

@@ -23,6 +23,7 @@ class MemoryFile implements DiskFile {
   read(offset: number, length: number): Uint8Array {
     if (offset + length > this.content.length) throw new VolumeError('Corrupt', `${this.path} ends before`)
     this.#disk.reads++
+    this.#disk.readBytes += length
     return this.content.bytes.slice(offset, offset + length)
   }
   write(offset: number, bytes: Uint8Array): void {
@@ -57,6 +58,7 @@ export class MemoryDisk implements Disk {
   readonly files = new Map<string, Content>()
   openFiles = 0
   reads = 0
+  readBytes = 0
   written = 0
   largestWrite = 0
   /** Bytes that can still be written. */
