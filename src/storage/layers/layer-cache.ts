@@ -5,7 +5,7 @@ import { GroupBuffers } from './group-buffers.ts'
 export interface Cached {
   /** Set by each use. The cache clears it instead of evicting the element. */
   touched: boolean
-  /** Its share of the cache's limit. */
+  /** The element's share of the cache's limit. */
   readonly weight: number
   evict(): void
 }

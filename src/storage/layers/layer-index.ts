@@ -41,7 +41,7 @@ class Piece implements Cached {
   }
 }
 
-/** What the columns of an index share. */
+/** The piece size, cache and file that the columns of an index share. */
 interface Source {
   readonly bits: number
   readonly cache: ClockCache
@@ -150,7 +150,7 @@ export class LayerIndex {
   readonly groups: number
   /** No entry has a higher LSN. */
   readonly hi: number
-  /** Its size in the file. */
+  /** The size of the index in the file. */
   readonly bytes: number
   /** LSN of the first entry. */
   readonly firstLsn: Column

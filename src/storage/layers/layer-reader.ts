@@ -102,7 +102,7 @@ export class LayerReader implements Cached {
     return this.#file
   }
 
-  /** For reads outside of the groups, whose damage affects the whole layer. */
+  /** Reads outside of the groups, where damage affects the whole layer. */
   #withFile<T>(read: (file: DiskFile) => T): T {
     const file = this.#opened()
     try {
