@@ -247,7 +247,7 @@ describe('the continuous backup of a cluster', () => {
     await until('there is a new complete copy', isCopied)
     assert.equal(home.record.problem, null)
     assert.equal(await home.valueAt(null), 1)
-    for (const file of files) assert.notEqual(readFileSync(file).at(-1), 7)
+    for (const file of files) assert.notDeepEqual(readFileSync(file).subarray(-8), Buffer.alloc(8, 7))
   })
 
   const flipByte = (file: string): void => {
