@@ -2,7 +2,7 @@
  * The index of a layer: columns with one value for each group, in the order of the file. Hot path (`npm run bench -- volume`).
  *
  * Only its root stays in memory: the checksum of each piece of a column, the first block of each piece, and the range trims. Pieces
- * are read on demand into the node's cache. So a read costs at most three small reads of the index, however large the node's data is.
+ * are read on demand into the node's cache. So a miss costs a few small reads of the index, however large the data is.
  * The file has no root: it is computed at the first use, from the whole index.
  */
 import { invariant, VolumeError } from '../../protocol/errors.ts'
