@@ -24,6 +24,7 @@ export class TemporaryMount {
   /** The mounted descriptor, and the file with the content. */
   readonly descriptors: readonly [mounted: number, content: number]
   readonly #path: string
+  #isClosed = false
 
   private constructor(path: string, descriptors: readonly [number, number]) {
     this.#path = path
@@ -44,7 +45,14 @@ export class TemporaryMount {
    * unmounting does not block.
    */
   close(): void {
-    for (const fd of this.descriptors) closeSync(fd)
+    this.closeDescriptors()
     unmountHere(this.#path, 'cut')
+  }
+
+  /** Waiting callers get ENOTCONN as soon as the file server has ended. */
+  closeDescriptors(): void {
+    if (this.#isClosed) return
+    this.#isClosed = true
+    for (const fd of this.descriptors) closeSync(fd)
   }
 }

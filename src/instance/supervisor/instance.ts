@@ -45,7 +45,7 @@ import {
 import type { InstanceSettingsFile } from '../messages/settings-file.ts'
 import { lockInstance, syncFileSystem } from '../resources/instance-folder.ts'
 import { endProcessesBelow } from '../resources/leftover-processes.ts'
-import { newLocalKeys } from '../resources/temporary-mount.ts'
+import { newLocalKeys, type TemporaryMount } from '../resources/temporary-mount.ts'
 import { engineChanges, openEngine } from './engine-instance.ts'
 import { checkCachedPages, restartsInPlace } from './engine-restart.ts'
 import { stopEngine } from './engine-stop.ts'
@@ -86,6 +86,7 @@ export class Instance {
   #work: Promise<void> = Promise.resolve()
   #lock: FolderLock | undefined
   #keeper: DescriptorKeeper | undefined
+  #temporary: TemporaryMount | undefined
   #engine: DatabaseEngine | undefined
   /** Changes that arrived by command since the settings were written. */
   #changes: Partial<EngineChanges> = {}
@@ -252,6 +253,7 @@ export class Instance {
       onDeath: (death) => this.#canReplaceDead(death),
     })
     this.#keeper = keeper
+    this.#temporary = temporary
     void keeper.ended.then(() => {
       closeSync(scratch.fd)
       temporary.close()
@@ -420,8 +422,12 @@ export class Instance {
   /** Fault injection: the instance recovers as from any other crash. */
   #crash(what: Crash): void {
     if (what !== 'dispatcher') void this.#engine?.kill()
-    if (what !== 'instance') this.#keeper?.server.kill()
-    if (what === 'node') process.kill(process.pid, 'SIGKILL')
+    if (what === 'dispatcher') this.#keeper?.server.kill()
+    if (what !== 'node') return
+    // A thread whose request the file server has read cannot be killed, and would keep the mounts' descriptors open for ever.
+    void this.#keeper?.abort()
+    this.#temporary?.closeDescriptors()
+    process.kill(process.pid, 'SIGKILL')
   }
 
   // -------------------------------------------------------------- ending

@@ -194,5 +194,15 @@ for (const [name, { skip, table, connect }] of Object.entries(ENGINES)) {
       const opened = await next.until('open', ({ state }) => state !== 'opening')
       assert.notEqual(opened.soleWriter, null)
     })
+
+    it('exits when it crashes while its supervisor waits for the mount', { timeout: ANSWER_MS_MAX }, async () => {
+      for (const instance of [writer, next]) await instance.remove()
+      await writer.start({})
+      await writer.available()
+      freezeStorage()
+      process.kill(writer.pid, 'SIGURG')
+      await pause(500)
+      await writer.kill()
+    })
   })
 }
