@@ -17,6 +17,7 @@ import type {
 import type { ReplicationStall } from '../interface/fault-request.ts'
 import type { RefusedParameter } from '../interface/parameter-definition.ts'
 import type { SqlAnswer } from '../interface/sql-request.ts'
+import { HotPageSaver } from '../supervision/hot-page-saver.ts'
 import { stallReader } from '../supervision/replication-stall.ts'
 import { ensureTokenUsers } from './accounts/token-users.ts'
 import { ReaderReplication } from './binary-log/reader-replication.ts'
@@ -38,6 +39,7 @@ import {
   writeConfiguration,
 } from './parameters/configuration.ts'
 import { refusedParameters } from './parameters/refused-parameters.ts'
+import { bufferPoolBytes } from './parameters/settings.ts'
 import { MysqlServer } from './process/mysql-server.ts'
 import { StartGate } from './process/start-gate.ts'
 import type { ProxySettings } from './proxy/proxy-messages.ts'
@@ -48,7 +50,7 @@ import { FollowRequests } from './replication/source.ts'
 import { type Query, withSession } from './sql/session.ts'
 import { AccountWatch } from './supervision/account-watch.ts'
 import { ActivityWatch } from './supervision/activity-watch.ts'
-import { BufferPool } from './supervision/buffer-pool.ts'
+import { BufferPool, PAGE_BYTES, saveHotPages } from './supervision/buffer-pool.ts'
 import { NO_FIGURES, type ServerFigures, ServerWatch, StartWatch } from './supervision/server-watch.ts'
 import { TemporaryLimit } from './supervision/temporary-limit.ts'
 import { resumeReplication } from './surface/external-source.ts'
@@ -65,6 +67,7 @@ interface Watches {
   readonly logs: LogRotation
   readonly temporaryFiles: TemporaryLimit
   readonly accounts?: AccountWatch
+  readonly hotPages?: HotPageSaver
 }
 
 export class MysqlDatabase implements DatabaseEngine {
@@ -200,7 +203,7 @@ export class MysqlDatabase implements DatabaseEngine {
         { name, pid: state.pid, runFolder: run, temporaryFolder: temporaryFilesFolder(paths), reservedDiskBytes },
         this.#events,
       ),
-      ...(this.#isReader ? {} : { accounts: this.#watchAccounts() }),
+      ...(this.#isReader ? {} : { accounts: this.#watchAccounts(), hotPages: this.#saveHotPages() }),
     }
     // The writer may have been replaced during the start.
     if (this.#replicated !== this.#source)
@@ -291,6 +294,13 @@ export class MysqlDatabase implements DatabaseEngine {
       // A member may have missed a change of its settings, or of those in the data, while it was joining.
       return this.group?.maintain(restore, (session) => this.#prepareProxyUsers(session)) ?? restore(query)
     })
+  }
+
+  #saveHotPages(): HotPageSaver {
+    const { memoryBytes, paths } = this.#instance
+    const size = { cacheBytes: bufferPoolBytes(memoryBytes), pageBytes: PAGE_BYTES }
+    const activity = () => this.#running?.activity.activity ?? null
+    return new HotPageSaver({ ...size, activity, save: () => saveHotPages(paths.run) }, this.#onError)
   }
 
   #replicate(query: Query): Promise<void> {

@@ -306,7 +306,7 @@ export class PostgresDatabase implements DatabaseEngine {
   // -------------------------------------------------------------- starting
 
   async start(writable?: Promise<void>): Promise<void> {
-    const { name, role, paths, address, reservedDiskBytes } = this.#instance
+    const { name, role, paths, account, address, reservedDiskBytes, memoryBytes } = this.#instance
     const socket = { folder: paths.run, port: address.port }
     this.#starting = new StartWatch(socket)
     try {
@@ -322,7 +322,10 @@ export class PostgresDatabase implements DatabaseEngine {
     const { state } = this.#server
     // The engine may have ended already.
     if (state.name !== 'running') return
-    const options = { name, role, socket, paths, reservedDiskBytes, pid: state.pid }
+    const { cachesPages = false, isPast = false } = this.#instance
+    // A point-in-time query reads little.
+    const warming = { memoryBytes, cachesPages, startsWarm: !isPast }
+    const options = { name, role, socket, paths, account, reservedDiskBytes, ...warming, pid: state.pid }
     this.#running = new RunningEngine(options, this.#events, {
       isWriterless: () => this.#isWriterless,
       missingSettings: () => this.#missingSettings(),

@@ -72,6 +72,7 @@ export const serverSettings = ({
   series,
 }: SettingsOptions): readonly Setting[] => [
   { name: 'innodb_buffer_pool_size', value: `${bufferPoolBytes(memoryBytes)}`, reason: 'three quarters of the memory' },
+  { name: 'innodb_buffer_pool_dump_pct', value: '100', reason: 'a start loads all pages that the writer had' },
   { name: 'max_connections', value: `${connectionsMax(memoryBytes)}`, reason: 'follows from the memory' },
   ...(isDisposable ? forDisposable : forWriter),
   {

@@ -1,17 +1,22 @@
-/** Resizes InnoDB's buffer pool while the server runs, and reads how it is used. */
+/** Resizes InnoDB's buffer pool while the server runs, reads how it is used, and saves its list of pages. */
 
 import { SerialQueue } from '../../../system/time/serial-queue.ts'
 import type { CacheUse, EngineMemory, ResizableCache } from '../../interface/engine-memory.ts'
 import { resizablePoolBytes } from '../parameters/serverless-settings.ts'
-import { KeptSession } from '../sql/session.ts'
+import { KeptSession, withSession } from '../sql/session.ts'
 
 const ANSWER_MS_MAX = 10_000
 /** `innodb_page_size`, which is fixed. */
-const PAGE_BYTES = 16_384
+export const PAGE_BYTES = 16_384
 
 const PREFIX = 'Innodb_buffer_pool_'
 const COUNTERS = ['pages_total', 'pages_free', 'reads', 'read_ahead', 'resize_status_code'] as const
 const STATUS = `SHOW GLOBAL STATUS WHERE Variable_name IN (${COUNTERS.map((each) => `'${PREFIX}${each}'`).join(', ')})`
+
+/** InnoDB writes `ib_buffer_pool` in the background, but not before it has loaded the previous list. Each start loads it. */
+export async function saveHotPages(runFolder: string): Promise<void> {
+  await withSession(runFolder, ANSWER_MS_MAX, (query) => query('SET GLOBAL innodb_buffer_pool_dump_now = ON'))
+}
 
 export class BufferPool implements EngineMemory, ResizableCache {
   readonly fixedBytes = 0

@@ -2,8 +2,12 @@
  * A PostgreSQL that answers queries: its health, progress and limits are watched, and a writer gets Aurora's SQL
  * functions. A reader that gets no WAL from its writer is given copies from the volume.
  */
+import type { Account } from '../../../system/process/account.ts'
 import type { ClusterMember, EngineEvents, EnginePaths } from '../../interface/database-engine.ts'
 import type { EngineActivity } from '../../interface/engine-activity.ts'
+import { HotPageSaver } from '../../supervision/hot-page-saver.ts'
+import { BUFFERS_SHARE } from '../defaults/settings.ts'
+import { PAGE_BYTES } from '../files/file-rules.ts'
 import { temporaryFilesFolder } from '../files/temporary-files-folder.ts'
 import type { PlanEntry } from '../plans/captured-plan.ts'
 import { PlanCapture } from '../plans/plan-capture.ts'
@@ -12,6 +16,7 @@ import { isStalled, nextStall, type StalledReplay } from '../replication/stalled
 import { NO_SEARCH, nextSearch, type WalSearch } from '../replication/wal-fallback.ts'
 import type { SessionAddress } from '../sql/session.ts'
 import { AuroraSurface } from '../surface/aurora-surface.ts'
+import { loadHotPages, saveHotPages } from '../warming/hot-pages.ts'
 import { ActivityWatch } from './activity-watch.ts'
 import { type EngineFigures, EngineWatch, NO_FIGURES } from './engine-watch.ts'
 import { ResourceLimits } from './resource-limits.ts'
@@ -25,7 +30,13 @@ export interface RunningEngineOptions {
   readonly role: 'writer' | 'reader'
   readonly socket: SessionAddress
   readonly paths: EnginePaths
+  readonly account: Account | undefined
   readonly reservedDiskBytes: number
+  /** The engine's memory, which limits its buffers. */
+  readonly memoryBytes: number
+  readonly cachesPages: boolean
+  /** Whether it loads the writer's hot pages. */
+  readonly startsWarm: boolean
   /** The process id of the postmaster. */
   readonly pid: number
 }
@@ -68,6 +79,7 @@ export class RunningEngine {
   #missingSettings: string | null = null
   #readerIndex = 0
   readonly #installing: NodeJS.Timeout | undefined
+  readonly #hotPages: HotPageSaver | undefined
   #isStopped = false
 
   constructor(options: RunningEngineOptions, events: EngineEvents, replication: ReplicationControl) {
@@ -95,6 +107,21 @@ export class RunningEngine {
     const surface = role === 'writer' ? new AuroraSurface(socket, onError) : undefined
     this.hasFunctions = surface?.install() ?? Promise.resolve()
     this.#installing = surface && setInterval(() => void surface.install(), INSTALL_MS)
+    this.#hotPages = this.#warm(onError)
+  }
+
+  /** @returns what keeps a writer's list current */
+  #warm(onError: EngineEvents['onError']): HotPageSaver | undefined {
+    const { role, socket, paths, account, memoryBytes, cachesPages, startsWarm } = this.#options
+    if (!startsWarm) return undefined
+    const place = { socket, dataDirectory: paths.data, account, cachesPages }
+    const loaded = loadHotPages(place).catch((error: unknown) => onError('loading hot pages', error))
+    if (role !== 'writer') return undefined
+    const size = { cacheBytes: memoryBytes * BUFFERS_SHARE, pageBytes: PAGE_BYTES }
+    return new HotPageSaver(
+      { ...size, loaded, activity: () => this.activity, save: () => saveHotPages(place) },
+      onError,
+    )
   }
 
   get figures(): EngineFigures {
@@ -137,6 +164,7 @@ export class RunningEngine {
     this.#limits.stop()
     this.#plans.close()
     clearInterval(this.#installing)
+    this.#hotPages?.stop()
   }
 
   #receive(figures: EngineFigures): void {

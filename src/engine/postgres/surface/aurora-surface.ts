@@ -63,13 +63,14 @@ function definitions(hasRoles: boolean): string {
     readSql(FOLDER, 'event-triggers.sql', { definerSettings, prefix: EVENT_TRIGGER_PREFIX }),
     readSql(FOLDER, 'publications.sql', { definerSettings }),
     readSql(FOLDER, 'region-call.sql', { definerSettings, transferFolder: TRANSFER_FOLDER }),
+    readSql(FOLDER, 'buffer-functions.sql'),
     createFunction(SERVER_SETTING),
     STATISTICS_FUNCTIONS,
     settingsView(),
     restrictFunction('borealis_request', true),
     ...MASTER_FUNCTIONS.map((name) => restrictFunction(name, !hasRoles)),
     hasRoles ? readSql(FOLDER, 'system-function-grants.sql') : '',
-    restrictFunction('borealis_call', true),
+    ...['borealis_call', 'borealis_buffers', 'borealis_prewarm'].map((name) => restrictFunction(name, true)),
   ].join('')
 }
 
