@@ -276,6 +276,7 @@ class MountedFile implements DiskFile {
   readonly #mount: MountedDisk
   readonly #effects: Effects
   readonly #random: Random
+  readonly #loaded = new Set<number>()
   #state: 'open' | 'closed' = 'open'
 
   constructor(path: string, inode: Inode, disk: SimDisk, mount: MountedDisk, effects: Effects, random: Random) {
@@ -300,6 +301,14 @@ class MountedFile implements DiskFile {
     if (into === undefined) return bytes
     into.set(bytes)
     return into.subarray(0, length)
+  }
+
+  /** While the disk is slow, the first attempt fails. */
+  tryRead(offset: number, length: number, into: Uint8Array): Uint8Array | undefined {
+    if (this.#disk.slowdown <= 1 || this.#loaded.has(offset)) return this.read(offset, length, into)
+    this.#use('tryRead')
+    this.#loaded.add(offset)
+    return undefined
   }
 
   write(offset: number, bytes: Uint8Array): void {

@@ -222,6 +222,7 @@ export class NodeHost implements Endpoint {
       if (run.tickIsDue) {
         run.tickIsDue = false
         node.tick()
+        node.retryReads?.()
         more = true
       } else if (run.inbox.length > 0) this.#receive(run, node)
       else {
@@ -245,6 +246,7 @@ export class NodeHost implements Endpoint {
       node.receive(connection, message[0] as number, message.subarray(1))
       message.fill(USED_BUFFER)
     }
+    node.retryReads?.()
     node.commit()
     // The messages may have caused background work.
     this.#stepLater(run, run.clock.nowUs)

@@ -5,7 +5,7 @@ import { account, type Counters, difference, type Side } from '../pgbench/side.t
 import { ask } from '../pgbench/sides.ts'
 import { median } from '../volume/samples.ts'
 import type { Operation } from './operations.ts'
-import { dropFromPageCache } from './page-cache.ts'
+import { dropFromPageCache } from '../../test/support/filesystem/page-cache.ts'
 import type { Settings } from './settings.ts'
 
 export interface SideMeasurement {

@@ -11,8 +11,6 @@ const PAGES_MAX = 256
 const KEPT_PAGES_MAX = 32
 /** The largest request, with its header. The kernel does not accept smaller receive buffers. */
 export const RECEIVE_BYTES = WRITE_BYTES_MAX + 4096
-/** The reply to the longest read. */
-export const REPLY_BYTES = WRITE_BYTES_MAX + 4096
 
 /**
  * Background requests (read-ahead, write-back) that the kernel sends at the same time. libfuse uses 12. A commit queues up behind

@@ -9,8 +9,8 @@ import { closeSync } from 'node:fs'
 import { constants } from 'node:os'
 import { errno, errorName, libc, NativeBytes } from '../system/libc.ts'
 import { ReadableWatch } from '../system/readable-watch.ts'
-import { BACKGROUND_MAX, RECEIVE_BYTES, REPLY_BYTES } from './init.ts'
-import { IN_HEADER_BYTES } from './kernel-abi.ts'
+import { BACKGROUND_MAX, RECEIVE_BYTES } from './init.ts'
+import { IN_HEADER_BYTES, Opcode, OUT_HEADER_BYTES } from './kernel-abi.ts'
 import { Reply } from './reply.ts'
 import { Request } from './request.ts'
 import { RequestPolling } from './request-polling.ts'
@@ -26,6 +26,8 @@ const REQUESTS_PER_TURN_MAX = 64
  * next page ready at once, and would delay each commit by two whole turns.
  */
 const REQUESTS_BESIDE_WAITING_MAX = 2
+/** The same for reads, which take less time, and reach a node in one message if they arrive in one turn. */
+const READS_BESIDE_WAITING_MAX = 16
 
 /** No further requests are read while this many are waiting. */
 const WAITING_MAX = 512
@@ -98,7 +100,8 @@ export class FuseDevice {
     this.#waitingMax = waitingMax
     this.#requestsPerTurnMax = requestsPerTurnMax
     this.#onFailure = options.onFailure ?? (() => {})
-    const newAnswer = (): Reply => new Reply(new NativeBytes(REPLY_BYTES), options.owners)
+    const newAnswer = (dataBytes: number): Reply =>
+      new Reply(new NativeBytes(OUT_HEADER_BYTES + dataBytes), options.owners)
     this.server = new FuseServer({
       ...options,
       newReply: newAnswer,
@@ -107,7 +110,7 @@ export class FuseDevice {
     })
     this.#watch = new ReadableWatch(fd, () => this.#turn())
     if ((options.generation ?? 0) > 0) {
-      const answer = newAnswer()
+      const answer = newAnswer(0)
       answer.resend()
       this.#send(answer)
     }
@@ -134,7 +137,8 @@ export class FuseDevice {
 
   #turn(): void {
     for (let count = 0; count < this.#requestsPerTurnMax && this.#state === 'serving'; count++) {
-      const length = libc.read(this.#fd, this.#buffer.native.address, RECEIVE_LENGTH)
+      const buffer = this.#buffer
+      const length = libc.read(this.#fd, buffer.native.address, RECEIVE_LENGTH)
       if (length < 0) {
         if (!this.#mayContinue(errno())) return
       } else this.#handleRequest(length)
@@ -142,7 +146,9 @@ export class FuseDevice {
         this.#state = 'full'
         this.#watch.stop()
       }
-      if (this.server.waiting > 0 && count + 1 >= REQUESTS_BESIDE_WAITING_MAX) return
+      const isRead = length >= 0 && buffer.request.opcode === Opcode.READ
+      if (this.server.waiting > 0 && count + 1 >= (isRead ? READS_BESIDE_WAITING_MAX : REQUESTS_BESIDE_WAITING_MAX))
+        return
     }
   }
 

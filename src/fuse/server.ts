@@ -23,7 +23,7 @@ import { copyRange } from './copy-requests.ts'
 import { type FileOwners, SAME_OWNERS } from './file-owners.ts'
 import type { HeldPages } from './held-pages.ts'
 import { InheritedFiles } from './inherited-files.ts'
-import { negotiate } from './init.ts'
+import { negotiate, WRITE_BYTES_MAX } from './init.ts'
 import {
   Opcode,
   OpenFlag,
@@ -35,6 +35,7 @@ import {
 } from './kernel-abi.ts'
 import { NameRequests } from './name-requests.ts'
 import { PageWrites } from './page-writes.ts'
+import { ReadReplies } from './read-replies.ts'
 import { entriesMax, type Reply } from './reply.ts'
 import type { Request } from './request.ts'
 import { allocateMode, attributeChange, RequestRefused } from './request-values.ts'
@@ -61,8 +62,8 @@ export interface ServerOptions {
   readonly files: FileOperations
   /** Writes a reply to the kernel. The reply is reused after `send` has returned. */
   readonly send: (reply: Reply) => void
-  /** Creates a buffer for replies: one for each read that waits, and one for everything else. */
-  readonly newReply: () => Reply
+  /** Creates a buffer for replies with this much data: one for each read that waits, and one for everything else. */
+  readonly newReply: (dataBytes: number) => Reply
   /** 0 for the first server of a mount, and one more for each successor. */
   readonly generation?: number
   /** Files without a name that were open under an earlier server. Each must have been opened once in `files`. */
@@ -102,9 +103,6 @@ export interface ServerOptions {
   readonly onFailure?: (what: string, error: unknown) => void
 }
 
-/** Reply buffers that are kept for later reads. */
-const SPARE_REPLIES_MAX = 32
-
 type Encode<T> = (low: number, high: number, value: T) => void
 type Handler = (request: Request, low: number, high: number) => void
 
@@ -128,7 +126,7 @@ export class FuseServer {
   readonly #options: ServerOptions
   readonly #files: FileOperations
   readonly #reply: Reply
-  readonly #spareReplies: Reply[] = []
+  readonly #readReplies: ReadReplies
   readonly #generation: number
   readonly #inherited: InheritedFiles | undefined
   readonly #held: HeldPages | undefined
@@ -160,7 +158,8 @@ export class FuseServer {
     this.#options = options
     this.#files = options.files
     this.#held = options.heldPages
-    this.#reply = options.newReply()
+    this.#reply = options.newReply(WRITE_BYTES_MAX)
+    this.#readReplies = new ReadReplies(options.newReply)
     this.#generation = options.generation ?? 0
     this.#replyWhen = options.replyWhen ?? 'done'
     this.#inherited = this.#generation > 0 ? new InheritedFiles(options.files, options.inherited ?? []) : undefined
@@ -219,14 +218,9 @@ export class FuseServer {
 
   /** Reads into the reply, from which the kernel copies. */
   #read({ node, offset, size }: Request, low: number, high: number): void {
-    const reply = this.#spareReplies.pop() ?? this.#options.newReply()
-    const release = (): void => {
-      if (this.#spareReplies.length < SPARE_REPLIES_MAX) this.#spareReplies.push(reply)
-    }
+    const reply = this.#readReplies.take(size)
     const count = (this.#held ?? this.#files).read(node, offset, reply.dataBuffer(size))
-    this.#respond(Opcode.READ, low, high, count, (_low, _high, read) => reply.data(low, high, read), reply)
-    if (count instanceof Promise) void count.then(release, release)
-    else release()
+    this.#respond(Opcode.READ, low, high, count, (_low, _high, read) => reply.data(low, high, read), reply, size)
   }
 
   #write(request: Request, low: number, high: number): Promise<void> | undefined {
@@ -433,7 +427,7 @@ export class FuseServer {
     return OpenReplyFlag.NOFLUSH | (isNew ? 0 : OpenReplyFlag.KEEP_CACHE)
   }
 
-  /** @param reply the buffer that `encode` fills */
+  /** @param reply the buffer that `encode` fills @param readBytes is given if that is one of `#readReplies` */
   #respond<T>(
     opcode: number,
     low: number,
@@ -441,24 +435,34 @@ export class FuseServer {
     result: Eventual<T>,
     encode: Encode<T>,
     reply: Reply = this.#reply,
+    readBytes?: number,
   ): void {
     if (!(result instanceof Promise)) {
       encode(low, high, result)
       this.#options.send(reply)
+      if (readBytes !== undefined) this.#readReplies.release(reply, readBytes)
       return
     }
     this.#waiting++
     this.counts.waited++
-    result
-      .then((value) => {
-        encode(low, high, value)
-        this.#options.send(reply)
-      })
-      .catch((error: unknown) => this.#fail(opcode, low, high, error))
-      .finally(() => {
-        this.#waiting--
-        this.#options.onReplied?.()
-      })
+    const fail = (error: unknown): void => {
+      this.#fail(opcode, low, high, error)
+      this.#endWait()
+    }
+    // One `then` for everything, as each costs a promise.
+    result.then((value) => {
+      try {
+        this.#respond(opcode, low, high, value, encode, reply, readBytes)
+      } catch (error) {
+        return fail(error)
+      }
+      this.#endWait()
+    }, fail)
+  }
+
+  #endWait(): void {
+    this.#waiting--
+    this.#options.onReplied?.()
   }
 
   #fail(opcode: number, low: number, high: number, error: unknown): void {

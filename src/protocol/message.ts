@@ -189,15 +189,20 @@ export interface ReadRequest {
   readonly readPoint: Lsn
   /** The last record of the group at or below the read point. Null when the caller does not know it. */
   readonly minScl: Lsn | null
+  /** Asks for PAGES instead of a PAGE although `count` is 1. Nodes up to 0.3.0 ignore it. */
+  readonly wantsPages?: true
 }
 
 /** Length of a READ of one block, without the type byte. */
 const READ_BYTES = 40
 
-/** Omits a count of 1, and version 0.1.0 ignores larger ones: it answers each READ with one block. */
+/** A READ is encoded here and copied: a view of a new array would move that out of V8's heap, which takes a microsecond. */
+const encodedRead = new Uint8Array(1 + READ_BYTES + 4)
+const encodedReadView = new DataView(encodedRead.buffer)
+
+/** Omits a count of 1 without `wantsPages`. Version 0.1.0 ignores counts: it answers each READ with one block. */
 export function encodeRead(read: ReadRequest): Uint8Array {
-  const message = new Uint8Array(1 + READ_BYTES + (read.count === 1 ? 0 : 4))
-  const view = viewOf(message)
+  const [message, view] = [encodedRead, encodedReadView]
   message[0] = MessageType.READ
   view.setUint32(1, read.request, true)
   view.setUint32(5, read.volume, true)
@@ -207,25 +212,28 @@ export function encodeRead(read: ReadRequest): Uint8Array {
   view.setUint32(21, read.membershipEpoch, true)
   writeU64(view, 25, read.readPoint)
   writeU64(view, 33, read.minScl === null ? 0 : read.minScl + 1)
-  if (read.count !== 1) view.setUint32(1 + READ_BYTES, read.count, true)
-  return message
+  view.setUint32(1 + READ_BYTES, read.count, true)
+  return message.slice(0, read.count === 1 && !read.wantsPages ? 1 + READ_BYTES : message.length)
 }
 
 export function decodeRead(body: Uint8Array): ReadRequest {
   requireBytes(body, READ_BYTES, 'READ')
   const view = viewOf(body)
   const minScl = readU64(view, 32)
-  return {
+  const count = body.length < READ_BYTES + 4 ? undefined : view.getUint32(READ_BYTES, true)
+  const read: { -readonly [Name in keyof ReadRequest]: ReadRequest[Name] } = {
     request: view.getUint32(0, true),
     volume: volumeId(view.getUint32(4, true)),
     group: groupIndex(view.getUint32(8, true)),
     block: view.getUint32(12, true),
-    count: body.length < READ_BYTES + 4 ? 1 : view.getUint32(READ_BYTES, true),
+    count: count ?? 1,
     volumeEpoch: view.getUint32(16, true),
     membershipEpoch: view.getUint32(20, true),
     readPoint: lsn(readU64(view, 24)),
     minScl: minScl === 0 ? null : lsn(minScl - 1),
   }
+  if (count === 1) read.wantsPages = true
+  return read
 }
 
 export interface Page {

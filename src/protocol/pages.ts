@@ -1,5 +1,5 @@
 /**
- * PAGES, the answer to a READ of several neighbouring blocks. Hot path: a scan receives a table in these messages.
+ * PAGES, the answer to a READ of one block or several neighbouring ones. Hot path.
  *
  * Blocks that a node stores as a whole are sent as they are stored, usually compressed. So the node does not decompress
  * them, and less is copied between the processes. Little endian:

@@ -16,6 +16,8 @@ const CLOSE_ON_EXEC = 0o2000000
 const ADD = 1
 const REMOVE = 2
 const CHANGE = 3
+/** The number of epoll_pwait2(2), which is the same on x86-64 and arm64. */
+const EPOLL_PWAIT2 = 441n
 
 /** `struct epoll_event` is packed on x86-64 only: events, then 64 bits of ours, of which the low half is used. */
 const [EVENT_BYTES, DATA_WORD] = process.arch === 'x64' ? [12, 1] : [16, 2]
@@ -35,6 +37,10 @@ export class PollSet<Owner> {
   readonly #ready = new NativeBytes(EVENTS_MAX * EVENT_BYTES)
   readonly #readyWords = new Int32Array(this.#ready.bytes.buffer)
   #readyCount = 0
+  /** A `struct timespec`. */
+  readonly #timeout = new NativeBytes(16)
+  /** False before Linux 5.11, and where a container forbids the call. */
+  #hasExactWaits = true
 
   constructor() {
     this.#epoll = libc.epoll_create1(CLOSE_ON_EXEC)
@@ -81,10 +87,10 @@ export class PollSet<Owner> {
     return this.#events[slot]!
   }
 
-  /** Waits up to `timeoutMs` for events. @returns the number of descriptors with events */
+  /** Waits up to `timeoutMs`, which may have a fraction, for events. @returns the number of descriptors with events */
   wait(timeoutMs: number): number {
     this.#clearEvents()
-    const ready = libc.epoll_wait(this.#epoll, this.#ready.address, EVENTS_MAX, timeoutMs)
+    const ready = this.#wait(timeoutMs)
     if (ready < 0) {
       const code = errno()
       if (code !== EINTR) throw libcFailure('epoll_wait', code)
@@ -96,6 +102,25 @@ export class PollSet<Owner> {
       if (slot !== undefined) this.#events[slot] = this.#readyWords[i * EVENT_WORDS]!
     }
     return ready
+  }
+
+  #wait(timeoutMs: number): number {
+    if (!Number.isInteger(timeoutMs) && this.#hasExactWaits) {
+      const { view, address } = this.#timeout
+      view.setUint32(0, timeoutMs / 1000, true)
+      view.setUint32(8, (timeoutMs % 1000) * 1e6, true)
+      const ready = libc.syscall(
+        EPOLL_PWAIT2,
+        BigInt(this.#epoll),
+        this.#ready.address,
+        BigInt(EVENTS_MAX),
+        address,
+        0n,
+      )
+      if (ready >= 0 || errno() === EINTR) return ready
+      this.#hasExactWaits = false
+    }
+    return libc.epoll_wait(this.#epoll, this.#ready.address, EVENTS_MAX, Math.ceil(timeoutMs))
   }
 
   /** Clears the events of the previous wait. */

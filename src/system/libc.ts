@@ -34,6 +34,7 @@ export const libc = ffi.dlopen('libc.so.6', {
   sendmsg: { return: 'i32', arguments: ['i32', 'pointer', 'i32'] },
   read: { return: 'i32', arguments: ['i32', 'pointer', 'u64'] },
   write: { return: 'i32', arguments: ['i32', 'pointer', 'u64'] },
+  preadv2: { return: 'i32', arguments: ['i32', 'pointer', 'i32', 'i64', 'i32'] },
   // Memory
   malloc_trim: { return: 'i32', arguments: ['u64'] },
   memfd_create: { return: 'i32', arguments: ['pointer', 'u32'] },
@@ -42,6 +43,7 @@ export const libc = ffi.dlopen('libc.so.6', {
   dup2: { return: 'i32', arguments: ['i32', 'i32'] },
   flock: { return: 'i32', arguments: ['i32', 'i32'] },
   fallocate: { return: 'i32', arguments: ['i32', 'i32', 'i64', 'i64'] },
+  posix_fadvise: { return: 'i32', arguments: ['i32', 'i64', 'i64', 'i32'] },
   ioctl: { return: 'i32', arguments: ['i32', 'u64', 'u64'] },
   mount: { return: 'i32', arguments: ['pointer', 'pointer', 'pointer', 'u64', 'pointer'] },
   umount2: { return: 'i32', arguments: ['pointer', 'i32'] },
@@ -82,6 +84,10 @@ export function libcFailure(call: string, number = errno()): SystemError {
 
 /** A string that ends with a zero byte, as C expects it. */
 export const cString = (text: string): Buffer => Buffer.from(`${text}\0`)
+
+/** The address of bytes, for a call during which the caller keeps them. Reading `buffer` moves a small array out of V8's heap. */
+export const addressOf = (bytes: Uint8Array): bigint =>
+  ffi.getRawPointer(bytes.buffer as ArrayBuffer) + BigInt(bytes.byteOffset)
 
 /**
  * Zeroed bytes with a fixed address. An address alone does not keep memory alive (the garbage collector frees what only

@@ -49,6 +49,16 @@ describe('read-ahead', () => {
     assert.deepEqual(ahead, range(32, FILE_BLOCKS))
   })
 
+  it('follows a scan between many random reads of its file', async () => {
+    const { read } = await setUp()
+    const ahead: number[] = []
+    for (let block = 0; block < 96; block += 16) {
+      ahead.push(...(await read(block, 16)))
+      for (let i = 0; i < 20; i++) await read(FILE_BLOCKS - 1 - 7 * i, 1)
+    }
+    assert.deepEqual(ahead, range(32, 160))
+  })
+
   it('follows several scans of a file, which may skip blocks', async () => {
     const { read } = await setUp()
     for (let i = 0; i < 4; i++) {

@@ -7,7 +7,7 @@
 import type { Inode } from '../metadata/inode.ts'
 import type { FileBlocks } from './file-blocks.ts'
 
-/** Scans tracked per file. */
+/** Scans tracked per file, and as many reads that may start one: random reads must not displace a scan. */
 const SCANS_MAX = 4
 /** Blocks that a scan may skip. */
 const GAP_BLOCKS_MAX = 4
@@ -15,6 +15,14 @@ const GAP_BLOCKS_MAX = 4
 const RUN_BLOCKS_MIN = 8
 /** Four reads of PostgreSQL. */
 const AHEAD_BLOCKS = 64
+
+/** Forgets the least recently continued scan if there are too many, and otherwise such a shorter run. */
+function forgetOne(scans: Inode['scans']): void {
+  let count = 0
+  for (const { runBlocks } of scans) if (runBlocks >= RUN_BLOCKS_MIN) count++
+  const oldest = scans.findIndex(({ runBlocks }) => runBlocks >= RUN_BLOCKS_MIN === count > SCANS_MAX)
+  scans.splice(oldest, 1)
+}
 
 export class ReadAhead {
   readonly #blocks: FileBlocks
@@ -28,9 +36,10 @@ export class ReadAhead {
     const scan = inode.scans.find(({ nextBlock }) => first >= nextBlock && first - nextBlock <= GAP_BLOCKS_MAX)
     if (scan === undefined) {
       inode.scans.push({ nextBlock: end, aheadEnd: end, runBlocks: end - first })
-      if (inode.scans.length > SCANS_MAX) inode.scans.shift()
+      if (inode.scans.length > 2 * SCANS_MAX) forgetOne(inode.scans)
       return
     }
+    if (scan !== inode.scans.at(-1)) inode.scans.push(...inode.scans.splice(inode.scans.indexOf(scan), 1))
     scan.nextBlock = end
     scan.runBlocks += end - first
     const from = Math.max(scan.aheadEnd, end)

@@ -21,6 +21,8 @@ export interface NodePort {
   connectionClosed(connection: number): void
   /** Called after a batch of messages: makes the appended log durable, then sends the acknowledgements. */
   commit(): void
+  /** Answers reads whose bytes the disk has loaded meanwhile. @returns when to call it again; also call it after messages */
+  retryReads?(): number
   /** Runs one slice of background work, about 1 ms at most. @returns whether there is more to do now */
   background(): boolean
   /** Periodic duties, at least every 20 ms unless a single other call takes longer, or the node rests. */

@@ -1,5 +1,5 @@
 /**
- * The disk of a storage node. All calls block: a node is one thread with one disk, so no other code runs during a write.
+ * The disk of a storage node. All calls but `tryRead` block: a node is one thread with one disk, so no other code runs during a write.
  * The real disk is `real-disk.ts`; the disk of the simulator tears, loses, misdirects and corrupts writes.
  *
  * Paths are relative to the node's own folder, with `/` between parts.
@@ -26,6 +26,10 @@ export interface Disk {
   freeBytes(): number
 }
 
+/** @see DiskFile.tryRead */
+export const tryRead = (file: DiskFile, offset: number, length: number, into: Uint8Array): Uint8Array | undefined =>
+  file.tryRead === undefined ? file.read(offset, length, into) : file.tryRead(offset, length, into)
+
 /** An open file. Offsets and lengths in bytes. */
 export interface DiskFile {
   readonly path: string
@@ -36,6 +40,11 @@ export interface DiskFile {
    *   take longer than reading
    */
   read(offset: number, length: number, into?: Uint8Array): Uint8Array
+  /**
+   * Reads like `read`, unless it would have to wait for the disk. Absent on disks that never make a read wait.
+   * @returns undefined if the disk has started to load the bytes, for a later attempt
+   */
+  tryRead?(offset: number, length: number, into: Uint8Array): Uint8Array | undefined
   /** Writes to the cache: a crash before `sync` may lose or tear the write. Throws `DiskFull`. */
   write(offset: number, bytes: Uint8Array): void
   /**

@@ -13,6 +13,7 @@ import {
 import { invariant, VolumeError } from '../../protocol/errors.ts'
 import { alignedBuffer, DISK_ALIGNMENT, isAligned } from './aligned.ts'
 import type { DiskFile } from './disk.ts'
+import { readCached } from './real-cached-read.ts'
 import { FileBlocks, rangesToRewrite } from './real-file-blocks.ts'
 import { ReservedBlocks, reserve } from './real-reserved-blocks.ts'
 import type { SharedFlush, SharingFile } from './real-shared-flush.ts'
@@ -86,6 +87,14 @@ export class RealFile implements DiskFile, SharingFile {
       done += count
     }
     return bytes
+  }
+
+  tryRead(offset: number, length: number, into: Uint8Array): Uint8Array | undefined {
+    this.#flush?.settle()
+    const bytes = into.subarray(0, length)
+    const outcome = readCached(this.#fd, offset, bytes)
+    if (outcome === 'refused') return this.read(offset, length, into)
+    return outcome === 'read' ? bytes : undefined
   }
 
   write(offset: number, bytes: Uint8Array): void {

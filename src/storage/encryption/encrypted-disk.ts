@@ -6,12 +6,13 @@
  * to 16 KiB of ciphertext. The number of a chunk is authenticated, so chunks cannot be exchanged. Offsets and sizes that the
  * methods take and return are those of the plaintext.
  *
- * With 16 KiB, a page of 8 KiB usually needs one chunk: decrypting takes 7 us, and 5 us with a tenth of the size.
+ * With 16 KiB, a page of 8 KiB usually needs one chunk.
  */
 import type { KeyObject } from 'node:crypto'
 import { invariant, VolumeError } from '../../protocol/errors.ts'
-import type { Disk, DiskFile } from '../disk/disk.ts'
-import { decrypt, HEAD_BYTES, SALT_BYTES, StreamCipher, streamKey } from './message-cipher.ts'
+import { type Disk, type DiskFile, tryRead } from '../disk/disk.ts'
+import { HEAD_BYTES, SALT_BYTES, StreamCipher, streamKey } from './message-cipher.ts'
+import { openDecryption } from './real-decryption.ts'
 import { needKey, type VolumeKeys } from './volume-keys.ts'
 
 export const MAGIC = new TextEncoder().encode('BRLSENC1')
@@ -28,18 +29,23 @@ function plainSize(size: number): number {
   return Math.floor(chunks / STORED_BYTES) * CHUNK_BYTES + Math.max(0, rest - HEAD_BYTES)
 }
 
-/** Neighbouring data is often read one after the other: the last decrypted chunk is kept for each disk. */
-interface LastChunk {
-  file: EncryptedFile | undefined
-  chunk: number
-  bytes: Uint8Array
+const decryptChunk = openDecryption(CHUNK_BYTES)
+
+/** Chunks that are read from the disk together: enough for the groups of a run of blocks. */
+const READ_CHUNKS_MAX = 20
+const storedChunks = new Uint8Array(READ_CHUNKS_MAX * STORED_BYTES)
+
+/** The last result of `decryptChunk`. Neighbouring data is often read one after the other. */
+const last: { file: EncryptedFile | undefined; chunk: number; bytes: Uint8Array } = {
+  file: undefined,
+  chunk: 0,
+  bytes: new Uint8Array(0),
 }
 
 export class EncryptedDisk implements Disk {
   readonly #disk: Disk
   readonly #keys: VolumeKeys
   readonly #keyId: string
-  readonly #last: LastChunk = { file: undefined, chunk: 0, bytes: new Uint8Array(0) }
 
   constructor(disk: Disk, keys: VolumeKeys, keyId: string) {
     this.#disk = disk
@@ -59,7 +65,7 @@ export class EncryptedDisk implements Disk {
       this.#disk.remove(path)
       throw error
     }
-    return new EncryptedFile(file, cipher.key, this.#last, cipher)
+    return new EncryptedFile(file, cipher.key, cipher)
   }
 
   /** @throws VolumeError `KeyUnavailable`, `Corrupt` for a file that is not encrypted */
@@ -69,7 +75,7 @@ export class EncryptedDisk implements Disk {
     try {
       const header = file.read(0, HEADER_BYTES)
       if (!MAGIC.every((byte, i) => header[i] === byte)) throw new VolumeError('Corrupt', `${path} is not encrypted`)
-      return new EncryptedFile(file, streamKey(dataKey, header.subarray(MAGIC.length)), this.#last)
+      return new EncryptedFile(file, streamKey(dataKey, header.subarray(MAGIC.length)))
     } catch (error) {
       file.close()
       throw error
@@ -105,7 +111,6 @@ export class EncryptedDisk implements Disk {
 class EncryptedFile implements DiskFile {
   readonly #file: DiskFile
   readonly #key: KeyObject
-  readonly #last: LastChunk
   /** Undefined for a file that was opened for reading. */
   readonly #cipher: StreamCipher | undefined
   /** The chunk at the end, which is not full. */
@@ -114,10 +119,9 @@ class EncryptedFile implements DiskFile {
   /** Whether the file contains the tail. */
   #isTailWritten = true
 
-  constructor(file: DiskFile, key: KeyObject, last: LastChunk, cipher?: StreamCipher) {
+  constructor(file: DiskFile, key: KeyObject, cipher?: StreamCipher) {
     this.#file = file
     this.#key = key
-    this.#last = last
     this.#cipher = cipher
     this.#tail = new Uint8Array(cipher === undefined ? 0 : CHUNK_BYTES)
     this.#size = plainSize(file.size())
@@ -132,28 +136,29 @@ class EncryptedFile implements DiskFile {
   }
 
   read(offset: number, length: number, into?: Uint8Array): Uint8Array {
+    return this.#read(offset, length, into, true) as Uint8Array
+  }
+
+  tryRead(offset: number, length: number, into: Uint8Array): Uint8Array | undefined {
+    return this.#read(offset, length, into, false)
+  }
+
+  #read(offset: number, length: number, into: Uint8Array | undefined, waits: boolean): Uint8Array | undefined {
     if (offset < 0 || offset + length > this.#size)
       throw new VolumeError('Corrupt', `${this.path} ends before ${offset + length}`)
     if (length === 0) return new Uint8Array(0)
     this.#writeTail()
-    const first = Math.floor(offset / CHUNK_BYTES)
-    const start = offset - first * CHUNK_BYTES
-    if (start + length <= CHUNK_BYTES) {
-      const chunk = this.#readChunk(first).subarray(start, start + length)
-      // The caller owns the result.
-      if (into === undefined) return chunk.slice()
-      into.set(chunk)
-      return into.subarray(0, length)
-    }
-    const bytes = into === undefined ? new Uint8Array(length) : into.subarray(0, length)
+    const bytes = into?.subarray(0, length) ?? new Uint8Array(length)
     const end = Math.ceil((offset + length) / CHUNK_BYTES)
-    const stored = this.#file.read(chunkOffset(first), this.#storedEnd(end) - chunkOffset(first))
-    for (let chunk = first; chunk < end; chunk++) {
-      const at = (chunk - first) * STORED_BYTES
-      const plain = this.#decrypt(chunk, stored.subarray(at, at + STORED_BYTES))
-      const from = chunk === first ? start : 0
-      const to = Math.min(CHUNK_BYTES, offset + length - chunk * CHUNK_BYTES)
-      bytes.set(plain.subarray(from, to), chunk * CHUNK_BYTES + from - offset)
+    let chunk = Math.floor(offset / CHUNK_BYTES)
+    if (last.file === this && last.chunk === chunk) copyPart(last.bytes, chunk++, bytes, offset)
+    while (chunk < end) {
+      const from = chunkOffset(chunk)
+      const count = this.#storedEnd(Math.min(end, chunk + READ_CHUNKS_MAX)) - from
+      const stored = waits ? this.#file.read(from, count, storedChunks) : tryRead(this.#file, from, count, storedChunks)
+      if (stored === undefined) return undefined
+      for (let at = 0; at < count; at += STORED_BYTES, chunk++)
+        copyPart(this.#decrypt(chunk, stored.subarray(at, at + STORED_BYTES)), chunk, bytes, offset)
     }
     return bytes
   }
@@ -163,20 +168,13 @@ class EncryptedFile implements DiskFile {
     return Math.min(chunkOffset(chunk), chunkOffset(0) + this.#size + Math.ceil(this.#size / CHUNK_BYTES) * HEAD_BYTES)
   }
 
-  #readChunk(chunk: number): Uint8Array {
-    const last = this.#last
-    if (last.file !== this || last.chunk !== chunk) {
-      const from = chunkOffset(chunk)
-      last.bytes = this.#decrypt(chunk, this.#file.read(from, this.#storedEnd(chunk + 1) - from))
-      last.file = this
-      last.chunk = chunk
-    }
-    return last.bytes
-  }
-
   #decrypt(chunk: number, stored: Uint8Array): Uint8Array {
-    const plain = decrypt(this.#key, stored, stored.subarray(HEAD_BYTES), contextOf(chunk))
+    last.file = undefined
+    const plain = decryptChunk(this.#key, stored, contextOf(chunk))
     if (plain === undefined) throw new VolumeError('Corrupt', `${this.path}: chunk ${chunk} cannot be decrypted`)
+    last.file = this
+    last.chunk = chunk
+    last.bytes = plain
     return plain
   }
 
@@ -205,7 +203,7 @@ class EncryptedFile implements DiskFile {
 
   #store(chunk: number, messages: readonly Uint8Array[]): void {
     this.#file.write(chunkOffset(chunk), Buffer.concat(messages))
-    if (this.#last.file === this) this.#last.file = undefined
+    if (last.file === this) last.file = undefined
   }
 
   /** Writes the last chunk, which is not full yet. It is written again when it is. */
@@ -238,10 +236,16 @@ class EncryptedFile implements DiskFile {
     } catch (error) {
       if (!(error instanceof VolumeError) || error.code !== 'DiskFull') throw error
     } finally {
-      if (this.#last.file === this) this.#last.file = undefined
+      if (last.file === this) last.file = undefined
       this.#file.close()
     }
   }
+}
+
+/** Copies the part of a chunk that `into` has room for. @param offset the place of `into` in the file */
+function copyPart(plain: Uint8Array, chunk: number, into: Uint8Array, offset: number): void {
+  const at = chunk * CHUNK_BYTES - offset
+  into.set(plain.subarray(Math.max(0, -at), into.length - at), Math.max(0, at))
 }
 
 const context = new Uint8Array(4)

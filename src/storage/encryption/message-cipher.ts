@@ -16,7 +16,7 @@ import { createCipheriv, createDecipheriv, createSecretKey, hkdfSync, type KeyOb
 import { VolumeError } from '../../protocol/errors.ts'
 
 export const SALT_BYTES = 16
-const NONCE_BYTES = 12
+export const NONCE_BYTES = 12
 const COUNTER_BYTES = 4
 const TAG_BYTES = 16
 export const HEAD_BYTES = NONCE_BYTES + TAG_BYTES
@@ -27,7 +27,7 @@ export const MESSAGES_MAX = 2 ** (8 * COUNTER_BYTES)
 const PIECE_BYTES = 32 << 10
 
 const ALGORITHM = 'aes-256-gcm'
-const KEY_BYTES = 32
+export const KEY_BYTES = 32
 const PURPOSE = 'borealis storage'
 const OPTIONS = { authTagLength: TAG_BYTES }
 

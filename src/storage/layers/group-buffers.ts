@@ -23,6 +23,9 @@ export class GroupBuffers {
   readonly #held = new Map<object, HeldGroups>()
   #used: Uint8Array[] = []
   readonly #spare: Uint8Array[] = []
+  /** Memory for single groups. */
+  readonly #scratch = new Uint8Array(GROUP_READ_BYTES_MAX)
+  #scratchBytes = 0
 
   get runEnd(): number {
     return this.#runEnd
@@ -36,6 +39,8 @@ export class GroupBuffers {
   /** Releases all groups. */
   endRun(): void {
     this.#runEnd = 0
+    this.#scratchBytes = 0
+    if (this.#used.length === 0) return
     this.#held.clear()
     for (const buffer of this.#used) if (this.#spare.length < SPARE_BUFFERS_MAX) this.#spare.push(buffer)
     this.#used = []
@@ -48,6 +53,15 @@ export class GroupBuffers {
 
   hold(reader: object, groups: HeldGroups): void {
     this.#held.set(reader, groups)
+  }
+
+  /** Memory for one group, valid until the end of the run; undefined outside of a run, or if there is no more. */
+  takeScratch(length: number): Uint8Array | undefined {
+    const from = this.#scratchBytes
+    if (this.#runEnd === 0 || from + length > this.#scratch.length) return undefined
+    // Entries are read in words.
+    this.#scratchBytes = (from + length + 7) & ~7
+    return this.#scratch.subarray(from, from + length)
   }
 
   /** Memory for one read, valid until the end of the run. */

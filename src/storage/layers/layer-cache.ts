@@ -1,4 +1,5 @@
 /** Limits the memory for pieces of layer indexes and the number of open layer files of a whole node. */
+import { type DiskFile, tryRead } from '../disk/disk.ts'
 import { GroupBuffers } from './group-buffers.ts'
 
 /** An element of a cache. It can be evicted at any time, and its next use loads it again. */
@@ -65,7 +66,14 @@ const PIECE_BITS_MAX = 10
 /** Pieces are smaller in a cache that could not hold 256 of them. */
 const PIECES_MIN = 256
 
+/** Ends a read that would wait for the disk. There is only one, as creating an error takes longer than the read. */
+export const NOT_CACHED = new Error('the disk is loading the bytes')
+
 export class LayerCache {
+  /** Whether reads throw `NOT_CACHED` instead of waiting for the disk. Opening a layer always waits. */
+  defersMisses = false
+  /** The offset of the last read that has thrown. */
+  missedOffset = 0
   readonly groups = new GroupBuffers()
   readonly pieces: ClockCache
   readonly files: ClockCache
@@ -78,5 +86,14 @@ export class LayerCache {
     this.files = new ClockCache(filesMax)
     const groups = bytesMax / PIECES_MIN / Uint32Array.BYTES_PER_ELEMENT
     this.pieceBits = Math.max(1, Math.min(PIECE_BITS_MAX, Math.floor(Math.log2(groups))))
+  }
+
+  /** Reads from a layer's file, as `DiskFile.read` does. @throws NOT_CACHED */
+  read(file: DiskFile, offset: number, length: number, into?: Uint8Array): Uint8Array {
+    if (!this.defersMisses) return file.read(offset, length, into)
+    const bytes = tryRead(file, offset, length, into ?? new Uint8Array(length))
+    if (bytes !== undefined) return bytes
+    this.missedOffset = offset
+    throw NOT_CACHED
   }
 }

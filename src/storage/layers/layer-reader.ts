@@ -13,7 +13,7 @@ import type { Disk, DiskFile } from '../disk/disk.ts'
 import type { Chain } from './chain.ts'
 import { entryKind, entryLength, entryLsn, entryVisibleFrom, isBase } from './entry.ts'
 import { GROUP_READ_BYTES_MAX, type HeldGroups } from './group-buffers.ts'
-import type { Cached, LayerCache } from './layer-cache.ts'
+import { type Cached, type LayerCache, NOT_CACHED } from './layer-cache.ts'
 import { LayerDamage } from './layer-damage.ts'
 import {
   checkLayerHeader,
@@ -31,9 +31,8 @@ const places: number[] = []
 
 const INDEX_MISMATCH = 'index does not match its checksum'
 
-/** Reads the index, or a piece of it. @throws VolumeError `Corrupt` */
-function readIndex(file: DiskFile, offset: number, length: number, checksum: number): Uint8Array {
-  const bytes = file.read(offset, length)
+/** Checks the index, or a piece of it. @throws VolumeError `Corrupt` */
+function checkIndex(bytes: Uint8Array, checksum: number): Uint8Array {
   if (crc32(bytes) !== checksum) throw new VolumeError('Corrupt', INDEX_MISMATCH)
   return bytes
 }
@@ -108,7 +107,7 @@ export class LayerReader implements Cached {
     try {
       return read(file)
     } catch (cause) {
-      this.#cache.files.remove(this)
+      if (cause !== NOT_CACHED) this.#cache.files.remove(this)
       if (cause instanceof VolumeError && cause.code === 'Corrupt') throw this.#damage(cause.message, cause)
       throw cause
     }
@@ -126,12 +125,12 @@ export class LayerReader implements Cached {
       throw new VolumeError('Corrupt', `file of ${size} bytes, which is not what its footer says`)
     }
     if (footer.indexCrc !== this.#indexCrc) throw new VolumeError('Corrupt', INDEX_MISMATCH)
-    const bytes = readIndex(file, footer.indexOffset, footer.indexBytes, footer.indexCrc)
+    const bytes = checkIndex(file.read(footer.indexOffset, footer.indexBytes), footer.indexCrc)
     return new LayerIndex(bytes, footer, this.#cache, this.#readPiece)
   }
 
   readonly #readPiece: ReadPiece = (offset, length, checksum) =>
-    this.#withFile((file) => readIndex(file, offset, length, checksum))
+    this.#withFile((file) => checkIndex(this.#cache.read(file, offset, length), checksum))
 
   /** @param g the damaged group; undefined: the index or the file is damaged */
   #damage(what: string, cause?: unknown, g?: number): LayerDamage {
@@ -161,7 +160,7 @@ export class LayerReader implements Cached {
     const length = this.index.offset.at(to) - start
     const file = this.#opened()
     try {
-      return file.read(start, length, into)
+      return this.#cache.read(file, start, length, into)
     } catch (cause) {
       if (!(cause instanceof VolumeError) || cause.code !== 'Corrupt') throw cause
       if (to > from + 1) for (let g = from; g < to; g++) this.readGroups(g, g + 1)
@@ -176,15 +175,23 @@ export class LayerReader implements Cached {
     return bytes
   }
 
+  /** Reads a group like `readGroup`, but in a run of blocks into memory that is used again afterwards. */
+  #readSingleGroup(g: number): Uint8Array {
+    const { offset } = this.index
+    const bytes = this.readGroups(g, g + 1, this.#cache.groups.takeScratch(offset.at(g + 1) - offset.at(g)))
+    this.check(g, bytes)
+    return bytes
+  }
+
   /** Reads a group like `readGroup`, and in a run of blocks also the groups of the next blocks. */
   #readGroupOfRun(g: number): Uint8Array {
     const { index } = this
     const { groups } = this.#cache
     let held = groups.of(this)
     if (held === undefined || g < held.from || g >= held.to) {
-      if (groups.runEnd <= index.block.at(g) + 1) return this.readGroup(g)
+      if (groups.runEnd <= index.block.at(g) + 1) return this.#readSingleGroup(g)
       held = this.#holdGroups(g, groups.runEnd)
-      if (held === undefined) return this.readGroup(g)
+      if (held === undefined) return this.#readSingleGroup(g)
     }
     const bytes = held.bytes.subarray(index.offset.at(g) - held.offset, index.offset.at(g + 1) - held.offset)
     this.check(g, bytes)

@@ -77,7 +77,7 @@ export class StorageNode implements NodePort {
     this.changes = changes
     this.#log = log
     this.#appends = appends
-    this.#reads = new Reads(node, table, repairs)
+    this.#reads = new Reads(node, table, repairs, dependencies.layerCache)
     this.locks = new VolumeLocks(node, dependencies, { table, log, changes })
     this.#calls = new NodeCalls(node, { table, log, space, work, repairs, changes, locks: this.locks })
     this.#recycling = new LogRecycling(node, log, this.#floor, { table, space, work, repairs, locks: this.locks })
@@ -213,6 +213,10 @@ export class StorageNode implements NodePort {
   /** Makes all received records durable, and acknowledges them. */
   commit(): void {
     this.#appends.commit()
+  }
+
+  retryReads(): number {
+    return this.#reads.retry()
   }
 
   #announced(connection: number, body: Uint8Array): void {

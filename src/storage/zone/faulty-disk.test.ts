@@ -57,6 +57,18 @@ describe('a disk with injected faults', () => {
     assert.deepEqual(board.current(clock.ms), [])
   })
 
+  it('delays a read that need not wait, without blocking', () => {
+    const { board, clock, disk, slept } = setUp()
+    const file = disk.create('f')
+    file.write(0, BYTES)
+    board.set({ kind: 'slow-disk', percent: 100, msMin: 5, msMax: 5, untilMs: 2000 })
+    const attempts = [1000, 1004, 1005].map((ms) => {
+      clock.ms = ms
+      return file.tryRead?.(0, 3, new Uint8Array(3))
+    })
+    assert.deepEqual([attempts, slept], [[undefined, undefined, BYTES], []])
+  })
+
   it('refuses to sync a file after a lost write, even after the end of the fault', () => {
     const { board, disk } = setUp()
     const file = disk.create('f')

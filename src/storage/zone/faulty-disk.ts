@@ -4,7 +4,7 @@
  * file fail as well (`real-file.ts`).
  */
 import { VolumeError } from '../../protocol/errors.ts'
-import type { Disk, DiskFile } from '../disk/disk.ts'
+import { type Disk, type DiskFile, tryRead } from '../disk/disk.ts'
 import type { FaultBoard } from './node-faults.ts'
 
 export interface FaultDependencies {
@@ -19,6 +19,9 @@ export interface FaultDependencies {
 /** The probability that a failed write was executed nevertheless. */
 const DONE_CHANCE = 0.5
 
+/** Delayed reads of a file that are remembered, as the page cache would keep their bytes. */
+const ARRIVALS_MAX = 4096
+
 const failure = (path: string): VolumeError => new VolumeError('Corrupt', `${path}: injected disk failure`)
 
 class Faults {
@@ -32,12 +35,28 @@ class Faults {
 
   /** Called before each operation. @returns whether it has to fail */
   strikes(): boolean {
+    const delayMs = this.#delayMs()
+    if (delayMs > 0) this.#dependencies.sleep(delayMs)
+    return this.fails()
+  }
+
+  fails(): boolean {
+    const percent = this.#board.failing(this.#dependencies.now)
+    return percent > 0 && this.#dependencies.random() * 100 < percent
+  }
+
+  #delayMs(): number {
     const { now, random } = this.#dependencies
     const slow = this.#board.slow(now)
-    if (slow !== undefined && random() * 100 < slow.percent)
-      this.#dependencies.sleep(slow.msMin + random() * (slow.msMax - slow.msMin))
-    const percent = this.#board.failing(now)
-    return percent > 0 && random() * 100 < percent
+    return slow !== undefined && random() * 100 < slow.percent ? slow.msMin + random() * (slow.msMax - slow.msMin) : 0
+  }
+
+  /** Delays a read without blocking. @param arrivals when the reads of a file end, by offset */
+  hasArrived(arrivals: Map<number, number>, offset: number): boolean {
+    const { now } = this.#dependencies
+    const isSlow = this.#board.slow(now) !== undefined
+    if (arrivals.size > (isSlow ? ARRIVALS_MAX : 0)) arrivals.clear()
+    return !isSlow || arrivals.getOrInsertComputed(offset, () => now() + this.#delayMs()) <= now()
   }
 
   read<T>(path: string, work: () => T): T {
@@ -114,6 +133,7 @@ class FaultyFile implements DiskFile {
   readonly path: string
   readonly #file: DiskFile
   readonly #faults: Faults
+  readonly #arrivals = new Map<number, number>()
   #hasLost = false
 
   constructor(file: DiskFile, faults: Faults) {
@@ -127,7 +147,15 @@ class FaultyFile implements DiskFile {
   }
 
   read(offset: number, length: number, into?: Uint8Array): Uint8Array {
-    return this.#faults.read(this.path, () => this.#file.read(offset, length, into))
+    const isLoaded = this.#arrivals.has(offset) && this.#faults.hasArrived(this.#arrivals, offset)
+    if (isLoaded ? this.#faults.fails() : this.#faults.strikes()) throw failure(this.path)
+    return this.#file.read(offset, length, into)
+  }
+
+  tryRead(offset: number, length: number, into: Uint8Array): Uint8Array | undefined {
+    if (!this.#faults.hasArrived(this.#arrivals, offset)) return undefined
+    if (this.#faults.fails()) throw failure(this.path)
+    return tryRead(this.#file, offset, length, into)
   }
 
   write(offset: number, bytes: Uint8Array): void {

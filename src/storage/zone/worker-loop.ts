@@ -94,6 +94,8 @@ export class WorkerLoop {
   #turn = 0
   /** Whether a writer has sent log since the last tick was planned. Announcements and calls do not end a node's rest. */
   #hasLog = false
+  /** Whether a read has arrived in this step. Reads need no commit, and create no work that their caller waits for. */
+  #hasReads = false
 
   constructor({ stopFd, flush, replyQueueBytesMax = REPLY_QUEUE_BYTES_MAX, sockets, idleLimits }: LoopOptions) {
     this.#sockets = sockets
@@ -157,27 +159,31 @@ export class WorkerLoop {
     let tickAt = now() + TICK_MS
     let sliceAt = now()
     let activeAt = now()
+    let retryAt = Number.POSITIVE_INFINITY
     let busy = true
     for (;;) {
       this.#updateCuts()
-      const ready = this.#polled.wait(busy ? 0 : Math.max(0, Math.ceil(tickAt - now())))
+      const ready = this.#polled.wait(busy ? 0 : Math.max(0, Math.min(Math.ceil(tickAt - now()), retryAt - now())))
       if (this.#polled.eventsOf(STOP_SLOT) !== 0) return
       // The wait may have been long.
       this.#updateCuts()
+      this.#hasReads = false
       const received = ready > 0 && this.#serve()
       // A frame that is not shared may reach the other node now: check again, so that one flush covers both.
       if (received && this.#nodes.some(({ hasReceived }) => !hasReceived) && this.#polled.wait(0) > 0) this.#serve()
+      retryAt = this.#retryReads()
       this.#flush()
       if (received) {
         this.#commit()
         this.#flush()
       }
-      if (!received || now() - sliceAt > BACKGROUND_WAIT_MS_MAX) {
+      const isAsked = received || this.#hasReads
+      if (!isAsked || now() - sliceAt > BACKGROUND_WAIT_MS_MAX) {
         busy = this.#background()
         sliceAt = now()
         this.#flush()
       }
-      if (busy || this.#hasLog || (received && !this.#isResting)) activeAt = now()
+      if (busy || this.#hasLog || (isAsked && !this.#isResting)) activeAt = now()
       // A call may create work that its caller waits for. Work that log creates can wait for a later batch or the next tick.
       busy ||= received && !this.#hasLog
       this.#hasLog = false
@@ -185,7 +191,7 @@ export class WorkerLoop {
         this.#tick()
         this.#flush()
         tickAt = now() + this.#tickMs(now() - activeAt)
-      } else if (received) tickAt = Math.min(tickAt, now() + this.#tickMs(now() - activeAt))
+      } else if (isAsked) tickAt = Math.min(tickAt, now() + this.#tickMs(now() - activeAt))
       if (this.#toClose.length > 0) {
         this.#closeMarked()
         this.#flush()
@@ -216,6 +222,17 @@ export class WorkerLoop {
     }
     if (received.length > 1 && this.#flushOfAll !== undefined) this.#flushOfAll.together(commit)
     else commit()
+  }
+
+  /** @returns when the next retry is due */
+  #retryReads(): number {
+    let retryAt = Number.POSITIVE_INFINITY
+    for (const hosted of this.#nodes) {
+      this.#running = hosted
+      retryAt = Math.min(retryAt, hosted.node?.retryReads?.() ?? retryAt)
+    }
+    this.#running = undefined
+    return retryAt
   }
 
   /** Runs background slices of the nodes in turn. @returns whether there is more work */
@@ -252,7 +269,7 @@ export class WorkerLoop {
     }
   }
 
-  /** Handles all events of the last wait. @returns whether a node has received a message */
+  /** Handles all events of the last wait. @returns whether a node has received a message other than a read */
   #serve(): boolean {
     let received = false
     // New connections are handled in the next step.
@@ -315,7 +332,8 @@ export class WorkerLoop {
   #deliver(connection: Connection, hosted: HostedNode, { type, body }: Message): void {
     if (hosted.isCut) return
     if (type === MessageType.APPEND) this.#hasLog = true
-    hosted.hasReceived = true
+    if (type === MessageType.READ) this.#hasReads = true
+    else hosted.hasReceived = true
     this.#running = hosted
     hosted.node?.receive(connection.id, type, body)
     this.#running = undefined

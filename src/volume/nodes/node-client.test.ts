@@ -122,7 +122,7 @@ describe('a read', () => {
     const { transport, read } = setUp()
     const [good, bad] = [read('a'), read('b')]
     const [first] = transport.take()
-    assert.deepEqual(decodeRead(first?.body ?? new Uint8Array()), { ...READ, request: good.number })
+    assert.deepEqual(decodeRead(first?.body ?? new Uint8Array()), { ...READ, request: good.number, wantsPages: true })
     transport.arrive('a', page(good.number))
     transport.arrive(
       'b',

@@ -179,7 +179,21 @@ export class NodeClient {
   read(address: string, read: Omit<ReadRequest, 'request'>, done: (answer: BlockRun | VolumeError) => void): number {
     const request = this.#number()
     this.#reads.set(request, { address, sentAtMs: this.clock.now(), timeoutMs: undefined, done })
-    if (!this.transport.send(address, [encodeRead({ ...read, request })])) {
+    // Spreading the fields would take longer than encoding them.
+    const { volume, group, block, count, volumeEpoch, membershipEpoch, readPoint, minScl } = read
+    const fields = {
+      request,
+      volume,
+      group,
+      block,
+      count,
+      volumeEpoch,
+      membershipEpoch,
+      readPoint,
+      minScl,
+      wantsPages: true,
+    } as const
+    if (!this.transport.send(address, [encodeRead(fields)])) {
       this.#reads.delete(request)
       done(new VolumeError('Unreachable', `${address} is unreachable`))
     }
@@ -295,7 +309,7 @@ export class NodeClient {
     const waitedMs = now - sentAtMs
     if (waitedMs < (timeoutMs ?? SILENT_MS_MAX)) return false
     const { responseTime, heardAtMs, answeredSentAtMs } = this.#activityOf(address)
-    // A node answers in order, so a request that a later one has overtaken is lost.
+    // A node answers in order, apart from reads that wait for its disk for a shorter time. So a request that a later one has overtaken is lost.
     if (timeoutMs !== undefined || answeredSentAtMs > sentAtMs || waitedMs >= REQUEST_MS_MAX) return true
     return now - Math.max(sentAtMs, heardAtMs) >= responseTime.timeoutMs(SILENT_MS_MAX, now)
   }

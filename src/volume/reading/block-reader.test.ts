@@ -91,9 +91,9 @@ describe('a read', () => {
     assert.ok(a + e >= 8, 'no other member was asked')
   })
 
-  it('concurrent reads are spread over equally fast members, without slow ones', () => {
+  it('concurrent reads are spread over equally distant members, without slow ones', () => {
     const { asked, read, time, answer } = setUp()
-    const speed: Record<string, number> = { a: 1, c: 1, e: 50 }
+    const speed: Record<string, number> = { a: 20, c: 20, e: 1000 }
     for (let i = 0; i < 3; i++) {
       read()
       const [one] = asked()
@@ -107,6 +107,14 @@ describe('a read', () => {
     for (const each of requests) answer(each, 1)
     for (let i = 0; i < 4; i++) read()
     assert.ok(count('e') <= 1 && asked().length === 4)
+  })
+
+  it('concurrent reads of single blocks stay with one near member, up to 32', () => {
+    const { asked, read, answered } = setUp()
+    for (let i = 0; i < 3; i++) answered(1)
+    for (let i = 0; i < 40; i++) read()
+    const addresses = asked().map(({ address }) => address)
+    assert.deepEqual([new Set(addresses.slice(0, 32)).size, new Set(addresses).size], [1, 2])
   })
 
   it('is sent to a second member when the first is unusually slow; the first answer counts', () => {

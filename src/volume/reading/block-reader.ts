@@ -3,7 +3,7 @@
  * blocks; the answer may have fewer.
  *
  * A request goes to the member with the lowest latency, weighted by its pending requests, as a scan reads dozens of
- * blocks at once. One request in 64 goes to another member, to update its latency. When an answer takes several times
+ * blocks at once. Single blocks stay with one member while it is fast, so that they share messages and wake-ups. One request in 64 goes to another member, to update its latency. When an answer takes several times
  * the usual latency, a second member is asked, and the first answer counts (a hedged request). A request that has lost stays
  * pending, as it still occupies its member's link.
  */
@@ -52,6 +52,12 @@ const UNKNOWN_MS = 0.001
 const LATENCY_WEIGHT = 0.1
 /** The number of pending requests at which a member's latency counts twice. */
 const BUSY_REQUESTS = 8
+/** A series of single blocks stays with its member up to this many pending requests. */
+const SERIES_REQUESTS_MAX = 32
+/** Another member must be this much faster to end a series, whose reads wait behind each other. */
+const SERIES_ADVANTAGE = 2
+/** A slower member gets no series, as its link may be the bottleneck. */
+const SERIES_MS_MAX = 10
 /** The number of further blocks in a request that take as long as a request of one block. */
 const BLOCKS_PER_WEIGHT = 16
 
@@ -66,6 +72,8 @@ export class BlockReader {
   readonly #busy = new Map<string, number>()
   readonly #outstanding = new Set<PendingRead>()
   #reads = 0
+  /** The member with the lowest cost for the last single block. */
+  #seriesAddress: string | undefined
   hedged = 0
 
   constructor(client: NodeClient) {
@@ -92,17 +100,23 @@ export class BlockReader {
     this.#ask(outstanding)
   }
 
-  #order({ config, mayBeBehind }: BlockRead): Member[] {
+  #order({ config, count, mayBeBehind }: BlockRead): Member[] {
     const members = config.members.filter(({ kind }) => kind === 'full')
-    members.sort((a, b) => this.#cost(a.address) - this.#cost(b.address))
+    members.sort((a, b) => this.#cost(a.address, count) - this.#cost(b.address, count))
+    if (count === 1) this.#seriesAddress = members[0]?.address
     // Requests must not pile up at a slow member.
     const isProbe = ++this.#reads % PROBE_EVERY === 0 && !this.#busy.get(members[1]?.address ?? '')
     if (isProbe) members.push(members.shift() as Member)
-    return mayBeBehind === undefined ? members : members.sort((a, b) => Number(mayBeBehind(a)) - Number(mayBeBehind(b)))
+    if (mayBeBehind === undefined || !members.some(mayBeBehind)) return members
+    return members.sort((a, b) => Number(mayBeBehind(a)) - Number(mayBeBehind(b)))
   }
 
-  #cost(address: string): number {
-    return (this.#latencyMs.get(address) ?? UNKNOWN_MS) * (1 + (this.#busy.get(address) ?? 0) / BUSY_REQUESTS)
+  #cost(address: string, count: number): number {
+    const latencyMs = this.#latencyMs.get(address)
+    const busy = this.#busy.get(address) ?? 0
+    const isSeries = count === 1 && address === this.#seriesAddress && busy < SERIES_REQUESTS_MAX
+    if (isSeries && latencyMs !== undefined && latencyMs < SERIES_MS_MAX) return latencyMs / SERIES_ADVANTAGE
+    return (latencyMs ?? UNKNOWN_MS) * (1 + busy / BUSY_REQUESTS)
   }
 
   #count(address: string, more: number): void {

@@ -17,7 +17,7 @@ export interface WarmingPlace {
 /** Only for an engine that hangs. */
 const SESSION_MS_MAX = 600_000
 /** `DROP DATABASE` and copies of a database wait 5 s for its sessions to end. */
-const SESSION_MS = 1000
+const SESSION_MS = 3000
 /** A relation that is locked for longer is skipped. */
 const LOCK_MS_MAX = 100
 /** The kernel and the file server read ahead in longer runs themselves. */
