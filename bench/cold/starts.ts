@@ -35,7 +35,7 @@ export async function borealisStarts(settings: ColdSettings): Promise<Start[]> {
   // The writer would do this within a minute.
   const dataDirectory = dataDirectoryOf(folderOf(first))
   const socket = { folder: reachOf(first).socketFolder, port: first.port }
-  await saveHotPages({ socket, dataDirectory, account: await stat(dataDirectory), cachesPages: true })
+  await saveHotPages({ socket, dataDirectory, account: await stat(dataDirectory) })
   const client = await connectTo(reachOf(first))
   await client.query('CHECKPOINT')
   client.drop()

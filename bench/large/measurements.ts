@@ -1,11 +1,11 @@
 /** Runs an operation on one side after the other, and measures its time and the processor time of each process. */
 import { join } from 'node:path'
+import { dropFromPageCache } from '../../test/support/filesystem/page-cache.ts'
 import { waitForBackgroundWork } from '../background-work.ts'
 import { account, type Counters, difference, type Side } from '../pgbench/side.ts'
 import { ask } from '../pgbench/sides.ts'
 import { median } from '../volume/samples.ts'
 import type { Operation } from './operations.ts'
-import { dropFromPageCache } from '../../test/support/filesystem/page-cache.ts'
 import type { Settings } from './settings.ts'
 
 export interface SideMeasurement {

@@ -7,7 +7,8 @@ import { createInterface } from 'node:readline'
 import { engineNamed } from '../../src/engine/engines.ts'
 import { generatePassword } from '../../src/engine/logins/generated-password.ts'
 import { type InstanceReport, parseReport } from '../../src/instance/messages/instance-report.ts'
-import { SERVER_MEMORY_MIB, writeSettings } from '../../src/instance/messages/settings-file.ts'
+import { serverMemoryMibFor } from '../../src/instance/messages/server-command.ts'
+import { writeSettings } from '../../src/instance/messages/settings-file.ts'
 import type { CopyCount } from '../../src/protocol/group.ts'
 import { nodeId, volumeName } from '../../src/protocol/lsn.ts'
 import { createAuthority, issueServer } from '../../src/system/crypto/certificates.ts'
@@ -113,7 +114,7 @@ export class VolumeServer {
       address,
       port,
       memoryMib: engine.memoryMib,
-      serverMemoryMib: SERVER_MEMORY_MIB,
+      serverMemoryMib: serverMemoryMibFor(engine.memoryMib),
       ...issueServer(authority, [address], validity),
       authorityCertificate: authority.certificate,
       master: { name: engineNamed(engine.name).logins.defaultMasterUser, password: generatePassword() },

@@ -7,15 +7,12 @@
  * request is *shortened* to its last whole page: the kernel returns a short write, and the engine continues with the start of
  * the next page, as POSIX requires. A write that cannot be shortened to whole pages is refused.
  *
- * Through the page cache (`page-cache.ts`), no partial page is expected. One that arrives all the same is refused with EINTR,
- * and the engine repeats the write. The kernel discards the refused part from its cache.
+ * Writes through the page cache are split in other places, and cannot be shortened: `split-writes.ts` joins them.
  *
  * Hot path: called once per write.
  */
-import { constants } from 'node:os'
 import type { FileOperations, Ino } from '../filesystem/interface/file-operations.ts'
 import { FsError } from '../filesystem/interface/fs-error.ts'
-import { RequestRefused } from './request-values.ts'
 
 export interface WriteCounts {
   writes: number
@@ -34,11 +31,6 @@ export interface WriteCounts {
   refused: number
 }
 
-/** How often the write of a page is refused with EINTR before it fails with EIO, so that an engine does not retry forever. */
-const RETRIES_MAX = 1000
-/** Pages whose retries are counted at the same time. */
-const RETRIED_PAGES_MAX = 1000
-
 /** Ascending. Index 0 of the counter is for writes that are not even aligned to 512 bytes. */
 const ALIGNMENTS = [512, 4096, 8192, 16_384] as const
 
@@ -55,14 +47,9 @@ export class PageWrites {
     refused: 0,
   }
   readonly #files: FileOperations
-  readonly #isCached: boolean
-  /** Refused writes by file and offset. */
-  readonly #retries = new Map<string, number>()
 
-  /** @param isCached whether files with pages go through the kernel's page cache */
-  constructor(files: FileOperations, isCached = false) {
+  constructor(files: FileOperations) {
     this.#files = files
-    this.#isCached = isCached
   }
 
   /** The number of bytes that may be written: all, only the whole pages, or 0 to refuse the write. */
@@ -84,19 +71,15 @@ export class PageWrites {
   }
 
   /** The error for a write of which `allowedBytes` permits nothing. */
-  refusal(file: Ino, offset: number, length: number): FsError | RequestRefused {
-    const what = `inode ${file}: ${length} bytes at ${offset} are not whole pages`
-    const pageBytes = this.#files.pageBytesOf?.(file) ?? 1
-    if (!this.#isCached || offset % pageBytes !== 0) return new FsError('EIO', what)
-    const page = `${file} ${offset}`
-    const retries = (this.#retries.get(page) ?? 0) + 1
-    if (retries > RETRIES_MAX) {
-      this.#retries.delete(page)
-      return new FsError('EIO', `${what}, after ${RETRIES_MAX} retries`)
-    }
-    if (this.#retries.size >= RETRIED_PAGES_MAX) this.#retries.clear()
-    this.#retries.set(page, retries)
-    return new RequestRefused(constants.errno.EINTR, what)
+  refusal(file: Ino, offset: number, length: number): FsError {
+    return new FsError('EIO', `inode ${file}: ${length} bytes at ${offset} are not whole pages`)
+  }
+
+  /** Counts a write that goes through `SplitWrites`. */
+  countSplit(offset: number, length: number): void {
+    this.#count(offset, length, false)
+    this.counts.toPages++
+    this.counts.fragments++
   }
 
   #count(offset: number, length: number, fromCache: boolean): void {

@@ -315,15 +315,14 @@ describe('files with pages', () => {
     assert.equal(kernel.server.pageWrites.counts.refused, 4)
   })
 
-  it('a partial page from the page cache is refused so that the engine repeats the write, but not forever', () => {
+  it('a page that the page cache splits is joined, and discarded without its rest', () => {
     const kernel = paged({ cachesPages: true })
     const node = file(kernel.files)
     const errno = (offset: number) => kernel.answers.get(kernel.write(node, offset, new Uint8Array(4096)))?.errno
-    for (let retry = 0; retry < 1000; retry++) assert.equal(errno(8192), EINTR)
-    assert.equal(errno(8192), EIO)
-    assert.equal(errno(0), EINTR)
-    assert.equal(errno(4096), EIO, 'it does not start a page')
-    assert.equal(kernel.files.getattr(node).size, 0)
+    const size = () => kernel.files.getattr(node).size
+    assert.deepEqual([errno(0), size(), errno(4096), size()], [0, 0, 0, 8192])
+    assert.deepEqual([errno(8192), errno(4096), size()], [0, EIO, 8192])
+    assert.deepEqual(kernel.server.splitWrites?.save(), { pieces: [], torn: [node] })
   })
 
   it('writes to other files are only counted', () => {

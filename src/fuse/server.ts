@@ -25,6 +25,7 @@ import type { HeldPages } from './held-pages.ts'
 import { InheritedFiles } from './inherited-files.ts'
 import { negotiate, WRITE_BYTES_MAX } from './init.ts'
 import {
+  InitFlag,
   Opcode,
   OpenFlag,
   OpenReplyFlag,
@@ -34,11 +35,13 @@ import {
   WRITE_KILL_PRIVILEGES,
 } from './kernel-abi.ts'
 import { NameRequests } from './name-requests.ts'
+import type { PageCacheMode } from './page-cache.ts'
 import { PageWrites } from './page-writes.ts'
 import { ReadReplies } from './read-replies.ts'
 import { entriesMax, type Reply } from './reply.ts'
 import type { Request } from './request.ts'
 import { allocateMode, attributeChange, RequestRefused } from './request-values.ts'
+import { type SavedSplits, SplitWrites } from './split-writes.ts'
 import { setPageAttributes, shownAttributes, writePages } from './write-back-requests.ts'
 import { LIMITED_VALID_SECONDS, type WriteLimit } from './write-limit.ts'
 import { WritePrivileges } from './write-privileges.ts'
@@ -76,6 +79,8 @@ export interface ServerOptions {
    * @defaultValue false
    */
   readonly cachesPages?: boolean
+  /** What the previous server's `splitWrites` has saved. */
+  readonly savedSplits?: SavedSplits | undefined
   /** Whether a regular file without pages bypasses the kernel's page cache. @defaultValue always */
   readonly isDirect?: (file: Ino) => boolean
   /**
@@ -123,6 +128,8 @@ export class AnsweredWriteLost extends Error {}
 export class FuseServer {
   readonly counts: ServerCounts = { requests: 0, waited: 0, resent: 0 }
   readonly pageWrites: PageWrites
+  /** Undefined unless pages are written through the page cache. */
+  readonly splitWrites: SplitWrites | undefined
   readonly #options: ServerOptions
   readonly #files: FileOperations
   readonly #reply: Reply
@@ -136,6 +143,8 @@ export class FuseServer {
   readonly #replyWhen: ReplyWhen
   readonly #table: readonly (Handler | undefined)[]
   #waiting = 0
+  /** Whether the kernel has agreed to write back. Only the first server of a mount learns it. */
+  #writesBack: boolean | undefined
 
   readonly #done: Encode<unknown> = (low, high) => this.#reply.done(low, high)
   readonly #entry: Encode<Attributes> = (low, high, value) =>
@@ -148,6 +157,7 @@ export class FuseServer {
   readonly #created: Encode<Attributes> = (low, high, value) => {
     // Inode numbers are reused.
     if (value.size === 0) this.#held?.forget(value.ino)
+    if (value.size === 0) this.splitWrites?.discard(value.ino)
     const valid = this.#validSeconds(value.ino)
     this.#reply.created(low, high, this.#toKernel(value), valid, this.#generation, this.#openFlags(value, true))
   }
@@ -166,13 +176,22 @@ export class FuseServer {
     this.#owners = options.owners ?? SAME_OWNERS
     this.#names = new NameRequests(options.files, this.#inherited, this.#owners)
     this.#privileges = new WritePrivileges(options.files)
-    this.pageWrites = new PageWrites(options.files, options.cachesPages)
+    this.pageWrites = new PageWrites(options.files)
+    const writesThrough = options.cachesPages === true && this.#held === undefined
+    this.splitWrites = writesThrough ? new SplitWrites(options.files, options.savedSplits) : undefined
     this.#table = this.#handlers()
   }
 
   /** The number of requests that are not answered yet. */
   get waiting(): number {
     return this.#waiting
+  }
+
+  /** Undefined while it is not known. */
+  get pageCache(): PageCacheMode | undefined {
+    if (this.#held === undefined) return this.splitWrites === undefined ? 'off' : 'write-through'
+    if (this.#writesBack === undefined) return undefined
+    return this.#writesBack ? 'write-back' : 'write-through'
   }
 
   /**
@@ -219,21 +238,31 @@ export class FuseServer {
   /** Reads into the reply, from which the kernel copies. */
   #read({ node, offset, size }: Request, low: number, high: number): void {
     const reply = this.#readReplies.take(size)
-    const count = (this.#held ?? this.#files).read(node, offset, reply.dataBuffer(size))
+    const count = (this.#held ?? this.splitWrites ?? this.#files).read(node, offset, reply.dataBuffer(size))
     this.#respond(Opcode.READ, low, high, count, (_low, _high, read) => reply.data(low, high, read), reply, size)
   }
 
   #write(request: Request, low: number, high: number): Promise<void> | undefined {
     const { node, offset, data, writeFlags } = request
     const isSynchronous = request.isSynchronous || this.#replyWhen === 'durable'
-    const pageBytes = this.#held && (this.#files.pageBytesOf?.(node) ?? this.#held.pageBytesOf(node))
+    const pageBytes = this.#files.pageBytesOf?.(node) ?? this.#held?.pageBytesOf(node)
     if (this.#held !== undefined && pageBytes !== undefined) {
       const { answer, stored } = writePages(this.#held, this.#options.writeLimit, request, pageBytes)
       const written = andThen(isSynchronous ? this.#whenDurable(stored) : answer, () => data.length)
       this.#respond(Opcode.WRITE, low, high, written, this.#written)
       return answer instanceof Promise ? Promise.allSettled([answer, stored]).then(ignore) : undefined
     }
-    const count = this.pageWrites.allowedBytes(node, offset, data.length, (writeFlags & WRITE_CACHE) !== 0)
+    const isMapped = (writeFlags & WRITE_CACHE) !== 0
+    if (pageBytes !== undefined && !isMapped && this.splitWrites?.appliesTo(node, offset, data.length, pageBytes)) {
+      this.pageWrites.countSplit(offset, data.length)
+      return this.#answerWrite(
+        this.splitWrites.write(node, offset, data, pageBytes, request.pid),
+        isSynchronous,
+        low,
+        high,
+      )
+    }
+    const count = this.pageWrites.allowedBytes(node, offset, data.length, isMapped)
     if (count === 0 && data.length > 0) {
       throw this.pageWrites.refusal(node, offset, data.length)
     }
@@ -244,6 +273,15 @@ export class FuseServer {
       dropped === undefined
         ? this.#files.write(node, offset, allowed)
         : dropped.then(() => this.#files.write(node, offset, allowed))
+    return this.#answerWrite(written, isSynchronous, low, high)
+  }
+
+  #answerWrite(
+    written: Eventual<number>,
+    isSynchronous: boolean,
+    low: number,
+    high: number,
+  ): Promise<void> | undefined {
     this.#respond(Opcode.WRITE, low, high, isSynchronous ? this.#whenDurable(written) : written, this.#written)
     // The bytes are not needed any more while the write waits for durability.
     return written instanceof Promise ? written.then(ignore, ignore) : undefined
@@ -330,6 +368,7 @@ export class FuseServer {
 
     const setAttributes = (request: Request): Eventual<Attributes> => {
       const change = attributeChange(request, this.#owners)
+      this.splitWrites?.discard(request.node)
       return held === undefined
         ? files.setattr(request.node, change)
         : setPageAttributes(held, files, request.node, change)
@@ -346,11 +385,13 @@ export class FuseServer {
     defineChange(Opcode.RENAME2, (request) => names.rename2(request), this.#done)
     const allocate = ({ node, allocateMode: flags, offset, allocateLength }: Request): Eventual<void> => {
       const mode = allocateMode(flags)
+      this.splitWrites?.discard(node)
       const completed = mode.startsWith('allocate') ? undefined : held?.store(node)
       return andThen(completed, () => files.fallocate(node, mode, offset, allocateLength))
     }
     defineChange(Opcode.FALLOCATE, allocate, this.#done)
     const copy = (request: Request): Eventual<number> => {
+      this.splitWrites?.discard(request.copyTarget)
       const copied = copyRange(files, this.pageWrites, request, held)
       // The request does not say whether the target was opened for synchronous writes, so the rule for fsync decides.
       return files.syncIsDurable?.(request.copyTarget) === false ? this.#afterChange(copied) : this.#whenDurable(copied)
@@ -371,6 +412,7 @@ export class FuseServer {
   #openTruncated({ node, uid }: Request): Eventual<Attributes> {
     const dropped = andThen(this.#held?.backlog.whenStored(node), () => {
       this.#held?.truncate(node, 0)
+      this.splitWrites?.discard(node)
       return uid === 0 ? undefined : this.#privileges.drop(node)
     })
     return this.#afterChange(andThen(dropped, () => this.#open(node, true)))
@@ -401,7 +443,10 @@ export class FuseServer {
         new Error(`version ${negotiation.version} of the kernel's FUSE protocol is too old`),
       )
       this.#reply.failed(low, high, EPROTO)
-    } else this.#reply.init(low, high, negotiation.terms)
+    } else {
+      this.#writesBack = (negotiation.terms.flags & InitFlag.WRITEBACK_CACHE) !== 0
+      this.#reply.init(low, high, negotiation.terms)
+    }
     this.#send()
   }
 
@@ -424,7 +469,8 @@ export class FuseServer {
     if (!isCached || isVolatile?.(ino) === true)
       return OpenReplyFlag.NOFLUSH | OpenReplyFlag.DIRECT_IO | OpenReplyFlag.PARALLEL_DIRECT_WRITES
     // The inode number of a new file may be that of a removed one, whose pages older kernels may still have.
-    return OpenReplyFlag.NOFLUSH | (isNew ? 0 : OpenReplyFlag.KEEP_CACHE)
+    const isOutdated = this.splitWrites?.takeTorn(ino) || isNew
+    return OpenReplyFlag.NOFLUSH | (isOutdated ? 0 : OpenReplyFlag.KEEP_CACHE)
   }
 
   /** @param reply the buffer that `encode` fills @param readBytes is given if that is one of `#readReplies` */

@@ -13,6 +13,7 @@ import { clearMounts, resolveMountPoint } from '../fuse/real-mount.ts'
 import { hostTimeouts } from '../instance/failure-detection/host-stage.ts'
 import type { InstanceCommand } from '../instance/messages/instance-command.ts'
 import { type InstanceReport, readReport } from '../instance/messages/instance-report.ts'
+import { serverMemoryMibFor } from '../instance/messages/server-command.ts'
 import { removeSecrets, SERVER_MEMORY_MIB, splitSecrets, writeSettings } from '../instance/messages/settings-file.ts'
 import {
   holdScratchFiles,
@@ -296,7 +297,8 @@ export class InstanceProcesses {
       ...(cgroup === undefined ? scaling : { cgroup }),
       ...(account === undefined ? {} : { account }),
       ...(dataFolder === undefined ? {} : { dataFolder }),
-      serverMemoryMib: SERVER_MEMORY_MIB,
+      // The memory of a serverless instance is that of its maximum capacity.
+      serverMemoryMib: request.capacity ? SERVER_MEMORY_MIB : serverMemoryMibFor(memoryMib),
       control: instanceSocket(home, name),
     })
     writeSettings(file, settings)

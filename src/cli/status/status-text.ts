@@ -14,6 +14,7 @@ import { detectionText } from './failure-detection-text.ts'
 import { globalTexts } from './global-text.ts'
 import { hostsText } from './host-text.ts'
 import { memberTexts } from './member-text.ts'
+import { pageCacheTexts } from './page-cache-text.ts'
 import { pauseText } from './pause-text.ts'
 import { secondaryText } from './secondary-text.ts'
 
@@ -106,6 +107,7 @@ export function statusText({
         ],
       ),
     ]),
+    ...pageCacheTexts(instances),
     ...capacityTexts(instances),
     ...memberTexts(clusters),
     formatTable([['ENDPOINT', 'TYPE', 'NAME'], ...endpoints.map(({ name, type, dnsName }) => [name, type, dnsName])]),

@@ -108,8 +108,6 @@ export interface EngineInstance extends EngineChanges {
   readonly isPrivate?: boolean
   /** Whether the data is in an ordinary folder, where a crash of the machine can tear a page. Default: no. */
   readonly tearsPages?: boolean
-  /** Whether pages are read through the kernel's page cache, which an engine can fill ahead of its reads. */
-  readonly cachesPages?: boolean
   /** The volume's name, which certificates for replication contain. */
   readonly volume: string
   /** The first writer creates the master user, and a database if one is wanted. */

@@ -17,7 +17,7 @@ export interface ResizableCache {
 export interface EngineMemory {
   /** The size of buffers that only a restart can change. */
   readonly fixedBytes: number
-  /** Undefined: the engine relies on a cache of its files. */
+  /** Undefined: the engine relies on the kernel's page cache. */
   readonly cache?: ResizableCache
   /**
    * Adapts the running engine to this much memory, without ending a session. Calls must not overlap.

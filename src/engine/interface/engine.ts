@@ -9,6 +9,7 @@
  * To add an engine: implement `EngineKind` in a folder of its own, and add it to the list in `engines.ts`.
  */
 
+import type { PageCacheMode } from '../../fuse/page-cache.ts'
 import type { ActivityLog } from './activity-log.ts'
 import type { AddedServers } from './added-servers.ts'
 import type { DatabaseAdvisor } from './database-advisor.ts'
@@ -212,11 +213,10 @@ export interface DatabaseFiles {
   /** The rules for the file server of an instance. */
   rules(): Promise<FileRules>
   /**
-   * Whether the engine writes pages of files (`FileRule.pageBytes`) only from memory that is aligned to 4 KiB. Then they can go
-   * through the kernel's page cache.
+   * The most that the kernel's page cache may do for the engine's pages (`FileRule.pageBytes`).
    * @param version a name or major version
    */
-  writesAlignedPages(version: string): boolean
+  pageCacheOf(version: string): PageCacheMode
   /** Finds the tables that changed between two states of the data: rather too many than too few. */
   findTableChanges(comparison: StateComparison): Promise<readonly TableChange[]>
 }

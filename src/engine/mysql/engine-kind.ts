@@ -118,7 +118,7 @@ export const MYSQL: EngineKind = {
     logName: 'the redo log',
     rules: async () => (await import('./files/file-rules.ts')).MYSQL_FILES,
     // InnoDB has its own cache, and reads and writes with O_DIRECT.
-    writesAlignedPages: () => false,
+    pageCacheOf: () => 'off',
     async findTableChanges(comparison) {
       return (await import('./changes/find-table-changes.ts')).findTableChanges(comparison)
     },

@@ -127,7 +127,9 @@ export const POSTGRES: EngineKind = {
   files: {
     logName: 'WAL',
     rules: async () => (await import('./files/file-rules.ts')).POSTGRES_FILES,
-    writesAlignedPages: (version) => selectVersion(version).major >= FIRST_WITH_ALIGNED_PAGES,
+    // Unaligned pages are copied in more steps, so write-back would send more of them half-written.
+    pageCacheOf: (version) =>
+      selectVersion(version).major >= FIRST_WITH_ALIGNED_PAGES ? 'write-back' : 'write-through',
     async findTableChanges(comparison) {
       return (await import('./changes/find-table-changes.ts')).findTableChanges(comparison)
     },

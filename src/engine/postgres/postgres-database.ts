@@ -234,7 +234,6 @@ export class PostgresDatabase implements DatabaseEngine {
       isDisposable = false,
       isPast = false,
       tearsPages = false,
-      cachesPages,
       master,
     } = this.#instance
     const configuration = {
@@ -256,7 +255,6 @@ export class PostgresDatabase implements DatabaseEngine {
       captureSettings: this.#capture.settings,
       isDisposable,
       tearsPages,
-      cachesPages,
     }
     if (role === 'writer') return { ...configuration, holdsCommits: this.global.holdsCommits }
     return {
@@ -322,9 +320,9 @@ export class PostgresDatabase implements DatabaseEngine {
     const { state } = this.#server
     // The engine may have ended already.
     if (state.name !== 'running') return
-    const { cachesPages = false, isPast = false } = this.#instance
+    const { isPast = false } = this.#instance
     // A point-in-time query reads little.
-    const warming = { memoryBytes, cachesPages, startsWarm: !isPast }
+    const warming = { memoryBytes, startsWarm: !isPast }
     const options = { name, role, socket, paths, account, reservedDiskBytes, ...warming, pid: state.pid }
     this.#running = new RunningEngine(options, this.#events, {
       isWriterless: () => this.#isWriterless,

@@ -27,18 +27,3 @@ export function memoryLimits(acu: number, mostAcu: number, pinnedBytes: number, 
   const hard = Math.max(mostAcu * ACU_BYTES, Math.min(hardBytes, wanted))
   return { softBytes: wanted < hard ? wanted : null, hardBytes: hard }
 }
-
-const FILE_CACHE_SHARE = 0.5
-/** Each cached block is an object in the file server's heap. A million of them keep garbage collections short. */
-const FILE_CACHE_BYTES_MAX = 8 * 2 ** 30
-const FILE_CACHE_STEP_BYTES = 64 << 20
-
-/** The cache that the file server adds for an engine without another one. It gives way to the engine's `workBytes`. */
-export function fileCacheBytes(memoryBytes: number, workBytes: number): number {
-  const bytes = Math.min(
-    FILE_CACHE_SHARE * memoryBytes,
-    MEMORY_SHARE_MAX * memoryBytes - workBytes,
-    FILE_CACHE_BYTES_MAX,
-  )
-  return Math.max(0, Math.floor(bytes / FILE_CACHE_STEP_BYTES) * FILE_CACHE_STEP_BYTES)
-}

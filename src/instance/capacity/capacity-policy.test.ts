@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import fc from '../../../test/support/harness/properties.ts'
 import { resizablePoolBytes } from '../../engine/mysql/parameters/serverless-settings.ts'
 import { ACU_BYTES, ACU_VCPUS } from '../resources/capacity-units.ts'
-import { fileCacheBytes, memoryLimits, processorLimit } from './capacity-limits.ts'
+import { memoryLimits, processorLimit } from './capacity-limits.ts'
 import { scalingNotice } from './capacity-notices.ts'
 import { type Bounds, type Capacity, decideCapacity, initialCapacity, type Load } from './capacity-policy.ts'
 import { loadBetween, type Reading } from './load-meter.ts'
@@ -128,13 +128,6 @@ describe('the limits of a capacity', () => {
       }),
     )
     assert.deepEqual(memoryLimits(1, 4, GIB, 32 * GIB), { softBytes: 2 * GIB, hardBytes: 8 * GIB })
-  })
-
-  it("let the file server's cache give way to statements", () => {
-    assert.deepEqual(
-      [0, 3 * GIB, 4 * GIB].map((work) => fileCacheBytes(4 * GIB, work) / MIB),
-      [2048, 576, 0],
-    )
   })
 })
 

@@ -1,29 +1,25 @@
 /**
- * Scales one run of an engine: measures its load with each heartbeat, and applies the decisions to its cgroup, its memory
- * settings and the file server's cache. No decision waits for the engine, which is slowest when it most needs capacity.
+ * Scales one run of an engine: measures its load with each heartbeat, and applies the decisions to its cgroup and its memory
+ * settings. No decision waits for the engine, which is slowest when it most needs capacity.
  */
 import type { EngineMemory } from '../../engine/interface/engine-memory.ts'
 import { onHeartbeat } from '../../system/time/heartbeat.ts'
 import type { CapacityTarget } from '../messages/capacity-messages.ts'
-import type { FileCacheReport } from '../messages/server-report.ts'
 import { ACU_BYTES } from '../resources/capacity-units.ts'
 import { type HostSize, mostAcu } from './capacity-bounds.ts'
-import { fileCacheBytes, memoryLimits, processorLimit } from './capacity-limits.ts'
+import { memoryLimits, processorLimit } from './capacity-limits.ts'
 import { type Bounds, type Capacity, decideCapacity, initialCapacity } from './capacity-policy.ts'
 import type { CgroupFiles, MemoryLimits, ProcessorLimit } from './cgroup-files.ts'
 import { LatestSetting } from './latest-setting.ts'
-import { type CachePlace, type CacheReading, loadBetween, pinnedBytes, type Reading } from './load-meter.ts'
+import { type CacheReading, loadBetween, pinnedBytes, type Reading } from './load-meter.ts'
 
 export interface ScalerDependencies {
   /** Undefined: limits cannot be set, so the engine has the most that it can get. */
   readonly cgroup: CgroupFiles | undefined
   readonly memory: EngineMemory
-  readonly place: CachePlace
   readonly host: HostSize
   target(): CapacityTarget
   sessions(): number
-  fileCache(): FileCacheReport | null
-  resizeFileCache(addedBytes: number): void
   onDecision(capacity: Capacity, nowMs: number): void
   onError(what: string, error: unknown): void
 }
@@ -53,7 +49,6 @@ export class EngineScaler {
   #reading: Reading | undefined
   #fellAtMs = Number.NEGATIVE_INFINITY
   #periodUs = 0
-  #workBytes = 0
   #hardBytes: number
   #engineCache = NO_CACHE
   /** When the last reading of the engine's cache ended; infinite while one is in progress. */
@@ -81,14 +76,13 @@ export class EngineScaler {
   }
 
   #bounds(): Bounds {
-    const { cgroup, memory, place, host } = this.#dependencies
+    const { cgroup, memory, host } = this.#dependencies
     const target = this.#dependencies.target()
     const most = mostAcu(target, host)
     return {
       leastAcu: cgroup === undefined ? most : Math.max(target.minAcu, target.writerAcu),
       mostAcu: most,
-      cacheBytesFor: (bytes) =>
-        place === 'file-server' ? fileCacheBytes(bytes, this.#workBytes) : (memory.cache?.bytesFor(bytes) ?? bytes),
+      cacheBytesFor: (bytes) => memory.cache?.bytesFor(bytes) ?? bytes,
     }
   }
 
@@ -109,20 +103,17 @@ export class EngineScaler {
   }
 
   #decide(cgroup: CgroupFiles, atMs: number): void {
-    const { memory, place, sessions, fileCache } = this.#dependencies
+    const { memory, sessions } = this.#dependencies
+    const place = memory.cache === undefined ? 'kernel' : 'engine'
     const before = this.#reading
     if (before !== undefined && atMs - before.atMs < INTERVAL_MS_MIN) return
-    const reading = {
-      ...cgroup.read(),
-      atMs,
-      cache: place === 'engine' ? this.#engineCache : { ...(fileCache() ?? NO_CACHE), atMs },
-    }
+    const reading = { ...cgroup.read(), atMs, cache: this.#engineCache }
     this.#reading = reading
     const { acu } = this.#capacity
     const bounds = this.#bounds()
-    const conditions = { place, fixedBytes: memory.fixedBytes, periodUs: this.#periodUs, sessions: sessions() }
+    const conditions = { fixedBytes: memory.fixedBytes, periodUs: this.#periodUs, sessions: sessions() }
     const cacheBytesMax = bounds.cacheBytesFor(acu * ACU_BYTES)
-    const load = before && loadBetween(before, reading, { ...conditions, cacheBytesMax })
+    const load = before && loadBetween(before, reading, { ...conditions, place, cacheBytesMax })
     const isAdapting = before !== undefined && before.atMs < this.#fellAtMs + ADAPTING_MS
     if (load !== undefined)
       this.#capacity = decideCapacity(
@@ -131,7 +122,6 @@ export class EngineScaler {
         bounds,
       )
     if (this.#capacity.acu < acu) this.#fellAtMs = atMs
-    this.#workBytes = load?.workBytes ?? 0
     this.#setLimits(bounds, pinnedBytes(reading))
     clearTimeout(this.#timer)
     // Each resizing of a buffer pool holds up transactions, so it waits for the end of the rise.
@@ -153,12 +143,7 @@ export class EngineScaler {
   }
 
   #resizeCaches(): void {
-    const { place, fileCache, resizeFileCache } = this.#dependencies
-    const bytes = this.#capacity.acu * ACU_BYTES
-    this.#engineBytes.set(bytes)
-    const addedBytes = fileCacheBytes(bytes, this.#workBytes)
-    // Compared with the report, as a file server that replaces another one starts with the usual size.
-    if (place === 'file-server' && fileCache()?.addedBytes !== addedBytes) resizeFileCache(addedBytes)
+    this.#engineBytes.set(this.#capacity.acu * ACU_BYTES)
   }
 
   #readEngineCache(vcpus: number, nowMs: number): void {

@@ -2,8 +2,6 @@
 import type { DatabaseEngine, EngineEvents, EngineReport } from '../../engine/interface/database-engine.ts'
 import { messageOf } from '../../system/user-error.ts'
 import type { CapacityReport, CapacityTarget } from '../messages/capacity-messages.ts'
-import { usesPageCache } from '../messages/server-command.ts'
-import type { FileCacheReport, FileServerCommand } from '../messages/server-report.ts'
 import type { InstanceSettingsFile } from '../messages/settings-file.ts'
 import { ACU_BYTES } from '../resources/capacity-units.ts'
 import { hostSize, minimumAcu, mostAcu } from './capacity-bounds.ts'
@@ -12,17 +10,10 @@ import { type Announced, scalingNotice } from './capacity-notices.ts'
 import type { Capacity } from './capacity-policy.ts'
 import { type CgroupFiles, cgroupFiles, isInCgroup } from './cgroup-files.ts'
 import { EngineScaler } from './engine-scaler.ts'
-import type { CachePlace } from './load-meter.ts'
 
-export interface CapacityDependencies extends Pick<EngineEvents, 'onLimit' | 'onReport' | 'onError'> {
-  fileCache(): FileCacheReport | null
-  tellServer(command: FileServerCommand): void
-}
+export type CapacityDependencies = Pick<EngineEvents, 'onLimit' | 'onReport' | 'onError'>
 
-type Settings = Pick<
-  InstanceSettingsFile,
-  'name' | 'engine' | 'version' | 'dataFolder' | 'capacity' | 'cgroup' | 'cgroupProblem'
->
+type Settings = Pick<InstanceSettingsFile, 'name' | 'capacity' | 'cgroup' | 'cgroupProblem'>
 
 interface RunningEngine extends Pick<DatabaseEngine, 'memory'> {
   readonly report: Pick<EngineReport, 'connections'>
@@ -105,17 +96,13 @@ export class InstanceCapacity {
   scale(engine: RunningEngine, pid: number): void {
     const { memory } = engine
     const { cgroup } = this.#settings
-    const { fileCache, tellServer } = this.#dependencies
     if (cgroup !== undefined && this.#cgroup !== undefined && !isInCgroup(cgroup, pid))
       this.#giveUpLimits('its engine may not enter its cgroup')
-    const usesKernel = usesPageCache(this.#settings)
-    const place: CachePlace = memory.cache !== undefined ? 'engine' : usesKernel ? 'kernel' : 'file-server'
     this.#scaler = new EngineScaler(
       {
-        ...{ cgroup: this.#cgroup, host: this.#host, memory, place, fileCache },
+        ...{ cgroup: this.#cgroup, host: this.#host, memory },
         target: () => this.#target,
         sessions: () => engine.report.connections ?? 0,
-        resizeFileCache: (addedCacheBytes) => tellServer({ addedCacheBytes }),
         onDecision: (capacity, nowMs) => this.#publish(capacity, nowMs),
         onError: (what, error) => this.#logError(what, error),
       },

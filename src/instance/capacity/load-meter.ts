@@ -3,8 +3,8 @@ import type { CacheUse } from '../../engine/interface/engine-memory.ts'
 import type { Load } from './capacity-policy.ts'
 import type { CgroupCounters } from './cgroup-files.ts'
 
-/** The cache that grows with the capacity: the kernel's page cache, the engine's own, or the file server's. */
-export type CachePlace = 'kernel' | 'engine' | 'file-server'
+/** The cache that grows with the capacity: the kernel's page cache, or the engine's own. */
+export type CachePlace = 'kernel' | 'engine'
 
 export interface CacheReading extends CacheUse {
   readonly atMs: number

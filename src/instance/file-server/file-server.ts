@@ -40,7 +40,6 @@ import {
 import { runFolder, temporaryFolder } from '../resources/instance-folder.ts'
 import { killProcessesBelow } from '../resources/leftover-processes.ts'
 import { MemoryBudget } from '../resources/memory-budget.ts'
-import { AddedCache } from './added-cache.ts'
 import { HeadView } from './head-view.ts'
 import { LeaseRenewals } from './lease-renewals.ts'
 import { LogCopies } from './log-copies.ts'
@@ -71,7 +70,7 @@ export class FileServer {
   readonly #onError: (what: string, error: unknown) => void
   /** undefined until the files are open. */
   #memory: MemoryBudget | undefined
-  #cache: AddedCache | undefined
+  #mount: FuseMount | undefined
   #served: ServedFiles | undefined
   /** undefined if the supervisor is of an earlier version: then the engine has them on the local disk. */
   #temporary: TemporaryFiles | undefined
@@ -139,12 +138,14 @@ export class FileServer {
       const heldPages = settings.writesBack ? files.createHeldPages({ onLost, saved: before?.heldPages }) : undefined
       const mount = serveFiles({ path, fd, generation }, files, {
         cachesPages,
+        savedSplits: before?.splitWrites,
         heldPages,
         writeLimit: heldPages && files.createWriteLimit(),
         inherited: before?.openOrphans ?? [],
         owners: engineOwners(settings.account),
         onFailure: this.#onError,
       })
+      this.#mount = mount
       const what = await Promise.race([asked.promise, mount.ended])
       switch (what) {
         case 'leave':
@@ -205,7 +206,6 @@ export class FileServer {
     if (left !== undefined) served.files.lookUpAll()
     this.#served = served
     this.#memory = new MemoryBudget(memoryBytes, cacheBytes)
-    this.#cache = new AddedCache(served, cacheBytes)
     // A past state must not continue with later changes.
     if (role === 'reader' && readPoint === undefined && rules.copiedLog !== undefined) {
       const { folder: name, open: openCopier } = rules.copiedLog
@@ -229,8 +229,7 @@ export class FileServer {
     if ('ahead' in command) this.#served?.readAhead()
     else if ('head' in command) void this.#head?.answer(command.head).then((head) => this.#send({ head }))
     else if ('hasLease' in command) void this.#setLease(command.hasLease)
-    else if ('addedCacheBytes' in command) this.#cache?.limitAdded(command.addedCacheBytes)
-    else this.#copies?.request(command.walFrom ?? undefined)
+    else if ('walFrom' in command) this.#copies?.request(command.walFrom ?? undefined)
   }
 
   /** Resolves when the instance has a lease, or needs none. */
@@ -250,9 +249,9 @@ export class FileServer {
     const { figures, overlayBytes, rebuild, rebuildWhen } = this.#served ?? INITIAL_REPORT
     const copied = { oldestWal: this.#copies?.oldest ?? null, logCopies: this.#copies?.count ?? 0 }
     const hasLease = this.#renewals?.isOn ?? false
-    const cache = this.#cache?.report ?? null
+    const pageCache = this.#mount?.server.pageCache ?? null
     void this.#send({
-      report: { storage: this.#storage, figures, overlayBytes, rebuild, rebuildWhen, ...copied, hasLease, cache },
+      report: { storage: this.#storage, figures, overlayBytes, rebuild, rebuildWhen, ...copied, hasLease, pageCache },
     })
   }
 
@@ -271,21 +270,20 @@ export class FileServer {
     const now = performance.now()
     const storage = this.#watch?.check(this.#isServing ? this.#served?.durability : undefined, now) ?? 'ok'
     const vdl = this.#served?.durability.vdl
-    // The supervisor scales by the misses of a cache that grows.
-    const reportMs = vdl === this.#vdl && !this.#cache?.report.addedBytes ? QUIET_REPORT_MS : REPORT_MS
+    const reportMs = vdl === this.#vdl ? QUIET_REPORT_MS : REPORT_MS
     const isDue = storage !== this.#storage || now - this.#reportedAtMs >= reportMs
     if (isDue) this.#vdl = vdl
     this.#storage = storage
     if (isDue) this.#report()
-    const cacheBytes = this.#memory?.update(process.memoryUsage.rss() - (this.#cache?.residentBytes ?? 0), now)
-    if (cacheBytes !== undefined) this.#cache?.limitOwn(cacheBytes)
+    const cacheBytes = this.#memory?.update(process.memoryUsage.rss(), now)
+    if (cacheBytes !== undefined) this.#served?.limitCache(cacheBytes)
   }
 
   // -------------------------------------------------------------- ending
 
   async #leave(mount: FuseMount, cachesPages: boolean, held: HeldPages | undefined): Promise<number> {
     const [temporary] = await Promise.all([this.#temporary?.leave(), mount.leave()])
-    const left = this.#served!.leave()
+    const left = { ...this.#served!.leave(), splitWrites: mount.server.splitWrites?.save() }
     if (held !== undefined)
       await this.#kept.left({ ...left, format: HELD_FILES_LEFT_FORMAT, temporary, heldPages: held.save() })
     else if (temporary !== undefined) await this.#kept.left({ ...left, format: ENCRYPTED_FILES_LEFT_FORMAT, temporary })

@@ -2,7 +2,6 @@
  * Caches blocks of a reader's view, which stays at one LSN, so its blocks never change. The engine reads most blocks twice:
  * when it prefetches for its replication log, and when it replays that log.
  */
-import type { CacheUse } from '../../engine/interface/engine-memory.ts'
 import { type Eventual, whenSettled } from '../../filesystem/interface/eventual.ts'
 import { type BlockNumber, blockNumber, ZERO_LSN } from '../../protocol/lsn.ts'
 import type { TakeBlock } from '../../volume/reading/read-blocks.ts'
@@ -24,7 +23,6 @@ export class ReadCache {
   readonly #read: ReadBlocks
   /** Blocks that are being read, and their waiters. */
   readonly #pending = new Map<BlockNumber, Waiter[]>()
-  #missedBytes = 0
 
   /** @param scanBytesMax the part of the cache that scans use */
   constructor(blockBytes: number, bytesMax: number, read: ReadBlocks, scanBytesMax?: number) {
@@ -74,10 +72,6 @@ export class ReadCache {
     }
   }
 
-  get use(): CacheUse {
-    return { bytes: this.#blocks.bytes, missedBytes: this.#missedBytes }
-  }
-
   /** Changes the maximum size of the cache. */
   limit(bytesMax: number): void {
     this.#blocks.limit(bytesMax, ZERO_LSN)
@@ -94,7 +88,6 @@ export class ReadCache {
       if (count < SCAN_BLOCKS_MIN) this.#blocks.put(block, bytes, ZERO_LSN, ZERO_LSN)
       else this.#blocks.putSequential(block, bytes, ZERO_LSN, ZERO_LSN)
       done = index + 1
-      this.#missedBytes += bytes.length
       for (const { take } of waiters) take(bytes)
     }
     this.#read(first, count, arrive).catch((error: unknown) => {

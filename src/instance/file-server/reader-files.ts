@@ -217,12 +217,8 @@ class ReaderFiles implements ServedFiles {
     readAhead(served.rules, system, served.cacheBytes * CACHE_SHARE)
   }
 
-  get cacheUse(): ServedFiles['cacheUse'] {
-    return this.#parts.cache.use
-  }
-
-  limitCache(bytesMax: number, addedBytes: number): void {
-    this.#parts.cache.limit(bytesMax * CACHE_SHARE + addedBytes)
+  limitCache(bytesMax: number): void {
+    this.#parts.cache.limit(bytesMax * CACHE_SHARE)
   }
 
   async sync(): Promise<void> {}

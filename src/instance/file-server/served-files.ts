@@ -1,6 +1,5 @@
 /** The files that a file server serves to an engine: a writer's (`writer-files.ts`) or a reader's (`reader-files.ts`). */
 
-import type { CacheUse } from '../../engine/interface/engine-memory.ts'
 import type { FileRules } from '../../engine/interface/file-rules.ts'
 import type { LeaseTerms } from '../../protocol/lease-terms.ts'
 import type { Lsn, VolumeId } from '../../protocol/lsn.ts'
@@ -27,9 +26,8 @@ export interface ServedFiles {
   createLease(holder: LeaseHolder, terms: LeaseTerms): Promise<StorageLease>
   /** Starts to read, in the background, what a recovery of the engine will need. */
   readAhead(): void
-  readonly cacheUse: CacheUse
-  /** Changes the size of the block cache. A reader uses a part of `bytesMax`, and all of `addedBytes`. */
-  limitCache(bytesMax: number, addedBytes: number): void
+  /** Changes the size of the block cache. A reader uses a part of `bytesMax`. */
+  limitCache(bytesMax: number): void
   /** Resolves when everything written before is durable. A reader's files never are, so it resolves at once. */
   sync(): Promise<unknown>
   /** Releases the view and the timers. The files must no longer be in use. */

@@ -57,10 +57,7 @@ export async function openWriter(served: ServedVolume): Promise<ServedFiles> {
     opening,
     createLease: (holder, terms) => writerLease(fleet.dependencies, writer, holder, terms),
     readAhead: () => readAhead(rules, attached.files, cacheBytes),
-    get cacheUse() {
-      return writer.cacheUse
-    },
-    limitCache: (bytesMax, addedBytes) => writer.limitCache(bytesMax + addedBytes),
+    limitCache: (bytesMax) => writer.limitCache(bytesMax),
     sync: () => device.sync(),
     close: async () => {
       restoring?.stop()

@@ -8,6 +8,7 @@ import type { FileOperations, Ino } from '../../filesystem/interface/file-operat
 import { FsError } from '../../filesystem/interface/fs-error.ts'
 import { ScratchDirectories } from '../../filesystem/scratch-directories.ts'
 import type { SavedPage } from '../../fuse/held-pages.ts'
+import type { SavedSplits } from '../../fuse/split-writes.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import type { VolumeId } from '../../protocol/lsn.ts'
 import type { DiskFile } from '../../storage/disk/disk.ts'
@@ -105,6 +106,8 @@ export interface FilesLeft {
   readonly temporary?: TemporaryFilesLeft
   /** Only in format 4. */
   readonly heldPages?: readonly SavedPage[]
+  /** Missing up to 0.3.0, which refused split pages. */
+  readonly splitWrites?: SavedSplits | undefined
 }
 
 /** @throws Error if it has an unknown format */

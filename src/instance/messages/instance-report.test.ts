@@ -71,7 +71,7 @@ describe('the report of an instance', () => {
         rebuildWhen: 'in-turn',
         oldestWal: null,
         logCopies: 0,
-        cache: null,
+        pageCache: 'write-back',
         hasLease: true,
       },
       serverPid: 8,

@@ -7,6 +7,7 @@ import { validSqlRequests } from '../../engine/interface/engine-messages.ts'
 import type { RefusedParameter } from '../../engine/interface/parameter-definition.ts'
 import type { SqlRequest } from '../../engine/interface/sql-request.ts'
 import type { GroupReport } from '../../engine/interface/writer-group.ts'
+import { PAGE_CACHE_MODES, type PageCacheMode } from '../../fuse/page-cache.ts'
 import { type CapacityReport, readCapacity } from './capacity-messages.ts'
 import { type DsqlReport, readDsqlReport } from './dsql-messages.ts'
 import { readGroupReport } from './group-messages.ts'
@@ -74,6 +75,8 @@ export interface InstanceReport {
   readonly lagMs: number | null
   /** The size of a reader's overlay; null for a writer. */
   readonly overlayBytes: number | null
+  /** null until the files are served, without a volume, and for an instance of an earlier version. */
+  readonly pageCache?: PageCacheMode | null
   /** Why a reader has to be restarted with a new view of the volume. */
   readonly rebuild: string | null
   readonly rebuildWhen: RebuildWhen
@@ -155,6 +158,7 @@ export function reportOf(state: InstanceState, status: InstanceStatus): Instance
     lagMs: engine?.lagMs ?? null,
     activity: engine?.activity ?? null,
     overlayBytes: server.overlayBytes,
+    pageCache: server.pageCache,
     rebuild: rebuild ?? server.rebuild,
     rebuildWhen: moreUrgent(rebuild === null ? undefined : (engine?.rebuildWhen ?? 'at-once'), server),
     refusedParameters: engine?.refusedParameters ?? null,
@@ -237,6 +241,7 @@ export function readReport(raw: unknown): InstanceReport | undefined {
     streaming: flagOrNull(raw.streaming),
     lagMs: numberOrNull(raw.lagMs),
     overlayBytes: numberOrNull(raw.overlayBytes),
+    pageCache: PAGE_CACHE_MODES.find((each) => each === raw.pageCache) ?? null,
     rebuild: textOrNull(raw.rebuild),
     rebuildWhen: REBUILD_TIMES.find((each) => each === raw.rebuildWhen) ?? 'at-once',
     refusedParameters: Array.isArray(raw.refusedParameters) ? raw.refusedParameters : null,

@@ -1,14 +1,21 @@
 /** The command that starts a file server (`server-main.ts`), and its settings. The file server may be of a later version. */
 import { join } from 'node:path'
 import { DEFAULT_ENGINE, engineNamed } from '../../engine/engines.ts'
-import { cacheKeepsPagesWhole } from '../../fuse/page-cache.ts'
+import { suitsWriteBack } from '../../fuse/page-cache.ts'
 import type { VolumeId } from '../../protocol/lsn.ts'
 import type { Account } from '../../system/process/account.ts'
 import { integer, oneOf, record, text } from '../../system/text/json-fields.ts'
 import { volumeField } from '../../volume/records/record-fields.ts'
 import { CACHE_BYTES_MIN } from '../resources/memory-budget.ts'
 import type { LocalKeys } from '../resources/temporary-mount.ts'
-import { accountField, accountOf, type InstanceSettingsFile, ROLES, type Role } from './settings-file.ts'
+import {
+  accountField,
+  accountOf,
+  type InstanceSettingsFile,
+  ROLES,
+  type Role,
+  SERVER_MEMORY_MIB,
+} from './settings-file.ts'
 
 const SERVER = join(import.meta.dirname, '..', 'server-main.ts')
 /**
@@ -29,6 +36,15 @@ const SUPERVISOR_MIB = 112
 
 /** A larger cache saves reads of recently written blocks (vacuum, index builds), and allows more deltas instead of full images. */
 const cacheMib = (memoryMib: number): number => Math.max(memoryMib - SERVER_REST_MIB, CACHE_MIB_MIN)
+
+/** The cache's share of the engine's memory. It only holds pages that are written, or read one by one. */
+const CACHE_SHARE = 1 / 8
+/** Each cached block is an object in the file server's heap. A million of them keep garbage collections short. */
+const CACHE_MIB_MAX = 8192
+
+/** `serverMemoryMib` for an engine with this much memory. */
+export const serverMemoryMibFor = (engineMib: number): number =>
+  Math.max(SERVER_MEMORY_MIB, SERVER_REST_MIB + Math.min(Math.floor(CACHE_SHARE * engineMib), CACHE_MIB_MAX))
 
 /** Sent to a file server when it has to serve. */
 export interface FileServerSettings {
@@ -71,16 +87,8 @@ export const serverCommand = (home: string): [string, ...string[]] =>
   // The file server must end with the supervisor, even if a blocked thread of the supervisor keeps the channel open.
   ['setpriv', '--pdeathsig', 'TERM', '--', process.execPath, SERVER_HEAP, SERVER, '--home', home]
 
-/** Whether the engine's pages go through the kernel's page cache. */
-export const cachesPages = ({
-  engine = DEFAULT_ENGINE.name,
-  version,
-}: Pick<InstanceSettingsFile, 'engine' | 'version'>): boolean =>
-  engineNamed(engine).files.writesAlignedPages(version) && cacheKeepsPagesWhole()
-
-/** The same for an instance whose data may be in an ordinary folder. */
-export const usesPageCache = (settings: Pick<InstanceSettingsFile, 'engine' | 'version' | 'dataFolder'>): boolean =>
-  settings.dataFolder !== undefined || cachesPages(settings)
+const pageCacheOf = ({ engine = DEFAULT_ENGINE.name, version }: Pick<InstanceSettingsFile, 'engine' | 'version'>) =>
+  engineNamed(engine).files.pageCacheOf(version)
 
 /** Whether the kernel keeps the writes of pages, and sends them later in large pieces (`src/fuse/held-pages.ts`). */
 export const writesBack = (
@@ -94,7 +102,8 @@ export const writesBack = (
   settings.dataFolder === undefined &&
   settings.upgradesFrom === undefined &&
   settings.dsql === undefined &&
-  cachesPages(settings)
+  pageCacheOf(settings) === 'write-back' &&
+  suitsWriteBack()
 
 export const fileServerSettings = (
   {
@@ -124,7 +133,7 @@ export const fileServerSettings = (
   scratchBytesMax,
   keys,
   engine,
-  cachesPages: cachesPages({ engine, version }),
+  cachesPages: pageCacheOf({ engine, version }) !== 'off',
   writesBack: writesBack({ ...rest, role, engine, version }),
   hasLease: lease !== undefined,
   home,

@@ -1,5 +1,5 @@
 /** Messages between a file server and its supervisor, which may be of different versions. */
-import type { CacheUse } from '../../engine/interface/engine-memory.ts'
+import type { PageCacheMode } from '../../fuse/page-cache.ts'
 import type { HeadAnswer, HeadRequest } from './head-messages.ts'
 import type { StorageState } from './instance-state.ts'
 import type { LeaseRenewal } from './lease-messages.ts'
@@ -20,12 +20,6 @@ export interface VolumeFigures {
 export const REBUILD_TIMES = ['at-once', 'in-turn', 'without-sessions'] as const
 export type RebuildWhen = (typeof REBUILD_TIMES)[number]
 
-/** The part of the block cache that belongs to the capacity of a serverless instance. */
-export interface FileCacheReport extends CacheUse {
-  /** The size limit of that part. */
-  readonly addedBytes: number
-}
-
 export interface FileServerReport {
   readonly storage: StorageState
   /** null until the volume is open. */
@@ -41,8 +35,8 @@ export interface FileServerReport {
   readonly logCopies: number
   /** Whether it renews a storage lease. */
   readonly hasLease: boolean
-  /** null until the volume is open. */
-  readonly cache: FileCacheReport | null
+  /** null until the files are served. A file server that replaces another one may not know it. */
+  readonly pageCache: PageCacheMode | null
 }
 
 export const INITIAL_REPORT: FileServerReport = {
@@ -54,7 +48,7 @@ export const INITIAL_REPORT: FileServerReport = {
   oldestWal: null,
   logCopies: 0,
   hasLease: false,
-  cache: null,
+  pageCache: null,
 }
 
 export type FileServerMessage =
@@ -77,8 +71,6 @@ export type FileServerCommand =
   | { readonly ahead: true }
   /** Starts or stops the renewals of the storage lease. */
   | { readonly hasLease: boolean }
-  /** Lets the block cache exceed the file server's own memory by this much. */
-  | { readonly addedCacheBytes: number }
 
 /** The exit status of a fenced file server, and of its supervisor. */
 export const STATUS_FENCED = 3

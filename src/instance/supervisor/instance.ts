@@ -112,8 +112,7 @@ export class Instance {
     this.#spare = spare
     this.#onReport = onReport
     this.#onError = onError
-    const server = { fileCache: () => this.#files.cache, tellServer: this.#tellServer.bind(this) }
-    this.#capacity = InstanceCapacity.of(settings, { ...this.#engineEvents, ...server })
+    this.#capacity = InstanceCapacity.of(settings, this.#engineEvents)
     this.#topology = new EngineTopology(settings, this.#engineEvents)
     this.#lease = new LeaseGuard(settings, {
       expired: (error) => void this.#fail(error),
@@ -319,10 +318,10 @@ export class Instance {
     else if ('head' in message) this.#head.receive(message.head)
     else if ('failed' in message) this.#serverError = reportedFailure(message)
     else {
-      const { storage, rebuild } = this.#files
+      const { storage, rebuild, pageCache } = this.#files
       this.#filesReportedAtMs = performance.now()
       // A file server of an earlier version may omit fields.
-      this.#files = { ...INITIAL_REPORT, ...message.report }
+      this.#files = { ...INITIAL_REPORT, ...message.report, pageCache: message.report.pageCache ?? pageCache }
       this.#engine?.setOldestLog?.(this.#files.oldestWal, this.#files.logCopies)
       this.#updateLease()
       if (this.#files.storage !== storage || this.#files.rebuild !== rebuild) this.#sendReport()

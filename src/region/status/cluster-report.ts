@@ -164,6 +164,7 @@ export function instanceOf(region: ReportSources, cluster: ClusterRecord, instan
     capacity: describeCapacity(cluster, instance, report),
     run: instance.run,
     overlayBytes: report?.overlayBytes ?? null,
+    pageCache: report?.pageCache ?? null,
     connections: report?.connections ?? null,
   }
 }

@@ -1,5 +1,6 @@
 import type { MemberStatus } from '../../cluster/multi-master/member-status.ts'
 import type { ClusterWait } from '../../cluster/reconcile/cluster-waits.ts'
+import type { PageCacheMode } from '../../fuse/page-cache.ts'
 import type { EndpointType } from '../../gateway/endpoint-name.ts'
 import type { NamesStatus } from '../../gateway/published-names.ts'
 import type { ExternalStatus } from '../../host/interface/client-operations.ts'
@@ -109,6 +110,8 @@ export interface InstanceStatus {
   readonly run: number
   /** The bytes that a reader has written on the local disk. */
   readonly overlayBytes: number | null
+  /** `InstanceReport.pageCache`. Missing in the status of a region that runs an earlier version. */
+  readonly pageCache?: PageCacheMode | null
   /** Client sessions. */
   readonly connections: number | null
 }

@@ -78,8 +78,6 @@ class RunEnd {
 export class BlockReads {
   /** Counts of blocks. */
   readonly stats = { reads: 0, cacheHits: 0 }
-  /** Counts the blocks that were read from storage nodes into the cache, also those that were prefetched. */
-  fetchedBlocks = 0
   readonly #dependencies: BlockReadsDependencies
   readonly #pending: PendingReads
   readonly #zeros: Uint8Array
@@ -93,7 +91,6 @@ export class BlockReads {
       request: (first, count, done) => this.#request(first, count, done),
       cache: (block, content, count) => {
         if (!isOpen()) return
-        this.fetchedBlocks++
         const bytes = this.#bytesOf(content)
         if (count < SCAN_BLOCKS_MIN) cache.put(block, bytes, content.version, durability.vdl)
         else cache.putSequential(block, bytes, content.version, durability.vdl)

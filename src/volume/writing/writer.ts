@@ -160,11 +160,6 @@ export class VolumeWriter implements AckListener {
     return this.#cache.bytes + this.#replication.frameBytes
   }
 
-  /** The size of the block cache, and a counter of the bytes that were read into it. */
-  get cacheUse(): { readonly bytes: number; readonly missedBytes: number } {
-    return { bytes: this.#cache.bytes, missedBytes: this.#reads.fetchedBlocks * this.volume.blockBytes }
-  }
-
   /** Changes the size of the block cache. */
   limitCache(bytesMax: number): void {
     this.#cache.limit(bytesMax, this.#durability.vdl)

@@ -9,7 +9,6 @@ import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { CreateDBClusterEndpointCommand, DeleteDBClusterEndpointCommand, RDSClient } from '@aws-sdk/client-rds'
 import pg from 'pg'
-import { cacheKeepsPagesWhole } from '../../../src/fuse/page-cache.ts'
 import { homeAt } from '../../../src/host/home/home.ts'
 import type { InstanceStatus, RegionStatus } from '../../../src/region/status/region-status.ts'
 import { whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
@@ -285,12 +284,12 @@ describe('a cluster with readers', { skip }, () => {
 
   it('has a new writer when the instance is killed', () => failsOver('killed', ({ pid }) => signal(pid, 'SIGKILL')))
 
-  it("has prefetched pages in that recovery, if the kernel's cache keeps them", async () => {
+  it('has prefetched pages in that recovery', async () => {
     const client = await home.connect()
     const { rows } = await client.query(`SELECT prefetch + hit + skip_rep > 0 AS used,
       current_setting('maintenance_io_concurrency') AS afterwards FROM pg_stat_recovery_prefetch`)
     await client.end()
-    assert.deepEqual(rows, [{ used: cacheKeepsPagesWhole(), afterwards: '0' }])
+    assert.deepEqual(rows, [{ used: true, afterwards: '0' }])
   })
 
   it('has a new writer when the engine is frozen', () =>

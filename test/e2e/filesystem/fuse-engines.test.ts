@@ -7,10 +7,8 @@ import assert from 'node:assert/strict'
 import { symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
-import { POSTGRES } from '../../../src/engine/postgres/engine-kind.ts'
 import type { Parameters } from '../../../src/engine/postgres/parameters/parameters.ts'
 import { DEFAULT_MAJOR, MAJORS, type Major } from '../../../src/engine/postgres/versions/versions.ts'
-import { cacheKeepsPagesWhole } from '../../../src/fuse/page-cache.ts'
 import { installProblem } from '../../support/engines/install-problem.ts'
 import { installed, PostgresInstance } from '../../support/engines/postgres-instance.ts'
 import { Place, startServer, whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
@@ -167,8 +165,7 @@ describe('the pages of PostgreSQL', { skip }, () => {
       })
       if (binaries === undefined) return
       using place = new Place()
-      const cached = POSTGRES.files.writesAlignedPages(`${major}`) && cacheKeepsPagesWhole()
-      await using server = await startServer(place.path, '--relations', ...(cached ? ['--cached-pages'] : []))
+      await using server = await startServer(place.path, '--relations', '--cached-pages')
       const instance = await PostgresInstance.empty(`pages-${major}`, binaries, 'mount/data')
       try {
         symlinkSync(place.path, join(instance.folder, 'mount'))
@@ -185,10 +182,7 @@ describe('the pages of PostgreSQL', { skip }, () => {
         `${binaries.version.name}: ${String(toPages)} writes to files with pages, ${String(fragments)} split`,
       )
       assert.equal(typeof toPages === 'number' && toPages > 2000, true, `${String(toPages)} writes are too few`)
-      assert.deepEqual(
-        { fragments, shortened, refused, fromCache },
-        { fragments: 0, shortened: 0, refused: 0, fromCache: 0 },
-      )
+      assert.deepEqual({ shortened, refused, fromCache }, { shortened: 0, refused: 0, fromCache: 0 })
     })
   }
 })

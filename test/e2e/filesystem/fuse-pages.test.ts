@@ -8,7 +8,6 @@ import assert from 'node:assert/strict'
 import { release } from 'node:os'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
-import { cacheKeepsPagesWhole } from '../../../src/fuse/page-cache.ts'
 import { type Finished, Place, runProgram, startServer, whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
 
 const skip = whyNoMount() ?? false
@@ -24,18 +23,10 @@ interface Counts {
   readonly byAlignment: readonly number[]
 }
 
-async function split(
-  args: readonly string[] = [],
-  alignment = '',
-): Promise<{ taken: Taken; counts: Counts; output: string }> {
+async function split(args: readonly string[] = []): Promise<{ taken: Taken; counts: Counts; output: string }> {
   using place = new Place()
   await using server = await startServer(place.path, '--memory', ...args)
-  const finished: Finished = await runProgram(process.execPath, [
-    SPLITTER,
-    join(place.path, 'file'),
-    `${ROUNDS}`,
-    alignment,
-  ])
+  const finished: Finished = await runProgram(process.execPath, [SPLITTER, join(place.path, 'file'), `${ROUNDS}`])
   assert.equal(finished.status, 0, finished.output)
   const { counts } = await server.end()
   return {
@@ -60,7 +51,7 @@ describe('a page whose source is not in memory', { skip }, () => {
     assert.equal(unaligned + to512 + to4096 < 20, true)
   })
 
-  it('is split by the page cache, which is why direct I/O is used', async (t) => {
+  it('is split by the page cache', async (t) => {
     const { counts } = await split(['--cached'])
     const [unaligned = 0, to512 = 0, to4096 = 0] = counts.byAlignment
     t.diagnostic(`${unaligned + to512 + to4096} requests were not whole pages`)
@@ -89,14 +80,21 @@ describe('a page whose source is not in memory', { skip }, () => {
     )
   })
 
-  it('is one request through the page cache as well if its source is aligned', async (t) => {
-    if (!cacheKeepsPagesWhole()) return t.skip('this kernel may split it, so pages are not cached')
-    const { taken, counts } = await split(['--paged', '--cached-pages'], 'aligned')
-    for (const [kind, [least, most, of]] of Object.entries(taken).filter(isPage)) {
-      assert.deepEqual([least, most], [of, of], kind)
-    }
-    // Only the two long writes have sources that are not aligned.
-    assert.ok(counts.fragments <= 2, `${counts.fragments} partial pages`)
+  it('is joined again if it goes through the page cache', async () => {
+    const { taken, counts } = await split(['--paged', '--cached-pages'])
+    for (const [kind, [least, most, of]] of Object.entries(taken)) assert.deepEqual([least, most], [of, of], kind)
+    assert.deepEqual([counts.shortened, counts.refused], [0, 0])
+    if (Number.parseInt(release(), 10) >= 6) assert.ok(counts.fragments > ROUNDS, `${counts.fragments} pieces`)
+  })
+
+  it('is gone from the page cache at the next open if its writer has ended after a part', async () => {
+    using place = new Place()
+    await using _server = await startServer(place.path, '--memory', '--paged', '--cached-pages')
+    const write = (byte: string, bytes: number) =>
+      `tr '\\0' ${byte} < /dev/zero | dd of=file bs=${bytes} count=1 iflag=fullblock conv=notrunc status=none`
+    const script = `${write('a', 8192)}; exec 3< file; ${write('b', 4096)}; head -c 1 <&3; tr -s ab < file`
+    const { output } = await runProgram('sh', ['-c', script], { cwd: place.path })
+    assert.equal(output, 'ba', 'the earlier descriptor sees the part')
   })
 
   it('must be written as a whole: a partial write is refused and changes nothing', async () => {

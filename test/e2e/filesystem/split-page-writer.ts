@@ -1,5 +1,5 @@
 /**
- * Writes pages from memory that is not loaded: `node test/e2e/filesystem/split-page-writer.ts FILE ROUNDS [aligned]`. The kernel must load
+ * Writes pages from memory that is not loaded: `node test/e2e/filesystem/split-page-writer.ts FILE ROUNDS`. The kernel must load
  * the source during the write, and may split the write there. Prints one line of JSON: for each kind of write, its size and the
  * lowest and highest number of bytes that were written.
  */
@@ -29,7 +29,7 @@ const SOURCE_BYTES = 8 << 20
 const LONG_BYTES = 3n << 20n
 const VECTORS = 128
 
-const [path = '', rounds = '100', alignment = ''] = process.argv.slice(2)
+const [path = '', rounds = '100'] = process.argv.slice(2)
 const sourcePath = join(tmpdir(), `fuse-splitter-${process.pid}`)
 writeFileSync(sourcePath, new Uint8Array(SOURCE_BYTES).fill(1))
 const sourceFd = openSync(sourcePath, 'r+')
@@ -56,7 +56,7 @@ function note(kind: string, count: bigint, of: number): void {
 }
 
 for (let round = 0; round < Number(rounds); round++) {
-  const skewed = alignment === 'aligned' ? 0n : BigInt((round * 1456) % 4096)
+  const skewed = BigInt((round * 1456) % 4096)
   const to = BigInt((round * 7919) % 500) * PAGE
   for (const [kind, start] of [
     ['zeros', anonymous],

@@ -13,7 +13,7 @@ import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { Random } from '../../../sim/random.ts'
 import { PAGE_BYTES } from '../../../src/engine/postgres/files/file-rules.ts'
-import { cacheKeepsPagesWhole } from '../../../src/fuse/page-cache.ts'
+import { suitsWriteBack } from '../../../src/fuse/page-cache.ts'
 import { homeAt, instanceFolder } from '../../../src/host/home/home.ts'
 import { ask } from '../../../src/region/commands/control-socket.ts'
 import { signal } from '../../../src/system/process/processes.ts'
@@ -23,7 +23,7 @@ import { whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
 import { pause, printedSeed, until } from '../../support/harness/waiting.ts'
 import { crash } from '../../support/region/region-crashes.ts'
 
-const skip = whyNoMount() ?? (process.getuid?.() !== 0 ? 'needs root' : !cacheKeepsPagesWhole() && 'no page cache')
+const skip = whyNoMount() ?? (process.getuid?.() !== 0 ? 'needs root' : !suitsWriteBack() && 'no write-back')
 
 describe('a writer whose pages the kernel writes back', { skip }, () => {
   const seed = printedSeed('write-back')

@@ -40,7 +40,7 @@ for (const version of ['14', '15', '16', '17', '18'])
       instance = await PostgresInstance.running('hot-pages', await installed(version))
       const { folders, dataDirectory, account } = instance.place
       const socket = { folder: folders.run, port: instance.configuration.port }
-      place = { socket, dataDirectory, account, cachesPages: true }
+      place = { socket, dataDirectory, account }
       await sql('CREATE DATABASE "Other Shop"')
       await new AuroraSurface(socket, (_, error) => assert.ifError(error)).install()
       for (const name of ['orders', 'items']) await sql(TABLE(name))

@@ -55,7 +55,7 @@ function withEngine(cgroupFor: (folder: string) => { cgroup?: Cgroup; cgroupProb
       log(`${acu} ACUs`)
     }
     const capacity = InstanceCapacity.of(settings, {
-      ...{ onReport, fileCache: () => null, tellServer: () => {} },
+      onReport,
       onLimit: (_, details) => void suite.notices.push(details),
       onError: (what, error) => assert.fail(`${what}: ${error}`),
     })

@@ -7,7 +7,6 @@
  * Needs 6.5 GiB of memory and the right to create cgroups.
  */
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
 import { after, before, describe, it } from 'node:test'
 import { cgroupFiles } from '../../../src/instance/capacity/cgroup-files.ts'
 import type { Cgroup } from '../../../src/system/sandbox/cgroup.ts'
@@ -43,9 +42,6 @@ async function stepsDown(cluster: ServerlessCluster): Promise<number[]> {
   )
   return [...seen]
 }
-
-const residentMib = (pid: number | null): number =>
-  Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) / 1024
 
 interface Suite {
   cluster: ServerlessCluster
@@ -158,26 +154,5 @@ describe('MySQL', () => {
     await pause(35_000)
     assert.ok(((await cluster.capacity()).acu ?? 0) >= 1)
     assert.equal(await other.value('SELECT length(@v0) + length(@v19)'), `${100 * MIB}`)
-  })
-})
-
-describe('PostgreSQL 15', () => {
-  const suite = withCluster('older', { engine: 'postgres', version: '15' })
-
-  it('has a cache in the file server that grows for a large table, and is given back', async () => {
-    const { cluster, session } = suite
-    const { serverPid } = await cluster.instance()
-    const sum = await createSparseTable(session, 700)
-    const isCached = async (): Promise<boolean> => {
-      assert.equal(await session.value('SELECT sum(n) FROM sparse'), sum)
-      log(`${(await cluster.capacity()).acu} ACUs, file server: ${Math.round(residentMib(serverPid))} MiB`)
-      return (await cluster.capacity()).acu !== 0.5 && residentMib(serverPid) > 800
-    }
-    await until('the whole table is cached', isCached, WAIT_MS)
-    const cachedMib = residentMib(serverPid)
-    await stepsDown(cluster)
-    await until('the memory is given back', () => residentMib(serverPid) < cachedMib - 100)
-    log(`file server: ${Math.round(residentMib(serverPid))} MiB`)
-    assert.equal(await session.value('SELECT sum(n) FROM sparse'), sum)
   })
 })

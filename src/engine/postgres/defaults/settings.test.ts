@@ -35,17 +35,14 @@ describe('default settings', () => {
     assert.equal(values(18).get('file_copy_method'), 'clone')
   })
 
-  it("prefetch pages where the kernel's cache keeps them, and for the replay of readers", () => {
+  it('prefetch pages for scans and for replay', () => {
     const concurrency = (shape: Partial<SettingsOptions>) =>
       engineSettings({ major: 17, memoryBytes: GIB, ...shape })
         .filter(({ name }) => name.endsWith('_io_concurrency'))
         .map(({ value }) => value)
     assert.deepEqual(concurrency({}), ['16', '0'])
     assert.deepEqual(concurrency({ isRecovering: true }), ['16', '32'])
-    assert.deepEqual(concurrency({ isRecovering: true, cachesPages: false }), ['0', '0'])
-    assert.deepEqual(concurrency({ major: 15, isRecovering: true }), ['0', '0'])
-    assert.deepEqual(concurrency({ major: 15, isStandby: true }), ['0', '32'])
-    assert.deepEqual(concurrency({ major: 15, cachesPages: true }), ['16', '0'])
+    assert.deepEqual(concurrency({ major: 15, isStandby: true }), ['16', '32'])
   })
 
   it('cause a checkpoint for each 4 MiB of WAL, or for each WAL file if those are larger', () => {

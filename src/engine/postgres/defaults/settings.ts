@@ -8,7 +8,7 @@
 
 import type { Setting } from '../../parameters/setting.ts'
 import { LOG_LINE_PREFIX } from '../logs/logged-names.ts'
-import { FIRST_WITH_ALIGNED_PAGES, type Major } from '../versions/versions.ts'
+import type { Major } from '../versions/versions.ts'
 
 /** The memory of a serverless instance: at its minimum capacity, and at the present one. */
 export interface ServerlessMemory {
@@ -31,8 +31,6 @@ export interface SettingsOptions {
   readonly isStandby?: boolean
   /** Whether the server starts with a recovery from a crash. */
   readonly isRecovering?: boolean
-  /** `EngineInstance.cachesPages`; default: if the version allows it. */
-  readonly cachesPages?: boolean | undefined
   /** Extensions that users can create. */
   readonly extensions?: readonly string[]
   /** The parameters with which the running server was started; default: the present ones. */
@@ -182,29 +180,22 @@ const storage = (options: SettingsOptions): Setting[] => [
 /**
  * Prefetching. Up to 17, PostgreSQL prefetches into the kernel's page cache, so that many reads of the volume overlap.
  *
- * Direct I/O does not use that cache, and requests each page again. But it is then in the file server's cache: recoveries of
- * 10,000 blocks took 0.21 to 0.28 ms for each block with prefetching on a busy machine, and 0.37 to 0.45 ms without it on an
- * idle one.
- *
  * Since 18, PostgreSQL prefetches into its own buffers. Only reads are asynchronous, so all methods are equally safe for writes
  * (`test/e2e/filesystem/fuse-engines.test.ts`). With workers, cold scans on the volume were faster than without: 1.4 times
  * for sequential scans and twice for index scans (a busy machine with 2 cores, three rounds each).
  */
 function readAhead(options: SettingsOptions): Setting[] {
-  const { major, isStandby = false, isRecovering = false, cachesPages = major >= FIRST_WITH_ALIGNED_PAGES } = options
+  const { major, isStandby = false, isRecovering = false } = options
   if (major >= 18) {
     const reason = 'prefetches pages; io_uring is not in this build, and forbidden in most containers'
     return [{ name: 'io_method', value: 'worker', reason }]
   }
-  const scans = cachesPages
-    ? { value: '16', reason: 'a bitmap scan requests pages before it needs them' }
-    : { value: '0', reason: 'with direct I/O, each prefetched page would be requested twice' }
   const maintenance =
-    isStandby || (isRecovering && cachesPages)
+    isStandby || isRecovering
       ? { value: '32', reason: 'replay requests pages before it needs them' }
       : { value: '0', reason: "ANALYZE would leave gaps in the kernel's cache, which an index build fills one by one" }
   return [
-    { name: 'effective_io_concurrency', ...scans },
+    { name: 'effective_io_concurrency', value: '16', reason: 'a bitmap scan requests pages before it needs them' },
     { name: 'maintenance_io_concurrency', ...maintenance },
   ]
 }

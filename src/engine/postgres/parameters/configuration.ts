@@ -58,7 +58,6 @@ export interface Configuration {
   readonly isDisposable?: boolean
   /** `EngineInstance.tearsPages` */
   readonly tearsPages?: boolean
-  readonly cachesPages?: SettingsOptions['cachesPages']
   /** Whether only the instance itself can connect, and readers can replicate. */
   readonly isClosed?: boolean
   /** `EngineInstance.isPrivate`. If it is disposable as well, it never recovers what it has written. */

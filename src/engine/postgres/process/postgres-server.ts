@@ -42,7 +42,7 @@ import { hasLibraries, hasOldIndexes, updateCollations } from '../sql/collation-
 import { isDatabaseClosed, isNotAccepting, type Query, reopenDatabase, withSession } from '../sql/session.ts'
 import { Postmaster } from './postmaster.ts'
 import { makeSocketPrivate } from './private-socket.ts'
-import { Promotion, promotionSettings } from './promotion.ts'
+import { PROMOTION_SETTINGS, Promotion } from './promotion.ts'
 
 export type StopMode = 'smart' | 'fast' | 'immediate' | 'kill'
 
@@ -292,7 +292,7 @@ export class PostgresServer {
       files: home === undefined ? undefined : { home, readOnly: [binaries.folder], writable },
       onPlan,
       capture,
-      settings: isPromoted ? promotionSettings(binaries.version.major, configuration.cachesPages) : {},
+      settings: isPromoted ? PROMOTION_SETTINGS : {},
     })
     return { postmaster, promotion: isPromoted ? new Promotion(dataDirectory, postmaster) : undefined }
   }
@@ -305,7 +305,7 @@ export class PostgresServer {
   }
 
   #settingsOptions(configuration: Configuration): SettingsOptions {
-    const { memoryBytes, serverless, sortBytesMax, slotWalBytesMax, primary, cachesPages } = configuration
+    const { memoryBytes, serverless, sortBytesMax, slotWalBytesMax, primary } = configuration
     const { major } = this.#options.binaries.version
     const limits = { sortBytesMax, slotWalBytesMax, walFileBytes: this.#walFileBytes }
     return {
@@ -315,7 +315,6 @@ export class PostgresServer {
       ...limits,
       isStandby: primary !== undefined,
       isRecovering: this.#startsByPromotion && this.#state.name !== 'running',
-      cachesPages,
       extensions: this.#extensions,
       outputPlugins: this.#outputPlugins,
       startParameters: this.#startParameters,

@@ -14,7 +14,6 @@
 import { below, statEntry } from '../../../system/files/confined-files.ts'
 import { createOwned } from '../../../system/files/owned-files.ts'
 import { childrenOf, isAlive, signal, titleOf } from '../../../system/process/processes.ts'
-import type { Major } from '../versions/versions.ts'
 import type { Postmaster } from './postmaster.ts'
 import { findStartupProcess } from './startup-process.ts'
 
@@ -29,20 +28,11 @@ const WAIT_MS_MAX = 10_000
 /** The title of the process. In Debian's builds, the command line of the loader comes first. */
 const CHECKPOINTER = /(?:^| )postgres: .*: checkpointer\b/
 
-/** The first version whose recovery can prefetch pages. */
-const FIRST_WITH_PREFETCH: Major = 15
-
 /**
- * Settings for a start that ends by promotion.
- * - Without `hot_standby`, no client gets a read-only session, and the engine may have lower limits than the one that wrote the
- *   WAL.
- * - With direct I/O, `recovery_prefetch` is off: the file server has already read these pages ahead, and requesting each of them
- *   twice took half of the replay time (seven recoveries of 1,800 to 2,500 pages: 0.15 to 0.45 s without, 0.30 to 0.96 s with it).
+ * Settings for a start that ends by promotion. Without `hot_standby`, no client gets a read-only session, and the engine may have
+ * lower limits than the one that wrote the WAL.
  */
-export const promotionSettings = (major: Major, cachesPages = false): Readonly<Record<string, string>> => ({
-  hot_standby: 'off',
-  ...(major >= FIRST_WITH_PREFETCH && !cachesPages ? { recovery_prefetch: 'off' } : {}),
-})
+export const PROMOTION_SETTINGS: Readonly<Record<string, string>> = { hot_standby: 'off' }
 
 export class Promotion {
   readonly #directory: string

@@ -34,7 +34,6 @@ export interface RunningEngineOptions {
   readonly reservedDiskBytes: number
   /** The engine's memory, which limits its buffers. */
   readonly memoryBytes: number
-  readonly cachesPages: boolean
   /** Whether it loads the writer's hot pages. */
   readonly startsWarm: boolean
   /** The process id of the postmaster. */
@@ -112,9 +111,9 @@ export class RunningEngine {
 
   /** @returns what keeps a writer's list current */
   #warm(onError: EngineEvents['onError']): HotPageSaver | undefined {
-    const { role, socket, paths, account, memoryBytes, cachesPages, startsWarm } = this.#options
+    const { role, socket, paths, account, memoryBytes, startsWarm } = this.#options
     if (!startsWarm) return undefined
-    const place = { socket, dataDirectory: paths.data, account, cachesPages }
+    const place = { socket, dataDirectory: paths.data, account }
     const loaded = loadHotPages(place).catch((error: unknown) => onError('loading hot pages', error))
     if (role !== 'writer') return undefined
     const size = { cacheBytes: memoryBytes * BUFFERS_SHARE, pageBytes: PAGE_BYTES }

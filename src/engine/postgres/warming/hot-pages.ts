@@ -10,8 +10,6 @@ export interface WarmingPlace {
   readonly socket: SessionAddress
   readonly dataDirectory: string
   readonly account: Account | undefined
-  /** `EngineInstance.cachesPages` */
-  readonly cachesPages: boolean
 }
 
 /** Only for an engine that hangs. */
@@ -102,7 +100,7 @@ class Loader {
   async #load(query: Query, { filenode, fork, firsts, lasts, pages }: Batch): Promise<true> {
     const load = (mode: string, runPagesMax: number) =>
       query(LOAD_RUNS, [filenode, fork, mode, firsts, lasts, runPagesMax])
-    if (this.#place.cachesPages && firsts.length > 1) await load('prefetch', PREFETCHED_RUN_PAGES_MAX)
+    if (firsts.length > 1) await load('prefetch', PREFETCHED_RUN_PAGES_MAX)
     await load('buffer', pages)
     return true
   }
