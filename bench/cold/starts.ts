@@ -1,56 +1,62 @@
 /** Starts a server in each way, after its cluster was warm. */
-import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { BUFFERS_SHARE } from '../../src/engine/postgres/defaults/settings.ts'
-import { SUPERUSER } from '../../src/engine/postgres/sql/role-names.ts'
-import { saveHotPages } from '../../src/engine/postgres/warming/hot-pages.ts'
 import { dataDirectoryOf, runFolder } from '../../src/instance/resources/instance-folder.ts'
 import type { InstanceStatus } from '../../src/region/status/region-status.ts'
+import { until } from '../../test/support/harness/waiting.ts'
 import { RegionHome } from '../../test/support/region/region-home.ts'
-import { connectTo, PlainCluster } from '../cluster/plain-cluster.ts'
-import { type ColdSettings, fill, prewarm, ratesFromStart, warmRate } from './point-selects.ts'
+import { waitForBackgroundWork } from '../background-work.ts'
+import type { BenchTable } from '../table.ts'
+import { type ColdEngine, mean, type Server, type Start, type StartMeter } from './engine.ts'
+import { type ColdSettings, SCALE_MIB } from './settings.ts'
 
-export interface Start {
-  readonly name: string
-  readonly warm: number
-  readonly slices: readonly number[]
+const WARM_SECONDS = 5
+const START_MS_MAX = 240_000
+const SHOWN_SECONDS = [1, 3, 10, 20, 30, 60]
+const WARM_SHARE = 0.9
+
+function meterOf(engine: ColdEngine, { clients, seconds }: ColdSettings): StartMeter {
+  return {
+    warmRate: async (server) => mean((await engine.load(server, 'select', clients, WARM_SECONDS + 1)).slice(1)),
+    async ratesFromStart(find) {
+      const accepting = async () => {
+        const server = await find()
+        return server !== undefined && (await engine.accepts(server)) ? server : undefined
+      }
+      return engine.load(
+        await until('the server accepts connections', accepting, START_MS_MAX),
+        'select',
+        clients,
+        seconds,
+      )
+    },
+  }
 }
 
-export async function borealisStarts(settings: ColdSettings): Promise<Start[]> {
-  await using home = await RegionHome.make(['--memory-mib', `${settings.memoryMib}`])
+async function borealisStarts(engine: ColdEngine, settings: ColdSettings, memoryMib: number): Promise<Start[]> {
+  const meter = meterOf(engine, settings)
+  await using home = await RegionHome.make(['--engine', settings.engine, '--memory-mib', `${memoryMib}`])
   await home.up()
   const folderOf = ({ name }: InstanceStatus) => join(home.root, 'instances', name)
-  const reachOf = (instance: InstanceStatus) => ({
-    socketFolder: runFolder(folderOf(instance)),
-    port: instance.port,
-    user: SUPERUSER,
-  })
-  const command = async (...args: readonly string[]): Promise<void> => {
-    const { status, output } = await home.borealis(...args)
-    if (status !== 0) throw new Error(output)
-  }
+  const serverOf = (instance: InstanceStatus): Server => ({ run: runFolder(folderOf(instance)), port: instance.port })
   const first = await home.writer()
-  await fill(reachOf(first), settings)
-  await prewarm(reachOf(first))
-  // The writer would do this within a minute.
-  const dataDirectory = dataDirectoryOf(folderOf(first))
-  const socket = { folder: reachOf(first).socketFolder, port: first.port }
-  await saveHotPages({ socket, dataDirectory, account: await stat(dataDirectory) })
-  const client = await connectTo(reachOf(first))
-  await client.query('CHECKPOINT')
-  client.drop()
-  const warm = await warmRate(reachOf(first), settings)
+  await engine.fill(serverOf(first))
+  await engine.prewarm(serverOf(first))
+  await engine.saveHotPages(serverOf(first), dataDirectoryOf(folderOf(first)))
+  await waitForBackgroundWork()
+  const warm = await meter.warmRate(serverOf(first))
   settings.log(`borealis: ${Math.round(warm)} selects a second`)
 
   const starts: Start[] = []
-  /** Measures the first engine that `args` starts and that matches. */
+  /** Measures the first engine that matches and that `args` starts or promotes. */
   const measure = async (name: string, args: readonly string[], matches: (instance: InstanceStatus) => boolean) => {
-    const before = new Set((await home.status()).instances.map(({ enginePid }) => enginePid))
-    const isNew = (each: InstanceStatus) => each.enginePid !== null && !before.has(each.enginePid) && matches(each)
-    const reach = async () => (await home.status()).instances.filter(isNew).map(reachOf)[0]
-    const [slices] = await Promise.all([ratesFromStart(reach, settings), command(...args)])
-    settings.log(`borealis, ${name}: ${slices.map(Math.round).join(' ')}`)
-    starts.push({ name: `borealis, ${name}`, warm, slices })
+    const identity = ({ enginePid, role }: InstanceStatus) => `${enginePid} ${role}`
+    const before = new Set((await home.status()).instances.map(identity))
+    const isNew = (each: InstanceStatus) => each.state === 'available' && !before.has(identity(each)) && matches(each)
+    const find = async () => (await home.status()).instances.filter(isNew).map(serverOf)[0]
+    const [rates, { status, output }] = await Promise.all([meter.ratesFromStart(find), home.borealis(...args)])
+    if (status !== 0) throw new Error(output)
+    settings.log(`borealis, ${name}: ${rates.map(Math.round).join(' ')}`)
+    starts.push({ name: `borealis, ${name}`, warm, rates })
   }
   await measure('restart', ['instance', 'reboot', first.name], () => true)
   await measure('clone', ['cluster', 'branch', 'demo', 'copy'], ({ cluster }) => cluster === 'copy')
@@ -60,24 +66,29 @@ export async function borealisStarts(settings: ColdSettings): Promise<Start[]> {
   return starts
 }
 
-export async function plainStarts(settings: ColdSettings): Promise<Start[]> {
-  const cluster = await PlainCluster.create(settings.folder, settings.memoryMib * 2 ** 20 * BUFFERS_SHARE)
-  try {
-    await fill(cluster.reach, settings)
-    await cluster.addStandbys(1)
-    for (const { reach } of [cluster, ...cluster.standbys]) await prewarm(reach)
-    const warm = await warmRate(cluster.reach, settings)
-    const rates = () => ratesFromStart(async () => cluster.reach, settings)
-    cluster.killPrimary()
-    await cluster.promote()
-    const promoted = await rates()
-    await cluster.primary.stop()
-    await cluster.primary.start()
-    return [
-      { name: 'ext4, standby promoted', warm, slices: promoted },
-      { name: 'ext4, restart', warm, slices: await rates() },
-    ]
-  } finally {
-    await cluster.stop()
+export async function startTable(engine: ColdEngine, settings: ColdSettings): Promise<BenchTable> {
+  const { scale, clients, seconds } = settings
+  // The buffers hold all data.
+  const memoryMib = 256 + 2 * SCALE_MIB * scale
+  const starts = [
+    ...(await borealisStarts(engine, settings, memoryMib)),
+    ...(await engine.plainStarts(memoryMib, meterOf(engine, settings))),
+  ]
+  const shown = SHOWN_SECONDS.filter((second) => second <= seconds)
+  const secondsUntilWarm = ({ warm, rates }: Start) => rates.findIndex((rate) => rate >= WARM_SHARE * warm) + 1 || null
+  return {
+    title: 'point selects after a start',
+    compared: 'the throughput from the first connection on, with that of the same cluster when it was warm',
+    settings: { engine: settings.engine, scale, clients, 'memory of each engine': `${memoryMib} MiB` },
+    columns: [
+      ...['warm', ...shown.map((second) => `second ${second}`)].map((name) => ({ name, unit: '1/s' })),
+      { name: `${WARM_SHARE} of warm after`, unit: 's' },
+    ],
+    ratio: { column: `second ${shown.findLast((second) => second <= 10)}`, divisor: 'warm', better: 'higher' },
+    rows: starts.map((start) => ({
+      name: start.name,
+      values: [start.warm, ...shown.map((second) => start.rates[second - 1] ?? null), secondsUntilWarm(start)],
+    })),
+    notes: ["the kernel's page cache survives: it has PostgreSQL's files on ext4, and the layers of Borealis"],
   }
 }

@@ -14,6 +14,8 @@ export interface Reach {
 export interface Outcome {
   readonly seconds: number
   readonly output: string
+  /** Also has the reports of progress. */
+  readonly errors: string
   /** The processor time of pgbench itself. */
   readonly runUs: number
 }
@@ -48,7 +50,7 @@ function childTimeUs(text: string): number {
   }, 0)
 }
 
-function runPgbench({ socketFolder, port, user }: Reach, args: readonly string[]): Promise<Outcome> {
+export function runPgbench({ socketFolder, port, user }: Reach, args: readonly string[]): Promise<Outcome> {
   const reach = ['-h', socketFolder, '-p', `${port}`, '-U', user]
   const child = endWithUs(
     spawn('sh', ['-c', '"$@"; status=$?; times; exit $status', 'sh', findPgbench(), ...reach, ...args, DATABASE], {
@@ -65,7 +67,7 @@ function runPgbench({ socketFolder, port, user }: Reach, args: readonly string[]
     child.on('error', reject)
     child.on('close', (status) => {
       const seconds = (performance.now() - startedMs) / 1000
-      if (status === 0) resolve({ seconds, output, runUs: childTimeUs(output) })
+      if (status === 0) resolve({ seconds, output, errors, runUs: childTimeUs(output) })
       else reject(new Error(`pgbench failed: ${errors.trim().split('\n').at(-1)}`))
     })
   })

@@ -2,6 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { processorTime } from '../volume/processor-time.ts'
 import type { Reach } from './load.ts'
+import type { VolumeServer } from './volume-server.ts'
 
 /** Counters that only grow. */
 export type Counters = Readonly<Record<string, number>>
@@ -18,6 +19,7 @@ export interface MeasuredSide {
 }
 
 export interface Side extends MeasuredSide {
+  readonly volume?: VolumeServer
   /** Restarts the engine. @param whileStopped runs while no engine has files open */
   restart(whileStopped: () => Promise<void>): Promise<void>
   stop(): Promise<void>

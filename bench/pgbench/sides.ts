@@ -165,6 +165,7 @@ async function onVolume(
   return {
     name,
     reach: server.reach,
+    volume: server,
     get engines() {
       return [server.enginePid]
     },

@@ -11,6 +11,7 @@ import { serverMemoryMibFor } from '../../src/instance/messages/server-command.t
 import { writeSettings } from '../../src/instance/messages/settings-file.ts'
 import type { CopyCount } from '../../src/protocol/group.ts'
 import { nodeId, volumeName } from '../../src/protocol/lsn.ts'
+import { askZone } from '../../src/storage/zone/real-zone-client.ts'
 import { createAuthority, issueServer } from '../../src/system/crypto/certificates.ts'
 import { registerNode } from '../../src/volume/fleet/fleet-nodes.ts'
 import { SqliteRegistry } from '../../src/volume/registry/sqlite-registry.ts'
@@ -20,7 +21,6 @@ import { endWithUs } from '../../test/support/harness/child-processes.ts'
 import { type StorageProcesses, startStorageProcesses } from '../../test/support/storage/storage-processes.ts'
 import type { Delays } from './delays.ts'
 import type { Reach } from './load.ts'
-import type { Counters } from './side.ts'
 
 const PROGRAM = join(import.meta.dirname, '..', '..', 'src', 'instance', 'instance-main.ts')
 const STATUS_MS_MAX = 5000
@@ -163,6 +163,23 @@ export class VolumeServer {
     return this.#report?.enginePid ?? 0
   }
 
+  get serverPid(): number {
+    return this.#report?.serverPid ?? 0
+  }
+
+  /** Delays every operation of all disks. */
+  async slowDisksDown(delayMs: number, forMs: number): Promise<void> {
+    const fault = {
+      kind: 'slow-disk',
+      percent: 100,
+      msMin: delayMs,
+      msMax: delayMs,
+      untilMs: Date.now() + forMs,
+    } as const
+    for (const { control, nodes } of this.#processes.processes)
+      for (const { node } of nodes) await askZone(control, { do: 'fault', node, fault })
+  }
+
   get instancePid(): number {
     return this.#instance.pid ?? 0
   }
@@ -172,7 +189,7 @@ export class VolumeServer {
   }
 
   /** The length of the log, which every copy receives, without message headers; and the number of commits of one node. */
-  async counters(): Promise<Counters> {
+  async counters(): Promise<Readonly<Record<string, number>>> {
     const { address } = this.#processes.processes[0]!.nodes[0]!
     const { value } = await this.#fleet.dependencies.client.call(address, 'status', {}, STATUS_MS_MAX)
     const log = value.volumes.flatMap(({ segments }) => segments.map(({ scl }) => scl as number))

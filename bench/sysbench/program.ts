@@ -74,6 +74,8 @@ export interface Load {
   readonly tables: number
   readonly rows: number
   readonly seconds?: number
+  /** Further options of sysbench or of the script. */
+  readonly options?: Readonly<Record<string, string | number>>
   /** Ends the load. */
   readonly signal?: AbortSignal
 }
@@ -85,7 +87,7 @@ export function runSysbench(
   { command, scripts, environment }: Sysbench,
   { socket, user }: Target,
   action: string,
-  { script, clients, tables, rows, seconds, signal }: Load,
+  { script, clients, tables, rows, seconds, signal, options: more }: Load,
 ): Promise<string> {
   const [program, ...first] = command
   const options = {
@@ -100,6 +102,7 @@ export function runSysbench(
     time: seconds ?? 0,
     events: 0,
     percentile: 95,
+    ...more,
   }
   const args = Object.entries(options).map(([name, value]) => `--${name}=${value}`)
   const child = endWithUs(

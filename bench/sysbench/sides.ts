@@ -24,7 +24,10 @@ export interface MeasuredMysql {
   query(statement: string): Promise<unknown>
 }
 
+type ServerSettings = Pick<SysbenchSettings, 'folder' | 'sides' | 'memoryMib' | 'log'>
+
 export interface MysqlSide extends MeasuredMysql {
+  readonly volume?: VolumeServer
   stop(): Promise<void>
 }
 
@@ -32,7 +35,7 @@ export interface MysqlSide extends MeasuredMysql {
 let addresses = 0
 const nextAddress = (): string => `127.${120 + (process.pid % 8)}.${(process.pid >> 3) % 250}.${++addresses}`
 
-async function diskServer(
+export async function diskServer(
   folder: string,
   memoryMib: number,
   host?: NetworkHost,
@@ -44,7 +47,7 @@ async function diskServer(
   return await PlainMysql.start({ folder, memoryMib, address, port: PORT, serverId: addresses, settings })
 }
 
-async function onDisk(folder: string, { memoryMib }: SysbenchSettings): Promise<MysqlSide> {
+async function onDisk(folder: string, { memoryMib }: ServerSettings): Promise<MysqlSide> {
   const server = await diskServer(folder, memoryMib)
   return {
     name: 'ext4',
@@ -67,7 +70,7 @@ const WAIT_MS = 600_000
  */
 export async function withReplicas(
   folder: string,
-  { memoryMib }: SysbenchSettings,
+  { memoryMib }: ServerSettings,
   hosts: readonly NetworkHost[] = [],
   syncsRelayLog = true,
 ): Promise<MysqlSide> {
@@ -112,7 +115,7 @@ export async function withReplicas(
   }
 }
 
-async function onVolume(folder: string, { memoryMib }: SysbenchSettings): Promise<MysqlSide> {
+async function onVolume(folder: string, { memoryMib }: ServerSettings): Promise<MysqlSide> {
   const server = await VolumeServer.start({
     folder,
     copies: 6,
@@ -123,6 +126,7 @@ async function onVolume(folder: string, { memoryMib }: SysbenchSettings): Promis
   })
   return {
     name: 'volume',
+    volume: server,
     target: { socket: socketFile(server.reach.socketFolder), user: ADMINISTRATOR },
     get processes() {
       return { MySQL: [server.enginePid], instance: nodeProcesses(server.instancePid), zones: server.zonePids }
@@ -136,12 +140,12 @@ const START = {
   ext4: onDisk,
   volume: onVolume,
   replicas: withReplicas,
-  'unsynced-replicas': (folder: string, settings: SysbenchSettings) => withReplicas(folder, settings, [], false),
+  'unsynced-replicas': (folder: string, settings: ServerSettings) => withReplicas(folder, settings, [], false),
 } as const
 
 /** Starts the servers one after another, and always stops them. */
 export async function withSides<T>(
-  settings: SysbenchSettings,
+  settings: ServerSettings,
   use: (sides: readonly MysqlSide[]) => Promise<T>,
 ): Promise<T> {
   const sides: MysqlSide[] = []

@@ -153,9 +153,11 @@ class FaultyFile implements DiskFile {
   }
 
   tryRead(offset: number, length: number, into: Uint8Array): Uint8Array | undefined {
+    // The real disk works during the delay.
+    const bytes = tryRead(this.#file, offset, length, into)
     if (!this.#faults.hasArrived(this.#arrivals, offset)) return undefined
     if (this.#faults.fails()) throw failure(this.path)
-    return tryRead(this.#file, offset, length, into)
+    return bytes
   }
 
   write(offset: number, bytes: Uint8Array): void {

@@ -106,6 +106,15 @@ export class PlainMysql {
     return withSession(join(this.options.folder, 'run'), SESSION_MS_MAX, use)
   }
 
+  /** Restarts it without a shutdown. */
+  async restart(): Promise<void> {
+    await this.stop()
+    await this.#server.start(
+      () => this.#configure(),
+      async () => {},
+    )
+  }
+
   stop(): Promise<void> {
     return this.#server.stop('immediate', 0)
   }
