@@ -16,6 +16,8 @@ export interface WarmingPlace {
 const SESSION_MS_MAX = 600_000
 /** `DROP DATABASE` and copies of a database wait 5 s for its sessions to end. */
 const SESSION_MS = 3000
+/** One session waits for its reads most of the time when clients keep the host busy. */
+const LOADERS = 3
 /** A relation that is locked for longer is skipped. */
 const LOCK_MS_MAX = 100
 /** The kernel and the file server read ahead in longer runs themselves. */
@@ -112,5 +114,6 @@ export async function loadHotPages(place: WarmingPlace): Promise<void> {
   if ((await statEntry(path)) === undefined) return
   const list = await readBytes(path, LIST_BYTES_MAX)
   const [buffers] = await withSession(place.socket, SESSION_MS_MAX, (query) => query(BUFFERS))
-  await new Loader(place, batchesOf(list, Number(buffers?.pages))).run()
+  const batches = batchesOf(list, Number(buffers?.pages))
+  await Promise.all(Array.from({ length: LOADERS }, () => new Loader(place, batches).run()))
 }
