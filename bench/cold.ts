@@ -1,14 +1,15 @@
-/** Databases that are not in warm buffers: throughput after each kind of start, the cost of a miss, and the ceiling of a file server */
+/** Databases that are not in warm buffers: throughput after each kind of start, the cost of a miss, a file server's ceiling, and a volume of 128 TiB */
 import { whyNoMount } from '../test/support/filesystem/fuse-mounts.ts'
 import { ceilingTable } from './cold/ceiling.ts'
 import { missTable } from './cold/misses.ts'
 import { mysql } from './cold/mysql.ts'
 import { postgres } from './cold/postgres.ts'
 import { settingsOf } from './cold/settings.ts'
+import { sizeTable } from './cold/size.ts'
 import { startTable } from './cold/starts.ts'
 import type { Bench, BenchTable } from './table.ts'
 
-const TABLES = { starts: startTable, misses: missTable, ceiling: ceilingTable }
+const TABLES = { starts: startTable, misses: missTable, ceiling: ceilingTable, size: sizeTable }
 
 export const run: Bench = async ({ args, log }) => {
   const why = whyNoMount()

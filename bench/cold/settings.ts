@@ -4,7 +4,7 @@ import { parseArgs } from 'node:util'
 import { ownFolder } from '../benchmark-folder.ts'
 import { someOf, whole } from '../options.ts'
 
-const PARTS = ['starts', 'misses', 'ceiling'] as const
+const PARTS = ['starts', 'misses', 'ceiling', 'size'] as const
 const ENGINES = ['postgres', 'mysql'] as const
 
 /** The size of the data for each unit of the scale, as in pgbench. */
@@ -19,13 +19,15 @@ export interface ColdSettings {
   /** How long throughput is measured after a start. */
   readonly seconds: number
   readonly rounds: number
+  /** The size of the sparse volume, in protection groups of 10 GiB. */
+  readonly groups: number
   readonly log: (line: string) => void
 }
 
 /** Also creates the folder, which is removed with this process. */
 export function settingsOf(args: readonly string[], log: (line: string) => void): ColdSettings {
   const text = { type: 'string' } as const
-  const numbers = { scale: text, clients: text, seconds: text, rounds: text }
+  const numbers = { scale: text, clients: text, seconds: text, rounds: text, groups: text }
   const options = { quick: { type: 'boolean' }, only: text, engine: text, ...numbers } as const
   const { values } = parseArgs({ args: [...args], options })
   return {
@@ -35,6 +37,7 @@ export function settingsOf(args: readonly string[], log: (line: string) => void)
     clients: whole('clients', values.clients, 8),
     seconds: whole('seconds', values.seconds, values.quick ? 10 : 30),
     rounds: whole('rounds', values.rounds, values.quick ? 1 : 3),
+    groups: whole('groups', values.groups, values.quick ? 500 : 13_108),
     folder: ownFolder(process.env.BOREALIS_BENCH_FOLDER ?? tmpdir(), 'cold-'),
     log,
   }

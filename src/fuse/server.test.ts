@@ -10,7 +10,7 @@ import { Reply } from './reply.ts'
 import { Request } from './request.ts'
 import { FuseServer, type ServerOptions } from './server.ts'
 
-const { EEXIST, EINTR, EIO, ENOENT, ENOSYS, EOPNOTSUPP } = constants.errno
+const { EEXIST, EIO, ENOENT, ENOSYS, EOPNOTSUPP } = constants.errno
 const ROOT = { uid: 0, gid: 0 }
 
 type Body = readonly (number | bigint | string | Uint8Array)[]

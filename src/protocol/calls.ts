@@ -93,8 +93,14 @@ export interface HistoryAnswer {
 export interface Calls {
   /** Refuses all lower epochs from now on, and returns the state of the segments. */
   fence: { argument: { volume: VolumeId; epoch: number }; value: { vdl: Lsn; segments: readonly SegmentReport[] } }
-  /** Puts an epoch with its truncations in force; the volume's segments truncate their logs. */
-  seal: { argument: { state: VolumeState }; value: { segments: readonly SegmentReport[] } }
+  /**
+   * Puts an epoch with its truncations in force; the volume's segments truncate their logs. A repeated call may name the groups
+   * that the opening still waits for.
+   */
+  seal: {
+    argument: { state: VolumeState; awaited?: readonly GroupIndex[] }
+    value: { segments: readonly SegmentReport[] }
+  }
   /**
    * Returns the last record at or below an LSN, and the records above it without gaps (attachment: `encodeSummaries`).
    */
@@ -152,16 +158,19 @@ export interface Calls {
   }
   /** Updates cutoff and pins. They are durable on the node before it deletes anything. */
   grant: { argument: { volume: VolumeId } & Grant; value: Record<string, never> }
-  /** Returns how far the node knows the volume to be durable. */
+  /**
+   * Returns how far the node knows the volume to be durable. With `group` or `above`, it only reports the segment of that group,
+   * or those with a higher SCL. Nodes up to 0.3.0 always report all.
+   */
   head: {
-    argument: { volume: VolumeId }
+    argument: { volume: VolumeId; group?: GroupIndex; above?: Lsn }
     value: { vdl: Lsn; epoch: number; incarnation: string; segments: readonly SegmentReport[] }
   }
   /** Returns the last consistency point at or before a time, in the volume's own log; null when there is none. */
   lsnAt: { argument: { volume: VolumeId; wallClockMs: number }; value: { lsn: Lsn | null; wallClockMs: number | null } }
   /**
    * Returns checksums of the blocks that exist at a read point, in the range of `count` blocks from `block`
-   * (attachment).
+   * (attachment). With a count of 0, `next` is only null if there are none from `block` on.
    */
   digest: {
     argument: { volume: VolumeId; group: GroupIndex; readPoint: Lsn; block: number; count: number }

@@ -31,6 +31,8 @@ import type { StorageZones } from './storage/storage-zones.ts'
 
 /** Nodes that come back have missed little; a check costs each of them one message. */
 const HEAL_EVERY_MS = 2000
+/** A check takes about a tenth of this for each protection group. */
+const HEAL_GROUP_MS = 1
 /** A small part of the days for which history is kept. */
 const RETAIN_EVERY_MS = 300_000
 /** A node that is down comes back with the same disk: its data is not moved because of a short absence. */
@@ -112,10 +114,12 @@ export class RegionMaintenance {
     const health = new FleetHealth(dependencies, membership, { lostAfterMs: LOST_AFTER_MS })
     const { control, hosts, observer } = this.#options
     const passwords = new UnconfirmedPasswords({ store: control.store, hosts, observer })
+    const healEveryMs = (): number =>
+      Math.min(Math.max(HEAL_EVERY_MS, health.groups * HEAL_GROUP_MS), LOST_AFTER_MS / 4)
     this.#services.start()
     this.#running = Promise.all([
-      this.#every(HEAL_EVERY_MS, () => this.#checkNodes(health)),
-      this.#every(HEAL_EVERY_MS, () => this.#options.storageNodes.maintain(this.#lost, this.#unready)),
+      this.#every(healEveryMs, () => this.#checkNodes(health)),
+      this.#every(healEveryMs, () => this.#options.storageNodes.maintain(this.#lost, this.#unready)),
       this.#every(HEAL_EVERY_MS, () => this.#options.control.snapshots.completeRestores(Date.now())),
       this.#every(WATCH_EVERY_MS, () => this.#watch()),
       this.#every(RETAIN_EVERY_MS, () => this.#options.storage.collectExpiredHistory()),
@@ -131,16 +135,16 @@ export class RegionMaintenance {
       this.#every(EXPORT_LOGS_EVERY_MS, () => this.#options.logExports.run(isStopping)),
     ])
     // `stop` does not wait for these: they end when the fleet is closed, and the next region continues them.
-    void this.#every(HEAL_EVERY_MS, () => health.repair())
+    void this.#every(healEveryMs, () => health.repair())
     void this.#every(INSIGHTS_EVERY_MS, () => this.#options.insights.run())
     void this.#removeOrphanedVolumes()
     void this.#checkKeys()
   }
 
-  async #every(ms: number, work: () => Promise<unknown>): Promise<void> {
+  async #every(ms: number | (() => number), work: () => Promise<unknown>): Promise<void> {
     for (;;) {
       try {
-        await pause(ms, undefined, { signal: this.#stopped.signal })
+        await pause(typeof ms === 'number' ? ms : ms(), undefined, { signal: this.#stopped.signal })
       } catch {
         return
       }

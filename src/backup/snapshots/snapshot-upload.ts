@@ -117,10 +117,10 @@ class GroupUpload {
   /** @returns the chunks of the group, ascending */
   async run(group: GroupIndex, onProgress: (fraction: number) => void): Promise<Chunk[]> {
     const known = await this.#previousChunks(group)
-    const { id, blocksPerGroup, blockBytes } = this.#view.record
+    const { id, blockBytes } = this.#view.record
     const chunks: Chunk[] = []
     const changed: number[] = []
-    const total = Math.ceil(blocksPerGroup / this.#blocksPerChunk)
+    const total = await this.#countChunks(group)
     let next = 0
     const compareNext = async (): Promise<void> => {
       while (next < total) {
@@ -147,6 +147,14 @@ class GroupUpload {
     }
     await Promise.all(Array.from({ length: UPLOADS_MAX }, uploadNext))
     return chunks.sort((a, b) => a.number - b.number)
+  }
+
+  /** The number of chunks that may have data, rounded up to a power of two. */
+  async #countChunks(group: GroupIndex): Promise<number> {
+    const all = Math.ceil(this.#view.record.blocksPerGroup / this.#blocksPerChunk)
+    for (let count = 0; count < all; count = Math.max(1, 2 * count))
+      if (!(await this.#view.mayHaveBlocksFrom(group, count * this.#blocksPerChunk))) return count
+    return all
   }
 
   async #previousChunks(group: GroupIndex): Promise<ReadonlyMap<number, Chunk>> {

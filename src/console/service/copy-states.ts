@@ -1,7 +1,9 @@
 /** Derives the state of a volume's copies from what its storage nodes report. Pure. */
+
 import type { SegmentReport } from '../../protocol/calls.ts'
 import { type GroupConfig, type Member, writeQuorum } from '../../protocol/group.ts'
 import { isSatisfied } from '../../protocol/quorum.ts'
+import { findReport } from '../../protocol/segment-reports.ts'
 import type { CopyState } from '../protocol/borealis-api.ts'
 
 /** Nodes answer at slightly different times, so a smaller distance is only log on its way. */
@@ -33,9 +35,10 @@ export function copyStates(
   const byNode = new Map<string, NodeCopy>()
   let hasWriteQuorum = true
   for (const config of groups) {
-    const reports = config.members.map(({ address, incarnation }) =>
-      segments.get(address)?.find((each) => each.group === config.group && each.incarnation === incarnation),
-    )
+    const reports = config.members.map(({ address, incarnation }) => {
+      const report = findReport(segments.get(address), config.group)
+      return report?.incarnation === incarnation ? report : undefined
+    })
     hasWriteQuorum &&= isSatisfied(writeQuorum(config), (index) => reports[index]?.suspect === false)
     const end = Math.max(0, ...reports.map((report) => report?.scl ?? 0))
     for (const [index, { node, zone, kind }] of config.members.entries()) {

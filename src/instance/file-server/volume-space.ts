@@ -17,6 +17,7 @@ export function hasFreeSpace(groups: Iterable<GroupConfig>, levels: ReadonlyMap<
     const level = address === undefined ? undefined : levels.get(address)
     return level !== 'no-growth' && level !== 'full'
   }
+  if (levels.keys().every(hasSpace)) return true
   for (const config of groups)
     if (!isSatisfied(writeQuorum(config), (member) => hasSpace(config.members[member]?.address))) return false
   return true

@@ -47,6 +47,14 @@ export function blocksOf(
   return Uint32Array.from(found).sort()
 }
 
+/** No block from this number on has entries in memtables or layers. Reads nothing. */
+export function blocksEnd({ layers, memtables }: Pick<BlockSource, 'layers' | 'memtables'>): number {
+  let end = layers.refs.reduce((highest, { toBlock }) => Math.max(highest, toBlock), 0)
+  for (const memtable of memtables)
+    for (const block of memtable.blockNumbers()) if (block !== CONTROL_BLOCK) end = Math.max(end, block + 1)
+  return end
+}
+
 /**
  * Yields a digest for each block in [from, to) that has content at `readPoint`, ascending. Blocks that were trimmed or never
  * written are omitted, because equal copies may differ in whether a trim was collected. A block that was written with zeros has a

@@ -16,13 +16,15 @@ import {
   type LayerSource,
   type Method,
   type NodeStatus,
+  type SegmentReport,
 } from '../../protocol/calls.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { type GroupIndex, groupIndex, minLsn, type VolumeId, ZERO_LSN } from '../../protocol/lsn.ts'
+import { FEW_GROUPS_MAX } from '../../protocol/segment-reports.ts'
 import type { NodeContext } from '../context/node-context.ts'
 import type { NodeSpace } from '../context/node-space.ts'
 import { changedBlocks } from '../layers/changed-blocks.ts'
-import { blocksOf, digest } from '../layers/digest.ts'
+import { blocksEnd, blocksOf, digest } from '../layers/digest.ts'
 import { lsnAt } from '../layers/wall-clock.ts'
 import type { HotLog } from '../log/hot-log.ts'
 import { answerHistory } from '../repair/column-source.ts'
@@ -154,6 +156,19 @@ export class NodeCalls {
     }
   }
 
+  #awaitedSegments(volume: VolumeId, awaited: unknown): Segment[] {
+    const all = this.#table.of(volume)
+    if (all.length <= FEW_GROUPS_MAX || !Array.isArray(awaited)) return all
+    const groups = new Set(awaited)
+    return all.filter(({ group }) => groups.has(group))
+  }
+
+  #headReports({ volume, group, above }: Calls['head']['argument']): SegmentReport[] {
+    const segments = typeof group === 'number' ? [this.#table.get(volume, group)] : this.#table.of(volume)
+    const isWanted = ({ scl }: Segment): boolean => typeof above !== 'number' || scl > above
+    return segments.flatMap((segment) => (segment !== undefined && isWanted(segment) ? segment.report() : []))
+  }
+
   /** Answers from a segment's log. A segment whose log is damaged starts again from its layers. */
   #fromLog<T>(segment: Segment, answer: () => T): T {
     let answered: T | undefined
@@ -182,12 +197,12 @@ export class NodeCalls {
       return { value: { vdl: volume.vdl, segments: this.#table.reports(id) } }
     },
 
-    seal: ({ state }) => {
+    seal: ({ state, awaited }) => {
       const volume = this.#volume(state.volume)
       if (volume.seal(state, () => this.#changes.forgetLogs(state.volume))) this.#applySeal(volume)
       // A repeated call waits for records that only some members have. The round of gossip that began with the first call may
       // have ended before those members were sealed, and the next one is seconds away.
-      else for (const segment of this.#table.of(state.volume)) this.#repairs.requestGossip(segment)
+      else for (const segment of this.#awaitedSegments(state.volume, awaited)) this.#repairs.requestGossip(segment)
       return { value: { segments: this.#table.reports(state.volume) } }
     },
 
@@ -295,18 +310,18 @@ export class NodeCalls {
 
     grant: ({ volume, ...grant }) => {
       this.#volume(volume).adoptGrant(grant)
-      for (const segment of this.#table.of(volume)) this.#work.schedule(segment)
+      for (const segment of this.#table.of(volume)) this.#work.scheduleInTurn(segment)
       return { value: {} }
     },
 
-    head: ({ volume: id }) => {
-      const volume = this.#volume(id)
+    head: (argument) => {
+      const volume = this.#volume(argument.volume)
       return {
         value: {
           vdl: volume.durable,
           epoch: volume.fencedEpoch,
           incarnation: this.#node.identity.incarnation,
-          segments: this.#table.reports(id),
+          segments: this.#headReports(argument),
         },
       }
     },
@@ -328,6 +343,8 @@ export class NodeCalls {
       const segment = this.#table.need(volume, group)
       segment.checkReadable(readPoint, null)
       segment.volume.checkReadPoint(readPoint)
+      if (count === 0 && segment.below === null)
+        return { value: { next: block < blocksEnd(segment.blocks) ? block : null }, attachment: encodeDigests([]) }
       const end = block + Math.min(count, DIGEST_COUNT_MAX)
       const parentBlocks = this.#table
         .ancestorsOf(segment)

@@ -2,8 +2,10 @@
  * Adds, cuts and removes the segments of a node. Each change also ends what is under way for the segment: appends that are
  * not in the log yet, repairs and background work.
  */
+
 import { VolumeError } from '../../protocol/errors.ts'
 import type { VolumeId } from '../../protocol/lsn.ts'
+import { FEW_GROUPS_MAX } from '../../protocol/segment-reports.ts'
 import type { NodeContext } from '../context/node-context.ts'
 import type { NodeSpace } from '../context/node-space.ts'
 import type { Repairs } from '../repair/repairs.ts'
@@ -44,7 +46,7 @@ export class SegmentChanges {
   /** Lets repairs and background work look at a segment. */
   watch(segment: Segment): void {
     this.#users.repairs.watch(segment)
-    this.#users.work.schedule(segment)
+    this.#users.work.scheduleInTurn(segment)
   }
 
   /** The node is no longer a member of the group. */
@@ -86,9 +88,11 @@ export class SegmentChanges {
   applySeal(volume: NodeVolume): void {
     this.#users.space.reserveForRecovery(volume.state.volume)
     this.#users.appends.dropStaged((segment) => segment.volume === volume)
-    for (const segment of this.#users.table.of(volume.state.volume)) {
+    const segments = this.#users.table.of(volume.state.volume)
+    for (const segment of segments) {
       this.#cut(segment)
-      this.#users.repairs.requestGossip(segment)
+      // The opening of a larger volume names the groups that it waits for.
+      if (segments.length <= FEW_GROUPS_MAX) this.#users.repairs.requestGossip(segment)
     }
   }
 

@@ -9,6 +9,7 @@
 import { decodeCall, encodeFailure } from '../../protocol/call-message.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { decodeVdl, MessageType } from '../../protocol/message.ts'
+import { FEW_GROUPS_MAX } from '../../protocol/segment-reports.ts'
 import { NodeContext } from '../context/node-context.ts'
 import type { NodeIdentity } from '../context/node-identity.ts'
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from '../context/node-options.ts'
@@ -99,6 +100,13 @@ export class StorageNode implements NodePort {
         if (file < this.#floor.file) this.#floor.move(file)
       },
       readAncestor: (ancestor, group, block, readPoint) => this.table.readAncestor(ancestor, group, block, readPoint),
+      onTrouble: (volume, group) => {
+        const segment = this.table.get(volume, group)
+        // While the log is replayed, there are no repairs yet. They begin by looking at all segments.
+        if (segment === undefined || this.repairs === undefined) return
+        this.repairs.wake(segment)
+        this.work.recount(segment)
+      },
       count: (name) => this.#node.count(name),
     }
   }
@@ -225,7 +233,10 @@ export class StorageNode implements NodePort {
     const news = volume?.applyAnnouncement(announcement)
     if (volume === undefined || news === undefined) return
     volume.writer = connection
-    for (const segment of this.table.of(announcement.volume)) {
+    // The other segments of a large volume wait for the complete announcement, or prove by gossip that they are complete.
+    const isBrief = !announcement.complete && this.table.countOf(announcement.volume) > FEW_GROUPS_MAX
+    const named = () => announcement.points.flatMap(([group]) => this.table.get(announcement.volume, group) ?? [])
+    for (const segment of isBrief ? named() : this.table.of(announcement.volume)) {
       const point = news.points.get(segment.group)
       if (point !== undefined) segment.applyAnnouncement(announcement.vdl, point)
       else if (news.unchangedSince !== undefined) segment.applyUnchanged(news.unchangedSince, announcement.vdl)

@@ -113,8 +113,9 @@ export class Gossip {
     return this.#appends.streams.isDelivering(this.#segment, this.#node.now())
   }
 
-  tick(): void {
-    const { gapMs, gossipMs } = this.#node.options
+  /** @param gossipMs the time between rounds while nothing is missing */
+  tick(gossipMs: number): void {
+    const { gapMs } = this.#node.options
     const now = this.#node.now()
     const segment = this.#segment
     if (!segment.isBehind) this.#behindSinceMs = undefined

@@ -1,6 +1,8 @@
 /** Keeps segments complete: gossip fetches missing log, column repairs damaged blocks, and layer copies all blocks. */
+
 import { VolumeError } from '../../protocol/errors.ts'
 import { lsn, ZERO_LSN } from '../../protocol/lsn.ts'
+import { FEW_GROUPS_MAX } from '../../protocol/segment-reports.ts'
 import type { NodeContext } from '../context/node-context.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { SegmentTable } from '../segment/segment-table.ts'
@@ -10,12 +12,19 @@ import { ColumnRepair } from './column-repair.ts'
 import { Gossip } from './gossip.ts'
 import { LayerCopy } from './layer-copy.ts'
 
+/** An idle node begins at most 50 rounds of gossip a second, however many segments it has. */
+const ROUND_MS = 20
+
 export class Repairs {
   readonly #node: NodeContext
   readonly #table: SegmentTable
   readonly #work: BackgroundWork
   readonly #appends: Appends
   readonly #gossip = new Map<Segment, Gossip>()
+  /** Segments that may lack log or have damage. */
+  readonly #awake = new Set<Segment>()
+  /** The position of the ticks among the other segments. */
+  #sweep = this.#gossip.keys()
   readonly #copies = new Map<Segment, LayerCopy>()
   /** Segments that copy layers only because log is missing: their own layers are as good as before. */
   readonly #lackingLog = new Set<Segment>()
@@ -34,11 +43,18 @@ export class Repairs {
       else this.#rebuildForLog(segment)
     })
     this.#gossip.set(segment, gossip)
+    this.#awake.add(segment)
+  }
+
+  /** Lets each tick look at a segment, until it lacks nothing. */
+  wake(segment: Segment): void {
+    if (this.#gossip.has(segment)) this.#awake.add(segment)
   }
 
   forget(segment: Segment): void {
     this.#gossip.get(segment)?.end()
     this.#gossip.delete(segment)
+    this.#awake.delete(segment)
     this.#copies.get(segment)?.end()
     this.#copies.delete(segment)
     this.#lackingLog.delete(segment)
@@ -48,6 +64,7 @@ export class Repairs {
   /** Starts a round of gossip soon: a caller needs proof that the segment is complete. */
   requestGossip(segment: Segment): void {
     this.#gossip.get(segment)?.requestRound()
+    this.wake(segment)
   }
 
   /** @see Gossip.isFetching */
@@ -58,6 +75,7 @@ export class Repairs {
   /** Records that a peer sent are in the log, or could not be written to it. */
   onLogged(segment: Segment): void {
     this.#guard(() => this.#gossip.get(segment)?.onLogged())
+    this.wake(segment)
   }
 
   /** Fetches the damaged blocks of a full segment from its peers, unless it already copies blocks. */
@@ -113,13 +131,28 @@ export class Repairs {
   }
 
   get isResting(): boolean {
-    return this.#copies.size === 0 && this.#columns.size === 0 && [...this.#gossip.values()].every((g) => g.isResting)
+    if (this.#copies.size > 0 || this.#columns.size > 0) return false
+    return this.#awake.values().every((segment) => this.#gossip.get(segment)?.isResting)
+  }
+
+  /** The segments that are awake, and the next others. */
+  #segmentsToTick(): Iterable<Segment> {
+    if (this.#gossip.size <= FEW_GROUPS_MAX) return this.#gossip.keys()
+    for (let i = 0; i < FEW_GROUPS_MAX; i++) {
+      const next = this.#sweep.next()
+      if (next.done) this.#sweep = this.#gossip.keys()
+      else this.#awake.add(next.value)
+    }
+    return this.#awake
   }
 
   tick(): void {
-    for (const [segment, gossip] of this.#gossip) {
-      this.#guard(() => gossip.tick())
+    const gossipMs = Math.max(this.#node.options.gossipMs, Math.max(0, this.#gossip.size - FEW_GROUPS_MAX) * ROUND_MS)
+    for (const segment of this.#segmentsToTick()) {
+      const gossip = this.#gossip.get(segment) as Gossip
+      this.#guard(() => gossip.tick(gossipMs))
       this.#repairColumns(segment)
+      if (gossip.isResting && segment.damage.isEmpty) this.#awake.delete(segment)
     }
     for (const [segment, copy] of this.#copies) {
       copy.tick()

@@ -1,6 +1,6 @@
 /** The parts of a node that a segment needs. */
 import type { Ancestor } from '../../protocol/calls.ts'
-import type { GroupIndex, Lsn } from '../../protocol/lsn.ts'
+import type { GroupIndex, Lsn, VolumeId } from '../../protocol/lsn.ts'
 import type { Disk } from '../disk/disk.ts'
 import type { VolumeEncryption } from '../encryption/volume-encryption.ts'
 import type { BlockVersion } from '../layers/chain.ts'
@@ -23,6 +23,8 @@ export interface SegmentDependencies {
   needLogFile(file: number): void
   /** Reads a block of the ancestor's segment of the same group. @throws VolumeError as `SegmentTable.readAncestor` */
   readAncestor(ancestor: Ancestor, group: GroupIndex, block: number, readPoint: Lsn): BlockVersion | undefined
+  /** A segment may lack log, is suspect or has damage, or its memtables were cut. */
+  onTrouble(volume: VolumeId, group: GroupIndex): void
   /** Adds one to a counter of the node. */
   count(name: string): void
 }

@@ -103,6 +103,10 @@ export class SegmentTable {
     return [...(this.#segments.get(volume)?.values() ?? [])]
   }
 
+  countOf(volume: VolumeId): number {
+    return this.#segments.get(volume)?.size ?? 0
+  }
+
   reports(volume: VolumeId): SegmentReport[] {
     return this.of(volume).map((segment) => segment.report())
   }

@@ -270,6 +270,11 @@ export class Segment {
   /** The writer announced that at the durable point `vdl` the last record of this group is `lsn`. */
   applyAnnouncement(vdl: Lsn, lsn: Lsn): void {
     this.#complete.announce(vdl, lsn, this.#trustedScl)
+    if (this.isBehind) this.#noteTrouble()
+  }
+
+  #noteTrouble(): void {
+    this.#node.onTrouble(this.volume.state.volume, this.group)
   }
 
   /** The writer announced that this group has no records in (`since`, `vdl`]. */
@@ -314,6 +319,7 @@ export class Segment {
       end = this.log.truncate(end, this.#readLog)
       invariant(end >= this.#flushed, () => `the chain would end at ${end}, below what is in layers, ${this.#flushed}`)
       this.memory.dropAbove(end)
+      this.#noteTrouble()
     }
     this.#chain.restart(end, ({ lsn }) => !isAnnulled(truncations, lsn), this.#chained)
     if (this.#complete.point > this.scl) this.#complete.forgetPoint()
@@ -409,6 +415,7 @@ export class Segment {
   #doubt(): void {
     this.#state = 'suspect'
     this.#complete.reset()
+    this.#noteTrouble()
   }
 
   markSuspect(): void {
@@ -428,6 +435,7 @@ export class Segment {
   noteDamage(error: VolumeError): boolean {
     const isNew = this.damage.note(this.layers.refs, error)
     if (isNew) this.#node.count('damage')
+    this.#noteTrouble()
     return isNew
   }
 

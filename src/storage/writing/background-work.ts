@@ -3,7 +3,9 @@
  * garbage, verify checksums. It runs one job at a time, in slices of about a millisecond, so that appends never wait long
  * (SIGMOD 2017, section 3.3: background work is negatively correlated with foreground work).
  */
+
 import { VolumeError } from '../../protocol/errors.ts'
+import { FEW_GROUPS_MAX } from '../../protocol/segment-reports.ts'
 import type { NodeContext } from '../context/node-context.ts'
 import { coalesceOne } from '../layers/coalesce.ts'
 import { Compaction } from '../layers/compaction.ts'
@@ -65,6 +67,11 @@ export class BackgroundWork {
   readonly #table: SegmentTable
   /** Segments that may have work. */
   readonly #scheduled = new Set<Segment>()
+  /** Segments that are scheduled when few others are, as choosing a job looks at all of those. */
+  readonly #queued = new Set<Segment>()
+  /** The memory of each segment in `#memoryBytes`, and the segments whose memory may have changed without a job. */
+  readonly #countedBytes = new Map<Segment, number>()
+  readonly #uncounted = new Set<Segment>()
   readonly #compactions = new Map<Segment, { readonly compaction: Compaction; readonly generation: number }>()
   /** The state of layers and grant at which a segment had nothing to compact. */
   readonly #compacted = new Map<Segment, string>()
@@ -123,6 +130,35 @@ export class BackgroundWork {
     this.#scheduled.add(segment)
   }
 
+  /** Schedules one of many segments, of which few will have work. */
+  scheduleInTurn(segment: Segment): void {
+    this.recount(segment)
+    if (this.#scheduled.size < FEW_GROUPS_MAX) this.#scheduled.add(segment)
+    else this.#queued.add(segment)
+  }
+
+  /** Call it when the memtables of a segment have changed that is not scheduled. */
+  recount(segment: Segment): void {
+    this.#uncounted.add(segment)
+  }
+
+  #scheduleQueued(count: number): void {
+    for (const segment of this.#queued.values().take(Math.max(0, count))) {
+      this.#queued.delete(segment)
+      this.#scheduled.add(segment)
+    }
+  }
+
+  #unschedule(segment: Segment): void {
+    this.#scheduled.delete(segment)
+    this.recount(segment)
+  }
+
+  #count(segment: Segment, bytes = segment.memory.bytes): void {
+    this.#memoryBytes += bytes - (this.#countedBytes.get(segment) ?? 0)
+    this.#countedBytes.set(segment, bytes)
+  }
+
   /** Call it when appends were logged. */
   noteAppend(): void {
     this.#appendedAtMs = this.#node.now()
@@ -130,6 +166,10 @@ export class BackgroundWork {
 
   forget(segment: Segment): void {
     this.#scheduled.delete(segment)
+    this.#queued.delete(segment)
+    this.#uncounted.delete(segment)
+    this.#count(segment, 0)
+    this.#countedBytes.delete(segment)
     this.#compactions.delete(segment)
     this.#compacted.delete(segment)
     this.#notBeforeMs.delete(segment)
@@ -185,13 +225,16 @@ export class BackgroundWork {
 
   tick(): void {
     const now = this.#node.now()
-    let memory = 0
+    // Also while many segments stay scheduled.
+    this.#scheduleQueued(1)
+    for (const segment of this.#uncounted) this.#count(segment)
+    this.#uncounted.clear()
     let waiting = 0
-    for (const segment of this.#table.all()) {
-      memory += segment.memory.bytes
-      if (this.#scheduled.has(segment)) waiting += this.#compactionOf(segment).needed()
+    for (const segment of this.#scheduled) {
+      this.#count(segment)
+      waiting += this.#compactionOf(segment).needed()
     }
-    this.#memoryBytes = memory
+    const memory = this.#memoryBytes
     const { memoryBytesMax, flushBytes, scrubBytesPerSecond } = this.#node.options
     if (memory > memoryBytesMax) this.#flushLargest(memory - memoryBytesMax)
     const unapplied = Math.max(0, memory - Math.max(memoryBytesMax / 2, flushBytes * 2)) + waiting
@@ -226,7 +269,7 @@ export class BackgroundWork {
     if (this.#job !== undefined && this.#job.generation !== this.#job.segment.generation) this.#end()
     this.#job ??= this.#next()
     const job = this.#job
-    if (job === undefined) return this.#scrubSlice()
+    if (job === undefined) return this.#scrubSlice() || (this.#queued.size > 0 && this.#scheduled.size < FEW_GROUPS_MAX)
     const before = this.#node.now()
     if (before < this.#pausedToMs && this.#isPaced(job, before)) return false
     try {
@@ -283,11 +326,12 @@ export class BackgroundWork {
     const request = this.#verifyRequests.pop()
     if (request !== undefined) return jobOf('verify', request.segment, this.#verified(request.segment, request.layer))
     const now = this.#node.now()
+    if (this.#queued.size > 0) this.#scheduleQueued(FEW_GROUPS_MAX - this.#scheduled.size)
     let compactable: Segment | undefined
     let flushable: Segment | undefined
     for (const segment of this.#scheduled) {
       if (segment.kind !== 'full' || segment.state === 'rebuilding') {
-        this.#scheduled.delete(segment)
+        this.#unschedule(segment)
         continue
       }
       if ((this.#notBeforeMs.get(segment) ?? 0) > now) continue
@@ -297,7 +341,7 @@ export class BackgroundWork {
       if (this.#mustFlush(segment) && larger) flushable = segment
       if (this.#mayCompact(segment)) {
         if (!this.#isDelayed(segment)) compactable ??= segment
-      } else if (!this.#isBusy(segment) && segment !== flushable) this.#scheduled.delete(segment)
+      } else if (!this.#isBusy(segment) && segment !== flushable) this.#unschedule(segment)
     }
     if (flushable !== undefined)
       return jobOf('flush', flushable, this.#flush(flushable), flushable.memory.frozen?.bytes)

@@ -22,7 +22,9 @@ export async function waitUntilCaughtUp(
       const { answers } = await gather(
         members,
         async ({ address }) =>
-          (await client.call(address, 'head', { volume })).value.segments.find(({ group }) => group === groupId.group),
+          (await client.call(address, 'head', { volume, group: groupId.group })).value.segments.find(
+            ({ group }) => group === groupId.group,
+          ),
         () => false,
       )
       return [...answers.values()].filter((report) => report !== undefined)

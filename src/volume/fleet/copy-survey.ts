@@ -1,7 +1,9 @@
 /** Judges from the status of the nodes which copies could acknowledge a write now, and how far the others are behind. Pure. */
+
 import type { NodeStatus, SegmentReport } from '../../protocol/calls.ts'
 import type { Member } from '../../protocol/group.ts'
 import { type Lsn, maxLsn, minLsn, type VolumeId, ZERO_LSN } from '../../protocol/lsn.ts'
+import { findReport } from '../../protocol/segment-reports.ts'
 import { bytesBetween, cutBack } from '../../protocol/truncation.ts'
 import type { GroupId, VolumeGroup } from './fleet-records.ts'
 
@@ -58,7 +60,7 @@ export class CopySurvey {
     for (const { volume, groupId, config, truncations } of groups) {
       const copies = config.members.map((member) => {
         const found = byDisk.get(member.incarnation)
-        const report = found?.volumes.get(volume)?.segments.find(({ group }) => group === config.group)
+        const report = findReport(found?.volumes.get(volume)?.segments, config.group)
         return { member, scl: report && cutBack(truncations, report.scl), problem: problemOf(found?.node, report) }
       })
       const end = copies.reduce((highest, { scl }) => maxLsn(highest, scl ?? ZERO_LSN), ZERO_LSN)

@@ -3,6 +3,7 @@
  * drained, spreads them over machines, and changes the number of copies of groups that do not have the wanted one. One process
  * should run this; several are safe, because every step is a compare-and-set operation.
  */
+
 import type { NodeStatus } from '../../protocol/calls.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import {
@@ -17,6 +18,7 @@ import {
 } from '../../protocol/group.ts'
 import type { NodeId, VolumeId } from '../../protocol/lsn.ts'
 import { isSatisfied } from '../../protocol/quorum.ts'
+import { findReport } from '../../protocol/segment-reports.ts'
 import { gather } from '../nodes/gather.ts'
 import type { VolumeDependencies } from '../reading/volume-dependencies.ts'
 import { nextTask } from '../registry/cell-cache.ts'
@@ -73,12 +75,18 @@ export class FleetHealth {
   readonly #orphans: OrphanPins
   readonly #copies = new CopySurvey()
   #survey: Survey = { present: new Set(), available: [], isLost: () => false, shouldMove: () => false }
+  #groups = 0
 
   constructor(dependencies: VolumeDependencies, membership: Membership, options: Partial<HealthOptions> = {}) {
     this.#dependencies = dependencies
     this.#membership = membership
     this.#orphans = new OrphanPins(dependencies, membership.records)
     this.#options = { ...DEFAULT_HEALTH_OPTIONS, ...options }
+  }
+
+  /** The number of groups at the last check, with which the cost of a check and of a repair grows. */
+  get groups(): number {
+    return this.#groups
   }
 
   /** Runs `check` and `repair`. */
@@ -117,6 +125,7 @@ export class FleetHealth {
       config.members.some(({ node }) => draining.has(node)) || isCrowded(config)
     this.#survey = { present, available, isLost, shouldMove }
     const groups = await this.#membership.listGroups()
+    this.#groups = groups.length
     const unready = this.#copies.update(groups, [...answers.values()], now)
     await this.#configureOutdatedNodes(answers, groups)
     // Each of these steps, and a repair after them, looks at all volumes.
@@ -146,7 +155,7 @@ export class FleetHealth {
     for (const { volume, volumeEpoch, groupId, config } of groups) {
       const outdated = nodes.flatMap((node) => {
         const reported = node.volumes.get(volume)
-        const epoch = reported?.segments.find(({ group }) => group === groupId.group)?.membershipEpoch
+        const epoch = findReport(reported?.segments, groupId.group)?.membershipEpoch
         const hasMissedOpening = reported !== undefined && (reported.epochInForce ?? reported.epoch) < volumeEpoch
         if (epoch === config.epoch && !hasMissedOpening) return []
         return (

@@ -279,7 +279,7 @@ export class Membership {
         const { address, incarnation } = config.members[index] as Member
         // Fence the last claimed epoch here too, whether or not that opening continues.
         if (record.epoch > 0) await client.signedCall(address, record, 'fence', { volume, epoch: record.epoch })
-        const { epoch, segments } = (await client.call(address, 'head', { volume })).value
+        const { epoch, segments } = (await client.call(address, 'head', { volume, group: config.group })).value
         const report = segments.find(({ group }) => group === config.group)
         const isFit = report?.incarnation === incarnation && !report.suspect && report.membershipEpoch === config.epoch
         return isFit ? { epoch, report } : undefined

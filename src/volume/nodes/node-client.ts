@@ -8,7 +8,7 @@
 import { decodeResult, encodeCall } from '../../protocol/call-message.ts'
 import type { Calls, Method, SignedCall } from '../../protocol/calls.ts'
 import { VolumeError } from '../../protocol/errors.ts'
-import type { VolumeId } from '../../protocol/lsn.ts'
+import { groupIndex, type VolumeId } from '../../protocol/lsn.ts'
 import { type Ack, decodeAck, decodePage, encodeRead, MessageType, type ReadRequest } from '../../protocol/message.ts'
 import { type BlockRun, decodePages, runOfPage } from '../../protocol/pages.ts'
 import { OwnStalls, ResponseTime } from '../../protocol/response-time.ts'
@@ -156,9 +156,9 @@ export class NodeClient {
   }
 
   /** Calls `head`. Probes are repeated anyway, so their timeouts need no frequent ticks while a node is away. */
-  probe(address: string, volume: VolumeId, timeoutMs: number): Promise<Answer<'head'>> {
+  probe(address: string, volume: VolumeId, timeoutMs: number, group = groupIndex(0)): Promise<Answer<'head'>> {
     this.#probes++
-    return this.call(address, 'head', { volume }, timeoutMs).finally(() => this.#probes--)
+    return this.call(address, 'head', { volume, group }, timeoutMs).finally(() => this.#probes--)
   }
 
   /** Makes a call that is signed with the volume's `orderKey`. The second parameter is the volume's record or state. */

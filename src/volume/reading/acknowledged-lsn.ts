@@ -2,11 +2,13 @@
  * Finds a durable point of a volume that includes everything that its writer has acknowledged until now. The nodes learn the
  * durable point from the writer, some milliseconds after it has acknowledged a change, or later if it has little processor time.
  */
+
 import type { SegmentReport } from '../../protocol/calls.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { withoutChange, writeQuorum } from '../../protocol/group.ts'
 import { type Lsn, maxLsn, volumeName, ZERO_LSN } from '../../protocol/lsn.ts'
 import { quorumLsn } from '../../protocol/quorum.ts'
+import { findReport } from '../../protocol/segment-reports.ts'
 import { gather } from '../nodes/gather.ts'
 import { readGroup } from '../records/registry-cells.ts'
 import type { VolumeRecord } from '../records/volume-record.ts'
@@ -36,9 +38,10 @@ async function findStoredLsn(dependencies: VolumeDependencies, record: VolumeRec
     throw errors[0] ?? new VolumeError('Unreachable', 'no node of the volume responded')
   let stored = ZERO_LSN
   for (const config of groups) {
-    const reports = config.members.map(({ address }): SegmentReport | undefined =>
-      answers.get(address)?.find(({ group, suspect }) => group === config.group && !suspect),
-    )
+    const reports = config.members.map(({ address }): SegmentReport | undefined => {
+      const report = findReport(answers.get(address), config.group)
+      return report?.suspect ? undefined : report
+    })
     const highest = reports.reduce((lsn, report) => maxLsn(lsn, report?.scl ?? ZERO_LSN), ZERO_LSN)
     const reached = quorumLsn(writeQuorum(withoutChange(config)), (member) => reports[member]?.scl ?? highest)
     stored = maxLsn(stored, reached)

@@ -29,7 +29,7 @@ export function probeGroup(client: NodeClient, round: Round, listener: RoundList
   // Members by index: those that are intact, and those of them that have the membership epoch of `config`.
   const [intact, current] = [new Set<number>(), new Set<number>()]
   for (const [index, { address, incarnation }] of config.members.entries()) {
-    client.probe(address, volume, leaseMs).then(
+    client.probe(address, volume, leaseMs, config.group).then(
       ({ value: { epoch, segments } }) => {
         if (epoch > round.epoch) return listener.onFenced?.()
         const report = segments.find(({ group }) => group === config.group)

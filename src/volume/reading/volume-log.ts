@@ -4,13 +4,18 @@
  * Each record names the previous one of its volume. So the reader proves with the records alone that none is missing, whichever
  * members of the protection groups it has asked.
  */
+
 import type { Calls } from '../../protocol/calls.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { type GroupConfig, type Member, readQuorum } from '../../protocol/group.ts'
 import { type GroupIndex, type Lsn, maxLsn, type VolumeId, volumeName, ZERO_LSN } from '../../protocol/lsn.ts'
 import { isSatisfied } from '../../protocol/quorum.ts'
 import { decodeRecords, type RedoRecord } from '../../protocol/record.ts'
+import { FEW_GROUPS_MAX } from '../../protocol/segment-reports.ts'
+import { listNodes } from '../fleet/fleet-nodes.ts'
+import { gather } from '../nodes/gather.ts'
 import { readGroup, readVolume } from '../records/registry-cells.ts'
+import type { VolumeRecord } from '../records/volume-record.ts'
 import type { VolumeDependencies } from './volume-dependencies.ts'
 
 /** The log that one node sends at a time. It does nothing else meanwhile. */
@@ -31,12 +36,23 @@ interface GroupProgress {
   missingSinceMs?: number | undefined
 }
 
+/** The groups of a large volume that have new log, and until when no others are looked for. */
+interface Survey {
+  readonly record: VolumeRecord
+  readonly groups: readonly GroupIndex[]
+  readonly untilMs: number
+}
+
+/** Finding them takes about a twentieth of this. */
+const SURVEY_MS_PER_GROUP = 0.2
+
 export class VolumeLog {
   readonly #dependencies: VolumeDependencies
   readonly #volume: VolumeId
   readonly #groups = new Map<GroupIndex, GroupProgress>()
   /** Received records by the record before them. */
   readonly #received = new Map<Lsn, RedoRecord>()
+  #survey: Survey | undefined
   #position: Lsn
   /** The highest LSN that is known to be durable. */
   #durable: Lsn = ZERO_LSN
@@ -59,10 +75,35 @@ export class VolumeLog {
    *   others when it can be tried again
    */
   async read(): Promise<readonly RedoRecord[]> {
-    const { record } = await readVolume(this.#dependencies.registry, this.#volume)
-    const active = [...record.groups].filter(([, stage]) => stage === 'active').map(([group]) => group)
-    await Promise.all(active.map((group) => this.#receive(record.placement, group, record.epoch)))
+    const { record, groups } = await this.#groupsToAsk()
+    await Promise.all(groups.map((group) => this.#receive(record.placement, group, record.epoch)))
     return this.#takeTransactions()
+  }
+
+  async #groupsToAsk(): Promise<Survey> {
+    const { registry, clock } = this.#dependencies
+    if (this.#survey !== undefined && clock.now() < this.#survey.untilMs) return this.#survey
+    const { record } = await readVolume(registry, this.#volume)
+    const active = [...record.groups].filter(([, stage]) => stage === 'active').map(([group]) => group)
+    if (active.length <= FEW_GROUPS_MAX) return { record, groups: active, untilMs: 0 }
+    const groups = await this.#withLaterLog(active)
+    this.#survey = { record, groups, untilMs: clock.now() + active.length * SURVEY_MS_PER_GROUP }
+    return this.#survey
+  }
+
+  /** Asks each node once, instead of a member of each group. A group that this misses only delays the log. */
+  async #withLaterLog(groups: readonly GroupIndex[]): Promise<GroupIndex[]> {
+    const { client, registry } = this.#dependencies
+    const argument = { volume: this.#volume, above: this.#position }
+    const { answers, errors } = await gather(
+      await listNodes(registry),
+      async ({ address }) => (await client.call(address, 'head', argument)).value.segments,
+      () => false,
+    )
+    if (answers.size === 0 && errors[0] !== undefined) throw errors[0]
+    const later = [...answers.values()].flat().filter(({ scl }) => scl > argument.above)
+    const found = new Set(later.map(({ group }) => group))
+    return groups.filter((group) => found.has(group))
   }
 
   #takeTransactions(): readonly RedoRecord[] {

@@ -42,7 +42,7 @@ export async function findDurableLsn(dependencies: VolumeDependencies, record: V
     config.members.map((_, index) => index),
     async (index) => {
       const { address } = config.members[index] as Member
-      return (await dependencies.client.call(address, 'head', { volume: record.id })).value.vdl
+      return (await dependencies.client.call(address, 'head', { volume: record.id, group: config.group })).value.vdl
     },
     (some) => isSatisfied(quorum, (index) => some.has(index)),
   )
@@ -215,6 +215,11 @@ export class VolumeView {
   async digests(group: GroupIndex, block: number, count: number): Promise<BlockDigest[]> {
     const found = await this.#askNode(group, 'digest', { block, count })
     return found === undefined ? [] : decodeDigests(found.attachment)
+  }
+
+  /** Whether a group may have blocks that are not zeros, from this one on. */
+  async mayHaveBlocksFrom(group: GroupIndex, block: number): Promise<boolean> {
+    return ((await this.#askNode(group, 'digest', { block, count: 0 }))?.next ?? null) !== null
   }
 
   /**

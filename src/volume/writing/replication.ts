@@ -13,12 +13,14 @@
  * They then log many frames as one, with one flush. If a member of that quorum is slow, frames pause, and the next tick ends the
  * wait for it.
  */
+
 import type { VolumeState } from '../../protocol/calls.ts'
 import type { Durability } from '../../protocol/durability.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import type { GroupConfig } from '../../protocol/group.ts'
 import { type GroupIndex, groupIndex, type Lsn, ZERO_LSN } from '../../protocol/lsn.ts'
 import { type Ack, APPEND_HEADER_BYTES, writeAppendHeader } from '../../protocol/message.ts'
+import { FEW_GROUPS_MAX } from '../../protocol/segment-reports.ts'
 import { mayHaveOldMembership } from '../reading/block-reader.ts'
 import { isAnsweredSoon } from '../registry/registry-absence.ts'
 import { type Frame, FrameMemory } from './frame.ts'
@@ -65,6 +67,10 @@ export class Replication {
   readonly #listener: ReplicationListener
   readonly #frameMemory = new FrameMemory()
   readonly #unsent = new Set<ReplicaGroup>()
+  /** The groups that `tick` looks at. In a large volume, a group leaves it while it has nothing to send or to find out. */
+  readonly #watched = new Set<ReplicaGroup>()
+  /** The nodes of all groups; undefined after a change. */
+  #addresses: ReadonlySet<string> | undefined
   /** When the cause of a refusal was last corrected, by group, member and status. */
   readonly #correctedAtMs = new Map<string, number>()
   readonly #refreshes = new Map<ReplicaGroup, Promise<void>>()
@@ -95,6 +101,8 @@ export class Replication {
   addGroup(config: GroupConfig, last: Lsn): void {
     const group = new ReplicaGroup(config, last, this.#dependencies.client.clock.now(), this.#frameMemory)
     this.groups.set(config.group, group)
+    this.#watched.add(group)
+    this.#addresses = undefined
     this.#durability.addGroup(config.group, last)
     for (const replica of group.replicas) this.#probe(group, replica)
   }
@@ -106,7 +114,7 @@ export class Replication {
 
   /** Whether all nodes have everything. */
   get isComplete(): boolean {
-    return !this.#throttled && [...this.groups.values()].every((group) => group.isComplete)
+    return !this.#throttled && this.#watched.values().every((group) => group.isComplete)
   }
 
   /** Bytes of all frames that are kept, at most twice `unackedBytesMax`. */
@@ -126,9 +134,10 @@ export class Replication {
 
   /** Sends a message to all nodes that have a segment of the volume. */
   sendToAllNodes(parts: Uint8Array[]): void {
-    const addresses = new Set<string>()
-    for (const group of this.groups.values()) for (const { member } of group.replicas) addresses.add(member.address)
-    for (const address of addresses) this.#dependencies.client.transport.send(address, parts)
+    this.#addresses ??= new Set(
+      this.groups.values().flatMap(({ replicas }) => replicas.map(({ member }) => member.address)),
+    )
+    for (const address of this.#addresses) this.#dependencies.client.transport.send(address, parts)
   }
 
   // -------------------------------------------------------------- sending
@@ -136,6 +145,7 @@ export class Replication {
   /** Records were added to the group's next frame. */
   markUnsent(group: ReplicaGroup): void {
     this.#unsent.add(group)
+    this.#watched.add(group)
   }
 
   /** Sends the next frame of all groups that have new records. */
@@ -239,7 +249,7 @@ export class Replication {
   }
 
   #handleMarker(address: string, marker: number): void {
-    for (const group of this.groups.values()) {
+    for (const group of this.#watched) {
       const replica = group.replicaAt(address)
       if (replica !== undefined) group.handleMarker(replica, marker)
     }
@@ -252,6 +262,7 @@ export class Replication {
     const replica = group?.replicaAt(address)
     if (group === undefined && ack.group >= FIRST_MARKER) this.#handleMarker(address, ack.group)
     if (group === undefined || replica === undefined) return
+    this.#watched.add(group)
     const { status } = ack
     // For any status: another writer has opened the volume, and no write quorum can be reached any more.
     if (ack.volumeEpoch > this.#volume.epoch) {
@@ -284,7 +295,7 @@ export class Replication {
 
   #updateThrottle(): void {
     this.#throttled = false
-    for (const group of this.groups.values()) {
+    for (const group of this.#watched) {
       if (group.applyDelayMs() > this.#options.applyDelayMsMax) this.#throttled = true
     }
   }
@@ -335,6 +346,8 @@ export class Replication {
     const group = this.groups.get(config.group)
     if (group === undefined || config.epoch <= group.config.epoch) return
     group.adopt(config, this.#dependencies.client.clock.now())
+    this.#watched.add(group)
+    this.#addresses = undefined
     for (const replica of group.replicas) this.#probe(group, replica)
     this.#advance(group)
   }
@@ -374,7 +387,7 @@ export class Replication {
     if (nowMs - this.#sentAtMs >= IDLE_FLUSH_MS) this.flush()
     const releases = !this.isStreaming(nowMs) || nowMs - this.#releasedAtMs >= HOLD_BACK_MS
     if (releases) this.#releasedAtMs = nowMs
-    for (const group of this.groups.values()) {
+    for (const group of this.#watched) {
       if (releases) group.release()
       for (const replica of group.replicas) {
         const queued = this.#dependencies.client.transport.bufferedBytes(replica.member.address)
@@ -384,7 +397,7 @@ export class Replication {
     }
     if (nowMs - this.#probeAtMs < PROBE_MS) return
     this.#probeAtMs = nowMs
-    for (const group of this.groups.values()) {
+    for (const group of this.#watched) {
       const point = this.#durability.groupPoint(group.group)
       // While records are not durable, all members are probed: they may know a newer membership.
       const isPending = group.durableLsn() < group.lastLsn
@@ -393,6 +406,14 @@ export class Replication {
         if (group.skipsProbe(replica, point, nowMs)) continue
         if (isPending || this.#throttled || replica.status !== 'Ok' || replica.scl < point) this.#probe(group, replica)
       }
+      if (this.groups.size > FEW_GROUPS_MAX && !isPending && this.#isSettled(group)) this.#watched.delete(group)
     }
+  }
+
+  /** Whether a group only waits for members that are disconnected. They are probed when they are back. */
+  #isSettled(group: ReplicaGroup): boolean {
+    const isSettled = ({ status, scl, sending }: Replica) =>
+      sending === 'paused' || (status === 'Ok' && scl >= group.lastLsn)
+    return group.replicas.every(isSettled) && group.applyDelayMs() <= this.#options.applyDelayMsMax
   }
 }

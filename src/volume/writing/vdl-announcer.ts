@@ -11,6 +11,8 @@ import { encodeVdl } from '../../protocol/message.ts'
 const ANNOUNCE_INTERVAL_MS = 10
 /** All points are repeated this often, for nodes that missed an announcement. */
 const ANNOUNCE_ALL_INTERVAL_MS = 1000
+/** The same for each group, if that is longer: at most 30 kB a second for each node. */
+const ANNOUNCE_ALL_MS_PER_GROUP = 0.4
 
 export class VdlAnnouncer {
   readonly #volume: VolumeId
@@ -49,7 +51,8 @@ export class VdlAnnouncer {
 
   /** @param sentVdl the VDL that frames have sent to all nodes, or are about to send */
   tick(nowMs: number, sentVdl: Lsn = ZERO_LSN): void {
-    const complete = nowMs - this.#allAtMs >= ANNOUNCE_ALL_INTERVAL_MS
+    const allMs = Math.max(ANNOUNCE_ALL_INTERVAL_MS, this.#durability.points().size * ANNOUNCE_ALL_MS_PER_GROUP)
+    const complete = nowMs - this.#allAtMs >= allMs
     const { vdl } = this.#durability
     if (!complete && (vdl <= sentVdl || vdl === this.#announced || nowMs - this.#changedAtMs < ANNOUNCE_INTERVAL_MS))
       return

@@ -28,6 +28,7 @@ import {
 import { type GroupIndex, type Lsn, lsn, maxLsn, minLsn, type VolumeId, ZERO_LSN } from '../../protocol/lsn.ts'
 import { isSatisfied } from '../../protocol/quorum.ts'
 import { findLogEnd } from '../../protocol/recovery.ts'
+import { findReport } from '../../protocol/segment-reports.ts'
 import { annulledTo, cutBack, isAnnulled, type Truncation } from '../../protocol/truncation.ts'
 import { configureNode } from '../fleet/volume-groups.ts'
 import { gather } from '../nodes/gather.ts'
@@ -54,7 +55,7 @@ const addressesOf = (configs: readonly GroupConfig[]): string[] => [
 
 function reportOf(reports: Reports, config: GroupConfig, member: number): SegmentReport | undefined {
   const { address, incarnation } = config.members[member] as Member
-  const report = reports.get(address)?.find(({ group }) => group === config.group)
+  const report = findReport(reports.get(address), config.group)
   return report?.incarnation !== incarnation || report.suspect ? undefined : report
 }
 
@@ -320,8 +321,10 @@ export class VolumeOpening {
     points: ReadonlyMap<GroupIndex, Lsn>,
   ): Promise<readonly GroupConfig[]> {
     const state = volumeState(sealed.record, sealed.version)
+    /** The groups that lacked a write quorum after the last answer. */
+    let awaited: GroupIndex[] = []
     const seal = async (address: string): Promise<readonly SegmentReport[]> =>
-      (await this.#dependencies.client.signedCall(address, state, 'seal', { state })).value.segments
+      (await this.#dependencies.client.signedCall(address, state, 'seal', { state, awaited })).value.segments
     for (let present = found; ; ) {
       const { configs } = await this.#askUntil(
         'sealing',
@@ -333,18 +336,21 @@ export class VolumeOpening {
           // Members with different membership epochs do not communicate, so update those that missed a change.
           for (const config of of) {
             const isMember = config.members.some((member) => member.address === address)
-            const report = segments.find(({ group }) => group === config.group)
+            const report = findReport(segments, config.group)
             if (isMember && report?.membershipEpoch !== config.epoch) {
               await configureNode(this.#dependencies, this.#volume, config.group, address)
             }
           }
           return segments
         },
-        (answers, of) =>
-          of.every((config) => {
+        (answers, of) => {
+          const isFilled = (config: GroupConfig): boolean => {
             const point = points.get(config.group) ?? ZERO_LSN
             return isSatisfied(writeQuorum(config), (member) => (reportOf(answers, config, member)?.scl ?? -1) >= point)
-          }),
+          }
+          awaited = of.filter((config) => !isFilled(config)).map(({ group }) => group)
+          return awaited.length === 0
+        },
       )
       present = await this.#renewMemberships(sealed.record, configs)
       if (present.every((config, i) => hasSameQuorums(config, configs[i]))) return present

@@ -43,6 +43,7 @@ export function tableOn(disk: MemoryDisk): {
     },
     lastLogEntry: () => null,
     needLogFile: () => {},
+    onTrouble: () => {},
     readAncestor: (ancestor, group, block, readPoint) => table.readAncestor(ancestor, group, block, readPoint),
     count: () => {},
   }
