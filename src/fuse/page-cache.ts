@@ -21,5 +21,5 @@ function memoryPageBytes(): number | undefined {
   return undefined
 }
 
-/** With larger memory pages, each write would send its neighbours as well. Page checksums are verified as little endian. */
+/** Whether memory pages are small: with larger ones, each write would send its neighbours. Page checksums are verified as little endian. */
 export const suitsWriteBack = (): boolean => endianness() === 'LE' && memoryPageBytes() === 4096

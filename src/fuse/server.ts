@@ -79,7 +79,7 @@ export interface ServerOptions {
    * @defaultValue false
    */
   readonly cachesPages?: boolean
-  /** What the previous server's `splitWrites` has saved. */
+  /** The state of the previous server's `splitWrites`. */
   readonly savedSplits?: SavedSplits | undefined
   /** Whether a regular file without pages bypasses the kernel's page cache. @defaultValue always */
   readonly isDirect?: (file: Ino) => boolean

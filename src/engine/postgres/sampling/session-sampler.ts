@@ -10,7 +10,7 @@ import {
 } from '../../interface/session-sampling.ts'
 import { totalsByDigest } from '../../sampling/statistic-definitions.ts'
 import { SUPERUSER } from '../sql/role-names.ts'
-import { PersistentSession, type Row } from '../sql/session.ts'
+import { HIDE_STATEMENTS, PersistentSession, type Row } from '../sql/session.ts'
 import { HAS_STATISTICS, statisticsQuery } from './statement-statistics.ts'
 
 /** An engine that is overloaded is worth waiting for. */
@@ -31,10 +31,7 @@ const SAMPLE = `
   WHERE state IN ('active', 'fastpath function call') AND ${OF_USERS} OR pid = pg_backend_pid()`
 
 /** A query in every second would fill the users' logs and statistics. Planning it costs more than running it. */
-const BEGIN_SESSION = `
-  SET log_statement = none; SET log_duration = off; SET log_min_duration_statement = -1; SET jit = off;
-  SET pgaudit.log = none; SET pg_stat_statements.track = none; SET auto_explain.log_min_duration = -1;
-  PREPARE sample AS ${SAMPLE}`
+const BEGIN_SESSION = `${HIDE_STATEMENTS}; SET jit = off; PREPARE sample AS ${SAMPLE}`
 
 /** `value` is an expression of `READ_COUNTERS`. */
 type Counter = CounterDefinition & { readonly value: string }

@@ -45,6 +45,11 @@ export const SESSION_OPTIONS = Object.entries({
   .map(([name, value]) => `-c ${name}=${value}`)
   .join(' ')
 
+/** Keeps the statements of a session out of the users' logs and statistics. */
+export const HIDE_STATEMENTS = `
+  SET log_statement = none; SET log_duration = off; SET log_min_duration_statement = -1;
+  SET pgaudit.log = none; SET pg_stat_statements.track = none; SET auto_explain.log_min_duration = -1`
+
 export interface SessionAddress {
   /** The folder of the socket. */
   readonly folder: string

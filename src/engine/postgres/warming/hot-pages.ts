@@ -1,9 +1,10 @@
 /** Saves the list of a writer's hot pages, and loads these pages into the shared buffers after a start. */
+import { setTimeout as pause } from 'node:timers/promises'
 import { below, errorCode, readBytes, statEntry } from '../../../system/files/confined-files.ts'
 import { replaceOwned } from '../../../system/files/owned-files.ts'
 import type { Account } from '../../../system/process/account.ts'
 import { PAGE_BYTES } from '../files/file-rules.ts'
-import { type Query, type SessionAddress, withSession } from '../sql/session.ts'
+import { HIDE_STATEMENTS, type Query, type SessionAddress, withSession } from '../sql/session.ts'
 import { type Batch, batchesOf, HOT_PAGES_FILE, LIST_BUFFERS, LIST_BYTES_MAX } from './hot-page-list.ts'
 
 export interface WarmingPlace {
@@ -23,13 +24,17 @@ const LOCK_MS_MAX = 100
 /** The kernel and the file server read ahead in longer runs themselves. */
 const PREFETCHED_RUN_PAGES_MAX = 4
 
-/** The functions are missing if `borealis.aurora_surface` is off, and until a writer has updated the data of an earlier version. */
-const hasFunctions = async (query: Query): Promise<boolean> =>
-  (await query(`SELECT FROM pg_proc WHERE oid = to_regproc('pg_catalog.borealis_prewarm')`)).length > 0
+const CROWDED_PAUSE_MS = 1000
+
+/** @returns false without the functions: `borealis.aurora_surface` is off, or no writer has updated the data of an earlier version yet */
+async function prepareSession(query: Query): Promise<boolean> {
+  await query(`${HIDE_STATEMENTS}; SET lock_timeout = ${LOCK_MS_MAX}`)
+  return (await query(`SELECT FROM pg_proc WHERE oid = to_regproc('pg_catalog.borealis_prewarm')`)).length > 0
+}
 
 export async function saveHotPages({ socket, dataDirectory, account }: WarmingPlace): Promise<void> {
   const [row] = await withSession(socket, SESSION_MS_MAX, async (query) =>
-    (await hasFunctions(query)) ? query(LIST_BUFFERS) : [],
+    (await prepareSession(query)) ? query(LIST_BUFFERS) : [],
   )
   if (Buffer.isBuffer(row?.entries)) await replaceOwned(below(dataDirectory, HOT_PAGES_FILE), row.entries, account)
 }
@@ -42,10 +47,15 @@ SELECT sum(borealis_prewarm(id, $3, $2, first, least(last, pages - 1)))
 
 /** The relation is locked, it was dropped or truncated during the statement, or replay has cancelled the statement. */
 const RELATION_CHANGES = ['55P03', '22023', '58P01', 'XX000', '40001', '40P01']
-const NO_SUCH_DATABASE = '3D000'
+const DATABASE_DROPPED = ['3D000', '57P04']
+const TOO_MANY_CONNECTIONS = '53300'
 
 const BUFFERS = `SELECT setting::int AS pages FROM pg_settings WHERE name = 'shared_buffers'`
 const DATABASE_NAME = 'SELECT datname AS name FROM pg_database WHERE oid = $1 AND datallowconn AND datconnlimit <> -2'
+/** Returns a row unless the session has one of the connections that are reserved for the instance. */
+const HAS_ROOM = `
+SELECT FROM pg_stat_activity WHERE backend_type = 'client backend'
+  HAVING count(*) <= current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int`
 
 /** @returns false if `work` fails with one of these codes */
 async function unless(codes: readonly string[], work: Promise<boolean>): Promise<boolean> {
@@ -76,9 +86,14 @@ class Loader {
   async run(): Promise<void> {
     while (this.#batch !== undefined) {
       const { database } = this.#batch
-      if (await unless([NO_SUCH_DATABASE], this.#loadInSession(database))) continue
-      while (this.#batch?.database === database) this.#advance()
+      if (!(await unless([TOO_MANY_CONNECTIONS], this.#hasRoom()))) await pause(CROWDED_PAUSE_MS)
+      else if (!(await unless(DATABASE_DROPPED, this.#loadInSession(database))))
+        while (this.#batch?.database === database) this.#advance()
     }
+  }
+
+  async #hasRoom(): Promise<boolean> {
+    return (await withSession(this.#place.socket, SESSION_MS_MAX, (query) => query(HAS_ROOM))).length > 0
   }
 
   /** @returns false if the database cannot be loaded */
@@ -87,8 +102,7 @@ class Loader {
     const [found] = await withSession(socket, SESSION_MS_MAX, (query) => query(DATABASE_NAME, [database]))
     if (found === undefined) return false
     return withSession({ ...socket, database: `${found.name}` }, SESSION_MS_MAX, async (query) => {
-      if (!(await hasFunctions(query))) return false
-      await query(`SET lock_timeout = ${LOCK_MS_MAX}`)
+      if (!(await prepareSession(query))) return false
       const endMs = performance.now() + SESSION_MS
       while (this.#batch?.database === database && performance.now() < endMs) {
         const { filenode } = this.#batch
@@ -115,5 +129,6 @@ export async function loadHotPages(place: WarmingPlace): Promise<void> {
   const list = await readBytes(path, LIST_BYTES_MAX)
   const [buffers] = await withSession(place.socket, SESSION_MS_MAX, (query) => query(BUFFERS))
   const batches = batchesOf(list, Number(buffers?.pages))
-  await Promise.all(Array.from({ length: LOADERS }, () => new Loader(place, batches).run()))
+  const results = await Promise.allSettled(Array.from({ length: LOADERS }, () => new Loader(place, batches).run()))
+  for (const result of results) if (result.status === 'rejected') throw result.reason
 }

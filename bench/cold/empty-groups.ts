@@ -1,12 +1,12 @@
 /** Grows a volume without a writer. A writer changes the volume's record twice for each group, which takes too long for thousands. */
-import { newGroup } from '../../../src/protocol/group.ts'
-import { groupIndex, type VolumeId } from '../../../src/protocol/lsn.ts'
-import { readCopyCount } from '../../../src/volume/fleet/copy-count.ts'
-import { listNodes } from '../../../src/volume/fleet/fleet-nodes.ts'
-import { chooseMembers } from '../../../src/volume/fleet/placement.ts'
-import { configureMember } from '../../../src/volume/fleet/volume-groups.ts'
-import type { VolumeDependencies } from '../../../src/volume/reading/volume-dependencies.ts'
-import { changeVolume, createGroup, readVolume } from '../../../src/volume/records/registry-cells.ts'
+import { newGroup } from '../../src/protocol/group.ts'
+import { groupIndex, type VolumeId } from '../../src/protocol/lsn.ts'
+import { readCopyCount } from '../../src/volume/fleet/copy-count.ts'
+import { listNodes } from '../../src/volume/fleet/fleet-nodes.ts'
+import { chooseMembers } from '../../src/volume/fleet/placement.ts'
+import { configureMember } from '../../src/volume/fleet/volume-groups.ts'
+import type { VolumeDependencies } from '../../src/volume/reading/volume-dependencies.ts'
+import { changeVolume, createGroup, readVolume } from '../../src/volume/records/registry-cells.ts'
 
 const AT_ONCE = 8
 
