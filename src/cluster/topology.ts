@@ -30,6 +30,8 @@ export const topologyOf = (
   wallClockMs: number,
 ): ClusterMember[] => {
   const writer = cluster.failover?.from ?? cluster.writer
+  const readers = instances.filter(({ name }) => name !== cluster.writer)
+  const firstTier = Math.min(...readers.map(({ settings }) => settings.promotionTier))
   return instances.map((instance) => {
     const seen = observation.seen.get(instance.name)
     const report = seen?.report ?? null
@@ -46,6 +48,7 @@ export const topologyOf = (
       endpoint: endpointName('instance', instance.name, names),
       address: { host: instance.address, port: cluster.settings.port },
       zone: instance.zone,
+      ...(readers.includes(instance) && instance.settings.promotionTier === firstTier && { isSuccessor: true }),
     }
   })
 }

@@ -104,9 +104,11 @@ export class FileSystem implements FileOperations {
     return system
   }
 
-  /** The blocks of the device that contain the file. Other files may have the same ones. */
-  blocksOf(target: Ino): Iterable<BlockRun> {
-    return this.#content.blocks.runs(this.#metadata.inode(target), 0, Number.POSITIVE_INFINITY)
+  /** The blocks of the device that contain the file, or a range of its bytes. Other files may have the same ones. */
+  blocksOf(target: Ino, offset = 0, length = Number.POSITIVE_INFINITY): Iterable<BlockRun> {
+    const { blockBytes } = this.#metadata
+    const [first, end] = [Math.floor(offset / blockBytes), Math.ceil((offset + length) / blockBytes)]
+    return this.#content.blocks.runs(this.#metadata.inode(target), first, end)
   }
 
   /** Files without a name that are open. */

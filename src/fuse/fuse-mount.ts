@@ -43,8 +43,8 @@ export class FuseMount {
   }
 
   /** Stops serving for a successor on the same descriptor: answers all requests, and waits until everything is durable. */
-  leave(): Promise<void> {
-    return this.#device.leave()
+  leave(keepsDescriptor = false): Promise<void> {
+    return this.#device.leave(keepsDescriptor)
   }
 
   /** Stops serving at once: all requests fail with ENOTCONN. The file system stays mounted. */

@@ -150,3 +150,5 @@ export const S_IXGRP = 0o010
 
 /** The code of a message that is not a reply: `unique` is 0, and the code is in the error field. */
 export const NOTIFY_RESEND = 7
+export const NOTIFY_INVAL_INODE = 2
+export const NOTIFY_INVAL_ENTRY = 3

@@ -125,14 +125,15 @@ export class FuseDevice {
   /**
    * Stops reading requests, answers those it has, waits until everything is durable and closes the descriptor. A successor on
    * the same descriptor loses nothing.
+   * @param keepsDescriptor the successor is in this process
    */
-  async leave(): Promise<void> {
+  async leave(keepsDescriptor = false): Promise<void> {
     if (this.#state === 'ended') return
     this.#watch.stop()
     this.#state = 'leaving'
     if (this.server.waiting > 0) await new Promise<void>((resolve) => (this.#onLeft = resolve))
     await this.server.sync()
-    this.#finish('closed')
+    this.#finish('closed', keepsDescriptor)
   }
 
   #turn(): void {
@@ -208,11 +209,11 @@ export class FuseDevice {
     this.#watch.start()
   }
 
-  #finish(reason: EndReason): void {
+  #finish(reason: EndReason, keepsDescriptor = false): void {
     if (this.#state === 'ended') return
     this.#state = 'ended'
     this.#watch.close()
-    closeSync(this.#fd)
+    if (!keepsDescriptor) closeSync(this.#fd)
     this.#end(reason)
   }
 }

@@ -244,7 +244,8 @@ export class FuseServer {
 
   #write(request: Request, low: number, high: number): Promise<void> | undefined {
     const { node, offset, data, writeFlags } = request
-    const isSynchronous = request.isSynchronous || this.#replyWhen === 'durable'
+    const isSynchronous =
+      request.isSynchronous || this.#replyWhen === 'durable' || this.#files.writeIsDurable?.(node) === true
     const pageBytes = this.#files.pageBytesOf?.(node) ?? this.#held?.pageBytesOf(node)
     if (this.#held !== undefined && pageBytes !== undefined) {
       const { answer, stored } = writePages(this.#held, this.#options.writeLimit, request, pageBytes)

@@ -13,6 +13,7 @@ import { clearMounts, resolveMountPoint } from '../fuse/real-mount.ts'
 import { hostTimeouts } from '../instance/failure-detection/host-stage.ts'
 import type { InstanceCommand } from '../instance/messages/instance-command.ts'
 import { type InstanceReport, readReport } from '../instance/messages/instance-report.ts'
+import { writerSettings } from '../instance/messages/promotion-messages.ts'
 import { serverMemoryMibFor } from '../instance/messages/server-command.ts'
 import { removeSecrets, SERVER_MEMORY_MIB, splitSecrets, writeSettings } from '../instance/messages/settings-file.ts'
 import {
@@ -76,6 +77,9 @@ const SCRATCH_HELD_MS = 10_000
 const ADOPT_MS_MAX = 2000
 /** An engine that was killed keeps its port until the kernel has released its memory: MySQL for longer than PostgreSQL. */
 const RELEASE_MS_MAX = 3000
+/** Without the wait for the previous writer's lease. Each step of a promotion usually takes a fraction of a second. */
+const PROMOTION_MS_MAX = 15_000
+const PROMOTION_CHECK_MS = 20
 const MIB = 1 << 20
 
 /** A sixteenth: several instances, six storage nodes and other programs share the machine. */
@@ -245,6 +249,39 @@ export class InstanceProcesses {
     }
   }
 
+  /** Lets a running reader become the writer of this request. @returns false if it has to restart instead */
+  async promote(request: StartRequest): Promise<boolean> {
+    const { name, run } = request
+    const { writerTakeoverMs, instanceSilentMs } = hostTimeouts(this.#options.home.root)
+    const lateMs = performance.now() + PROMOTION_MS_MAX + writerTakeoverMs
+    const problemOf = ({ phase, report, reason, reportedAtMs }: ObservedInstance): string | null | undefined => {
+      if (phase === 'gone') return reason
+      if (report?.promotion !== 'possible' && report?.promotion !== 'running') return report?.reason ?? null
+      if (performance.now() > reportedAtMs + instanceSilentMs) return 'it does not respond'
+      return performance.now() > lateMs ? 'it takes too long' : undefined
+    }
+    this.command(name, {
+      do: 'promote',
+      settings: writerSettings({ ...request, memoryMib: this.#memoryMibOf(request) }),
+    })
+    for (let seen = this.#seen.get(name); seen !== undefined; seen = this.#seen.get(name)) {
+      if (seen.run === run) return true
+      const problem = problemOf(seen)
+      if (problem !== undefined) {
+        this.#options.say(
+          `instance ${name} restarts instead of being promoted in place: ${problem ?? 'it is not available'}`,
+        )
+        break
+      }
+      await pause(PROMOTION_CHECK_MS)
+    }
+    return false
+  }
+
+  #memoryMibOf({ memoryMib }: StartRequest): number {
+    return memoryMib ?? this.#options.memoryMib ?? defaultMemoryMib()
+  }
+
   /** Once for each version. */
   installEngine(engine = DEFAULT_ENGINE.name, version: string): Promise<void> {
     const key = `${engine} ${version}`
@@ -280,7 +317,7 @@ export class InstanceProcesses {
     if (!(await becomesFree(address, port, RELEASE_MS_MAX)))
       throw new AddressInUse(`${address}:${port} is in use by another program`)
     const file = join(folder, 'settings.json')
-    const memoryMib = request.memoryMib ?? this.#options.memoryMib ?? defaultMemoryMib()
+    const memoryMib = this.#memoryMibOf(request)
     const scaling = request.capacity && this.#cgroups.createScaling(folder)
     const cgroup = scaling ? undefined : this.#cgroups.create(folder, instanceClass, memoryMib * MIB)
     const { secrets, rest: settings } = splitSecrets({

@@ -6,7 +6,7 @@ import type { StartRequest } from './interface/host-agent.ts'
 import type { ObservedInstance } from './interface/observed-instance.ts'
 
 /** Each step takes a turn of the event loop. */
-function record() {
+function record(isPromoted = false) {
   const steps: string[] = []
   const seen = new Map<string, ObservedInstance>()
   const step = async (name: string, text: string, now: Partial<ObservedInstance>) => {
@@ -18,9 +18,13 @@ function record() {
     seen: () => seen,
     start: ({ name, run }) => step(name, `start ${run}`, { run, phase: 'running' }),
     end: (name, how) => step(name, how, { phase: 'gone' }),
+    promote: async ({ name, run }) => {
+      await step(name, 'promote', isPromoted ? { run } : {})
+      return isPromoted
+    },
     remove: async () => {},
   })
-  return { steps, requests, start: (run: number) => requests.start({ name: 'demo-1', run } as StartRequest) }
+  return { steps, seen, requests, start: (run: number) => requests.start({ name: 'demo-1', run } as StartRequest) }
 }
 
 describe('the start of an instance', () => {
@@ -36,6 +40,17 @@ describe('the start of an instance', () => {
     await Promise.all([start(1), start(2)])
     assert.deepEqual(steps, ['start 1', 'hand-over', 'start 2'])
   })
+
+  for (const [isPromoted, expected] of [
+    [true, ['promote']],
+    [false, ['promote', 'kill', 'start 2']],
+  ] as const)
+    it(`takes the steps ${expected.join(', ')} for a reader that offers its promotion`, async () => {
+      const { steps, seen, requests } = record(isPromoted)
+      seen.set('demo-1', { run: 1, phase: 'running', report: { promotion: 'possible' } } as ObservedInstance)
+      await requests.start({ name: 'demo-1', run: 2, role: 'writer' } as StartRequest)
+      assert.deepEqual(steps, expected)
+    })
 
   it('waits for an end, which a kill does not', async () => {
     const { steps, requests, start } = record()

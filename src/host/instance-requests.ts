@@ -5,7 +5,7 @@
 import type { InstanceProcesses } from './instance-processes.ts'
 import type { StartRequest, StopMode } from './interface/host-agent.ts'
 
-type Instances = Pick<InstanceProcesses, 'seen' | 'start' | 'end' | 'remove'>
+type Instances = Pick<InstanceProcesses, 'seen' | 'start' | 'promote' | 'end' | 'remove'>
 
 export class InstanceRequests {
   readonly #instances: Instances
@@ -24,7 +24,7 @@ export class InstanceRequests {
     return work
   }
 
-  /** Waits for earlier requests. Does nothing if this run is running, and ends another run first. */
+  /** Waits for earlier requests. Does nothing if this run is running. Another run is promoted in place, or ended first. */
   start(request: StartRequest): Promise<void> {
     return this.#track(request.name, this.#start(request, this.#unfinished.get(request.name)))
   }
@@ -34,7 +34,9 @@ export class InstanceRequests {
     const seen = this.#instances.seen().get(request.name)
     if (seen?.phase === 'running') {
       if (seen.run === request.run) return
-      await this.#instances.end(request.name, 'hand-over')
+      const isPromoted = request.role === 'writer' && seen.report?.promotion !== undefined
+      if (isPromoted && (await this.#instances.promote(request))) return
+      await this.#instances.end(request.name, isPromoted ? 'kill' : 'hand-over')
     }
     await this.#instances.start(request)
   }

@@ -239,6 +239,9 @@ function isHandingOver(state: ClusterState): boolean {
   return seen?.phase === 'running' && seen.run !== from?.run && !isSilent(seen, state)
 }
 
+const waitForHandOver = ({ cluster }: ClusterState): ClusterPlan =>
+  waitFor(`${cluster.failover?.from} to shut down cleanly`)
+
 /** Plans what a running instance needs whatever its role. @returns undefined for the desired run, if nothing is to be recorded */
 export function planRun(
   instance: InstanceRecord,
@@ -260,7 +263,17 @@ export function planRun(
   return undefined
 }
 
+/** Its host promotes the reader if the start finds it running, and otherwise restarts it. */
+function planPromotion(instance: InstanceRecord, seen: ObservedInstance, state: ClusterState): ClusterPlan | undefined {
+  const { name, run, reason } = instance
+  const { writer, failover } = state.cluster
+  const isChosen = name === writer && failover?.from != null && reason === 'failover' && seen.run === run - 1
+  if (!isChosen || seen.report?.promotion === undefined) return undefined
+  return isHandingOver(state) ? waitForHandOver(state) : [{ do: 'start', instance: name }]
+}
+
 const planRunning = (instance: InstanceRecord, seen: ObservedInstance, state: ClusterState): ClusterPlan =>
+  planPromotion(instance, seen, state) ??
   planRun(instance, seen, state) ??
   (instance.name === state.cluster.writer ? planWaiting(seen, state) : planRunningReader(instance, seen, state))
 
@@ -300,7 +313,7 @@ function planInstance(instance: InstanceRecord, state: ClusterState): ClusterPla
   const wait = planSecondaryWait(instance, cluster) ?? planUpgradeWait(instance, state)
   if (wait !== undefined) return wait
   if (name === cluster.writer) {
-    if (isHandingOver(state)) return waitFor(`${cluster.failover?.from} to shut down cleanly`)
+    if (isHandingOver(state)) return waitForHandOver(state)
     // `planWriter` has decided on a writer whose desired run has ended, unless it has to pause.
     return isDesiredRun(instance, seen) ? waitForRestart(name) : planStart(instance, state)
   }

@@ -102,7 +102,7 @@ function failOver(
       term: cluster.term + 1,
       failover: { from, to, why, sinceMs, ...(inOrder && { inOrder }) },
     },
-    // The roles of both change, and a process keeps its role as long as it lives.
+    // The roles of both change, and a run has one role.
     instances: instances.map((each) => {
       if (each.name === to) return nextRun(interrupt(each), 'failover', 'kill')
       return each.name === cluster.writer ? nextRun(interrupt(each), 'failover', inOrder ? 'hand-over' : 'kill') : each

@@ -27,6 +27,18 @@ const isStillReader = (
   { seen }: Observation,
 ): boolean => takeover !== undefined && failover?.from === null && (seen.get(name)?.run ?? run) !== run
 
+/** A reader that is promoted in place accepts read-only sessions until that is done. @returns the previous writer's address meanwhile */
+function addressDuringPromotion(
+  { failover }: ClusterRecord,
+  writer: InstanceRecord,
+  instances: readonly InstanceRecord[],
+  { seen }: Observation,
+): string | null | undefined {
+  const observed = seen.get(writer.name)
+  if (observed?.run === writer.run || observed?.report?.promotion === undefined) return undefined
+  return instances.find((each) => each.name === failover?.from && each !== writer)?.address ?? null
+}
+
 /** Returns the endpoints of an RDS cluster. @param balance chooses the members of the reader endpoint */
 export function clusterEndpoints(
   store: ControlStore,
@@ -60,11 +72,15 @@ export function clusterEndpoints(
     balancer,
   })
   const writer = instances.find(({ name }) => name === cluster.writer)
-  const held = writer && heldAddress(cluster, writer, observation.seen)
+  const held =
+    writer &&
+    (heldAddress(cluster, writer, observation.seen) ?? addressDuringPromotion(cluster, writer, instances, observation))
   const writers =
     writer === undefined || held === undefined
       ? placesOf(members.filter(({ name }) => name === cluster.writer))
-      : [publishedAddress(cluster, { ...writer, address: held }, proxy, undefined)]
+      : held === null
+        ? []
+        : [publishedAddress(cluster, { ...writer, address: held }, proxy, undefined)]
   return [
     // Even when the writer is not available: clients that retry reach it as soon as possible.
     endpoint('writer', cluster.name, writer && isStillReader(cluster, writer, observation) ? [] : writers, null),

@@ -49,7 +49,7 @@ export class StorageLeases {
   #observe(machine: string, { name, phase, report }: ObservedInstance): void {
     const { store, machines } = this.#options
     if (report === null || report.hasLease === null) return
-    const isWaiting = report.role === 'writer' && report.soleWriter === null
+    const isWaiting = (report.role === 'writer' && report.soleWriter === null) || report.promotion === 'running'
     const isSteady = phase === 'running' && !isWaiting && report.hasLease === this.#areHeld
     if (isSteady) return
     // Temporary servers of past states have no record.

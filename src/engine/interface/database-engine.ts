@@ -1,7 +1,7 @@
 /**
  * The interface between an instance's supervisor (`src/instance/supervisor/instance.ts`) and its database server, which works on files
- * that are mounted from a volume. A server is either a writer or a reader and never changes its role: a failover starts a new
- * writer on the volume.
+ * that are mounted from a volume. A server is either a writer or a reader. A failover starts a new writer on the volume, unless a
+ * reader is promoted in place.
  */
 
 import type { Account } from '../../system/process/account.ts'
@@ -135,6 +135,8 @@ export interface ClusterMember {
   /** The address by which the members reach each other. */
   readonly address: EngineAddress
   readonly zone: string
+  /** Set for the readers that would take over in a failover. */
+  readonly isSuccessor?: true
 }
 
 export type EngineState =
@@ -212,6 +214,18 @@ export interface EngineEvents {
   readonly headFiles?: HeadFiles | undefined
 }
 
+/** An engine's steps of a promotion in place (docs/spec/promotion.md). Each throws the condition that is not met. */
+export interface EnginePromotion {
+  /** Leaves the writer, and takes the settings that a start as the writer would have. */
+  begin(changes: Partial<EngineChanges>): Promise<void>
+  /** Replays the volume's log up to its end. */
+  replayTo(position: string): Promise<void>
+  /** Runs `work` while no process of the engine is in a system call, or can begin one. */
+  suspendFor<T>(work: () => Promise<T>): Promise<T>
+  /** Makes the engine the writer, once it has the volume's files. */
+  complete(): Promise<void>
+}
+
 export interface DatabaseEngine {
   readonly state: EngineState
   readonly report: EngineReport
@@ -220,6 +234,8 @@ export interface DatabaseEngine {
   readonly global: GlobalDatabaseSupport
   /** Missing unless the instance belongs to a multi-master cluster. Then `start` resolves when it has joined the others. */
   readonly group?: { obey(command: GroupCommand): void } | undefined
+  /** Missing unless a running reader is configured to become the writer without a restart. */
+  readonly promotion?: EnginePromotion | undefined
   /**
    * Resolves when the engine answers queries and has its users. May be called again after it ended.
    * @param writable a writer recovers at once, but accepts no writes of clients until this resolves

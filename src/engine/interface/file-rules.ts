@@ -2,6 +2,8 @@
  * How an engine uses its files: rules for the file server (`src/instance/file-server/file-server.ts`). Paths are relative to the data
  * directory, which is ''.
  */
+import type { PromotionPlan } from './promotion-plan.ts'
+
 export interface FileRule {
   /**
    * The size of the engine's pages, for files that are only written in whole pages: the file server then refuses partial
@@ -15,6 +17,8 @@ export interface FileRule {
   readonly syncIsDurable: boolean
   /** Whether the file must not grow while the volume is short of space. */
   readonly growthIsLimited: boolean
+  /** Whether each write waits for the write quorum, however the file was opened. Default: no. */
+  readonly writeIsDurable?: boolean
 }
 
 /** Whether bytes are a page that the engine has written at this offset, and no mixture of two. */
@@ -63,6 +67,13 @@ export interface CopiedLog {
   open(folder: LogFolder): LogCopier
 }
 
+export interface PromotionRules {
+  /** @param files of a volume whose writer was fenced @throws EngineError `WrongState` with the condition that is not met */
+  plan(files: DataFiles): Promise<PromotionPlan>
+  /** Whether a file is a part of the log. Processes that have started in a reader may not sync it. */
+  isLog(path: string): boolean
+}
+
 export interface FileRules {
   /** Folders whose content is not needed after a restart. They are on the local disk, and empty at each start. */
   readonly localFolders: readonly string[]
@@ -84,4 +95,6 @@ export interface FileRules {
   readAheadOfRecovery(files: DataFiles, bytesMax: number): Promise<void>
   /** undefined: readers get the replication log from the writer only. */
   readonly copiedLog: CopiedLog | undefined
+  /** Default: a reader has to restart to become the writer. */
+  readonly promotion?: PromotionRules
 }

@@ -6,6 +6,7 @@ import { PSQL } from './client-program.ts'
 import { compareWalPositions } from './files/wal-position.ts'
 import { POSTGRES_ACTIVITY } from './logs/activity-log.ts'
 import { POSTGRES_LOG_EXPORTS } from './logs/log-exports.ts'
+import { cacheManagementSetting } from './parameters/cache-management.ts'
 import { COPY_GUARD } from './parameters/copy-guard.ts'
 import { FORCE_SSL } from './parameters/force-ssl.ts'
 import { IAM_LOGIN_SERVER } from './parameters/iam-logins.ts'
@@ -113,6 +114,7 @@ export const POSTGRES: EngineKind = {
       ...(values.get('rds.logical_replication') === '1' ? { wal_level: 'logical' } : {}),
       ...(values.get(FORCE_SSL) === '0' ? { [FORCE_SSL]: '0' } : {}),
       ...rpoSetting(values),
+      ...cacheManagementSetting(values),
       ...planManagementSettings(values),
     }),
     auroraNameOf: (setting) => (setting === 'wal_level' ? 'rds.logical_replication' : undefined),

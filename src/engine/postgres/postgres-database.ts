@@ -5,6 +5,7 @@
 
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
+import { whileSuspended } from '../../system/process/suspension.ts'
 import { SerialQueue } from '../../system/time/serial-queue.ts'
 import { TopologyFile } from '../files/topology-file.ts'
 import type { Execution, WantedStatement } from '../interface/database-advisor.ts'
@@ -16,6 +17,7 @@ import type {
   EngineEvents,
   EngineInstance,
   EngineLogin,
+  EnginePromotion,
   EngineReport,
   EngineState,
 } from '../interface/database-engine.ts'
@@ -28,7 +30,7 @@ import { prepareData } from './data-preparation.ts'
 import { slotWalBytesMax } from './defaults/slot-wal-limit.ts'
 import { checkpointWalFile } from './files/checkpoint-wal.ts'
 import { readControlFile, removeSlots } from './files/data-directory.ts'
-import { prepareReaderWal } from './files/reader-wal.ts'
+import { prepareReaderWal, removeReaderWal } from './files/reader-wal.ts'
 import { prepareTemporaryFiles } from './files/temporary-files-folder.ts'
 import { hasUnloggedRelations } from './files/unlogged-relations.ts'
 import { WAL_COPIES } from './files/wal-copier.ts'
@@ -37,6 +39,7 @@ import { type DataNeed, readDataNeeds, withDataNeeds } from './parameter-trials/
 import { openTriedParameters } from './parameter-trials/parameter-trials.ts'
 import { refusalReason } from './parameter-trials/trial-start.ts'
 import type { AcceptedParameters, TriedParameters } from './parameter-trials/tried-parameters.ts'
+import { managesCache } from './parameters/cache-management.ts'
 import type { Configuration, Primary } from './parameters/configuration.ts'
 import { withoutCopyGuard } from './parameters/copy-guard.ts'
 import { forcesTls } from './parameters/force-ssl.ts'
@@ -47,8 +50,10 @@ import { detachSubscriptions } from './process/detach-subscriptions.ts'
 import { rebuildIndexes } from './process/index-rebuild.ts'
 import { startPast } from './process/past-start.ts'
 import { PostgresServer } from './process/postgres-server.ts'
+import { checkStandby, promote, REPLAY_MS_MAX, refusePromotion, replayTo } from './process/running-promotion.ts'
 import { endAfterShutdown } from './process/shutdown.ts'
-import { protectWorkers } from './process/worker-protection.ts'
+import { ReplayWaker } from './process/startup-process.ts'
+import { hasUnprotectedWorkers, protectWorkers } from './process/worker-protection.ts'
 import { PostgresGlobal } from './replication/global-database.ts'
 import { ensureMaster, ensureReplicationRole, protectServerRoles } from './roles/roles.ts'
 import type { Query } from './sql/session.ts'
@@ -63,6 +68,7 @@ import { type CarriedObjects, QUIET, upgradeData } from './upgrade/upgrade-data.
 import { selectVersion } from './versions/versions.ts'
 
 const UNLOGGED_CHECK_MS_MAX = 3000
+const PROMOTION_MS_MAX = 10_000
 
 /** Whether PostgreSQL refused to start, as opposed to being killed. */
 const isStartRefusal = (error: unknown): error is EngineError =>
@@ -82,7 +88,7 @@ interface Parts {
 export class PostgresDatabase implements DatabaseEngine {
   readonly memory: PostgresMemory
   readonly global: PostgresGlobal
-  readonly #instance: EngineInstance
+  #instance: EngineInstance
   readonly #events: EngineEvents
   readonly #server: PostgresServer
   readonly #capture: ExecutionCapture
@@ -304,9 +310,8 @@ export class PostgresDatabase implements DatabaseEngine {
   // -------------------------------------------------------------- starting
 
   async start(writable?: Promise<void>): Promise<void> {
-    const { name, role, paths, account, address, reservedDiskBytes, memoryBytes } = this.#instance
-    const socket = { folder: paths.run, port: address.port }
-    this.#starting = new StartWatch(socket)
+    const { paths, address } = this.#instance
+    this.#starting = new StartWatch({ folder: paths.run, port: address.port })
     try {
       await this.#startServer(writable)
     } catch (error) {
@@ -317,10 +322,15 @@ export class PostgresDatabase implements DatabaseEngine {
       this.#starting.stop()
       this.#starting = undefined
     }
+    await this.#watch()
+  }
+
+  async #watch(): Promise<void> {
     const { state } = this.#server
     // The engine may have ended already.
     if (state.name !== 'running') return
-    const { isPast = false } = this.#instance
+    const { name, role, paths, account, address, reservedDiskBytes, memoryBytes, isPast = false } = this.#instance
+    const socket = { folder: paths.run, port: address.port }
     // A point-in-time query reads little.
     const warming = { memoryBytes, startsWarm: !isPast }
     const options = { name, role, socket, paths, account, reservedDiskBytes, ...warming, pid: state.pid }
@@ -328,6 +338,7 @@ export class PostgresDatabase implements DatabaseEngine {
       isWriterless: () => this.#isWriterless,
       missingSettings: () => this.#missingSettings(),
       readWalCopies: (reads) => this.#readWalCopies(reads),
+      managesCache: () => managesCache(this.#parameters()),
     })
     this.#running.setMembers(this.#members)
     this.#iamUsers.watch(this.#running !== undefined, this.#parameters())
@@ -445,6 +456,46 @@ export class PostgresDatabase implements DatabaseEngine {
     this.#isNew = done.length === 0
     if (this.#isNew) await ensureMaster(query, master, database)
     await ensureReplicationRole(query)
+  }
+
+  // -------------------------------------------------------------- promotion in place
+
+  get promotion(): EnginePromotion | undefined {
+    const { state } = this.#server
+    if (this.#instance.role !== 'reader' || state.name !== 'running' || !managesCache(this.#parameters()))
+      return undefined
+    const replay = (query: Query, end: string) =>
+      replayTo(query, end, new ReplayWaker(state.pid), this.#instance.paths.data)
+    return {
+      begin: (changes) => this.#beginPromotion(changes),
+      replayTo: (end) => this.#server.session((query) => replay(query, end), 2 * REPLAY_MS_MAX),
+      suspendFor: (work) => whileSuspended(state.pid, work),
+      complete: () => this.#completePromotion(),
+    }
+  }
+
+  async #beginPromotion(changes: Partial<EngineChanges>): Promise<void> {
+    this.#running?.stop()
+    this.#running = undefined
+    this.#source = null
+    this.#readsWalCopies = true
+    await this.configure(changes)
+    this.#events.copyLog(await this.#server.session(checkStandby))
+  }
+
+  async #completePromotion(): Promise<void> {
+    const { paths } = this.#instance
+    this.#instance = { ...this.#instance, role: 'writer' }
+    if (await this.#server.hasNewLibraries())
+      refusePromotion('indexes have to be rebuilt for other collation libraries')
+    if (await hasUnprotectedWorkers(this.#configuration(), paths.data))
+      refusePromotion('background workers need new settings')
+    await this.#reconfigure()
+    await this.#server.session(promote, PROMOTION_MS_MAX)
+    await this.#server.session((query) => this.#ensureUsers(query))
+    this.#server.startCheckpoint()
+    await this.#watch()
+    removeReaderWal(paths.temporary).catch((error: unknown) => this.#events.onError('deleting received WAL', error))
   }
 
   // -------------------------------------------------------------- while it runs

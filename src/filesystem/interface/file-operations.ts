@@ -183,6 +183,8 @@ export interface FileOperations {
    * the order of changes, which the files keep anyway. Without this method every fsync waits.
    */
   syncIsDurable?(target: Ino): boolean
+  /** Whether each write to this file is answered as if it had been opened with O_DSYNC. Without this method none is. */
+  writeIsDurable?(file: Ino): boolean
   /** The page size of a file that is only written in whole pages; undefined for other files. */
   pageBytesOf?(file: Ino): number | undefined
 

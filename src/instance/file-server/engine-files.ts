@@ -45,6 +45,7 @@ export class EngineFiles implements FileOperations {
   readonly #pageChecks = new Map<Ino, PageCheck>()
   /** Files and folders whose fsync need not wait for durability, only for the order of writes. */
   readonly #ordered = new Set<Ino>()
+  readonly #durablyWritten = new Set<Ino>()
   /** Files that must not grow while the volume is short of space. */
   readonly #limited = new Set<Ino>()
   /** Files that were created during the present shortage of space; undefined while there is none. */
@@ -70,8 +71,17 @@ export class EngineFiles implements FileOperations {
     return this.#pageBytes.get(file)
   }
 
+  /** The files with pages that the kernel may know. */
+  filesWithPages(): Ino[] {
+    return [...this.#pageBytes.keys()]
+  }
+
   syncIsDurable(file: Ino): boolean {
     return !this.#ordered.has(file)
+  }
+
+  writeIsDurable(file: Ino): boolean {
+    return this.#durablyWritten.has(file)
   }
 
   /** Creates the way for pages that the kernel writes back. It passes the limit of growth, as these writes have succeeded. */
@@ -116,6 +126,7 @@ export class EngineFiles implements FileOperations {
     this.#pageBytes.delete(ino)
     this.#pageChecks.delete(ino)
     this.#ordered.delete(ino)
+    this.#durablyWritten.delete(ino)
     this.#limited.delete(ino)
     this.#folders.delete(ino)
     const folder = this.#folders.get(parent)
@@ -125,11 +136,12 @@ export class EngineFiles implements FileOperations {
     const type = mode & FileType.MASK
     const kind = type === FileType.DIRECTORY ? 'folder' : type === FileType.REGULAR ? 'file' : 'other'
     if (kind === 'folder') this.#folders.set(ino, path)
-    const { pageBytes, syncIsDurable, growthIsLimited } = this.#rules.ruleOf(path, kind)
+    const { pageBytes, syncIsDurable, growthIsLimited, writeIsDurable } = this.#rules.ruleOf(path, kind)
     if (pageBytes !== undefined) this.#pageBytes.set(ino, pageBytes)
     const check = pageBytes === undefined ? undefined : this.#rules.pageCheckOf?.(path)
     if (check !== undefined) this.#pageChecks.set(ino, check)
     if (!syncIsDurable) this.#ordered.add(ino)
+    if (writeIsDurable) this.#durablyWritten.add(ino)
     if (growthIsLimited) this.#limited.add(ino)
     return attributes
   }

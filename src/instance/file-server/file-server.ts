@@ -5,11 +5,14 @@
  * Its process must never touch the mount with a blocking call, since it would wait for its own answer.
  */
 
+import { ftruncate } from 'node:fs'
 import { join } from 'node:path'
 import { engineNamed } from '../../engine/engines.ts'
-import { type FuseMount, serveFiles } from '../../fuse/fuse-mount.ts'
+import { forgetName, forgetPages } from '../../fuse/kernel-caches.ts'
+import { type FuseMount, type HandedDescriptor, serveFiles } from '../../fuse/fuse-mount.ts'
 import type { HeldPages } from '../../fuse/held-pages.ts'
 import { type GivenTurn, type KeptServer, STATUS_REPLACE_ME } from '../../fuse/kept-server.ts'
+import type { DeviceOptions, EndReason } from '../../fuse/real-device.ts'
 import { unmount } from '../../fuse/real-mount.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { lsn } from '../../protocol/lsn.ts'
@@ -35,6 +38,7 @@ import {
   type FileServerCommand,
   type FileServerMessage,
   INITIAL_REPORT,
+  type PromotionStep,
   STATUS_FENCED,
 } from '../messages/server-report.ts'
 import { runFolder, temporaryFolder } from '../resources/instance-folder.ts'
@@ -44,8 +48,9 @@ import { HeadView } from './head-view.ts'
 import { LeaseRenewals } from './lease-renewals.ts'
 import { LogCopies } from './log-copies.ts'
 import { OwnedLogFolder } from './owned-log-folder.ts'
+import type { OpenedVolume } from './promotion/file-promotion.ts'
 import { openReader } from './reader-files.ts'
-import type { ServedFiles } from './served-files.ts'
+import type { ServedFiles, ServedVolume } from './served-files.ts'
 import { StorageWatch } from './storage-watch.ts'
 import { TemporaryFiles } from './temporary-files.ts'
 import { openWriter } from './writer-files.ts'
@@ -65,13 +70,24 @@ const SCAN_BYTES_MAX = 8 << 20
 const REPORT_MS = IDLE_CHECK_MS - 50
 const QUIET_REPORT_MS = 2 * IDLE_CHECK_MS - 50
 
+/** The state from which a reader's files were opened. */
+interface Opening {
+  readonly settings: FileServerSettings
+  readonly turn: GivenTurn
+  readonly volume: ServedVolume
+}
+
 export class FileServer {
   readonly #kept: KeptServer
   readonly #onError: (what: string, error: unknown) => void
   /** undefined until the files are open. */
   #memory: MemoryBudget | undefined
   #mount: FuseMount | undefined
+  readonly #mountEnd = Promise.withResolvers<EndReason>()
   #served: ServedFiles | undefined
+  #opening: Opening | undefined
+  /** Set between the two steps of a promotion. */
+  #promotion: OpenedVolume | undefined
   /** undefined if the supervisor is of an earlier version: then the engine has them on the local disk. */
   #temporary: TemporaryFiles | undefined
   #copies: LogCopies | undefined
@@ -99,7 +115,7 @@ export class FileServer {
   async run(): Promise<number> {
     const turn = await Promise.race([this.#kept.turn, this.#kept.keeperGone])
     if (turn === undefined) return 1
-    const { path, fd, generation } = turn
+    const { path } = turn
     const asked = Promise.withResolvers<'leave' | 'stop' | 'abandon'>()
     const abandon = (): void => {
       asked.resolve('abandon')
@@ -118,14 +134,7 @@ export class FileServer {
       const settings = parseFileServerSettings(turn.settings)
       // Files that the previous file server opened without the cache are still open.
       const cachesPages = settings.cachesPages && before?.format !== FILES_LEFT_FORMAT
-      const onRenewal = (lease: LeaseRenewal): void => void this.#send({ lease })
-      this.#renewals = new LeaseRenewals({
-        settings,
-        onRenewal,
-        onFenced: () => this.#endFenced(),
-        onError: this.#onError,
-      })
-      if (settings.hasLease) this.#renewals.prepare()
+      this.#prepareLease(settings)
       const { files } = await this.#open(settings, turn, before, cachesPages)
       // The volume may have been opened again since this process opened it.
       await Promise.race([this.#setLease(settings.hasLease), asked.promise])
@@ -136,17 +145,16 @@ export class FileServer {
       this.#temporary?.serve()
       const onLost = (error: unknown) => this.#endWithLoss(error)
       const heldPages = settings.writesBack ? files.createHeldPages({ onLost, saved: before?.heldPages }) : undefined
-      const mount = serveFiles({ path, fd, generation }, files, {
+      this.#serve(turn, settings, {
         cachesPages,
         savedSplits: before?.splitWrites,
         heldPages,
         writeLimit: heldPages && files.createWriteLimit(),
         inherited: before?.openOrphans ?? [],
-        owners: engineOwners(settings.account),
-        onFailure: this.#onError,
       })
-      this.#mount = mount
-      const what = await Promise.race([asked.promise, mount.ended])
+      const what = await Promise.race([asked.promise, this.#mountEnd.promise])
+      const mount = this.#mount
+      if (mount === undefined) throw new Error('the instance has ended during its promotion')
       switch (what) {
         case 'leave':
           return await this.#leave(mount, cachesPages, heldPages)
@@ -164,18 +172,26 @@ export class FileServer {
     }
   }
 
+  #serve(mounted: HandedDescriptor, { account }: FileServerSettings, options: Omit<DeviceOptions, 'files'>): void {
+    const all = { ...options, owners: engineOwners(account), onFailure: this.#onError }
+    const mount = serveFiles(mounted, this.#served!.files, all)
+    this.#mount = mount
+    void mount.ended.then((reason) => this.#mount === mount && this.#mountEnd.resolve(reason))
+  }
+
   async #open(
     settings: FileServerSettings,
-    { descriptors: [scratch, _lock, mounted, content], generation }: GivenTurn,
+    turn: GivenTurn,
     left: FilesLeft | undefined,
     cachesPages: boolean,
   ): Promise<ServedFiles> {
     const { role, registryPath, volume, folder, cacheBytes, memoryBytes, scratchBytesMax, account, engine } = settings
     const { readPoint, keys } = settings
+    const [scratch, _lock, mounted, content] = turn.descriptors
     if (scratch === undefined) throw new Error('the scratch file is missing')
     if (keys !== undefined && mounted !== undefined && content !== undefined)
       this.#temporary = await TemporaryFiles.open({
-        mounted: { fd: mounted, path: temporaryFolder(folder), generation },
+        mounted: { fd: mounted, path: temporaryFolder(folder), generation: turn.generation },
         content,
         key: keys.temporary,
         left: left?.temporary,
@@ -184,8 +200,7 @@ export class FileServer {
     const rules = await engineNamed(engine).files.rules()
     const fleet = openFleet(await openRegistry(registryPath))
     this.#sockets = fleet.dependencies.registry.sockets
-    const open = role === 'writer' ? openWriter : openReader
-    const served = await open({
+    const opened: ServedVolume = {
       rules,
       fleet,
       volume,
@@ -202,7 +217,9 @@ export class FileServer {
       isWanted: () => this.#isWanted,
       onFenced: () => this.#endFenced(),
       onError: (what, error) => this.#onError(what, error),
-    })
+    }
+    this.#opening = { settings, turn, volume: opened }
+    const served = await (role === 'writer' ? openWriter(opened) : openReader(opened))
     if (left !== undefined) served.files.lookUpAll()
     this.#served = served
     this.#memory = new MemoryBudget(memoryBytes, cacheBytes)
@@ -230,12 +247,67 @@ export class FileServer {
     else if ('head' in command) void this.#head?.answer(command.head).then((head) => this.#send({ head }))
     else if ('hasLease' in command) void this.#setLease(command.hasLease)
     else if ('walFrom' in command) this.#copies?.request(command.walFrom ?? undefined)
+    else if ('promotion' in command) void this.#promote(command.promotion)
+  }
+
+  #prepareLease(settings: FileServerSettings): void {
+    const onRenewal = (lease: LeaseRenewal): void => void this.#send({ lease })
+    this.#renewals = new LeaseRenewals({
+      settings,
+      onRenewal,
+      onFenced: () => this.#endFenced(),
+      onError: this.#onError,
+    })
+    if (settings.hasLease) this.#renewals.prepare()
   }
 
   /** Resolves when the instance has a lease, or needs none. */
   async #setLease(hasLease: boolean): Promise<void> {
     if (!hasLease) this.#renewals?.stop()
-    else if (!this.#renewals?.isOn) await this.#renewals?.start(this.#served!, this.#sockets)
+    else if (!this.#renewals?.isOn) await this.#renewals?.start(this.#promotion?.writer ?? this.#served!, this.#sockets)
+  }
+
+  // -------------------------------------------------------------- promotion in place
+
+  /** After a problem, the instance has to end. */
+  async #promote(step: PromotionStep): Promise<void> {
+    try {
+      const result = await (step.do === 'open' ? this.#openForPromotion(step) : this.#switchFiles())
+      await this.#send({ promotion: { result } })
+    } catch (error) {
+      await this.#send({ promotion: { problem: messageOf(error) } })
+    }
+  }
+
+  async #openForPromotion({ hasLease, leaseBoard }: PromotionStep & { readonly do: 'open' }): Promise<string> {
+    const { settings, volume } = this.#opening!
+    const { openForPromotion } = await import('./promotion/file-promotion.ts')
+    this.#promotion = await openForPromotion(this.#served!, volume)
+    this.#renewals?.stop()
+    this.#prepareLease({ ...settings, role: 'writer', hasLease, ...(leaseBoard !== undefined && { leaseBoard }) })
+    await this.#setLease(hasLease)
+    return this.#promotion.plan.position
+  }
+
+  async #switchFiles(): Promise<string> {
+    const { switchFiles } = await import('./promotion/file-promotion.ts')
+    const [{ settings, turn }, opened, reader, mount] = [this.#opening!, this.#promotion!, this.#served!, this.#mount!]
+    const copies = this.#copies
+    this.#copies = this.#head = undefined
+    // The kernel may have half of a page, which would not fit the volume's other half. The engine is suspended, and reads no more.
+    await Promise.all([copies?.stop(), ...reader.files.filesWithPages().map((file) => forgetPages(turn.fd, file))])
+    this.#mount = undefined
+    await mount.leave(true)
+    const { changedNames, pages, deferred } = await switchFiles(reader, opened, () => {
+      reader.close().catch((error: unknown) => this.#onError("closing the reader's view", error))
+      ftruncate(turn.descriptors[0]!, 0, (error) => error && this.#onError('deleting the overlay', error))
+    })
+    this.#served = opened.writer
+    this.#promotion = undefined
+    this.#serve({ ...turn, generation: turn.generation + 1 }, settings, { cachesPages: settings.cachesPages })
+    for (const name of changedNames) await forgetName(turn.fd, name)
+    this.#report()
+    return `${pages} pages are copied, and ${deferred.size} files follow with the first checkpoint`
   }
 
   // -------------------------------------------------------------- reports

@@ -56,6 +56,12 @@ export class LogCopies {
     if (from !== undefined) this.#work ??= this.#run()
   }
 
+  /** Resolves when all copies are deleted. */
+  async stop(): Promise<void> {
+    this.request(undefined)
+    await this.#work
+  }
+
   async #run(): Promise<void> {
     // New copies may be requested while the old ones are being deleted.
     while (this.#from !== undefined) {

@@ -17,7 +17,7 @@ import { StoreError } from '../../backup/stores/store-error.ts'
 import { FileSystem } from '../../filesystem/file-system.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import type { LeaseTerms } from '../../protocol/lease-terms.ts'
-import { type Lsn, lsn } from '../../protocol/lsn.ts'
+import { blockNumber, type Lsn, lsn } from '../../protocol/lsn.ts'
 import { OverlayStore } from '../../volume/reading/overlay-store.ts'
 import { type LeaseHolder, readerLease, type StorageLease } from '../../volume/reading/storage-lease.ts'
 import type { BlockView } from '../../volume/reading/volume-view.ts'
@@ -31,7 +31,7 @@ import { overlayLevel, overlayLimit } from './overlay-limit.ts'
 import { readAhead } from './read-ahead.ts'
 import { type ReadBlocks, ReadCache } from './read-cache.ts'
 import { readerDevice } from './reader-device.ts'
-import type { ServedFiles, ServedVolume } from './served-files.ts'
+import type { OverlayFiles, ServedFiles, ServedVolume } from './served-files.ts'
 import { UsedBytes } from './used-bytes.ts'
 
 /** The pause between attempts to open a volume that has no database yet, or whose nodes do not answer. */
@@ -180,6 +180,19 @@ class ReaderFiles implements ServedFiles {
   get figures() {
     const { record, readPoint } = this.#parts.view
     return { epoch: record.epoch, vdl: readPoint, bytesUsed: this.#usedBytes.update(performance.now()) }
+  }
+
+  get overlay(): OverlayFiles | undefined {
+    const { view, system, store } = this.#parts
+    if (view.isComplete !== undefined) return undefined
+    return {
+      files: system,
+      isWritten(file, offset, length) {
+        for (const { place, count } of system.blocksOf(file, offset, length))
+          for (let i = 0; i < count; i++) if (store.has(blockNumber(place + i))) return true
+        return false
+      },
+    }
   }
 
   get overlayBytes(): number {

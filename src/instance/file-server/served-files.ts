@@ -1,6 +1,7 @@
 /** The files that a file server serves to an engine: a writer's (`writer-files.ts`) or a reader's (`reader-files.ts`). */
 
 import type { FileRules } from '../../engine/interface/file-rules.ts'
+import type { FileOperations, Ino } from '../../filesystem/interface/file-operations.ts'
 import type { LeaseTerms } from '../../protocol/lease-terms.ts'
 import type { Lsn, VolumeId } from '../../protocol/lsn.ts'
 import type { LeaseHolder, StorageLease } from '../../volume/reading/storage-lease.ts'
@@ -11,8 +12,17 @@ import type { RebuildWhen, VolumeFigures } from '../messages/server-report.ts'
 import type { EngineFiles } from './engine-files.ts'
 import type { Durability } from './storage-watch.ts'
 
+/** A reader's files without the engine's rules. */
+export interface OverlayFiles {
+  readonly files: FileOperations
+  /** Whether the engine has written to this file, or to this range of it. */
+  isWritten(file: Ino, offset?: number, length?: number): boolean
+}
+
 export interface ServedFiles {
   readonly files: EngineFiles
+  /** Missing for a writer, and while the volume is being restored. */
+  readonly overlay?: OverlayFiles | undefined
   /** Shows whether writes are waiting for the storage. */
   readonly durability: Durability
   readonly figures: VolumeFigures

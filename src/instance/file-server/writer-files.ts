@@ -3,6 +3,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import type { RestoringVolume } from '../../backup/snapshots/restoring-volume.ts'
 import { MergingDevice } from '../../filesystem/devices/merging-device.ts'
+import type { FileOperations } from '../../filesystem/interface/file-operations.ts'
 import { bootTimeMs } from '../../system/time/boot-clock.ts'
 import { untilAnswered } from '../../volume/registry/registry-absence.ts'
 import type { Fleet } from '../../volume/tcp-fleet.ts'
@@ -23,8 +24,11 @@ async function resumeRestore({ volumes }: Fleet, writer: VolumeWriter): Promise<
   return RestoringVolume.resume(volumes, writer)
 }
 
-/** @throws VolumeError `NotFound`, `Fenced`, `Closed` when the instance is stopping; StoreError for a volume that is being restored */
-export async function openWriter(served: ServedVolume): Promise<ServedFiles> {
+/**
+ * @param show returns the files as the kernel is to see them
+ * @throws VolumeError `NotFound`, `Fenced`, `Closed` when the instance is stopping; StoreError for a volume that is being restored
+ */
+export async function openWriter(served: ServedVolume, show = (files: FileOperations) => files): Promise<ServedFiles> {
   const { rules, fleet, volume, cacheBytes, scanBytesMax, scratch, left, isWanted, onFenced, onError } = served
   const writer = await openVolume(fleet, volume, { cacheBytes, scanBytesMax }, isWanted)
   const opening = { epoch: writer.volume.epoch, previousEpoch: previousEpoch(writer), endedAtMs: bootTimeMs() }
@@ -33,7 +37,7 @@ export async function openWriter(served: ServedVolume): Promise<ServedFiles> {
   const device = restoring ?? new MergingDevice(writer, fleet.dependencies.pause)
   const attached = await attachFiles(device, rules, scratch, left)
   void restoring?.run(onError)
-  const files = new EngineFiles(attached.files, rules)
+  const files = new EngineFiles(show(attached.files), rules)
   const usedBytes = new UsedBytes(() => attached.usedBytes())
   const watched = {
     client: fleet.dependencies.client,

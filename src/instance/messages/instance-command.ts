@@ -10,6 +10,7 @@ import { type DsqlSettings, dsqlField } from './dsql-messages.ts'
 import { type GlobalUpdate, globalField } from './global-messages.ts'
 import { groupCommandField } from './group-messages.ts'
 import { type LeaseSettings, leaseField } from './lease-messages.ts'
+import { type WriterSettings, writerSettingsField } from './promotion-messages.ts'
 import { type Address, addressField, parametersField } from './settings-file.ts'
 
 export type InstanceCommand =
@@ -22,6 +23,8 @@ export type InstanceCommand =
   | { readonly do: 'replace' }
   /** Makes a reader replicate from another writer, without a restart. */
   | { readonly do: 'follow'; readonly primary: Address | null }
+  /** Makes a reader the writer, without a restart. Its report has the new run when that is done. */
+  | { readonly do: 'promote'; readonly settings: WriterSettings }
   /** Sets new certificates, and optionally new parameters. Those that need no restart take effect at once. */
   | {
       readonly do: 'configure'
@@ -68,6 +71,7 @@ const COMMANDS = [
   'stop',
   'replace',
   'follow',
+  'promote',
   'configure',
   'login',
   'topology',
@@ -104,6 +108,8 @@ export function parseCommand(raw: unknown): InstanceCommand {
       const { primary } = fields(raw, path, ['do', 'primary'])
       return { do: what, primary: primary === null ? null : addressField(primary, `${path}.primary`) }
     }
+    case 'promote':
+      return { do: what, settings: writerSettingsField(record(raw, path).settings, `${path}.settings`) }
     case 'configure': {
       const optional = ['authorityCertificate', 'readerCredentials', 'tokenPassword', 'parameters', 'dsql'] as const
       const given = fields(raw, path, ['do', 'certificate', 'key'], optional)

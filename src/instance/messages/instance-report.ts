@@ -14,6 +14,7 @@ import { readGroupReport } from './group-messages.ts'
 import { type InstanceState, type InstanceStateName, isInstanceState, type StorageState } from './instance-state.ts'
 import type { WriterEpoch } from './lease-messages.ts'
 import { type LimitNotice, readNotices } from './limit-notices.ts'
+import { PROMOTION_STATES, type PromotionState } from './promotion-messages.ts'
 import { type FileServerReport, REBUILD_TIMES, type RebuildWhen } from './server-report.ts'
 import type { Address, InstanceSettingsFile, Role } from './settings-file.ts'
 
@@ -36,7 +37,7 @@ export interface InstanceReport {
   readonly enginePid: number | null
   /** The file server's. */
   readonly serverPid: number | null
-  /** Why the instance is recovering or has failed. */
+  /** Why the instance is recovering or has failed, or why its promotion has. */
   readonly reason: string | null
   /** Whether it has failed for a reason that passes without the user. */
   readonly isTransient?: boolean
@@ -92,6 +93,8 @@ export interface InstanceReport {
   readonly holdsCommits?: boolean | null
   /** null for a provisioned instance. */
   readonly capacity?: CapacityReport | null
+  /** Missing unless a reader can be promoted in place, or that was tried. */
+  readonly promotion?: PromotionState
   /** Missing unless it has detached a copy from the replication of its source. */
   readonly detached?: Detached
   /** Missing unless it belongs to a multi-master cluster, and its server runs. */
@@ -115,6 +118,7 @@ export interface InstanceStatus {
   readonly notices: readonly LimitNotice[]
   readonly capacity?: CapacityReport | undefined
   readonly holdsCommits?: boolean
+  readonly promotion?: { readonly state: PromotionState; readonly problem?: string | undefined } | undefined
   readonly login: string | null
 }
 
@@ -139,7 +143,7 @@ export function reportOf(state: InstanceState, status: InstanceStatus): Instance
     storage: server.storage,
     enginePid: 'enginePid' in state ? state.enginePid : null,
     serverPid,
-    reason: 'reason' in state ? state.reason : null,
+    reason: 'reason' in state ? state.reason : (status.promotion?.problem ?? null),
     isTransient: state.name === 'failed' && state.isTransient === true,
     hasPresets: true,
     replacements,
@@ -167,6 +171,7 @@ export function reportOf(state: InstanceState, status: InstanceStatus): Instance
     login,
     holdsCommits: status.holdsCommits ?? false,
     capacity: status.capacity ?? null,
+    ...(status.promotion && { promotion: status.promotion.state }),
     ...(engine?.detached && { detached: engine.detached }),
     ...(engine?.group && { group: engine.group }),
     ...(engine?.dsql && { dsql: engine.dsql }),
@@ -209,6 +214,7 @@ export function readReport(raw: unknown): InstanceReport | undefined {
   if (typeof state !== 'string' || !isInstanceState(state)) return undefined
   const replacements = isRecord(raw.replacements) ? raw.replacements : {}
   const detached = readDetached(raw.detached)
+  const promotion = PROMOTION_STATES.find((each) => each === raw.promotion)
   return {
     pid: numberOrNull(raw.pid) ?? 0,
     name: textOrNull(raw.name) ?? '',
@@ -250,6 +256,7 @@ export function readReport(raw: unknown): InstanceReport | undefined {
     login: textOrNull(raw.login),
     holdsCommits: flagOrNull(raw.holdsCommits),
     capacity: readCapacity(raw.capacity),
+    ...(promotion && { promotion }),
     ...(detached && { detached }),
     ...(isRecord(raw.group) && { group: readGroupReport(raw.group) }),
     ...(isRecord(raw.dsql) && { dsql: readDsqlReport(raw.dsql) }),

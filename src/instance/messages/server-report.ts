@@ -51,6 +51,15 @@ export const INITIAL_REPORT: FileServerReport = {
   pageCache: null,
 }
 
+/** The steps of a promotion in place that the file server takes, one after the other. */
+export type PromotionStep =
+  /** Fences the writer. The answer has the end of its log. */
+  | { readonly do: 'open'; readonly hasLease: boolean; readonly leaseBoard: number | undefined }
+  /** Serves the volume's files instead of the reader's. */
+  | { readonly do: 'switch' }
+
+export type PromotionAnswer = { readonly result: string } | { readonly problem: string }
+
 export type FileServerMessage =
   | { readonly report: FileServerReport }
   /** Only sent to a supervisor that wants a lease. */
@@ -58,6 +67,7 @@ export type FileServerMessage =
   /** Another process has opened the volume. The file server answers nothing more and ends with `STATUS_FENCED`. */
   | { readonly fenced: true }
   | { readonly head: HeadAnswer }
+  | { readonly promotion: PromotionAnswer }
   /** The reason why the file server ends. */
   | { readonly failed: string; readonly isTransient?: boolean }
 
@@ -71,6 +81,7 @@ export type FileServerCommand =
   | { readonly ahead: true }
   /** Starts or stops the renewals of the storage lease. */
   | { readonly hasLease: boolean }
+  | { readonly promotion: PromotionStep }
 
 /** The exit status of a fenced file server, and of its supervisor. */
 export const STATUS_FENCED = 3

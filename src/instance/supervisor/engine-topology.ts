@@ -17,7 +17,7 @@ type Engine = Pick<DatabaseEngine, 'setMembers' | 'global'>
 type Events = Pick<EngineEvents, 'onLimit' | 'onError'>
 
 export class EngineTopology {
-  readonly #isWriter: boolean
+  #isWriter: boolean
   readonly #events: Events
   readonly #first = Promise.withResolvers<void>()
   #engine: Engine | undefined
@@ -32,6 +32,11 @@ export class EngineTopology {
     this.#isWriter = role === 'writer'
     this.#events = events
     this.configure({ parameters })
+  }
+
+  becomeWriter(changes: Partial<EngineChanges>): void {
+    this.#isWriter = true
+    this.configure(changes)
   }
 
   /** Whether commits wait for a secondary. */

@@ -1,6 +1,6 @@
 /**
  * The supervisor of one DB instance: it controls the mount, the file server (`file-server.ts`) and the engine. The host agent
- * decides whether the instance is a writer or a reader, which never changes. The volume's epochs allow only one writer.
+ * decides whether the instance is a writer or a reader, and whether a reader is promoted. The volume's epochs allow only one writer.
  *
  * The supervisor has no access to the volume. It keeps what the next file server needs: the descriptor of the mount, the
  * scratch file, and the engine, which is its child. A file server can be replaced while the engine waits. If it crashes,
@@ -31,9 +31,17 @@ import { onHeartbeat } from '../../system/time/heartbeat.ts'
 import { messageOf } from '../../system/user-error.ts'
 import { InstanceCapacity } from '../capacity/instance-capacity.ts'
 import type { InstanceCommand } from '../messages/instance-command.ts'
-import { type InstanceReport, NO_REPLACEMENTS, type Replacements, reportOf } from '../messages/instance-report.ts'
+import {
+  type InstanceReport,
+  type InstanceStatus,
+  NO_REPLACEMENTS,
+  type Replacements,
+  reportOf,
+} from '../messages/instance-report.ts'
 import { failedBy, type InstanceState, Interrupted, isOver, mayBecome } from '../messages/instance-state.ts'
+import type { LeaseRenewal } from '../messages/lease-messages.ts'
 import { LimitNotices } from '../messages/limit-notices.ts'
+import type { WriterSettings } from '../messages/promotion-messages.ts'
 import { fileServerSettings, serverCommand } from '../messages/server-command.ts'
 import {
   type FileServerCommand,
@@ -51,6 +59,7 @@ import { checkCachedPages, restartsInPlace } from './engine-restart.ts'
 import { stopEngine } from './engine-stop.ts'
 import { EngineTopology } from './engine-topology.ts'
 import { HeadRequests } from './head-requests.ts'
+import { InstancePromotion, mayBePromoted } from './instance-promotion.ts'
 import { LargeBuffers } from './large-buffers.ts'
 import { LeaseGuard } from './lease-guard.ts'
 import { waitForDiskSpace } from './local-disk-space.ts'
@@ -65,11 +74,13 @@ export class Instance {
   readonly #end = Promise.withResolvers<InstanceState>()
   /** Resolves with the final state when all processes of the instance have ended. */
   readonly ended = this.#end.promise
-  readonly #settings: InstanceSettingsFile
+  #settings: InstanceSettingsFile
   readonly #spare: ServerProcess | undefined
   readonly #onReport: (report: InstanceReport) => void
   readonly #onError: (what: string, error: unknown) => void
-  readonly #lease: LeaseGuard
+  #lease: LeaseGuard
+  /** Set from the start of a promotion in place. */
+  #promotion: InstancePromotion | undefined
   readonly #capacity: InstanceCapacity | undefined
   #state: InstanceState = { name: 'opening' }
   /** The instance is ending after a failure, or because it was fenced. */
@@ -114,11 +125,15 @@ export class Instance {
     this.#onError = onError
     this.#capacity = InstanceCapacity.of(settings, this.#engineEvents)
     this.#topology = new EngineTopology(settings, this.#engineEvents)
-    this.#lease = new LeaseGuard(settings, {
+    this.#lease = this.#guardLease(settings)
+  }
+
+  #guardLease(settings: InstanceSettingsFile): LeaseGuard {
+    return new LeaseGuard(settings, {
       expired: (error) => void this.#fail(error),
       fenced: () => void this.#endWith({ name: 'fenced' }),
       tookOver: () => this.#sendReport(),
-      onError,
+      onError: this.#onError,
     })
   }
 
@@ -165,7 +180,14 @@ export class Instance {
       login: this.#login,
       holdsCommits: this.#topology.holdsCommits,
       capacity: this.#capacity?.report,
+      promotion: this.#promotionReport,
     })
+  }
+
+  get #promotionReport(): InstanceStatus['promotion'] {
+    if (this.#settings.role === 'writer') return undefined
+    const isPossible = this.#state.name === 'available' && this.#engine?.promotion && mayBePromoted(this.#settings)
+    return this.#promotion ?? (isPossible ? { state: 'possible' } : undefined)
   }
 
   #answeredMsAgo(engine: EngineReport | undefined): number {
@@ -272,7 +294,8 @@ export class Instance {
       this.#proceed({ name: 'starting' })
       const cause = await this.#runEngine(engine)
       const reason = messageOf(cause)
-      if (!restartsInPlace(this.#settings)) throw new Error(reason, { cause })
+      // Until its first checkpoint, a promoted engine has a control file from which it could not recover.
+      if (!restartsInPlace(this.#settings) || this.#promotion !== undefined) throw new Error(reason, { cause })
       this.#proceed({ name: 'recovering', reason })
       this.#onError('the engine ended', reason)
       const pauseMs = budget.recordCrash(performance.now())
@@ -314,7 +337,8 @@ export class Instance {
 
   #receive(message: FileServerMessage): void {
     if ('fenced' in message) void this.#endWith({ name: 'fenced' })
-    else if ('lease' in message) this.#lease.renew(message.lease)
+    else if ('lease' in message) this.#renewLease(message.lease)
+    else if ('promotion' in message) this.#promotion?.receive(message.promotion)
     else if ('head' in message) this.#head.receive(message.head)
     else if ('failed' in message) this.#serverError = reportedFailure(message)
     else {
@@ -326,6 +350,19 @@ export class Instance {
       this.#updateLease()
       if (this.#files.storage !== storage || this.#files.rebuild !== rebuild) this.#sendReport()
     }
+  }
+
+  #renewLease(renewal: LeaseRenewal): void {
+    // Only a writer's renewals name its opening. A reader's would extend the lease by too much.
+    if (renewal.opening !== undefined) this.#takeWriterLease()
+    else if (this.#lease === this.#promotion?.lease) return
+    this.#lease.renew(renewal)
+  }
+
+  #takeWriterLease(): void {
+    const lease = this.#promotion?.lease ?? this.#lease
+    if (lease !== this.#lease) this.#lease.close()
+    this.#lease = lease
   }
 
   /** A file server that is opening the volume, or is being replaced, may miss a command. */
@@ -353,6 +390,7 @@ export class Instance {
     try {
       if (state.name !== 'available') throw new Error(`the instance is ${state.name}`)
       if (this.#keeper === undefined) throw new Error('its data is in an ordinary directory, without a file server')
+      if (this.#promotion !== undefined) throw new Error('it was promoted in place; reboot it instead')
       if (this.#files.storage !== 'ok') throw new Error('the storage quorum does not respond')
       let leavingMs = 0
       await this.#keeper.replaceServer(() => {
@@ -386,8 +424,10 @@ export class Instance {
       case 'replace':
         return this.replaceServer()
       case 'follow':
-        await this.#engine?.follow(command.primary)
+        if (this.#promotion === undefined) await this.#engine?.follow(command.primary)
         return this.#sendReport()
+      case 'promote':
+        return this.#promote(command.settings)
       case 'configure': {
         const changes = engineChanges(command)
         this.#changes = { ...this.#changes, ...changes }
@@ -401,7 +441,7 @@ export class Instance {
       case 'topology':
         return this.#topology.receive(command)
       case 'lease':
-        this.#lease.configure(command.lease ?? undefined)
+        for (const lease of new Set([this.#lease, this.#promotion?.lease])) lease?.configure(command.lease ?? undefined)
         return this.#updateLease()
       case 'capacity':
         return this.#capacity?.setTarget(command.target)
@@ -416,6 +456,22 @@ export class Instance {
       case 'taken':
         return this.#engine?.answerSqlRequest(command.id, command)
     }
+  }
+
+  async #promote(writer: WriterSettings): Promise<void> {
+    const engine = this.#engine?.promotion
+    if (engine === undefined || this.#promotionReport?.state !== 'possible')
+      throw new Error('it cannot be promoted now')
+    const { lease: _, ...reader } = this.#settings
+    const settings = { ...reader, ...writer, role: 'writer', primary: null } as const
+    this.#promotion = new InstancePromotion(this.#guardLease(settings), (promotion) => this.#tellServer({ promotion }))
+    this.#sendReport()
+    if (await this.#promotion.run(engine, this.#settings, writer)) {
+      this.#settings = settings
+      this.#takeWriterLease()
+      this.#topology.becomeWriter({ parameters: writer.parameters, ...this.#changes })
+    }
+    this.#sendReport()
   }
 
   /** Fault injection: the instance recovers as from any other crash. */

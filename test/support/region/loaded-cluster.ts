@@ -1,6 +1,7 @@
 /** A region with a cluster under load: transfers by several clients, maintenance commands, and optional crashes. */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
+import type pg from 'pg'
 import { type Lsn, parseVolumeName, type VolumeId } from '../../../src/protocol/lsn.ts'
 import { checkVolume } from '../../../src/volume/reading/volume-check.ts'
 import { SqliteRegistry } from '../../../src/volume/registry/sqlite-registry.ts'
@@ -51,6 +52,14 @@ export async function copyProblems(check: ReturnType<typeof checkVolume>): Promi
     ...differences.map(({ block }) => `block ${block} is not the same on all copies`),
     ...missing.map(({ node, group, error }) => `group ${group} of ${node} was not compared: ${error.message}`),
   ]
+}
+
+/** The next writer accepts sessions at its own address while it is promoted in place. */
+async function writable(connecting: Promise<pg.Client>): Promise<pg.Client> {
+  const client = await connecting
+  if ((await client.query('SELECT WHERE pg_is_in_recovery()')).rowCount === 0) return client
+  await client.end()
+  throw new Error('it is still a reader')
 }
 
 export class LoadedCluster implements CrashedCluster {
@@ -111,8 +120,8 @@ export class LoadedCluster implements CrashedCluster {
     const bounds = () => durableBounds(fleet, volume)
     const now = await bounds()
     assert(now !== undefined)
-    const load = new ClusterLoad({ connect: () => home.connect(CLUSTER), bounds }, seed, clients, now.durable)
-    const upkeep = new MaintenanceLoad(() => home.superuser(CLUSTER), seed)
+    const load = new ClusterLoad({ connect: () => writable(home.connect(CLUSTER)), bounds }, seed, clients, now.durable)
+    const upkeep = new MaintenanceLoad(() => writable(home.superuser(CLUSTER)), seed)
     // The tables may be above the known durable LSN, but not above what the nodes store.
     return new LoadedCluster(home, registry, { fleet, volume, load, upkeep, began: now.reached, engineVersion })
   }

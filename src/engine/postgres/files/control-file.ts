@@ -112,6 +112,13 @@ export function clearMinRecoveryPoint(controlFile: Buffer): boolean {
   return true
 }
 
+/** Copies `minRecoveryPoint` and its timeline, which a promotion sets. */
+export function copyMinRecoveryPoint(from: Buffer, to: Buffer): void {
+  const checksumAt = findChecksum(to)
+  from.copy(to, MIN_RECOVERY_POINT_AT, MIN_RECOVERY_POINT_AT, MIN_RECOVERY_POINT_AT + 12)
+  to.writeUInt32LE(crc32c(to.subarray(0, checksumAt)), checksumAt)
+}
+
 export function setSystemIdentifier(controlFile: Buffer, identifier: bigint): void {
   const checksumAt = findChecksum(controlFile)
   controlFile.writeBigUInt64LE(identifier, 0)

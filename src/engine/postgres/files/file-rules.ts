@@ -11,17 +11,14 @@ import type { FileRules, PageCheck } from '../../interface/file-rules.ts'
 import { VERSION_FILE } from './data-directory-names.ts'
 import { syncIsDurable } from './durable-syncs.ts'
 import { hasRightChecksum } from './page-checksum.ts'
+import { isWalFile, planPromotion } from './promotion-plan.ts'
 import { readAheadOfRecovery } from './redo-ahead.ts'
+import { isRelation } from './relation-names.ts'
 import { SCRATCH_PATHS } from './scratch.ts'
 import { isUserTable, mayTablesGrow } from './table-growth.ts'
 import { WAL_COPIES, WalCopier } from './wal-copier.ts'
 
 export const PAGE_BYTES = 8192
-
-/** `16384`, `16384.1`, `16384_fsm`, `16384_vm.2`, `16384_init`, and for a temporary table `t3_16384`. */
-const RELATION = /^(?:t\d+_)?\d+(?:_(?:fsm|vm|init))?(?:\.\d+)?$/
-/** Folders whose files are relations. */
-const RELATIONS = /^(?:global|base\/\d+)$/
 
 /** A relation continues in the next file after 1 GiB. */
 const FILE_PAGES = 131_072
@@ -37,10 +34,10 @@ export const POSTGRES_FILES: FileRules = {
   ruleOf(path, type) {
     const end = path.lastIndexOf('/')
     const [folder, name] = [path.slice(0, Math.max(end, 0)), path.slice(end + 1)]
-    const isRelation = type === 'file' && RELATIONS.test(folder) && RELATION.test(name)
+    const hasPages = type === 'file' && isRelation(path)
     return {
-      pageBytes: isRelation ? PAGE_BYTES : undefined,
-      syncIsDurable: !isRelation && syncIsDurable(path),
+      pageBytes: hasPages ? PAGE_BYTES : undefined,
+      syncIsDurable: !hasPages && syncIsDurable(path),
       growthIsLimited: type === 'file' && isUserTable(folder, name),
     }
   },
@@ -50,4 +47,5 @@ export const POSTGRES_FILES: FileRules = {
   mayGrow: mayTablesGrow,
   readAheadOfRecovery,
   copiedLog: { folder: WAL_COPIES, open: (folder) => new WalCopier(folder) },
+  promotion: { plan: planPromotion, isLog: isWalFile },
 }

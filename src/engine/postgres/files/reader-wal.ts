@@ -13,6 +13,7 @@ import {
   inItsFolder,
   listEntries,
   moveEntry,
+  removeEntry,
   statEntry,
   withFolder,
 } from '../../../system/files/confined-files.ts'
@@ -40,6 +41,9 @@ export async function prepareReaderWal(
   })
   await createLink(relative(dirname(link), local), inItsFolder(link))
 }
+
+/** Deletes the WAL that a reader has received, after its promotion. */
+export const removeReaderWal = (temporary: string): Promise<void> => removeEntry(below(temporary, WAL_FOLDER))
 
 /** Returns where WAL files are, without reading the targets of links, which the engine could change. */
 export async function findWal(

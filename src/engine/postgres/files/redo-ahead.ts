@@ -28,12 +28,15 @@ async function readBytes(file: ReadableFile, offset: number, length: number): Pr
   return into.subarray(0, await file.read(offset, into))
 }
 
-export async function readAheadOfRecovery(files: DataFiles, bytesMax: number): Promise<void> {
+export async function readControl(files: WalFiles): Promise<Buffer | undefined> {
   const controlFile = files.file(CONTROL_FILE)
-  if (controlFile === undefined) return
-  const control = await readBytes(controlFile, 0, PAGE_BYTES)
-  const redo = redoStart(control)
-  if (redo === undefined) return
+  return controlFile && readBytes(controlFile, 0, PAGE_BYTES)
+}
+
+export async function readAheadOfRecovery(files: DataFiles, bytesMax: number): Promise<void> {
+  const control = await readControl(files)
+  const redo = control && redoStart(control)
+  if (control === undefined || redo === undefined) return
   const { pages } = await readWal(files, redo, walFileBytes(control), Math.floor(bytesMax / PAGE_BYTES))
   const relations = new Map<string, DataFile | undefined>()
   const next = pages.values()
@@ -50,15 +53,14 @@ export async function readAheadOfRecovery(files: DataFiles, bytesMax: number): P
 
 /** All pages that were changed since the last checkpoint, which may not be in their files yet. */
 export async function readLoggedPages(files: WalFiles): Promise<readonly PageReference[]> {
-  const controlFile = files.file(CONTROL_FILE)
-  const control = controlFile && (await readBytes(controlFile, 0, PAGE_BYTES))
+  const control = await readControl(files)
   const redo = control && redoStart(control)
   if (control === undefined || redo === undefined) return []
   return (await readWal(files, redo, walFileBytes(control), Number.POSITIVE_INFINITY, true)).pages
 }
 
 /** Reads the WAL from the start of the recovery to its end, or until it refers to as many pages as can be cached. */
-async function readWal(
+export async function readWal(
   files: WalFiles,
   redo: number,
   fileBytes: number,

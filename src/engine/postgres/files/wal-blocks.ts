@@ -1,10 +1,10 @@
 /**
- * Finds the pages that a recovery will read by parsing the WAL, so that the file server can read them ahead. Errors are
- * harmless: missing pages are read later, and additional ones only cost a read.
+ * Finds the pages that a recovery will change, and the end of the WAL. It may find additional pages in an unfinished last record.
  *
  * This only uses parts of the WAL format that are the same in PostgreSQL 14 to 18: page headers, record headers, and the block
  * references before a record's data (`xlog_internal.h`, `xlogrecord.h`).
  */
+import { crc32c } from './control-file.ts'
 
 /** The size of a WAL page, which is that of a table's page. */
 export const WAL_PAGE_BYTES = 8192
@@ -18,6 +18,7 @@ const LONG_HEADER = 2
 const RECORD_HEADER_BYTES = 24
 const INFO_AT = 16
 const RESOURCE_MANAGER_AT = 17
+const CHECKSUM_AT = 20
 /**
  * Four times 32 pages. Longer records are commits with very many subtransactions, logical messages, or invalid. The beginning
  * of an incomplete record is copied with each page, so parsing a long one would block the file server.
@@ -64,6 +65,17 @@ function pathOf({ tablespace: space, database, relation }: Relation, fork: numbe
   return space === GLOBAL_TABLESPACE ? `global/${name}` : undefined
 }
 
+interface ParsedRecord {
+  readonly bytes: Buffer
+  readonly endLsn: number
+  readonly isSwitch: boolean
+}
+
+/** The checksum covers the data, and then the header. */
+const isIntact = ({ bytes }: ParsedRecord): boolean =>
+  crc32c(Buffer.concat([bytes.subarray(RECORD_HEADER_BYTES), bytes.subarray(0, CHECKSUM_AT)])) ===
+  bytes.readUInt32LE(CHECKSUM_AT)
+
 export class WalBlocks {
   #compressed: number = IMAGE_IS_COMPRESSED.since15
   readonly #pages: PageReference[] = []
@@ -73,6 +85,9 @@ export class WalBlocks {
   #nextLsn: number
   #state: 'reading' | 'next-file' | 'ended' = 'reading'
   #relation: Relation | undefined
+  /** The records that end in the latest page with any. PostgreSQL writes that page while records are still copied into it. */
+  readonly #lastRecords: ParsedRecord[] = []
+  #beforeLastRecords: ParsedRecord | undefined
 
   readonly #includesNew: boolean
 
@@ -88,6 +103,16 @@ export class WalBlocks {
   /** The pages without duplicates, in the order in which they are needed. */
   get pages(): readonly PageReference[] {
     return this.#pages
+  }
+
+  /** Returns the position up to which a standby replays the added pages; 0 if they contain no record. */
+  endLsn(fileBytes: number): number {
+    let last = this.#beforeLastRecords
+    for (const record of this.#lastRecords) {
+      if (!isIntact(record)) break
+      last = record
+    }
+    return last?.isSwitch ? Math.ceil(last.endLsn / fileBytes) * fileBytes : (last?.endLsn ?? 0)
   }
 
   /**
@@ -126,8 +151,11 @@ export class WalBlocks {
       const lengthMax = this.#includesNew ? RECORD_BYTES_LIMIT : RECORD_BYTES_MAX
       if (length < RECORD_HEADER_BYTES || length > lengthMax) return this.#end()
       if (at + length > this.#unparsed.length) break
-      this.#parseRecord(this.#unparsed.subarray(at, at + length))
-      if (this.#isSwitch(at)) {
+      const [bytes, isSwitch] = [this.#unparsed.subarray(at, at + length), this.#isSwitch(at)]
+      this.#parseRecord(bytes)
+      if (at === 0) this.#beforeLastRecords = this.#lastRecords.splice(0).at(-1)
+      this.#lastRecords.push({ bytes, endLsn: this.#nextLsn - this.#unparsed.length + at + aligned(length), isSwitch })
+      if (isSwitch) {
         this.#state = 'next-file'
         this.#unparsed = Buffer.alloc(0)
         return true

@@ -9,6 +9,10 @@ export function parseWalLsn(text: string): bigint {
   return (BigInt(`0x${high}`) << 32n) | BigInt(`0x${low}`)
 }
 
+/** Returns a position as PostgreSQL writes it. */
+export const walLsnText = (lsn: bigint): string =>
+  `${(lsn >> 32n).toString(16)}/${(lsn & 0xffff_ffffn).toString(16)}`.toUpperCase()
+
 const hex = (value: number): string => value.toString(16).toUpperCase().padStart(8, '0')
 
 /**

@@ -6,6 +6,7 @@ import { GLOBAL_RPO_PARAMETER } from '../../interface/global-database.ts'
 import type { ParameterDefinition, ParameterDefinitions } from '../../interface/parameter-definition.ts'
 import { inUnit } from '../../parameters/parameter-unit.ts'
 import { engineSettings } from '../defaults/settings.ts'
+import { CCM_ENABLED } from '../parameters/cache-management.ts'
 import type { EngineParameter } from '../parameters/engine-parameter.ts'
 import { allowedLibraries, isListed, NOT_REVIEWED } from '../parameters/library-parameters.ts'
 import { parameterProblem } from '../parameters/parameters.ts'
@@ -53,6 +54,17 @@ const SET_BY_OTHERS: Readonly<Record<string, string>> = { wal_level: 'set rds.lo
 
 /** Aurora's own parameters, which PostgreSQL does not know. */
 const AURORA: readonly Omit<ParameterDefinition, 'sameOnAllInstances' | 'isAuroraOnly' | 'valueProblem'>[] = [
+  {
+    name: CCM_ENABLED,
+    description: 'Keeps the cache of the next writer warm, and promotes it without a restart.',
+    dataType: 'boolean',
+    allowedValues: '0,1',
+    applyType: 'dynamic',
+    fixed: null,
+    defaultValue: '0',
+    source: 'system',
+    level: 'cluster',
+  },
   {
     name: 'rds.force_ssl',
     description: 'Force SSL connections.',

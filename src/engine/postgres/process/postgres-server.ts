@@ -170,7 +170,7 @@ export class PostgresServer {
     if (this.#newLibraries !== undefined) await this.#updateCollations(this.#newLibraries, configuration)
     this.#checkStarting()
     this.#become({ name: 'running', pid: postmaster.pid })
-    if (promotion !== undefined) this.#startCheckpoint()
+    if (promotion !== undefined) this.startCheckpoint()
   }
 
   /**
@@ -245,7 +245,7 @@ export class PostgresServer {
    * Requests the checkpoint that PostgreSQL delays after a promotion. Until it is written, the next recovery would start at the
    * same LSN as this one, and could not end by promotion.
    */
-  #startCheckpoint(): void {
+  startCheckpoint(): void {
     // If the engine ends before, the next recovery only takes longer.
     this.checkpoint().catch(() => {})
   }

@@ -17,18 +17,21 @@ const WITH_SUPERUSER_WORKERS = ['pg_cron', 'pglogical']
 /** Includes the checkpoint after a recovery. */
 const STOP_MS_MAX = 600_000
 
+export async function hasUnprotectedWorkers({ parameters }: Configuration, dataDirectory: string): Promise<boolean> {
+  const libraries = listItems(parameters.shared_preload_libraries ?? '')
+  if (!libraries.some((name) => WITH_SUPERUSER_WORKERS.includes(name))) return false
+  return (await readText(below(dataDirectory, SERVICE_SETTINGS_FILE)).catch(() => undefined)) !== SERVICE_SETTINGS_TEXT
+}
+
 /** Call this before each start of a writer. The server is stopped afterwards. */
 export async function protectWorkers(
   server: PostgresServer,
   configuration: Configuration,
   { dataDirectory, account }: Pick<ServerOptions, 'dataDirectory' | 'account'>,
 ): Promise<void> {
-  const libraries = listItems(configuration.parameters.shared_preload_libraries ?? '')
-  if (!libraries.some((name) => WITH_SUPERUSER_WORKERS.includes(name))) return
-  const file = below(dataDirectory, SERVICE_SETTINGS_FILE)
-  if ((await readText(file).catch(() => undefined)) === SERVICE_SETTINGS_TEXT) return
+  if (!(await hasUnprotectedWorkers(configuration, dataDirectory))) return
   const parameters = { ...configuration.parameters, shared_preload_libraries: '' }
   await server.start({ ...configuration, address: '', parameters }, ensureServiceSettings)
   await server.stop('fast', STOP_MS_MAX)
-  await replaceOwned(file, SERVICE_SETTINGS_TEXT, account)
+  await replaceOwned(below(dataDirectory, SERVICE_SETTINGS_FILE), SERVICE_SETTINGS_TEXT, account)
 }

@@ -17,6 +17,7 @@ import { NO_SEARCH, nextSearch, type WalSearch } from '../replication/wal-fallba
 import type { SessionAddress } from '../sql/session.ts'
 import { AuroraSurface } from '../surface/aurora-surface.ts'
 import { loadHotPages, saveHotPages } from '../warming/hot-pages.ts'
+import { WriterPages } from '../warming/writer-pages.ts'
 import { ActivityWatch } from './activity-watch.ts'
 import { type EngineFigures, EngineWatch, NO_FIGURES } from './engine-watch.ts'
 import { ResourceLimits } from './resource-limits.ts'
@@ -48,6 +49,8 @@ export interface ReplicationControl {
   missingSettings(): Promise<string | null>
   /** Has the engine look for WAL in the folder of copies, or no longer. */
   readWalCopies(reads: boolean): Promise<void>
+  /** Whether `apg_ccm_enabled` is on. */
+  managesCache(): boolean
 }
 
 /** Returns the index of a reader, from 0. Readers do expensive work one after the other. */
@@ -77,8 +80,9 @@ export class RunningEngine {
   #search: WalSearch = NO_SEARCH
   #missingSettings: string | null = null
   #readerIndex = 0
+  #isSuccessor = false
   readonly #installing: NodeJS.Timeout | undefined
-  readonly #hotPages: HotPageSaver | undefined
+  readonly #hotPages: HotPageSaver | WriterPages | undefined
   #isStopped = false
 
   constructor(options: RunningEngineOptions, events: EngineEvents, replication: ReplicationControl) {
@@ -109,13 +113,15 @@ export class RunningEngine {
     this.#hotPages = this.#warm(onError)
   }
 
-  /** @returns what keeps a writer's list current */
-  #warm(onError: EngineEvents['onError']): HotPageSaver | undefined {
+  /** @returns what keeps a writer's list current, or a reader's cache */
+  #warm(onError: EngineEvents['onError']): HotPageSaver | WriterPages | undefined {
     const { role, socket, paths, account, memoryBytes, startsWarm } = this.#options
     if (!startsWarm) return undefined
     const place = { socket, dataDirectory: paths.data, account }
     const loaded = loadHotPages(place).catch((error: unknown) => onError('loading hot pages', error))
-    if (role !== 'writer') return undefined
+    const { headFiles: head } = this.#events
+    const isWanted = () => this.#isSuccessor && this.#replication.managesCache()
+    if (role !== 'writer') return head && new WriterPages({ place, head, loaded, isWanted }, onError)
     const size = { cacheBytes: memoryBytes * BUFFERS_SHARE, pageBytes: PAGE_BYTES }
     return new HotPageSaver(
       { ...size, loaded, activity: () => this.activity, save: () => saveHotPages(place) },
@@ -153,6 +159,7 @@ export class RunningEngine {
 
   setMembers(members: readonly ClusterMember[]): void {
     this.#readerIndex = readerIndexOf(this.#options.name, members)
+    this.#isSuccessor = members.some(({ name, isSuccessor }) => name === this.#options.name && isSuccessor)
   }
 
   /** The engine is ending, or has ended. */

@@ -122,11 +122,13 @@ class Loader {
   }
 }
 
-/** Loads as many of the listed pages as fit into the buffers. It fails when the engine ends. */
 export async function loadHotPages(place: WarmingPlace): Promise<void> {
   const path = below(place.dataDirectory, HOT_PAGES_FILE)
-  if ((await statEntry(path)) === undefined) return
-  const list = await readBytes(path, LIST_BYTES_MAX)
+  if ((await statEntry(path)) !== undefined) await loadListedPages(place, await readBytes(path, LIST_BYTES_MAX))
+}
+
+/** Loads as many of the pages as fit into the buffers. It fails when the engine ends. */
+export async function loadListedPages(place: WarmingPlace, list: Buffer): Promise<void> {
   const [buffers] = await withSession(place.socket, SESSION_MS_MAX, (query) => query(BUFFERS))
   const batches = batchesOf(list, Number(buffers?.pages))
   const results = await Promise.allSettled(Array.from({ length: LOADERS }, () => new Loader(place, batches).run()))

@@ -1,0 +1,32 @@
+/** An engine's rules for turning the files of a running reader into those of a writer (docs/spec/promotion.md). */
+
+/** Where the content of a file comes from. Paths are relative to the data directory, which is ''. */
+export type Origin =
+  /** The volume's file, or its absence, replaces the reader's. */
+  | 'volume'
+  /** The reader's file is copied to the volume. */
+  | 'reader'
+  /** The volume's file gets the reader's size, and those of its `loggedPages` that `isAfterCheckpoint`. */
+  | 'pages'
+  /** The engine keeps using the reader's file, which is copied when its first checkpoint as a writer ends. */
+  | 'checkpoint'
+
+export interface PromotionPlan {
+  /** The end of the volume's log, as `EngineReport.position`. The reader must have replayed exactly this. */
+  readonly position: string
+  /** The file whose change completes a checkpoint. */
+  readonly controlFile: string
+  originOf(path: string): Origin
+  /** Whether a folder contains exactly the reader's names afterwards. Others keep names that only the volume has. */
+  isMirrored(folder: string): boolean
+  /** The pages of a file that the log has changed since the volume's last checkpoint. */
+  loggedPages(path: string): readonly number[]
+  isAfterCheckpoint(page: Uint8Array): boolean
+  /** Whether a recovery from the volume's last checkpoint reads this part of the log. */
+  isNeededLog(path: string): boolean
+  /**
+   * Decides what the volume gets when the engine has written its control file.
+   * @returns `checkpoint`: the first one as a writer has ended; otherwise the content of the volume's control file
+   */
+  storedControl(written: Buffer): Buffer | 'checkpoint'
+}

@@ -1,0 +1,83 @@
+/** Decides what a reader's files contribute to the volume when its PostgreSQL is promoted in place (docs/spec/promotion.md). */
+import { EngineError } from '../../interface/engine-error.ts'
+import type { DataFiles } from '../../interface/file-rules.ts'
+import type { Origin, PromotionPlan } from '../../interface/promotion-plan.ts'
+import { copyMinRecoveryPoint, lastCheckpoint, redoStart, walFileBytes } from './control-file.ts'
+import { CONTROL_FILE, WAL_FOLDER } from './data-directory-names.ts'
+import { readControl, readWal } from './redo-ahead.ts'
+import { isRelation, isRelationFolder } from './relation-names.ts'
+import { SCRATCH_PATHS } from './scratch.ts'
+import { walFileAt, walFileOf, walLsnText } from './wal-position.ts'
+
+/** Their pages have no LSN, and the WAL does not name them. */
+const STATUS_FOLDERS = /^pg_(?:xact|commit_ts|multixact\/(?:offsets|members))$/
+/** The caches of the catalog, and files that are about to be renamed. */
+const OF_RUNNING_ENGINE = /^standby\.signal$|\/pg_internal\.init[.\d]*$|\.tmp$/
+
+const folderOf = (path: string): string => path.slice(0, Math.max(path.lastIndexOf('/'), 0))
+const isScratch = (path: string): boolean => SCRATCH_PATHS.some((each) => `${path}/`.startsWith(`${each.path}/`))
+
+function originOf(path: string): Origin {
+  if (isScratch(path) || OF_RUNNING_ENGINE.test(path)) return 'reader'
+  // A record that clears a bit of the visibility map neither names its page nor changes its LSN.
+  if (isRelation(path)) return path.includes('_vm') ? 'checkpoint' : 'pages'
+  const folder = folderOf(path)
+  return folder === 'base' || isRelationFolder(folder) || STATUS_FOLDERS.test(folder) ? 'checkpoint' : 'volume'
+}
+
+/** @returns undefined for anything but a WAL file */
+const walFileIn = (path: string): string | undefined =>
+  folderOf(path) === WAL_FOLDER ? walFileOf(path.slice(WAL_FOLDER.length + 1)) : undefined
+
+export const isWalFile = (path: string): boolean => walFileIn(path) !== undefined
+
+const timelineOf = (name: string): number => (/^[0-9A-F]{8}/.test(name) ? Number.parseInt(name.slice(0, 8), 16) : 0)
+const hasEntries = (files: DataFiles, folder: string): boolean =>
+  files.names(folder)?.some((name) => name !== '.' && name !== '..') === true
+
+function refuse(reason: string): never {
+  throw new EngineError('WrongState', reason)
+}
+
+/** `pd_lsn`: the upper half comes first. */
+function pageLsn(page: Uint8Array): number {
+  const header = new DataView(page.buffer, page.byteOffset)
+  return header.getUint32(0, true) * 2 ** 32 + header.getUint32(4, true)
+}
+
+/** `PromotionRules.plan` */
+export async function planPromotion(files: DataFiles): Promise<PromotionPlan> {
+  const control = (await readControl(files)) ?? refuse('the volume has no control file')
+  const redo = redoStart(control) ?? refuse('the writer has shut down cleanly, which keeps its unlogged tables')
+  const { timeline } = lastCheckpoint(control)
+  if (files.names(WAL_FOLDER)?.some((name) => timelineOf(name) > timeline))
+    refuse('the writer has not completed a checkpoint since its own start')
+  // PostgreSQL reads both only when it starts.
+  if (hasEntries(files, 'pg_replslot')) refuse('the writer has replication slots')
+  if (hasEntries(files, 'pg_twophase')) refuse('the writer has prepared transactions')
+
+  const fileBytes = walFileBytes(control)
+  const wal = await readWal(files, redo, fileBytes, Number.POSITIVE_INFINITY, true)
+  const end = wal.endLsn(fileBytes)
+  const logged = Map.groupBy(wal.pages, ({ file }) => file)
+  const [firstFile, lastFile] = [walFileAt(BigInt(redo), fileBytes), walFileAt(BigInt(end - 1), fileBytes)]
+  return {
+    position: walLsnText(BigInt(end)),
+    controlFile: CONTROL_FILE,
+    originOf,
+    isMirrored: (folder) => folder === 'base' || isRelationFolder(folder) || isScratch(folder),
+    loggedPages: (path) => logged.get(path)?.map(({ page }) => page) ?? [],
+    isAfterCheckpoint: (page) => pageLsn(page) > redo,
+    isNeededLog(path) {
+      const file = walFileIn(path)
+      return file !== undefined && file >= firstFile && file <= lastFile
+    },
+    storedControl(written) {
+      const now = lastCheckpoint(written)
+      if (now.timeline > timeline) return 'checkpoint'
+      // A recovery that does not end by promotion finds the new timeline only here.
+      if (now.latestTimeline > timeline) copyMinRecoveryPoint(written, control)
+      return control
+    },
+  }
+}

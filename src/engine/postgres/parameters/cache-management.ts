@@ -1,0 +1,12 @@
+/** Aurora's cluster cache management: the next writer keeps the hot pages of the present one, and is promoted in place. */
+import type { Parameters } from './parameters.ts'
+
+export const CCM_ENABLED = 'apg_ccm_enabled'
+/** PostgreSQL ignores a name with a dot. */
+const SETTING = `borealis.${CCM_ENABLED}`
+
+/** Returns the parameter for the instances. */
+export const cacheManagementSetting = (values: ReadonlyMap<string, string>): Parameters =>
+  values.get(CCM_ENABLED) === '1' ? { [SETTING]: '1' } : {}
+
+export const managesCache = (parameters: Parameters): boolean => parameters[SETTING] === '1'

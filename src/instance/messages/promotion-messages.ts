@@ -1,0 +1,32 @@
+/** The command and the report of a promotion in place (docs/spec/promotion.md). */
+import { fields, integer, text } from '../../system/text/json-fields.ts'
+import { leaseField } from './lease-messages.ts'
+import { type InstanceSettingsFile, parametersField } from './settings-file.ts'
+
+/** A reader in the state `possible` accepts the command `promote`. After `failed`, it waits to be ended. */
+export const PROMOTION_STATES = ['possible', 'running', 'failed'] as const
+export type PromotionState = (typeof PROMOTION_STATES)[number]
+
+/** Settings that only a start applies. */
+export const START_SETTINGS = ['volume', 'version', 'address', 'port', 'memoryMib'] as const
+
+/** The settings with which the instance would start as the writer. */
+export type WriterSettings = Pick<
+  InstanceSettingsFile,
+  (typeof START_SETTINGS)[number] | 'run' | 'parameters' | 'lease'
+>
+
+export function writerSettings({ run, parameters, lease, ...all }: WriterSettings): WriterSettings {
+  const { volume, version, address, port, memoryMib } = all
+  return { volume, version, address, port, memoryMib, run, parameters, ...(lease && { lease }) }
+}
+
+/** @throws SystemError `InvalidField` */
+export function writerSettingsField(raw: unknown, path: string): WriterSettings {
+  const given = fields(raw, path, [...START_SETTINGS, 'run', 'parameters'], ['lease'])
+  for (const name of ['volume', 'version', 'address'] as const) text(given[name], `${path}.${name}`)
+  for (const name of ['port', 'memoryMib', 'run'] as const) integer(given[name], `${path}.${name}`, 1)
+  parametersField(given.parameters, `${path}.parameters`)
+  if (given.lease !== undefined) leaseField(given.lease, `${path}.lease`)
+  return raw as WriterSettings
+}

@@ -1,0 +1,162 @@
+// e2e: 150 s, if-time
+/** A reader with `apg_ccm_enabled` becomes the writer without a restart. `promotion-crashes.test.ts` interrupts that. */
+import assert from 'node:assert/strict'
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { after, before, describe, it } from 'node:test'
+import pg from 'pg'
+import { dataDirectoryOf } from '../../../src/instance/resources/instance-folder.ts'
+import type { InstanceStatus } from '../../../src/region/status/region-status.ts'
+import { comparePages } from '../../support/engines/page-comparison.ts'
+import { whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
+import { dropFromPageCache } from '../../support/filesystem/page-cache.ts'
+import { printedSeed, until } from '../../support/harness/waiting.ts'
+import { checkBalances } from '../../support/load/tpcb.ts'
+import { LoadedCluster } from '../../support/region/loaded-cluster.ts'
+import { PromotableCluster } from '../../support/region/promotable-cluster.ts'
+
+const skip = whyNoMount() ?? false
+
+/** With 4 MiB of buffers, the reader writes pages of every age. Only the test causes checkpoints and vacuum. */
+const PARAMETERS = { shared_buffers: '512', max_wal_size: '4096', checkpoint_timeout: '3600', autovacuum: '0' }
+
+describe('promotion in place', { skip }, () => {
+  let loaded: LoadedCluster
+  let cluster: PromotableCluster
+  before(async () => {
+    loaded = await LoadedCluster.make(printedSeed('promotion in place'), 4, process.env.BOREALIS_PROMOTED_VERSION)
+    cluster = await PromotableCluster.prepare(loaded.home, PARAMETERS)
+  })
+  after(() => loaded?.[Symbol.asyncDispose]())
+
+  async function failOver(writer: InstanceStatus, reader: InstanceStatus): Promise<{ next: InstanceStatus; log: string }> {
+    const log = cluster.watchLog(reader)
+    process.kill(writer.pid!, 'SIGKILL')
+    return { next: await cluster.writerAfter(writer, reader), log: log().join('\n') }
+  }
+
+  async function runLoad(transfers: number, meanwhile?: () => Promise<unknown>): Promise<void> {
+    loaded.start()
+    try {
+      await loaded.progress(transfers)
+      await meanwhile?.()
+      await loaded.progress(transfers)
+    } finally {
+      await loaded.stop()
+    }
+  }
+
+  /** Leaves the first half of each page in the kernel's cache, as memory pressure can. */
+  async function cacheHalfPages(reader: InstanceStatus): Promise<void> {
+    const [table] = await cluster.query(reader, `SELECT pg_relation_filepath('accounts') AS path`)
+    const path = join(dataDirectoryOf(cluster.folderOf(reader)), `${table?.path}`)
+    const { length } = await readFile(path)
+    for (let offset = 4096; offset < length; offset += 8192) dropFromPageCache(path, offset, 4096)
+  }
+
+  it('leaves the same pages in the volume as an ordinary recovery', async () => {
+    const { writer, reader } = await cluster.instances()
+    await runLoad(200)
+    await cluster.query(writer, 'VACUUM')
+    await cluster.query(writer, 'CHECKPOINT')
+    await cluster.query(reader, 'CHECKPOINT')
+    loaded.load.start()
+    await loaded.progress(300)
+    await loaded.load.stop()
+    for (const statement of [
+      'CREATE TABLE later AS SELECT n, md5(n::text) FROM generate_series(1, 100000) n',
+      'CREATE INDEX ON later (md5)',
+      'DELETE FROM later WHERE n > 60000',
+      'VACUUM later',
+      'UPDATE later SET n = -n WHERE n % 1000 = 0',
+      'TRUNCATE rewritten',
+    ])
+      await cluster.query(writer, statement)
+    await cluster.succeeds('cluster', 'branch', 'demo', 'recovered')
+    await cacheHalfPages(reader)
+    const { next, log } = await failOver(writer, reader)
+    assert.equal(next.enginePid, reader.enginePid, log)
+    assert.match(log, /^[1-9]\d+ pages are copied, and ([2-9]|\d\d+) files follow/m)
+
+    assert.deepEqual(await checkBalances(await cluster.home.superuser()), [])
+
+    // The promoted instance could read from caches what its volume lacks.
+    await cluster.query(next, 'CHECKPOINT')
+    await cluster.succeeds('cluster', 'branch', 'demo', 'promoted')
+    const copies = [await cluster.home.writer('recovered'), await cluster.home.writer('promoted')]
+    for (const copy of copies) await cluster.query(copy, 'CHECKPOINT')
+    const [first = '', second = ''] = copies.map((copy) => dataDirectoryOf(cluster.folderOf(copy)))
+    const [database] = await cluster.query(next, `SELECT oid::int FROM pg_database WHERE datname = 'postgres'`)
+    const { pages, differences } = await comparePages(first, second, `base/${database?.oid}`)
+    assert.deepEqual(differences, [])
+    assert(pages > 2000, `${pages} pages`)
+    for (const name of ['recovered', 'promoted']) await cluster.home.deleteCluster(name)
+    assert.deepEqual(await loaded.check(), [])
+  })
+
+  it('keeps sessions and commits, and gives no client of the writer endpoint a read-only session', async () => {
+    const { home } = cluster
+    const { writer, reader } = await cluster.instances()
+    const [password, ca] = [await home.passwordOf('demo'), await readFile(join(home.root, 'authority.crt'), 'utf8')]
+    const answers: unknown[] = []
+    async function askEndpoint(): Promise<boolean> {
+      const { address: host, port } = (await home.status()).endpoints.find(({ type }) => type === 'writer')!
+      const client = new pg.Client({ host: host!, port, user: 'postgres', password, ssl: { ca, host: host! } })
+      client.on('error', () => {})
+      await client.connect()
+      answers.push((await client.query('SELECT pg_is_in_recovery() AS reads')).rows[0].reads)
+      await client.end()
+      return host === reader.host
+    }
+    await cluster.session(reader, async (query) => {
+      const moved = until('the endpoint has moved', () => askEndpoint().catch(() => false), 120_000)
+      await runLoad(100, () => failOver(writer, reader))
+      await moved
+      await query('CREATE TABLE of_session AS SELECT 1')
+    })
+    assert.deepEqual(new Set(answers), new Set([false]))
+    assert.deepEqual(await loaded.check(), [])
+    assert.match((await home.borealis('patch', 'demo')).output, /promoted in place; reboot it instead/)
+  })
+
+  it('is used for a requested failover, and survives a clean restart', async () => {
+    const { writer, reader } = await cluster.instances()
+    await cluster.query(writer, 'ALTER TABLE unlogged SET LOGGED; CHECKPOINT')
+    const log = cluster.watchLog(reader)
+    await runLoad(100, () => cluster.succeeds('failover', 'demo'))
+    assert.equal((await cluster.home.writer()).enginePid, reader.enginePid, log().join('\n'))
+    await cluster.succeeds('instance', 'reboot', reader.name)
+    assert.deepEqual(await loaded.check(), [])
+  })
+
+  it('gives way to a restart that keeps replication slots', async () => {
+    const { writer, reader } = await cluster.instances()
+    await cluster.query(writer, `SELECT pg_create_physical_replication_slot('kept')`)
+    await cluster.query(writer, 'CHECKPOINT')
+    const { next, log } = await failOver(writer, reader)
+    assert.match(log, /not possible: the writer has replication slots/)
+    await cluster.query(next, `SELECT pg_drop_replication_slot('kept')`)
+  })
+
+  it('gives way to a restart that applies pending parameters', async () => {
+    const { writer, reader } = await cluster.instances()
+    await cluster.query(writer, 'CHECKPOINT')
+    await cluster.set({ shared_buffers: '8192' })
+    const { next, log } = await failOver(writer, reader)
+    assert.match(log, /not possible: parameters wait for a restart: shared_buffers/)
+    assert.deepEqual(await cluster.query(next, 'SHOW shared_buffers'), [{ shared_buffers: '64MB' }])
+  })
+
+  it("finds the writer's hot pages in the reader", async () => {
+    const { writer, reader } = await cluster.instances()
+    // The reader would load the pages of a new table by replaying them.
+    await cluster.query(writer, `CREATE TABLE hot AS SELECT n, repeat('x', 1000) FROM generate_series(1, 45000) n`)
+    await cluster.query(writer, `CREATE TABLE other AS SELECT n, repeat('x', 1000) FROM generate_series(1, 70000) n`)
+    const cachedMib = `SELECT count(*)::int / 128 AS mib FROM borealis_buffers() WHERE filenode = pg_relation_filenode('hot')`
+    const cached = async () => Number((await cluster.query(reader, cachedMib))[0]?.mib)
+    await until('replay has displaced the table', async () => (await cluster.query(reader, 'SELECT FROM other LIMIT 1').catch(() => [])).length > 0)
+    await cluster.query(reader, `SELECT borealis_prewarm('other', 'buffer', 'main', NULL, NULL) FROM generate_series(1, 3)`)
+    await cluster.query(writer, `SELECT borealis_prewarm('hot', 'buffer', 'main', NULL, NULL)`)
+    await until('the reader has loaded the table', async () => (await cached()) > 40, 60_000)
+  })
+})

@@ -1,0 +1,104 @@
+/** A cluster whose reader is promoted in place, and the steps of that promotion. */
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
+import { type Query, withSession } from '../../../src/engine/postgres/sql/session.ts'
+import { runFolder } from '../../../src/instance/resources/instance-folder.ts'
+import type { InstanceStatus } from '../../../src/region/status/region-status.ts'
+import { until } from '../harness/waiting.ts'
+import type { RegionHome } from './region-home.ts'
+
+const MS_MAX = 120_000
+const GROUP = 'cache'
+
+/** The beginnings of the lines that an instance logs. */
+export const STEPS = ['opening', 'replaying', 'switching', '\\d+ pages', 'promoting', 'complete'] as const
+
+export class PromotableCluster {
+  readonly home: RegionHome
+
+  private constructor(home: RegionHome) {
+    this.home = home
+  }
+
+  /** Sets the parameters for the cluster `demo`, restarts its writer, and adds a reader. */
+  static async prepare(home: RegionHome, parameters: Readonly<Record<string, string>>): Promise<PromotableCluster> {
+    const cluster = new PromotableCluster(home)
+    const [version] = await cluster.query(await home.writer(), 'SHOW server_version_num')
+    await home.api(async (rds) => {
+      const DBParameterGroupFamily = `aurora-postgresql${`${version?.server_version_num}`.slice(0, 2)}`
+      await rds.createDBClusterParameterGroup({ DBClusterParameterGroupName: GROUP, DBParameterGroupFamily, Description: GROUP })
+      await cluster.set({ apg_ccm_enabled: '1', ...parameters })
+      await rds.modifyDBCluster({ DBClusterIdentifier: 'demo', DBClusterParameterGroupName: GROUP, ApplyImmediately: true })
+    })
+    await cluster.succeeds('instance', 'reboot', (await home.writer()).name)
+    await cluster.succeeds('instance', 'create', 'demo', 'demo-2')
+    return cluster
+  }
+
+  async set(parameters: Readonly<Record<string, string>>): Promise<void> {
+    const Parameters = Object.entries(parameters).map(([ParameterName, ParameterValue]) => ({
+      ...{ ParameterName, ParameterValue },
+      ApplyMethod: 'pending-reboot' as const,
+    }))
+    await this.home.api((rds) => rds.modifyDBClusterParameterGroup({ DBClusterParameterGroupName: GROUP, Parameters }))
+  }
+
+  async succeeds(...args: readonly string[]): Promise<void> {
+    const { status, output } = await this.home.borealis(...args)
+    assert.equal(status, 0, output)
+  }
+
+  folderOf({ name }: InstanceStatus): string {
+    return join(this.home.root, 'instances', name)
+  }
+
+  session<T>(instance: InstanceStatus, use: (query: Query) => Promise<T>): Promise<T> {
+    return withSession({ folder: runFolder(this.folderOf(instance)), port: instance.port }, MS_MAX, async (query) => {
+      await query('SET search_path = public')
+      return use(query)
+    })
+  }
+
+  query(instance: InstanceStatus, statement: string): ReturnType<Query> {
+    return this.session(instance, (query) => query(statement))
+  }
+
+  /** Resolves when both instances are available, and the reader streams. */
+  instances(): Promise<{ writer: InstanceStatus; reader: InstanceStatus }> {
+    const find = async () => {
+      const available = (await this.home.status()).instances.filter(({ cluster, state }) => cluster === 'demo' && state === 'available')
+      const [writer, reader] = ['writer', 'reader'].map((role) => available.find((each) => each.role === role))
+      if (writer === undefined || reader === undefined) return undefined
+      const streams = await this.query(reader, `SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming'`)
+      return streams.length > 0 ? { writer, reader } : undefined
+    }
+    return until('a writer and a reader', () => find().catch(() => undefined), MS_MAX)
+  }
+
+  /** Returns a function that gives the instance's lines about promotions from now on. */
+  watchLog({ name }: InstanceStatus): () => string[] {
+    const read = () => readFileSync(join(this.home.root, 'logs', `${name}.log`), 'utf8')
+    const from = read().length
+    return () => [...read().slice(from).matchAll(/promotion in place: (.*)/g)].map(([, line]) => line!)
+  }
+
+  /** Resolves when the step has begun, or the promotion was given up. @returns whether it has begun */
+  async reach(log: () => string[], step: string): Promise<boolean> {
+    for (const lateMs = performance.now() + MS_MAX; performance.now() < lateMs; await pause(2)) {
+      if (log().some((line) => new RegExp(`^${step}`).test(line))) return true
+      if (log().some((line) => line.startsWith('not possible'))) return false
+    }
+    throw new Error(`the promotion has not reached the step '${step}': ${log().join('; ')}`)
+  }
+
+  /** Resolves with the writer, once it is available in a later run than this one. */
+  writerAfter(before: InstanceStatus, reader: InstanceStatus): Promise<InstanceStatus> {
+    const find = async () => {
+      const writer = await this.home.writer()
+      return writer.state === 'available' && writer.run > (writer.name === before.name ? before : reader).run ? writer : undefined
+    }
+    return until('the next writer', () => find().catch(() => undefined), MS_MAX)
+  }
+}
