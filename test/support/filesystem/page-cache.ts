@@ -1,5 +1,5 @@
 /** Removes files from the kernel's page cache, without touching those of other programs. */
-import { closeSync, openSync, readdirSync } from 'node:fs'
+import { closeSync, openSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { libc } from '../../../src/system/libc.ts'
 import { runProgram } from './fuse-mounts.ts'
@@ -26,6 +26,14 @@ export function dropCleanPages(folder: string): void {
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
     }
   }
+}
+
+/** Leaves only the first half of each of PostgreSQL's pages, as memory pressure can. */
+export function dropHalfPages(file: string): void {
+  const fd = openSync(file, 'r')
+  const { length } = readFileSync(fd)
+  for (let offset = 4096; offset < length; offset += 8192) libc.posix_fadvise(fd, BigInt(offset), 4096n, POSIX_FADV_DONTNEED)
+  closeSync(fd)
 }
 
 /** First writes what is not yet on the disk, which could not be dropped otherwise. */
