@@ -29,13 +29,13 @@ function plainSize(size: number): number {
   return Math.floor(chunks / STORED_BYTES) * CHUNK_BYTES + Math.max(0, rest - HEAD_BYTES)
 }
 
-const decryptChunk = openDecryption(CHUNK_BYTES)
+const decryption = openDecryption(CHUNK_BYTES)
 
 /** Chunks that are read from the disk together: enough for the groups of a run of blocks. */
 const READ_CHUNKS_MAX = 20
 const storedChunks = new Uint8Array(READ_CHUNKS_MAX * STORED_BYTES)
 
-/** The last result of `decryptChunk`. Neighbouring data is often read one after the other. */
+/** The last result of `decryption`. Neighbouring data is often read one after the other. */
 const last: { file: EncryptedFile | undefined; chunk: number; bytes: Uint8Array } = {
   file: undefined,
   chunk: 0,
@@ -170,7 +170,7 @@ class EncryptedFile implements DiskFile {
 
   #decrypt(chunk: number, stored: Uint8Array): Uint8Array {
     last.file = undefined
-    const plain = decryptChunk(this.#key, stored, contextOf(chunk))
+    const plain = decryption.decrypt(this.#key, stored, contextOf(chunk))
     if (plain === undefined) throw new VolumeError('Corrupt', `${this.path}: chunk ${chunk} cannot be decrypted`)
     last.file = this
     last.chunk = chunk
@@ -236,7 +236,10 @@ class EncryptedFile implements DiskFile {
     } catch (error) {
       if (!(error instanceof VolumeError) || error.code !== 'DiskFull') throw error
     } finally {
-      if (last.file === this) last.file = undefined
+      // Locking a volume closes its files, and must leave neither a key nor plaintext behind.
+      last.file = undefined
+      last.bytes.fill(0)
+      decryption.wipe()
       this.#file.close()
     }
   }

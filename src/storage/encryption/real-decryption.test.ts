@@ -20,7 +20,18 @@ it("decrypts and refuses the same messages as Node's own functions, with changin
       if (what === 'context') context[0] = 9
       const { key } = streams[(n + Number(what === 'key')) % 2]!
       for (const each of [decryption, cryptoDecryption])
-        assert.deepEqual(each(key, message, context), what === 'none' ? plain : undefined)
+        assert.deepEqual(each.decrypt(key, message, context), what === 'none' ? plain : undefined)
     }),
   )
+})
+
+it('wipes the last plaintext, and still decrypts afterwards', () => {
+  const decryption = openDecryption(1000)
+  const stream = new StreamCipher(createSecretKey(randomBytes(32)), (bytes) => void randomFillSync(bytes))
+  const [plain, context] = [Uint8Array.of(7, 8, 9), Uint8Array.of(1)]
+  const message = Buffer.concat(stream.encrypt(plain, context))
+  const kept = decryption.decrypt(stream.key, message, context)
+  decryption.wipe()
+  assert.deepEqual(kept, new Uint8Array(plain.length))
+  assert.deepEqual(decryption.decrypt(stream.key, message, context), plain)
 })

@@ -7,11 +7,15 @@ import type { KeyObject } from 'node:crypto'
 import { addressOf, ffi, NativeBytes } from '../../system/libc.ts'
 import { decrypt, HEAD_BYTES, KEY_BYTES, NONCE_BYTES } from './message-cipher.ts'
 
-/**
- * Decrypts a message (`message-cipher.ts`).
- * @returns the plaintext, valid until the next call; undefined if the message is not authentic
- */
-export type Decryption = (key: KeyObject, message: Uint8Array, context: Uint8Array) => Uint8Array | undefined
+export interface Decryption {
+  /**
+   * Decrypts a message (`message-cipher.ts`).
+   * @returns the plaintext, valid until the next call; undefined if the message is not authentic
+   */
+  decrypt(key: KeyObject, message: Uint8Array, context: Uint8Array): Uint8Array | undefined
+  /** Overwrites the last key and plaintext, which the garbage collector would never free. */
+  wipe(): void
+}
 
 /** `EVP_CTRL_AEAD_SET_TAG` */
 const SET_TAG = 0x11
@@ -36,7 +40,7 @@ function nativeDecryption(bytesMax: number): Decryption {
   /** Each layer has its own key, and exporting one takes microseconds. */
   const exported = new WeakMap<KeyObject, Uint8Array>()
   const exportKey = (key: KeyObject): Uint8Array => key.export()
-  return (key, message, context) => {
+  const decryptMessage: Decryption['decrypt'] = (key, message, context) => {
     const length = message.length - HEAD_BYTES
     if (length < 0 || length > bytesMax) return undefined
     keyBytes.bytes.set(exported.getOrInsertComputed(key, exportKey))
@@ -50,10 +54,19 @@ function nativeDecryption(bytesMax: number): Decryption {
       ssl.EVP_DecryptFinal_ex(cipher, plain.address, written.address) === 1
     return isAuthentic ? plain.bytes.subarray(0, length) : undefined
   }
+  const wipe = (): void => {
+    plain.bytes.fill(0)
+    keyBytes.bytes.fill(0)
+    // Replaces the key schedule in the context.
+    ssl.EVP_DecryptInit_ex(cipher, 0n, 0n, keyBytes.address, 0n)
+  }
+  return { decrypt: decryptMessage, wipe }
 }
 
-export const cryptoDecryption: Decryption = (key, message, context) =>
-  decrypt(key, message, message.subarray(HEAD_BYTES), context)
+export const cryptoDecryption: Decryption = {
+  decrypt: (key, message, context) => decrypt(key, message, message.subarray(HEAD_BYTES), context),
+  wipe: () => {},
+}
 
 /** @param bytesMax the longest plaintext */
 export function openDecryption(bytesMax: number): Decryption {
