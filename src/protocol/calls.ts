@@ -160,10 +160,11 @@ export interface Calls {
   grant: { argument: { volume: VolumeId } & Grant; value: Record<string, never> }
   /**
    * Returns how far the node knows the volume to be durable. With `group` or `above`, it only reports the segment of that group,
-   * or those with a higher SCL. Nodes up to 0.3.0 always report all.
+   * or those with a higher SCL. Nodes up to 0.3.0 always report all. If the segment of `group` is below `awaitedScl`, it starts
+   * a round of gossip; older nodes ignore this.
    */
   head: {
-    argument: { volume: VolumeId; group?: GroupIndex; above?: Lsn }
+    argument: { volume: VolumeId; group?: GroupIndex; above?: Lsn; awaitedScl?: Lsn }
     value: { vdl: Lsn; epoch: number; incarnation: string; segments: readonly SegmentReport[] }
   }
   /** Returns the last consistency point at or before a time, in the volume's own log; null when there is none. */

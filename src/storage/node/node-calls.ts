@@ -19,7 +19,7 @@ import {
   type SegmentReport,
 } from '../../protocol/calls.ts'
 import { VolumeError } from '../../protocol/errors.ts'
-import { type GroupIndex, groupIndex, minLsn, type VolumeId, ZERO_LSN } from '../../protocol/lsn.ts'
+import { type GroupIndex, groupIndex, type VolumeId, ZERO_LSN } from '../../protocol/lsn.ts'
 import { FEW_GROUPS_MAX } from '../../protocol/segment-reports.ts'
 import type { NodeContext } from '../context/node-context.ts'
 import type { NodeSpace } from '../context/node-space.ts'
@@ -163,6 +163,11 @@ export class NodeCalls {
     return all.filter(({ group }) => groups.has(group))
   }
 
+  /** A caller waits for the segment's SCL. Regular gossip may be minutes away. */
+  #catchUp(segment: Segment | undefined, scl: unknown): void {
+    if (segment !== undefined && typeof scl === 'number' && segment.scl < scl) this.#repairs.requestGossip(segment)
+  }
+
   #headReports({ volume, group, above }: Calls['head']['argument']): SegmentReport[] {
     const segments = typeof group === 'number' ? [this.#table.get(volume, group)] : this.#table.of(volume)
     const isWanted = ({ scl }: Segment): boolean => typeof above !== 'number' || scl > above
@@ -304,7 +309,7 @@ export class NodeCalls {
 
     history: (argument) => {
       const segment = this.#peerSegment(argument)
-      if (segment.scl < argument.upTo) this.#repairs.requestGossip(segment)
+      this.#catchUp(segment, argument.upTo)
       return answerHistory(segment, argument, (error) => segment.noteDamage(error))
     },
 
@@ -316,6 +321,8 @@ export class NodeCalls {
 
     head: (argument) => {
       const volume = this.#volume(argument.volume)
+      if (argument.group !== undefined)
+        this.#catchUp(this.#table.get(argument.volume, argument.group), argument.awaitedScl)
       return {
         value: {
           vdl: volume.durable,
@@ -347,8 +354,10 @@ export class NodeCalls {
         return { value: { next: block < blocksEnd(segment.blocks) ? block : null }, attachment: encodeDigests([]) }
       const end = block + Math.min(count, DIGEST_COUNT_MAX)
       const parentBlocks = this.#table
-        .ancestorsOf(segment)
-        .flatMap((ancestor) => this.#fromBlocks(ancestor, () => [...blocksOf(ancestor.blocks, block, end)]))
+        .readableAncestors(segment, readPoint)
+        .flatMap(({ segment: ancestor }) =>
+          this.#fromBlocks(ancestor, () => [...blocksOf(ancestor.blocks, block, end)]),
+        )
       const blocks = this.#fromBlocks(segment, () => [...digest(segment.blocks, readPoint, block, end, parentBlocks)])
       return {
         value: { next: end < segment.volume.state.blocksPerGroup ? end : null },
@@ -362,12 +371,10 @@ export class NodeCalls {
       segment.volume.checkReadPoint(readPoint)
       const end = block + Math.min(count, CHANGES_COUNT_MAX)
       const found = new Set<number>()
-      let upTo = readPoint
-      for (const each of [segment, ...this.#table.ancestorsOf(segment)]) {
+      const ancestors = this.#table.readableAncestors(segment, readPoint, after)
+      for (const { segment: each, upTo } of [{ segment, upTo: readPoint }, ...ancestors]) {
         for (const changed of this.#fromBlocks(each, () => changedBlocks(each.blocks, after, upTo, block, end)))
           found.add(changed)
-        // What the ancestor wrote later is not visible in the branch.
-        upTo = minLsn(upTo, each.below?.lsn ?? upTo)
       }
       return {
         value: { next: end < segment.volume.state.blocksPerGroup ? end : null },

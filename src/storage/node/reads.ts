@@ -6,7 +6,6 @@ import { PagesEncoder, READ_BLOCKS_MAX } from '../../protocol/pages.ts'
 import type { NodeContext } from '../context/node-context.ts'
 import { type LayerCache, NOT_CACHED } from '../layers/layer-cache.ts'
 import { readRun } from '../layers/read-block.ts'
-import type { Repairs } from '../repair/repairs.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { SegmentTable } from '../segment/segment-table.ts'
 import { DeferredReads } from './deferred-reads.ts'
@@ -16,15 +15,13 @@ const EMPTY = new Uint8Array(0)
 export class Reads {
   readonly #node: NodeContext
   readonly #table: SegmentTable
-  readonly #repairs: Repairs
   readonly #cache: LayerCache
   readonly #deferred = new DeferredReads()
   #pages: PagesEncoder | undefined
 
-  constructor(node: NodeContext, table: SegmentTable, repairs: Repairs, cache: LayerCache) {
+  constructor(node: NodeContext, table: SegmentTable, cache: LayerCache) {
     this.#node = node
     this.#table = table
-    this.#repairs = repairs
     this.#cache = cache
   }
 
@@ -58,10 +55,6 @@ export class Reads {
       }
       if (!(error instanceof VolumeError) || error.family === 'invariant') throw error
       if (segment !== undefined && error.code === 'Corrupt') segment.noteDamage(error)
-      if (segment !== undefined && error.code === 'ReadPointAhead') {
-        // The segment or one of its ancestors may be incomplete: gossip finds out.
-        for (const each of [segment, ...this.#table.ancestorsOf(segment)]) this.#repairs.requestGossip(each)
-      }
       this.#node.reply(
         connection,
         encodePage({ request: read.request, status: error.code, version: ZERO_LSN, bytes: EMPTY }),

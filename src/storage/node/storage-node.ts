@@ -78,7 +78,7 @@ export class StorageNode implements NodePort {
     this.changes = changes
     this.#log = log
     this.#appends = appends
-    this.#reads = new Reads(node, table, repairs, dependencies.layerCache)
+    this.#reads = new Reads(node, table, dependencies.layerCache)
     this.locks = new VolumeLocks(node, dependencies, { table, log, changes })
     this.#calls = new NodeCalls(node, { table, log, space, work, repairs, changes, locks: this.locks })
     this.#recycling = new LogRecycling(node, log, this.#floor, { table, space, work, repairs, locks: this.locks })
@@ -106,6 +106,12 @@ export class StorageNode implements NodePort {
         if (segment === undefined || this.repairs === undefined) return
         this.repairs.wake(segment)
         this.work.recount(segment)
+      },
+      onReadPointAhead: (volume, group) => {
+        const segment = this.table.get(volume, group)
+        if (segment === undefined) return
+        // The ancestors are read next, and may be incomplete too.
+        for (const each of [segment, ...this.table.ancestorsOf(segment)]) this.repairs.requestGossip(each)
       },
       count: (name) => this.#node.count(name),
     }
@@ -233,7 +239,7 @@ export class StorageNode implements NodePort {
     const news = volume?.applyAnnouncement(announcement)
     if (volume === undefined || news === undefined) return
     volume.writer = connection
-    // The other segments of a large volume wait for the complete announcement, or prove by gossip that they are complete.
+    // The other segments of a large volume catch up when they are read (`Segment.checkReadable`).
     const isBrief = !announcement.complete && this.table.countOf(announcement.volume) > FEW_GROUPS_MAX
     const named = () => announcement.points.flatMap(([group]) => this.table.get(announcement.volume, group) ?? [])
     for (const segment of isBrief ? named() : this.table.of(announcement.volume)) {

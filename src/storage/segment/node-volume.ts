@@ -83,6 +83,11 @@ export class NodeVolume {
     return this.#vdl
   }
 
+  /** Each group's last record up to this LSN was named in an announcement that this node has processed. */
+  get announcedVdl(): Lsn {
+    return this.#announcedVdl
+  }
+
   /**
    * The LSN up to which the log is known to be durable. Only durable LSNs are pinned or become the cutoff, so a node knows this
    * even if it was restarted after the last writer. It may be between two records.

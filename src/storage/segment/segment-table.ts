@@ -1,7 +1,7 @@
 /** The volumes and segments of a node. */
 import type { Ancestor, SegmentReport, VolumeState } from '../../protocol/calls.ts'
 import { VolumeError } from '../../protocol/errors.ts'
-import { type GroupIndex, type Lsn, minLsn, type VolumeId, volumeName } from '../../protocol/lsn.ts'
+import { type GroupIndex, type Lsn, minLsn, type VolumeId, volumeName, ZERO_LSN } from '../../protocol/lsn.ts'
 import type { Disk } from '../disk/disk.ts'
 import type { VolumeEncryption } from '../encryption/volume-encryption.ts'
 import type { BlockVersion } from '../layers/chain.ts'
@@ -124,14 +124,32 @@ export class SegmentTable {
   }
 
   /**
+   * The ancestors whose records in (`after`, `readPoint`] a segment inherits, nearest first, each with the last LSN that is visible.
+   * @throws VolumeError as `Segment.checkReadable`: an incomplete ancestor would list too few blocks
+   */
+  readableAncestors(segment: Segment, readPoint: Lsn, after = ZERO_LSN): { segment: Segment; upTo: Lsn }[] {
+    const { below, group } = segment
+    if (below === null) return []
+    const upTo = minLsn(readPoint, below.lsn)
+    if (upTo <= after) return []
+    const ancestor = this.#needAncestor(below.volume, group)
+    ancestor.checkReadable(upTo, null)
+    return [{ segment: ancestor, upTo }, ...this.readableAncestors(ancestor, upTo, after)]
+  }
+
+  #needAncestor(volume: VolumeId, group: GroupIndex): Segment {
+    const ancestor = this.get(volume, group)
+    if (ancestor !== undefined) return ancestor
+    throw new VolumeError('ReadPointAhead', `the ancestor ${volumeName(volume)} has no segment here yet`)
+  }
+
+  /**
    * Reads a block of a branch's ancestor as it was when the branch was made, or before.
    * @returns undefined or version 0 when the ancestor never wrote it
    * @throws VolumeError as `Segment.read`; `SuspectSegment` while damage there is being repaired
    */
   readAncestor({ volume, lsn }: Ancestor, group: GroupIndex, block: number, readPoint: Lsn): BlockVersion | undefined {
-    const ancestor = this.get(volume, group)
-    if (ancestor === undefined)
-      throw new VolumeError('ReadPointAhead', `the ancestor ${volumeName(volume)} has no segment here yet`)
+    const ancestor = this.#needAncestor(volume, group)
     try {
       return ancestor.read(block, minLsn(readPoint, lsn), null)
     } catch (error) {

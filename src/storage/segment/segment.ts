@@ -59,6 +59,8 @@ export class Segment {
   /** Records up to this LSN are in layers: its own (full), or those of every full member (tail). */
   #flushed: Lsn
   readonly #complete: Completeness
+  /** The volume's `announcedVdl` when `#complete` was created or reset: it has seen every later announcement that names the group. */
+  #listeningSince: Lsn
   #ignoredLog: LogPosition | null
   /** Grows whenever blocks or log are replaced: jobs that began before are void. */
   generation = 0
@@ -74,6 +76,7 @@ export class Segment {
     this.#state = manifest.suspect ? 'suspect' : 'active'
     this.#flushed = manifest.flushed
     this.#complete = new Completeness(manifest.completeTo, manifest.flushed)
+    this.#listeningSince = volume.announcedVdl
     this.#ignoredLog = manifest.ignoredLog
     this.#chain = new Chain<LoggedRecord>(manifest.flushed)
     this.log = new SegmentLog(manifest.flushed)
@@ -277,7 +280,7 @@ export class Segment {
     this.#node.onTrouble(this.volume.state.volume, this.group)
   }
 
-  /** The writer announced that this group has no records in (`since`, `vdl`]. */
+  /** The writer announced that this group has no records in (`since`, `vdl`], other than those announced to this segment. */
   applyUnchanged(since: Lsn, vdl: Lsn): void {
     this.#complete.announceUnchanged(since, vdl, this.#trustedScl)
   }
@@ -398,12 +401,19 @@ export class Segment {
     return readBlock(block, readPoint, this.memory.memtables, this.layers, this.readBelow)
   }
 
-  /** @throws VolumeError unless every durable record up to the read point is here */
+  /**
+   * Requests gossip if the segment is not known to be complete, so that a retry can succeed.
+   * @throws VolumeError unless every durable record up to the read point is here
+   */
   checkReadable(readPoint: Lsn, minScl: Lsn | null): void {
     if (this.kind === 'tail') throw new VolumeError('BadRequest', 'a tail segment holds no blocks')
     if (this.#state !== 'active') throw new VolumeError('SuspectSegment', `the segment is ${this.#state}`)
+    // In a large volume, brief announcements are applied only to the groups that they name.
+    if (readPoint > this.#complete.to) this.applyUnchanged(this.#listeningSince, this.volume.announcedVdl)
     const complete = readPoint <= this.#complete.to || (minScl !== null && this.scl >= minScl)
-    if (!complete) throw new VolumeError('ReadPointAhead', `complete to ${this.#complete.to}, asked for ${readPoint}`)
+    if (complete) return
+    this.#node.onReadPointAhead?.(this.volume.state.volume, this.group)
+    throw new VolumeError('ReadPointAhead', `complete to ${this.#complete.to}, asked for ${readPoint}`)
   }
 
   /** Reads a block of the ancestor, for a segment of a branch. */
@@ -415,6 +425,7 @@ export class Segment {
   #doubt(): void {
     this.#state = 'suspect'
     this.#complete.reset()
+    this.#listeningSince = this.volume.announcedVdl
     this.#noteTrouble()
   }
 

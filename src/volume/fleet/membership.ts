@@ -25,7 +25,7 @@ import {
   withoutChange,
   writeQuorum,
 } from '../../protocol/group.ts'
-import type { NodeId } from '../../protocol/lsn.ts'
+import { lsn, type NodeId, ZERO_LSN } from '../../protocol/lsn.ts'
 import { isSatisfied } from '../../protocol/quorum.ts'
 import { gather } from '../nodes/gather.ts'
 import { pollPauseMs } from '../nodes/poll-pause.ts'
@@ -242,12 +242,12 @@ export class Membership {
    */
   async #canComplete(groupId: GroupId, config: GroupConfig, bounds: Map<string, number>): Promise<boolean> {
     for (const { record } of await this.#volumesOf(groupId)) {
-      const reports = await this.#reports(record, config)
+      const key = `${record.id} ${config.epoch}`
+      const reports = await this.#reports(record, config, lsn(bounds.get(key) ?? 0))
       const counts = (index: number): boolean => reports.has(index)
       if (!isSatisfied(readQuorum(withoutChange(config)), counts)) return false
       let bound = 0
       for (const index of config.sets[0] ?? []) bound = Math.max(bound, reports.get(index)?.report.scl ?? 0)
-      const key = `${record.id} ${config.epoch}`
       bound = Math.min(bound, bounds.get(key) ?? bound)
       bounds.set(key, bound)
       const has = (index: number): boolean => (reports.get(index)?.report.scl ?? -1) >= bound
@@ -269,8 +269,15 @@ export class Membership {
     return isSatisfied(readQuorum(remaining), (index) => (reports.get(index)?.epoch ?? -1) >= record.epoch)
   }
 
-  /** Reports of all members that have exactly this configuration and are not suspect, by index. */
-  async #reports(record: VolumeRecord, config: GroupConfig): Promise<ReadonlyMap<number, MemberStatus>> {
+  /**
+   * Reports of all members that have exactly this configuration and are not suspect, by index.
+   * @param awaitedScl members below it start a round of gossip
+   */
+  async #reports(
+    record: VolumeRecord,
+    config: GroupConfig,
+    awaitedScl = ZERO_LSN,
+  ): Promise<ReadonlyMap<number, MemberStatus>> {
     const { client } = this.#dependencies
     const volume = record.id
     const { answers } = await gather(
@@ -279,7 +286,8 @@ export class Membership {
         const { address, incarnation } = config.members[index] as Member
         // Fence the last claimed epoch here too, whether or not that opening continues.
         if (record.epoch > 0) await client.signedCall(address, record, 'fence', { volume, epoch: record.epoch })
-        const { epoch, segments } = (await client.call(address, 'head', { volume, group: config.group })).value
+        const { epoch, segments } = (await client.call(address, 'head', { volume, group: config.group, awaitedScl }))
+          .value
         const report = segments.find(({ group }) => group === config.group)
         const isFit = report?.incarnation === incarnation && !report.suspect && report.membershipEpoch === config.epoch
         return isFit ? { epoch, report } : undefined

@@ -47,6 +47,26 @@ async function copiesAgree(client: LocalClient, writer: VolumeWriter): Promise<v
 }
 
 describe('replacing a node', () => {
+  it('does not wait for regular gossip of remaining members that are behind', async () => {
+    using fleet = await LocalFleet.start({ nodesPerZone: 3, node: { gossipMs: 3_600_000 } })
+    const writer = await openNew(fleet)
+    await writeDurably(writer, put(1, 1))
+    const [leaving = '', ...behind] = fullNodes(writer)
+    for (const name of behind) fleet.node(name).kill()
+    await writeDurably(writer, put(1, 2))
+    await fleet.announced()
+    writer.close()
+    for (const name of behind) fleet.node(name).start()
+    let isReplaced = false
+    void fleet
+      .client()
+      .membership.replaceNode(nodeId(leaving))
+      .then(() => {
+        isReplaced = true
+      })
+    await fleet.until('the node is replaced', () => isReplaced)
+  })
+
   it('moves each of its segments to another node of the zone during writes', async () => {
     using fleet = await LocalFleet.start({ nodesPerZone: 3 })
     const client = fleet.client()
