@@ -16,8 +16,10 @@ import type { VolumeLocks } from './volume-locks.ts'
 
 /** The interval between checks. Even at full speed a log file lasts longer. */
 const CHECK_MS = 100
-/** A tail asks this often whether it may drop its log: it may have to wait long for a full member that is away. */
+/** Tails ask this often whether they may drop their log: they may have to wait long for a full member that is away. */
 const DEMAND_MS = 1000
+/** The tails that ask at once. Those of the largest volume have all asked within a minute. */
+const DEMANDS_MAX = 256
 
 export interface LogUsers {
   readonly table: SegmentTable
@@ -34,6 +36,8 @@ export class LogRecycling {
   readonly #users: LogUsers
   #nextCheckMs = 0
   #nextDemandMs = 0
+  /** Tails with old log that have not asked yet. They take turns, so that those that must wait do not block the others. */
+  #demands: Segment[] = []
 
   constructor(node: NodeContext, log: HotLog, floor: LogFloor, users: LogUsers) {
     this.#node = node
@@ -56,7 +60,8 @@ export class LogRecycling {
     this.#moveLocked(this.#fileBefore(replayBytes))
     const { needed, holder } = this.#neededLog()
     if (needed > floor.file) this.#raiseFloor(needed)
-    if (holder !== undefined && needed <= this.#fileBefore(replayBytes)) this.#releaseFrom(holder, now)
+    if (holder !== undefined && needed <= this.#fileBefore(replayBytes))
+      this.#releaseFrom(holder, this.#fileBefore(replayBytes), now)
     const before = Math.min(needed, this.#fileBefore(spaceIsScarce ? 0 : options.logRetainBytes))
     if (before <= log.oldestFile) return
     for (const segment of this.#users.table.all()) segment.log.dropFiles(before)
@@ -98,12 +103,22 @@ export class LogRecycling {
     return this.#log.currentFile - Math.floor(bytes / this.#node.options.logFileBytes)
   }
 
-  /** Makes a segment need less log: a full one flushes it, a tail asks its peers whether they have it in layers. */
-  #releaseFrom(holder: Segment, now: number): void {
+  /**
+   * Makes segments need less log: a full one flushes it, tails ask their peers whether they have it in layers.
+   * @param holder the segment with the oldest log
+   * @param file the last file that should be released
+   */
+  #releaseFrom(holder: Segment, file: number, now: number): void {
     if (holder.kind === 'full') this.#users.work.requestFlush(holder)
     else if (now >= this.#nextDemandMs) {
       this.#nextDemandMs = now + DEMAND_MS
-      this.#users.repairs.requestGossip(holder)
+      if (this.#demands.length === 0) this.#demands = this.#tailsHolding(file)
+      for (const tail of this.#demands.splice(0, DEMANDS_MAX)) this.#users.repairs.requestGossip(tail)
     }
+  }
+
+  #tailsHolding(file: number): Segment[] {
+    const holds = (tail: Segment): boolean => (tail.oldestLogFile(this.#floor.file) ?? Number.POSITIVE_INFINITY) <= file
+    return [...this.#users.table.all()].filter((segment) => segment.kind === 'tail' && holds(segment))
   }
 }

@@ -5,7 +5,7 @@
  * members of the protection groups it has asked.
  */
 
-import type { Calls } from '../../protocol/calls.ts'
+import type { Calls, SegmentReport } from '../../protocol/calls.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { type GroupConfig, type Member, readQuorum } from '../../protocol/group.ts'
 import { type GroupIndex, type Lsn, maxLsn, type VolumeId, volumeName, ZERO_LSN } from '../../protocol/lsn.ts'
@@ -53,6 +53,8 @@ export class VolumeLog {
   /** Received records by the record before them. */
   readonly #received = new Map<Lsn, RedoRecord>()
   #survey: Survey | undefined
+  /** Nodes whose last call in a survey failed. Surveys still ask them, but do not wait for them. */
+  readonly #failed = new Set<string>()
   #position: Lsn
   /** The highest LSN that is known to be durable. */
   #durable: Lsn = ZERO_LSN
@@ -95,11 +97,21 @@ export class VolumeLog {
   async #withLaterLog(groups: readonly GroupIndex[]): Promise<GroupIndex[]> {
     const { client, registry } = this.#dependencies
     const argument = { volume: this.#volume, above: this.#position }
-    const { answers, errors } = await gather(
-      await listNodes(registry),
-      async ({ address }) => (await client.call(address, 'head', argument)).value.segments,
-      () => false,
-    )
+    const addresses = (await listNodes(registry)).map(({ address }) => address)
+    const awaited = new Set(addresses).difference(this.#failed)
+    const ask = async (address: string): Promise<readonly SegmentReport[]> => {
+      try {
+        const { value } = await client.call(address, 'head', argument)
+        this.#failed.delete(address)
+        return value.segments
+      } catch (error) {
+        this.#failed.add(address)
+        throw error
+      } finally {
+        awaited.delete(address)
+      }
+    }
+    const { answers, errors } = await gather(addresses, ask, (some) => some.size > 0 && awaited.size === 0)
     if (answers.size === 0 && errors[0] !== undefined) throw errors[0]
     const later = [...answers.values()].flat().filter(({ scl }) => scl > argument.above)
     const found = new Set(later.map(({ group }) => group))
