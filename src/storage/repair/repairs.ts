@@ -12,7 +12,7 @@ import { ColumnRepair } from './column-repair.ts'
 import { Gossip } from './gossip.ts'
 import { LayerCopy } from './layer-copy.ts'
 
-/** An idle node begins at most 50 rounds of gossip a second, however many segments it has. */
+/** An idle node begins about 50 rounds of gossip a second on average, however many segments it has. They can come in bursts. */
 const ROUND_MS = 20
 
 export class Repairs {

@@ -8,7 +8,7 @@
 import { decodeResult, encodeCall } from '../../protocol/call-message.ts'
 import type { Calls, Method, SignedCall } from '../../protocol/calls.ts'
 import { VolumeError } from '../../protocol/errors.ts'
-import { groupIndex, type VolumeId } from '../../protocol/lsn.ts'
+import type { GroupIndex, VolumeId } from '../../protocol/lsn.ts'
 import { type Ack, decodeAck, decodePage, encodeRead, MessageType, type ReadRequest } from '../../protocol/message.ts'
 import { type BlockRun, decodePages, runOfPage } from '../../protocol/pages.ts'
 import { OwnStalls, ResponseTime } from '../../protocol/response-time.ts'
@@ -156,7 +156,7 @@ export class NodeClient {
   }
 
   /** Calls `head`. Probes are repeated anyway, so their timeouts need no frequent ticks while a node is away. */
-  probe(address: string, volume: VolumeId, timeoutMs: number, group = groupIndex(0)): Promise<Answer<'head'>> {
+  probe(address: string, volume: VolumeId, timeoutMs: number, group: GroupIndex): Promise<Answer<'head'>> {
     this.#probes++
     return this.call(address, 'head', { volume, group }, timeoutMs).finally(() => this.#probes--)
   }
@@ -309,7 +309,8 @@ export class NodeClient {
     const waitedMs = now - sentAtMs
     if (waitedMs < (timeoutMs ?? SILENT_MS_MAX)) return false
     const { responseTime, heardAtMs, answeredSentAtMs } = this.#activityOf(address)
-    // A node answers in order, apart from reads that wait for its disk for a shorter time. So a request that a later one has overtaken is lost.
+    // A node answers in order, apart from reads that wait for its disk for a shorter time. So a request that a later one
+    // has overtaken is lost.
     if (timeoutMs !== undefined || answeredSentAtMs > sentAtMs || waitedMs >= REQUEST_MS_MAX) return true
     return now - Math.max(sentAtMs, heardAtMs) >= responseTime.timeoutMs(SILENT_MS_MAX, now)
   }

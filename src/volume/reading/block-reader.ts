@@ -3,9 +3,10 @@
  * blocks; the answer may have fewer.
  *
  * A request goes to the member with the lowest latency, weighted by its pending requests, as a scan reads dozens of
- * blocks at once. Single blocks stay with one member while it is fast, so that they share messages and wake-ups. One request in 64 goes to another member, to update its latency. When an answer takes several times
- * the usual latency, a second member is asked, and the first answer counts (a hedged request). A request that has lost stays
- * pending, as it still occupies its member's link.
+ * blocks at once. Single blocks stay with one member while it is fast, so that they share messages and wake-ups. One
+ * request in 64 goes to another member, to update its latency. When an answer takes several times the usual latency, a
+ * second member is asked, and the first answer counts (a hedged request). A request that has lost stays pending, as it
+ * still occupies its member's link.
  */
 import { VolumeError } from '../../protocol/errors.ts'
 import type { GroupConfig, Member } from '../../protocol/group.ts'
