@@ -2,10 +2,10 @@
 import { newGroup } from '../../src/protocol/group.ts'
 import { groupIndex, type VolumeId } from '../../src/protocol/lsn.ts'
 import { readCopyCount } from '../../src/volume/fleet/copy-count.ts'
-import { listNodes } from '../../src/volume/fleet/fleet-nodes.ts'
 import { chooseMembers } from '../../src/volume/fleet/placement.ts'
 import { configureMember } from '../../src/volume/fleet/volume-groups.ts'
 import type { VolumeDependencies } from '../../src/volume/reading/volume-dependencies.ts'
+import { listNodes } from '../../src/volume/records/fleet-nodes.ts'
 import { changeVolume, createGroup, readVolume } from '../../src/volume/records/registry-cells.ts'
 
 const AT_ONCE = 8

@@ -2,7 +2,7 @@
 import { VolumeError } from '../../protocol/errors.ts'
 import { within } from '../../system/time/within.ts'
 import type { UnreadyCopy } from '../../volume/fleet/copy-survey.ts'
-import { listNodes } from '../../volume/fleet/fleet-nodes.ts'
+import { listNodes } from '../../volume/records/fleet-nodes.ts'
 import type { Fleet } from '../../volume/tcp-fleet.ts'
 import { nodesForWrites } from '../decisions/storage-space.ts'
 

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import type { StoredCopy, StoredSegment } from '../../host/interface/stored-copy.ts'
 import { beginChange, endChange, type GroupConfig, type Member, newGroup } from '../../protocol/group.ts'
 import { groupIndex, lsn, nodeId, type VolumeId, volumeId, volumeName } from '../../protocol/lsn.ts'
-import { parseNodeRecord } from '../../volume/fleet/fleet-nodes.ts'
+import { parseNodeRecord } from '../../volume/records/fleet-nodes.ts'
 import { formatGroupRecord, parseGroupRecord } from '../../volume/records/group-record.ts'
 import {
   formatVolumeRecord,

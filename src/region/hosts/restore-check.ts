@@ -7,7 +7,7 @@ import type { StoredCopy } from '../../host/interface/stored-copy.ts'
 import type { GroupConfig } from '../../protocol/group.ts'
 import { maxLsn, parseVolumeName, type VolumeId, volumeName } from '../../protocol/lsn.ts'
 import { UserError } from '../../system/user-error.ts'
-import { parseNodeRecord } from '../../volume/fleet/fleet-nodes.ts'
+import { parseNodeRecord } from '../../volume/records/fleet-nodes.ts'
 import { formatGroupRecord, parseGroupRecord } from '../../volume/records/group-record.ts'
 import {
   epochInForce,

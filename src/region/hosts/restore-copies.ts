@@ -4,7 +4,7 @@ import { FIRST_MACHINE } from '../../host/peers/machine.ts'
 import { type GroupConfig, readQuorum, withoutChange, writeQuorum } from '../../protocol/group.ts'
 import type { GroupIndex, VolumeId } from '../../protocol/lsn.ts'
 import { isSatisfied } from '../../protocol/quorum.ts'
-import type { FleetNode } from '../../volume/fleet/placement.ts'
+import type { FleetNode } from '../../volume/records/fleet-nodes.ts'
 import { machineOf } from '../storage/storage-layout.ts'
 
 export interface HostDisks {

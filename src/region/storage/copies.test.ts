@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { MemoryRegistry } from '../../../test/support/fakes/memory-registry.ts'
 import { nodeId } from '../../protocol/lsn.ts'
-import { registerNode } from '../../volume/fleet/fleet-nodes.ts'
+import { registerNode } from '../../volume/records/fleet-nodes.ts'
 import { chooseCopies } from './copies.ts'
 
 const NODE = { node: nodeId('a1'), incarnation: 'disk', zone: 'a', address: 'a1', state: 'ready' } as const

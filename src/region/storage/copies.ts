@@ -1,7 +1,7 @@
 /** The number of copies that a region keeps of its data. */
 import type { CopyCount } from '../../protocol/group.ts'
 import { readCopyCount, writeCopyCount } from '../../volume/fleet/copy-count.ts'
-import { listNodes } from '../../volume/fleet/fleet-nodes.ts'
+import { listNodes } from '../../volume/records/fleet-nodes.ts'
 import type { Registry } from '../../volume/registry/registry.ts'
 
 /**

@@ -10,7 +10,7 @@ import type {
   ZoneRequest,
   ZoneStatus,
 } from '../../host/interface/host-agent.ts'
-import { listNodes } from '../../volume/fleet/fleet-nodes.ts'
+import { listNodes } from '../../volume/records/fleet-nodes.ts'
 import { planStorage } from './storage-layout.ts'
 import { type NodeLocation, StorageZones } from './storage-zones.ts'
 

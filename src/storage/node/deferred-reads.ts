@@ -13,7 +13,7 @@ export interface DeferredRead {
   readonly retryAtMs: number
 }
 
-/** Beyond this, reads wait for the disk, which slows their senders down. */
+/** The limit of waiting reads. Further ones wait for the disk, which slows their senders down. */
 const READS_MAX = 1024
 /** Then a read waits for the disk, and gets its error if there is one. A driver gives up an overtaken request after a second. */
 const DEFERRED_MS_MAX = 500

@@ -26,7 +26,7 @@ export interface SegmentDependencies {
   /** A segment may lack log, is suspect or has damage, or its memtables were cut. */
   onTrouble(volume: VolumeId, group: GroupIndex): void
   /** A segment was asked for a read point up to which it is not known to be complete. */
-  onReadPointAhead?(volume: VolumeId, group: GroupIndex): void
+  onReadPointAhead(volume: VolumeId, group: GroupIndex): void
   /** Adds one to a counter of the node. */
   count(name: string): void
 }

@@ -412,7 +412,7 @@ export class Segment {
     if (readPoint > this.#complete.to) this.applyUnchanged(this.#listeningSince, this.volume.announcedVdl)
     const complete = readPoint <= this.#complete.to || (minScl !== null && this.scl >= minScl)
     if (complete) return
-    this.#node.onReadPointAhead?.(this.volume.state.volume, this.group)
+    this.#node.onReadPointAhead(this.volume.state.volume, this.group)
     throw new VolumeError('ReadPointAhead', `complete to ${this.#complete.to}, asked for ${readPoint}`)
   }
 

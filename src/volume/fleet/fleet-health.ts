@@ -21,13 +21,14 @@ import { isSatisfied } from '../../protocol/quorum.ts'
 import { findReport } from '../../protocol/segment-reports.ts'
 import { gather } from '../nodes/gather.ts'
 import type { VolumeDependencies } from '../reading/volume-dependencies.ts'
+import type { FleetNode } from '../records/fleet-nodes.ts'
 import { nextTask } from '../registry/cell-cache.ts'
 import { readCopyCount } from './copy-count.ts'
 import { CopySurvey, type UnreadyCopy } from './copy-survey.ts'
 import type { GroupId, GroupMembership, VolumeGroup } from './fleet-records.ts'
 import type { Membership } from './membership.ts'
 import { OrphanPins } from './orphan-pins.ts'
-import { chooseReplacement, crowdedGroups, type FleetNode, rearrangedMembers } from './placement.ts'
+import { chooseReplacement, crowdedGroups, rearrangedMembers } from './placement.ts'
 
 export interface HealthOptions {
   /** A node that does not answer for this long is lost. Longer than a restart, but short, as another node may fail. */

@@ -3,13 +3,13 @@ import { VolumeError } from '../../protocol/errors.ts'
 import type { GroupConfig } from '../../protocol/group.ts'
 import { type GroupIndex, parseVolumeName, type VolumeId } from '../../protocol/lsn.ts'
 import type { Truncation } from '../../protocol/truncation.ts'
+import type { FleetNode } from '../records/fleet-nodes.ts'
+import { parseNodeRecord } from '../records/fleet-nodes.ts'
 import { parseGroupRecord } from '../records/group-record.ts'
 import type { Versioned } from '../records/registry-cells.ts'
 import { epochInForce, parseVolumeRecord, type VolumeRecord } from '../records/volume-record.ts'
 import { CellCache, type CellCacheDependencies } from '../registry/cell-cache.ts'
 import { groupKey } from '../registry/registry.ts'
-import { parseNodeRecord } from './fleet-nodes.ts'
-import type { FleetNode } from './placement.ts'
 
 /** Identifies the membership of a protection group, which a volume shares with its branches. */
 export interface GroupId {

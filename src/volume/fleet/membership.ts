@@ -31,10 +31,11 @@ import { gather } from '../nodes/gather.ts'
 import { pollPauseMs } from '../nodes/poll-pause.ts'
 import type { VolumeDependencies } from '../reading/volume-dependencies.ts'
 import { ancestorOf, readAncestors } from '../records/ancestors.ts'
+import type { FleetNode } from '../records/fleet-nodes.ts'
 import { changeGroup, readGroup, type Versioned } from '../records/registry-cells.ts'
 import type { VolumeRecord } from '../records/volume-record.ts'
 import { FleetRecords, type GroupId, type GroupMembership, type VolumeGroup } from './fleet-records.ts'
-import { chooseReplacement, type FleetNode } from './placement.ts'
+import { chooseReplacement } from './placement.ts'
 import { configureMember, type NodeDisk } from './volume-groups.ts'
 
 /** A member's report about its segment. */

@@ -3,10 +3,10 @@ import { VolumeError } from '../../protocol/errors.ts'
 import { parseVolumeName, volumeName } from '../../protocol/lsn.ts'
 import { fields, list, text } from '../../system/text/json-fields.ts'
 import type { VolumeDependencies } from '../reading/volume-dependencies.ts'
+import { listNodes } from '../records/fleet-nodes.ts'
 import { parseRecord } from '../records/record-fields.ts'
 import type { VolumeRecord } from '../records/volume-record.ts'
 import { type Registry, update, volumeKey } from '../registry/registry.ts'
-import { listNodes } from './fleet-nodes.ts'
 
 const PREFIX = 'drop/'
 const FORMAT = 1

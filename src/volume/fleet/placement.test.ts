@@ -4,7 +4,8 @@ import fc from '../../../test/support/harness/properties.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { checkSet, type Member, newGroup } from '../../protocol/group.ts'
 import { groupIndex, nodeId, volumeId } from '../../protocol/lsn.ts'
-import { chooseMembers, chooseReplacement, crowdedGroups, type FleetNode, rearrangedMembers } from './placement.ts'
+import type { FleetNode } from '../records/fleet-nodes.ts'
+import { chooseMembers, chooseReplacement, crowdedGroups, rearrangedMembers } from './placement.ts'
 
 const node = (name: string, zone: string, state: FleetNode['state'] = 'ready'): FleetNode => ({
   node: nodeId(name),

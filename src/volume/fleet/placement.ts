@@ -10,19 +10,7 @@ import {
   type SegmentKind,
 } from '../../protocol/group.ts'
 import type { GroupIndex, NodeId, VolumeId } from '../../protocol/lsn.ts'
-
-/** A storage node that segments may be placed on. */
-export interface FleetNode {
-  readonly node: NodeId
-  readonly incarnation: string
-  readonly zone: string
-  /** `host:port` */
-  readonly address: string
-  /** A `draining` node keeps its segments and gets no new ones. */
-  readonly state: 'ready' | 'draining'
-  /** Missing: the first machine of the region. */
-  readonly machine?: string
-}
+import type { FleetNode } from '../records/fleet-nodes.ts'
 
 /**
  * Mixes all bits of a number (the finalizer of murmur3). A crc alone is not enough: the crcs of two texts with the same

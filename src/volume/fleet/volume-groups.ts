@@ -7,11 +7,11 @@ import { isSatisfied } from '../../protocol/quorum.ts'
 import { gather } from '../nodes/gather.ts'
 import type { VolumeDependencies } from '../reading/volume-dependencies.ts'
 import { ancestorOf, readAncestors } from '../records/ancestors.ts'
+import { listNodes } from '../records/fleet-nodes.ts'
 import { changeVolume, createGroup, readGroup, readVolume, type Versioned } from '../records/registry-cells.ts'
 import { activateGroup, addGroup, checkLive } from '../records/volume-changes.ts'
 import { type VolumeRecord, volumeState } from '../records/volume-record.ts'
 import { readCopyCount } from './copy-count.ts'
-import { listNodes } from './fleet-nodes.ts'
 import { chooseMembers } from './placement.ts'
 
 /** Writes wait for a new group, so members behind a slow link are not waited for longer. */

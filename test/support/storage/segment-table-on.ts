@@ -44,6 +44,7 @@ export function tableOn(disk: MemoryDisk): {
     lastLogEntry: () => null,
     needLogFile: () => {},
     onTrouble: () => {},
+    onReadPointAhead: () => {},
     readAncestor: (ancestor, group, block, readPoint) => table.readAncestor(ancestor, group, block, readPoint),
     count: () => {},
   }

@@ -17,7 +17,7 @@ import { type CopyCount, copyRules } from '../../../src/protocol/group.ts'
 import { nodeId } from '../../../src/protocol/lsn.ts'
 import type { NodeOptions } from '../../../src/storage/context/node-options.ts'
 import { writeCopyCount } from '../../../src/volume/fleet/copy-count.ts'
-import { registerNode } from '../../../src/volume/fleet/fleet-nodes.ts'
+import { registerNode } from '../../../src/volume/records/fleet-nodes.ts'
 import type { Registry } from '../../../src/volume/registry/registry.ts'
 import { endWithUs } from '../harness/child-processes.ts'
 

@@ -1,10 +1,22 @@
 /** The registry's list of storage nodes. */
 import { VolumeError } from '../../protocol/errors.ts'
-import { nodeId } from '../../protocol/lsn.ts'
+import { type NodeId, nodeId } from '../../protocol/lsn.ts'
 import { fields, oneOf, text } from '../../system/text/json-fields.ts'
-import { parseRecord } from '../records/record-fields.ts'
 import { nodeKey, type Registry, update } from '../registry/registry.ts'
-import type { FleetNode } from './placement.ts'
+import { parseRecord } from './record-fields.ts'
+
+/** A storage node that segments may be placed on. */
+export interface FleetNode {
+  readonly node: NodeId
+  readonly incarnation: string
+  readonly zone: string
+  /** `host:port` */
+  readonly address: string
+  /** A `draining` node keeps its segments and gets no new ones. */
+  readonly state: 'ready' | 'draining'
+  /** Missing: the first machine of the region. */
+  readonly machine?: string
+}
 
 const FORMAT = 1
 
