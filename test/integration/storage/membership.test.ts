@@ -3,10 +3,10 @@ import { describe, it } from 'node:test'
 import type { GroupConfig } from '../../../src/protocol/group.ts'
 import { groupIndex, nodeId, type VolumeId } from '../../../src/protocol/lsn.ts'
 import { FleetHealth } from '../../../src/volume/fleet/fleet-health.ts'
-import { listNodes, setNodeState } from '../../../src/volume/fleet/fleet-nodes.ts'
 import { chooseMembers } from '../../../src/volume/fleet/placement.ts'
 import { createVolumeGroup } from '../../../src/volume/fleet/volume-groups.ts'
 import { checkVolume } from '../../../src/volume/reading/volume-check.ts'
+import { listNodes, setNodeState } from '../../../src/volume/records/fleet-nodes.ts'
 import { readGroup } from '../../../src/volume/records/registry-cells.ts'
 import type { VolumeWriter } from '../../../src/volume/writing/writer.ts'
 import { fullNodes, hasCode, openNew, put, valueIn, valuesIn, writeDurably } from '../../support/storage/blocks.ts'
@@ -47,6 +47,26 @@ async function copiesAgree(client: LocalClient, writer: VolumeWriter): Promise<v
 }
 
 describe('replacing a node', () => {
+  it('does not wait for regular gossip of remaining members that are behind', async () => {
+    using fleet = await LocalFleet.start({ nodesPerZone: 3, node: { gossipMs: 3_600_000 } })
+    const writer = await openNew(fleet)
+    await writeDurably(writer, put(1, 1))
+    const [leaving = '', ...behind] = fullNodes(writer)
+    for (const name of behind) fleet.node(name).kill()
+    await writeDurably(writer, put(1, 2))
+    await fleet.announced()
+    writer.close()
+    for (const name of behind) fleet.node(name).start()
+    let isReplaced = false
+    void fleet
+      .client()
+      .membership.replaceNode(nodeId(leaving))
+      .then(() => {
+        isReplaced = true
+      })
+    await fleet.until('the node is replaced', () => isReplaced)
+  })
+
   it('moves each of its segments to another node of the zone during writes', async () => {
     using fleet = await LocalFleet.start({ nodesPerZone: 3 })
     const client = fleet.client()
