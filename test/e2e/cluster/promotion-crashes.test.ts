@@ -57,6 +57,9 @@ it('an interrupted promotion in place loses nothing', { skip: whyNoMount() ?? fa
       if (isReached) reached++
       await cluster.writerAfter(writer, reader)
       await loaded.progress(30)
+    } catch (error) {
+      console.log(loaded.home.logs().split('\n').filter((line) => line.startsWith('20')).sort().slice(-60).join('\n'))
+      throw error
     } finally {
       await loaded.stop()
     }

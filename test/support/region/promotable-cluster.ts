@@ -77,18 +77,22 @@ export class PromotableCluster {
     return until('a writer and a reader', () => find().catch(() => undefined), MS_MAX)
   }
 
-  /** Returns a function that gives the instance's lines about promotions from now on. */
+  /** Returns a function that gives the lines about the instance's promotions from now on, first its own and then its host's. */
   watchLog({ name }: InstanceStatus): () => string[] {
-    const read = () => readFileSync(join(this.home.root, 'logs', `${name}.log`), 'utf8')
-    const from = read().length
-    return () => [...read().slice(from).matchAll(/promotion in place: (.*)/g)].map(([, line]) => line!)
+    const watch = (log: string, pattern: RegExp) => {
+      const read = () => readFileSync(join(this.home.root, 'logs', `${log}.log`), 'utf8')
+      const from = read().length
+      return () => [...read().slice(from).matchAll(pattern)].map(([, line]) => line!)
+    }
+    const logs = [watch(name, /promotion in place: (.*)/g), watch('region', /(restarts instead .*)/g)]
+    return () => logs.flatMap((lines) => lines())
   }
 
   /** Resolves when the step has begun, or the promotion was given up. @returns whether it has begun */
   async reach(log: () => string[], step: string): Promise<boolean> {
     for (const lateMs = performance.now() + MS_MAX; performance.now() < lateMs; await pause(2)) {
       if (log().some((line) => new RegExp(`^${step}`).test(line))) return true
-      if (log().some((line) => line.startsWith('not possible'))) return false
+      if (log().some((line) => line.startsWith('restarts instead'))) return false
     }
     throw new Error(`the promotion has not reached the step '${step}': ${log().join('; ')}`)
   }
