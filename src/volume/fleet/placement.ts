@@ -9,7 +9,7 @@ import {
   type Member,
   type SegmentKind,
 } from '../../protocol/group.ts'
-import type { GroupIndex, NodeId, VolumeId } from '../../protocol/lsn.ts'
+import type { GroupIndex, VolumeId } from '../../protocol/lsn.ts'
 import type { FleetNode } from '../records/fleet-nodes.ts'
 
 /**
