@@ -67,7 +67,7 @@ class Kernel {
 }
 
 /** Files with the rules of an engine. */
-const filesWith = (rules: Pick<FileOperations, 'pageBytesOf' | 'syncIsDurable'>): MemoryFiles =>
+const filesWith = (rules: Pick<FileOperations, 'pageBytesOf' | 'syncIsDurable' | 'writeIsDurable'>): MemoryFiles =>
   Object.assign(new MemoryFiles(), rules)
 
 /** Creates a closed file in the root directory. */
@@ -94,6 +94,16 @@ describe('durable writes', () => {
       assert.equal(kernel.server.waiting, 0)
     })
   }
+
+  it('the server waits for the durability of writes to files that ask for it', async () => {
+    const kernel = new Kernel({}, filesWith({ writeIsDurable: () => true }))
+    kernel.files.waitForSync = () => turn()
+    const unique = kernel.write(file(kernel.files), 0, Buffer.from('x'))
+    assert.equal(kernel.answers.has(unique), false)
+    await turn()
+    await turn()
+    assert.equal(kernel.answers.get(unique)?.errno, 0)
+  })
 
   it('a write that has to wait is made durable afterwards', async () => {
     const kernel = new Kernel()

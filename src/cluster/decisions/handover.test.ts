@@ -23,13 +23,27 @@ const START = { do: 'start', instance: 'demo-2' }
 const writer = (report: Partial<InstanceReport> = {}, seen: Partial<ObservedInstance> = {}): ObservedInstance =>
   seenInstance(reportOf('demo-1', { role: 'writer', ...report }), { reportedAtMs: NOW_MS, ...seen })
 
-/** Returns the steps after the decision to fail over to the second instance, whose process as a reader has ended. */
-function steps(oldWriter: ObservedInstance, inOrder: boolean) {
+/** Returns the steps after the decision to fail over to the second instance, whose process as a reader has ended unless it is `running`. */
+function steps(oldWriter: ObservedInstance, inOrder: boolean, running?: Partial<InstanceReport>) {
   const before = { cluster: clusterRecord(), instances: [instanceRecord('demo-1'), instanceRecord('demo-2')] }
   const desired = stateAfter(before, { kind: 'failover', to: 'demo-2', why: 'it was requested', inOrder }, 0)
-  const reader = seenInstance(reportOf('demo-2'), { phase: 'gone', reportedAtMs: NOW_MS })
+  const reader = seenInstance(reportOf('demo-2', running), { phase: running ? 'running' : 'gone', reportedAtMs: NOW_MS })
   return plannedSteps(clusterStateOf(desired, [oldWriter, reader], NOW_MS))
 }
+
+describe('the next writer', () => {
+  const gone = writer({}, { phase: 'gone' })
+
+  it('is killed first, unless it can be promoted in place', () => {
+    assert.deepEqual(steps(gone, false, {}), [{ do: 'end', instance: 'demo-2', how: 'kill' }])
+    assert.deepEqual(steps(gone, false, { promotion: 'possible' }), [START])
+  })
+
+  it('is not promoted while the old one hands over', () => {
+    const end = { do: 'end', instance: 'demo-1', how: 'hand-over' }
+    assert.deepEqual(steps(writer({ state: 'stopping' }), true, { promotion: 'possible' }), [end])
+  })
+})
 
 describe('a writer that hands over', () => {
   it('stops cleanly, and the new writer starts after that', () => {

@@ -12,7 +12,7 @@ import { whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
 import { dropHalfPages } from '../../support/filesystem/page-cache.ts'
 import { printedSeed, until } from '../../support/harness/waiting.ts'
 import { LoadedCluster } from '../../support/region/loaded-cluster.ts'
-import { PromotableCluster } from '../../support/region/promotable-cluster.ts'
+import { PromotableCluster, setParameters } from '../../support/region/promotable-cluster.ts'
 
 const skip = whyNoMount() ?? false
 
@@ -131,7 +131,7 @@ describe('promotion in place', { skip }, () => {
   it('gives way to a restart that applies pending parameters', async () => {
     const { writer, reader } = await cluster.instances()
     await cluster.query(writer, 'CHECKPOINT')
-    await cluster.set({ shared_buffers: '8192' })
+    await setParameters(cluster.home, { shared_buffers: '8192' })
     const { next, log } = await failOver(writer, reader)
     assert.match(log, /not possible: parameters wait for a restart: shared_buffers/)
     assert.deepEqual(await cluster.query(next, 'SHOW shared_buffers'), [{ shared_buffers: '64MB' }])

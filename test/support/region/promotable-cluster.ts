@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
+import type { ApplyMethod } from '@aws-sdk/client-rds'
 import { type Query, withSession } from '../../../src/engine/postgres/sql/session.ts'
 import { runFolder } from '../../../src/instance/resources/instance-folder.ts'
 import type { InstanceStatus } from '../../../src/region/status/region-status.ts'
@@ -15,6 +16,25 @@ const GROUP = 'cache'
 /** The beginnings of the lines that an instance logs. */
 export const STEPS = ['opening', 'replaying', 'switching', '\\d+ pages', 'promoting', 'complete'] as const
 
+type Parameters = Readonly<Record<string, string>>
+
+/** Changes the group of `enableCacheManagement`. */
+export async function setParameters(home: RegionHome, parameters: Parameters, ApplyMethod: ApplyMethod = 'pending-reboot'): Promise<void> {
+  const Parameters = Object.entries(parameters).map(([ParameterName, ParameterValue]) => ({ ParameterName, ParameterValue, ApplyMethod }))
+  await home.api((rds) => rds.modifyDBClusterParameterGroup({ DBClusterParameterGroupName: GROUP, Parameters }))
+}
+
+/** Gives the cluster `demo` a parameter group with `apg_ccm_enabled`. */
+export function enableCacheManagement(home: RegionHome): Promise<void> {
+  return home.api(async (rds) => {
+    const [cluster, group] = [{ DBClusterIdentifier: 'demo' }, { DBClusterParameterGroupName: GROUP }]
+    const major = (await rds.describeDBClusters(cluster)).DBClusters?.[0]?.EngineVersion?.slice(0, 2)
+    await rds.createDBClusterParameterGroup({ ...group, DBParameterGroupFamily: `aurora-postgresql${major}`, Description: GROUP })
+    await setParameters(home, { apg_ccm_enabled: '1' }, 'immediate')
+    await rds.modifyDBCluster({ ...cluster, ...group, ApplyImmediately: true })
+  })
+}
+
 export class PromotableCluster {
   readonly home: RegionHome
 
@@ -23,26 +43,13 @@ export class PromotableCluster {
   }
 
   /** Sets the parameters for the cluster `demo`, restarts its writer, and adds a reader. */
-  static async prepare(home: RegionHome, parameters: Readonly<Record<string, string>>): Promise<PromotableCluster> {
+  static async prepare(home: RegionHome, parameters: Parameters): Promise<PromotableCluster> {
     const cluster = new PromotableCluster(home)
-    const [version] = await cluster.query(await home.writer(), 'SHOW server_version_num')
-    await home.api(async (rds) => {
-      const DBParameterGroupFamily = `aurora-postgresql${`${version?.server_version_num}`.slice(0, 2)}`
-      await rds.createDBClusterParameterGroup({ DBClusterParameterGroupName: GROUP, DBParameterGroupFamily, Description: GROUP })
-      await cluster.set({ apg_ccm_enabled: '1', ...parameters })
-      await rds.modifyDBCluster({ DBClusterIdentifier: 'demo', DBClusterParameterGroupName: GROUP, ApplyImmediately: true })
-    })
+    await enableCacheManagement(home)
+    await setParameters(home, parameters)
     await cluster.succeeds('instance', 'reboot', (await home.writer()).name)
     await cluster.succeeds('instance', 'create', 'demo', 'demo-2')
     return cluster
-  }
-
-  async set(parameters: Readonly<Record<string, string>>): Promise<void> {
-    const Parameters = Object.entries(parameters).map(([ParameterName, ParameterValue]) => ({
-      ...{ ParameterName, ParameterValue },
-      ApplyMethod: 'pending-reboot' as const,
-    }))
-    await this.home.api((rds) => rds.modifyDBClusterParameterGroup({ DBClusterParameterGroupName: GROUP, Parameters }))
   }
 
   async succeeds(...args: readonly string[]): Promise<void> {
