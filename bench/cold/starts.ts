@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { dataDirectoryOf, runFolder } from '../../src/instance/resources/instance-folder.ts'
 import type { InstanceStatus } from '../../src/region/status/region-status.ts'
 import { until } from '../../test/support/harness/waiting.ts'
+import { enableCacheManagement } from '../../test/support/region/promotable-cluster.ts'
 import { RegionHome } from '../../test/support/region/region-home.ts'
 import { waitForBackgroundWork } from '../background-work.ts'
 import type { BenchTable } from '../table.ts'
@@ -63,6 +64,10 @@ async function borealisStarts(engine: ColdEngine, settings: ColdSettings, memory
   await home.deleteCluster('copy')
   await measure('new reader', ['instance', 'create', 'demo', 'added'], ({ name }) => name === 'added')
   await measure('failover', ['failover', 'demo'], ({ name, role }) => name === 'added' && role === 'writer')
+  if (settings.engine !== 'postgres') return starts
+  await enableCacheManagement(home)
+  // The old writer has returned as a reader, and has loaded the list meanwhile.
+  await measure('failover in place', ['failover', 'demo'], ({ name, role }) => name === first.name && role === 'writer')
   return starts
 }
 

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { gunzipSync } from 'node:zlib'
+import { crc32c } from './control-file.ts'
 import { WAL_PAGE_BYTES, WalBlocks } from './wal-blocks.ts'
 
 const FIXTURES = join(import.meta.dirname, '..', '..', '..', '..', 'test', 'fixtures')
@@ -62,6 +63,7 @@ function record(references: readonly Reference[], { dataBytes = 10, manager = 10
   bytes[16] = info
   bytes[17] = manager
   body.copy(bytes, 24)
+  bytes.writeUInt32LE(crc32c(Buffer.concat([body, bytes.subarray(0, 20)])), 20)
   return bytes
 }
 
@@ -83,6 +85,28 @@ function blocksOf(records: readonly Buffer[], magic?: number): Record<string, nu
   for (const [page, lsn] of pagesOf(Buffer.concat(records), FILE_BYTES, magic)) log.add(page, lsn)
   return sorted(log)
 }
+
+describe('the end of the WAL', () => {
+  const endOf = (...records: readonly Buffer[]): number => {
+    const log = new WalBlocks(FILE_BYTES, true)
+    for (const [page, lsn] of pagesOf(Buffer.concat(records), FILE_BYTES)) log.add(page, lsn)
+    return log.endLsn(FILE_BYTES) - FILE_BYTES
+  }
+  const [short, long] = [record([]), record([], { dataBytes: WAL_PAGE_BYTES })]
+
+  it('follows the last record, with the headers of pages', () => {
+    assert.equal(endOf(short, short), 40 + 2 * short.length)
+    assert.equal(endOf(short, long), 40 + short.length + 24 + long.length)
+  })
+
+  it('is before a record that was still being copied, even if complete ones follow', () => {
+    for (const last of [short, long]) assert.equal(endOf(short, Buffer.from(last).fill(1, 30), short), 40 + short.length)
+  })
+
+  it('is the end of the file after a switch', () => {
+    assert.equal(endOf(short, record([], { manager: 0, info: 0x40 })), FILE_BYTES)
+  })
+})
 
 describe('the pages that a recovery will read', () => {
   it('are those that pg_waldump shows, across the ends of pages and files', () => {
