@@ -33,4 +33,5 @@ export function forgetName(fd: number, { parent, name }: CachedName): Promise<vo
 }
 
 /** An offset and a length of 0 mean the whole file. */
-export const forgetPages = (fd: number, file: Ino): Promise<void> => notify(fd, NOTIFY_INVAL_INODE, file, Buffer.alloc(16))
+export const forgetPages = (fd: number, file: Ino): Promise<void> =>
+  notify(fd, NOTIFY_INVAL_INODE, file, Buffer.alloc(16))

@@ -27,7 +27,10 @@ const writer = (report: Partial<InstanceReport> = {}, seen: Partial<ObservedInst
 function steps(oldWriter: ObservedInstance, inOrder: boolean, running?: Partial<InstanceReport>) {
   const before = { cluster: clusterRecord(), instances: [instanceRecord('demo-1'), instanceRecord('demo-2')] }
   const desired = stateAfter(before, { kind: 'failover', to: 'demo-2', why: 'it was requested', inOrder }, 0)
-  const reader = seenInstance(reportOf('demo-2', running), { phase: running ? 'running' : 'gone', reportedAtMs: NOW_MS })
+  const reader = seenInstance(reportOf('demo-2', running), {
+    phase: running ? 'running' : 'gone',
+    reportedAtMs: NOW_MS,
+  })
   return plannedSteps(clusterStateOf(desired, [oldWriter, reader], NOW_MS))
 }
 

@@ -36,7 +36,9 @@ function addressDuringPromotion(
 ): string | null | undefined {
   const observed = seen.get(writer.name)
   if (observed?.run === writer.run || observed?.report?.promotion === undefined) return undefined
-  return instances.find((each) => each.name === failover?.from && each !== writer)?.address ?? null
+  const previous = instances.find((each) => each.name === failover?.from && each !== writer)
+  // If this takes long, it returns as a reader.
+  return previous === undefined || seen.get(previous.name)?.run === previous.run ? null : previous.address
 }
 
 /** Returns the endpoints of an RDS cluster. @param balance chooses the members of the reader endpoint */

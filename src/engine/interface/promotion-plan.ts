@@ -6,7 +6,7 @@ export type Origin =
   | 'volume'
   /** The reader's file is copied to the volume. */
   | 'reader'
-  /** The volume's file gets the reader's size, and those of its `loggedPages` that `isAfterCheckpoint`. */
+  /** The volume's file gets the reader's size, and those of its `changedPages` that replace the volume's. */
   | 'pages'
   /** The engine keeps using the reader's file, which is copied when its first checkpoint as a writer ends. */
   | 'checkpoint'
@@ -19,14 +19,16 @@ export interface PromotionPlan {
   originOf(path: string): Origin
   /** Whether a folder contains exactly the reader's names afterwards. Others keep names that only the volume has. */
   isMirrored(folder: string): boolean
-  /** The pages of a file that the log has changed since the volume's last checkpoint. */
-  loggedPages(path: string): readonly number[]
-  isAfterCheckpoint(page: Uint8Array): boolean
+  /** The numbers of the pages in a file of this size that the volume may need. */
+  changedPages(path: string, bytes: number): readonly number[]
+  /** Whether the volume may need a page of the reader. It saves reading the volume's. */
+  mayReplace(page: Uint8Array): boolean
+  replaces(page: Uint8Array, stored: Uint8Array): boolean
   /** Whether a recovery from the volume's last checkpoint reads this part of the log. */
   isNeededLog(path: string): boolean
   /**
    * Decides what the volume gets when the engine has written its control file.
-   * @returns `checkpoint`: the first one as a writer has ended; otherwise the content of the volume's control file
+   * @returns `checkpoint`: the first one as a writer has ended; otherwise new content for the volume's control file, if any
    */
-  storedControl(written: Buffer): Buffer | 'checkpoint'
+  storedControl(written: Buffer): Buffer | 'checkpoint' | undefined
 }

@@ -8,10 +8,10 @@
 import { ftruncate } from 'node:fs'
 import { join } from 'node:path'
 import { engineNamed } from '../../engine/engines.ts'
-import { forgetName, forgetPages } from '../../fuse/kernel-caches.ts'
 import { type FuseMount, type HandedDescriptor, serveFiles } from '../../fuse/fuse-mount.ts'
 import type { HeldPages } from '../../fuse/held-pages.ts'
 import { type GivenTurn, type KeptServer, STATUS_REPLACE_ME } from '../../fuse/kept-server.ts'
+import { forgetName, forgetPages } from '../../fuse/kernel-caches.ts'
 import type { DeviceOptions, EndReason } from '../../fuse/real-device.ts'
 import { unmount } from '../../fuse/real-mount.ts'
 import { VolumeError } from '../../protocol/errors.ts'
@@ -135,7 +135,7 @@ export class FileServer {
       // Files that the previous file server opened without the cache are still open.
       const cachesPages = settings.cachesPages && before?.format !== FILES_LEFT_FORMAT
       this.#prepareLease(settings)
-      const { files } = await this.#open(settings, turn, before, cachesPages)
+      await this.#open(settings, turn, before, cachesPages)
       // The volume may have been opened again since this process opened it.
       await Promise.race([this.#setLease(settings.hasLease), asked.promise])
       this.#isServing = true
@@ -143,15 +143,7 @@ export class FileServer {
       await this.#kept.serving()
       saveCompiledCode()
       this.#temporary?.serve()
-      const onLost = (error: unknown) => this.#endWithLoss(error)
-      const heldPages = settings.writesBack ? files.createHeldPages({ onLost, saved: before?.heldPages }) : undefined
-      this.#serve(turn, settings, {
-        cachesPages,
-        savedSplits: before?.splitWrites,
-        heldPages,
-        writeLimit: heldPages && files.createWriteLimit(),
-        inherited: before?.openOrphans ?? [],
-      })
+      const heldPages = this.#serveFirst(turn, settings, cachesPages, before)
       const what = await Promise.race([asked.promise, this.#mountEnd.promise])
       const mount = this.#mount
       if (mount === undefined) throw new Error('the instance has ended during its promotion')
@@ -172,6 +164,20 @@ export class FileServer {
     }
   }
 
+  #serveFirst(turn: GivenTurn, settings: FileServerSettings, cachesPages: boolean, before: FilesLeft | undefined) {
+    const { files } = this.#served!
+    const onLost = (error: unknown) => this.#endWithLoss(error)
+    const heldPages = settings.writesBack ? files.createHeldPages({ onLost, saved: before?.heldPages }) : undefined
+    this.#serve(turn, settings, {
+      cachesPages,
+      savedSplits: before?.splitWrites,
+      heldPages,
+      writeLimit: heldPages && files.createWriteLimit(),
+      inherited: before?.openOrphans ?? [],
+    })
+    return heldPages
+  }
+
   #serve(mounted: HandedDescriptor, { account }: FileServerSettings, options: Omit<DeviceOptions, 'files'>): void {
     const all = { ...options, owners: engineOwners(account), onFailure: this.#onError }
     const mount = serveFiles(mounted, this.#served!.files, all)
@@ -184,7 +190,7 @@ export class FileServer {
     turn: GivenTurn,
     left: FilesLeft | undefined,
     cachesPages: boolean,
-  ): Promise<ServedFiles> {
+  ): Promise<void> {
     const { role, registryPath, volume, folder, cacheBytes, memoryBytes, scratchBytesMax, account, engine } = settings
     const { readPoint, keys } = settings
     const [scratch, _lock, mounted, content] = turn.descriptors
@@ -239,7 +245,6 @@ export class FileServer {
     }
     if (role === 'reader' && readPoint === undefined) this.#head = new HeadView(fleet, volume)
     this.#kept.onProgramMessage((command) => this.#execute(command as FileServerCommand))
-    return served
   }
 
   #execute(command: FileServerCommand): void {

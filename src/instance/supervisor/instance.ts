@@ -89,6 +89,8 @@ export class Instance {
   /** When the file server last reported; until then, when the instance started. */
   #filesReportedAtMs = performance.now()
   #replacements: Replacements = NO_REPLACEMENTS
+  /** Replacements that were requested and have not ended. */
+  #replacingCount = 0
   /** The file server's last error. */
   #serverError: Error | undefined
   #hasServed = false
@@ -186,7 +188,8 @@ export class Instance {
 
   get #promotionReport(): InstanceStatus['promotion'] {
     if (this.#settings.role === 'writer') return undefined
-    const isPossible = this.#state.name === 'available' && this.#engine?.promotion && mayBePromoted(this.#settings)
+    const isSteady = this.#state.name === 'available' && this.#replacingCount === 0
+    const isPossible = isSteady && this.#engine?.promotion && mayBePromoted(this.#settings)
     return this.#promotion ?? (isPossible ? { state: 'possible' } : undefined)
   }
 
@@ -387,6 +390,7 @@ export class Instance {
       if (this.#state.name === 'replacing') this.#become({ ...this.#state, name: 'available' })
       else this.#sendReport()
     }
+    this.#replacingCount++
     try {
       if (state.name !== 'available') throw new Error(`the instance is ${state.name}`)
       if (this.#keeper === undefined) throw new Error('its data is in an ordinary directory, without a file server')
@@ -401,6 +405,8 @@ export class Instance {
       this.#head.repeat()
     } catch (error) {
       finish(null, messageOf(error))
+    } finally {
+      this.#replacingCount--
     }
   }
 
@@ -464,12 +470,13 @@ export class Instance {
       throw new Error('it cannot be promoted now')
     const { lease: _, ...reader } = this.#settings
     const settings = { ...reader, ...writer, role: 'writer', primary: null } as const
+    this.#changes = { ...this.#changes, parameters: writer.parameters }
     this.#promotion = new InstancePromotion(this.#guardLease(settings), (promotion) => this.#tellServer({ promotion }))
     this.#sendReport()
     if (await this.#promotion.run(engine, this.#settings, writer)) {
       this.#settings = settings
       this.#takeWriterLease()
-      this.#topology.becomeWriter({ parameters: writer.parameters, ...this.#changes })
+      this.#topology.becomeWriter(this.#changes)
     }
     this.#sendReport()
   }

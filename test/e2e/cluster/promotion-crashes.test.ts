@@ -19,7 +19,9 @@ const ROUNDS = Number(process.env.BOREALIS_PROMOTIONS ?? STEPS.length + 1)
 /** About the length of a step, and of the first checkpoint. */
 const DELAY_MS_MAX = 80
 
-const VICTIMS: Readonly<Record<string, (reader: InstanceStatus, home: RegionHome) => Promise<number | null | undefined>>> = {
+const VICTIMS: Readonly<
+  Record<string, (reader: InstanceStatus, home: RegionHome) => Promise<number | null | undefined>>
+> = {
   nothing: async () => undefined,
   supervisor: async ({ pid }) => pid,
   'file server': async ({ serverPid }) => serverPid,
@@ -29,7 +31,10 @@ const VICTIMS: Readonly<Record<string, (reader: InstanceStatus, home: RegionHome
   zone: async (_, home) => (await home.status()).storageNodes[0]?.pid,
 }
 
-it('an interrupted promotion in place loses nothing', { skip: whyNoMount() ?? false, timeout: ROUNDS * 120_000 }, async () => {
+it('an interrupted promotion in place loses nothing', {
+  skip: whyNoMount() ?? false,
+  timeout: ROUNDS * 120_000,
+}, async () => {
   const seed = printedSeed('promotion crashes')
   const random = new Random(seed)
   await using loaded = await LoadedCluster.make(seed, 4, process.env.BOREALIS_PROMOTED_VERSION)
@@ -58,7 +63,15 @@ it('an interrupted promotion in place loses nothing', { skip: whyNoMount() ?? fa
       await cluster.writerAfter(writer, reader)
       await loaded.progress(30)
     } catch (error) {
-      console.log(loaded.home.logs().split('\n').filter((line) => line.startsWith('20')).sort().slice(-60).join('\n'))
+      console.log(
+        loaded.home
+          .logs()
+          .split('\n')
+          .filter((line) => line.startsWith('20'))
+          .sort()
+          .slice(-60)
+          .join('\n'),
+      )
       throw error
     } finally {
       await loaded.stop()

@@ -28,7 +28,10 @@ describe('promotion in place', { skip }, () => {
   })
   after(() => loaded?.[Symbol.asyncDispose]())
 
-  async function failOver(writer: InstanceStatus, reader: InstanceStatus): Promise<{ next: InstanceStatus; log: string }> {
+  async function failOver(
+    writer: InstanceStatus,
+    reader: InstanceStatus,
+  ): Promise<{ next: InstanceStatus; log: string }> {
     const log = cluster.watchLog(reader)
     process.kill(writer.pid!, 'SIGKILL')
     return { next: await cluster.writerAfter(writer, reader), log: log().join('\n') }
@@ -48,6 +51,7 @@ describe('promotion in place', { skip }, () => {
   it('leaves the same pages in the volume as an ordinary recovery', async () => {
     const { writer, reader } = await cluster.instances()
     await runLoad(200)
+    await cluster.query(writer, `CREATE SEQUENCE numbers; SELECT nextval('numbers'); SELECT nextval('numbers')`)
     await cluster.query(writer, 'VACUUM')
     await cluster.query(writer, 'CHECKPOINT')
     await cluster.query(reader, 'CHECKPOINT')
@@ -69,6 +73,11 @@ describe('promotion in place', { skip }, () => {
     const { next, log } = await failOver(writer, reader)
     assert.equal(next.enginePid, reader.enginePid, log)
     assert.match(log, /^[1-9]\d+ pages are copied, and ([2-9]|\d\d+) files follow/m)
+
+    // Values that need no WAL record would be returned again after a crash.
+    assert.deepEqual(await cluster.query(next, 'SELECT last_value::int, log_cnt::int FROM numbers'), [
+      { last_value: 33, log_cnt: 0 },
+    ])
 
     // The promoted instance could read from caches what its volume lacks.
     await cluster.query(next, 'CHECKPOINT')
@@ -144,8 +153,14 @@ describe('promotion in place', { skip }, () => {
     await cluster.query(writer, `CREATE TABLE other AS SELECT n, repeat('x', 1000) FROM generate_series(1, 70000) n`)
     const cachedMib = `SELECT count(*)::int / 128 AS mib FROM borealis_buffers() WHERE filenode = pg_relation_filenode('hot')`
     const cached = async () => Number((await cluster.query(reader, cachedMib))[0]?.mib)
-    await until('replay has displaced the table', async () => (await cluster.query(reader, 'SELECT FROM other LIMIT 1').catch(() => [])).length > 0)
-    await cluster.query(reader, `SELECT borealis_prewarm('other', 'buffer', 'main', NULL, NULL) FROM generate_series(1, 3)`)
+    await until(
+      'replay has displaced the table',
+      async () => (await cluster.query(reader, 'SELECT FROM other LIMIT 1').catch(() => [])).length > 0,
+    )
+    await cluster.query(
+      reader,
+      `SELECT borealis_prewarm('other', 'buffer', 'main', NULL, NULL) FROM generate_series(1, 3)`,
+    )
     await cluster.query(writer, `SELECT borealis_prewarm('hot', 'buffer', 'main', NULL, NULL)`)
     await until('the reader has loaded the table', async () => (await cached()) > 40, 60_000)
   })

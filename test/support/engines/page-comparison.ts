@@ -20,6 +20,8 @@ function masked(original: Buffer, isMap: boolean): Buffer {
   page.writeUInt16LE(page.readUInt16LE(10) & ALL_VISIBLE, 10)
   // The LSN and the checksum, the hint for pruning, and free space.
   page.fill(0, 0, 10).fill(0, 20, HEADER_BYTES).fill(0, lower, upper)
+  // A sequence has the last logged value, or the last used one.
+  if (special === PAGE_BYTES - 8) return page.subarray(special)
   const isHeap = special === PAGE_BYTES
   const isBtree = special === PAGE_BYTES - BTREE_SPECIAL_BYTES
   if (isBtree) page.writeUInt32LE(page.readUInt16LE(special + 12) & ~BTREE_HINTS, special + 12)
@@ -46,10 +48,13 @@ export async function comparePages(first: string, second: string, folder: string
   const differences: string[] = []
   let pages = 0
   for (const name of new Set(names.flat().filter(isCompared))) {
-    const files = await Promise.all([first, second].map((data) => readFile(join(data, folder, name)).catch(() => Buffer.alloc(0))))
+    const files = await Promise.all(
+      [first, second].map((data) => readFile(join(data, folder, name)).catch(() => Buffer.alloc(0))),
+    )
     for (let at = 0; files.some((file) => at < file.length); at += PAGE_BYTES, pages++) {
       const [a, b] = files.map((file) => masked(Buffer.concat([file.subarray(at)], PAGE_BYTES), name.includes('_vm')))
-      if (!a!.equals(b!)) differences.push(`${name}, page ${at / PAGE_BYTES}, from byte ${a!.findIndex((byte, i) => byte !== b![i])}`)
+      if (!a!.equals(b!))
+        differences.push(`${name}, page ${at / PAGE_BYTES}, from byte ${a!.findIndex((byte, i) => byte !== b![i])}`)
     }
   }
   return { pages, differences }

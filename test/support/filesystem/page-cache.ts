@@ -32,7 +32,8 @@ export function dropCleanPages(folder: string): void {
 export function dropHalfPages(file: string): void {
   const fd = openSync(file, 'r')
   const { length } = readFileSync(fd)
-  for (let offset = 4096; offset < length; offset += 8192) libc.posix_fadvise(fd, BigInt(offset), 4096n, POSIX_FADV_DONTNEED)
+  for (let offset = 4096; offset < length; offset += 8192)
+    libc.posix_fadvise(fd, BigInt(offset), 4096n, POSIX_FADV_DONTNEED)
   closeSync(fd)
 }
 

@@ -19,8 +19,16 @@ export const STEPS = ['opening', 'replaying', 'switching', '\\d+ pages', 'promot
 type Parameters = Readonly<Record<string, string>>
 
 /** Changes the group of `enableCacheManagement`. */
-export async function setParameters(home: RegionHome, parameters: Parameters, ApplyMethod: ApplyMethod = 'pending-reboot'): Promise<void> {
-  const Parameters = Object.entries(parameters).map(([ParameterName, ParameterValue]) => ({ ParameterName, ParameterValue, ApplyMethod }))
+export async function setParameters(
+  home: RegionHome,
+  parameters: Parameters,
+  ApplyMethod: ApplyMethod = 'pending-reboot',
+): Promise<void> {
+  const Parameters = Object.entries(parameters).map(([ParameterName, ParameterValue]) => ({
+    ParameterName,
+    ParameterValue,
+    ApplyMethod,
+  }))
   await home.api((rds) => rds.modifyDBClusterParameterGroup({ DBClusterParameterGroupName: GROUP, Parameters }))
 }
 
@@ -29,7 +37,11 @@ export function enableCacheManagement(home: RegionHome): Promise<void> {
   return home.api(async (rds) => {
     const [cluster, group] = [{ DBClusterIdentifier: 'demo' }, { DBClusterParameterGroupName: GROUP }]
     const major = (await rds.describeDBClusters(cluster)).DBClusters?.[0]?.EngineVersion?.slice(0, 2)
-    await rds.createDBClusterParameterGroup({ ...group, DBParameterGroupFamily: `aurora-postgresql${major}`, Description: GROUP })
+    await rds.createDBClusterParameterGroup({
+      ...group,
+      DBParameterGroupFamily: `aurora-postgresql${major}`,
+      Description: GROUP,
+    })
     await setParameters(home, { apg_ccm_enabled: '1' }, 'immediate')
     await rds.modifyDBCluster({ ...cluster, ...group, ApplyImmediately: true })
   })
@@ -75,7 +87,9 @@ export class PromotableCluster {
   /** Resolves when both instances are available, and the reader streams. */
   instances(): Promise<{ writer: InstanceStatus; reader: InstanceStatus }> {
     const find = async () => {
-      const available = (await this.home.status()).instances.filter(({ cluster, state }) => cluster === 'demo' && state === 'available')
+      const available = (await this.home.status()).instances.filter(
+        ({ cluster, state }) => cluster === 'demo' && state === 'available',
+      )
       const [writer, reader] = ['writer', 'reader'].map((role) => available.find((each) => each.role === role))
       if (writer === undefined || reader === undefined) return undefined
       const streams = await this.query(reader, `SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming'`)
@@ -108,7 +122,9 @@ export class PromotableCluster {
   writerAfter(before: InstanceStatus, reader: InstanceStatus): Promise<InstanceStatus> {
     const find = async () => {
       const writer = await this.home.writer()
-      return writer.state === 'available' && writer.run > (writer.name === before.name ? before : reader).run ? writer : undefined
+      return writer.state === 'available' && writer.run > (writer.name === before.name ? before : reader).run
+        ? writer
+        : undefined
     }
     return until('the next writer', () => find().catch(() => undefined), MS_MAX)
   }

@@ -46,6 +46,10 @@ export function systemIdentifier(controlFile: Buffer): bigint {
 /** `DBState` of pg_control.h, the same from 14 to 18: 1 is a primary that wrote its last checkpoint and stopped. */
 const STATE_AT = 16
 const SHUT_DOWN = 1
+const IN_PRODUCTION = 6
+
+/** Whether a primary was running, and no recovery has begun since. */
+export const isInProduction = (controlFile: Buffer): boolean => controlFile.readUInt32LE(STATE_AT) === IN_PRODUCTION
 
 /** Whether the database was shut down as a primary, so that it needs no recovery. */
 export function wasShutDown(controlFile: Buffer): boolean {

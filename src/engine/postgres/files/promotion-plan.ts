@@ -2,17 +2,23 @@
 import { EngineError } from '../../interface/engine-error.ts'
 import type { DataFiles } from '../../interface/file-rules.ts'
 import type { Origin, PromotionPlan } from '../../interface/promotion-plan.ts'
-import { copyMinRecoveryPoint, lastCheckpoint, redoStart, walFileBytes } from './control-file.ts'
+import { copyMinRecoveryPoint, isInProduction, lastCheckpoint, redoStart, walFileBytes } from './control-file.ts'
 import { CONTROL_FILE, WAL_FOLDER } from './data-directory-names.ts'
 import { readControl, readWal } from './redo-ahead.ts'
 import { isRelation, isRelationFolder } from './relation-names.ts'
 import { SCRATCH_PATHS } from './scratch.ts'
+import { WalBlocks } from './wal-blocks.ts'
 import { walFileAt, walFileOf, walLsnText } from './wal-position.ts'
 
 /** Their pages have no LSN, and the WAL does not name them. */
 const STATUS_FOLDERS = /^pg_(?:xact|commit_ts|multixact\/(?:offsets|members))$/
 /** The caches of the catalog, and files that are about to be renamed. */
 const OF_RUNNING_ENGINE = /^standby\.signal$|\/pg_internal\.init[.\d]*$|\.tmp$/
+
+const PAGE_BYTES = 8192
+/** `pd_special` */
+const SPECIAL_AT = 16
+const SEQUENCE_MAGIC = 0x1717
 
 const folderOf = (path: string): string => path.slice(0, Math.max(path.lastIndexOf('/'), 0))
 const isScratch = (path: string): boolean => SCRATCH_PATHS.some((each) => `${path}/`.startsWith(`${each.path}/`))
@@ -45,19 +51,29 @@ function pageLsn(page: Uint8Array): number {
   return header.getUint32(0, true) * 2 ** 32 + header.getUint32(4, true)
 }
 
+/**
+ * A writer's sequence has values left that need no record until the next checkpoint. The promoted engine does not know the
+ * volume's checkpoint, and would use them, so it must get the reader's page, which has none.
+ */
+function isSequence(page: Uint8Array): boolean {
+  const view = new DataView(page.buffer, page.byteOffset)
+  return view.getUint16(SPECIAL_AT, true) === PAGE_BYTES - 8 && view.getUint32(PAGE_BYTES - 8, true) === SEQUENCE_MAGIC
+}
+
 /** `PromotionRules.plan` */
 export async function planPromotion(files: DataFiles): Promise<PromotionPlan> {
   const control = (await readControl(files)) ?? refuse('the volume has no control file')
   const redo = redoStart(control) ?? refuse('the writer has shut down cleanly, which keeps its unlogged tables')
   const { timeline } = lastCheckpoint(control)
-  if (files.names(WAL_FOLDER)?.some((name) => timelineOf(name) > timeline))
+  if (!isInProduction(control) || files.names(WAL_FOLDER)?.some((name) => timelineOf(name) > timeline))
     refuse('the writer has not completed a checkpoint since its own start')
   // PostgreSQL reads both only when it starts.
   if (hasEntries(files, 'pg_replslot')) refuse('the writer has replication slots')
   if (hasEntries(files, 'pg_twophase')) refuse('the writer has prepared transactions')
 
   const fileBytes = walFileBytes(control)
-  const wal = await readWal(files, redo, fileBytes, Number.POSITIVE_INFINITY, true)
+  const wal = await readWal(files, new WalBlocks(redo, { includesNew: true }), fileBytes)
+  if (wal.hasSkippedRecord) refuse('the WAL has a very long record')
   const end = wal.endLsn(fileBytes)
   const logged = Map.groupBy(wal.pages, ({ file }) => file)
   const [firstFile, lastFile] = [walFileAt(BigInt(redo), fileBytes), walFileAt(BigInt(end - 1), fileBytes)]
@@ -66,8 +82,9 @@ export async function planPromotion(files: DataFiles): Promise<PromotionPlan> {
     controlFile: CONTROL_FILE,
     originOf,
     isMirrored: (folder) => folder === 'base' || isRelationFolder(folder) || isScratch(folder),
-    loggedPages: (path) => logged.get(path)?.map(({ page }) => page) ?? [],
-    isAfterCheckpoint: (page) => pageLsn(page) > redo,
+    changedPages: (path, bytes) => (bytes === PAGE_BYTES ? [0] : (logged.get(path)?.map(({ page }) => page) ?? [])),
+    mayReplace: (page) => pageLsn(page) > redo || isSequence(page),
+    replaces: (page, stored) => pageLsn(page) >= pageLsn(stored),
     isNeededLog(path) {
       const file = walFileIn(path)
       return file !== undefined && file >= firstFile && file <= lastFile
@@ -75,8 +92,9 @@ export async function planPromotion(files: DataFiles): Promise<PromotionPlan> {
     storedControl(written) {
       const now = lastCheckpoint(written)
       if (now.timeline > timeline) return 'checkpoint'
+      if (now.latestTimeline === timeline) return undefined
       // A recovery that does not end by promotion finds the new timeline only here.
-      if (now.latestTimeline > timeline) copyMinRecoveryPoint(written, control)
+      copyMinRecoveryPoint(written, control)
       return control
     },
   }

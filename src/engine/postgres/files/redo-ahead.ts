@@ -37,7 +37,7 @@ export async function readAheadOfRecovery(files: DataFiles, bytesMax: number): P
   const control = await readControl(files)
   const redo = control && redoStart(control)
   if (control === undefined || redo === undefined) return
-  const { pages } = await readWal(files, redo, walFileBytes(control), Math.floor(bytesMax / PAGE_BYTES))
+  const { pages } = await readWal(files, new WalBlocks(redo), walFileBytes(control), Math.floor(bytesMax / PAGE_BYTES))
   const relations = new Map<string, DataFile | undefined>()
   const next = pages.values()
   const unused = new Uint8Array(PAGE_BYTES)
@@ -56,20 +56,19 @@ export async function readLoggedPages(files: WalFiles): Promise<readonly PageRef
   const control = await readControl(files)
   const redo = control && redoStart(control)
   if (control === undefined || redo === undefined) return []
-  return (await readWal(files, redo, walFileBytes(control), Number.POSITIVE_INFINITY, true)).pages
+  const wal = new WalBlocks(redo, { includesNew: true, includesLong: true })
+  return (await readWal(files, wal, walFileBytes(control))).pages
 }
 
 /** Reads the WAL from the start of the recovery to its end, or until it refers to as many pages as can be cached. */
 export async function readWal(
   files: WalFiles,
-  redo: number,
+  wal: WalBlocks,
   fileBytes: number,
-  pagesMax: number,
-  includesNew = false,
+  pagesMax = Number.POSITIVE_INFINITY,
 ): Promise<WalBlocks> {
-  const wal = new WalBlocks(redo, includesNew)
   const segments = walFiles(files, fileBytes)
-  let lsn = redo - (redo % WAL_PAGE_BYTES)
+  let lsn = wal.redo - (wal.redo % WAL_PAGE_BYTES)
   while (wal.pages.length < pagesMax) {
     const file = segments.get(Math.floor(lsn / fileBytes))
     if (file === undefined) return wal

@@ -88,7 +88,7 @@ function blocksOf(records: readonly Buffer[], magic?: number): Record<string, nu
 
 describe('the end of the WAL', () => {
   const endOf = (...records: readonly Buffer[]): number => {
-    const log = new WalBlocks(FILE_BYTES, true)
+    const log = new WalBlocks(FILE_BYTES, { includesNew: true })
     for (const [page, lsn] of pagesOf(Buffer.concat(records), FILE_BYTES)) log.add(page, lsn)
     return log.endLsn(FILE_BYTES) - FILE_BYTES
   }
@@ -100,7 +100,8 @@ describe('the end of the WAL', () => {
   })
 
   it('is before a record that was still being copied, even if complete ones follow', () => {
-    for (const last of [short, long]) assert.equal(endOf(short, Buffer.from(last).fill(1, 30), short), 40 + short.length)
+    for (const last of [short, long])
+      assert.equal(endOf(short, Buffer.from(last).fill(1, 30), short), 40 + short.length)
   })
 
   it('is the end of the file after a switch', () => {

@@ -77,6 +77,10 @@ const isIntact = ({ bytes }: ParsedRecord): boolean =>
   bytes.readUInt32LE(CHECKSUM_AT)
 
 export class WalBlocks {
+  /** The LSN at which the recovery starts. */
+  readonly redo: number
+  /** Whether parsing has ended at a record that is too long. */
+  hasSkippedRecord = false
   #compressed: number = IMAGE_IS_COMPRESSED.since15
   readonly #pages: PageReference[] = []
   readonly #seen = new Map<string, Set<number>>()
@@ -90,14 +94,16 @@ export class WalBlocks {
   #beforeLastRecords: ParsedRecord | undefined
 
   readonly #includesNew: boolean
+  readonly #recordBytesMax: number
 
   /**
-   * @param redo the LSN at which the recovery starts
    * @param includesNew whether to find all changed pages, also those that a recovery creates without reading them
+   * @param includesLong whether to continue behind a record of more than `RECORD_BYTES_MAX`
    */
-  constructor(redo: number, includesNew = false) {
-    this.#nextLsn = redo
+  constructor(redo: number, { includesNew = false, includesLong = false } = {}) {
+    this.redo = this.#nextLsn = redo
     this.#includesNew = includesNew
+    this.#recordBytesMax = includesLong ? RECORD_BYTES_LIMIT : RECORD_BYTES_MAX
   }
 
   /** The pages without duplicates, in the order in which they are needed. */
@@ -148,8 +154,8 @@ export class WalBlocks {
     let at = 0
     while (at + RECORD_HEADER_BYTES <= this.#unparsed.length) {
       const length = this.#unparsed.readUInt32LE(at)
-      const lengthMax = this.#includesNew ? RECORD_BYTES_LIMIT : RECORD_BYTES_MAX
-      if (length < RECORD_HEADER_BYTES || length > lengthMax) return this.#end()
+      this.hasSkippedRecord = length > this.#recordBytesMax
+      if (length < RECORD_HEADER_BYTES || this.hasSkippedRecord) return this.#end()
       if (at + length > this.#unparsed.length) break
       const [bytes, isSwitch] = [this.#unparsed.subarray(at, at + length), this.#isSwitch(at)]
       this.#parseRecord(bytes)

@@ -45,6 +45,17 @@ const isFolder = (found: Attributes | undefined): found is Attributes =>
 const namesIn = (files: FileOperations, folder: Ino): ByteName[] =>
   files.readdir(folder, DOTS, Number.MAX_SAFE_INTEGER).map(({ name }) => name)
 
+/** Enough reads to keep the storage nodes busy. */
+const AT_ONCE = 32
+
+export async function forEachAtOnce<T>(items: readonly T[], work: (item: T) => Promise<void>): Promise<void> {
+  const next = items.values()
+  const run = async (): Promise<void> => {
+    for (const item of next) await work(item)
+  }
+  await Promise.all(Array.from({ length: Math.min(items.length, AT_ONCE) }, run))
+}
+
 /** Gives a file of the volume the content of the reader's. */
 export async function copyFile(reader: FileOperations, volume: FileOperations, pair: Pair): Promise<void> {
   const [source, target] = [pair.reader.ino, pair.volume.ino]
@@ -112,26 +123,27 @@ class CarryOver {
     const origin = plan.originOf(path)
     if (origin === 'pages') {
       if (stored.size !== own.size) await volume.setattr(stored.ino, { size: own.size })
-      await this.#copyPages(path, pair)
+      await this.#copyPages(path, pair, own.size)
     } else if (origin === 'reader' || isNew) await copyFile(reader.files, volume, pair)
     // If the reader has not written the file, all changes since its start are in its buffers.
     else if (path === plan.controlFile || own.size !== stored.size || reader.isWritten(own.ino))
       this.carried.deferred.set(path, pair)
   }
 
-  /** An older page in the reader's file is outdated by one in its buffers, and may be older than the volume's. */
-  async #copyPages(path: string, pair: Pair): Promise<void> {
+  /** A page of the volume never becomes older: another reader may have skipped the records that it already contained. */
+  async #copyPages(path: string, pair: Pair, size: number): Promise<void> {
     const { reader, volume, plan, pageBytesOf } = this.#sides
     const pageBytes = pageBytesOf(path)
     if (pageBytes === undefined) throw new Error(`${path} has no pages`)
-    for (const number of plan.loggedPages(path)) {
-      const offset = number * pageBytes
-      if (!reader.isWritten(pair.reader.ino, offset, pageBytes)) continue
+    const offsets = plan.changedPages(path, size).map((page) => page * pageBytes)
+    const written = offsets.filter((offset) => reader.isWritten(pair.reader.ino, offset, pageBytes))
+    await forEachAtOnce(written, async (offset) => {
       const page = await readBytes(reader.files, pair.reader.ino, offset, pageBytes)
-      if (!plan.isAfterCheckpoint(page)) continue
+      if (!plan.mayReplace(page)) return
+      if (!plan.replaces(page, await readBytes(volume, pair.volume.ino, offset, pageBytes))) return
       await volume.write(pair.volume.ino, offset, page)
       this.carried.pages++
-    }
+    })
   }
 }
 

@@ -8,7 +8,7 @@ import type { FileOperations, Ino } from '../../../filesystem/interface/file-ope
 import { FsError } from '../../../filesystem/interface/fs-error.ts'
 import { readBytes } from '../../../filesystem/read-bytes.ts'
 import { SerialQueue } from '../../../system/time/serial-queue.ts'
-import { type Carried, copyFile } from './carry-over.ts'
+import { type Carried, copyFile, forEachAtOnce } from './carry-over.ts'
 import type { Pair } from './node-map.ts'
 
 interface DeferredFile {
@@ -69,9 +69,11 @@ export class FirstCheckpoint {
     const { reader, volume } = this.#control
     const written = await readBytes(this.reader, reader.ino, 0, this.reader.getattr(reader.ino).size)
     const stored = this.#plan.storedControl(Buffer.from(written))
+    if (stored === undefined) return
     if (stored !== 'checkpoint') return void (await this.#volume.write(volume.ino, 0, stored))
-    for (const { pair, queue } of this.#deferred.values())
-      if (pair !== this.#control) await queue.run(() => this.#store(pair))
+    // The engine cannot begin another file of its log meanwhile.
+    const others = [...this.#deferred.values()].filter(({ pair }) => pair !== this.#control)
+    await forEachAtOnce(others, ({ pair, queue }) => queue.run(() => this.#store(pair)))
     await this.#store(this.#control)
     this.#end.resolve()
   }
