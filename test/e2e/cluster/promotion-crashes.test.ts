@@ -1,4 +1,4 @@
-// e2e: 120 s, if-time
+// e2e: 150 s, if-time
 /**
  * Kills a process at a step of a promotion in place, under load: no acknowledged commit may be lost, and no page be damaged.
  * `BOREALIS_PROMOTIONS=300` tries every process at every step several times.
@@ -8,7 +8,7 @@ import { it } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
 import { Random } from '../../../sim/random.ts'
 import type { InstanceStatus } from '../../../src/region/status/region-status.ts'
-import { childrenOf, titleOf } from '../../../src/system/process/processes.ts'
+import { childrenOf, signal, titleOf } from '../../../src/system/process/processes.ts'
 import { whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
 import { printedSeed } from '../../support/harness/waiting.ts'
 import { LoadedCluster } from '../../support/region/loaded-cluster.ts'
@@ -56,23 +56,12 @@ it('an interrupted promotion in place loses nothing', {
       if (random.chance(0.5)) cluster.query(reader, 'CHECKPOINT').catch(() => {})
       await pause(random.between(0, 100))
       process.kill(writer.pid!, 'SIGKILL')
-      const isReached = await cluster.reach(log, step)
+      const isReached = await cluster.reach(reader, log, step)
       await pause(random.between(0, DELAY_MS_MAX))
-      if (isReached && pid != null) process.kill(pid, 'SIGKILL')
+      if (isReached && pid != null) signal(pid, 'SIGKILL')
       if (isReached) reached++
       await cluster.writerAfter(writer, reader)
       await loaded.progress(30)
-    } catch (error) {
-      console.log(
-        loaded.home
-          .logs()
-          .split('\n')
-          .filter((line) => line.startsWith('20'))
-          .sort()
-          .slice(-60)
-          .join('\n'),
-      )
-      throw error
     } finally {
       await loaded.stop()
     }

@@ -1,4 +1,4 @@
-// e2e: 150 s, if-time
+// e2e: 110 s, if-time, alone
 /** A reader with `apg_ccm_enabled` becomes the writer without a restart. `promotion-crashes.test.ts` interrupts that. */
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
@@ -37,27 +37,28 @@ describe('promotion in place', { skip }, () => {
     return { next: await cluster.writerAfter(writer, reader), log: log().join('\n') }
   }
 
+  /** Only transfers: a lock on a catalog that the writer leaves behind would keep the supervisor out of the reader. */
   async function runLoad(transfers: number, meanwhile?: () => Promise<unknown>): Promise<void> {
-    loaded.start()
+    loaded.load.start()
     try {
       await loaded.progress(transfers)
       await meanwhile?.()
       await loaded.progress(transfers)
     } finally {
-      await loaded.stop()
+      await loaded.load.stop()
     }
   }
 
   it('leaves the same pages in the volume as an ordinary recovery', async () => {
     const { writer, reader } = await cluster.instances()
+    loaded.upkeep.start()
     await runLoad(200)
+    await loaded.upkeep.stop()
     await cluster.query(writer, `CREATE SEQUENCE numbers; SELECT nextval('numbers'); SELECT nextval('numbers')`)
     await cluster.query(writer, 'VACUUM')
     await cluster.query(writer, 'CHECKPOINT')
     await cluster.query(reader, 'CHECKPOINT')
-    loaded.load.start()
-    await loaded.progress(300)
-    await loaded.load.stop()
+    await runLoad(150)
     for (const statement of [
       'CREATE TABLE later AS SELECT n, md5(n::text) FROM generate_series(1, 100000) n',
       'CREATE INDEX ON later (md5)',

@@ -7,6 +7,7 @@ import type { ApplyMethod } from '@aws-sdk/client-rds'
 import { type Query, withSession } from '../../../src/engine/postgres/sql/session.ts'
 import { runFolder } from '../../../src/instance/resources/instance-folder.ts'
 import type { InstanceStatus } from '../../../src/region/status/region-status.ts'
+import { isAlive } from '../../../src/system/process/processes.ts'
 import { until } from '../harness/waiting.ts'
 import type { RegionHome } from './region-home.ts'
 
@@ -57,6 +58,8 @@ export class PromotableCluster {
   /** Sets the parameters for the cluster `demo`, restarts its writer, and adds a reader. */
   static async prepare(home: RegionHome, parameters: Parameters): Promise<PromotableCluster> {
     const cluster = new PromotableCluster(home)
+    // A promotion is given up when the instance is late.
+    await cluster.succeeds('failure-detection', 'shared')
     await enableCacheManagement(home)
     await setParameters(home, parameters)
     await cluster.succeeds('instance', 'reboot', (await home.writer()).name)
@@ -110,10 +113,10 @@ export class PromotableCluster {
   }
 
   /** Resolves when the step has begun, or the promotion was given up. @returns whether it has begun */
-  async reach(log: () => string[], step: string): Promise<boolean> {
+  async reach(reader: InstanceStatus, log: () => string[], step: string): Promise<boolean> {
     for (const lateMs = performance.now() + MS_MAX; performance.now() < lateMs; await pause(2)) {
       if (log().some((line) => new RegExp(`^${step}`).test(line))) return true
-      if (log().some((line) => line.startsWith('restarts instead'))) return false
+      if (!isAlive(reader.pid!)) return false
     }
     throw new Error(`the promotion has not reached the step '${step}': ${log().join('; ')}`)
   }
