@@ -248,3 +248,26 @@ describe('a frame', () => {
     assert.equal(group.builder.finish().after, 40)
   })
 })
+
+it('a block that was compressed in advance is used as it is, unless a delta is smaller', () => {
+  const next = filled(1)
+  const precompressed = {
+    compress: (block: Uint8Array, into: Uint8Array) =>
+      block === next ? into.subarray(0, 4).fill(9).length : undefined,
+  }
+  const group = groupOf(0)
+  const transaction = new MiniTransaction(BLOCK_BYTES, 64, precompressed)
+  transaction.write(group, 1, next, undefined)
+  transaction.write(group, 2, next, { bytes: filled(1).fill(2, 0, 16), lsn: lsn(500) })
+  transaction.write(group, 3, filled(3), undefined)
+  transaction.seal(lsn(1000), lsn(900), 1, () => {})
+  const [prepared, delta, other] = recordsOf(group)
+  assert.deepEqual(
+    [prepared?.kind, prepared?.flags, ...prepared!.payload],
+    [RecordKind.FULL, FLAG_COMPRESSED, 9, 9, 9, 9],
+  )
+  assert.equal(delta?.kind, RecordKind.DELTA)
+  const block = filled(0)
+  applyRecord(other!, block)
+  assert.deepEqual([other?.flags, block], [FLAG_COMPRESSED, filled(3)])
+})

@@ -32,6 +32,12 @@ interface PlacedRecord {
   lsn: Lsn
 }
 
+/** Blocks that another thread has compressed before they are appended. */
+export interface Precompressed {
+  /** Does what `Compressor.compress` does. @returns undefined, without writing anything, for any other block */
+  compress(block: Uint8Array, into: Uint8Array): number | undefined
+}
+
 /** A larger delta is replaced by the whole block, which is faster to apply and ends the chain of versions to read. */
 const DELTA_PART_MAX = 0.75
 
@@ -55,11 +61,13 @@ function looksFull(block: Uint8Array): boolean {
 export class MiniTransaction {
   readonly #blockBytes: number
   readonly #compressBytesMin: number
+  readonly #precompressed: Precompressed | undefined
   readonly #placed: PlacedRecord[] = []
   #bytes = 0
 
   /** @param compressBytesMin payloads of at least this size are compressed where that saves enough */
-  constructor(blockBytes: number, compressBytesMin: number) {
+  constructor(blockBytes: number, compressBytesMin: number, precompressed?: Precompressed) {
+    this.#precompressed = precompressed
     this.#blockBytes = blockBytes
     this.#compressBytesMin = compressBytesMin
   }
@@ -107,10 +115,7 @@ export class MiniTransaction {
     if (known !== undefined && length === 0) return -1
     const prevBlock = known?.lsn ?? ZERO_LSN
     const payload = length < 0 ? next : ranges.subarray(0, length)
-    const compressedBytes =
-      payload.length < this.#compressBytesMin
-        ? -1
-        : target.compressor.compress(payload, target.builder.bytes.subarray(from))
+    const compressedBytes = payload.length < this.#compressBytesMin ? -1 : this.#compress(target, payload, from)
     const isCompressed = compressedBytes >= 0
     if (!isCompressed && length < 0) target.builder.bytes.set(next, from)
     const isDelta = known !== undefined && length >= 0
@@ -118,6 +123,11 @@ export class MiniTransaction {
     const kind = isDelta ? RecordKind.DELTA : RecordKind.FULL
     this.#end(target, offset, isCompressed ? compressedBytes : payload.length, { kind, flags, block, prevBlock })
     return this.#placed.length - 1
+  }
+
+  #compress({ builder, compressor }: ReplicaGroup, payload: Uint8Array, at: number): number {
+    const into = builder.bytes.subarray(at)
+    return this.#precompressed?.compress(payload, into) ?? compressor.compress(payload, into)
   }
 
   trim(target: ReplicaGroup, block: number, count: number): void {

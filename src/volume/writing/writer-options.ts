@@ -1,4 +1,6 @@
 /** Settings of a volume's writer. */
+import type { Precompressed } from './mini-transaction.ts'
+
 export interface WriterOptions {
   /** Size of the block cache. Changes of cached blocks are written as deltas. */
   readonly cacheBytes: number
@@ -18,6 +20,8 @@ export interface WriterOptions {
    * save: 2 to 3 us for 1 KiB, 8 to 30 us for a block.
    */
   readonly compressBytesMin: number
+  /** Saves the writer the compression of some whole blocks. */
+  readonly precompressed?: Precompressed | undefined
   /** Writes wait while a write quorum would need longer than this to apply its log. */
   readonly applyDelayMsMax: number
   /** How often a read is retried, every 50 ms, when no full member can answer it. */

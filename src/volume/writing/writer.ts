@@ -261,8 +261,8 @@ export class VolumeWriter implements AckListener {
     const wait = this.prepare(changes)
     if (wait !== undefined) return wait
     onAccepted?.()
-    const transaction = new MiniTransaction(this.#volume.blockBytes, this.options.compressBytesMin)
-    const { blocksPerGroup } = this.#volume
+    const { blockBytes, blocksPerGroup } = this.#volume
+    const transaction = new MiniTransaction(blockBytes, this.options.compressBytesMin, this.options.precompressed)
     const trimmed: { readonly first: number; readonly end: number }[] = []
     /** Updates in the order of the changes: when a block is written and trimmed, the later change counts. */
     const cacheUpdates: ((cpl: Lsn) => void)[] = []
