@@ -10,6 +10,7 @@
 import { andThen, type Eventual, orElse, whenSettled } from '../filesystem/interface/eventual.ts'
 import type { FileOperations, Ino } from '../filesystem/interface/file-operations.ts'
 import { FsError } from '../filesystem/interface/fs-error.ts'
+import type { PageQueue } from './page-queue.ts'
 import { WriteBacklog } from './write-backlog.ts'
 
 /** A held page for the next file server. `bytes` and `received` are in base64. */
@@ -27,6 +28,7 @@ export interface HeldPagesOptions {
   /** Ends the process. The engine has seen a write succeed that cannot be stored, so it must recover from its log. */
   readonly onLost: (error: unknown) => never
   readonly saved?: readonly SavedPage[] | undefined
+  readonly queue?: PageQueue | undefined
 }
 
 interface HeldPage {
@@ -49,12 +51,15 @@ function overlay({ bytes, received }: Omit<HeldPage, 'version'>, into: Uint8Arra
 export class HeldPages {
   /** Whole pages that wait to be stored. */
   readonly backlog: WriteBacklog
+  /** Requests that wait before `write`. */
+  readonly queue: PageQueue | undefined
   readonly #options: HeldPagesOptions
   /** Pages by file and offset. A file without any has no entry. */
   readonly #held = new Map<Ino, Map<number, HeldPage>>()
 
   constructor(options: HeldPagesOptions) {
     this.#options = options
+    this.queue = options.queue
     const { files } = options
     this.backlog = new WriteBacklog({
       read: (file, offset, into) => files.read(file, offset, into),
@@ -161,9 +166,18 @@ export class HeldPages {
     return whenSettled(pages.map((each) => this.#orLost(file, () => completeOne(...each))).filter(isPromise))
   }
 
+  /** Waits until the whole pages of all earlier requests for a file are in the file system. */
+  whenStored(file: Ino): Eventual<void> {
+    return andThen(this.queue?.whenWritten(file), () => this.backlog.whenStored(file))
+  }
+
+  whenAllStored(): Eventual<void> {
+    return andThen(this.queue?.whenWritten(), () => this.backlog.whenAllStored())
+  }
+
   /** Completes the held pages of a file, and waits until its whole pages are in the file system. */
   store(file: Ino): Eventual<void> {
-    const stored = () => this.backlog.whenStored(file)
+    const stored = () => this.whenStored(file)
     return andThen(stored(), () => andThen(this.complete(file), stored))
   }
 

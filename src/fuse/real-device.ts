@@ -26,8 +26,11 @@ const REQUESTS_PER_TURN_MAX = 64
  * next page ready at once, and would delay each commit by two whole turns.
  */
 const REQUESTS_BESIDE_WAITING_MAX = 2
-/** The same for reads, which take less time, and reach a node in one message if they arrive in one turn. */
-const READS_BESIDE_WAITING_MAX = 16
+/**
+ * The same for reads and queued writes, which take less time. Those of one turn reach a node in one message, or a worker with one
+ * wake-up.
+ */
+const SHORT_REQUESTS_BESIDE_WAITING_MAX = 16
 
 /** No further requests are read while this many are waiting. */
 const WAITING_MAX = 512
@@ -37,7 +40,7 @@ const HELD_BYTES_MAX = 64 << 20
 /** Added on a mount that writes back, so that waiting write-backs alone never keep reads out. */
 const WRITE_BACK_BYTES_MAX = BACKGROUND_MAX * RECEIVE_BYTES
 
-/** Receive buffers that are kept for later requests. */
+/** Receive buffers that are kept for later requests. With a `PageQueue`, each background request may need one. */
 const SPARE_BUFFERS_MAX = 32
 
 export type EndReason =
@@ -138,6 +141,7 @@ export class FuseDevice {
   #turn(): void {
     for (let count = 0; count < this.#requestsPerTurnMax && this.#state === 'serving'; count++) {
       const buffer = this.#buffer
+      const { queued } = this.server.counts
       const length = libc.read(this.#fd, buffer.native.address, RECEIVE_LENGTH)
       if (length < 0) {
         if (!this.#mayContinue(errno())) return
@@ -146,9 +150,9 @@ export class FuseDevice {
         this.#state = 'full'
         this.#watch.stop()
       }
-      const isRead = length >= 0 && buffer.request.opcode === Opcode.READ
-      if (this.server.waiting > 0 && count + 1 >= (isRead ? READS_BESIDE_WAITING_MAX : REQUESTS_BESIDE_WAITING_MAX))
-        return
+      const isShort = length >= 0 && (buffer.request.opcode === Opcode.READ || this.server.counts.queued > queued)
+      const countMax = isShort ? SHORT_REQUESTS_BESIDE_WAITING_MAX : REQUESTS_BESIDE_WAITING_MAX
+      if (this.server.waiting > 0 && count + 1 >= countMax) return
     }
   }
 
@@ -183,7 +187,8 @@ export class FuseDevice {
     this.#heldBytes += length
     void released.then(() => {
       this.#heldBytes -= length
-      if (this.#spare.length < SPARE_BUFFERS_MAX) this.#spare.push(buffer)
+      const spareMax = this.server.counts.queued > 0 ? BACKGROUND_MAX : SPARE_BUFFERS_MAX
+      if (this.#spare.length < spareMax) this.#spare.push(buffer)
       this.#resume()
     })
   }

@@ -5,6 +5,7 @@ import { setImmediate as turn } from 'node:timers/promises'
 import { type Header, message, plainBytes } from '../../test/support/filesystem/fuse-messages.ts'
 import { MemoryFiles } from '../../test/support/filesystem/memory-files.ts'
 import { type FileOperations, type Ino, ino, ROOT_INO } from '../filesystem/interface/file-operations.ts'
+import { HeldPages } from './held-pages.ts'
 import { Opcode, OpenFlag, OpenReplyFlag, opcodeName } from './kernel-abi.ts'
 import { Reply } from './reply.ts'
 import { Request } from './request.ts'
@@ -483,4 +484,50 @@ describe('a server that succeeds another one', () => {
     kernel.now({ opcode: Opcode.UNLINK }, 'file')
     assert.throws(() => kernel.files.getattr(ino(node)))
   })
+})
+
+describe('a write of pages that waits in a queue', () => {
+  const PAGE = new Uint8Array(8192).fill(1)
+
+  function queuedWrite() {
+    const files = filesWith({ pageBytesOf: () => PAGE.length })
+    const prepared = Promise.withResolvers<void>()
+    let written: Promise<void> | undefined
+    const heldPages = new HeldPages({
+      files,
+      isWhole: () => true,
+      onLost: (error) => assert.fail(error as Error),
+      queue: { add: (_request, write) => (written = prepared.promise.then(write)), whenWritten: () => written },
+    })
+    const kernel = new Kernel({ cachesPages: true, heldPages }, files)
+    const node = file(files)
+    return { kernel, files, node, write: kernel.write(node, 0, PAGE), prepare: prepared.resolve }
+  }
+
+  it('counts as waiting, and is answered when it is stored', async () => {
+    const { kernel, files, node, write, prepare } = queuedWrite()
+    await turn()
+    assert.deepEqual([kernel.server.waiting, kernel.answers.has(write)], [1, false])
+    prepare()
+    await turn()
+    assert.equal(kernel.answers.get(write)?.body.readUInt32LE(0), PAGE.length)
+    assert.deepEqual([kernel.server.waiting, files.getattr(node).size], [0, PAGE.length])
+  })
+
+  const FATTR_SIZE = 8
+  for (const [opcode, size, ...body] of [
+    [Opcode.FSYNC, PAGE.length, 0n, 0, 0],
+    [Opcode.SYNCFS, PAGE.length, 0n],
+    [Opcode.OPEN, 0, OpenFlag.TRUNC, 0],
+    [Opcode.SETATTR, 0, FATTR_SIZE, new Uint8Array(84)],
+  ] as const)
+    it(`is not overtaken by ${opcodeName(opcode)}`, async () => {
+      const { kernel, files, node, prepare } = queuedWrite()
+      const later = kernel.ask({ opcode, node }, ...body)
+      await turn()
+      assert.deepEqual([kernel.answers.has(later), files.syncs], [false, 0])
+      prepare()
+      await turn()
+      assert.deepEqual([kernel.answers.get(later)?.errno, files.getattr(node).size], [0, size])
+    })
 })

@@ -117,6 +117,8 @@ export interface ServerCounts {
   waited: number
   /** Requests that an earlier server had received, too. */
   resent: number
+  /** Writes that waited in the `PageQueue`. */
+  queued: number
 }
 
 /**
@@ -126,7 +128,7 @@ export interface ServerCounts {
 export class AnsweredWriteLost extends Error {}
 
 export class FuseServer {
-  readonly counts: ServerCounts = { requests: 0, waited: 0, resent: 0 }
+  readonly counts: ServerCounts = { requests: 0, waited: 0, resent: 0, queued: 0 }
   readonly pageWrites: PageWrites
   /** Undefined unless pages are written through the page cache. */
   readonly splitWrites: SplitWrites | undefined
@@ -226,7 +228,7 @@ export class FuseServer {
 
   /** Resolves when everything that was answered is durable. */
   async sync(): Promise<void> {
-    await this.#held?.backlog.whenAllStored()
+    await this.#held?.whenAllStored()
     await this.#files.fsync()
   }
 
@@ -246,11 +248,19 @@ export class FuseServer {
     const { node, offset, data, writeFlags } = request
     const isSynchronous = request.isSynchronous || this.#replyWhen === 'durable'
     const pageBytes = this.#files.pageBytesOf?.(node) ?? this.#held?.pageBytesOf(node)
-    if (this.#held !== undefined && pageBytes !== undefined) {
-      const { answer, stored } = writePages(this.#held, this.#options.writeLimit, request, pageBytes)
-      const written = andThen(isSynchronous ? this.#whenDurable(stored) : answer, () => data.length)
-      this.#respond(Opcode.WRITE, low, high, written, this.#written)
-      return answer instanceof Promise ? Promise.allSettled([answer, stored]).then(ignore) : undefined
+    const held = this.#held
+    if (held !== undefined && pageBytes !== undefined) {
+      const write = (): Promise<void> | undefined => {
+        const { answer, stored } = writePages(held, this.#options.writeLimit, request, pageBytes)
+        const written = andThen(isSynchronous ? this.#whenDurable(stored) : answer, () => data.length)
+        this.#respond(Opcode.WRITE, low, high, written, this.#written)
+        return answer instanceof Promise ? Promise.allSettled([answer, stored]).then(ignore) : undefined
+      }
+      const queued = held.queue?.add({ file: node, offset, data, pageBytes }, () => this.#writeQueued(write, low, high))
+      if (queued === undefined) return write()
+      this.#waiting++
+      this.counts.queued++
+      return queued
     }
     const isMapped = (writeFlags & WRITE_CACHE) !== 0
     if (pageBytes !== undefined && !isMapped && this.splitWrites?.appliesTo(node, offset, data.length, pageBytes)) {
@@ -274,6 +284,16 @@ export class FuseServer {
         ? this.#files.write(node, offset, allowed)
         : dropped.then(() => this.#files.write(node, offset, allowed))
     return this.#answerWrite(written, isSynchronous, low, high)
+  }
+
+  #writeQueued(write: () => Eventual<void>, low: number, high: number): Eventual<void> {
+    try {
+      return write()
+    } catch (error) {
+      return this.#fail(Opcode.WRITE, low, high, error)
+    } finally {
+      this.#endWait()
+    }
   }
 
   #answerWrite(
@@ -410,7 +430,7 @@ export class FuseServer {
   }
 
   #openTruncated({ node, uid }: Request): Eventual<Attributes> {
-    const dropped = andThen(this.#held?.backlog.whenStored(node), () => {
+    const dropped = andThen(this.#held?.whenStored(node), () => {
       this.#held?.truncate(node, 0)
       this.splitWrites?.discard(node)
       return uid === 0 ? undefined : this.#privileges.drop(node)

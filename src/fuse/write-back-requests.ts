@@ -34,7 +34,7 @@ export function setPageAttributes(
 ): Eventual<Attributes> {
   const { size, mtime, ...others } = change
   if (size !== undefined)
-    return andThen(held.backlog.whenStored(file), () => {
+    return andThen(held.whenStored(file), () => {
       held.truncate(file, size)
       return files.setattr(file, change)
     })
