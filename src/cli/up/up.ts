@@ -4,6 +4,7 @@ import { ENGINES, engineNamed } from '../../engine/engines.ts'
 import { offerAddedServers } from '../../engine/interface/added-servers.ts'
 import type { EngineKind } from '../../engine/interface/engine.ts'
 import type { Home } from '../../host/home/home.ts'
+import { planPageWorkers } from '../../instance/page-workers/worker-plan.ts'
 import { checkExportFolder, configuredExportFolders, EXPORT_FOLDERS } from '../../jobs/exports/export-folders.ts'
 import { nodeOptionsFrom } from '../../storage/context/node-options.ts'
 import { UsageError } from '../../system/user-error.ts'
@@ -36,6 +37,7 @@ async function listExportFolders(given: readonly string[]): Promise<void> {
 export async function run(home: Home, { values }: Input<typeof definition>): Promise<void> {
   const memoryMib = parseMemory(values['memory-mib'])
   nodeOptionsFrom(values.set)
+  planPageWorkers()
   const readers = parseReaders(values.readers)
   const copies = values.copies === undefined ? undefined : parseCopies(values.copies)
   const engine = engineNamed(values.engine)

@@ -24,8 +24,10 @@ import {
 } from '../../filesystem/interface/file-operations.ts'
 import { FsError, throwMissing } from '../../filesystem/interface/fs-error.ts'
 import { HeldPages, type HeldPagesOptions } from '../../fuse/held-pages.ts'
+import type { PageQueue } from '../../fuse/page-queue.ts'
 import type { WriteLimit } from '../../fuse/write-limit.ts'
 import { VolumeDataFiles } from '../files/data-files.ts'
+import type { PageWorkers } from '../page-workers/page-workers.ts'
 import { DATA_FOLDER } from '../resources/instance-folder.ts'
 
 /** Every file may grow to this size: space is allocated in units of it, and an empty index of any kind is smaller. */
@@ -38,11 +40,12 @@ export class EngineFiles implements FileOperations {
   readonly fsync: FileOperations['fsync']
   readonly #files: FileOperations
   readonly #rules: FileRules
+  readonly #workers: PageWorkers | undefined
   readonly #data: VolumeDataFiles
   /** Paths of folders relative to the data directory, which is ''. Other folders are missing. */
   readonly #folders = new Map<Ino, string>()
   readonly #pageBytes = new Map<Ino, number>()
-  readonly #pageChecks = new Map<Ino, PageCheck>()
+  readonly #pageChecks = new Map<Ino, { readonly path: string; readonly check: PageCheck }>()
   /** Files and folders whose fsync need not wait for durability, only for the order of writes. */
   readonly #ordered = new Set<Ino>()
   /** Files that must not grow while the volume is short of space. */
@@ -50,7 +53,8 @@ export class EngineFiles implements FileOperations {
   /** Files that were created during the present shortage of space; undefined while there is none. */
   #createdInShortage: Set<Ino> | undefined
 
-  constructor(files: FileOperations, rules: FileRules) {
+  constructor(files: FileOperations, rules: FileRules, workers?: PageWorkers) {
+    this.#workers = workers
     this.fsync = files.fsync
     this.#files = files
     this.#rules = rules
@@ -77,8 +81,14 @@ export class EngineFiles implements FileOperations {
   /** Creates the way for pages that the kernel writes back. It passes the limit of growth, as these writes have succeeded. */
   createHeldPages(options: Pick<HeldPagesOptions, 'onLost' | 'saved'>): HeldPages {
     if (this.#rules.pageCheckOf === undefined) throw new Error('the pages of this engine cannot be checked')
-    const isWhole = (file: Ino, page: Uint8Array, offset: number) => this.#pageChecks.get(file)?.(page, offset) ?? true
-    return new HeldPages({ ...options, files: this.#files, isWhole })
+    const workers = this.#workers
+    const isWhole = (file: Ino, page: Uint8Array, offset: number) =>
+      workers?.isWhole(page) || (this.#pageChecks.get(file)?.check(page, offset) ?? true)
+    const queue: PageQueue | undefined = workers && {
+      add: (request, write) => workers.add(request, this.#pageChecks.get(request.file)?.path, write),
+      whenWritten: (file) => workers.whenWritten(file),
+    }
+    return new HeldPages({ ...options, files: this.#files, isWhole, queue })
   }
 
   /**
@@ -128,7 +138,7 @@ export class EngineFiles implements FileOperations {
     const { pageBytes, syncIsDurable, growthIsLimited } = this.#rules.ruleOf(path, kind)
     if (pageBytes !== undefined) this.#pageBytes.set(ino, pageBytes)
     const check = pageBytes === undefined ? undefined : this.#rules.pageCheckOf?.(path)
-    if (check !== undefined) this.#pageChecks.set(ino, check)
+    if (check !== undefined) this.#pageChecks.set(ino, { path, check })
     if (!syncIsDurable) this.#ordered.add(ino)
     if (growthIsLimited) this.#limited.add(ino)
     return attributes

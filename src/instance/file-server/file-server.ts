@@ -186,6 +186,7 @@ export class FileServer {
     this.#sockets = fleet.dependencies.registry.sockets
     const open = role === 'writer' ? openWriter : openReader
     const served = await open({
+      engine,
       rules,
       fleet,
       volume,

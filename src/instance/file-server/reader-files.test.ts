@@ -18,6 +18,7 @@ it('a reader whose overlay is nearly full can wait for its sessions to end; one 
   using fleet = await LocalFleet.start()
   const client = fleet.client()
   const common: Omit<ServedVolume, 'scratch'> = {
+    engine: 'imaginary',
     rules: ENGINE_RULES,
     fleet: client,
     volume: await client.volumes.create({ blockBytes: 8192, blocksPerGroup: 4096 }),

@@ -37,6 +37,8 @@ export interface ServedFiles {
 }
 
 export interface ServedVolume {
+  /** `EngineKind.name` */
+  readonly engine: string
   readonly rules: FileRules
   readonly fleet: Fleet
   readonly volume: VolumeId

@@ -16,6 +16,7 @@ it('tables of a writer stop growing while its storage nodes are short of space, 
   using fleet = await LocalFleet.start({ node: { growthReserveBytes, scarceBytes: 3 << 20, lowBytes: 4 << 20 } })
   const client = fleet.client()
   const served = await openWriter({
+    engine: 'imaginary',
     rules: ENGINE_RULES,
     fleet: client,
     volume: await client.volumes.create({ blockBytes: 8192, blocksPerGroup: 4096 }),

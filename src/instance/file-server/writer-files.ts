@@ -9,6 +9,8 @@ import type { Fleet } from '../../volume/tcp-fleet.ts'
 import type { VolumeWriter } from '../../volume/writing/writer.ts'
 import { previousEpoch, writerLease } from '../../volume/writing/writer-lease.ts'
 import { attachFiles, openVolume } from '../files/volume-files.ts'
+import { PageWorkers } from '../page-workers/page-workers.ts'
+import { planPageWorkers } from '../page-workers/worker-plan.ts'
 import { EngineFiles } from './engine-files.ts'
 import { readAhead } from './read-ahead.ts'
 import type { ServedFiles, ServedVolume } from './served-files.ts'
@@ -26,14 +28,16 @@ async function resumeRestore({ volumes }: Fleet, writer: VolumeWriter): Promise<
 /** @throws VolumeError `NotFound`, `Fenced`, `Closed` when the instance is stopping; StoreError for a volume that is being restored */
 export async function openWriter(served: ServedVolume): Promise<ServedFiles> {
   const { rules, fleet, volume, cacheBytes, scanBytesMax, scratch, left, isWanted, onFenced, onError } = served
-  const writer = await openVolume(fleet, volume, { cacheBytes, scanBytesMax }, isWanted)
+  const plan = planPageWorkers()
+  const workers = plan.count === 0 ? undefined : new PageWorkers({ engine: served.engine, plan, onError })
+  const writer = await openVolume(fleet, volume, { cacheBytes, scanBytesMax, precompressed: workers }, isWanted)
   const opening = { epoch: writer.volume.epoch, previousEpoch: previousEpoch(writer), endedAtMs: bootTimeMs() }
   writer.onFenced(onFenced)
   const restoring = await untilAnswered(() => resumeRestore(fleet, writer), pause, isWanted)
   const device = restoring ?? new MergingDevice(writer, fleet.dependencies.pause)
   const attached = await attachFiles(device, rules, scratch, left)
   void restoring?.run(onError)
-  const files = new EngineFiles(attached.files, rules)
+  const files = new EngineFiles(attached.files, rules, workers)
   const usedBytes = new UsedBytes(() => attached.usedBytes())
   const watched = {
     client: fleet.dependencies.client,
@@ -62,6 +66,7 @@ export async function openWriter(served: ServedVolume): Promise<ServedFiles> {
     close: async () => {
       restoring?.stop()
       space.stop()
+      workers?.stop()
     },
     leave: () => {
       restoring?.stop()

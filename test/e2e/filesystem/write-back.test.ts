@@ -1,6 +1,6 @@
 // e2e: 150 s, if-time
 /**
- * Tests a writer whose pages the kernel writes back. These programs test many LSNs and crashes:
+ * Tests a writer whose pages the kernel writes back, with page workers on any host. These programs test many LSNs and crashes:
  *
  *   node test/support/faults/lsn-recovery.ts --lsns 1000 --engine-version 17.12
  *   node test/support/faults/crash-loops.ts --rounds 50
@@ -8,7 +8,7 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
-import { closeSync, constants, openSync, readFileSync, writeSync } from 'node:fs'
+import { closeSync, constants, openSync, readdirSync, readFileSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { Random } from '../../../sim/random.ts'
@@ -44,9 +44,16 @@ describe('a writer whose pages the kernel writes back', { skip }, () => {
     )
 
   before(async () => {
+    process.env.BOREALIS_PAGE_WORKERS = '2'
     history = await makeHistory(seed, 4, 8000, '17.12')
   })
   after(() => history?.cluster[Symbol.asyncDispose]())
+
+  it('has page workers', async () => {
+    const tasks = `/proc/${(await history.cluster.home.writer()).serverPid}/task`
+    const names = readdirSync(tasks).map((task) => readFileSync(join(tasks, task, 'comm'), 'utf8'))
+    assert.equal(names.filter((name) => name === 'pages\n').length, 2)
+  })
 
   it('recovers at LSNs of its history', async () => {
     for (const kind of ['view', 'branch', 'view'] as const)

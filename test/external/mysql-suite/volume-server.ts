@@ -35,6 +35,7 @@ const folder = mkdtempSync(join(tmpdir(), 'borealis-scratch-'))
 const scratch = new RealFile('the scratch file', openSync(join(folder, 'scratch'), 'w+'))
 rmSync(folder, { recursive: true })
 const served = await openWriter({
+  engine: 'mysql',
   rules: RULES,
   fleet,
   volume: await fleet.volumes.create(),
