@@ -1,5 +1,5 @@
-/** The most updates that a file server could serve on any machine: its main thread's CPU time for one, while it is the bottleneck. */
-import { readFileSync } from 'node:fs'
+/** The most updates that a file server could serve on any machine: its busiest thread's CPU time for one, while it is the bottleneck. */
+import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { waitForBackgroundWork } from '../background-work.ts'
@@ -16,8 +16,11 @@ const WARM_UP_SECONDS = 15
 const RUNNING_MS = 2
 const STOPPED_MS = 8
 
-const mainThreadUs = (pid: number): number =>
-  Number(readFileSync(`/proc/${pid}/task/${pid}/schedstat`, 'utf8').split(' ')[0]) / 1000
+/** The CPU time of each thread by its id. The main thread has that of the process. */
+function threadsUs(pid: number): Map<number, number> {
+  const usOf = (id: string) => Number(readFileSync(`/proc/${pid}/task/${id}/schedstat`, 'utf8').split(' ')[0]) / 1000
+  return new Map(readdirSync(`/proc/${pid}/task`).map((id) => [Number(id), usOf(id)]))
+}
 
 /** Lets a process run for a fifth of the time, so that its requests queue up. */
 async function throttle(pid: number, signal: AbortSignal): Promise<void> {
@@ -32,12 +35,15 @@ async function throttle(pid: number, signal: AbortSignal): Promise<void> {
 async function measure(engine: ColdEngine, side: Side, pid: number): Promise<number[]> {
   const end = new AbortController()
   const throttled = throttle(pid, end.signal)
-  const [startMs, mainUs, allUs] = [performance.now(), mainThreadUs(pid), processorTime([pid]).runUs]
+  const [startMs, before, allUs] = [performance.now(), threadsUs(pid), processorTime([pid]).runUs]
   const rate = mean(await engine.load(side, 'update', CLIENTS, SECONDS).finally(() => end.abort()))
   await throttled
   const updates = (rate * (performance.now() - startMs)) / 1000
-  const mainEach = (mainThreadUs(pid) - mainUs) / updates
-  return [rate, (processorTime([pid]).runUs - allUs) / updates, mainEach, 1e6 / mainEach]
+  const each = new Map([...threadsUs(pid)].map(([id, us]) => [id, (us - (before.get(id) ?? 0)) / updates]))
+  const main = each.get(pid)!
+  each.delete(pid)
+  const other = Math.max(...each.values())
+  return [rate, (processorTime([pid]).runUs - allUs) / updates, main, other, 1e6 / Math.max(main, other)]
 }
 
 export async function ceilingTable(engine: ColdEngine, settings: ColdSettings): Promise<BenchTable> {
@@ -58,6 +64,7 @@ export async function ceilingTable(engine: ColdEngine, settings: ColdSettings): 
     { name: 'throttled updates', unit: '1/s' },
     { name: 'all threads', unit: 'us' },
     { name: 'main thread', unit: 'us' },
+    { name: 'busiest other thread', unit: 'us' },
     { name: 'ceiling', unit: '1/s' },
   ]
   return {
