@@ -207,6 +207,7 @@ export class FileServer {
     const fleet = openFleet(await openRegistry(registryPath))
     this.#sockets = fleet.dependencies.registry.sockets
     const opened: ServedVolume = {
+      engine,
       rules,
       fleet,
       volume,

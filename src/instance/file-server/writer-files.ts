@@ -10,6 +10,8 @@ import type { Fleet } from '../../volume/tcp-fleet.ts'
 import type { VolumeWriter } from '../../volume/writing/writer.ts'
 import { previousEpoch, writerLease } from '../../volume/writing/writer-lease.ts'
 import { attachFiles, openVolume } from '../files/volume-files.ts'
+import { PageWorkers } from '../page-workers/page-workers.ts'
+import { planPageWorkers } from '../page-workers/worker-plan.ts'
 import { EngineFiles } from './engine-files.ts'
 import { readAhead } from './read-ahead.ts'
 import type { ServedFiles, ServedVolume } from './served-files.ts'
@@ -30,14 +32,16 @@ async function resumeRestore({ volumes }: Fleet, writer: VolumeWriter): Promise<
  */
 export async function openWriter(served: ServedVolume, show = (files: FileOperations) => files): Promise<ServedFiles> {
   const { rules, fleet, volume, cacheBytes, scanBytesMax, scratch, left, isWanted, onFenced, onError } = served
-  const writer = await openVolume(fleet, volume, { cacheBytes, scanBytesMax }, isWanted)
+  const plan = planPageWorkers()
+  const workers = plan.count === 0 ? undefined : new PageWorkers({ engine: served.engine, plan, onError })
+  const writer = await openVolume(fleet, volume, { cacheBytes, scanBytesMax, precompressed: workers }, isWanted)
   const opening = { epoch: writer.volume.epoch, previousEpoch: previousEpoch(writer), endedAtMs: bootTimeMs() }
   writer.onFenced(onFenced)
   const restoring = await untilAnswered(() => resumeRestore(fleet, writer), pause, isWanted)
   const device = restoring ?? new MergingDevice(writer, fleet.dependencies.pause)
   const attached = await attachFiles(device, rules, scratch, left)
   void restoring?.run(onError)
-  const files = new EngineFiles(show(attached.files), rules)
+  const files = new EngineFiles(show(attached.files), rules, workers)
   const usedBytes = new UsedBytes(() => attached.usedBytes())
   const watched = {
     client: fleet.dependencies.client,
@@ -66,6 +70,7 @@ export async function openWriter(served: ServedVolume, show = (files: FileOperat
     close: async () => {
       restoring?.stop()
       space.stop()
+      workers?.stop()
     },
     leave: () => {
       restoring?.stop()
