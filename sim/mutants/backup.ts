@@ -10,7 +10,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     file: 'src/backup/archive/log-replay.ts',
     find: 'this.#trims.push({ first, count })',
     replace: 'void first',
-    runner: seeds(996, 1),
+    runner: seeds(180, 1),
   },
   {
     name: 'log skipped after an error',

@@ -28,7 +28,7 @@ const deleted = of('segment/segment-table.ts', 'src/storage/segment/segment-tabl
 const wantOfLog = of('repair/repairs.ts', 'src/storage/repair/gossip.test.ts')
 const ended = of('repair/layer-copy.ts', 'src/storage/repair/gossip.test.ts')
 const retention = of('segment/segment.ts', 'test/integration/storage/retention.test.ts')
-const history = of('node/reads.ts', 'test/integration/storage/retention.test.ts')
+const history = of('segment/node-volume.ts', 'test/integration/storage/retention.test.ts')
 const cuts = of('segment/segment.ts', 'src/storage/node/truncations.test.ts')
 
 const retired = of('segment/node-volume.ts', 'test/integration/storage/retirement.test.ts')
@@ -217,8 +217,8 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   history({
     name: 'cutoff not checked',
     rule: 'A collected LSN is refused.',
-    find: 'segment.volume.checkReadPoint(readPoint)',
-    replace: '',
+    find: 'readPoint >= this.#state.cutoff ||',
+    replace: 'true ||',
   }),
   cuts({
     name: 'log not truncated',
