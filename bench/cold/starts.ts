@@ -66,7 +66,8 @@ async function borealisStarts(engine: ColdEngine, settings: ColdSettings, memory
   await measure('failover', ['failover', 'demo'], ({ name, role }) => name === 'added' && role === 'writer')
   if (settings.engine !== 'postgres') return starts
   await enableCacheManagement(home)
-  // The old writer has returned as a reader, and has loaded the list meanwhile.
+  // The old writer has returned as a reader. It is warmed like the standby on ext4.
+  await engine.prewarm(serverOf(first))
   await measure('failover in place', ['failover', 'demo'], ({ name, role }) => name === first.name && role === 'writer')
   return starts
 }
