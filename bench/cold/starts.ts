@@ -63,9 +63,10 @@ async function borealisStarts(engine: ColdEngine, settings: ColdSettings, memory
   await measure('clone', ['cluster', 'branch', 'demo', 'copy'], ({ cluster }) => cluster === 'copy')
   await home.deleteCluster('copy')
   await measure('new reader', ['instance', 'create', 'demo', 'added'], ({ name }) => name === 'added')
+  // Only the old writer gets the new parameter group, when it restarts.
+  if (settings.engine === 'postgres') await enableCacheManagement(home)
   await measure('failover', ['failover', 'demo'], ({ name, role }) => name === 'added' && role === 'writer')
   if (settings.engine !== 'postgres') return starts
-  await enableCacheManagement(home)
   // The old writer has returned as a reader. It is warmed like the standby on ext4.
   await engine.prewarm(serverOf(first))
   await measure('failover in place', ['failover', 'demo'], ({ name, role }) => name === first.name && role === 'writer')
