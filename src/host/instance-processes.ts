@@ -77,7 +77,7 @@ const SCRATCH_HELD_MS = 10_000
 const ADOPT_MS_MAX = 2000
 /** An engine that was killed keeps its port until the kernel has released its memory: MySQL for longer than PostgreSQL. */
 const RELEASE_MS_MAX = 3000
-/** Without the wait for the previous writer's lease. Each step of a promotion usually takes a fraction of a second. */
+/** The limit besides the wait for the previous writer's lease. Each step of a promotion usually takes a fraction of a second. */
 const PROMOTION_MS_MAX = 15_000
 const PROMOTION_CHECK_MS = 20
 const MIB = 1 << 20

@@ -263,7 +263,7 @@ export function planRun(
   return undefined
 }
 
-/** Its host promotes the reader if the start finds it running, and otherwise restarts it. */
+/** Plans the start of a chosen reader that still runs: its host promotes it in place, or else restarts it. */
 function planPromotion(instance: InstanceRecord, seen: ObservedInstance, state: ClusterState): ClusterPlan | undefined {
   const { name, run, reason } = instance
   const { writer, failover } = state.cluster

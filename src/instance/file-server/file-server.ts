@@ -44,11 +44,11 @@ import {
 import { runFolder, temporaryFolder } from '../resources/instance-folder.ts'
 import { killProcessesBelow } from '../resources/leftover-processes.ts'
 import { MemoryBudget } from '../resources/memory-budget.ts'
+import type { OpenedVolume } from './file-promotion.ts'
 import { HeadView } from './head-view.ts'
 import { LeaseRenewals } from './lease-renewals.ts'
 import { LogCopies } from './log-copies.ts'
 import { OwnedLogFolder } from './owned-log-folder.ts'
-import type { OpenedVolume } from './promotion/file-promotion.ts'
 import { openReader } from './reader-files.ts'
 import type { ServedFiles, ServedVolume } from './served-files.ts'
 import { StorageWatch } from './storage-watch.ts'
@@ -275,7 +275,7 @@ export class FileServer {
 
   // -------------------------------------------------------------- promotion in place
 
-  /** After a problem, the instance has to end. */
+  /** Takes a step. After a problem, the instance has to end. */
   async #promote(step: PromotionStep): Promise<void> {
     try {
       const result = await (step.do === 'open' ? this.#openForPromotion(step) : this.#switchFiles())
@@ -287,7 +287,7 @@ export class FileServer {
 
   async #openForPromotion({ hasLease, leaseBoard }: PromotionStep & { readonly do: 'open' }): Promise<string> {
     const { settings, volume } = this.#opening!
-    const { openForPromotion } = await import('./promotion/file-promotion.ts')
+    const { openForPromotion } = await import('./file-promotion.ts')
     this.#promotion = await openForPromotion(this.#served!, volume)
     this.#renewals?.stop()
     this.#prepareLease({ ...settings, role: 'writer', hasLease, ...(leaseBoard !== undefined && { leaseBoard }) })
@@ -296,7 +296,7 @@ export class FileServer {
   }
 
   async #switchFiles(): Promise<string> {
-    const { switchFiles } = await import('./promotion/file-promotion.ts')
+    const { switchFiles } = await import('./file-promotion.ts')
     const [{ settings, turn }, opened, reader, mount] = [this.#opening!, this.#promotion!, this.#served!, this.#mount!]
     const copies = this.#copies
     this.#copies = this.#head = undefined

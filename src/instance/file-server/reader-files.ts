@@ -28,10 +28,11 @@ import { FILES_LEFT_FORMAT, type FilesLeft } from '../files/volume-files.ts'
 import type { RebuildWhen } from '../messages/server-report.ts'
 import { EngineFiles } from './engine-files.ts'
 import { overlayLevel, overlayLimit } from './overlay-limit.ts'
+import type { OverlayFiles } from './promotion/carry-over.ts'
 import { readAhead } from './read-ahead.ts'
 import { type ReadBlocks, ReadCache } from './read-cache.ts'
 import { readerDevice } from './reader-device.ts'
-import type { OverlayFiles, ServedFiles, ServedVolume } from './served-files.ts'
+import type { ServedFiles, ServedVolume } from './served-files.ts'
 import { UsedBytes } from './used-bytes.ts'
 
 /** The pause between attempts to open a volume that has no database yet, or whose nodes do not answer. */

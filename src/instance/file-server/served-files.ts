@@ -1,7 +1,6 @@
 /** The files that a file server serves to an engine: a writer's (`writer-files.ts`) or a reader's (`reader-files.ts`). */
 
 import type { FileRules } from '../../engine/interface/file-rules.ts'
-import type { FileOperations, Ino } from '../../filesystem/interface/file-operations.ts'
 import type { LeaseTerms } from '../../protocol/lease-terms.ts'
 import type { Lsn, VolumeId } from '../../protocol/lsn.ts'
 import type { LeaseHolder, StorageLease } from '../../volume/reading/storage-lease.ts'
@@ -10,14 +9,8 @@ import type { FilesLeft, ScratchFileLimit } from '../files/volume-files.ts'
 import type { LeaseRenewal } from '../messages/lease-messages.ts'
 import type { RebuildWhen, VolumeFigures } from '../messages/server-report.ts'
 import type { EngineFiles } from './engine-files.ts'
+import type { OverlayFiles } from './promotion/carry-over.ts'
 import type { Durability } from './storage-watch.ts'
-
-/** A reader's files without the engine's rules. */
-export interface OverlayFiles {
-  readonly files: FileOperations
-  /** Whether the engine has written to this file, or to this range of it. */
-  isWritten(file: Ino, offset?: number, length?: number): boolean
-}
 
 export interface ServedFiles {
   readonly files: EngineFiles

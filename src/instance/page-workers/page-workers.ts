@@ -10,10 +10,10 @@ import { Worker } from 'node:worker_threads'
 import type { Eventual } from '../../filesystem/interface/eventual.ts'
 import type { Ino } from '../../filesystem/interface/file-operations.ts'
 import type { PageRequest } from '../../fuse/page-queue.ts'
+import type { WorkerPlan } from '../../system/process/page-worker-plan.ts'
 import type { Precompressed } from '../../volume/writing/mini-transaction.ts'
 import { createRingMemory, INCOMPRESSIBLE, PATH_BYTES_MAX, PageRing, SLOTS, TORN } from './page-ring.ts'
 import type { PageWorkerStart } from './page-worker.ts'
-import type { WorkerPlan } from './worker-plan.ts'
 
 const START_WINDOW_MS = 1000
 /** The main thread waits for this many pages at once, and stores no further request in that turn, as commits wait meanwhile. */

@@ -10,7 +10,7 @@ import { SCRATCH_PATHS } from './scratch.ts'
 import { WalBlocks } from './wal-blocks.ts'
 import { walFileAt, walFileOf, walLsnText } from './wal-position.ts'
 
-/** Their pages have no LSN, and the WAL does not name them. */
+/** Folders whose pages have no LSN, and are not named in the WAL. */
 const STATUS_FOLDERS = /^pg_(?:xact|commit_ts|multixact\/(?:offsets|members))$/
 /** The caches of the catalog, and files that are about to be renamed. */
 const OF_RUNNING_ENGINE = /^standby\.signal$|\/pg_internal\.init[.\d]*$|\.tmp$/

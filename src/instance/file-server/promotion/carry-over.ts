@@ -15,11 +15,17 @@ import {
 import { readBytes } from '../../../filesystem/read-bytes.ts'
 import type { CachedName } from '../../../fuse/kernel-caches.ts'
 import { DATA_FOLDER } from '../../resources/instance-folder.ts'
-import type { OverlayFiles } from '../served-files.ts'
 import type { NodeMap, Pair } from './node-map.ts'
 
 /** The entries `.` and `..` come first in every directory. */
 const DOTS = 2
+
+/** A reader's files without the engine's rules. */
+export interface OverlayFiles {
+  readonly files: FileOperations
+  /** Whether the engine has written to this file, or to this range of it. */
+  isWritten(file: Ino, offset?: number, length?: number): boolean
+}
 
 export interface Sides {
   readonly reader: OverlayFiles

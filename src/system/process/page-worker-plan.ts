@@ -1,6 +1,6 @@
 /** Decides how many threads check and compress written-back pages, and when they start. */
 import { availableParallelism } from 'node:os'
-import { UserError } from '../../system/user-error.ts'
+import { UserError } from '../user-error.ts'
 
 /** A worker needs about as long for a whole page as the main thread needs to store it, so more would mostly sleep. */
 const DEFAULT_COUNT_MAX = 2

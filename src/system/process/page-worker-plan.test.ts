@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { planPageWorkers } from './worker-plan.ts'
+import { planPageWorkers } from './page-worker-plan.ts'
 
 it('page workers need spare CPUs, and wait for load', () => {
   const counts = [1, 2, 3, 4, 7, 8, 64].map((cpus) => planPageWorkers('', cpus).count)
