@@ -64,7 +64,7 @@ describe('groups', () => {
     }
     assert.equal(pages, 2)
     assert.equal(new Set(names).size, names.length)
-    assert.equal(names.length, 162)
+    assert.equal(names.length, 163)
   })
 
   it('change values', async () => {
