@@ -74,4 +74,6 @@ export const FAILED_SEEDS: Readonly<Record<string, readonly number[]>> = {
   'a volume is deleted during its opening': [3791469406],
   // No flush could reach the peers' cutoff, so they refused the repair until the group was written again.
   'garbage is collected beyond the last record of a damaged group': [231346249],
+  // It still read the parent, whose pin was gone: a node learns of a detach from the call, as its own state keeps the epoch's parent.
+  'a former member returns to a branch that was detached meanwhile': [3500002919],
 }

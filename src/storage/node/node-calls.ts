@@ -240,8 +240,8 @@ export class NodeCalls {
       if (segment === undefined) segment = this.#changes.add(volume, config, below, !create)
       else {
         segment.adopt(config)
-        if (below === null && segment.below !== null && volume.state.parent === null) {
-          // It joined while the branch was being detached: other members have the blocks that it lacks, or the parent.
+        if (below === null && segment.below !== null && state.parent === null) {
+          // It has joined during the branch's detach, or missed it: other members have the blocks that it lacks, or the parent.
           if (segment.kind === 'tail') segment.markDetached()
           else if (segment.peers().length === 0) this.#work.requestMaterialise(segment)
           else this.#repairs.rebuild(segment)

@@ -68,4 +68,28 @@ describe('former members that return to a group', () => {
     await membership.complete(place)
     for (const { state, scl } of returning) assert.deepEqual([state, scl], ['active', vdl])
   })
+
+  it('copy the inherited blocks of a branch that was detached without them', async () => {
+    using fleet = await LocalFleet.start(THREE)
+    const client = fleet.client()
+    const { volumes, membership } = client
+    const parent = await openNew(fleet, client)
+    const place = { placement: parent.volume.volume, group: groupIndex(0) }
+    await writeDurably(parent, put(1, 1))
+    const branch = await volumes.open(await volumes.branch(place.placement, parent.vdl))
+    await writeDurably(branch, put(2, 2))
+    await fleet.announced()
+    const { members } = (await readGroup(fleet.registry, place.placement, place.group)).record
+    await membership.rearrange(place, () => members.filter(({ node }) => node === 'a1'))
+    fleet.drop = ({ to, body }) => to !== 'a1' && Buffer.from(body).includes('"sets":[[0]]')
+    await membership.complete(place)
+    await volumes.detach(branch.volume.volume)
+    fleet.drop = undefined
+    const returning = ['b1', 'c1'].map((name) => segmentOn(fleet.node(name), branch))
+    for (const { below } of returning) assert.notEqual(below, null)
+
+    await changeGroup(fleet.registry, place.placement, place.group, (one) => beginChangeTo(one, members))
+    await membership.complete(place)
+    for (const { state, below } of returning) assert.deepEqual([state, below], ['active', null])
+  })
 })
