@@ -50,7 +50,7 @@ export async function openForPromotion(reader: ServedFiles, served: ServedVolume
 
 /**
  * Makes the writer's files continue the reader's, which must have replayed the whole log. No request may be served meanwhile.
- * @param onCheckpoint the reader's files are no longer needed
+ * @param onCheckpoint called after the first checkpoint, when the reader's files can be closed
  */
 export async function switchFiles(
   { overlay }: ServedFiles,

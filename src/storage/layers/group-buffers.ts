@@ -55,7 +55,7 @@ export class GroupBuffers {
     this.#held.set(reader, groups)
   }
 
-  /** Memory for one group, valid until the end of the run; undefined outside of a run, or if there is no more. */
+  /** Returns a buffer for one group, valid until the run ends; undefined outside a run, or if none is free. */
   takeScratch(length: number): Uint8Array | undefined {
     const from = this.#scratchBytes
     if (this.#runEnd === 0 || from + length > this.#scratch.length) return undefined

@@ -102,7 +102,7 @@ export class StorageNode implements NodePort {
       readAncestor: (ancestor, group, block, readPoint) => this.table.readAncestor(ancestor, group, block, readPoint),
       onTrouble: (volume, group) => {
         const segment = this.table.get(volume, group)
-        // While the log is replayed, there are no repairs yet. They begin by looking at all segments.
+        // Repairs start after the log is replayed, and check every segment first.
         if (segment === undefined || this.repairs === undefined) return
         this.repairs.wake(segment)
         this.work.recount(segment)
