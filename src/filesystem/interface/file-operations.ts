@@ -85,6 +85,9 @@ export interface DirectoryEntry {
   readonly cookie: number
 }
 
+/** The cookie after `.` and `..`, which come first in every directory. */
+export const DOTS = 2
+
 /** `renameat2`: without a flag, RENAME_NOREPLACE, RENAME_EXCHANGE. */
 export type RenameMode = 'replace' | 'noreplace' | 'exchange'
 

@@ -14,6 +14,7 @@ import {
   type Attributes,
   type ByteName,
   type DirectoryEntry,
+  DOTS,
   type FileOperations,
   FileType,
   type Ino,
@@ -32,9 +33,6 @@ import { DATA_FOLDER } from '../resources/instance-folder.ts'
 
 /** Every file may grow to this size: space is allocated in units of it, and an empty index of any kind is smaller. */
 const FIRST_BYTES = 64 << 10
-
-/** The entries `.` and `..` come first in every directory. */
-const DOTS = 2
 
 export class EngineFiles implements FileOperations {
   readonly fsync: FileOperations['fsync']

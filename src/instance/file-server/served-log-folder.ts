@@ -5,6 +5,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { LogFolder } from '../../engine/interface/file-rules.ts'
 import {
+  DOTS,
   type FileOperations,
   type Ino,
   type Owner,
@@ -14,8 +15,6 @@ import {
 
 const FOLDER_MODE = 0o700
 const FILE_MODE = 0o600
-/** The entries `.` and `..` come first in every directory. */
-const DOTS = 2
 /** The name of a file that is not complete. */
 const UNFINISHED = '.new'
 

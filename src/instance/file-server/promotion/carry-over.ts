@@ -7,6 +7,7 @@ import { copyContent } from '../../../filesystem/copy-content.ts'
 import {
   type Attributes,
   type ByteName,
+  DOTS,
   type FileOperations,
   FileType,
   type Ino,
@@ -16,9 +17,6 @@ import { readBytes } from '../../../filesystem/read-bytes.ts'
 import type { CachedName } from '../../../fuse/kernel-caches.ts'
 import { DATA_FOLDER } from '../../resources/instance-folder.ts'
 import type { NodeMap, Pair } from './node-map.ts'
-
-/** The entries `.` and `..` come first in every directory. */
-const DOTS = 2
 
 /** A reader's files without the engine's rules. */
 export interface OverlayFiles {
