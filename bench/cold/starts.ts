@@ -3,7 +3,6 @@ import { join } from 'node:path'
 import { dataDirectoryOf, runFolder } from '../../src/instance/resources/instance-folder.ts'
 import type { InstanceStatus } from '../../src/region/status/region-status.ts'
 import { until } from '../../test/support/harness/waiting.ts'
-import { enableCacheManagement } from '../../test/support/region/promotable-cluster.ts'
 import { RegionHome } from '../../test/support/region/region-home.ts'
 import { waitForBackgroundWork } from '../background-work.ts'
 import type { BenchTable } from '../table.ts'
@@ -63,13 +62,9 @@ async function borealisStarts(engine: ColdEngine, settings: ColdSettings, memory
   await measure('clone', ['cluster', 'branch', 'demo', 'copy'], ({ cluster }) => cluster === 'copy')
   await home.deleteCluster('copy')
   await measure('new reader', ['instance', 'create', 'demo', 'added'], ({ name }) => name === 'added')
-  // Only the old writer gets the new parameter group, when it restarts.
-  if (settings.engine === 'postgres') await enableCacheManagement(home)
+  // The reader is warmed like the standby on ext4.
+  for (const each of (await home.status()).instances) if (each.name === 'added') await engine.prewarm(serverOf(each))
   await measure('failover', ['failover', 'demo'], ({ name, role }) => name === 'added' && role === 'writer')
-  if (settings.engine !== 'postgres') return starts
-  // The old writer has returned as a reader. It is warmed like the standby on ext4.
-  await engine.prewarm(serverOf(first))
-  await measure('failover in place', ['failover', 'demo'], ({ name, role }) => name === first.name && role === 'writer')
   return starts
 }
 

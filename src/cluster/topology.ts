@@ -9,10 +9,12 @@ import type { ClusterMember } from '../engine/interface/database-engine.ts'
 import { type EndpointNamespace, endpointName } from '../gateway/endpoint-name.ts'
 import type { InstanceHosts } from '../host/interface/host-agent.ts'
 import type { ClusterRecord, InstanceRecord } from '../records/clusters/cluster-records.ts'
+import { kindOf, supports } from '../records/clusters/kind-features.ts'
 import { isMultiMaster } from '../records/clusters/writer-group.ts'
 import { forEachInSlices } from '../system/time/time-slices.ts'
 import type { Observation } from './decisions/availability.ts'
 import { changedTargets } from './decisions/capacity-target.ts'
+import { successorOf } from './decisions/promotion.ts'
 import type { WatchedClusters } from './decisions/watched-clusters.ts'
 import type { StatusExchange } from './global-clusters/status-exchange.ts'
 import { instanceStatus } from './resource-descriptions.ts'
@@ -31,7 +33,7 @@ export const topologyOf = (
 ): ClusterMember[] => {
   const writer = cluster.failover?.from ?? cluster.writer
   const readers = instances.filter(({ name }) => name !== cluster.writer)
-  const firstTier = Math.min(...readers.map(({ settings }) => settings.promotionTier))
+  const successor = supports(kindOf(cluster), 'failover') ? successorOf(readers, observation.seen) : undefined
   return instances.map((instance) => {
     const seen = observation.seen.get(instance.name)
     const report = seen?.report ?? null
@@ -48,7 +50,7 @@ export const topologyOf = (
       endpoint: endpointName('instance', instance.name, names),
       address: { host: instance.address, port: cluster.settings.port },
       zone: instance.zone,
-      ...(readers.includes(instance) && instance.settings.promotionTier === firstTier && { isSuccessor: true }),
+      ...(instance.name === successor && { isSuccessor: true }),
     }
   })
 }

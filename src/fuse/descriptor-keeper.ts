@@ -66,7 +66,7 @@ export class DescriptorKeeper {
   readonly path: string
   /** Resolves when there is no server and no mount any more. */
   readonly ended: Promise<KeeperEnd>
-  readonly #options: KeeperOptions
+  #options: KeeperOptions
   readonly #fd: number
   readonly #end: (reason: KeeperEnd) => void
   #state: 'keeping' | 'stopping' | 'ended' = 'keeping'
@@ -160,6 +160,12 @@ export class DescriptorKeeper {
   }
 
   // -------------------------------------------------------------- replacement
+
+  /** The current server has begun to serve other files, as the next generation. Its successors get these inputs. */
+  skipGeneration(inputs: Pick<KeeperOptions, 'settings' | 'descriptors'>): void {
+    this.#generation++
+    this.#options = { ...this.#options, ...inputs }
+  }
 
   /**
    * Replaces the server with a new process of the same command, for example after an update.

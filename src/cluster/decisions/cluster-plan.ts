@@ -25,7 +25,6 @@ import { kindOf, supports } from '../../records/clusters/kind-features.ts'
 import { sameRefusals } from '../parameters/parameter-refusals.ts'
 import { isAvailable, isSilent, type Observation } from './availability.ts'
 import { currentBacktrack, isRetiring, planBacktrack } from './backtrack.ts'
-import { memoryBytesOf } from './capacity-target.ts'
 import { type ClusterState, type DesiredState, writerOf } from './cluster-state.ts'
 import type { Decision } from './decision.ts'
 import { isTurnToFollow, shouldReconnect } from './follow-order.ts'
@@ -36,7 +35,7 @@ import { planWaiting } from './instance-waits.ts'
 import { shouldRun } from './key-problem.ts'
 import { planPause } from './pause.ts'
 import { decide, doNothing, EARLIER_VOLUME_RETIRED, type Plan, waitFor } from './plan-steps.ts'
-import { type Candidate, choosePromotion } from './promotion.ts'
+import { type Candidate, candidateOf, choosePromotion, successorOf } from './promotion.ts'
 import { planSecondaryWait } from './secondary.ts'
 import { countedStarts, START_FAILURES_MAX, wasInterrupted } from './start-failures.ts'
 import { isStranded, type StalledReader, stalledReader, versionProblem } from './stranded-readers.ts'
@@ -79,17 +78,14 @@ const isSameAddress = (a: Address | null, b: Address | null): boolean => a?.host
 export function readerToPromote(state: DesiredState & Observation): Candidate | undefined {
   const { cluster, instances, seen } = state
   if (!supports(kindOf(cluster), 'failover')) return undefined
-  const available = instances.filter((each) => each.name !== cluster.writer && isAvailable(each, state))
+  const readers = instances.filter(({ name }) => name !== cluster.writer)
+  const available = readers.filter((each) => isAvailable(each, state))
   const withStorage = available.filter(({ name }) => seen.get(name)?.report?.storage !== 'waiting')
   // A reader that cannot reach the storage could not open the volume.
   const candidates = withStorage.length > 0 ? withStorage : available
+  const successor = successorOf(readers, seen)
   return choosePromotion(
-    candidates.map((each) => ({
-      name: each.name,
-      tier: each.settings.promotionTier,
-      memoryBytes: memoryBytesOf(each, seen),
-      position: seen.get(each.name)?.report?.position ?? null,
-    })),
+    candidates.map((each) => candidateOf(each, successor, seen)),
     engineNamed(cluster.engine).comparePositions,
   )
 }

@@ -10,6 +10,7 @@ const candidate = (name: string, change: Partial<Candidate> = {}): Candidate => 
   name,
   tier: 1,
   memoryBytes: GIB,
+  isWarm: false,
   position: '0/1000',
   ...change,
 })
@@ -21,6 +22,7 @@ const candidates = fc.uniqueArray(
     name: fc.constantFrom('a', 'b', 'c', 'd', 'e'),
     tier: fc.integer({ min: 0, max: 3 }),
     memoryBytes: fc.constantFrom(GIB, 2 * GIB),
+    isWarm: fc.boolean(),
     position: fc.constantFrom(null, '0/FFFFFFFF', '1/0', '0/9'),
   }),
   { selector: ({ name }) => name },
@@ -32,6 +34,11 @@ describe('the reader to promote', () => {
     assert.equal(chosen(candidate('a', { tier: 2, memoryBytes: 8 * GIB }), candidate('b')), 'b'))
   it('is the largest of its tier, whatever its replication position', () =>
     assert.equal(chosen(candidate('a', { position: '5/0' }), candidate('b', { memoryBytes: 2 * GIB })), 'b'))
+  it("has the writer's pages, unless another one is larger", () => {
+    const warm = candidate('b', { isWarm: true })
+    assert.equal(chosen(candidate('a', { position: '5/0' }), warm), 'b')
+    assert.equal(chosen(candidate('a', { memoryBytes: 2 * GIB }), warm), 'a')
+  })
   it('has replayed most among readers of the same tier and size', () =>
     assert.equal(chosen(candidate('a', { position: '0/9' }), candidate('b', { position: '0/10' })), 'b'))
   it('is the first by name when all else is equal', () => assert.equal(chosen(candidate('b'), candidate('a')), 'a'))

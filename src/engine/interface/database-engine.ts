@@ -135,7 +135,7 @@ export interface ClusterMember {
   /** The address by which the members reach each other. */
   readonly address: EngineAddress
   readonly zone: string
-  /** Set for the readers that would take over in a failover. */
+  /** Set for the reader that would take over in a failover. */
   readonly isSuccessor?: true
 }
 

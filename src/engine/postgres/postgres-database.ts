@@ -338,7 +338,8 @@ export class PostgresDatabase implements DatabaseEngine {
       isWriterless: () => this.#isWriterless,
       missingSettings: () => this.#missingSettings(),
       readWalCopies: (reads) => this.#readWalCopies(reads),
-      managesCache: () => managesCache(this.#parameters()),
+      // A serverless reader restarts when it is promoted.
+      managesCache: () => managesCache(this.#parameters()) && this.memory.serverless === undefined,
     })
     this.#running.setMembers(this.#members)
     this.#iamUsers.watch(this.#running !== undefined, this.#parameters())

@@ -29,7 +29,9 @@ import {
   FILES_LEFT_FORMAT,
   type FilesLeft,
   HELD_FILES_LEFT_FORMAT,
+  PROMOTED_FILES_LEFT_FORMAT,
   parseFilesLeft,
+  type ScratchFileLimit,
 } from '../files/volume-files.ts'
 import { isTransient, type StorageState } from '../messages/instance-state.ts'
 import type { LeaseRenewal } from '../messages/lease-messages.ts'
@@ -44,7 +46,7 @@ import {
 import { runFolder, temporaryFolder } from '../resources/instance-folder.ts'
 import { killProcessesBelow } from '../resources/leftover-processes.ts'
 import { MemoryBudget } from '../resources/memory-budget.ts'
-import type { OpenedVolume } from './file-promotion.ts'
+import type { OpenedVolume, PromotedWriter } from './file-promotion.ts'
 import { HeadView } from './head-view.ts'
 import { LeaseRenewals } from './lease-renewals.ts'
 import { LogCopies } from './log-copies.ts'
@@ -77,6 +79,12 @@ interface Opening {
   readonly volume: ServedVolume
 }
 
+const scratchOf = (fd: number, bytesMax: number, key: string | undefined): ScratchFileLimit => ({
+  file: new RealFile('the scratch file', fd),
+  bytesMax,
+  cipher: key === undefined ? undefined : new BlockCipher(Buffer.from(key, 'base64')),
+})
+
 export class FileServer {
   readonly #kept: KeptServer
   readonly #onError: (what: string, error: unknown) => void
@@ -88,6 +96,8 @@ export class FileServer {
   #opening: Opening | undefined
   /** Set between the two steps of a promotion. */
   #promotion: OpenedVolume | undefined
+  /** Set after the promotion, also if an earlier file server has made it. */
+  #promoted: PromotedWriter | undefined
   /** undefined if the supervisor is of an earlier version: then the engine has them on the local disk. */
   #temporary: TemporaryFiles | undefined
   #copies: LogCopies | undefined
@@ -173,7 +183,7 @@ export class FileServer {
       savedSplits: before?.splitWrites,
       heldPages,
       writeLimit: heldPages && files.createWriteLimit(),
-      inherited: before?.openOrphans ?? [],
+      inherited: before?.openOrphans.map((inode) => this.#promoted?.nodes.nodeOf(inode) ?? inode) ?? [],
     })
     return heldPages
   }
@@ -215,18 +225,15 @@ export class FileServer {
       folder,
       cacheBytes,
       scanBytesMax: cachesPages ? SCAN_BYTES_MAX : Number.POSITIVE_INFINITY,
-      scratch: {
-        file: new RealFile('the scratch file', scratch),
-        bytesMax: scratchBytesMax,
-        cipher: keys && new BlockCipher(Buffer.from(keys.scratch, 'base64')),
-      },
+      scratch: scratchOf(scratch, scratchBytesMax, keys?.scratch),
       left,
       isWanted: () => this.#isWanted,
       onFenced: () => this.#endFenced(),
       onError: (what, error) => this.#onError(what, error),
     }
     this.#opening = { settings, turn, volume: opened }
-    const served = await (role === 'writer' ? openWriter(opened) : openReader(opened))
+    if (left?.nodes !== undefined) this.#promoted = await (await import('./file-promotion.ts')).openPromoted(opened)
+    const served = this.#promoted?.writer ?? (await (role === 'writer' ? openWriter(opened) : openReader(opened)))
     if (left !== undefined) served.files.lookUpAll()
     this.#served = served
     this.#memory = new MemoryBudget(memoryBytes, cacheBytes)
@@ -285,10 +292,15 @@ export class FileServer {
     }
   }
 
-  async #openForPromotion({ hasLease, leaseBoard }: PromotionStep & { readonly do: 'open' }): Promise<string> {
-    const { settings, volume } = this.#opening!
+  async #openForPromotion({ hasLease, leaseBoard, scratch }: PromotionStep & { readonly do: 'open' }): Promise<string> {
+    const { settings, turn, volume } = this.#opening!
+    const fd = turn.descriptors[4]
+    if (fd === undefined) throw new Error("the writer's scratch file is missing")
     const { openForPromotion } = await import('./file-promotion.ts')
-    this.#promotion = await openForPromotion(this.#served!, volume)
+    this.#promotion = await openForPromotion(this.#served!, {
+      ...volume,
+      scratch: scratchOf(fd, scratch.bytesMax, scratch.key),
+    })
     this.#renewals?.stop()
     this.#prepareLease({ ...settings, role: 'writer', hasLease, ...(leaseBoard !== undefined && { leaseBoard }) })
     await this.#setLease(hasLease)
@@ -309,6 +321,8 @@ export class FileServer {
       ftruncate(turn.descriptors[0]!, 0, (error) => error && this.#onError('deleting the overlay', error))
     })
     this.#served = opened.writer
+    const { plan: _, ...promoted } = opened
+    this.#promoted = promoted
     this.#promotion = undefined
     this.#serve({ ...turn, generation: turn.generation + 1 }, settings, { cachesPages: settings.cachesPages })
     for (const name of changedNames) await forgetName(turn.fd, name)
@@ -328,9 +342,9 @@ export class FileServer {
     const copied = { oldestWal: this.#copies?.oldest ?? null, logCopies: this.#copies?.count ?? 0 }
     const hasLease = this.#renewals?.isOn ?? false
     const pageCache = this.#mount?.server.pageCache ?? null
-    void this.#send({
-      report: { storage: this.#storage, figures, overlayBytes, rebuild, rebuildWhen, ...copied, hasLease, pageCache },
-    })
+    const awaitsCheckpoint = this.#promoted?.shown.firstCheckpoint !== undefined
+    const served = { figures, overlayBytes, rebuild, rebuildWhen, pageCache, awaitsCheckpoint }
+    void this.#send({ report: { storage: this.#storage, ...served, ...copied, hasLease } })
   }
 
   #checkLater(): void {
@@ -362,7 +376,9 @@ export class FileServer {
   async #leave(mount: FuseMount, cachesPages: boolean, held: HeldPages | undefined): Promise<number> {
     const [temporary] = await Promise.all([this.#temporary?.leave(), mount.leave()])
     const left = { ...this.#served!.leave(), splitWrites: mount.server.splitWrites?.save() }
-    if (held !== undefined)
+    const nodes = this.#promoted?.nodes.save()
+    if (nodes !== undefined) await this.#kept.left({ ...left, format: PROMOTED_FILES_LEFT_FORMAT, temporary, nodes })
+    else if (held !== undefined)
       await this.#kept.left({ ...left, format: HELD_FILES_LEFT_FORMAT, temporary, heldPages: held.save() })
     else if (temporary !== undefined) await this.#kept.left({ ...left, format: ENCRYPTED_FILES_LEFT_FORMAT, temporary })
     else await this.#kept.left(cachesPages ? { ...left, format: CACHED_FILES_LEFT_FORMAT } : left)

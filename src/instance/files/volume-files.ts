@@ -80,13 +80,19 @@ export const CACHED_FILES_LEFT_FORMAT = 2
 export const ENCRYPTED_FILES_LEFT_FORMAT = 3
 /** The kernel writes pages back by itself, and parts of them may be held. */
 export const HELD_FILES_LEFT_FORMAT = 4
+/** The kernel has other inode numbers than the volume, because the instance was promoted in place. */
+export const PROMOTED_FILES_LEFT_FORMAT = 5
 
 const FORMATS = [
   FILES_LEFT_FORMAT,
   CACHED_FILES_LEFT_FORMAT,
   ENCRYPTED_FILES_LEFT_FORMAT,
   HELD_FILES_LEFT_FORMAT,
+  PROMOTED_FILES_LEFT_FORMAT,
 ] as const
+
+/** The inode number and generation of a file in the kernel, and those in the volume. */
+export type SavedPair = readonly [node: Ino, nodeGeneration: number, inode: Ino, generation: number]
 
 export interface TemporaryFilesLeft {
   /** Open files without a name. */
@@ -106,6 +112,8 @@ export interface FilesLeft {
   readonly temporary?: TemporaryFilesLeft
   /** Only in format 4. */
   readonly heldPages?: readonly SavedPage[]
+  /** Only in format 5. */
+  readonly nodes?: readonly SavedPair[]
   /** Missing up to 0.3.0, which refused split pages. */
   readonly splitWrites?: SavedSplits | undefined
 }

@@ -37,6 +37,8 @@ export interface FileServerReport {
   readonly hasLease: boolean
   /** null until the files are served. A file server that replaces another one may not know it. */
   readonly pageCache: PageCacheMode | null
+  /** Set from a promotion in place to the end of the first checkpoint: the volume does not have all files yet. */
+  readonly awaitsCheckpoint: boolean
 }
 
 export const INITIAL_REPORT: FileServerReport = {
@@ -49,12 +51,19 @@ export const INITIAL_REPORT: FileServerReport = {
   logCopies: 0,
   hasLease: false,
   pageCache: null,
+  awaitsCheckpoint: false,
 }
 
 /** The steps of a promotion in place that the file server takes, one after the other. */
 export type PromotionStep =
   /** Fences the writer. The answer has the end of its log. */
-  | { readonly do: 'open'; readonly hasLease: boolean; readonly leaseBoard: number | undefined }
+  | {
+      readonly do: 'open'
+      readonly hasLease: boolean
+      readonly leaseBoard: number | undefined
+      /** The writer's scratch file, whose descriptor the file server has had since its start. */
+      readonly scratch: { readonly bytesMax: number; readonly key: string }
+    }
   /** Serves the volume's files instead of the reader's. */
   | { readonly do: 'switch' }
 

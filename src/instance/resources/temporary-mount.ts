@@ -16,9 +16,7 @@ export interface LocalKeys {
   readonly temporary: string
 }
 
-const newKey = (): string => randomBytes(BLOCK_KEY_BYTES).toString('base64')
-
-export const newLocalKeys = (): LocalKeys => ({ scratch: newKey(), temporary: newKey() })
+export const newLocalKey = (): string => randomBytes(BLOCK_KEY_BYTES).toString('base64')
 
 export class TemporaryMount {
   /** The mounted descriptor, and the file with the content. */

@@ -21,16 +21,20 @@ function settingsProblem(reader: InstanceSettingsFile, writer: WriterSettings): 
   return rpoSecondsOf(writer.parameters) === undefined ? undefined : `${GLOBAL_RPO} is set`
 }
 
+type Scratch = (PromotionStep & { readonly do: 'open' })['scratch']
+
 export class InstancePromotion {
   /** The writer's. */
   readonly lease: LeaseGuard
   state: Exclude<PromotionState, 'possible'> = 'running'
   problem: string | undefined
+  readonly #scratch: Scratch
   readonly #send: (step: PromotionStep) => void
   readonly #pending = new PendingCalls<string, 'step'>()
 
-  constructor(lease: LeaseGuard, send: (step: PromotionStep) => void) {
+  constructor(lease: LeaseGuard, scratch: Scratch, send: (step: PromotionStep) => void) {
     this.lease = lease
+    this.#scratch = scratch
     this.#send = send
   }
 
@@ -51,7 +55,7 @@ export class InstancePromotion {
       if (problem !== undefined) throw new Error(problem)
       log('opening the volume')
       const [end] = await Promise.all([
-        this.#call({ do: 'open', hasLease: this.lease.isOn, leaseBoard: this.lease.board }),
+        this.#call({ do: 'open', hasLease: this.lease.isOn, leaseBoard: this.lease.board, scratch: this.#scratch }),
         engine.begin({ parameters: writer.parameters }),
       ])
       log(`replaying the log up to ${end}`)

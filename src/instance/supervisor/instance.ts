@@ -10,7 +10,6 @@
  * The supervisor must not touch the mount with a blocking call, as it could not start the next file server then.
  */
 
-import { closeSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
 import { setTimeout as pause } from 'node:timers/promises'
 import { DEFAULT_ENGINE, engineNamed } from '../../engine/engines.ts'
@@ -42,7 +41,7 @@ import { failedBy, type InstanceState, Interrupted, isOver, mayBecome } from '..
 import type { LeaseRenewal } from '../messages/lease-messages.ts'
 import { LimitNotices } from '../messages/limit-notices.ts'
 import type { WriterSettings } from '../messages/promotion-messages.ts'
-import { fileServerSettings, serverCommand } from '../messages/server-command.ts'
+import { serverCommand } from '../messages/server-command.ts'
 import {
   type FileServerCommand,
   type FileServerMessage,
@@ -51,9 +50,8 @@ import {
   STATUS_FENCED,
 } from '../messages/server-report.ts'
 import type { InstanceSettingsFile } from '../messages/settings-file.ts'
-import { lockInstance, syncFileSystem } from '../resources/instance-folder.ts'
+import { lockInstance, mountPath, syncFileSystem } from '../resources/instance-folder.ts'
 import { endProcessesBelow } from '../resources/leftover-processes.ts'
-import { newLocalKeys, type TemporaryMount } from '../resources/temporary-mount.ts'
 import { engineChanges, openEngine } from './engine-instance.ts'
 import { checkCachedPages, restartsInPlace } from './engine-restart.ts'
 import { stopEngine } from './engine-stop.ts'
@@ -63,7 +61,7 @@ import { InstancePromotion, mayBePromoted } from './instance-promotion.ts'
 import { LargeBuffers } from './large-buffers.ts'
 import { LeaseGuard } from './lease-guard.ts'
 import { waitForDiskSpace } from './local-disk-space.ts'
-import { prepareLocalFiles } from './local-files.ts'
+import { LocalFiles } from './local-files.ts'
 import { ReportSchedule } from './report-schedule.ts'
 import { lostMount, reportedFailure, silentFailure } from './server-failure.ts'
 
@@ -99,7 +97,7 @@ export class Instance {
   #work: Promise<void> = Promise.resolve()
   #lock: FolderLock | undefined
   #keeper: DescriptorKeeper | undefined
-  #temporary: TemporaryMount | undefined
+  #local: LocalFiles | undefined
   #engine: DatabaseEngine | undefined
   /** Changes that arrived by command since the settings were written. */
   #changes: Partial<EngineChanges> = {}
@@ -193,6 +191,11 @@ export class Instance {
     return this.#promotion ?? (isPossible ? { state: 'possible' } : undefined)
   }
 
+  /** Until its first checkpoint, a promoted engine has a control file from which it could not recover, and files that only this file server has. */
+  get #isBeingPromoted(): boolean {
+    return this.#promotion !== undefined && (this.#settings.role === 'reader' || this.#files.awaitsCheckpoint)
+  }
+
   #answeredMsAgo(engine: EngineReport | undefined): number {
     if (this.#settings.dataFolder !== undefined) this.#filesReportedAtMs = performance.now()
     const answeredAtMs = Math.min(engine?.answeredAtMs ?? this.#filesReportedAtMs, this.#filesReportedAtMs)
@@ -265,22 +268,20 @@ export class Instance {
   async #serveFiles(): Promise<void> {
     const { folder, home } = this.#settings
     this.#lock = await lockInstance(folder)
-    const { place, scratch, temporary } = await prepareLocalFiles(this.#settings)
+    const local = await LocalFiles.prepare(this.#settings, this.#lock.fd)
     const keeper = await DescriptorKeeper.start({
-      path: place,
+      path: mountPath(folder),
       command: serverCommand(home),
-      settings: fileServerSettings(this.#settings, scratch.bytesMax, newLocalKeys(), this.#lease.board),
-      descriptors: [scratch.fd, this.#lock.fd, ...temporary.descriptors],
+      ...local.serverInputs(this.#settings, this.#lease.board),
       spare: this.#spare,
       onActivated: () => this.#sendReport(),
       onProgramMessage: (message) => this.#receive(message as FileServerMessage),
       onDeath: (death) => this.#canReplaceDead(death),
     })
     this.#keeper = keeper
-    this.#temporary = temporary
+    this.#local = local
     void keeper.ended.then(() => {
-      closeSync(scratch.fd)
-      temporary.close()
+      local.close()
       if (this.#state.name !== 'stopping') void this.#fail(lostMount(this.#serverError))
     })
     this.#sendReport()
@@ -297,8 +298,7 @@ export class Instance {
       this.#proceed({ name: 'starting' })
       const cause = await this.#runEngine(engine)
       const reason = messageOf(cause)
-      // Until its first checkpoint, a promoted engine has a control file from which it could not recover.
-      if (!restartsInPlace(this.#settings) || this.#promotion !== undefined) throw new Error(reason, { cause })
+      if (!restartsInPlace(this.#settings) || this.#isBeingPromoted) throw new Error(reason, { cause })
       this.#proceed({ name: 'recovering', reason })
       this.#onError('the engine ended', reason)
       const pauseMs = budget.recordCrash(performance.now())
@@ -394,7 +394,7 @@ export class Instance {
     try {
       if (state.name !== 'available') throw new Error(`the instance is ${state.name}`)
       if (this.#keeper === undefined) throw new Error('its data is in an ordinary directory, without a file server')
-      if (this.#promotion !== undefined) throw new Error('it was promoted in place; reboot it instead')
+      if (this.#isBeingPromoted) throw new Error('the checkpoint after its promotion is still running')
       if (this.#files.storage !== 'ok') throw new Error('the storage quorum does not respond')
       let leavingMs = 0
       await this.#keeper.replaceServer(() => {
@@ -465,17 +465,22 @@ export class Instance {
   }
 
   async #promote(writer: WriterSettings): Promise<void> {
-    const engine = this.#engine?.promotion
-    if (engine === undefined || this.#promotionReport?.state !== 'possible')
+    const [engine, local] = [this.#engine?.promotion, this.#local]
+    if (engine === undefined || local === undefined || this.#promotionReport?.state !== 'possible')
       throw new Error('it cannot be promoted now')
     const { lease: _, ...reader } = this.#settings
-    const settings = { ...reader, ...writer, role: 'writer', primary: null } as const
+    // Write-back is negotiated when the files are mounted.
+    const settings = { ...reader, ...writer, role: 'writer', primary: null, allowsWriteBack: false } as const
+    const { bytesMax, key } = local.writerScratch
     this.#changes = { ...this.#changes, parameters: writer.parameters }
-    this.#promotion = new InstancePromotion(this.#guardLease(settings), (promotion) => this.#tellServer({ promotion }))
+    this.#promotion = new InstancePromotion(this.#guardLease(settings), { bytesMax, key }, (promotion) =>
+      this.#tellServer({ promotion }),
+    )
     this.#sendReport()
     if (await this.#promotion.run(engine, this.#settings, writer)) {
       this.#settings = settings
       this.#takeWriterLease()
+      this.#keeper?.skipGeneration(local.serverInputs(settings, this.#lease.board))
       this.#topology.becomeWriter(this.#changes)
     }
     this.#sendReport()
@@ -488,7 +493,7 @@ export class Instance {
     if (what !== 'node') return
     // A thread whose request the file server has read cannot be killed, and would keep the mounts' descriptors open for ever.
     void this.#keeper?.abort()
-    this.#temporary?.closeDescriptors()
+    this.#local?.temporary.closeDescriptors()
     process.kill(process.pid, 'SIGKILL')
   }
 

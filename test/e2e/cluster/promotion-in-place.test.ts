@@ -1,5 +1,5 @@
 // e2e: 110 s, if-time, alone
-/** A reader with `apg_ccm_enabled` becomes the writer without a restart. `promotion-crashes.test.ts` interrupts that. */
+/** A reader becomes the writer without a restart. `promotion-crashes.test.ts` interrupts that. */
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -116,7 +116,22 @@ describe('promotion in place', { skip }, () => {
     })
     assert.deepEqual(new Set(answers), new Set([false]))
     assert.deepEqual(await loaded.check(), [])
-    assert.match((await home.borealis('patch', 'demo')).output, /promoted in place; reboot it instead/)
+  })
+
+  it('leaves a writer whose file server can be replaced, and whose engine restarts after a crash', async () => {
+    const { writer } = await cluster.instances()
+    await cluster.session(writer, async (query) => {
+      await query(`CREATE TEMP TABLE own AS SELECT 1; LISTEN kept; CHECKPOINT`)
+      loaded.upkeep.start()
+      for (let i = 0; i < 2; i++) await runLoad(50, () => cluster.succeeds('patch', 'demo'))
+      await loaded.upkeep.stop()
+      assert.equal((await query('SELECT FROM own, of_session')).length, 1)
+    })
+    assert.notEqual((await cluster.home.writer()).serverPid, writer.serverPid)
+    await runLoad(50, async () => process.kill(writer.enginePid!, 'SIGKILL'))
+    const restarted = (await cluster.instances()).writer
+    assert.deepEqual([restarted.pid, restarted.run], [writer.pid, writer.run])
+    assert.deepEqual(await loaded.check(), [])
   })
 
   it('is used for a requested failover, and survives a clean restart', async () => {
@@ -145,6 +160,16 @@ describe('promotion in place', { skip }, () => {
     const { next, log } = await failOver(writer, reader)
     assert.match(log, /not possible: parameters wait for a restart: shared_buffers/)
     assert.deepEqual(await cluster.query(next, 'SHOW shared_buffers'), [{ shared_buffers: '64MB' }])
+  })
+
+  it('can be turned off', async () => {
+    const { writer, reader } = await cluster.instances()
+    await setParameters(cluster.home, { apg_ccm_enabled: '0' }, 'immediate')
+    const setting = `SELECT WHERE current_setting('borealis.apg_ccm_enabled', true) = '0'`
+    await until('the reader has the value', async () => (await cluster.query(reader, setting)).length > 0)
+    await cluster.query(writer, 'CHECKPOINT')
+    assert.notEqual((await failOver(writer, reader)).next.enginePid, reader.enginePid)
+    await setParameters(cluster.home, { apg_ccm_enabled: '1' }, 'immediate')
   })
 
   it("finds the writer's hot pages in the reader", async () => {

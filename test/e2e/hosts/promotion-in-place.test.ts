@@ -3,16 +3,11 @@
 import assert from 'node:assert/strict'
 import { before, describe, it } from 'node:test'
 import { hostsProblem, LoadedHosts, writerOf } from '../../support/hosts/loaded-hosts.ts'
-import { enableCacheManagement } from '../../support/region/promotable-cluster.ts'
 
 describe('promotion in place on three hosts', { skip: await hostsProblem() }, () => {
   const hosts = new LoadedHosts(3)
   before(async () => {
     const first = hosts.region.host(1)
-    {
-      using _ = first.machine.namespace.visit()
-      await enableCacheManagement(first.home)
-    }
     await hosts.grow(3)
     await first.statusWhen('the reader has moved', ({ instances }) => instances[1]?.machine === 'host-2')
   })

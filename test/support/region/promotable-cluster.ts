@@ -19,7 +19,7 @@ export const STEPS = ['opening', 'replaying', 'switching', '\\d+ pages', 'promot
 
 type Parameters = Readonly<Record<string, string>>
 
-/** Changes the group of `enableCacheManagement`. */
+/** Changes the group of `attachGroup`. */
 export async function setParameters(
   home: RegionHome,
   parameters: Parameters,
@@ -33,8 +33,8 @@ export async function setParameters(
   await home.api((rds) => rds.modifyDBClusterParameterGroup({ DBClusterParameterGroupName: GROUP, Parameters }))
 }
 
-/** Gives the cluster `demo` a parameter group with `apg_ccm_enabled`. */
-export function enableCacheManagement(home: RegionHome): Promise<void> {
+/** Gives the cluster `demo` a parameter group. */
+function attachGroup(home: RegionHome): Promise<void> {
   return home.api(async (rds) => {
     const [cluster, group] = [{ DBClusterIdentifier: 'demo' }, { DBClusterParameterGroupName: GROUP }]
     const major = (await rds.describeDBClusters(cluster)).DBClusters?.[0]?.EngineVersion?.slice(0, 2)
@@ -43,7 +43,6 @@ export function enableCacheManagement(home: RegionHome): Promise<void> {
       DBParameterGroupFamily: `aurora-postgresql${major}`,
       Description: GROUP,
     })
-    await setParameters(home, { apg_ccm_enabled: '1' }, 'immediate')
     await rds.modifyDBCluster({ ...cluster, ...group, ApplyImmediately: true })
   })
 }
@@ -60,7 +59,7 @@ export class PromotableCluster {
     const cluster = new PromotableCluster(home)
     // A promotion is given up when the instance is late.
     await cluster.succeeds('failure-detection', 'shared')
-    await enableCacheManagement(home)
+    await attachGroup(home)
     await setParameters(home, parameters)
     await cluster.succeeds('instance', 'reboot', (await home.writer()).name)
     await cluster.succeeds('instance', 'create', 'demo', 'demo-2')

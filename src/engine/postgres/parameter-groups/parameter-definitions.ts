@@ -61,7 +61,7 @@ const AURORA: readonly Omit<ParameterDefinition, 'sameOnAllInstances' | 'isAuror
     allowedValues: '0,1',
     applyType: 'dynamic',
     fixed: null,
-    defaultValue: '0',
+    defaultValue: '1',
     source: 'system',
     level: 'cluster',
   },

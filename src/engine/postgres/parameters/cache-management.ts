@@ -7,6 +7,6 @@ const SETTING = `borealis.${CCM_ENABLED}`
 
 /** Returns the parameter for the instances. */
 export const cacheManagementSetting = (values: ReadonlyMap<string, string>): Parameters =>
-  values.get(CCM_ENABLED) === '1' ? { [SETTING]: '1' } : {}
+  values.get(CCM_ENABLED) === '0' ? { [SETTING]: '0' } : {}
 
-export const managesCache = (parameters: Parameters): boolean => parameters[SETTING] === '1'
+export const managesCache = (parameters: Parameters): boolean => parameters[SETTING] !== '0'

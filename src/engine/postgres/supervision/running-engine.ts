@@ -49,7 +49,7 @@ export interface ReplicationControl {
   missingSettings(): Promise<string | null>
   /** Has the engine look for WAL in the folder of copies, or no longer. */
   readWalCopies(reads: boolean): Promise<void>
-  /** Whether `apg_ccm_enabled` is on. */
+  /** Whether a reader would keep its cache as the writer. */
   managesCache(): boolean
 }
 

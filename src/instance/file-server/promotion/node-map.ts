@@ -3,6 +3,7 @@
  * numbers and generations, and the volume has others for the same paths.
  */
 import { type Attributes, type Ino, ino } from '../../../filesystem/interface/file-operations.ts'
+import type { SavedPair } from '../../files/volume-files.ts'
 
 /** Added to inodes that the reader did not have. Those of the volume and of its scratch directories are lower. */
 const NEW_NODES = 2 ** 44
@@ -13,13 +14,24 @@ export interface Pair {
   readonly volume: Pick<Attributes, 'ino' | 'generation'>
 }
 
-const identityOf = ({ ino, generation }: Attributes) => ({ ino, generation })
+const identityOf = ({ ino, generation }: Pair['reader']) => ({ ino, generation })
 
 export class NodeMap {
   readonly #byNode = new Map<Ino, Pair>()
   readonly #byInode = new Map<Ino, Pair>()
 
-  add(reader: Attributes, volume: Attributes): Pair {
+  /** @param saved the result of `save` in the previous file server */
+  constructor(saved: readonly SavedPair[] = []) {
+    for (const [node, nodeGeneration, inode, generation] of saved)
+      this.add({ ino: node, generation: nodeGeneration }, { ino: inode, generation })
+  }
+
+  save(): SavedPair[] {
+    const pairs = [...this.#byInode.values()]
+    return pairs.map(({ reader, volume }) => [reader.ino, reader.generation, volume.ino, volume.generation])
+  }
+
+  add(reader: Pair['reader'], volume: Pair['volume']): Pair {
     const pair = { reader: identityOf(reader), volume: identityOf(volume) }
     this.#byNode.set(reader.ino, pair)
     this.#byInode.set(volume.ino, pair)
