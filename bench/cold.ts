@@ -1,6 +1,7 @@
-/** Databases that are not in warm buffers: throughput after each kind of start, the cost of a miss, a file server's ceiling, and a volume of 128 TiB */
+/** Databases that are not in warm buffers: throughput after each kind of start, the cost of a miss, a file server's ceiling, and large volumes */
 import { whyNoMount } from '../test/support/filesystem/fuse-mounts.ts'
 import { ceilingTable } from './cold/ceiling.ts'
+import { growthTable } from './cold/growth.ts'
 import { missTable } from './cold/misses.ts'
 import { mysql } from './cold/mysql.ts'
 import { postgres } from './cold/postgres.ts'
@@ -9,7 +10,7 @@ import { sizeTable } from './cold/size.ts'
 import { startTable } from './cold/starts.ts'
 import type { Bench, BenchTable } from './table.ts'
 
-const TABLES = { starts: startTable, misses: missTable, ceiling: ceilingTable, size: sizeTable }
+const TABLES = { starts: startTable, misses: missTable, ceiling: ceilingTable, size: sizeTable, growth: growthTable }
 
 export const run: Bench = async ({ args, log }) => {
   const why = whyNoMount()

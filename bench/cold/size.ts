@@ -17,20 +17,26 @@ import type { ColdSettings } from './settings.ts'
 const IDLE_MS = 10_000
 const UPDATE_SECONDS = 4
 
+export async function commandSeconds(
+  home: RegionHome,
+  args: readonly string[],
+  log: ColdSettings['log'],
+): Promise<number> {
+  const startMs = performance.now()
+  const { status, output } = await home.borealis(...args)
+  if (status !== 0) throw new Error(output)
+  const took = (performance.now() - startMs) / 1000
+  log(`${args.join(' ')}: ${took.toFixed(1)} s`)
+  return took
+}
+
 async function measure(
   home: RegionHome,
   engine: ColdEngine,
   name: string,
   log: ColdSettings['log'],
 ): Promise<Record<string, number>> {
-  const seconds = async (...args: readonly string[]): Promise<number> => {
-    const startMs = performance.now()
-    const { status, output } = await home.borealis(...args)
-    if (status !== 0) throw new Error(output)
-    const took = (performance.now() - startMs) / 1000
-    log(`${args.join(' ')}: ${took.toFixed(1)} s`)
-    return took
-  }
+  const seconds = (...args: readonly string[]) => commandSeconds(home, args, log)
   const start = await seconds('cluster', 'start', 'demo')
   const snapshot = await seconds('snapshot', 'create', 'demo', name)
   const writer = await home.writer()
