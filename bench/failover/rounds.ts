@@ -30,7 +30,9 @@ export interface Outages {
 }
 
 async function reachOfWriter(home: RegionHome): Promise<Reach> {
-  const { name, port } = await home.writer(CLUSTER)
+  // A reader accepts read-only sessions while it is promoted in place.
+  const find = () => home.writer(CLUSTER).then((writer) => (writer.state === 'available' ? writer : undefined))
+  const { name, port } = await until('the writer is available', find, OUTAGE_MS_MAX)
   return { socketFolder: join(home.root, 'instances', name, 'run'), port, user: SUPERUSER }
 }
 
@@ -82,7 +84,7 @@ export async function borealisOutages(settings: FailoverSettings): Promise<Outag
     const timeline = await watch.end(outageMs)
     // Otherwise sessions of pgbench could wait for the frozen server until TCP times out.
     if (what === 'hung') load.restart()
-    const redo = redoSeconds(home, (await home.writer(CLUSTER)).name)
+    const redo = timeline.started === undefined ? undefined : redoSeconds(home, (await home.writer(CLUSTER)).name)
     log(`borealis, writer ${what}: ${Math.round(outageMs)} ms; ${timelineText(timeline)}; redo ${redo ?? '-'} s`)
     return { outageMs, timeline, redo }
   }

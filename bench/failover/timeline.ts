@@ -43,9 +43,9 @@ export class FailoverWatch {
         const isNew = writer.pid !== null && writer.pid !== before.get(writer.name)
         if (isNew) {
           this.#note('started')
-          if (writer.state === 'opening' || writer.state === 'starting' || writer.state === 'available')
-            this.#note(writer.state)
+          if (writer.state === 'opening' || writer.state === 'starting') this.#note(writer.state)
         }
+        if (writer.state === 'available') this.#note('available')
       }
       if (this.#seen['old ended'] === undefined && !processes.some(isAlive)) this.#note('old ended')
       await pause(LOOK_MS)

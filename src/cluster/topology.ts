@@ -12,7 +12,7 @@ import type { ClusterRecord, InstanceRecord } from '../records/clusters/cluster-
 import { kindOf, supports } from '../records/clusters/kind-features.ts'
 import { isMultiMaster } from '../records/clusters/writer-group.ts'
 import { forEachInSlices } from '../system/time/time-slices.ts'
-import type { Observation } from './decisions/availability.ts'
+import { isAvailable, type Observation } from './decisions/availability.ts'
 import { changedTargets } from './decisions/capacity-target.ts'
 import { successorOf } from './decisions/promotion.ts'
 import type { WatchedClusters } from './decisions/watched-clusters.ts'
@@ -32,7 +32,7 @@ export const topologyOf = (
   wallClockMs: number,
 ): ClusterMember[] => {
   const writer = cluster.failover?.from ?? cluster.writer
-  const readers = instances.filter(({ name }) => name !== cluster.writer)
+  const readers = instances.filter((each) => each.name !== cluster.writer && isAvailable(each, observation))
   const successor = supports(kindOf(cluster), 'failover') ? successorOf(readers, observation.seen) : undefined
   return instances.map((instance) => {
     const seen = observation.seen.get(instance.name)

@@ -78,12 +78,11 @@ const isSameAddress = (a: Address | null, b: Address | null): boolean => a?.host
 export function readerToPromote(state: DesiredState & Observation): Candidate | undefined {
   const { cluster, instances, seen } = state
   if (!supports(kindOf(cluster), 'failover')) return undefined
-  const readers = instances.filter(({ name }) => name !== cluster.writer)
-  const available = readers.filter((each) => isAvailable(each, state))
+  const available = instances.filter((each) => each.name !== cluster.writer && isAvailable(each, state))
   const withStorage = available.filter(({ name }) => seen.get(name)?.report?.storage !== 'waiting')
   // A reader that cannot reach the storage could not open the volume.
   const candidates = withStorage.length > 0 ? withStorage : available
-  const successor = successorOf(readers, seen)
+  const successor = successorOf(available, seen)
   return choosePromotion(
     candidates.map((each) => candidateOf(each, successor, seen)),
     engineNamed(cluster.engine).comparePositions,

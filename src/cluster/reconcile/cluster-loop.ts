@@ -437,9 +437,13 @@ export class ClusterLoop {
     if (needsNewAddress(cluster, instance)) return this.#changeAddress(instance.name)
     const { hosts, startRequests } = this.#dependencies
     const settingsCount = this.#settingsCount
+    // An instance that is promoted in place has the certificate of its earlier run.
+    const mayContinue =
+      hosts.seen().get(instance.name)?.report?.promotion !== undefined && instance.name === cluster.writer
     try {
       await hosts.start(await startRequests.make(cluster, instance))
-      if (settingsCount !== this.#settingsCount) await configureInstance(this.#dependencies, instance.name)
+      if (mayContinue || settingsCount !== this.#settingsCount)
+        await configureInstance(this.#dependencies, instance.name)
     } catch (error) {
       if (error instanceof Error && error.name === ADDRESS_IN_USE) this.#changeAddress(instance.name)
       throw error

@@ -39,7 +39,7 @@ import { type DataNeed, readDataNeeds, withDataNeeds } from './parameter-trials/
 import { openTriedParameters } from './parameter-trials/parameter-trials.ts'
 import { refusalReason } from './parameter-trials/trial-start.ts'
 import type { AcceptedParameters, TriedParameters } from './parameter-trials/tried-parameters.ts'
-import { managesCache } from './parameters/cache-management.ts'
+import { CCM_ENABLED, managesCache } from './parameters/cache-management.ts'
 import type { Configuration, Primary } from './parameters/configuration.ts'
 import { withoutCopyGuard } from './parameters/copy-guard.ts'
 import { forcesTls } from './parameters/force-ssl.ts'
@@ -141,7 +141,7 @@ export class PostgresDatabase implements DatabaseEngine {
     this.global = new PostgresGlobal(instance.paths.run, instance.account, () => this.#reconfigure())
     this.#topology = new TopologyFile(instance.paths.run, instance.account)
     this.#iamUsers = new IamUsers(
-      instance,
+      () => this.#instance,
       () => this.#reconfigure(),
       (error) => events.onError('logins with IAM', error),
     )
@@ -191,9 +191,13 @@ export class PostgresDatabase implements DatabaseEngine {
     if (this.#starting === undefined) this.#requests?.close()
     this.#running?.stop()
     this.#running = undefined
-    this.#iamUsers.watch(this.#running !== undefined, this.#parameters())
+    this.#watchIamUsers()
     if (this.#isRestarting && state.name === 'stopped') return
     this.#events.onEnded(state.name === 'failed' ? state.reason : 'it was stopped')
+  }
+
+  #watchIamUsers(): void {
+    this.#iamUsers.watch(this.#server.state.name === 'running' && this.#starting === undefined, this.#parameters())
   }
 
   get report(): EngineReport {
@@ -294,7 +298,7 @@ export class PostgresDatabase implements DatabaseEngine {
     this.#changes = { ...this.#changes, ...changes }
     // This also tests parameters before the first start, so that the start itself takes less time.
     await this.#acceptParameters()
-    this.#iamUsers.watch(this.#running !== undefined, this.#parameters())
+    this.#watchIamUsers()
     await this.#reconfigure()
   }
 
@@ -342,7 +346,7 @@ export class PostgresDatabase implements DatabaseEngine {
       managesCache: () => managesCache(this.#parameters()) && this.memory.serverless === undefined,
     })
     this.#running.setMembers(this.#members)
-    this.#iamUsers.watch(this.#running !== undefined, this.#parameters())
+    this.#watchIamUsers()
     // Later starts need not wait, as the functions are part of the data.
     if (this.#isNew) await this.#running.hasFunctions
     if (role === 'writer' && this.#carried === undefined)
@@ -480,7 +484,10 @@ export class PostgresDatabase implements DatabaseEngine {
     this.#running = undefined
     this.#source = null
     this.#readsWalCopies = true
+    // Values that were only raised for the previous writer now wait for a restart.
+    this.#primarySettings = new Map()
     await this.configure(changes)
+    if (!managesCache(this.#parameters())) refusePromotion(`${CCM_ENABLED} is off`)
     this.#events.copyLog(await this.#server.session(checkStandby))
   }
 
@@ -493,7 +500,9 @@ export class PostgresDatabase implements DatabaseEngine {
       refusePromotion('background workers need new settings')
     await this.#reconfigure()
     await this.#server.session(promote, PROMOTION_MS_MAX)
-    await this.#server.session((query) => this.#ensureUsers(query))
+    // Not the master user: its password may have changed since this instance started.
+    await this.#server.session((query) => protectServerRoles(query).then(() => ensureReplicationRole(query)))
+    await Promise.all([this.#server.installNeededPackages(), this.#iamUsers.save()])
     this.#server.startCheckpoint()
     await this.#watch()
     removeReaderWal(paths.temporary).catch((error: unknown) => this.#events.onError('deleting received WAL', error))

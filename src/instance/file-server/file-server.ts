@@ -46,7 +46,13 @@ import {
 import { runFolder, temporaryFolder } from '../resources/instance-folder.ts'
 import { killProcessesBelow } from '../resources/leftover-processes.ts'
 import { MemoryBudget } from '../resources/memory-budget.ts'
-import type { OpenedVolume, PromotedWriter } from './file-promotion.ts'
+import {
+  type OpenedVolume,
+  openForPromotion,
+  openPromoted,
+  type PromotedWriter,
+  switchFiles,
+} from './file-promotion.ts'
 import { HeadView } from './head-view.ts'
 import { LeaseRenewals } from './lease-renewals.ts'
 import { LogCopies } from './log-copies.ts'
@@ -232,7 +238,7 @@ export class FileServer {
       onError: (what, error) => this.#onError(what, error),
     }
     this.#opening = { settings, turn, volume: opened }
-    if (left?.nodes !== undefined) this.#promoted = await (await import('./file-promotion.ts')).openPromoted(opened)
+    if (left?.nodes !== undefined) this.#promoted = await openPromoted(opened)
     const served = this.#promoted?.writer ?? (await (role === 'writer' ? openWriter(opened) : openReader(opened)))
     if (left !== undefined) served.files.lookUpAll()
     this.#served = served
@@ -296,7 +302,6 @@ export class FileServer {
     const { settings, turn, volume } = this.#opening!
     const fd = turn.descriptors[4]
     if (fd === undefined) throw new Error("the writer's scratch file is missing")
-    const { openForPromotion } = await import('./file-promotion.ts')
     this.#promotion = await openForPromotion(this.#served!, {
       ...volume,
       scratch: scratchOf(fd, scratch.bytesMax, scratch.key),
@@ -308,7 +313,6 @@ export class FileServer {
   }
 
   async #switchFiles(): Promise<string> {
-    const { switchFiles } = await import('./file-promotion.ts')
     const [{ settings, turn }, opened, reader, mount] = [this.#opening!, this.#promotion!, this.#served!, this.#mount!]
     const copies = this.#copies
     this.#copies = this.#head = undefined
@@ -317,6 +321,7 @@ export class FileServer {
     this.#mount = undefined
     await mount.leave(true)
     const { changedNames, pages, deferred } = await switchFiles(reader, opened, () => {
+      this.#report()
       reader.close().catch((error: unknown) => this.#onError("closing the reader's view", error))
       ftruncate(turn.descriptors[0]!, 0, (error) => error && this.#onError('deleting the overlay', error))
     })

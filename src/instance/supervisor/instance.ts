@@ -67,6 +67,9 @@ import { lostMount, reportedFailure, silentFailure } from './server-failure.ts'
 
 /** How long an interrupted start may take to end. */
 const SETTLE_MS = 15_000
+/** How long the replacement of a file server waits for the checkpoint after a promotion in place. */
+const CHECKPOINT_MS_MAX = 20_000
+const CHECKPOINT_CHECK_MS = 50
 
 export class Instance {
   readonly #end = Promise.withResolvers<InstanceState>()
@@ -384,6 +387,9 @@ export class Instance {
 
   /** Replaces the file server by one with the code that is on disk now. The result is in the report (`replacements`). */
   async replaceServer(): Promise<void> {
+    const lateMs = performance.now() + CHECKPOINT_MS_MAX
+    while (this.#isBeingPromoted && performance.now() < lateMs)
+      await pause(CHECKPOINT_CHECK_MS, undefined, { ref: false })
     const { state, count } = { state: this.#state, count: this.#replacements.count + 1 }
     const finish = (pauseMs: number | null, problem: string | null): void => {
       this.#replacements = { count, pauseMs, problem }

@@ -265,7 +265,7 @@ export class RegionCommands {
 
   /**
    * Replaces the file server of the cluster's writer by one that runs the code that is on the disk now. The engine continues
-   * to run. Readers get the new code with their next start.
+   * to run. The same is done for readers that would keep their file server in a failover; others get the code with their next start.
    * @returns for how many milliseconds clients had to wait
    */
   async patch(name: string): Promise<number> {
@@ -277,16 +277,25 @@ export class RegionCommands {
       throw new UserError(`cluster ${name} is paused: it resumes with the new code`)
     if (!this.#region.control.isAvailable(instance))
       throw new UserError(`instance ${writer} is not available: try again when it is available`)
-    const countBefore = hosts.seen().get(writer)?.report?.replacements.count ?? 0
-    hosts.tell(writer, { do: 'replace' })
+    const readers = store
+      .instancesOf(instance.cluster)
+      .filter((each) => control.isAvailable(each) && hosts.seen().get(each.name)?.report?.promotion === 'possible')
+    const pausesMs = await Promise.all([instance, ...readers].map((each) => this.#replaceFileServer(each)))
+    control.recordPatch(name)
+    return Math.max(...pausesMs)
+  }
+
+  #replaceFileServer({ name, run }: InstanceRecord): Promise<number> {
+    const { hosts } = this.#region
+    const countBefore = hosts.seen().get(name)?.report?.replacements.count ?? 0
+    hosts.tell(name, { do: 'replace' })
     return this.#waitFor(() => {
-      const seen = hosts.seen().get(writer)
-      if (seen?.phase !== 'running' || seen.run !== instance.run)
-        throw new UserError(`instance ${writer} ended meanwhile: see borealis status`)
+      const seen = hosts.seen().get(name)
+      if (seen?.phase !== 'running' || seen.run !== run)
+        throw new UserError(`instance ${name} ended meanwhile: see borealis status`)
       const { count, problem, pauseMs } = seen.report?.replacements ?? NO_REPLACEMENTS
       if (count === countBefore) return undefined
-      if (problem !== null) throw new UserError(`instance ${writer} continues with the old code: ${problem}`)
-      control.recordPatch(name)
+      if (problem !== null) throw new UserError(`instance ${name} continues with the old code: ${problem}`)
       return pauseMs ?? 0
     })
   }

@@ -125,7 +125,7 @@ function instanceState(region: ReportSources, instance: InstanceRecord): string 
   if (region.hosts.isSilent(instance.name) && cluster?.wanted === 'running') return 'unreachable'
   if (cluster?.pause !== undefined && resumesOnDemand(cluster, instance)) return cluster.pause.is
   if (seen?.run === instance.run && seen.phase === 'running') return seen.report?.state ?? 'starting'
-  if (seen?.phase === 'running') return 'stopping'
+  if (seen?.phase === 'running') return seen.report?.promotion === 'running' ? 'starting' : 'stopping'
   if (cluster?.wanted === 'stopped' || cluster?.keyProblem !== undefined) return 'stopped'
   if (instance.stage === 'deleting') return 'deleting'
   if (seen?.phase === 'gone' && seen.report?.state === 'fenced') return 'fenced'

@@ -106,6 +106,7 @@ describe('a cluster with readers', { skip }, () => {
   async function failsOver(what: string, damage: (writer: InstanceStatus) => unknown): Promise<void> {
     const old = await home.writer()
     await spareReady()
+    const running = (await home.status()).instances.map(({ pid }) => pid)
     load.longestGapMs = 0
     const startedMs = performance.now()
     await damage(old)
@@ -118,7 +119,8 @@ describe('a cluster with readers', { skip }, () => {
       SETTLED_MS_MAX,
     )
     const tookMs = performance.now() - startedMs
-    if (home.processes('--spare').includes((await home.writer()).pid ?? 0)) taken++
+    const { pid } = await home.writer()
+    if (!running.includes(pid) && home.processes('--spare').includes(pid ?? 0)) taken++
     await load.progress()
     console.log(`${what}: new writer after ${Math.round(tookMs)} ms; no insert for ${Math.round(load.longestGapMs)} ms`)
     await settled()
@@ -282,8 +284,6 @@ describe('a cluster with readers', { skip }, () => {
     await settled()
   })
 
-  it('has a new writer when the instance is killed', () => failsOver('killed', ({ pid }) => signal(pid, 'SIGKILL')))
-
   it('has prefetched pages in that recovery', async () => {
     const client = await home.connect()
     const { rows } = await client.query(`SELECT prefetch + hit + skip_rep > 0 AS used,
@@ -292,19 +292,14 @@ describe('a cluster with readers', { skip }, () => {
     assert.deepEqual(rows, [{ used: true, afterwards: '0' }])
   })
 
+  it('has a new writer when the instance is killed', () => failsOver('killed', ({ pid }) => signal(pid, 'SIGKILL')))
+
   it('has a new writer when the engine is frozen', () =>
     failsOver('engine frozen', ({ enginePid }) => signal(enginePid, 'SIGSTOP')))
 
   if (TESTS_ALL)
     it('has a new writer when the instance is frozen', () =>
       failsOver('instance frozen', ({ pid }) => signal(pid, 'SIGSTOP')))
-
-  it('starts new writers from spare instances, if one is ready', () => {
-    console.log(`${taken} from spare instances`)
-    assert(taken > 0)
-    // An immediate restart finds remains of the previous process.
-    assert.doesNotMatch(home.logs(), /unmounted by another program/)
-  })
 
   it('fails over to the requested instance', async () => {
     const [, second] = await readers()
@@ -329,6 +324,13 @@ describe('a cluster with readers', { skip }, () => {
     assert.ok(output.endsWith(`\n${(await home.writer()).name} is the writer of demo now\n`), output)
     assert.notEqual((await home.writer()).name, second.name)
     await settled()
+  })
+
+  it('starts a writer that is not promoted in place from a spare instance', () => {
+    console.log(`${taken} from spare instances`)
+    assert(taken > 0)
+    // An immediate restart finds remains of the previous process.
+    assert.doesNotMatch(home.logs(), /unmounted by another program/)
   })
 
   it('refuses to fail over to an instance that cannot be the writer', async () => {

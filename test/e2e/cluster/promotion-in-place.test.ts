@@ -119,7 +119,7 @@ describe('promotion in place', { skip }, () => {
   })
 
   it('leaves a writer whose file server can be replaced, and whose engine restarts after a crash', async () => {
-    const { writer } = await cluster.instances()
+    const { writer, reader } = await cluster.instances()
     await cluster.session(writer, async (query) => {
       await query(`CREATE TEMP TABLE own AS SELECT 1; LISTEN kept; CHECKPOINT`)
       loaded.upkeep.start()
@@ -127,7 +127,8 @@ describe('promotion in place', { skip }, () => {
       await loaded.upkeep.stop()
       assert.equal((await query('SELECT FROM own, of_session')).length, 1)
     })
-    assert.notEqual((await cluster.home.writer()).serverPid, writer.serverPid)
+    const patched = await cluster.instances()
+    assert(patched.writer.serverPid !== writer.serverPid && patched.reader.serverPid !== reader.serverPid)
     await runLoad(50, async () => process.kill(writer.enginePid!, 'SIGKILL'))
     const restarted = (await cluster.instances()).writer
     assert.deepEqual([restarted.pid, restarted.run], [writer.pid, writer.run])
@@ -160,6 +161,15 @@ describe('promotion in place', { skip }, () => {
     const { next, log } = await failOver(writer, reader)
     assert.match(log, /not possible: parameters wait for a restart: shared_buffers/)
     assert.deepEqual(await cluster.query(next, 'SHOW shared_buffers'), [{ shared_buffers: '64MB' }])
+  })
+
+  it('gives way to a restart that lowers a value which readers take from their writer', async () => {
+    const { writer, reader } = await cluster.instances()
+    await setParameters(cluster.home, { max_locks_per_transaction: '50' })
+    await cluster.succeeds('instance', 'reboot', reader.name)
+    await cluster.query(writer, 'CHECKPOINT')
+    const { next } = await failOver(writer, (await cluster.instances()).reader)
+    assert.deepEqual(await cluster.query(next, 'SHOW max_locks_per_transaction'), [{ max_locks_per_transaction: '50' }])
   })
 
   it('can be turned off', async () => {

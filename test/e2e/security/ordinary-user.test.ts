@@ -132,6 +132,16 @@ describe('an ordinary user', { skip }, () => {
     assert.deepEqual(await available(), { instance, engine })
   })
 
+  it('promotes a reader in place', async () => {
+    await succeeds(home, 'instance', 'create', 'demo', 'second')
+    const reader = (await home.status()).instances.find(({ name }) => name === 'second')
+    await succeeds(home, 'failover', 'demo')
+    assert.equal((await home.writer()).enginePid, reader?.enginePid)
+    await succeeds(home, 'patch', 'demo')
+    await succeeds(home, 'instance', 'delete', 'demo-1')
+    assert.equal(await rows(), 1000)
+  })
+
   it('loses no rows when the instance is killed, which also ends its engine', async () => {
     const { instance, engine } = await available()
     process.kill(instance, 'SIGKILL')

@@ -36,11 +36,9 @@ export class PackageRequests {
     this.#place = place
   }
 
-  /** Also installs what the data needs. Until then, functions of these extensions fail: a start must not wait for a download. */
   static async open(place: Place): Promise<PackageRequests | undefined> {
-    const { binaries, dataDirectory, account } = place
+    const { binaries, account } = place
     if (binaries.version.packages.from !== 'debian') return undefined
-    const needed = await readNames(below(dataDirectory, NEEDED_PACKAGES))
     const requests = new PackageRequests(place)
     requests.#mailbox = await Mailbox.open({
       folder: below(place.runFolder, PACKAGE_REQUESTS),
@@ -53,11 +51,20 @@ export class PackageRequests {
       // The folder was removed, because the server has ended.
       onError: () => {},
     })
-    if (needed.length > 0)
-      requests.#installing = addDebianPackages(binaries.version, binaries.folder, needed).catch((error: unknown) => {
+    await requests.installNeeded()
+    return requests
+  }
+
+  /** Begins to install what the data needs. Until then, functions of these extensions fail: a start must not wait for a download. */
+  async installNeeded(): Promise<void> {
+    const { binaries, dataDirectory } = this.#place
+    const needed = await readNames(below(dataDirectory, NEEDED_PACKAGES))
+    if (needed.length === 0) return
+    this.#installing = this.#installing
+      .then(() => addDebianPackages(binaries.version, binaries.folder, needed))
+      .catch((error: unknown) => {
         process.stderr.write(`extensions of the database lack libraries: ${messageOf(error)}\n`)
       })
-    return requests
   }
 
   async #install(name: string): Promise<void> {

@@ -297,6 +297,11 @@ export class PostgresServer {
     return { postmaster, promotion: isPromoted ? new Promotion(dataDirectory, postmaster) : undefined }
   }
 
+  /** Call it when the data directory has become the volume's, whose writer may have had more packages. */
+  async installNeededPackages(): Promise<void> {
+    await this.#packageRequests?.installNeeded()
+  }
+
   /** Finds the installed extensions and plugins, which the next configuration lists. */
   async readExtensions(): Promise<void> {
     const { binaries } = this.#options

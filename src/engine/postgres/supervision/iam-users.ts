@@ -43,7 +43,7 @@ class IamUserWatch {
 
 /** The members of `rds_iam` that an instance knows. */
 export class IamUsers {
-  readonly #instance: EngineInstance
+  readonly #instance: () => EngineInstance
   readonly #reconfigure: () => Promise<void>
   readonly #onError: (error: unknown) => void
   #watch: IamUserWatch | undefined
@@ -51,7 +51,7 @@ export class IamUsers {
   #users: readonly string[] | undefined
   #saved: readonly string[] = []
 
-  constructor(instance: EngineInstance, reconfigure: () => Promise<void>, onError: (error: unknown) => void) {
+  constructor(instance: () => EngineInstance, reconfigure: () => Promise<void>, onError: (error: unknown) => void) {
     this.#instance = instance
     this.#reconfigure = reconfigure
     this.#onError = onError
@@ -64,7 +64,7 @@ export class IamUsers {
   /** Call it before a start. A file that is missing or damaged lists no members. */
   async readSaved(parameters: Parameters): Promise<void> {
     if (this.logins(parameters) === undefined) return
-    this.#saved = await readText(below(this.#instance.paths.data, USERS_FILE))
+    this.#saved = await readText(below(this.#instance().paths.data, USERS_FILE))
       .then((content) => list(JSON.parse(content), USERS_FILE, text))
       .catch(() => [])
   }
@@ -75,17 +75,23 @@ export class IamUsers {
     if (isNeeded === (this.#watch !== undefined)) return
     this.#watch?.stop()
     this.#users = undefined
-    const place = { folder: this.#instance.paths.run, port: this.#instance.address.port }
+    const { paths, address } = this.#instance()
+    const place = { folder: paths.run, port: address.port }
     this.#watch = isNeeded
       ? new IamUserWatch(place, (users) => void this.#change(users).catch(this.#onError))
       : undefined
   }
 
   async #change(users: readonly string[]): Promise<void> {
-    const { role, paths, account } = this.#instance
     this.#users = users
     await this.#reconfigure()
-    if (role !== 'writer' || isDeepStrictEqual(users, this.#saved)) return
+    if (!isDeepStrictEqual(users, this.#saved)) await this.save()
+  }
+
+  /** Lets a writer store the members for the next start. */
+  async save(): Promise<void> {
+    const [{ role, paths, account }, users] = [this.#instance(), this.#users]
+    if (role !== 'writer' || users === undefined) return
     this.#saved = users
     await replaceOwned(below(paths.data, USERS_FILE), JSON.stringify(users), account)
   }
