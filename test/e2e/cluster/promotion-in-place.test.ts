@@ -1,4 +1,4 @@
-// e2e: 110 s, if-time, alone
+// e2e: 140 s, if-time, alone
 /** A reader becomes the writer without a restart. `promotion-crashes.test.ts` interrupts that. */
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
@@ -68,6 +68,7 @@ describe('promotion in place', { skip }, () => {
       'TRUNCATE rewritten',
     ])
       await cluster.query(writer, statement)
+    const [shared] = await cluster.query(writer, `SELECT pg_current_wal_insert_lsn() - '0/0' AS lsn`)
     await cluster.succeeds('cluster', 'branch', 'demo', 'recovered')
     const [accounts] = await cluster.query(reader, `SELECT pg_relation_filepath('accounts') AS path`)
     dropHalfPages(join(dataDirectoryOf(cluster.folderOf(reader)), `${accounts?.path}`))
@@ -87,7 +88,7 @@ describe('promotion in place', { skip }, () => {
     for (const copy of copies) await cluster.query(copy, 'CHECKPOINT')
     const [first = '', second = ''] = copies.map((copy) => dataDirectoryOf(cluster.folderOf(copy)))
     const [database] = await cluster.query(next, `SELECT oid::int FROM pg_database WHERE datname = 'postgres'`)
-    const { pages, differences } = await comparePages(first, second, `base/${database?.oid}`)
+    const { pages, differences } = await comparePages(first, second, `base/${database?.oid}`, Number(shared?.lsn))
     assert.deepEqual(differences, [])
     assert(pages > 2000, `${pages} pages`)
     for (const name of ['recovered', 'promoted']) await cluster.home.deleteCluster(name)

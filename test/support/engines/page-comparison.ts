@@ -42,8 +42,15 @@ function masked(original: Buffer, isMap: boolean): Buffer {
 /** The free space map is not logged. */
 const isCompared = (name: string): boolean => /^\d+(_vm|_init)?(\.\d+)?$/.test(name)
 
-/** @param folder `base/5` @returns the number of compared pages, and those that differ. A missing page counts as an empty one. */
-export async function comparePages(first: string, second: string, folder: string) {
+const FIRST_USER_OID = 16_384
+const lsnOf = (page: Buffer): number => page.readUInt32LE(0) * 2 ** 32 + page.readUInt32LE(4)
+
+/**
+ * @param folder `base/5`
+ * @param sharedLsn the end of the WAL that both have. Any session may prune a catalog later.
+ * @returns the number of compared pages, and those that differ. A missing page counts as an empty one.
+ */
+export async function comparePages(first: string, second: string, folder: string, sharedLsn: number) {
   const names = await Promise.all([first, second].map((data) => readdir(join(data, folder))))
   const differences: string[] = []
   let pages = 0
@@ -52,7 +59,9 @@ export async function comparePages(first: string, second: string, folder: string
       [first, second].map((data) => readFile(join(data, folder, name)).catch(() => Buffer.alloc(0))),
     )
     for (let at = 0; files.some((file) => at < file.length); at += PAGE_BYTES, pages++) {
-      const [a, b] = files.map((file) => masked(Buffer.concat([file.subarray(at)], PAGE_BYTES), name.includes('_vm')))
+      const both = files.map((file) => Buffer.concat([file.subarray(at)], PAGE_BYTES))
+      if (Number(name) < FIRST_USER_OID && both.some((page) => lsnOf(page) > sharedLsn)) continue
+      const [a, b] = both.map((page) => masked(page, name.includes('_vm')))
       if (!a!.equals(b!))
         differences.push(`${name}, page ${at / PAGE_BYTES}, from byte ${a!.findIndex((byte, i) => byte !== b![i])}`)
     }
