@@ -286,7 +286,7 @@ export class PostgresDatabase implements DatabaseEngine {
 
   #reconfigure(): Promise<void> {
     this.#changeCount++
-    return this.#reconfigurations.run(async () => {
+    return this.#reconfigurations.refresh(async () => {
       // Otherwise, the engine reads the configuration when it starts.
       const { name } = this.#server.state
       if (this.#isRestarting) return
