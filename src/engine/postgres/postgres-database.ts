@@ -499,7 +499,7 @@ export class PostgresDatabase implements DatabaseEngine {
     if (await hasUnprotectedWorkers(this.#configuration(), paths.data))
       refusePromotion('background workers need new settings')
     await this.#reconfigure()
-    await this.#server.session(promote, PROMOTION_MS_MAX)
+    await this.#server.session((query) => promote(query, paths.data), PROMOTION_MS_MAX)
     // Not the master user: its password may have changed since this instance started.
     await this.#server.session((query) => protectServerRoles(query).then(() => ensureReplicationRole(query)))
     await Promise.all([this.#server.installNeededPackages(), this.#iamUsers.save()])

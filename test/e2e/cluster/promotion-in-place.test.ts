@@ -1,7 +1,7 @@
 // e2e: 140 s, if-time, alone
 /** A reader becomes the writer without a restart. `promotion-crashes.test.ts` interrupts that. */
 import assert from 'node:assert/strict'
-import { readFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import pg from 'pg'
@@ -138,6 +138,8 @@ describe('promotion in place', { skip }, () => {
 
   it('is used for a requested failover, and survives a clean restart', async () => {
     const { writer, reader } = await cluster.instances()
+    // As after a slow recovery.
+    await writeFile(join(dataDirectoryOf(cluster.folderOf(writer)), 'promote'), '')
     await cluster.query(writer, 'ALTER TABLE unlogged SET LOGGED; CHECKPOINT')
     const log = cluster.watchLog(reader)
     await runLoad(100, () => cluster.succeeds('failover', 'demo'))

@@ -18,7 +18,7 @@ import type { Postmaster } from './postmaster.ts'
 import { findStartupProcess } from './startup-process.ts'
 
 /** The startup process checks for this file after a signal, and deletes it. PostgreSQL deletes an old one at each start. */
-const PROMOTE_FILE = 'promote'
+export const PROMOTE_FILE = 'promote'
 const REQUEST_MS = 200
 /** If the file is gone but the recovery has not ended within this time, the request was lost. Repeating it does no harm. */
 const REPEAT_MS = 3000

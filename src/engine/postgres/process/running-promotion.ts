@@ -1,9 +1,10 @@
 /** Promotes a standby that has clients (docs/spec/promotion.md). `promotion.ts` ends the recovery of a writer that starts. */
 import { setTimeout as pause } from 'node:timers/promises'
-import { below, listNames } from '../../../system/files/confined-files.ts'
+import { below, listNames, removeEntry } from '../../../system/files/confined-files.ts'
 import { EngineError } from '../../interface/engine-error.ts'
 import { compareWalPositions, parseWalLsn, walFileAt } from '../files/wal-position.ts'
 import type { Query } from '../sql/session.ts'
+import { PROMOTE_FILE } from './promotion.ts'
 import type { ReplayWaker } from './startup-process.ts'
 
 const POLL_MS = 10
@@ -47,7 +48,9 @@ export async function replayTo(query: Query, end: string, waker: ReplayWaker, da
     if ((await listNames(below(dataDirectory, folder))).length > 0) refusePromotion(`the reader has files in ${folder}`)
 }
 
-export async function promote(query: Query): Promise<void> {
+export async function promote(query: Query, dataDirectory: string): Promise<void> {
+  // A slow recovery of the previous writer may have left a repeated request, which the engine cannot overwrite.
+  await removeEntry(below(dataDirectory, PROMOTE_FILE))
   // With `true`, it would check only ten times a second.
   await query('SELECT pg_promote(false)')
   while ((await query('SELECT WHERE pg_is_in_recovery()')).length > 0) await pause(POLL_MS)
