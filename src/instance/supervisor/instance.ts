@@ -194,7 +194,7 @@ export class Instance {
     return this.#promotion ?? (isPossible ? { state: 'possible' } : undefined)
   }
 
-  /** Until its first checkpoint, a promoted engine has a control file from which it could not recover, and files that only this file server has. */
+  /** True until the first checkpoint: the engine could not recover from its control file, and only this file server has all files. */
   get #isBeingPromoted(): boolean {
     return this.#promotion !== undefined && (this.#settings.role === 'reader' || this.#files.awaitsCheckpoint)
   }

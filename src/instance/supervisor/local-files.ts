@@ -1,4 +1,4 @@
-/** What an instance's file servers use on the local disk, and what the supervisor keeps open for them. */
+/** The local files of an instance's file servers, which the supervisor keeps open for them. */
 import { closeSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
 import { clearMounts } from '../../fuse/real-mount.ts'

@@ -10,7 +10,7 @@ export class SerialQueue {
     return done
   }
 
-  /** Like `run`, for a task that always does the same: calls share a run that has not begun. */
+  /** Runs a task that always does the same. Calls share a run that has not begun. */
   refresh(task: () => Promise<void>): Promise<void> {
     this.#waiting ??= this.run(() => {
       this.#waiting = undefined
