@@ -49,7 +49,6 @@ async function grow(home: RegionHome, fromGib: number, toGib: number, log: ColdS
     reach,
     'CREATE TABLE IF NOT EXISTS pages (n int, filler text) WITH (fillfactor = 10, autovacuum_enabled = off)',
   )
-  await ask(reach, 'CREATE EXTENSION IF NOT EXISTS pg_prewarm')
   for (let gib = fromGib; gib < toGib; gib++) {
     await ask(reach, `INSERT INTO pages SELECT n, repeat(md5(n::text), 14) FROM generate_series(1, ${PAGES_PER_GIB}) n`)
     log(`${gib + 1} GiB`)

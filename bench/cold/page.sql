@@ -1,3 +1,3 @@
--- A select would also write the page's hint bits.
+-- No page has this row, so none gets hint bits. pg_prewarm would reopen every file of the table.
 \set page random(0, :scale - 1)
-SELECT pg_prewarm('pages', 'buffer', 'main', :page, :page);
+SELECT n FROM pages WHERE ctid = '(:page,200)';
