@@ -120,7 +120,7 @@ describe('what a file server leaves for the next one', () => {
     const left = { format: 1, openOrphans: [], scratch: { slots: 0, entries: 0 } }
     assert.deepEqual(parseFilesLeft(left), left)
     assert.deepEqual(parseFilesLeft({ ...left, format: 2 }), { ...left, format: 2 })
-    for (const unknown of [{ ...left, format: 5 }, {}, null, 'left']) {
+    for (const unknown of [{ ...left, format: 6 }, {}, null, 'left']) {
       assert.throws(() => parseFilesLeft(unknown), /has format/)
     }
   })
