@@ -44,6 +44,11 @@ const isCompared = (name: string): boolean => /^\d+(_vm|_init)?(\.\d+)?$/.test(n
 
 const FIRST_USER_OID = 16_384
 const lsnOf = (page: Buffer): number => page.readUInt32LE(0) * 2 ** 32 + page.readUInt32LE(4)
+const upperOf = (page: Buffer): number => page.readUInt16LE(14)
+
+/** Whether a page has gained free space after the shared WAL. */
+const isPrunedSince = (page: Buffer, other: Buffer, sharedLsn: number): boolean =>
+  lsnOf(page) > sharedLsn && upperOf(page) > upperOf(other)
 
 /**
  * @param folder `base/5`
@@ -60,7 +65,8 @@ export async function comparePages(first: string, second: string, folder: string
     )
     for (let at = 0; files.some((file) => at < file.length); at += PAGE_BYTES, pages++) {
       const both = files.map((file) => Buffer.concat([file.subarray(at)], PAGE_BYTES))
-      if (Number(name) < FIRST_USER_OID && both.some((page) => lsnOf(page) > sharedLsn)) continue
+      if (Number(name) < FIRST_USER_OID && both.some((page, i) => isPrunedSince(page, both[1 - i]!, sharedLsn)))
+        continue
       const [a, b] = both.map((page) => masked(page, name.includes('_vm')))
       if (!a!.equals(b!))
         differences.push(`${name}, page ${at / PAGE_BYTES}, from byte ${a!.findIndex((byte, i) => byte !== b![i])}`)
