@@ -1,6 +1,7 @@
-/** Notes when lines appear in the logs of hosts, which have no times of their own. */
+/** Notes when lines appear in the logs of hosts, on one clock: those of the hosts differ. */
 import { readFileSync, statSync, watch } from 'node:fs'
 import { homeAt, logFile } from '../../src/host/home/home.ts'
+import { withoutTime } from '../../src/system/log-line.ts'
 import type { RegionHost } from '../../test/support/hosts/hosts-region.ts'
 
 export interface LoggedLine {
@@ -18,7 +19,7 @@ export function followLogs(hosts: readonly RegionHost[]): () => LoggedLine[] {
       const added = readFileSync(file).subarray(offset)
       offset += added.length
       for (const line of added.toString().split('\n').filter(Boolean))
-        lines.push({ atMs: performance.now(), text: `${machine.name}: ${line}` })
+        lines.push({ atMs: performance.now(), text: `${machine.name}: ${withoutTime(line)}` })
     })
   })
   return () => {

@@ -5,7 +5,7 @@ import { currentHome } from '../host/home/home.ts'
 import { ignoreClosedPipe } from '../system/log-line.ts'
 import { messageOf, UsageError } from '../system/user-error.ts'
 import { findCommand, findSubcommand } from './commands.ts'
-import { print, untilPrinted } from './output/print.ts'
+import { print, tell, untilPrinted } from './output/print.ts'
 import { type Definition, isGroup } from './usage/definition.ts'
 import { asksForHelp, isHelpOption, parseInput } from './usage/parse-input.ts'
 
@@ -17,11 +17,10 @@ function reportError(error: unknown, path?: string): number {
   const isUsage = error instanceof UsageError
   const help = path === undefined ? 'borealis help lists the commands' : `see borealis ${path} --help`
   const hint = isUsage ? `; ${help}` : ''
-  process.stderr.write(`borealis: ${messageOf(error)}${hint}\n`)
+  tell(`borealis: ${messageOf(error)}${hint}`)
   if (process.env.BOREALIS_DEBUG === '1' && error instanceof Error) {
-    process.stderr.write(`${error.stack}\n`)
-    for (let { cause } = error; cause instanceof Error; cause = cause.cause)
-      process.stderr.write(`cause: ${cause.stack}\n`)
+    tell(`${error.stack}`)
+    for (let { cause } = error; cause instanceof Error; cause = cause.cause) tell(`cause: ${cause.stack}`)
   }
   return isUsage || (error instanceof Error && 'code' in error && USAGE_CODES.includes(error.code)) ? 2 : 1
 }

@@ -5,7 +5,7 @@
  *   node src/host/agent-main.ts SETTINGS VERSION < INPUT
  */
 import '../system/own-imports.ts'
-import { writeLogLine } from '../system/log-line.ts'
+import { logWithTime } from '../system/log-line.ts'
 import { messageOf } from '../system/user-error.ts'
 
 // The signal is meant for installations of engines (`AgentProcess.interrupt`).
@@ -14,7 +14,7 @@ process.on('SIGINT', () => {})
 try {
   await (await import('./agent-program.ts')).runAgent(JSON.parse(process.argv[2] ?? ''))
 } catch (error) {
-  writeLogLine(messageOf(error))
+  logWithTime(messageOf(error))
   process.exitCode = 1
 }
 process.exit()

@@ -5,7 +5,7 @@
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import type { FrontEndSettings } from '../gateway/front-end-messages.ts'
 import type { BalancedEndpointSettings } from '../gateway/gateway-command.ts'
-import { writeLogLine } from '../system/log-line.ts'
+import { logWithTime } from '../system/log-line.ts'
 import { messageOf } from '../system/user-error.ts'
 import type { ZoneRequest } from './interface/host-agent.ts'
 
@@ -50,7 +50,7 @@ export class AgentMemory {
     } catch (error) {
       // Outdated endpoints would lead clients to the wrong instances.
       rmSync(this.#path, { force: true })
-      writeLogLine(`a restarted agent will need a manager: ${messageOf(error)}`)
+      logWithTime(`a restarted agent will need a manager: ${messageOf(error)}`)
     }
   }
 

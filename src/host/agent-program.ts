@@ -9,6 +9,7 @@ import { saveCompiledCode } from '../system/process/compile-cache.ts'
 import { onHeartbeat } from '../system/time/heartbeat.ts'
 import type { AgentInput, AgentSettings } from './agent-settings.ts'
 import { agentFiles, homeAt } from './home/home.ts'
+import { keepLogsRotated } from './home/log-rotation.ts'
 import { LocalAgent } from './local-agent.ts'
 import { reapOrphans } from './processes/orphans.ts'
 import { AgentServer } from './remote/agent-server.ts'
@@ -31,6 +32,7 @@ export async function runAgent({ home: root, mountingPrefix, ...settings }: Agen
   const silentAfterMs = (): number => hostTimeouts(root).requestLeaseMs
   const server = await AgentServer.listen(agent, { socket, termFile, silentAfterMs })
   saveCompiledCode()
+  void keepLogsRotated(home)
 
   const ending = await new Promise<'signal' | 'home-deleted'>((resolve) => {
     process.on('SIGTERM', () => resolve('signal'))

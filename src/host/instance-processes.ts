@@ -28,6 +28,7 @@ import { below, removeEntry } from '../system/files/confined-files.ts'
 import { endAll, isAlive } from '../system/process/process-identity.ts'
 import { messageOf } from '../system/user-error.ts'
 import { type Home, instanceFolder, instanceOfFolder, instanceSocket, logFile, mountFolder } from './home/home.ts'
+import { removeLog } from './home/log-rotation.ts'
 import type { MountingCommand } from './home/mount-check.ts'
 import { readerDiskMib } from './home/reader-disk.ts'
 import { allowsWriteBack } from './home/write-back.ts'
@@ -471,7 +472,7 @@ export class InstanceProcesses {
     await this.end(name, 'stop')
     // Other engines of the cluster have the same user, and can still change the folder.
     await removeEntry(below(instanceFolder(this.#options.home, name)))
-    rmSync(logFile(this.#options.home, name), { force: true })
+    removeLog(this.#options.home, name)
     this.#seen.delete(name)
     this.#options.onChange(name, undefined)
   }

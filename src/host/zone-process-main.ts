@@ -7,7 +7,7 @@
  * REGISTRY is the registry's SQLite file, and OPTIONS are those of `storage/zone/zone-main.ts`.
  */
 import '../system/own-imports.ts'
-import { writeLogLine } from '../system/log-line.ts'
+import { logWithTime } from '../system/log-line.ts'
 import { messageOf } from '../system/user-error.ts'
 import { type RegistryServer, serveRegistry } from '../volume/registry/real-registry-server.ts'
 
@@ -28,7 +28,7 @@ try {
   setTimeout(() => void server?.open(), OPEN_AFTER_MS).unref()
 } catch (error) {
   // The other zones serve it, too.
-  writeLogLine(`the registry is not served: ${messageOf(error)}`)
+  logWithTime(`the registry is not served: ${messageOf(error)}`)
 }
 // Runs the nodes until they stop.
 await import('../storage/zone/zone-main.ts')

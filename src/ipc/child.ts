@@ -1,20 +1,15 @@
 /** A Node program that exits with its parent. Both exchange messages on a channel, which is closed however the parent exits. */
 import { type ChildProcess, spawn } from 'node:child_process'
-import { closeSync, openSync, renameSync, statSync } from 'node:fs'
+import { closeSync, openSync } from 'node:fs'
 import { loggable } from '../system/log-line.ts'
 import { onLines } from './lines.ts'
 
-/** A larger file is renamed, and replaces the previous one. */
-const LOG_BYTES_MAX = 16 << 20
 const CHECK_MS = 1000
 /** The limit for a message or a log line of an untrusted child. */
 const LINE_CHARS_MAX = 4 << 20
 
-/** Opens the log file of a process for appending. */
-export function openLog(path: string): number {
-  if ((statSync(path, { throwIfNoEntry: false })?.size ?? 0) > LOG_BYTES_MAX) renameSync(path, `${path}.1`)
-  return openSync(path, 'a', 0o600)
-}
+/** Opens the log file of a process for appending, which lets the agent truncate it while the process runs. */
+export const openLog = (path: string): number => openSync(path, 'a', 0o600)
 
 /** Detects a hung process. It counts checks instead of time, so that a pause of this process is not blamed on the other. */
 export class HangDetector {

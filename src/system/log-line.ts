@@ -17,16 +17,22 @@ const FOREIGN_CHARS_MAX = 1000
 export const loggable = (text: string): string =>
   text.slice(0, FOREIGN_CHARS_MAX).replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, '?')
 
+/** Puts the time, in UTC, before each line of a text. */
+export function withTime(text: string): string {
+  const time = new Date().toISOString()
+  return `${time} ${text.replaceAll('\n', `\n${time} `)}`
+}
+
+export const withoutTime = (line: string): string => line.replace(/^\d{4}-\d\d-\d\dT[\d:.]+Z /, '')
+
 /** Writes synchronously, so that the last line is written before the process ends. */
-export function writeLogLine(line: string): void {
+export function logWithTime(line: string): void {
   try {
-    writeSync(STDERR, `${line}\n`)
+    writeSync(STDERR, `${withTime(line)}\n`)
   } catch (error) {
     if (!isDiskFull(error)) throw error
   }
 }
-
-export const logWithTime = (line: string): void => writeLogLine(`${new Date().toISOString()} ${line}`)
 
 /** Logs the message of an error, and its stack if `BOREALIS_DEBUG` is 1. */
 export function logError(what: string, error: unknown): void {

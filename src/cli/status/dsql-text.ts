@@ -11,9 +11,21 @@ import { formatTable, shownText } from '../output/table.ts'
 
 export const FAILURE_PAGE = 'docs/use/dsql.md#when-an-entry-cannot-be-applied'
 
-const columnsOf = (role: string, each: DsqlInstanceStatus) => {
-  const { name, zone, state, applied, lag, pid, serverPid, enginePid, programPid } = each
-  return [name, role, zone, state, applied, lag, pid, serverPid, enginePid, programPid]
+const columnsOf = (role: string, each: DsqlInstanceStatus, showsHosts: boolean) => {
+  const { name, zone, machine, state, applied, lag, pid, serverPid, enginePid, programPid } = each
+  return [
+    name,
+    role,
+    zone,
+    ...(showsHosts ? [machine] : []),
+    state,
+    applied,
+    lag,
+    pid,
+    serverPid,
+    enginePid,
+    programPid,
+  ]
 }
 
 function copyText({ leader, term, position, entries, silent, pid, problem }: DsqlCopyStatus): string {
@@ -32,13 +44,14 @@ const multiRegionLines = ({ witnessRegion, peer, waitingFor, copy }: DsqlMultiRe
 export const witnessText = ({ peers, copy }: DsqlWitnessStatus): string =>
   `witness of the DSQL clusters ${peers.map(({ region, identifier }) => `${identifier} in ${region}`).join(' and ')}\n${copyText(copy)}`
 
-export function dsqlText(cluster: DsqlClusterStatus): string {
+export function dsqlText(cluster: DsqlClusterStatus, showsHosts: boolean): string {
   const { identifier, status, endpoint, journal, base, processors, keyProblem, failure, waiting, multiRegion } = cluster
   const table = formatTable([
     [
       'INSTANCE',
       'ROLE',
       'ZONE',
+      ...(showsHosts ? ['HOST'] : []),
       'STATE',
       'APPLIED',
       'LAG',
@@ -49,8 +62,12 @@ export function dsqlText(cluster: DsqlClusterStatus): string {
       'SESSIONS',
       'ADDRESS',
     ],
-    ...(base === null ? [] : [[...columnsOf('base', base), null, null]]),
-    ...processors.map((each) => [...columnsOf('processor', each), each.sessions, `${each.host}:${each.port}`]),
+    ...(base === null ? [] : [[...columnsOf('base', base, showsHosts), null, null]]),
+    ...processors.map((each) => [
+      ...columnsOf('processor', each, showsHosts),
+      each.sessions,
+      `${each.host}:${each.port}`,
+    ]),
   ])
   return [
     `DSQL cluster ${identifier}: ${status}, at ${endpoint.host}:${endpoint.port}; journal ${journal.volume} at position ${journal.position ?? '-'}`,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import type { RegionStatus } from '../../region/status/region-status.ts'
+import type { InstanceStatus, RegionStatus } from '../../region/status/region-status.ts'
 import { copiesWarning } from '../../region/storage/copies.ts'
 import { connectionText } from '../up/connection-text.ts'
 import { statusText } from './status-text.ts'
@@ -69,4 +69,11 @@ it('`up` and `status` say how to keep the key of backups', () => {
     assert.match(text({ ...STATUS, backupStore: '/mnt/backup' }), /backed up to \/mnt\/backup.* snapshot key/s)
     assert.doesNotMatch(text(STATUS), /backed up/)
   }
+})
+
+it('`status` shows the host of each instance in a region with several', () => {
+  const instance = { name: 'demo-1', role: 'writer', tier: 1, zone: 'b', state: 'available', reason: null }
+  const on = (machine: string) => statusText({ ...STATUS, instances: [{ ...instance, machine } as InstanceStatus] })
+  assert.match(on('host-2'), /ZONE +HOST +STATE.*\ndemo-1 +writer +1 +b +host-2 +available/)
+  assert.doesNotMatch(on('host-1'), /HOST|host-1/)
 })

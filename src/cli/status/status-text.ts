@@ -75,7 +75,9 @@ export function statusText({
   secretsProblem = null,
 }: RegionStatus): string {
   const mebibytes = (bytes: number | null): string => (bytes === null ? '-' : `${Math.ceil(bytes / MIB)} MiB`)
-  const showsHosts = storageNodes.some(({ machine = FIRST_MACHINE }) => machine !== FIRST_MACHINE)
+  const showsHosts =
+    machines.length > 0 ||
+    [...storageNodes, ...instances].some(({ machine = FIRST_MACHINE }) => machine !== FIRST_MACHINE)
   const tables = [
     `region: ${state}, process ${pid}, ${home}`,
     formatTable([
@@ -92,13 +94,26 @@ export function statusText({
       ]),
     ]),
     formatTable([
-      ['INSTANCE', 'ROLE', 'TIER', 'ZONE', 'STATE', 'LAG MS', 'PID', 'SERVER', 'ENGINE', 'ADDRESS'],
+      [
+        'INSTANCE',
+        'ROLE',
+        'TIER',
+        'ZONE',
+        ...(showsHosts ? ['HOST'] : []),
+        'STATE',
+        'LAG MS',
+        'PID',
+        'SERVER',
+        'ENGINE',
+        'ADDRESS',
+      ],
       ...instances.map(
-        ({ name, role, tier, zone, state: now, lagMs, pid: process, serverPid, enginePid, host, port }) => [
+        ({ name, role, tier, zone, machine, state: now, lagMs, pid: process, serverPid, enginePid, host, port }) => [
           name,
           role,
           tier,
           zone,
+          ...(showsHosts ? [machine] : []),
           now,
           role === 'writer' || lagMs === null ? null : Math.round(lagMs),
           process,
@@ -126,7 +141,11 @@ export function statusText({
       ]),
     ]),
   ]
-  tables.push(...globalTexts(globalClusters), ...dsqlClusters.map(dsqlText), ...dsqlWitnesses.map(witnessText))
+  tables.push(
+    ...globalTexts(globalClusters),
+    ...dsqlClusters.map((each) => dsqlText(each, showsHosts)),
+    ...dsqlWitnesses.map(witnessText),
+  )
   if (machines.length > 0) tables.push(hostsText(machines))
   if (copies !== undefined) tables.push(copiesWarning ?? `storage keeps ${copies} copies of all data`)
   if (hostLossWarning !== null) tables.push(hostLossWarning)

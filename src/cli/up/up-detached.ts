@@ -9,6 +9,7 @@ import { createHome, type Home, logFile } from '../../host/home/home.ts'
 import { checkSpace } from '../../host/home/space-check.ts'
 import { readMembership } from '../../host/peers/membership.ts'
 import { ask, NotRunning } from '../../region/commands/control-socket.ts'
+import { withoutTime } from '../../system/log-line.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
 import { COMMAND } from '../output/command-name.ts'
 import { print } from '../output/print.ts'
@@ -89,12 +90,13 @@ export async function startDetached(options: UpOptions): Promise<void> {
       await pause(POLL_MS)
     }
   }
-  const lastLine = readFileSync(path)
-    .subarray(before)
+  const logged = readFileSync(path)
+  // The log may have been rotated meanwhile.
+  const lines = logged
+    .subarray(logged.length < before ? 0 : before)
     .toString('utf8')
     .trim()
     .split('\n')
-    .at(-1)
-    ?.replace(/^borealis: /, '')
-  throw new UserError(lastLine === undefined || lastLine === '' ? `the region did not start: see ${path}` : lastLine)
+  const lastLine = withoutTime(lines.at(-1) ?? '').replace(/^borealis: /, '')
+  throw new UserError(lastLine === '' ? `the region did not start: see ${path}` : lastLine)
 }

@@ -17,7 +17,7 @@ import { Region } from '../../region/region.ts'
 import { within } from '../../system/time/within.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
 import { wantsInsights } from '../input/insights-default.ts'
-import { print } from '../output/print.ts'
+import { print, tell } from '../output/print.ts'
 import { connectionText } from './connection-text.ts'
 import type { OwnHost, UpOptions } from './up-options.ts'
 import { forwardToWriter } from './writer-forwarder.ts'
@@ -180,7 +180,7 @@ async function bringUp(
   }
   problems.push(...(await commands.waitForInstances()))
   if (region.state !== 'running') return problems
-  for (const problem of problems) process.stderr.write(`${problem}\n`)
+  for (const problem of problems) tell(problem)
   print(connectionText(await buildStatus(region)))
   print('Ctrl-C stops it; the data is kept.')
   setTimeout(() => void region.prepareApi(), PREPARE_API_AFTER_MS).unref()

@@ -1,7 +1,7 @@
 /** The highest term of a manager that has connected to this host. A file keeps it across restarts of the agent. */
 import { existsSync, readFileSync } from 'node:fs'
 import { writeDurably } from '../../system/files/secret-file.ts'
-import { writeLogLine } from '../../system/log-line.ts'
+import { logWithTime } from '../../system/log-line.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
 
 export class HighestTerm {
@@ -26,7 +26,7 @@ export class HighestTerm {
       writeDurably(this.#path, `${term}\n`, 0o600)
     } catch (error) {
       // A host with a full disk needs its manager more than others.
-      writeLogLine(`term ${term} is kept only in memory: ${messageOf(error)}`)
+      logWithTime(`term ${term} is kept only in memory: ${messageOf(error)}`)
     }
   }
 }

@@ -3,7 +3,9 @@ type RdsSource = 'db-cluster' | 'db-instance' | 'db-parameter-group' | 'db-clust
 
 /** The source of events about policies of keys, secrets and roles, for which RDS has none. */
 export const POLICY_SOURCE = 'iam-policy'
-export type EventSource = RdsSource | typeof POLICY_SOURCE
+/** The source of events about a host of the region. */
+export const HOST_SOURCE = 'host'
+export type EventSource = RdsSource | typeof POLICY_SOURCE | typeof HOST_SOURCE
 
 interface EventTraits {
   readonly id: string
@@ -458,6 +460,12 @@ export const EVENTS = {
   snapshotCreated: event('0075', 'db-cluster-snapshot', 'backup', 'Manual cluster snapshot created.'),
   automatedSnapshotCreating: event('0168', 'db-cluster-snapshot', 'backup', 'Creating automated cluster snapshot.'),
   automatedSnapshotCreated: event('0169', 'db-cluster-snapshot', 'backup', 'Automated cluster snapshot created.'),
+  managerElected: event(
+    'BOREALIS-EVENT-0580',
+    HOST_SOURCE,
+    'failover',
+    '{host} was elected as the active manager for term {term}: {cause}.',
+  ),
   parameterChanged: event(
     '0037',
     'db-parameter-group',

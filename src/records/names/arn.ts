@@ -16,6 +16,8 @@ export type ArnType =
   | 'es'
   | 'cluster-auto-backup'
   | 'cluster-snapshot'
+  /** Only events have it. */
+  | 'host'
 
 export const arnOf = ({ region, account }: ArnScope, type: ArnType, name: string): string =>
   `arn:aws:rds:${region}:${account}:${type}:${name}`

@@ -17,7 +17,7 @@ import { isOurs, listenLocally } from '../../ipc/local-stream.ts'
 import { connectThroughLink } from '../../link/connection/link-socket.ts'
 import { tunnelSocket } from '../../link/connection/tunnels.ts'
 import { peeringId } from '../../records/clusters/dsql-peering.ts'
-import { writeLogLine } from '../../system/log-line.ts'
+import { logWithTime } from '../../system/log-line.ts'
 import { oneOf } from '../../system/text/json-fields.ts'
 import { messageOf } from '../../system/user-error.ts'
 import { RegistryFile } from '../../volume/registry/real-registry-file.ts'
@@ -83,7 +83,7 @@ const report = connectToParent<CopySettings, CopyServer['status']>((latest) => {
 await configured.promise
 const log = (line: string): void => {
   const name = settings.peering.peers.map(({ identifier }) => identifier).join('+')
-  writeLogLine(`${new Date().toISOString()} ${name}: ${line.replace(/\p{Cc}/gu, ' ')}`)
+  logWithTime(`${name}: ${line.replace(/\p{Cc}/gu, ' ')}`)
 }
 log(`the copy ends: ${messageOf(await serve(() => settings, log).catch((error: unknown) => error))}`)
 process.exit(1)

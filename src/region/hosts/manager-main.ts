@@ -5,7 +5,7 @@
  *   node src/region/hosts/manager-main.ts SETTINGS
  */
 import '../../system/own-imports.ts'
-import { ignoreFullDisk, writeLogLine } from '../../system/log-line.ts'
+import { ignoreFullDisk, logWithTime } from '../../system/log-line.ts'
 import { messageOf } from '../../system/user-error.ts'
 
 const ending = new AbortController()
@@ -22,7 +22,7 @@ try {
 } catch (error) {
   if (!ending.signal.aborted) {
     say(`manager: ${messageOf(error)}`)
-    writeLogLine(String(error instanceof Error ? error.stack : error))
+    logWithTime(String(error instanceof Error ? error.stack : error))
     process.exitCode = 1
   }
 }

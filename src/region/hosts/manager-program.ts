@@ -24,6 +24,7 @@ import { type Say, serveCommands } from '../commands/control-socket.ts'
 import { RegionCommands } from '../commands/region-commands.ts'
 import { nameSettings } from '../endpoints/region-names.ts'
 import { ControlReplica } from '../managers/control-replica.ts'
+import { recordElection } from '../managers/election-event.ts'
 import { Leadership } from '../managers/leadership.ts'
 import { startLeaseThread } from '../managers/renewal-thread.ts'
 import { Region } from '../region.ts'
@@ -64,6 +65,7 @@ async function preloadRegion(): Promise<void> {
 async function lead(settings: ManagerSettings, leadership: Leadership, signal: AbortSignal, say: Say): Promise<void> {
   const home = homeAt(settings.home)
   const self = leadership.machine
+  const electedMs = Date.now()
   const replica = await ControlReplica.restore(leadership, home)
   const machines = readMachines(home, self)
   const silentAfterMs = (): number => hostTimeouts(home.root).hostSilentMs
@@ -86,6 +88,12 @@ async function lead(settings: ManagerSettings, leadership: Leadership, signal: A
     machines: { self, machines, connect },
     api: { socket: serviceSocket(home, 'api') },
   })
+  try {
+    recordElection(region.store.database, leadership, electedMs)
+  } catch (error) {
+    // For example, the disk is full. That must not prevent a failover.
+    say(`manager: its election has no event: ${messageOf(error)}`)
+  }
   const loop = new MembershipLoop(region, replica.barrier, say)
   const commands = new RegionCommands(region)
   const ended = signal.aborted ? Promise.resolve() : once(signal, 'abort')

@@ -49,6 +49,10 @@ describe('the lease of managers', () => {
     await Promise.all(all)
     const second = elected[1] as Leadership
     assert.ok(second.term > first.term)
+    assert.deepEqual(
+      [first.predecessor, second.predecessor],
+      [undefined, { machine: first.machine, hasResigned: true }],
+    )
     await assert.rejects(first.confirm(), /no longer the active manager: it has resigned/)
     await second.resign()
     assert.equal(await activeManager(etcd), undefined)

@@ -61,7 +61,21 @@ function termOf(holder: Buffer | undefined): number {
   return holder === undefined ? 0 : integer(record(parseJson(holder.toString(), HOLDER), HOLDER).term, `${HOLDER}.term`)
 }
 
+/** The manager that had the lease before. */
+export interface Predecessor {
+  /** undefined if it has resigned in an earlier version. */
+  readonly machine: string | undefined
+  readonly hasResigned: boolean
+}
+
+function predecessorOf(holder: Buffer | undefined, hasResigned: boolean): Predecessor | undefined {
+  if (holder === undefined) return undefined
+  const { machine } = record(parseJson(holder.toString(), HOLDER), HOLDER)
+  return { machine: typeof machine === 'string' ? machine : undefined, hasResigned }
+}
+
 interface Claim {
+  readonly predecessor: Predecessor | undefined
   readonly term: number
   /** The value of `HOLDER`, which no other claim has. */
   readonly value: string
@@ -73,6 +87,7 @@ interface Claim {
 async function claimLease({ etcd, machine, onWaiting, signal, timeouts }: LeadershipOptions): Promise<Claim> {
   let seen = { revision: 0, sinceMs: 0 }
   const id = randomUUID()
+  let predecessor: Predecessor | undefined
   let reason: string | undefined
   const waitFor = (now: string): void => {
     if (now !== reason) onWaiting?.(now)
@@ -92,6 +107,7 @@ async function claimLease({ etcd, machine, onWaiting, signal, timeouts }: Leader
         continue
       }
       signal?.throwIfAborted()
+      if (!isOwn) predecessor = predecessorOf(holder?.value, heartbeat === undefined)
       // With the time, terms also rise after etcd was restored from a backup.
       const term = Math.max(termOf(holder?.value) + 1, Date.now())
       const sentMs = bootTimeMs()
@@ -108,7 +124,7 @@ async function claimLease({ etcd, machine, onWaiting, signal, timeouts }: Leader
         ],
       })
       // After a slow answer, too little of the lease is left.
-      if (outcome === 'applied' && bootTimeMs() - sentMs < managerLeaseMs / 2) return claim
+      if (outcome === 'applied' && bootTimeMs() - sentMs < managerLeaseMs / 2) return { ...claim, predecessor }
     } catch (error) {
       if (!(error instanceof EtcdError) || error.code === 'Closed') throw error
       waitFor(error.code === 'Unreachable' ? 'etcd does not respond, or has no quorum' : error.message)
@@ -123,6 +139,8 @@ export class Leadership {
   readonly machine: string
   /** Higher than the term of every earlier manager. */
   readonly term: number
+  /** undefined for the first manager. */
+  readonly predecessor: Predecessor | undefined
   readonly #isHolder: { readonly key: string; readonly value: string }
   readonly #onLost: (reason: string) => void
   readonly #timeouts: LeadershipOptions['timeouts']
@@ -136,6 +154,7 @@ export class Leadership {
     this.etcd = etcd
     this.machine = machine
     this.term = claim.term
+    this.predecessor = claim.predecessor
     this.#isHolder = { key: HOLDER, value: claim.value }
     this.#onLost = onLost
     this.#timeouts = timeouts
@@ -245,7 +264,10 @@ export class Leadership {
   async resign(): Promise<void> {
     if (!this.#end('it has resigned')) return
     // Another value makes renewals fail that are still under way.
-    const apply = [{ put: HOLDER, value: JSON.stringify({ term: this.term }) }, { delete: HEARTBEAT }]
+    const apply = [
+      { put: HOLDER, value: JSON.stringify({ machine: this.machine, term: this.term }) },
+      { delete: HEARTBEAT },
+    ]
     await this.etcd
       .txn({ when: [this.#isHolder], apply }, { timeoutMs: this.#timeouts().managerLeaseMs })
       .catch(() => {})

@@ -4,7 +4,7 @@ import { rmSync } from 'node:fs'
 import { parentPort, workerData } from 'node:worker_threads'
 import { defaultSockets, formatAddress, listenAs } from '../../ipc/socket.ts'
 import type { NodeId } from '../../protocol/lsn.ts'
-import { writeLogLine } from '../../system/log-line.ts'
+import { logWithTime } from '../../system/log-line.ts'
 import type { NodeOptions } from '../context/node-options.ts'
 import type { CreateNode } from '../context/node-port.ts'
 import { RealDisk } from '../disk/real-disk.ts'
@@ -92,7 +92,7 @@ async function main(settings: NodeWorkerSettings): Promise<void> {
       name: node,
       listeners,
       // Not `console`: it needs the event loop, to which this thread never returns.
-      log: (line: string) => writeLogLine(`${node}: ${line}`),
+      log: (line: string) => logWithTime(`${node}: ${line}`),
       isCut: () => board.isCut(Date.now),
     }
     const { incarnation } = starting(node, () =>

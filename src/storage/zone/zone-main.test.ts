@@ -81,7 +81,7 @@ describe('a process with storage nodes', () => {
     socket.write(Buffer.concat([preamble(), frame]))
     assert.equal(await host.ended, 1)
     socket.destroy()
-    assert.equal(host.complaints, 'node b1 stopped: oops\n')
+    assert.match(host.complaints, /^\d{4}-\S+Z node b1 stopped: oops\n$/)
     assert.equal(existsSync(join(b1, 'closed')), false)
     assert(existsSync(join(b2, 'closed')))
   })
@@ -90,7 +90,7 @@ describe('a process with storage nodes', () => {
     const folder = join(root, 'same')
     const host = new Host('--zone', 'c', '--node', `c1=${folder}:0`, '--node', `c2=${folder}:0`, '--module', module)
     assert.equal(await host.ended, 1)
-    assert.match(host.complaints, /^node c[12]: .*locked by process \d+\n$/)
+    assert.match(host.complaints, /^\d{4}-\S+Z node c[12]: .*locked by process \d+\n$/)
     assert.equal(host.output, '')
   })
 

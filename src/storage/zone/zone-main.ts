@@ -19,7 +19,7 @@ import { readFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { setFlagsFromString } from 'node:v8'
 import { type NodeId, nodeId } from '../../protocol/lsn.ts'
-import { writeLogLine } from '../../system/log-line.ts'
+import { logWithTime } from '../../system/log-line.ts'
 import { messageOf, UsageError } from '../../system/user-error.ts'
 import { nodeOptionsFrom } from '../context/node-options.ts'
 import { KeyBoard, parseKeyTable } from './key-board.ts'
@@ -132,7 +132,7 @@ async function run(): Promise<void> {
 
 function complain(line: string, error: unknown): void {
   const detail = process.env.BOREALIS_DEBUG === '1' && error instanceof Error ? `\n${error.stack}` : ''
-  writeLogLine(`${line.split('\n', 1)[0]}${detail}`)
+  logWithTime(`${line.split('\n', 1)[0]}${detail}`)
 }
 
 try {

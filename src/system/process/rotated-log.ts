@@ -7,6 +7,22 @@ export interface RotatedLogOptions {
   readonly keptMax: number
 }
 
+/** Returns the paths of a log's earlier files, the newest first. */
+export const earlierLogs = (path: string, keptMax: number): string[] =>
+  Array.from({ length: keptMax }, (_, i) => `${path}.${i + 1}`)
+
+/** Renames `newest` to `PATH.1`, after making room for it. The oldest file is deleted. */
+export function shiftLogs(path: string, keptMax: number, newest = path): void {
+  const names = [newest, ...earlierLogs(path, keptMax)]
+  for (let i = names.length - 1; i > 0; i--) {
+    try {
+      renameSync(names[i - 1] as string, names[i] as string)
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
+    }
+  }
+}
+
 export class RotatedLog {
   readonly #path: string
   readonly #options: RotatedLogOptions
@@ -27,14 +43,7 @@ export class RotatedLog {
   }
 
   #rotate(): void {
-    const names = Array.from({ length: this.#options.keptMax + 1 }, (_, i) => `${this.#path}${i === 0 ? '' : `.${i}`}`)
-    for (let i = names.length - 1; i > 0; i--) {
-      try {
-        renameSync(names[i - 1] as string, names[i] as string)
-      } catch (error) {
-        if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
-      }
-    }
+    shiftLogs(this.#path, this.#options.keptMax)
     const fd = openSync(this.#path, 'a', 0o600)
     closeSync(this.#fd)
     this.#fd = fd

@@ -38,7 +38,7 @@ describe('a busy machine', { skip: await hostsProblem() }, () => {
   const hosts = new LoadedHosts(3)
   const borealis = (...args: string[]) => hosts.region.host(1).borealis(...args)
   const takeovers = () =>
-    hosts.region.hosts.flatMap(({ home }) => home.logs().match(/^host-\d+ is the active manager$/gm) ?? [])
+    hosts.region.hosts.flatMap(({ home }) => home.logs().match(/(?<=^\S+Z )host-\d+ is the active manager$/gm) ?? [])
 
   it('passes the preset of a single machine on to hosts that join', async () => {
     assert.match(await borealis('failure-detection'), /^failure detection: dedicated/)

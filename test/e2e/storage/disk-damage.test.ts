@@ -154,8 +154,8 @@ describe('a node with damaged files', () => {
   }
 
   for (const [kind, line] of [
-    ['identity', /^node [abc][12]: the identity of this node is damaged: replace the node\n$/],
-    ['volume', /^node [abc][12]: the promises of this node about vol-[0-9a-f]{8} are lost: replace the node\n$/],
+    ['identity', /^\S+Z node [abc][12]: the identity of this node is damaged: replace the node\n$/],
+    ['volume', /^\S+Z node [abc][12]: the promises of this node about vol-[0-9a-f]{8} are lost: replace the node\n$/],
   ] as const) {
     it(`refuses to start if both copies of its ${kind} file are damaged`, async () => {
       const nodeProcess = await stopped()
@@ -170,7 +170,7 @@ describe('a node with damaged files', () => {
   it('refuses to start if a file of its log is truncated', async () => {
     const nodeProcess = await stopped()
     cutFile(random.pick(nodeFiles(folderOf(nodeProcess), 'log')))
-    await refusesToStart(nodeProcess, /^node [abc][12]: log\/\S+ has \d+ bytes, not the \d+ of a log file\n$/)
+    await refusesToStart(nodeProcess, /^\S+Z node [abc][12]: log\/\S+ has \d+ bytes, not the \d+ of a log file\n$/)
     await replace(nodeProcess.names[0] as string)
   })
 

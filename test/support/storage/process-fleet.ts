@@ -238,7 +238,7 @@ export class ProcessFleet {
   /** Fails if a node ever stopped by itself, even if it was started again. */
   checkThatNoneStopped(): void {
     for (const { names, stderr: complaints } of this.processes) {
-      assert.doesNotMatch(complaints, /^node \S+ stopped: /m, `a node of ${names.join(', ')}`)
+      assert.doesNotMatch(complaints, /^\S+Z node \S+ stopped: /m, `a node of ${names.join(', ')}`)
     }
   }
 

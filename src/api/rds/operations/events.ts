@@ -6,7 +6,7 @@ import {
   type EventsMessage,
   SourceType,
 } from '@aws-sdk/client-rds'
-import { EVENT_CATEGORIES, POLICY_SOURCE } from '../../../records/events/event-catalog.ts'
+import { EVENT_CATEGORIES, HOST_SOURCE, POLICY_SOURCE } from '../../../records/events/event-catalog.ts'
 import { selectEvents } from '../../../records/events/event-log.ts'
 import { invalidCombination, invalidValue } from '../../errors/api-error.ts'
 import type { Operation } from '../requests/operation.ts'
@@ -18,7 +18,7 @@ const MINUTES_MAX = 14 * 24 * 60
 
 /** Accepts all of AWS's source types, including those of resources that this region does not support. */
 export function parseSourceType(given: string | undefined): string | undefined {
-  if (given !== undefined && ![...Object.values<string>(SourceType), POLICY_SOURCE].includes(given))
+  if (given !== undefined && ![...Object.values<string>(SourceType), POLICY_SOURCE, HOST_SOURCE].includes(given))
     throw invalidValue(`Invalid event source type: ${given}`)
   return given
 }

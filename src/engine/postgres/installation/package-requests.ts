@@ -5,8 +5,8 @@
 
 import { below, type ConfinedPath, readText } from '../../../system/files/confined-files.ts'
 import { replaceOwned } from '../../../system/files/owned-files.ts'
+import { logError } from '../../../system/log-line.ts'
 import type { Account } from '../../../system/process/account.ts'
-import { messageOf } from '../../../system/user-error.ts'
 import { PACKAGE_REQUESTS } from '../sql/extension-scripts.ts'
 import { Mailbox } from '../sql/mailbox.ts'
 import type { PostgresBinaries } from './binaries.ts'
@@ -63,7 +63,7 @@ export class PackageRequests {
     this.#installing = this.#installing
       .then(() => addDebianPackages(binaries.version, binaries.folder, needed))
       .catch((error: unknown) => {
-        process.stderr.write(`extensions of the database lack libraries: ${messageOf(error)}\n`)
+        logError('extensions of the database lack libraries', error)
       })
   }
 

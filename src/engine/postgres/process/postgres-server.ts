@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { privateSocketPath } from '../../../ipc/confined-socket.ts'
 import { below, inItsFolder, removeEntry, resolveFolder } from '../../../system/files/confined-files.ts'
+import { logWithTime } from '../../../system/log-line.ts'
 import type { Account } from '../../../system/process/account.ts'
 import type { Cgroup } from '../../../system/sandbox/cgroup.ts'
 import { within } from '../../../system/time/within.ts'
@@ -204,16 +205,15 @@ export class PostgresServer {
    */
   async #updateCollations(libraries: string, { port, isClosed = false }: Configuration): Promise<void> {
     const { dataDirectory, folders, account } = this.#options
-    const say = (line: string): void => void process.stderr.write(`${line}\n`)
     try {
       const socket = { folder: folders.run, port }
-      await updateCollations({ dataDirectory, socket, account, libraries, isStrict: isClosed }, say)
+      await updateCollations({ dataDirectory, socket, account, libraries, isStrict: isClosed }, logWithTime)
     } catch (error) {
       if (error instanceof EngineError && error.code === 'OperationFailed') {
         await this.kill()
         throw error
       }
-      say(`checking the collation versions of indexes: ${messageOf(error)}`)
+      logWithTime(`checking the collation versions of indexes: ${messageOf(error)}`)
     }
     this.#newLibraries = undefined
     if (this.#configuration !== undefined && this.#postmaster !== undefined) await this.reconfigure(this.#configuration)
