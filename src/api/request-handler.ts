@@ -18,7 +18,9 @@ import type {
 } from './calls/service.ts'
 import { ApiError, malformed, UnknownOutcome } from './errors/api-error.ts'
 import { formatHostMetrics, type HostFigures } from './host-metrics.ts'
-import { mayReadMetrics } from './metrics-access.ts'
+import { metricsRefusal } from './metrics-access.ts'
+import { FORWARDED_SCOPE, isMetricsUrl, metricsScopeOf, UNKNOWN_SCOPE } from './metrics-scope.ts'
+import { formatOwnHostMetrics, type OwnHostFigures } from './own-host-metrics.ts'
 import {
   decodeBody,
   encodeBody,
@@ -100,6 +102,8 @@ export interface RequestHandlerOptions extends Pick<ServiceDependencies, 'accoun
   readonly barrier?: Barrier | undefined
   /** undefined on a single machine. */
   readonly measureHosts?: (() => Promise<HostFigures>) | undefined
+  /** undefined with several hosts, where each adds its own series. */
+  readonly measureOwnHost?: (() => Promise<OwnHostFigures>) | undefined
 }
 
 export class RequestHandler {
@@ -150,7 +154,7 @@ export class RequestHandler {
         credentialOf(head, this.#credential),
       )
       const links = this.#options.services.find((each) => each.links?.serves(head))?.links
-      if (method === 'GET' && url === '/metrics') response = await this.#metricsResponse(headers)
+      if (method === 'GET' && isMetricsUrl(url)) response = await this.#metricsResponse(url, headers)
       else if (links !== undefined) response = await links.respond({ ...head, body }, this.#options.accounts, requestId)
       else if (files?.serves(url)) response = await files.respond({ ...head, isSecure })
       else {
@@ -297,17 +301,16 @@ export class RequestHandler {
       : responder.respondWithError(error, requestId, request)
   }
 
-  async #metricsResponse({ authorization }: IncomingHttpHeaders): Promise<HttpResponse> {
-    const { accounts } = this.#options
-    if (!mayReadMetrics(accounts, authorization, Date.now()))
-      return {
-        status: 401,
-        contentType: 'text/plain',
-        headers: { 'www-authenticate': 'Basic realm="metrics"' },
-        body: 'This region has several accounts: use an access key of the first one as user name and password.\n',
-      }
+  async #metricsResponse(url: string, { authorization }: IncomingHttpHeaders): Promise<HttpResponse> {
+    const { accounts, measureOwnHost } = this.#options
+    const refusal = metricsRefusal(accounts, authorization)
+    if (refusal !== undefined) return refusal
+    const scope = metricsScopeOf(url)
+    if (scope === undefined) return UNKNOWN_SCOPE
+    if (scope === 'local' && measureOwnHost === undefined) return FORWARDED_SCOPE
+    const own = measureOwnHost === undefined ? '' : `\n${await formatOwnHostMetrics(await measureOwnHost(), 'local')}`
     const hosts = await this.#options.measureHosts?.().then(formatHostMetrics)
     const body = (await this.#metrics.text()) + (hosts === undefined ? '' : `\n${hosts}`)
-    return { status: 200, contentType: this.#metrics.contentType, body }
+    return { status: 200, contentType: this.#metrics.contentType, body: body + own }
   }
 }

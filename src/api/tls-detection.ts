@@ -5,7 +5,7 @@ import type { SecureContext } from 'node:tls'
 import { acceptTls } from '../ipc/tls.ts'
 
 /** The type of the first record of a TLS client. No method of HTTP begins with this byte. */
-const HANDSHAKE = 0x16
+export const HANDSHAKE = 0x16
 
 /**
  * Calls back with the socket itself, or with the TLS socket on top of it. Destroys a connection that ends before its first byte.

@@ -16,7 +16,7 @@ function idlePercentMin(): number {
   throw new UserError('BOREALIS_SCALING_IDLE_PERCENT must be a number from 0 to 100')
 }
 
-function processorTimes(): { readonly idleMs: number; readonly busyMs: number } {
+export function processorTimes(): { readonly idleMs: number; readonly busyMs: number } {
   const times = cpus().map(({ times }) => times)
   return {
     idleMs: times.reduce((sum, { idle }) => sum + idle, 0),
@@ -47,14 +47,17 @@ function reclaimableBytes(): number {
   }
 }
 
-export async function measureHeadroom(): Promise<HostHeadroom> {
-  const needed = idlePercentMin()
-  const hasIdleProcessor = needed === 0 || (await measureIdlePercent()) >= needed
+export function measureMemory(): Pick<HostHeadroom, 'memoryBytes' | 'availableBytes'> {
   const limit = process.constrainedMemory()
   const isConstrained = limit > 0 && limit < totalmem()
   return {
-    hasIdleProcessor,
     memoryBytes: isConstrained ? limit : totalmem(),
     availableBytes: isConstrained ? Math.min(freemem(), process.availableMemory() + reclaimableBytes()) : freemem(),
   }
+}
+
+export async function measureHeadroom(): Promise<HostHeadroom> {
+  const needed = idlePercentMin()
+  const hasIdleProcessor = needed === 0 || (await measureIdlePercent()) >= needed
+  return { hasIdleProcessor, ...measureMemory() }
 }

@@ -74,6 +74,7 @@ import type { RegionOptions } from './region-options.ts'
 import { RegionSecrets } from './region-secrets.ts'
 import { followerStarter } from './secondaries/follower-process.ts'
 import { measureHosts } from './status/host-figures.ts'
+import { measureOwnHost } from './status/own-host-figures.ts'
 import { RegionInspector } from './status/region-inspector.ts'
 import { chooseCopies, keepsSpare } from './storage/copies.ts'
 import { RegionStorage } from './storage/region-storage.ts'
@@ -426,6 +427,8 @@ export class Region {
         barrier: this.#options.replica?.barrier,
         measureHosts:
           this.#options.replica && (() => measureHosts(this.home, this.machines, this.storageNodes.lossWarning)),
+        measureOwnHost:
+          'socket' in listen ? undefined : () => measureOwnHost(this.home, this.machines.self, this.agent),
         logCall: (line) => this.#calls.write(line),
       })
     } catch (error) {

@@ -9,8 +9,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import type { Home } from '../../host/home/home.ts'
 import { type Membership, ownMachine, readMembership } from '../../host/peers/membership.ts'
 import { serviceSocket } from '../../host/peers/peer-protocol.ts'
-import { apiAddress } from '../../region/api/api-address.ts'
-import { forwardApi } from '../../region/api/api-forwarder.ts'
+import { serveHostApi } from '../../region/api/host-api.ts'
 import { type Command, type Handlers, OTHER_COMMANDS, serveCommands } from '../../region/commands/control-socket.ts'
 import { completeConversion } from '../../region/hosts/conversion.ts'
 import { ManagerConnection, NoManager } from '../../region/hosts/manager-connection.ts'
@@ -56,7 +55,7 @@ export async function runMember(
   const stopped = Promise.withResolvers<null>()
   void host.signalled.then(() => stopping.abort())
   const managers = new ManagerConnection(home)
-  const api = await forwardApi(apiAddress(), () => managers.connect('api'))
+  const api = await serveHostApi(home, membership.self, host.process.agent, managers)
   const forwarder = listen && (await forwardFromHost(home, listen, print))
   const origin = { machine: membership.self, home: home.root, api: api.address, pid: process.pid }
   const forward: NonNullable<Handlers[typeof OTHER_COMMANDS]> = async (command, argument, say, client) => {

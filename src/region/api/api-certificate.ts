@@ -23,6 +23,24 @@ function readOwnCertificate(path: string): { readonly key: string; readonly cert
   }
 }
 
+const operatorPath = (): string | undefined => process.env.BOREALIS_API_CERTIFICATE?.trim() || undefined
+
+function renewedContext(read: () => { readonly key: string; readonly certificate: string }): () => SecureContext {
+  let kept: { readonly context: SecureContext; readonly untilMs: number } | undefined
+  return () => {
+    if (kept === undefined || performance.now() > kept.untilMs) {
+      const { key, certificate } = read()
+      const context = process.getBuiltinModule('node:tls').createSecureContext({ key, cert: certificate })
+      kept = { context, untilMs: performance.now() + RENEWAL_MS }
+    }
+    return kept.context
+  }
+}
+
+/** @returns a function for the certificate of `BOREALIS_API_CERTIFICATE`, which throws while it is unusable; undefined if that is not set */
+export const operatorCertificate = (path = operatorPath()): (() => SecureContext) | undefined =>
+  path === undefined ? undefined : renewedContext(() => readOwnCertificate(path))
+
 function ownNames(): string[] {
   const addresses = Object.values(networkInterfaces()).flatMap((each) => each ?? [])
   // Link-local addresses are ambiguous without their interface.
@@ -37,11 +55,10 @@ function ownNames(): string[] {
 export function apiCertificate(
   authority: Authority,
   hostAddresses: () => readonly string[],
-  path = process.env.BOREALIS_API_CERTIFICATE?.trim() || undefined,
+  path = operatorPath(),
 ): () => SecureContext {
   if (path !== undefined) readOwnCertificate(path)
   const issue = () => authority.issue(['localhost', ...new Set([...ownNames(), ...hostAddresses()].filter(Boolean))])
-  let kept: { readonly context: SecureContext; readonly untilMs: number } | undefined
   let issued: { readonly identity: string; readonly certified: ReturnType<typeof issue> } | undefined
   // Browsers remember an accepted warning by the certificate, so it only changes when it must.
   const regionCertificate = () => {
@@ -50,12 +67,5 @@ export function apiCertificate(
       issued = { identity, certified: issue() }
     return issued.certified
   }
-  return () => {
-    if (kept === undefined || performance.now() > kept.untilMs) {
-      const { key, certificate } = path === undefined ? regionCertificate() : readOwnCertificate(path)
-      const context = process.getBuiltinModule('node:tls').createSecureContext({ key, cert: certificate })
-      kept = { context, untilMs: performance.now() + RENEWAL_MS }
-    }
-    return kept.context
-  }
+  return operatorCertificate(path) ?? renewedContext(regionCertificate)
 }

@@ -11,6 +11,7 @@ import { connectLocally } from '../../ipc/local-stream.ts'
 import { forwardApi } from './api-forwarder.ts'
 
 const ANY_PORT = { host: '127.0.0.1', port: 0 }
+const NO_METRICS = { serveMetrics: () => Promise.reject(new Error('unused')) }
 
 function socketPath(context: TestContext): string {
   const folder = mkdtempSync(join(tmpdir(), 'borealis-api-'))
@@ -22,7 +23,7 @@ describe('the API behind a forwarder', () => {
   it('accepts signatures, and knows the address of each client', async (context) => {
     const socket = socketPath(context)
     await using api = await startApi({}, { socket })
-    const forwarder = await forwardApi(ANY_PORT, async () => connectLocally(socket))
+    const forwarder = await forwardApi(ANY_PORT, async () => connectLocally(socket), NO_METRICS)
     context.after(() => forwarder.close())
     const addresses = ['127.0.0.5', '127.0.0.6']
     for (const localAddress of addresses) {
@@ -56,7 +57,7 @@ describe('the API behind a forwarder', () => {
   })
 
   it('answers 503 with the reason while there is no manager', async (context) => {
-    const forwarder = await forwardApi(ANY_PORT, () => Promise.reject(new Error('etcd has no leader')))
+    const forwarder = await forwardApi(ANY_PORT, () => Promise.reject(new Error('etcd has no leader')), NO_METRICS)
     context.after(() => forwarder.close())
     const response = await fetch(`http://${forwarder.address}/`, { method: 'POST', body: 'Action=DescribeDBClusters' })
     assert.equal(response.status, 503)
@@ -65,9 +66,9 @@ describe('the API behind a forwarder', () => {
 
   it('names the setting when its address is in use', async (context) => {
     const connect = () => Promise.reject(new Error('unused'))
-    const first = await forwardApi(ANY_PORT, connect)
+    const first = await forwardApi(ANY_PORT, connect, NO_METRICS)
     context.after(() => first.close())
     const port = Number(first.address.split(':')[1])
-    await assert.rejects(forwardApi({ ...ANY_PORT, port }, connect), /choose another BOREALIS_API/)
+    await assert.rejects(forwardApi({ ...ANY_PORT, port }, connect, NO_METRICS), /choose another BOREALIS_API/)
   })
 })

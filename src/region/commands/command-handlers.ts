@@ -1,5 +1,6 @@
 /** The commands that a region answers in the same way on a single machine and as the active manager. */
 import { isAbsolute } from 'node:path'
+import { metricsAccessOf } from '../../api/metrics-access.ts'
 import { deleteImportedKey, importKey, listRootKeys } from '../../control/accounts/imported-keys.ts'
 import { requireFeature } from '../../records/clusters/kind-features.ts'
 import { areSecretsLocked } from '../../records/sealing/secret-texts.ts'
@@ -36,6 +37,7 @@ export function regionHandlers(region: Region, commands: RegionCommands) {
       return queryRecords(region.store, query, name)
     },
     status: (_, _say, _client, origin) => buildStatus(region, origin),
+    metricsAccess: async () => metricsAccessOf(region.control.accounts),
     load: (request) => reportLoad(region.control, request),
     published: () => done(region.endpoints.published()),
     branch: (branch) => done(commands.createBranch(branch)),

@@ -7,6 +7,7 @@ import { rmSync } from 'node:fs'
 import type { Server, Socket } from 'node:net'
 import { createInterface } from 'node:readline'
 import type { Duplex } from 'node:stream'
+import type { MetricsAccess } from '../../api/metrics-access.ts'
 import type { KeyImport, KeyOwner, RootKeySummary } from '../../control/accounts/imported-keys.ts'
 import type { NewBranch } from '../../control/branches.ts'
 import type { StoreFollowing, StoreRestore } from '../../control/store-clusters.ts'
@@ -49,6 +50,8 @@ export interface Commands extends DsqlCommandTypes, HostCommandTypes, PairingCom
   ready: { argument: Record<string, never>; result: readonly string[] }
   /** Answers when clients find the endpoints as they are known now. */
   published: { argument: Record<string, never>; result: null }
+  /** Answers with the rule for `/metrics`, which hosts keep for the time without a manager. */
+  metricsAccess: { argument: Record<string, never>; result: MetricsAccess }
   load: { argument: LoadRequest; result: LoadReport }
   branch: { argument: NewBranch; result: null }
   setTtl: { argument: BranchTtl; result: null }

@@ -10,6 +10,7 @@ import { serviceSocket } from '../../host/peers/peer-protocol.ts'
 import { hostTimeouts } from '../../instance/failure-detection/host-stage.ts'
 import { connectLocally } from '../../ipc/local-stream.ts'
 import type { EtcdClient } from '../../system/etcd/etcd-client.ts'
+import { within } from '../../system/time/within.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
 import { askOver, type Command, type CommandOrigin, type Commands, NotRunning } from '../commands/control-socket.ts'
 import { activeManager } from '../managers/leadership.ts'
@@ -46,24 +47,36 @@ export class ManagerConnection {
     this.#etcd = openEtcd(home)
   }
 
-  async #attempt(service: 'commands' | 'api'): Promise<Duplex> {
+  /** Makes one attempt to connect, without waiting for a takeover. */
+  async reach(service: 'commands' | 'api'): Promise<{ readonly stream: Duplex; readonly isLocal: boolean }> {
     const limit = { timeoutMs: ATTEMPT_SHARE * hostTimeouts(this.#home.root).managerOutageMs }
     const name = await activeManager(this.#etcd, limit)
     const { self, machines = [] } = readMembership(this.#home) ?? {}
     const machine = machines.find((each) => each.name === name)
     if (machine === undefined) throw new Error('none is elected')
-    if (name === self) return connectLocally(serviceSocket(this.#home, service))
-    return connectToPeer(readCredentials(this.#home), machine, service, {
+    if (name === self) return { stream: connectLocally(serviceSocket(this.#home, service)), isLocal: true }
+    const stream = await connectToPeer(readCredentials(this.#home), machine, service, {
       ...limit,
       allowHalfOpen: service === 'api',
     })
+    return { stream, isLocal: false }
+  }
+
+  /** Sends a command that takes no time, without waiting for a takeover. */
+  async askOnce<C extends Command>(command: C, argument: Commands[C]['argument']): Promise<Commands[C]['result']> {
+    const { stream } = await this.reach('commands')
+    const answer = askOver(stream, command, argument, () => {}, 'the active manager was lost before it responded')
+    const limit = hostTimeouts(this.#home.root).managerOutageMs
+    const result = await within(limit, answer, { ref: false }).finally(() => stream.destroy())
+    if (result === undefined) throw new NoManager('the active manager has not responded in time')
+    return result
   }
 
   /** Waits while another manager takes over. @throws NoManager */
   async connect(service: 'commands' | 'api'): Promise<Duplex> {
     for (; ; await pause(RETRY_MS)) {
       try {
-        const stream = await this.#attempt(service)
+        const { stream } = await this.reach(service)
         this.#outage = undefined
         return stream
       } catch (cause) {
@@ -105,7 +118,7 @@ export class ManagerConnection {
 
   /** Lets other hosts take the writers of this one, which is about to stop. Gives up at once without an active manager. */
   async handOver(say: (line: string) => void, origin: CommandOrigin): Promise<void> {
-    const stream = await this.#attempt('commands').catch(() => undefined)
+    const { stream } = (await this.reach('commands').catch(() => undefined)) ?? {}
     if (stream === undefined) return
     const late = setTimeout(() => stream.destroy(), HAND_OVER_MS_MAX)
     await askOver(stream, 'handOver', { host: origin.machine }, say, 'no response in time')

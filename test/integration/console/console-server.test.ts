@@ -103,7 +103,9 @@ describe('the console at the address of the API', () => {
       const folder = mkdtempSync(join(tmpdir(), 'borealis-console-'))
       const socket = join(folder, 'api.sock')
       const manager = await startConsoleServer(api, () => createSecureContext({ key, cert }), { socket })
-      const forwarder = await forwardApi({ host: '127.0.0.1', port: 0 }, async () => connect(socket))
+      const forwarder = await forwardApi({ host: '127.0.0.1', port: 0 }, async () => connect(socket), {
+        serveMetrics: () => Promise.reject(new Error('unused')),
+      })
       context.after(async () => {
         forwarder.close()
         await manager.stop()

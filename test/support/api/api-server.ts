@@ -5,7 +5,7 @@ import { devNull } from 'node:os'
 import { after, before } from 'node:test'
 import { RDSClient } from '@aws-sdk/client-rds'
 import { AWS_SERVICES } from '../../../src/api/aws-services.ts'
-import { type ApiListenAddress, ApiServer } from '../../../src/api/server.ts'
+import { type ApiListenAddress, ApiServer, type ApiServerOptions } from '../../../src/api/server.ts'
 import { NO_LINKS } from '../../../src/control/global/no-links.ts'
 import type { RegionControl } from '../../../src/control/region-control.ts'
 import { accessKeys, accountDatabase } from '../../../src/records/accounts/account.ts'
@@ -31,7 +31,10 @@ export interface TestApi extends Signing, AsyncDisposable {
 
 export async function startApi(
   options: FakeRegionOptions = {},
-  listen: ApiListenAddress = { host: '127.0.0.1', port: 0 },
+  listen: ApiListenAddress & Pick<ApiServerOptions, 'secureContext' | 'measureHosts' | 'measureOwnHost'> = {
+    host: '127.0.0.1',
+    port: 0,
+  },
   barrier?: Barrier,
 ): Promise<TestApi> {
   const fake = await FakeRegion.start(options)

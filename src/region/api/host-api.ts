@@ -1,0 +1,44 @@
+/** The API's address on a host of a region with several: `/metrics` is served here, and the rest by the active manager. */
+import type { Home } from '../../host/home/home.ts'
+import type { HostAgent } from '../../host/interface/host-agent.ts'
+import type { ManagerConnection } from '../hosts/manager-connection.ts'
+import { measureOwnHost } from '../status/own-host-figures.ts'
+import { apiAddress } from './api-address.ts'
+import { operatorCertificate } from './api-certificate.ts'
+import { type ApiForwarder, forwardApi } from './api-forwarder.ts'
+import type { HostScrapes } from './host-scrapes.ts'
+import { StoredMetricsAccess } from './stored-metrics-access.ts'
+
+/** @throws UserError when the address cannot be used */
+export async function serveHostApi(
+  home: Home,
+  self: string,
+  agent: HostAgent,
+  managers: ManagerConnection,
+): Promise<ApiForwarder> {
+  const access = new StoredMetricsAccess(home)
+  // Prometheus's library is loaded at the first request.
+  let scrapes: Promise<HostScrapes> | undefined
+  const load = async (): Promise<HostScrapes> =>
+    new (await import('./host-scrapes.ts')).HostScrapes({
+      reachManager: () => managers.reach('api'),
+      measure: () => measureOwnHost(home, self, agent),
+      access: () => access.current,
+    })
+  const forwarder = await forwardApi(apiAddress(), () => managers.connect('api'), {
+    secureContext: operatorCertificate(),
+    serveMetrics: async (client) => {
+      scrapes ??= load()
+      ;(await scrapes).serve(client)
+    },
+  })
+  const closed = new AbortController()
+  void access.follow(() => managers.askOnce('metricsAccess', {}), closed.signal)
+  return {
+    address: forwarder.address,
+    close() {
+      closed.abort()
+      forwarder.close()
+    },
+  }
+}
