@@ -50,6 +50,7 @@ const SECTIONS: readonly { readonly title: string; readonly commands: readonly C
     command('up', () => import('./definitions/up.ts'), () => import('./up/up.ts')),
     command('down', () => import('./definitions/down.ts'), () => import('./up/down.ts')),
     command('status', () => import('./definitions/status.ts'), () => import('./status/status.ts')),
+    command('support-bundle', () => import('./definitions/support-bundle.ts'), () => import('./support/support-bundle.ts')),
     command('console', () => import('./definitions/console.ts'), () => import('./accounts/console.ts')),
     group('host', () => import('./definitions/host.ts'), () => import('./hosts/host.ts')),
     command('failure-detection', () => import('./definitions/failure-detection.ts'), () => import('./hosts/failure-detection.ts')),

@@ -156,6 +156,8 @@ export class LocalAgent implements HostAgent {
         return null
       },
       readInventory: async () => (await import('./storage-inventory.ts')).readInventory(home),
+      listSupportFiles: async () => (await import('./support-files.ts')).listSupportFiles(home, VERSION),
+      readOwnLog: async (file) => (await import('./support-files.ts')).readOwnLog(home, file),
       stopHost: () => done(this.#stop()),
       prepareInstance: async () => {
         instances.prepareStart()

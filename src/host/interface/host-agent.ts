@@ -26,6 +26,7 @@ import type { ObservedInstance } from './observed-instance.ts'
 import type { ObservedMachine } from './observed-machine.ts'
 import type { PauseOperations } from './pause-operations.ts'
 import type { StoredCopy } from './stored-copy.ts'
+import type { SupportOperations } from './support-operations.ts'
 
 /** All settings of one run of an instance, except those that depend on its host. */
 export interface StartRequest
@@ -100,7 +101,12 @@ export interface UpgradeRequest extends VersionChange {
 type Empty = Readonly<Record<string, never>>
 
 /** The requests: what each takes, and what it answers. */
-export interface HostOperations extends AdviceOperations, ClientOperations, InsightsOperations, PauseOperations {
+export interface HostOperations
+  extends AdviceOperations,
+    ClientOperations,
+    InsightsOperations,
+    PauseOperations,
+    SupportOperations {
   /**
    * A region starts, or has changed its number of copies. Gives engines access to their folders.
    * @param keepsSpare whether a spare instance waits for the next start; by default there is one
