@@ -1,0 +1,281 @@
+# promtool test rules alerts.test.yml
+# Each alert is quiet for longer than its delay, is still pending when the fault is younger than that, and then fires once.
+rule_files:
+  - alerts.yml
+evaluation_interval: 1m
+tests:
+  - name: BorealisRegionDown
+    interval: 1m
+    input_series:
+      - { series: 'up{region="r",job="borealis",instance="a"}', values: 0x5 0x5 }
+      - { series: 'up{region="r",job="borealis",instance="b"}', values: 1x5 0x5 }
+    alert_rule_test:
+      - { alertname: BorealisRegionDown, eval_time: 6m }
+      - alertname: BorealisRegionDown
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: { region: r, severity: critical }
+            exp_annotations:
+              summary: No host of the region can be scraped
+              runbook: docs/operate/alerts.md#borealisregiondown
+  - name: BorealisScrapeFailing
+    interval: 1m
+    input_series:
+      - { series: 'up{region="r",job="borealis",instance="a"}', values: 1x9 1x9 }
+      - { series: 'up{region="r",job="borealis",instance="b"}', values: 1x9 0x9 }
+    alert_rule_test:
+      - { alertname: BorealisScrapeFailing, eval_time: 14m }
+      - alertname: BorealisScrapeFailing
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { region: r, job: borealis, instance: b, severity: warning }
+            exp_annotations:
+              summary: b cannot be scraped
+              runbook: docs/operate/alerts.md#borealisscrapefailing
+  - name: BorealisNoManager
+    interval: 1m
+    input_series:
+      - { series: 'borealis_host_manager_reachable{region="r",host="host-1"}', values: 0x5 0x5 }
+      - { series: 'borealis_host_manager_reachable{region="r",host="host-2"}', values: 1x5 0x5 }
+    alert_rule_test:
+      - { alertname: BorealisNoManager, eval_time: 6m }
+      - alertname: BorealisNoManager
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: { region: r, severity: critical }
+            exp_annotations:
+              summary: No manager responds, so nothing fails over
+              runbook: docs/operate/alerts.md#borealisnomanager
+  - name: BorealisHostUnresponsive
+    interval: 1m
+    input_series:
+      - { series: 'borealis_host_silent{region="r",host="host-2",instance="a"}', values: 0x5 1x5 }
+      - { series: 'borealis_host_silent{region="r",host="host-2",instance="b"}', values: 0x5 1x5 }
+    alert_rule_test:
+      - { alertname: BorealisHostUnresponsive, eval_time: 6m }
+      - alertname: BorealisHostUnresponsive
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: { region: r, host: host-2, severity: warning }
+            exp_annotations:
+              summary: host-2 does not respond to the active manager
+              runbook: docs/operate/alerts.md#borealishostunresponsive
+  - name: BorealisAgentDown
+    interval: 1m
+    input_series:
+      - { series: 'borealis_host_agent_up{region="r",host="host-2"}', values: 1x6 0x6 }
+    alert_rule_test:
+      - { alertname: BorealisAgentDown, eval_time: 8m }
+      - alertname: BorealisAgentDown
+        eval_time: 9m
+        exp_alerts:
+          - exp_labels: { region: r, host: host-2, severity: critical }
+            exp_annotations:
+              summary: The agent of host-2 does not respond
+              runbook: docs/operate/alerts.md#borealisagentdown
+  - name: BorealisHostLossStopsWrites
+    interval: 1m
+    input_series:
+      - { series: 'borealis_host_loss_stops_writes{region="r"}', values: 0x14 1x14 }
+    alert_rule_test:
+      - { alertname: BorealisHostLossStopsWrites, eval_time: 24m }
+      - alertname: BorealisHostLossStopsWrites
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: { region: r, severity: warning }
+            exp_annotations:
+              summary: The loss of one more host would stop writes
+              runbook: docs/operate/alerts.md#borealishostlossstopswrites
+  - name: BorealisHostMemoryLow
+    interval: 1m
+    input_series:
+      - { series: 'borealis_host_memory_available_bytes{region="r",host="host-2"}', values: 6x14 4x14 }
+      - { series: 'borealis_host_memory_bytes{region="r",host="host-2"}', values: 100x14 100x14 }
+    alert_rule_test:
+      - { alertname: BorealisHostMemoryLow, eval_time: 24m }
+      - alertname: BorealisHostMemoryLow
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: { region: r, host: host-2, severity: warning }
+            exp_annotations:
+              summary: host-2 has less than 5% of its memory available
+              runbook: docs/operate/alerts.md#borealishostmemorylow
+  - name: BorealisHostCertificateExpiring
+    interval: 1m
+    input_series:
+      - { series: 'borealis_host_certificate_days{region="r",host="host-2"}', values: 60x64 44x64 }
+    alert_rule_test:
+      - { alertname: BorealisHostCertificateExpiring, eval_time: 124m }
+      - alertname: BorealisHostCertificateExpiring
+        eval_time: 125m
+        exp_alerts:
+          - exp_labels: { region: r, host: host-2, severity: warning }
+            exp_annotations:
+              summary: The certificate of host-2 has not been renewed
+              runbook: docs/operate/alerts.md#borealishostcertificateexpiring
+  - name: BorealisVersionsDiffer
+    interval: 1m
+    input_series:
+      - { series: 'borealis_host_info{region="r",host="host-1",version="1"}', values: 1x364 1x364 }
+      - { series: 'borealis_host_info{region="r",host="host-3",version="1"}', values: 1x364 1x364 }
+      - { series: 'borealis_host_info{region="r",host="host-2",version="2"}', values: _x365 1x364 }
+    alert_rule_test:
+      - { alertname: BorealisVersionsDiffer, eval_time: 724m }
+      - alertname: BorealisVersionsDiffer
+        eval_time: 725m
+        exp_alerts:
+          - exp_labels: { region: r, severity: warning }
+            exp_annotations:
+              summary: Hosts run different versions of Borealis
+              runbook: docs/operate/alerts.md#borealisversionsdiffer
+  - name: BorealisApiErrors
+    interval: 1m
+    input_series:
+      - { series: 'borealis_api_request_seconds_count{region="r",status="200"}', values: 0+10x14 150+10x14 }
+      - { series: 'borealis_api_request_seconds_count{region="r",status="400"}', values: 0+10x14 150+10x14 }
+      - { series: 'borealis_api_request_seconds_count{region="r",status="503"}', values: 0+1x14 114+100x14 }
+    alert_rule_test:
+      - { alertname: BorealisApiErrors, eval_time: 24m }
+      - alertname: BorealisApiErrors
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: { region: r, severity: warning }
+            exp_annotations:
+              summary: More than 5% of API requests fail with a server error
+              runbook: docs/operate/alerts.md#borealisapierrors
+  - name: BorealisEtcdDegraded
+    interval: 1m
+    input_series:
+      - { series: 'borealis_etcd_voters{region="r"}', values: 3x9 2x9 }
+    alert_rule_test:
+      - { alertname: BorealisEtcdDegraded, eval_time: 14m }
+      - alertname: BorealisEtcdDegraded
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { region: r, severity: warning }
+            exp_annotations:
+              summary: Fewer than three etcd members vote
+              runbook: docs/operate/alerts.md#borealisetcddegraded
+  - name: BorealisEtcdNearQuota
+    interval: 1m
+    input_series:
+      - { series: 'borealis_etcd_bytes{region="r"}', values: 1e9x19 3e9x19 }
+    alert_rule_test:
+      - { alertname: BorealisEtcdNearQuota, eval_time: 34m }
+      - alertname: BorealisEtcdNearQuota
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { region: r, severity: warning }
+            exp_annotations:
+              summary: etcd's database is approaching its quota
+              runbook: docs/operate/alerts.md#borealisetcdnearquota
+  - name: BorealisWriterUnavailable
+    interval: 1m
+    input_series:
+      - { series: 'borealis_instance_info{region="r",cluster="shop",role="writer",status="failed"}', values: _x7 1x6 }
+      - { series: 'borealis_instance_info{region="r",cluster="off",role="writer",status="stopped"}', values: 1x6 1x6 }
+      - { series: 'borealis_instance_info{region="r",cluster="shop",role="reader",status="failed"}', values: 1x6 1x6 }
+      - { series: 'borealis_cluster_info{region="r",cluster="shop",status="failing-over"}', values: _x7 1x6 }
+    alert_rule_test:
+      - { alertname: BorealisWriterUnavailable, eval_time: 8m }
+      - alertname: BorealisWriterUnavailable
+        eval_time: 9m
+        exp_alerts:
+          - exp_labels: { region: r, cluster: shop, severity: critical }
+            exp_annotations:
+              summary: The writer of shop is not available
+              runbook: docs/operate/alerts.md#borealiswriterunavailable
+  - name: BorealisReaderUnavailable
+    interval: 1m
+    input_series:
+      - { series: 'borealis_instance_info{region="r",cluster="shop",instance="shop-2",role="reader",status="available"}', values: 1x14 stale }
+      - { series: 'borealis_instance_info{region="r",cluster="shop",instance="shop-2",role="reader",status="rebooting"}', values: _x15 1x14 }
+    alert_rule_test:
+      - { alertname: BorealisReaderUnavailable, eval_time: 24m }
+      - alertname: BorealisReaderUnavailable
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: { region: r, cluster: shop, instance: shop-2, severity: warning }
+            exp_annotations:
+              summary: The reader shop-2 is not available
+              runbook: docs/operate/alerts.md#borealisreaderunavailable
+  - name: BorealisReplicaLag
+    interval: 1m
+    input_series:
+      - { series: 'borealis_replica_lag_seconds{region="r",cluster="shop",instance="shop-2"}', values: 30x9 31x9 }
+    alert_rule_test:
+      - { alertname: BorealisReplicaLag, eval_time: 14m }
+      - alertname: BorealisReplicaLag
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { region: r, cluster: shop, instance: shop-2, severity: warning }
+            exp_annotations:
+              summary: shop-2 is more than 30 s behind its writer
+              runbook: docs/operate/alerts.md#borealisreplicalag
+  - name: BorealisWritesWaiting
+    interval: 1m
+    input_series:
+      - { series: 'borealis_host_instances_waiting{region="r",host="host-2",role="writer"}', values: 0x5 1x5 }
+      - { series: 'borealis_host_instances_waiting{region="r",host="host-2",role="reader"}', values: 1x5 1x5 }
+    alert_rule_test:
+      - { alertname: BorealisWritesWaiting, eval_time: 6m }
+      - alertname: BorealisWritesWaiting
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: { region: r, host: host-2, severity: critical }
+            exp_annotations:
+              summary: Commits on host-2 wait for a storage quorum
+              runbook: docs/operate/alerts.md#borealiswriteswaiting
+  - name: BorealisCopiesBehind
+    interval: 1m
+    input_series:
+      - { series: 'borealis_storage_node_unready_seconds{region="r",node="c1"}', values: 900x5 901x5 }
+    alert_rule_test:
+      - { alertname: BorealisCopiesBehind, eval_time: 6m }
+      - alertname: BorealisCopiesBehind
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: { region: r, node: c1, severity: warning }
+            exp_annotations:
+              summary: Copies on storage node c1 have not been ready for 15 minutes
+              runbook: docs/operate/alerts.md#borealiscopiesbehind
+  - name: BorealisDiskFillingUp
+    interval: 1m
+    input_series:
+      - { series: 'borealis_host_disk_free_bytes{region="r",host="host-2"}', values: 11x19 9x19 }
+      - { series: 'borealis_host_disk_bytes{region="r",host="host-2"}', values: 100x19 100x19 }
+    alert_rule_test:
+      - { alertname: BorealisDiskFillingUp, eval_time: 34m }
+      - alertname: BorealisDiskFillingUp
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { region: r, host: host-2, severity: warning }
+            exp_annotations:
+              summary: The disk of host-2 is more than 90% full
+              runbook: docs/operate/alerts.md#borealisdiskfillingup
+  - name: BorealisStorageLow
+    interval: 1m
+    input_series:
+      - { series: 'borealis_storage_level{region="r"}', values: 0x9 1x9 }
+    alert_rule_test:
+      - { alertname: BorealisStorageLow, eval_time: 14m }
+      - alertname: BorealisStorageLow
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { region: r, severity: warning }
+            exp_annotations:
+              summary: Storage is low, and history may be deleted
+              runbook: docs/operate/alerts.md#borealisstoragelow
+  - name: BorealisStorageFull
+    interval: 1m
+    input_series:
+      - { series: 'borealis_storage_level{region="r"}', values: 2x5 3x5 }
+    alert_rule_test:
+      - { alertname: BorealisStorageFull, eval_time: 6m }
+      - alertname: BorealisStorageFull
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: { region: r, severity: critical }
+            exp_annotations:
+              summary: Storage is full, so tables cannot grow
+              runbook: docs/operate/alerts.md#borealisstoragefull

@@ -1,0 +1,160 @@
+# Prometheus alert rules for Borealis. Each has a runbook in docs/operate/alerts.md, and a test in alerts.test.yml.
+# The rules aggregate over targets, because the region's series move to another host with each change of manager.
+groups:
+  - name: borealis-hosts
+    rules:
+      - alert: BorealisRegionDown
+        expr: max by (region) (up{job="borealis"}) == 0 or absent(up{job="borealis"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: No host of the region can be scraped
+          runbook: docs/operate/alerts.md#borealisregiondown
+      - alert: BorealisScrapeFailing
+        expr: up{job="borealis"} == 0 and on (region) max by (region) (up{job="borealis"}) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} cannot be scraped'
+          runbook: docs/operate/alerts.md#borealisscrapefailing
+      - alert: BorealisNoManager
+        expr: max by (region) (borealis_host_manager_reachable) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: No manager responds, so nothing fails over
+          runbook: docs/operate/alerts.md#borealisnomanager
+      - alert: BorealisHostUnresponsive
+        expr: max by (region, host) (borealis_host_silent) == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.host }} does not respond to the active manager'
+          runbook: docs/operate/alerts.md#borealishostunresponsive
+      - alert: BorealisAgentDown
+        expr: max by (region, host) (borealis_host_agent_up) == 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: The agent of {{ $labels.host }} does not respond
+          runbook: docs/operate/alerts.md#borealisagentdown
+      - alert: BorealisHostLossStopsWrites
+        expr: max by (region) (borealis_host_loss_stops_writes) == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: The loss of one more host would stop writes
+          runbook: docs/operate/alerts.md#borealishostlossstopswrites
+      - alert: BorealisHostMemoryLow
+        expr: min by (region, host) (borealis_host_memory_available_bytes / borealis_host_memory_bytes) < 0.05
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.host }} has less than 5% of its memory available'
+          runbook: docs/operate/alerts.md#borealishostmemorylow
+      - alert: BorealisHostCertificateExpiring
+        expr: min by (region, host) (borealis_host_certificate_days) < 45
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: The certificate of {{ $labels.host }} has not been renewed
+          runbook: docs/operate/alerts.md#borealishostcertificateexpiring
+      - alert: BorealisVersionsDiffer
+        expr: count by (region) (count by (region, version) (borealis_host_info)) > 1
+        for: 6h
+        labels: { severity: warning }
+        annotations:
+          summary: Hosts run different versions of Borealis
+          runbook: docs/operate/alerts.md#borealisversionsdiffer
+      - alert: BorealisApiErrors
+        expr: |
+          sum by (region) (rate(borealis_api_request_seconds_count{status=~"5.."}[5m]))
+            / sum by (region) (rate(borealis_api_request_seconds_count[5m])) > 0.05
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: More than 5% of API requests fail with a server error
+          runbook: docs/operate/alerts.md#borealisapierrors
+  - name: borealis-etcd
+    rules:
+      - alert: BorealisEtcdDegraded
+        expr: max by (region) (borealis_etcd_voters) < 3
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Fewer than three etcd members vote
+          runbook: docs/operate/alerts.md#borealisetcddegraded
+      - alert: BorealisEtcdNearQuota
+        expr: max by (region) (borealis_etcd_bytes) > 2e9
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: etcd's database is approaching its quota
+          runbook: docs/operate/alerts.md#borealisetcdnearquota
+  - name: borealis-clusters
+    rules:
+      - alert: BorealisWriterUnavailable
+        expr: |
+          max by (region, cluster) (
+            borealis_instance_info{role="writer", status=~"rebooting|starting|failed|incompatible-parameters|inaccessible-.*"}
+            or borealis_cluster_info{status="failing-over"}
+          )
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: The writer of {{ $labels.cluster }} is not available
+          runbook: docs/operate/alerts.md#borealiswriterunavailable
+      - alert: BorealisReaderUnavailable
+        expr: |
+          max by (region, cluster, instance) (
+            borealis_instance_info{role="reader", status=~"rebooting|starting|failed|incompatible-parameters|inaccessible-.*"}
+          )
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: The reader {{ $labels.instance }} is not available
+          runbook: docs/operate/alerts.md#borealisreaderunavailable
+      - alert: BorealisReplicaLag
+        expr: max by (region, cluster, instance) (borealis_replica_lag_seconds) > 30
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} is more than 30 s behind its writer'
+          runbook: docs/operate/alerts.md#borealisreplicalag
+  - name: borealis-storage
+    rules:
+      - alert: BorealisWritesWaiting
+        expr: max by (region, host) (borealis_host_instances_waiting{role="writer"}) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: Commits on {{ $labels.host }} wait for a storage quorum
+          runbook: docs/operate/alerts.md#borealiswriteswaiting
+      - alert: BorealisCopiesBehind
+        expr: max by (region, node) (borealis_storage_node_unready_seconds) > 900
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: Copies on storage node {{ $labels.node }} have not been ready for 15 minutes
+          runbook: docs/operate/alerts.md#borealiscopiesbehind
+      - alert: BorealisDiskFillingUp
+        expr: min by (region, host) (borealis_host_disk_free_bytes / borealis_host_disk_bytes) < 0.1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: The disk of {{ $labels.host }} is more than 90% full
+          runbook: docs/operate/alerts.md#borealisdiskfillingup
+      - alert: BorealisStorageLow
+        expr: max by (region) (borealis_storage_level) >= 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Storage is low, and history may be deleted
+          runbook: docs/operate/alerts.md#borealisstoragelow
+      - alert: BorealisStorageFull
+        expr: max by (region) (borealis_storage_level) >= 3
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: Storage is full, so tables cannot grow
+          runbook: docs/operate/alerts.md#borealisstoragefull

@@ -1,0 +1,154 @@
+// e2e: 240 s, release, alone
+/** The real Prometheus watches three hosts with the files of `deploy/` while two are lost, and support bundles are collected. */
+import assert from 'node:assert/strict'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, before, describe, it } from 'node:test'
+import { until } from '../../support/harness/waiting.ts'
+import { type RegionHost, SETTLE_MS_MAX } from '../../support/hosts/hosts-region.ts'
+import { hostsProblem, LoadedHosts } from '../../support/hosts/loaded-hosts.ts'
+import { PANEL_QUERIES, USED_METRICS } from '../../support/region/monitoring-files.ts'
+import { type Prometheus, prometheusProblem, startPrometheus } from '../../support/region/prometheus.ts'
+import { unpackBundle } from '../../support/region/support-bundle.ts'
+import { freePort } from '../../support/storage/process-fleet.ts'
+
+const ROW = 'Qx7canaryrow'
+const PASSWORD = 'Vk3canarypassword'
+/** The region has no data for these. */
+const EMPTY_PANELS = /Performance Insights/
+
+describe('monitoring three hosts', { skip: (await hostsProblem()) || (await prometheusProblem()) }, () => {
+  const hosts = new LoadedHosts(3)
+  const host = (number: number) => hosts.region.host(number)
+  const folder = mkdtempSync(join(tmpdir(), 'borealis-monitoring-'))
+  const targets = new Map<RegionHost, string>()
+  const secrets = [ROW, PASSWORD]
+  let prometheus: Prometheus
+  let rootKey: string
+
+  const scrape = (of: RegionHost, key?: string) =>
+    fetch(`http://${targets.get(of)}/metrics`, { headers: key ? { authorization: `Basic ${btoa(key)}` } : {} })
+  const measured = async (query: string) => Number((await prometheus.query(query))[0]?.value[1])
+
+  /** Pending alerts count: `promtool` tests the delays. */
+  async function alertsWhen(what: string, isMet: (names: readonly string[]) => boolean): Promise<void> {
+    let names: string[] = []
+    const check = async () => {
+      names = (await prometheus.query('ALERTS')).map(({ metric }) => `${metric.alertname} ${metric.host ?? ''}`.trim())
+      return isMet(names)
+    }
+    await until(what, check, SETTLE_MS_MAX).catch(() => assert.fail(`${what}: ${names}`))
+  }
+
+  async function collect(on: RegionHost, name: string) {
+    const output = await on.borealis('support-bundle', '--to', join(folder, name))
+    const files = unpackBundle(join(folder, name))
+    for (const [path, text] of files)
+      for (const [index, secret] of secrets.entries()) assert.ok(!text.includes(secret), `${path} has secret ${index}`)
+    return { output, files, missing: JSON.parse(files.get('bundle.json') ?? '').missing as string[] }
+  }
+
+  before(async () => {
+    await hosts.grow(3)
+    for (const each of hosts.members) targets.set(each, `127.0.0.1:${await each.machine.forward('127.0.0.1', 8200)}`)
+    prometheus = await startPrometheus(folder, [...targets.values()], await freePort())
+    const exports = await host(1).borealis('credentials', '--format', 'env')
+    const [id, secret] = ['ACCESS_KEY_ID', 'SECRET_ACCESS_KEY'].map((name) => exports.match(`${name}='?([^'\n]+)`)?.[1])
+    rootKey = `${id}:${secret}`
+    secrets.push(
+      secret ?? '',
+      await host(1).borealis('cluster', 'password', 'demo'),
+      readFileSync(join(host(1).home.root, 'region/root.key'), 'utf8').trim(),
+    )
+  })
+  after(async () => {
+    await prometheus?.[Symbol.asyncDispose]()
+    rmSync(folder, { recursive: true })
+  })
+
+  it("stores each host's series, and the region's once", async () => {
+    await until(
+      'all hosts are scraped',
+      async () => (await measured('sum(borealis_host_manager_reachable)')) === 3,
+      SETTLE_MS_MAX,
+    )
+    assert.equal(await measured('count(borealis_cluster_info)'), 1)
+    assert.equal(await measured('count(borealis_instance_info{instance="demo-1"})'), 1)
+    assert.equal(await measured('sum(borealis_host_manager_active)'), 1)
+    assert.equal(await measured('sum(borealis_host_storage_zone_up)'), 3)
+    // The machine of the test may be short of both.
+    await alertsWhen('no alert is active', (names) => names.every((name) => /MemoryLow|DiskFillingUp/.test(name)))
+  })
+
+  it('exports every metric of the rules and the dashboard, on every host', async () => {
+    for (const each of hosts.members) {
+      const exported = new Set((await (await scrape(each)).text()).match(/(?<=^# TYPE )\w+/gm))
+      assert.deepEqual([...USED_METRICS.difference(exported)], [])
+    }
+    await host(2).borealis('cluster', 'modify', 'demo', '--deletion-protection')
+    for (const { title, query } of PANEL_QUERIES.filter(({ title }) => !EMPTY_PANELS.test(title)))
+      await until(`${title} has data`, async () => (await prometheus.query(query)).length > 0, 30_000)
+  })
+
+  it('collects a bundle without rows or secrets, also where its own logs repeat them', async () => {
+    const sql = (statement: string) => host(1).borealis('psql', 'demo', '-Atc', statement)
+    await sql(`CREATE TABLE people AS SELECT '${ROW}' AS name; CREATE ROLE app PASSWORD '${PASSWORD}'`)
+    // The supervisor takes the last line with this word for the reason of a crash.
+    await assert.rejects(sql(`DO $$ BEGIN RAISE 'PANIC: %', (SELECT name FROM people); END $$ -- PANIC: ${ROW}`))
+    const writer = (await host(1).home.status()).instances.find(({ role }) => role === 'writer')!
+    process.kill(writer.enginePid!, 'SIGQUIT')
+    await until('a log repeats the row', () => hosts.region.host(writer.machine).home.logs().includes(ROW), 30_000)
+    await hosts.ledger.progress(...hosts.members)
+
+    const { output, files, missing } = await collect(host(3), 'healthy.tar.gz')
+    assert.match(output, /has logs of 3 of 3 hosts/)
+    assert.deepEqual(missing, [])
+    assert.match(files.get(`${writer.machine}/logs/${writer.name}.log`) ?? '', /: <\d+> \(it exited with status/)
+    assert.match(files.get('events.log') ?? '', /db-cluster demo: /)
+    assert.equal(JSON.parse(files.get('status.json') ?? '').clusters[0].name, 'demo')
+    for (const { machine } of hosts.members) {
+      assert.equal(JSON.parse(files.get(`${machine.name}/host.json`) ?? '').node, process.version)
+      assert.match(files.get(`${machine.name}/logs/etcd.log`) ?? '', /leader/)
+    }
+  })
+
+  it('alerts on a lost host, and names it in a bundle', async () => {
+    await host(1).machine.powerOff()
+    const expected = ['HostUnresponsive host-1', 'ScrapeFailing', 'EtcdDegraded', 'HostLossStopsWrites']
+    await alertsWhen('the loss is noticed', (names) => expected.every((name) => names.includes(`Borealis${name}`)))
+    assert.equal(await measured('count(borealis_cluster_info)'), 1)
+    await hosts.ledger.progress(host(2), host(3))
+    await hosts.ledger.check(host(2))
+    const { output, missing } = await collect(host(2), 'degraded.tar.gz')
+    assert.match(output, /has logs of 2 of 3 hosts: host-2, host-3$/)
+    assert.deepEqual(missing, ['host-1: no logs: the host does not respond'])
+  })
+
+  it('works without a manager, with the same authorisation', async () => {
+    const accessFile = join(host(3).home.root, 'region/peers/metrics-access.json')
+    await host(2).borealis('account', 'create', 'shop')
+    assert.equal((await scrape(host(3))).status, 401)
+    await until('the host has the rule', () => !readFileSync(accessFile, 'utf8').includes('null'), 30_000)
+    // The agent and the relay of host 2 continue.
+    const stopped = host(2).home.processes('--initial-cluster-state')
+    assert.equal(stopped.length, 1)
+    for (const pid of stopped) process.kill(pid, 'SIGSTOP')
+    const isAlone = async () =>
+      /^borealis_host_etcd_has_leader\S+ 0$/m.test(await (await scrape(host(3), rootKey)).text())
+    await until('etcd has no quorum', isAlone, SETTLE_MS_MAX)
+    const text = await (await scrape(host(3), rootKey)).text()
+    assert.match(text, /^borealis_host_manager_reachable\{host="host-3"\} 0$/m)
+    assert.match(text, /^borealis_host_storage_zone_up\{host="host-3",zone="c"\} 1$/m)
+    assert.equal((await scrape(host(3))).status, 401)
+    assert.equal((await scrape(host(3), `${rootKey}x`)).status, 401)
+
+    const { output, files, missing } = await collect(host(3), 'outage.tar.gz')
+    assert.match(output, /has logs of 2 of 3 hosts: host-3, host-2$/)
+    assert.match(missing[0] ?? '', /^no status and events: /)
+    assert.equal(JSON.parse(files.get('host-2/state.json') ?? '').zones[0].zone, 'b')
+    for (const pid of stopped) process.kill(pid, 'SIGCONT')
+    await hosts.ledger.progress(host(2), host(3))
+    await hosts.ledger.check(host(3))
+  })
+})
