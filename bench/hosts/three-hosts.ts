@@ -24,7 +24,7 @@ export async function startRegion(region: HostsRegion, engine: EngineName, reade
   try {
     await first.up('--no-demo')
     await region.grow()
-    await first.borealis('cluster', 'create', 'demo', '--engine', engine, '--readers', `${readers}`)
+    await first.borealis('cluster', 'create', 'demo', '--engine', engine, '--readers', `${readers}`, '--zone', 'a')
     return await first.statusWhen('the cluster is available', isComplete)
   } catch (error) {
     console.error(region.logs())

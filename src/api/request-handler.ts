@@ -18,6 +18,7 @@ import type {
 } from './calls/service.ts'
 import { ApiError, malformed, UnknownOutcome } from './errors/api-error.ts'
 import { formatHostMetrics, type HostFigures } from './host-metrics.ts'
+import { formatMaintenanceMetrics, type MaintenanceFigures } from './maintenance-metrics.ts'
 import { metricsRefusal } from './metrics-access.ts'
 import { FORWARDED_SCOPE, isMetricsUrl, metricsScopeOf, UNKNOWN_SCOPE } from './metrics-scope.ts'
 import { formatOwnHostMetrics, type OwnHostFigures } from './own-host-metrics.ts'
@@ -104,6 +105,7 @@ export interface RequestHandlerOptions extends Pick<ServiceDependencies, 'accoun
   readonly measureHosts?: (() => Promise<HostFigures>) | undefined
   /** undefined with several hosts, where each adds its own series. */
   readonly measureOwnHost?: (() => Promise<OwnHostFigures>) | undefined
+  readonly measureMaintenance?: () => MaintenanceFigures
 }
 
 export class RequestHandler {
@@ -310,7 +312,9 @@ export class RequestHandler {
     if (scope === 'local' && measureOwnHost === undefined) return FORWARDED_SCOPE
     const own = measureOwnHost === undefined ? '' : `\n${await formatOwnHostMetrics(await measureOwnHost(), 'local')}`
     const hosts = await this.#options.measureHosts?.().then(formatHostMetrics)
-    const body = (await this.#metrics.text()) + (hosts === undefined ? '' : `\n${hosts}`)
+    const { measureMaintenance } = this.#options
+    const maintenance = measureMaintenance && (await formatMaintenanceMetrics(measureMaintenance()))
+    const body = [await this.#metrics.text(), hosts, maintenance].filter((part) => part !== undefined).join('\n')
     return { status: 200, contentType: this.#metrics.contentType, body: body + own }
   }
 }

@@ -54,6 +54,7 @@ const SECTIONS: readonly { readonly title: string; readonly commands: readonly C
     command('console', () => import('./definitions/console.ts'), () => import('./accounts/console.ts')),
     group('host', () => import('./definitions/host.ts'), () => import('./hosts/host.ts')),
     command('failure-detection', () => import('./definitions/failure-detection.ts'), () => import('./hosts/failure-detection.ts')),
+    group('maintenance', () => import('./definitions/maintenance.ts'), () => import('./hosts/maintenance.ts')),
     group('region', () => import('./definitions/region.ts'), () => import('./hosts/region.ts')),
     group('engine', () => import('./definitions/engine.ts'), () => import('./hosts/engine.ts')),
   ] },

@@ -8,7 +8,7 @@ import type { Backtrack, ClusterRecord } from '../records/clusters/cluster-recor
 import { ControlPlaneError, refuse } from '../records/control-plane-error.ts'
 import { parameterFamily } from '../records/resources/parameter-family.ts'
 import { newClusterSettings } from '../records/settings/defaults.ts'
-import { createInstances } from './new-clusters.ts'
+import { createInstances, requestedZone } from './new-clusters.ts'
 import type { RegionControl } from './region-control.ts'
 import { allocatePort } from './resources/candidate-hosts.ts'
 
@@ -20,14 +20,17 @@ export interface NewBranch {
   readonly at: HistoryPoint | null
   /** The milliseconds after which the branch is deleted; null: never. */
   readonly ttlMs?: number | null
+  /** The zone of its instance, such as `b`. */
+  readonly zone?: string | undefined
 }
 
 /** Requests a branch with one instance, in the account of its source. */
 export async function createBranch(
   control: RegionControl,
   source: ClusterRecord,
-  { name, at, ttlMs }: NewBranch,
+  { name, at, ttlMs, zone }: NewBranch,
 ): Promise<void> {
+  const firstZone = requestedZone(control, zone)
   const { store } = control
   const { plane } = control.accounts.of(source.account)
   const storageKey = await plane.security.storageKeys.copy(source)
@@ -39,7 +42,7 @@ export async function createBranch(
       const branch = plane.restoreCluster({ name, zones: null, settings, storageKey }, point)
       inheritProxyChoice(store, source, name)
       if (ttlMs != null) setExpiry(control, name, Date.now() + ttlMs)
-      createInstances(plane, branch, 1, scaling?.instance)
+      createInstances(plane, branch, 1, scaling?.instance, firstZone)
     }),
   )
 }

@@ -8,6 +8,7 @@ import type { Cluster } from '../records/clusters/descriptions.ts'
 import { newClusterSettings, newInstanceSettings } from '../records/settings/defaults.ts'
 import type { InstanceSettings } from '../records/settings/instance-settings.ts'
 import { INSIGHTS_DAYS_DEFAULT } from '../records/settings/monitoring-settings.ts'
+import { UserError } from '../system/user-error.ts'
 import type { ControlPlane } from './interface/control-plane.ts'
 import type { RegionControl } from './region-control.ts'
 import { allocatePort } from './resources/candidate-hosts.ts'
@@ -23,18 +24,32 @@ export interface NewCluster {
   readonly hasInsights?: boolean
 }
 
-/** Requests the instances `NAME-1`, `NAME-2`, ... Call it in the transaction that creates the cluster. */
+/**
+ * Requests the instances `NAME-1`, `NAME-2`, ... Call it in the transaction that creates the cluster.
+ * @param firstZone the Availability Zone of the first one, such as `local-1b`
+ */
 export function createInstances(
   plane: Pick<ControlPlane, 'createInstance'>,
   cluster: Cluster,
   count: number,
   chosen?: Partial<InstanceSettings>,
+  firstZone: string | null = null,
 ): void {
   for (let i = 1; i <= count; i++) {
     const name = `${cluster.name}-${i}`
     const settings = { ...newInstanceSettings(name, cluster), ...chosen }
-    plane.createInstance({ name, cluster: cluster.name, zone: null, settings })
+    plane.createInstance({ name, cluster: cluster.name, zone: i === 1 ? firstZone : null, settings })
   }
+}
+
+/** Returns the Availability Zone for a command's zone, such as `b`; null without one. @throws UserError */
+export function requestedZone(
+  { region, zones }: Pick<RegionControl, 'region' | 'zones'>,
+  zone: string | undefined,
+): string | null {
+  if (zone === undefined) return null
+  if (zones.includes(region + zone)) return region + zone
+  throw new UserError(`there is no zone ${JSON.stringify(zone)}`)
 }
 
 /** Requests an empty cluster in the first account, with a generated password. */

@@ -12,7 +12,7 @@ import type { Cluster, ClusterSpec } from '../records/clusters/descriptions.ts'
 import { inheritedFrom } from '../records/clusters/inherited.ts'
 import { arnOf } from '../records/names/arn.ts'
 import { replaceTags } from '../records/resources/tags.ts'
-import { createInstances } from './new-clusters.ts'
+import { createInstances, requestedZone } from './new-clusters.ts'
 import type { RegionControl } from './region-control.ts'
 import { allocatePort } from './resources/candidate-hosts.ts'
 
@@ -34,6 +34,8 @@ export interface StoreRestore {
   readonly archive?: { readonly timeMs: number | null }
   /** The recovery key of that region. */
   readonly key: string
+  /** The zone of its instance, such as `b`. */
+  readonly zone?: string | undefined
 }
 
 export interface StoreFollowing {
@@ -69,6 +71,7 @@ async function createLike(
   spec: Pick<ClusterSpec, 'name' | 'storageKey' | 'follows'>,
   instances: number,
   restored?: RestoredData,
+  firstZone: string | null = null,
 ): Promise<Cluster> {
   // Refuses a version that this region does not have, before anything is copied.
   engineNamed(cluster.engine).versions.select(cluster.engineVersion)
@@ -78,7 +81,7 @@ async function createLike(
     const whole = { ...spec, ...inheritedFrom(cluster), zones: null, settings: restoreSettings(plane, cluster, port) }
     const created = control.createClusterFrom(whole, null, restored)
     replaceTags(plane.database, arnOf(plane, 'cluster', spec.name), cluster.tags)
-    createInstances(plane, created, instances)
+    createInstances(plane, created, instances, {}, firstZone)
     return created
   })
 }
@@ -86,11 +89,12 @@ async function createLike(
 /** Requests the cluster with one instance. Its data is copied before that starts. @throws StoreError, ControlPlaneError */
 export async function restoreFromStore({ control, backups }: Sources, restore: StoreRestore): Promise<void> {
   const { name, store, region, key, id, archive } = restore
+  const firstZone = requestedZone(control, restore.zone)
   const { backup, cluster } = await describeBackup(await backups.readable(store, region, key), restore)
   // The KMS of this region may not have the key that the cluster had.
   const storageKey = cluster.kmsKey === undefined ? null : await control.security.storageKeys.generate(null)
   const origin = { snapshot: backup, id, store, foreign: { region, key }, ...(archive && { archive }) }
-  await createLike(control, cluster, { name, storageKey }, 1, { ...origin, hasData: cluster.hasData })
+  await createLike(control, cluster, { name, storageKey }, 1, { ...origin, hasData: cluster.hasData }, firstZone)
 }
 
 /** Requests a secondary with its readers. @throws StoreError, ControlPlaneError */

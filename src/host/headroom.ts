@@ -1,6 +1,6 @@
 /** Measures the processor time and the memory that this machine has left. */
 import { existsSync, readFileSync } from 'node:fs'
-import { cpus, freemem, totalmem } from 'node:os'
+import { availableParallelism, cpus, freemem, totalmem } from 'node:os'
 import { setTimeout as pause } from 'node:timers/promises'
 import { UserError } from '../system/user-error.ts'
 import type { HostHeadroom } from './interface/host-headroom.ts'
@@ -56,8 +56,12 @@ export function measureMemory(): Pick<HostHeadroom, 'memoryBytes' | 'availableBy
   }
 }
 
-export async function measureHeadroom(): Promise<HostHeadroom> {
+export async function measureHeadroom({ needsIdleCpus = false } = {}): Promise<HostHeadroom> {
   const needed = idlePercentMin()
-  const hasIdleProcessor = needed === 0 || (await measureIdlePercent()) >= needed
-  return { hasIdleProcessor, ...measureMemory() }
+  const idlePercent = needed > 0 || needsIdleCpus ? await measureIdlePercent() : undefined
+  return {
+    hasIdleProcessor: idlePercent === undefined || idlePercent >= needed,
+    ...(idlePercent !== undefined && { idleCpus: (availableParallelism() * idlePercent) / 100 }),
+    ...measureMemory(),
+  }
 }

@@ -74,6 +74,16 @@ export class Hosts implements InstanceHosts {
     return this.#options.machines.agent(machine).request('measureHeadroom', {})
   }
 
+  /** Updates `ObservedMachine.headroom`, which only the choice between several machines needs. Call it regularly. */
+  async measureMachines(): Promise<void> {
+    if (this.#areSeveral) await this.#observer.measure()
+  }
+
+  /** @see MachineObserver.setMaintenance */
+  setMaintenance(targets: ReadonlySet<string | null>): void {
+    this.#observer.setMaintenance(targets)
+  }
+
   machineOf(instance: string): string {
     return this.#options.machineOf(instance) ?? this.#options.machines.self
   }

@@ -148,7 +148,7 @@ export class LocalAgent implements HostAgent {
         if (keys !== null) keepManagerKeys(home, keys)
         writeMembership(home, membership, removed)
         await this.#follow(membership)
-        return { version: VERSION, settings: settingHashes(), canRevoke: true }
+        return { version: VERSION, settings: settingHashes(), canRevoke: true, hasMaintenanceMode: true }
       },
       renewEtcdTrust: async () => (await this.#etcd)?.renewTrust() ?? false,
       setFailureDetection: async ({ stage }) => {

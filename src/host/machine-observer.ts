@@ -1,14 +1,19 @@
-/** Follows which machines answer, and which releases of engines each has installed. */
+/** Follows which machines answer, what they have left, and which releases of engines each has installed. */
 import { messageOf } from '../system/user-error.ts'
+import type { HostHeadroom } from './interface/host-headroom.ts'
 import { type ObservedMachine, releaseName } from './interface/observed-machine.ts'
 import type { Machines } from './machines.ts'
 import type { Machine } from './peers/machine.ts'
 
-type Observed = Omit<ObservedMachine, keyof Machine | 'isLocal'>
+type Observed = Omit<ObservedMachine, keyof Machine | 'isLocal' | 'maintenance'>
 
 /** An installation that has failed is repeated after this time, as it downloads packages. */
 const INSTALL_PAUSE_MS = 30_000
 const NEVER = Number.NEGATIVE_INFINITY
+
+/** Averages the CPU time with earlier measurements, as each covers only a second. */
+const smoothed = (now: HostHeadroom, before: HostHeadroom | undefined): HostHeadroom =>
+  now.idleCpus === undefined ? now : { ...now, idleCpus: (now.idleCpus + (before?.idleCpus ?? now.idleCpus)) / 2 }
 
 export class MachineObserver {
   readonly #machines: Machines
@@ -17,6 +22,7 @@ export class MachineObserver {
   /** The earliest time of the next attempt to install a release, by machine and release. */
   readonly #installAtMs = new Map<string, number>()
   #list: readonly ObservedMachine[] = []
+  #maintenance: ReadonlySet<string | null> = new Set()
 
   constructor(machines: Machines, say: (line: string) => void) {
     this.#machines = machines
@@ -40,6 +46,22 @@ export class MachineObserver {
       ...(before.contact !== contact && { contact, sinceMs: nowMs }),
       ...(contact === 'answers' && { answeredAtMs: nowMs }),
     }))
+  }
+
+  /** @param targets the machines in maintenance mode; null stands for the region */
+  setMaintenance(targets: ReadonlySet<string | null>): void {
+    this.#maintenance = targets
+    this.#updateList()
+  }
+
+  /** Measures all machines that answer, at the same time. One that fails counts as not measured. */
+  async measure(): Promise<void> {
+    const measureOne = async ({ name }: ObservedMachine): Promise<void> => {
+      const request = this.#machines.agent(name).request('measureHeadroom', { needsIdleCpus: true })
+      const now = await request.catch(() => undefined)
+      this.#change(name, ({ headroom }) => ({ headroom: now && smoothed(now, headroom) }))
+    }
+    await Promise.all(this.#list.filter(({ contact }) => contact === 'answers').map(measureOne))
   }
 
   /** Asks the machines that seem to answer, which tells the loss of another machine from a failure of this one's network. */
@@ -96,9 +118,11 @@ export class MachineObserver {
   }
 
   #updateList(): void {
+    const ofRegion = this.#maintenance.has(null) ? 'region' : undefined
     this.#list = this.#machines.list().map((machine) => ({
       ...machine,
       isLocal: machine.name === this.#machines.self,
+      maintenance: this.#maintenance.has(machine.name) ? 'host' : ofRegion,
       ...this.#observedOf(machine.name),
     }))
   }

@@ -15,7 +15,7 @@ import { ServiceSchedule } from '../control/accounts/service-schedule.ts'
 import type { MissedSettings } from '../control/missed-settings.ts'
 import type { RegionControl } from '../control/region-control.ts'
 import { runScheduledMaintenance } from '../control/scheduled-maintenance.ts'
-import type { InstanceHosts } from '../host/interface/host-agent.ts'
+import type { Hosts } from '../host/hosts.ts'
 import type { ActivityDelivery } from '../jobs/activity/activity-delivery.ts'
 import type { VolumeId } from '../protocol/lsn.ts'
 import type { InsightsDelivery } from '../services/insights/insights-delivery.ts'
@@ -24,9 +24,11 @@ import { messageOf } from '../system/user-error.ts'
 import type { UnreadyCopy } from '../volume/fleet/copy-survey.ts'
 import { FleetHealth } from '../volume/fleet/fleet-health.ts'
 import type { Fleet } from '../volume/tcp-fleet.ts'
+import type { MaintenanceMode } from './agents/maintenance-mode.ts'
 import { limitHeapGrowth } from './heap-growth.ts'
 import type { RegionSecrets } from './region-secrets.ts'
 import type { RegionStorage } from './storage/region-storage.ts'
+import { machineOf } from './storage/storage-layout.ts'
 import type { StorageZones } from './storage/storage-zones.ts'
 
 /** Nodes that come back have missed little; a check costs each of them one message. */
@@ -57,10 +59,13 @@ const MISSED_SETTINGS_EVERY_MS = 10_000
 const INSIGHTS_EVERY_MS = 1000
 /** How often SQL gets the lag of readers. */
 const WATCH_EVERY_MS = 1000
+/** Placement follows the load of hosts with about this delay. A measurement costs a host almost nothing. */
+const MEASURE_HOSTS_EVERY_MS = 4000
 
 export interface RegionMaintenanceOptions {
   readonly control: RegionControl
-  readonly hosts: InstanceHosts
+  readonly hosts: Hosts
+  readonly maintenanceMode: MaintenanceMode
   readonly observer: InstanceObserver
   readonly zones: StorageZones
   readonly fleet: Fleet
@@ -111,7 +116,10 @@ export class RegionMaintenance {
   start(): void {
     const { dependencies, membership } = this.#options.fleet
     const isStopping = (): boolean => this.#stopped.signal.aborted
-    const health = new FleetHealth(dependencies, membership, { lostAfterMs: LOST_AFTER_MS })
+    const health = new FleetHealth(dependencies, membership, {
+      lostAfterMs: LOST_AFTER_MS,
+      isInMaintenance: (node) => this.#options.maintenanceMode.covers(machineOf(node)),
+    })
     const { control, hosts, observer } = this.#options
     const passwords = new UnconfirmedPasswords({ store: control.store, hosts, observer })
     const healEveryMs = (): number =>
@@ -122,6 +130,7 @@ export class RegionMaintenance {
       this.#every(healEveryMs, () => this.#options.storageNodes.maintain(this.#lost, this.#unready)),
       this.#every(HEAL_EVERY_MS, () => this.#options.control.snapshots.completeRestores(Date.now())),
       this.#every(WATCH_EVERY_MS, () => this.#watch()),
+      this.#every(WATCH_EVERY_MS, async () => this.#options.maintenanceMode.expire()),
       this.#every(RETAIN_EVERY_MS, () => this.#options.storage.collectExpiredHistory()),
       this.#every(ARCHIVE_EVERY_MS, () => this.#options.control.archives.follow(Date.now())),
       this.#every(SNAPSHOTS_EVERY_MS, () => this.#runBackupSchedules()),
@@ -136,6 +145,7 @@ export class RegionMaintenance {
     ])
     // `stop` does not wait for these: they end when the fleet is closed, and the next region continues them.
     void this.#every(healEveryMs, () => health.repair())
+    void this.#every(MEASURE_HOSTS_EVERY_MS, () => hosts.measureMachines())
     void this.#every(INSIGHTS_EVERY_MS, () => this.#options.insights.run())
     void this.#removeOrphanedVolumes()
     void this.#checkKeys()

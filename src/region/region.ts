@@ -54,6 +54,7 @@ import { RegistryFile } from '../volume/registry/real-registry-file.ts'
 import { type Fleet, openFleet } from '../volume/tcp-fleet.ts'
 import { FailureDetection } from './agents/failure-detection.ts'
 import { HostUpdates } from './agents/host-updates.ts'
+import { MaintenanceMode } from './agents/maintenance-mode.ts'
 import { apiUrlOf, cannotListen } from './api/api-address.ts'
 import { ApiCallLog } from './api/api-call-log.ts'
 import { apiCertificate } from './api/api-certificate.ts'
@@ -98,6 +99,7 @@ export class Region {
   readonly machines: Machines
   readonly hosts: Hosts
   readonly failureDetection: FailureDetection
+  readonly maintenanceMode: MaintenanceMode
   readonly zones: StorageZones
   readonly storageNodes: RegionStorage
   readonly control: RegionControl
@@ -175,6 +177,7 @@ export class Region {
     const { zones } = storageNodes
     const released = new ReleasedVolumes(fleet, say)
     const records = { store, region: space.region, account: accountId(database) }
+    this.maintenanceMode = new MaintenanceMode({ records, hosts, say })
     const storage = new StorageMaintenance({ home, records, volumes, say })
 
     // What instances are started with.
@@ -286,6 +289,7 @@ export class Region {
     this.globalEndpoints = new GlobalEndpoints({ control, machines, endpoints: this.endpoints })
     this.#maintenance = new RegionMaintenance({
       insights: new InsightsDelivery({ region: control.regionInsights, accounts, logError }),
+      maintenanceMode: this.maintenanceMode,
       missedSettings: replica && new MissedSettings({ machines, hosts, control }),
       control,
       hosts,
@@ -429,6 +433,10 @@ export class Region {
           this.#options.replica && (() => measureHosts(this.home, this.machines, this.storageNodes.lossWarning)),
         measureOwnHost:
           'socket' in listen ? undefined : () => measureOwnHost(this.home, this.machines.self, this.agent),
+        measureMaintenance: () => ({
+          hosts: this.machines.list().map(({ name }) => name),
+          active: this.maintenanceMode.list().map(({ host }) => host),
+        }),
         logCall: (line) => this.#calls.write(line),
       })
     } catch (error) {

@@ -16,6 +16,7 @@ import { readRecoveryKey } from '../client/recovery-key.ts'
 import type { definition } from '../definitions/restore.ts'
 import { parseNewClusterName } from '../input/arguments.ts'
 import { parseName, parseStore } from '../input/typed-values.ts'
+import { parseZone, requireZoneSupport } from '../input/zone-option.ts'
 import { timeText } from '../output/backup-text.ts'
 import { printDetachment } from '../output/detachment.ts'
 import { print } from '../output/print.ts'
@@ -120,6 +121,7 @@ export async function run(home: Home, { values, positionals }: Input<typeof defi
   if (values.at !== undefined && values.snapshot !== undefined)
     throw new UsageError('--at and --snapshot exclude each other: a snapshot has one time')
   const timeMs = parseRestoreTime(values.at)
+  const zone = parseZone(values.zone)
   const from = parseStore(values.from)
   const key = await readRecoveryKey(home, values['key-file'])
   const backups = await readBackups(from, key)
@@ -131,8 +133,9 @@ export async function run(home: Home, { values, positionals }: Input<typeof defi
   if (chosen === undefined)
     throw new UserError(`${from} has no such backup of ${cluster}: borealis restore --from ${from} lists all`)
   const { text: what, ...backup } = chosen
+  await requireZoneSupport(home, zone)
   print(`restoring ${name} from ${what}`)
-  await ask(home, 'restore', { name, store: from, key, ...backup }, print)
+  await ask(home, 'restore', { name, store: from, key, zone, ...backup }, print)
   await printAvailable(home, name)
   await printDetachment(home, name)
 }

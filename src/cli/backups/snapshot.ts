@@ -24,6 +24,7 @@ import type { definition } from '../definitions/snapshot.ts'
 import { parseNewClusterName } from '../input/arguments.ts'
 import { parseInstanceClass } from '../input/instance-class.ts'
 import { parseStore } from '../input/typed-values.ts'
+import { availabilityZone, parseZone } from '../input/zone-option.ts'
 import { nameWithTime, timeText } from '../output/backup-text.ts'
 import { COMMAND } from '../output/command-name.ts'
 import { printDetachment } from '../output/detachment.ts'
@@ -110,6 +111,7 @@ async function restore(home: Home, { values, positionals }: Input['restore']): P
   const [snapshot, given] = positionals
   const name = parseNewClusterName(given)
   const DBInstanceClass = parseInstanceClass(values.class ?? defaultInstanceClass())
+  const zone = parseZone(values.zone)
   await withApi(home, async (rds) => {
     const Engine = await engineOf(rds, snapshot)
     const cluster = { DBClusterIdentifier: name, Engine }
@@ -117,7 +119,8 @@ async function restore(home: Home, { values, positionals }: Input['restore']): P
     const request = { ...cluster, SnapshotIdentifier: snapshot, KmsKeyId, EngineVersion: values['engine-version'] }
     const { DBCluster: { EngineVersion: version = '' } = {} } = await rds.restoreDBClusterFromSnapshot(request)
     const instance = `${name}-1`
-    await rds.createDBInstance({ ...cluster, DBInstanceIdentifier: instance, DBInstanceClass })
+    const AvailabilityZone = await availabilityZone(rds, zone)
+    await rds.createDBInstance({ ...cluster, DBInstanceIdentifier: instance, DBInstanceClass, AvailabilityZone })
     if (values['no-wait']) return print(`cluster ${name} is being restored`)
     await waitForInstances(home, rds, [instance])
     const problem = await upgradeProblem(rds, (await findCluster(rds, name)) ?? {}, version)

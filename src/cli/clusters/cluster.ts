@@ -23,6 +23,7 @@ import type { definition } from '../definitions/cluster.ts'
 import { parseNewClusterName, parseReaders, parseWriters } from '../input/arguments.ts'
 import { wantsInsights } from '../input/insights-default.ts'
 import { parseName, parseNumber } from '../input/typed-values.ts'
+import { availabilityZone, parseZone, requireZoneSupport } from '../input/zone-option.ts'
 import { COMMAND } from '../output/command-name.ts'
 import { printDetachment } from '../output/detachment.ts'
 import { print } from '../output/print.ts'
@@ -42,6 +43,7 @@ async function create(home: Home, { values, positionals }: Input['create']): Pro
   const scaling = scalingChange(values)
   const DBInstanceClass = parseInstanceClass(values.class ?? (scaling ? SERVERLESS_CLASS : defaultInstanceClass()))
   const name = parseNewClusterName(positionals[0])
+  const zone = parseZone(values.zone)
   const Tags = values.proxy ? proxyTags(engine) : undefined
   const endReports = reportInstallations(home.root, print)
   await withApi(home, async (rds) => {
@@ -64,6 +66,7 @@ async function create(home: Home, { values, positionals }: Input['create']): Pro
         DBClusterIdentifier: name,
         DBInstanceClass,
         Engine: engine.name,
+        AvailabilityZone: DBInstanceIdentifier === instances[0] ? await availabilityZone(rds, zone) : undefined,
       })
     if (values['no-wait']) return print(`cluster ${name} is being created`)
     await waitForInstances(home, rds, instances)
@@ -78,7 +81,9 @@ async function branch(home: Home, { values, positionals }: Input['branch']): Pro
   const name = parseNewClusterName(positionals[1])
   const at: HistoryPoint | null = values.at === undefined ? null : parseHistoryPoint(values.at)
   const ttlMs = values.ttl === undefined ? null : parseTtl(values.ttl)
-  await ask(home, 'branch', { source, name, at, ttlMs }, print)
+  const zone = parseZone(values.zone)
+  await requireZoneSupport(home, zone)
+  await ask(home, 'branch', { source, name, at, ttlMs, zone }, print)
   const { engine, host, port } = await findWriter(home, name)
   const { branchOf } = (await ask(home, 'status', {})).clusters.find((each) => each.name === name) ?? {}
   const connect = `borealis ${engine.client.name} ${name}`

@@ -8,6 +8,7 @@ import { withApi } from '../client/rds-api.ts'
 import type { definition } from '../definitions/instance.ts'
 import { parseInstanceClass } from '../input/instance-class.ts'
 import { parseName, parseNumber } from '../input/typed-values.ts'
+import { availabilityZone, parseZone } from '../input/zone-option.ts'
 import { print } from '../output/print.ts'
 import type { Inputs } from '../usage/definition.ts'
 
@@ -50,6 +51,7 @@ async function defaultClassIn(home: Home, cluster: string): Promise<string> {
 async function create(home: Home, { values, positionals }: Input['create']): Promise<void> {
   const [cluster, given] = positionals
   const { DBInstanceClass: chosen, PromotionTier } = settingsFrom(values)
+  const zone = parseZone(values.zone)
   const DBInstanceClass = chosen ?? (await defaultClassIn(home, cluster))
   await withApi(home, async (rds) => {
     const name = given ?? (await freeName(rds, cluster))
@@ -59,6 +61,7 @@ async function create(home: Home, { values, positionals }: Input['create']): Pro
       Engine: await engineOf(rds, cluster),
       DBInstanceClass,
       PromotionTier,
+      AvailabilityZone: await availabilityZone(rds, zone),
     })
     if (values['no-wait']) return print(`instance ${name} of cluster ${cluster} is being created`)
     await waitForInstances(home, rds, [name])

@@ -1,7 +1,16 @@
 import { CLUSTER_READERS_MAX } from '../../records/quotas.ts'
 import type { GroupDefinition } from '../usage/definition.ts'
 import { engineOption } from './engine-option.ts'
-import { AT, CLUSTER_NAME, INSTANCE_CLASS, KEY_FILE, NEW_CLUSTER, NO_WAIT, STORE_TEXT } from './shared-arguments.ts'
+import {
+  AT,
+  CLUSTER_NAME,
+  INSTANCE_CLASS,
+  KEY_FILE,
+  NEW_CLUSTER,
+  NO_WAIT,
+  STORE_TEXT,
+  ZONE,
+} from './shared-arguments.ts'
 
 const PROXY = {
   proxy: {
@@ -38,6 +47,7 @@ export const definition = {
           text: 'MySQL: create a multi-master cluster with 1 to 4 writers (docs/use/multi-master.md)',
         },
         ...INSTANCE_CLASS,
+        zone: { ...ZONE.zone, text: 'the zone of the first writer: `a`, `b` or `c`' },
         ...CAPACITY,
         ...PROXY,
         ...NO_WAIT,
@@ -55,6 +65,7 @@ export const definition = {
       options: {
         ...AT,
         ttl: { value: 'DURATION', text: 'delete the clone after this time, such as `2h`', defaultText: 'never' },
+        ...ZONE,
       },
       examples: ['cluster branch demo copy', 'cluster branch demo before --at "10 minutes ago" --ttl 2h'],
       page: 'use/earlier-data.md#clones',

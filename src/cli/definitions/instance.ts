@@ -1,5 +1,5 @@
 import type { GroupDefinition } from '../usage/definition.ts'
-import { CLUSTER_NAME, INSTANCE_CLASS, NO_WAIT } from './shared-arguments.ts'
+import { CLUSTER_NAME, INSTANCE_CLASS, NO_WAIT, ZONE } from './shared-arguments.ts'
 
 const INSTANCE = { name: 'NAME', text: 'the instance', completes: { of: ['instance'] } } as const
 const TIER = { value: 'N', text: 'the promotion tier, 0 to 15; a failover promotes the lowest first' } as const
@@ -18,7 +18,7 @@ export const definition = {
         },
       ],
       details: 'If the writer is serverless, the class defaults to `db.serverless`.',
-      options: { tier: { ...TIER, defaultText: '1' }, ...INSTANCE_CLASS, ...NO_WAIT },
+      options: { tier: { ...TIER, defaultText: '1' }, ...INSTANCE_CLASS, ...ZONE, ...NO_WAIT },
       examples: ['instance create demo', 'instance create demo reports --tier 15 --class db.t4g.medium'],
       page: 'use/readers.md',
     },

@@ -1,5 +1,5 @@
 import type { CommandDefinition } from '../usage/definition.ts'
-import { KEY_FILE, NEW_CLUSTER, STORE_TEXT } from './shared-arguments.ts'
+import { KEY_FILE, NEW_CLUSTER, STORE_TEXT, ZONE } from './shared-arguments.ts'
 
 export const definition = {
   summary: 'create a cluster from a backup of any region, or list the backups',
@@ -20,6 +20,7 @@ export const definition = {
     },
     snapshot: { value: 'SNAPSHOT', text: 'restore this snapshot instead' },
     ...KEY_FILE,
+    ...ZONE,
   },
   examples: [
     'restore --from /mnt/backups',

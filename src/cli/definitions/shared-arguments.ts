@@ -30,3 +30,12 @@ export const INSTANCE_CLASS = {
     defaultText: '`db.t4g.small`; with less than 16 GiB of memory `db.t4g.micro`',
   },
 } as const
+
+export const ZONE = {
+  zone: {
+    value: 'ZONE',
+    text: 'the zone of the instance: `a`, `b` or `c`',
+    defaultText: 'chosen by the free memory and CPU of hosts',
+    completes: ['a', 'b', 'c'],
+  },
+} as const

@@ -1,5 +1,5 @@
 import type { GroupDefinition } from '../usage/definition.ts'
-import { CLUSTER_NAME, INSTANCE_CLASS, KEY_FILE, NEW_CLUSTER, NO_WAIT, STORE_TEXT } from './shared-arguments.ts'
+import { CLUSTER_NAME, INSTANCE_CLASS, KEY_FILE, NEW_CLUSTER, NO_WAIT, STORE_TEXT, ZONE } from './shared-arguments.ts'
 
 const SNAPSHOT = { name: 'NAME', text: 'the snapshot', completes: { of: ['snapshot'] } } as const
 
@@ -42,6 +42,7 @@ export const definition = {
       arguments: [SNAPSHOT, { ...NEW_CLUSTER, name: 'CLUSTER' }],
       options: {
         ...INSTANCE_CLASS,
+        ...ZONE,
         'engine-version': {
           value: 'VERSION',
           text: 'upgrade the data to this later version',

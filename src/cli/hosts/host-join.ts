@@ -20,20 +20,15 @@ import { ask, askOver } from '../../region/commands/control-socket.ts'
 import { lockHome } from '../../region/home-lock.ts'
 import { checkPorts } from '../../region/hosts/own-address.ts'
 import type { JoinAnswer, JoinRequest } from '../../region/messages/host-messages.ts'
-import { ZONES } from '../../region/storage/storage-layout.ts'
-import { messageOf, UsageError, UserError } from '../../system/user-error.ts'
+import { messageOf, UserError } from '../../system/user-error.ts'
 import type { definition } from '../definitions/host.ts'
 import { parseListenAddress, parseMemory } from '../input/arguments.ts'
+import { parseZone } from '../input/zone-option.ts'
 import { COMMAND } from '../output/command-name.ts'
 import { print } from '../output/print.ts'
 import { startDetached } from '../up/up-detached.ts'
 import type { Inputs } from '../usage/definition.ts'
 import { parseHostPlace } from './host-place.ts'
-
-function parseZone(zone: string | undefined): string | null {
-  if (zone === undefined || ZONES.some((each) => each === zone)) return zone ?? null
-  throw new UsageError(`--zone ${zone}: the value must be a, b or c`)
-}
 
 function checkEmpty(home: Home): void {
   const self = readMembership(home)?.self
@@ -76,7 +71,7 @@ async function register(
 export async function join(home: Home, { positionals: [token], values }: Inputs<typeof definition>['join']) {
   checkRoutingSettings(home)
   const invitation = parseToken(token === '-' ? await text(process.stdin) : token)
-  const place = { ...parseHostPlace(values.address, values.port), zone: parseZone(values.zone) }
+  const place = { ...parseHostPlace(values.address, values.port), zone: parseZone(values.zone) ?? null }
   const listen = values.listen === undefined ? undefined : parseListenAddress(values.listen)
   const memoryMib = parseMemory(values['memory-mib'])
   checkEmpty(home)

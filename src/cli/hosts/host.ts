@@ -10,6 +10,7 @@ import { COMMAND } from '../output/command-name.ts'
 import { print, tell } from '../output/print.ts'
 import { formatTable } from '../output/table.ts'
 import { hostsText } from '../status/host-text.ts'
+import { maintenanceText } from '../status/maintenance-text.ts'
 import type { Inputs } from '../usage/definition.ts'
 import { parseHostPlace } from './host-place.ts'
 
@@ -59,13 +60,18 @@ async function tellManagers(home: Home): Promise<void> {
 }
 
 async function list(home: Home, { values: { json } }: Input['list']): Promise<void> {
-  const { machines = [], hostLossWarning } = await ask(home, 'status', {}).catch(async (error: unknown) => {
+  const {
+    machines = [],
+    maintenance = [],
+    hostLossWarning,
+  } = await ask(home, 'status', {}).catch(async (error: unknown) => {
     if (readMembership(home) !== undefined) await tellManagers(home)
     throw error
   })
   if (json) return print(JSON.stringify(machines, undefined, 2))
   print(machines.length === 0 ? SINGLE : hostsText(machines))
   if (hostLossWarning) print(hostLossWarning)
+  for (const period of maintenance) print(maintenanceText(period))
 }
 
 function requireSeveral(home: Home): Membership {

@@ -14,6 +14,7 @@ import { dsqlText, witnessText } from './dsql-text.ts'
 import { detectionText } from './failure-detection-text.ts'
 import { globalTexts } from './global-text.ts'
 import { hostsText } from './host-text.ts'
+import { maintenanceText } from './maintenance-text.ts'
 import { memberTexts } from './member-text.ts'
 import { pageCacheTexts } from './page-cache-text.ts'
 import { pauseText } from './pause-text.ts'
@@ -69,6 +70,7 @@ export function statusText({
   hostLossWarning = null,
   machines = [],
   failureDetection,
+  maintenance = [],
   backupStore = null,
   snapshotsWarning = null,
   snapshotsProblem = null,
@@ -149,6 +151,7 @@ export function statusText({
   if (machines.length > 0) tables.push(hostsText(machines))
   if (copies !== undefined) tables.push(copiesWarning ?? `storage keeps ${copies} copies of all data`)
   if (hostLossWarning !== null) tables.push(hostLossWarning)
+  tables.push(...maintenance.map(maintenanceText))
   tables.push(detectionText(failureDetection), namesText(names))
   if (external !== null) tables.push(externalText(external))
   tables.push(...networkProblems)

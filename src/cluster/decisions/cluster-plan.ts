@@ -21,7 +21,7 @@ import { engineNamed } from '../../engine/engines.ts'
 import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import type { Address } from '../../instance/messages/settings-file.ts'
 import { backoffMs } from '../../ipc/backoff.ts'
-import type { InstanceRecord } from '../../records/clusters/cluster-records.ts'
+import { type InstanceRecord, machineOf } from '../../records/clusters/cluster-records.ts'
 import { serverReleaseOf } from '../../records/clusters/cluster-version.ts'
 import { kindOf, supports } from '../../records/clusters/kind-features.ts'
 import { sameRefusals } from '../parameters/parameter-refusals.ts'
@@ -35,6 +35,7 @@ import { failureOf } from './instance-health.ts'
 import { nextToMove, pendingMove, planOnLostHost, waitForHost } from './instance-moves.ts'
 import { planWaiting } from './instance-waits.ts'
 import { shouldRun } from './key-problem.ts'
+import { isInMaintenance, preferred } from './maintenance.ts'
 import { planPause } from './pause.ts'
 import { decide, doNothing, EARLIER_VOLUME_RETIRED, type Plan, waitFor } from './plan-steps.ts'
 import { type Candidate, candidateOf, choosePromotion, successorOf } from './promotion.ts'
@@ -76,14 +77,17 @@ const isSameAddress = (a: Address | null, b: Address | null): boolean => a?.host
 
 // -------------------------------------------------------------- the writer
 
+export type PromotionState = DesiredState & Observation & Partial<Pick<ClusterState, 'machines'>>
+
 /** @returns undefined when no reader is available */
-export function readerToPromote(state: DesiredState & Observation): Candidate | undefined {
-  const { cluster, instances, seen } = state
+export function readerToPromote(state: PromotionState): Candidate | undefined {
+  const { cluster, instances, seen, machines = [] } = state
   if (!supports(kindOf(cluster), 'failover')) return undefined
   const available = instances.filter((each) => each.name !== cluster.writer && isAvailable(each, state))
   const withStorage = available.filter(({ name }) => seen.get(name)?.report?.storage !== 'waiting')
   // A reader that cannot reach the storage could not open the volume.
-  const candidates = withStorage.length > 0 ? withStorage : available
+  const able = withStorage.length > 0 ? withStorage : available
+  const candidates = preferred(able, (each) => machines.find(({ name }) => name === machineOf(each)))
   const successor = successorOf(available, seen)
   return choosePromotion(
     candidates.map((each) => candidateOf(each, successor, seen)),
@@ -148,8 +152,8 @@ function planWriter(state: ClusterState): ClusterPlan | undefined {
   const seen = state.seen.get(writer.name)
   if (!isDesiredRun(writer, seen)) return undefined
   if (seen.phase === 'gone') {
-    const isFenced = seen.report?.state === 'fenced'
-    return (isFenced ? undefined : planFailover(state, seen.reason ?? 'it ended')) ?? planRestart(writer, seen, state)
+    const keepsRole = seen.report?.state === 'fenced' || isInMaintenance(writer, state)
+    return (keepsRole ? undefined : planFailover(state, seen.reason ?? 'it ended')) ?? planRestart(writer, seen, state)
   }
   const why = failureOf(seen, readerToPromote(state) === undefined ? 'lone writer' : 'writer', state)
   if (why !== undefined)

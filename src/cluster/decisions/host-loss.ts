@@ -5,6 +5,7 @@
 import type { ObservedMachine } from '../../host/interface/observed-machine.ts'
 import { type InstanceRecord, machineOf } from '../../records/clusters/cluster-records.ts'
 import type { ClusterState } from './cluster-state.ts'
+import { isInMaintenance } from './maintenance.ts'
 
 export type HostState =
   | { readonly is: 'answering'; readonly machine: ObservedMachine }
@@ -33,7 +34,7 @@ export function hostOf(instance: InstanceRecord, state: ClusterState): HostState
   if (machine === undefined) return { is: 'lost', forMs: Number.POSITIVE_INFINITY }
   if (machine.contact === 'answers') return { is: 'answering', machine }
   if (machine.contact === 'unknown') return { is: 'unknown' }
-  const isLost = state.hasLocalData !== true && isLossConfirmed(machine, state)
+  const isLost = state.hasLocalData !== true && !isInMaintenance(instance, state) && isLossConfirmed(machine, state)
   return isLost ? { is: 'lost', forMs: state.nowMs - machine.sinceMs } : { is: 'silent' }
 }
 

@@ -7,6 +7,7 @@ import type { InstanceStateName } from '../../instance/messages/instance-state.t
 import { silentMs } from './availability.ts'
 import { hostDelayMs } from './busy-host.ts'
 import type { ClusterState } from './cluster-state.ts'
+import { isInMaintenance } from './maintenance.ts'
 import { isRenewalPostponed } from './reader-renewal.ts'
 
 /** An overloaded host explains delays up to this time. An instance that is later hangs, whatever the others do. */
@@ -33,9 +34,18 @@ function startLimitMs(name: string, { instances, timeouts }: ClusterState): numb
   return timeouts.startHungMs * 2 ** Math.min(interruptedStarts, DOUBLINGS_MAX)
 }
 
+/** @returns why a reader has asked for a restart, if that is due */
+const rebuildReason = ({ name, report }: ObservedInstance, part: Part, state: ClusterState): string | undefined =>
+  part === 'reader' && report?.state === 'available' && report.storage !== 'waiting' && !isRenewalPostponed(name, state)
+    ? (report.rebuild ?? undefined)
+    : undefined
+
 /** @returns why a running instance has to be replaced or restarted; undefined when it does not */
 export function failureOf(seen: ObservedInstance, part: Part, state: ClusterState): string | undefined {
   const { report } = seen
+  const instance = state.instances.find(({ name }) => name === seen.name)
+  // Delays are expected during maintenance. A reader that asks for a restart cannot work without it.
+  if (instance !== undefined && isInMaintenance(instance, state)) return rebuildReason(seen, part, state)
   const { nowMs, watchingSinceMs, timeouts } = state
   const { instanceSilentMs, writerHungMs, loneWriterHungMs, readerHungMs } = timeouts
   const withoutReportMs = silentMs(seen, state)
@@ -73,6 +83,5 @@ export function failureOf(seen: ObservedInstance, part: Part, state: ClusterStat
   if (withoutAnswerMs > hungMs + toleranceMs)
     return `its engine has not responded for ${Math.round(withoutAnswerMs)} ms`
 
-  if (part === 'reader' && report.rebuild !== null && !isRenewalPostponed(seen.name, state)) return report.rebuild
-  return undefined
+  return rebuildReason(seen, part, state)
 }

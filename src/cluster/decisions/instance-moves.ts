@@ -7,6 +7,8 @@
  * | is draining | is restarted, one at a time | after the readers: a failover, or a restart if there is no reader |
  * | is in another zone, and its own has a machine | is restarted, one at a time | only when it restarts anyway |
  *
+ * Maintenance mode suspends the first and the last kind of move.
+ *
  * An instance on an answering machine moves between the end of one run and the start of the next. The instance of an export
  * follows the control plane, as the export connects to its Unix socket.
  */
@@ -17,6 +19,7 @@ import { currentBacktrack } from './backtrack.ts'
 import type { ClusterState } from './cluster-state.ts'
 import { type HostState, hostOf, lossReason } from './host-loss.ts'
 import { shouldRun } from './key-problem.ts'
+import { isAvoided, isInMaintenance } from './maintenance.ts'
 import { destinations } from './placement.ts'
 import { doNothing, type Move, type Plan, waitFor } from './plan-steps.ts'
 import { isStuck } from './start-failures.ts'
@@ -71,8 +74,10 @@ export function pendingMove(instance: InstanceRecord, state: ClusterState): Move
     return machine.isLocal ? undefined : moveTo(localMachine(state), name, 'its export runs on another host', false)
   if (machine.state === 'draining')
     return moveTo(destinations(withEngine(state), zone), name, `its host ${machine.name} is being drained`, false)
-  if (machine.zone === zone) return undefined
-  const steady = withEngine(state).filter((each) => each.zone === zone && nowMs - each.sinceMs >= STEADY_MACHINE_MS)
+  if (machine.zone === zone || isInMaintenance(instance, state)) return undefined
+  const steady = withEngine(state).filter(
+    (each) => each.zone === zone && !isAvoided(each) && nowMs - each.sinceMs >= STEADY_MACHINE_MS,
+  )
   return moveTo(destinations(steady, zone), name, 'its Availability Zone has a host', false)
 }
 

@@ -1,49 +1,65 @@
-/** The machine on which an instance runs. Pure. */
+/** The zone and the machine of an instance (docs/operate/several-hosts.md#placement). Pure. */
 import type { ObservedMachine } from '../../host/interface/observed-machine.ts'
 import { FIRST_MACHINE, machinesOfZone } from '../../host/peers/machine.ts'
-import { type InstanceRecord, machineOf } from '../../records/clusters/cluster-records.ts'
-import type { ClusterState } from './cluster-state.ts'
+import type { ClusterRecord, InstanceRecord } from '../../records/clusters/cluster-records.ts'
+import { bestMachine, type Placed, type PlacedRecords } from './host-ranking.ts'
+import { preferred } from './maintenance.ts'
+
+const usableMachines = (machines: readonly ObservedMachine[]): readonly ObservedMachine[] =>
+  preferred(
+    machines.filter(({ state, contact }) => state === 'active' && contact === 'answers'),
+    (each) => each,
+  )
 
 /** The answering machines that can get an instance of a zone: those of the zone, otherwise those of other zones. */
 export function destinations(machines: readonly ObservedMachine[], zone: string): readonly ObservedMachine[] {
-  const usable = machines.filter(({ state, contact }) => state === 'active' && contact === 'answers')
+  const usable = usableMachines(machines)
   const own = usable.filter((each) => each.zone === zone)
   return own.length > 0 ? own : usable
 }
 
-type Placed = Pick<InstanceRecord, 'name' | 'cluster' | 'zone'>
-
-/**
- * Chooses the machine with the fewest other instances of the same cluster, and then with the fewest instances.
- * @param instances those of the whole region
- */
-export function leastUsedMachine(
-  machines: readonly string[],
-  { name, cluster }: Placed,
-  instances: readonly InstanceRecord[],
-): string {
-  if (machines.length <= 1) return machines[0] ?? FIRST_MACHINE
-  const loads = machines.map((machine) => {
-    const others = instances.filter((each) => each.name !== name && machineOf(each) === machine)
-    return { machine, all: others.length, ofCluster: others.filter((each) => each.cluster === cluster).length }
-  })
-  return loads.reduce((best, each) => ((each.ofCluster - best.ofCluster || each.all - best.all) < 0 ? each : best))
-    .machine
+export interface PlacementState {
+  readonly zones: readonly string[]
+  readonly machines: readonly ObservedMachine[]
+  readonly records: PlacedRecords
+  readonly cluster: ClusterRecord
+  /** @see ClusterState.hasLocalData */
+  readonly hasLocalData?: boolean
 }
 
-/** The machine of a new instance. If none answers, the instance waits for one of its zone. */
-export function chooseMachine(
-  { machines, cluster, hasLocalData }: Pick<ClusterState, 'machines' | 'cluster' | 'hasLocalData'>,
-  instance: Placed,
-  instances: readonly InstanceRecord[],
-): string {
+/** The zones with the fewest instances of a cluster. */
+function leastUsedZones({ zones, records, cluster }: PlacementState): readonly string[] {
+  const instances = records.instancesOf(cluster.name)
+  const count = (zone: string): number => instances.filter((each) => each.zone === zone).length
+  const least = Math.min(...zones.map(count))
+  return zones.filter((zone) => count(zone) === least)
+}
+
+/** @returns undefined if there is a choice */
+function fixedMachine({ machines, cluster, hasLocalData }: PlacementState): string | undefined {
   if (hasLocalData === true) return FIRST_MACHINE
   if (cluster.isTemporary === true) return machines.find(({ isLocal }) => isLocal)?.name ?? FIRST_MACHINE
-  const answering = destinations(machines, instance.zone)
-  const candidates = answering.length > 0 ? answering : machinesOfZone(machines, instance.zone)
-  return leastUsedMachine(
-    candidates.map(({ name }) => name),
-    instance,
-    instances,
-  )
+  return machines.length > 1 ? undefined : (machines[0]?.name ?? FIRST_MACHINE)
+}
+
+/**
+ * Places a new instance. If no machine answers, the instance waits for one of its zone.
+ * @param requestedZone default: one of those with the fewest instances of the cluster
+ */
+export function placeInstance(
+  state: PlacementState,
+  instance: Placed,
+  requestedZone?: string,
+): Required<Pick<InstanceRecord, 'zone' | 'machine'>> {
+  const { machines, records } = state
+  const zones = requestedZone === undefined ? leastUsedZones(state) : [requestedZone]
+  const [zone = ''] = zones
+  const fixed = fixedMachine(state)
+  if (fixed !== undefined) return { zone, machine: fixed }
+  const usable = usableMachines(machines)
+  const inZones = usable.filter((each) => zones.includes(each.zone))
+  const best = bestMachine(inZones, instance, records)
+  if (best !== undefined) return { zone: best.zone, machine: best.name }
+  const substitute = bestMachine(usable, instance, records) ?? machinesOfZone(machines, zone)[0]
+  return { zone, machine: substitute?.name ?? FIRST_MACHINE }
 }

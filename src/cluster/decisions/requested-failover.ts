@@ -1,7 +1,7 @@
 /** The decision for a failover that a user has requested. Pure. */
 import { refuse } from '../../records/control-plane-error.ts'
-import { isAvailable, type Observation } from './availability.ts'
-import { canHandOver, readerToPromote } from './cluster-plan.ts'
+import { isAvailable } from './availability.ts'
+import { canHandOver, type PromotionState, readerToPromote } from './cluster-plan.ts'
 import type { DesiredState } from './cluster-state.ts'
 import type { Decision } from './decision.ts'
 import { isPaused } from './pause.ts'
@@ -17,7 +17,7 @@ const pausedReaderToPromote = ({ cluster, instances }: DesiredState): string | u
  * @param target the reader to promote; null: the best one
  * @throws ControlPlaneError `ClusterState`, `InstanceNotFound`, `InstanceState`
  */
-export function requestedFailover(state: DesiredState & Observation, target: string | null): Decision {
+export function requestedFailover(state: PromotionState, target: string | null): Decision {
   const { cluster, instances, seen } = state
   const chosen = target ?? (isPaused(cluster) ? pausedReaderToPromote(state) : readerToPromote(state)?.name)
   const to = instances.find(({ name }) => name === chosen)

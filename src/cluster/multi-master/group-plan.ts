@@ -25,6 +25,8 @@ export interface GroupState {
   readonly group: WriterGroup
   readonly writers: readonly Writer[]
   readonly includes: MultiMasterSupport['includes']
+  /** The names of the members in maintenance mode. */
+  readonly inMaintenance: ReadonlySet<string>
 }
 
 /** A member that fails to join this often has data that the group's changes do not fit. */
@@ -91,6 +93,8 @@ function planJoin(writer: ReportingWriter, working: readonly ReportingWriter[], 
     : report.failedJoins >= FAILED_JOINS_MAX
       ? `it has failed to join ${report.failedJoins} times`
       : undefined
+  if (why !== undefined && state.inMaintenance.has(instance.name))
+    return waitFor(`the end of maintenance mode, to reseed ${instance.name}`)
   if (why !== undefined) return decideGroup({ is: 'data-discarded', member: member.id, successor, why })
   if (countsEndedServer(writers))
     return waitFor(`the other writers to expel a lost server, before ${instance.name} joins`)

@@ -14,6 +14,7 @@ import { failureOf } from '../decisions/instance-health.ts'
 import { waitForHost } from '../decisions/instance-moves.ts'
 import { planWaiting } from '../decisions/instance-waits.ts'
 import { shouldRun } from '../decisions/key-problem.ts'
+import { isInMaintenance } from '../decisions/maintenance.ts'
 import { decide, doNothing, waitFor } from '../decisions/plan-steps.ts'
 import { decideGroup, type GroupState, planGroup, type Steps } from './group-plan.ts'
 import { type Writer, workingWriters, writersOf } from './writers.ts'
@@ -109,7 +110,14 @@ export function planMultiMaster(state: ClusterState): ClusterPlan {
     return planCluster(state)
   const { includes } = engineNamed(cluster.engine).multiMaster ?? {}
   if (includes === undefined) throw new Error(`the engine of the multi-master cluster ${cluster.name} has one writer`)
-  const group: GroupState = { cluster, group: cluster.group ?? NEW_GROUP, writers: writersOf(state), includes }
+  const inMaintenance = new Set(instances.flatMap((each) => (isInMaintenance(each, state) ? each.name : [])))
+  const group: GroupState = {
+    cluster,
+    group: cluster.group ?? NEW_GROUP,
+    writers: writersOf(state),
+    includes,
+    inMaintenance,
+  }
   const added = instances.find((each) => each.stage === 'live' && memberOf(cluster, each) === undefined)
   const [first, ...rest] =
     added !== undefined

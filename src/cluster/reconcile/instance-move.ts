@@ -2,16 +2,17 @@
 import type { InstanceHosts } from '../../host/interface/host-agent.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
 import type { Decision } from '../decisions/decision.ts'
-import { leastUsedMachine } from '../decisions/placement.ts'
+import { bestMachine } from '../decisions/host-ranking.ts'
 import type { Move } from '../decisions/plan-steps.ts'
 
-/** Chooses the machine and the address. @returns undefined if the instance no longer exists */
+/** Chooses the machine and the address. @returns undefined if the instance, or all of its destinations, no longer exist */
 export function decisionToMove(
-  { store, hosts }: { readonly store: ControlStore; readonly hosts: Pick<InstanceHosts, 'newAddress'> },
+  { store, hosts }: { readonly store: ControlStore; readonly hosts: Pick<InstanceHosts, 'newAddress' | 'machines'> },
   { instance, to, why, isLost }: Move,
 ): Decision | undefined {
   const record = store.instance(instance)
-  if (record === undefined) return undefined
-  const machine = leastUsedMachine(to, record, store.instances())
+  const candidates = hosts.machines().filter(({ name }) => to.includes(name))
+  const machine = record && bestMachine(candidates, record, store)?.name
+  if (machine === undefined) return undefined
   return { kind: 'moved', instance, machine, address: hosts.newAddress(store.addresses(), machine), why, isLost }
 }

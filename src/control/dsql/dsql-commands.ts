@@ -4,7 +4,7 @@
  */
 
 import { randomInt } from 'node:crypto'
-import { chooseMachine } from '../../cluster/decisions/placement.ts'
+import { placeInstance } from '../../cluster/decisions/placement.ts'
 import { processorsOf } from '../../cluster/endpoints/dsql-endpoints.ts'
 import { requireVolume } from '../../cluster/volumes/volume-requirement.ts'
 import { DEFAULT_ENGINE } from '../../engine/engines.ts'
@@ -29,7 +29,7 @@ import {
   PROCESSORS_MAX,
   PROCESSORS_MIN,
 } from '../../records/clusters/dsql-records.ts'
-import { leastUsedZone, newCluster, newInstance } from '../../records/clusters/new-records.ts'
+import { newCluster, newInstance } from '../../records/clusters/new-records.ts'
 import { refuse } from '../../records/control-plane-error.ts'
 import { recordResourceEvent } from '../../records/events/resource-events.ts'
 import type { ArnScope } from '../../records/names/arn.ts'
@@ -175,10 +175,9 @@ export class DsqlCommands {
   ) {
     const { store, hosts, zones } = this.#options
     const added = names.map((name): InstanceRecord => {
-      const placed = { name, cluster: cluster.name, zone: leastUsedZone(zones, store.instancesOf(cluster.name)) }
-      const machine = chooseMachine({ machines: hosts.machines(), cluster }, placed, store.instances())
-      const chosen = { zone: placed.zone, machine, address: hosts.newAddress(store.addresses(), machine) }
-      const instance = newInstance({ ...placed, settings: defaultInstanceSettings(cluster) }, chosen)
+      const spec = { name, cluster: cluster.name, zone: null, settings: defaultInstanceSettings(cluster) }
+      const place = placeInstance({ zones, machines: hosts.machines(), records: store, cluster }, spec)
+      const instance = newInstance(spec, { ...place, address: hosts.newAddress(store.addresses(), place.machine) })
       return store.putInstance({ ...instance, createdMs })
     })
     const problem = memoryProblem(added.map(machineOf), headroom)

@@ -1,5 +1,6 @@
 /** Asks hosts where new clusters and instances fit: their free ports, and what they have left. */
 
+import { preferred } from '../../cluster/decisions/maintenance.ts'
 import type { InstanceHosts } from '../../host/interface/host-agent.ts'
 import { type InstanceRecord, machineOf } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
@@ -22,7 +23,7 @@ export function measureCandidates(
   }
   const active = hosts.machines().filter(({ state }) => state === 'active')
   return Promise.all(
-    active.map(async ({ name, contact }) => ({
+    preferred(active, (each) => each).map(async ({ name, contact }) => ({
       name,
       instances: instances.filter((each) => machineOf(each) === name).length,
       headroom: contact === 'answers' ? await measure(name) : NO_ANSWER,

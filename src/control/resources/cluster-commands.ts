@@ -322,7 +322,8 @@ export abstract class ClusterCommands extends VisibleResources {
   failoverCluster(name: string, target: string | null): Cluster {
     this.requireFeature(name, 'failover')
     const cluster = this.requireCluster(name)
-    const state = { cluster, instances: this.store.instancesOf(name), ...this.observer.observe() }
+    const machines = this.options.hosts.machines()
+    const state = { cluster, instances: this.store.instancesOf(name), machines, ...this.observer.observe() }
     const after = recordDecision(this.shared.loopDependencies, state, requestedFailover(state, target))
     this.shared.loops.wake(name)
     return this.describeCluster(after)

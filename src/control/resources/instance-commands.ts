@@ -1,10 +1,10 @@
 /** The commands on instances (`resource-commands.ts`). */
 
 import { nextRun } from '../../cluster/decisions/decision.ts'
-import { chooseMachine } from '../../cluster/decisions/placement.ts'
+import { placeInstance } from '../../cluster/decisions/placement.ts'
 import type { Instance, InstanceSpec } from '../../records/clusters/descriptions.ts'
 import { checkMemberDeletion, checkNewMember } from '../../records/clusters/multi-master-refusals.ts'
-import { leastUsedZone, newInstance } from '../../records/clusters/new-records.ts'
+import { newInstance } from '../../records/clusters/new-records.ts'
 import { applyInstancePending, splitInstanceChange } from '../../records/clusters/settings-change.ts'
 import { roleOf } from '../../records/clusters/writer-group.ts'
 import { refuse } from '../../records/control-plane-error.ts'
@@ -49,14 +49,17 @@ export abstract class InstanceCommands extends ClusterCommands {
       refuse('InstanceQuota', `DB cluster ${cluster} has ${CLUSTER_INSTANCES_MAX} DB instances.`)
     const { zones, hosts, databases } = this.options
     const wanted = hosts.machines().length > 1 ? hosts.machines().find((each) => each.name === spec.machine) : undefined
-    const chosen = wanted?.zone ?? zones.find((each) => this.region + each === zone) ?? leastUsedZone(zones, others)
-    const placement = { machines: hosts.machines(), hasLocalData: databases !== undefined, cluster: record }
-    const machine = wanted?.name ?? chooseMachine(placement, { name, cluster, zone: chosen }, this.store.instances())
-    const instance = newInstance(withInheritedMonitoring(spec, record.settings), {
-      zone: chosen,
-      machine,
-      address: this.newAddress(machine),
-    })
+    const state = {
+      zones,
+      machines: hosts.machines(),
+      records: this.store,
+      hasLocalData: databases !== undefined,
+      cluster: record,
+    }
+    const requestedZone = zones.find((each) => this.region + each === zone)
+    const place = wanted ? { zone: wanted.zone, machine: wanted.name } : placeInstance(state, spec, requestedZone)
+    const address = this.newAddress(place.machine)
+    const instance = newInstance(withInheritedMonitoring(spec, record.settings), { ...place, address })
     return this.transaction(() => {
       this.store.putInstance(instance)
       // The first instance is the writer. Others may already wait for its data.

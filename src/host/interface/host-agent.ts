@@ -117,11 +117,16 @@ export interface HostOperations
    * Stores the machines of the region, and starts or stops the relay and the member of etcd accordingly.
    * @param keys for a host that is a manager
    * @param removed the names of all former machines
-   * @returns `canRevoke` unless the agent is of a version without `renewEtcdTrust`
+   * @returns `canRevoke` unless the agent is of a version without `renewEtcdTrust`; `hasMaintenanceMode` likewise
    */
   setMembership: {
     takes: { readonly membership: Membership; readonly keys: ManagerKeys | null; readonly removed?: readonly string[] }
-    answers: { readonly version: string; readonly settings: SettingHashes; readonly canRevoke?: true }
+    answers: {
+      readonly version: string
+      readonly settings: SettingHashes
+      readonly canRevoke?: true
+      readonly hasMaintenanceMode?: true
+    }
   }
   /** Restarts the member of etcd if it still accepts a removed host. Responds when the earlier process has exited: whether there was one. */
   renewEtcdTrust: { takes: Empty; answers: boolean }
@@ -138,8 +143,8 @@ export interface HostOperations
       readonly copies: readonly StoredCopy[]
     }
   }
-  /** Answers after a second. */
-  measureHeadroom: { takes: Empty; answers: HostHeadroom }
+  /** Answers after a second. @param needsIdleCpus whether to measure CPU time even if auto scaling ignores it */
+  measureHeadroom: { takes: { readonly needsIdleCpus?: boolean }; answers: HostHeadroom }
   /** Stops all processes of the host but the agent: instances first and cleanly, as they need storage to stop. */
   stopHost: { takes: Empty; answers: null }
 

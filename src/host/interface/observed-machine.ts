@@ -1,5 +1,6 @@
 /** A machine as the control plane observes it. */
 import type { Machine } from '../peers/machine.ts'
+import type { HostHeadroom } from './host-headroom.ts'
 
 export interface ObservedMachine extends Machine {
   /** Whether this control plane runs on it. */
@@ -12,6 +13,10 @@ export interface ObservedMachine extends Machine {
   readonly answeredAtMs: number
   /** The releases of engines that it is known to have installed. @see releaseName */
   readonly releases: ReadonlySet<string>
+  /** The last measurement; missing if there is none. */
+  readonly headroom?: HostHeadroom | undefined
+  /** Why it is in maintenance mode: `host` if it was turned on for this machine, or else `region`. Missing: it is not. */
+  readonly maintenance?: 'host' | 'region' | undefined
 }
 
 export const releaseName = (engine: string, version: string): string => `${engine} ${version}`

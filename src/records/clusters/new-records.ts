@@ -80,10 +80,3 @@ export const newBacktrack = (to: BranchPoint, toMs: number | null, volume: Volum
   toMs,
   state: { is: 'branching', from: { volume: to.volume, lsn: to.lsn }, volume },
 })
-
-/** The zone with the fewest instances of a cluster. */
-export function leastUsedZone(zones: readonly string[], instances: readonly InstanceRecord[]): string {
-  const count = (zone: string): number => instances.filter((each) => each.zone === zone).length
-  const [first = '', ...rest] = zones
-  return rest.reduce((best, zone) => (count(zone) < count(best) ? zone : best), first)
-}

@@ -77,6 +77,8 @@ export function regionHandlers(region: Region, commands: RegionCommands) {
     changeCopies: (change) => done(region.changeCopies(change.copies)),
     changeFailureDetection: ({ preset }, say, client) =>
       done(region.failureDetection.change(preset, region.hosts.seen().values(), say, client)),
+    startMaintenance: async (request) => region.maintenanceMode.start(request),
+    endMaintenance: async (request) => region.maintenanceMode.end(request),
     changeZoneFaults: async ({ machine, ...request }) =>
       region.machines.agent(machine).request('changeZoneFaults', request),
     crashInstance: async ({ name, what }) => {

@@ -92,6 +92,7 @@ export async function buildStatus(region: Region, origin?: CommandOrigin): Promi
       preset: region.failureDetection.setting.preset,
       waitingFor: region.failureDetection.waitingFor,
     },
+    maintenance: region.maintenanceMode.list(),
     backupStore: region.backups.isConfigured ? region.backups.current : null,
     snapshotsWarning: region.backups.warning ?? null,
     snapshotsProblem:

@@ -54,6 +54,13 @@ export class HostCommands {
       joined: ({ host }, _, client) => this.#joined(host, client),
       drainHost: ({ host, isCancelled }, say, client) =>
         isCancelled ? this.#cancelDraining(host) : this.#drain(host, say, client),
+      startMaintenance: async (request) => {
+        const [older] = this.#loop.managersWithoutMaintenanceMode
+        if (older === undefined) return this.#region.maintenanceMode.start(request)
+        throw new UserError(
+          `${older} runs an older version of Borealis, and would ignore maintenance mode as the active manager: upgrade it`,
+        )
+      },
       handOver: ({ host }, say, client) => this.#handOver(host, say, client),
       removeHost: ({ host }, say, client) => this.#remove(host, say, client),
     } satisfies Partial<Handlers>
@@ -222,7 +229,11 @@ export class HostCommands {
   }
 
   async #handOver(host: string, say: Say, client: AbortSignal): Promise<null> {
-    const { store, control } = this.#region
+    const { store, control, maintenanceMode } = this.#region
+    if (maintenanceMode.covers(host)) {
+      say(`${host} is in maintenance mode, so its writers do not fail over`)
+      return null
+    }
     const names = store.clusters().flatMap((each) => (this.#failOver(each, host) ? [each.name] : []))
     const isWaiting = (name: string): boolean => {
       const writer = store.instance(store.cluster(name)?.writer ?? '')

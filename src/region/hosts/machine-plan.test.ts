@@ -40,6 +40,19 @@ describe('managers', () => {
     assert.deepEqual(settle(three).changes, ['+host-2', '+host-3'])
   })
 
+  it('are not exchanged in maintenance mode, unless one is drained', () => {
+    const change = (machines: MachineRecord[], inMaintenance: string) =>
+      nextManagerChange(
+        machines,
+        (name) => name !== 'host-3',
+        (name) => name === inMaintenance,
+      )
+    const others = [manager(1, 'a'), manager(2, 'b'), machine(4, 'c')]
+    assert.deepEqual(change([...others, manager(3, 'a')], 'host-1'), { machine: 'host-3', isManager: false })
+    for (const host of ['host-3', 'host-4']) assert.equal(change([...others, manager(3, 'a')], host), undefined)
+    assert.equal(change([...others, manager(3, 'a', { stage: 'draining' })], 'host-3')?.machine, 'host-3')
+  })
+
   it('stay while they are silent', () => {
     const machines = [manager(1, 'a'), manager(2, 'b'), manager(3, 'c'), machine(4, 'a')]
     assert.deepEqual(settle(machines, ['host-1']).changes, [])

@@ -23,8 +23,13 @@ export function zoneForNewMachine(machines: readonly MachineRecord[]): string {
 /**
  * Chooses managers in as many zones as possible. A manager that is silent stays one until it is removed, as it may return.
  * @param answers whether a machine's agent answers
+ * @param isInMaintenance such a machine takes no part in an exchange that only spreads the managers over more zones
  */
-export function wantedManagers(machines: readonly MachineRecord[], answers: (name: string) => boolean): string[] {
+export function wantedManagers(
+  machines: readonly MachineRecord[],
+  answers: (name: string) => boolean,
+  isInMaintenance: (name: string) => boolean = () => false,
+): string[] {
   const active = machines.filter(({ stage }) => stage === 'active')
   const managers = active.filter(({ isManager }) => isManager)
   const others = active.filter(({ name, isManager }) => !isManager && answers(name))
@@ -35,7 +40,10 @@ export function wantedManagers(machines: readonly MachineRecord[], answers: (nam
   ]
   const firstOfZones = candidates.filter((each) => candidates.find(({ zone }) => zone === each.zone) === each)
   const ranked = [...new Set([...firstOfZones, ...candidates])]
-  return ranked.slice(0, ranked.length >= MANAGERS ? MANAGERS : 1).map(({ name }) => name)
+  const best = ranked.slice(0, ranked.length >= MANAGERS ? MANAGERS : 1)
+  const exchanged = active.filter((each) => each.isManager !== best.includes(each))
+  const isPostponed = managers.length === MANAGERS && exchanged.some(({ name }) => isInMaintenance(name))
+  return (isPostponed ? managers : best).map(({ name }) => name)
 }
 
 export interface ManagerChange {
@@ -50,8 +58,9 @@ export interface ManagerChange {
 export function nextManagerChange(
   machines: readonly MachineRecord[],
   answers: (name: string) => boolean,
+  isInMaintenance?: (name: string) => boolean,
 ): ManagerChange | undefined {
-  const wanted = wantedManagers(machines, answers)
+  const wanted = wantedManagers(machines, answers, isInMaintenance)
   if (!wanted.some(answers)) return undefined
   const unwanted = machines.filter(({ name, isManager }) => isManager && !wanted.includes(name))
   const silent = unwanted.find(({ name }) => !answers(name))

@@ -31,6 +31,8 @@ const REPEATABLE: readonly Command[] = [
   'drainHost',
   'removeHost',
   'changeFailureDetection',
+  'startMaintenance',
+  'endMaintenance',
 ]
 const TRIES_MAX = 4
 

@@ -31,6 +31,8 @@ interface Delivery {
   readonly removed: readonly string[]
   /** Missing for an agent of a version that does not revoke certificates. */
   readonly canRevoke?: true
+  /** Missing for an agent of a version without maintenance mode. */
+  readonly hasMaintenanceMode?: true
 }
 
 /**
@@ -40,7 +42,7 @@ interface Delivery {
 export type Revocation = 'done' | 'pending' | 'silent' | 'unsupported'
 
 export class MembershipLoop {
-  readonly #region: Pick<Region, 'home' | 'store' | 'machines'>
+  readonly #region: Pick<Region, 'home' | 'store' | 'machines' | 'maintenanceMode'>
   readonly #barrier: Barrier
   readonly #say: (line: string) => void
   readonly #stopped = new AbortController()
@@ -55,7 +57,11 @@ export class MembershipLoop {
   /** The deliveries whose removed machines the receiver's member of etcd is known to refuse. */
   readonly #enforced = new WeakSet<Delivery>()
 
-  constructor(region: Pick<Region, 'home' | 'store' | 'machines'>, barrier: Barrier, say: (line: string) => void) {
+  constructor(
+    region: Pick<Region, 'home' | 'store' | 'machines' | 'maintenanceMode'>,
+    barrier: Barrier,
+    say: (line: string) => void,
+  ) {
     this.#region = region
     this.#barrier = barrier
     this.#say = say
@@ -77,7 +83,10 @@ export class MembershipLoop {
   get isSettled(): boolean {
     const { machines } = this.list
     const isMissing = ({ name, isManager }: MachineRecord) => isManager && this.answers(name) && !this.#voters.has(name)
-    return nextManagerChange(machines, this.answers) === undefined && !machines.some(isMissing)
+    return (
+      nextManagerChange(machines, this.answers, this.#region.maintenanceMode.covers) === undefined &&
+      !machines.some(isMissing)
+    )
   }
 
   /** @returns the version of Borealis on a machine, and what an operator has to correct there */
@@ -86,6 +95,12 @@ export class MembershipLoop {
     const problems = differingSettings.map((setting) => `${setting} differs from that of the active manager`)
     const failure = this.#failures.get(name)
     return { version, problems: failure === undefined ? problems : [failure, ...problems] }
+  }
+
+  /** The managers that respond, and would ignore maintenance mode after a takeover. */
+  get managersWithoutMaintenanceMode(): string[] {
+    const isOlder = (name: string): boolean => this.answers(name) && !this.#delivered.get(name)?.hasMaintenanceMode
+    return this.list.machines.flatMap(({ name, isManager }) => (isManager && isOlder(name) ? name : []))
   }
 
   /** Tells whether a machine refuses the former machine `removed`. */
@@ -167,12 +182,12 @@ export class MembershipLoop {
     }
     // A new manager has not heard from all agents yet.
     if (machines.some(({ name }) => !this.answers(name) && !this.#isKnownToFail(name))) return
-    const wanted = wantedManagers(machines, this.answers)
+    const wanted = wantedManagers(machines, this.answers, this.#region.maintenanceMode.covers)
     const missing = machines.find(
       ({ name, isManager }) => isManager && wanted.includes(name) && this.answers(name) && !this.#voters.has(name),
     )
     if (missing !== undefined) return this.#changeEtcd(missing, true)
-    const change = nextManagerChange(machines, this.answers)
+    const change = nextManagerChange(machines, this.answers, this.#region.maintenanceMode.covers)
     const machine = machines.find(({ name }) => name === change?.machine)
     if (machine === undefined) return
     // The agent runs a member only while its machine is recorded as a manager, so that must cover all the time in which it votes.

@@ -12,6 +12,7 @@ import type { SecondaryProgress, SecondaryState } from '../../records/clusters/s
 import type { UnreadyCopy } from '../../volume/fleet/copy-survey.ts'
 import type { DsqlClusterStatus, DsqlWitnessStatus } from '../messages/dsql-messages.ts'
 import type { HostStatus } from '../messages/host-messages.ts'
+import type { MaintenanceStatus } from '../messages/maintenance-messages.ts'
 import type { PauseStatus } from '../pausing/region-pauses.ts'
 import type { StorageNodeStatus } from '../storage/storage-zones.ts'
 
@@ -188,6 +189,8 @@ export interface RegionStatus {
   readonly hostLossWarning: string | null
   /** Missing if the region runs a version without presets. `waitingFor` is null unless it is still changing to the preset. */
   readonly failureDetection?: { readonly preset: Preset; readonly waitingFor: string | null }
+  /** The region and the hosts that are in maintenance mode. Missing if the region runs a version without it. */
+  readonly maintenance?: readonly MaintenanceStatus[]
   /** Where all changes are backed up continuously; null when no place was chosen. */
   readonly backupStore: string | null
   /** Why snapshots may be lost together with the databases; null when they are on another disk. */

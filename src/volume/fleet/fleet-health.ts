@@ -37,6 +37,8 @@ export interface HealthOptions {
   readonly parallel: number
   /** A membership change that takes longer stays pending, and continues with the next run. */
   readonly changeMsMax: number
+  /** Whether a ready node keeps its segments for now, however long it is away. It is still replaced if it has lost its disk. */
+  readonly isInMaintenance?: (node: FleetNode) => boolean
 }
 
 export const DEFAULT_HEALTH_OPTIONS: HealthOptions = { lostAfterMs: 10_000, parallel: 4, changeMsMax: 60_000 }
@@ -110,9 +112,11 @@ export class FleetHealth {
       present.add(incarnation)
       this.#seenMs.set(incarnation, now)
     }
+    const kept = registered.filter((each) => each.state === 'ready' && this.#options.isInMaintenance?.(each))
+    const keptDisks = new Set(kept.map(({ incarnation }) => incarnation))
     const lostSince = (incarnation: string): boolean => {
       const seen = this.#seenMs.get(incarnation)
-      return seen !== undefined && now - seen >= this.#options.lostAfterMs
+      return seen !== undefined && now - seen >= this.#options.lostAfterMs && !keptDisks.has(incarnation)
     }
     const current = new Map(registered.map((node) => [node.node, node.incarnation]))
     // A node with another incarnation has lost its disk, even if it was away only briefly.
@@ -121,9 +125,10 @@ export class FleetHealth {
       (lostSince(member.incarnation) || current.get(member.node) !== member.incarnation)
     const available = registered.filter(({ incarnation }) => present.has(incarnation))
     const draining = new Set(registered.filter(({ state }) => state === 'draining').map(({ node }) => node))
-    const isCrowded = crowdedGroups(available)
+    const isCrowded = crowdedGroups(available.filter(({ incarnation }) => !keptDisks.has(incarnation)))
     const shouldMove = (config: GroupConfig): boolean =>
-      config.members.some(({ node }) => draining.has(node)) || isCrowded(config)
+      config.members.some(({ node }) => draining.has(node)) ||
+      (isCrowded(config) && !config.members.some(({ incarnation }) => keptDisks.has(incarnation)))
     this.#survey = { present, available, isLost, shouldMove }
     const groups = await this.#membership.listGroups()
     this.#groups = groups.length

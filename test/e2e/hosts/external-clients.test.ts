@@ -107,7 +107,19 @@ describe('a machine outside of the region', { skip }, () => {
     await region.grow([second, third])
     rds = new RDS(await apiOf(third))
     // A cluster of this name may remain from an attempt whose answer was lost.
-    const create = ['cluster', 'create', 'shop', '--engine', 'mysql', '--readers', '1', '--proxy', '--no-wait']
+    const create = [
+      'cluster',
+      'create',
+      'shop',
+      '--engine',
+      'mysql',
+      '--readers',
+      '1',
+      '--proxy',
+      '--zone',
+      'a',
+      '--no-wait',
+    ]
     await eventually('shop', () => third.borealis(...create).catch(({ message }) => assert.match(message, /exists/)))
     await third.statusWhen('all are available', (now) => isComplete(now) && now.instances.length === 4)
     for (const cluster of ['demo', 'shop']) {

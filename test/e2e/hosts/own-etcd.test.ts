@@ -91,7 +91,7 @@ describe("a region on the user's own etcd", { skip: await hostsProblem() }, () =
   it('is restored from the backup of a standby manager, with a cluster that is later than any other backup', async () => {
     const earlier = join(server.home.root, 'backup.gz')
     await third.borealis('host', 'backup', earlier)
-    await third.borealis('cluster', 'branch', 'demo', 'later')
+    await third.borealis('cluster', 'branch', 'demo', 'later', '--zone', 'a')
     await third.borealis('psql', 'later', '-c', 'CREATE TABLE kept AS SELECT 7 AS id')
     const [mirror, createdMs] = [join(second.home.root, 'region/peers/etcd-backup.gz'), Date.now()]
     await until('it is copied', () => statSync(mirror).mtimeMs > createdMs, SETTLE_MS_MAX)

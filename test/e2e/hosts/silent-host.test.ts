@@ -16,9 +16,9 @@ describe('a silent host', { skip: await hostsProblem() }, () => {
 
   it('does not delay the deletion of a cluster with a clone', async () => {
     await hosts.grow(3)
-    await borealis('cluster', 'create', 'source')
+    await borealis('cluster', 'create', 'source', '--zone', 'a')
     await borealis('psql', 'source', '-c', 'CREATE TABLE kept AS SELECT 7 AS id')
-    await borealis('cluster', 'branch', 'source', 'clone')
+    await borealis('cluster', 'branch', 'source', 'clone', '--zone', 'a')
     await hosts.region.host(3).machine.powerOff()
     await borealis('cluster', 'delete', 'source')
     assert.doesNotMatch(await borealis('cluster', 'list'), /^source/m)

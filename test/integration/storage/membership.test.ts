@@ -250,6 +250,25 @@ describe('self-healing', () => {
     assert.deepEqual(await valuesIn(writer, [0, 9]), [50, 10])
   })
 
+  it('keeps the segments of a node in maintenance mode, until that ends', async () => {
+    using fleet = await LocalFleet.start({ nodesPerZone: 3 })
+    const client = fleet.client()
+    const writer = await openNew(fleet, client)
+    await writeDurably(writer, put(1, 1))
+    const [name = ''] = fullNodes(writer)
+    const inMaintenance = new Set([name])
+    const isInMaintenance = ({ node }: { readonly node: string }): boolean => inMaintenance.has(node)
+    const health = new FleetHealth(client.dependencies, client.membership, { isInMaintenance })
+    const heal = () => health.heal().then(({ lost, healed }) => [lost, healed])
+    await heal()
+    fleet.node(name).kill()
+    await fleet.pass(11_000)
+    assert.deepEqual(await heal(), [[], 0])
+    inMaintenance.clear()
+    assert.deepEqual(await heal(), [[name], 1])
+    assert.ok(!namesOf(await groupOf(client, writer)).includes(name))
+  })
+
   it('lets a node that was replaced while it was away delete its segments', async () => {
     using fleet = await LocalFleet.start({ nodesPerZone: 3 })
     const client = fleet.client()

@@ -43,6 +43,14 @@ export class ModelMachines {
     this.observed = this.observed.map((each) => (each.name === name ? { ...each, ...change } : each))
   }
 
+  machines(): readonly ObservedMachine[] {
+    return this.observed
+  }
+
+  setMaintenance(name: string, maintenance: ObservedMachine['maintenance']): void {
+    this.#change(name, { maintenance })
+  }
+
   find(name: string): ObservedMachine | undefined {
     return this.observed.find((each) => each.name === name)
   }

@@ -1,0 +1,5 @@
+import { type MaintenanceStatus, targetText } from '../../region/messages/maintenance-messages.ts'
+import { durationText } from './branches.ts'
+
+export const maintenanceText = ({ host, until, remainingMs }: MaintenanceStatus): string =>
+  `${targetText(host)} is in maintenance mode until ${until.replace(/\.\d+Z$/, 'Z')} (${durationText(Math.ceil(remainingMs / 1000) * 1000)} left): no automatic failovers, moves or rebuilds`
