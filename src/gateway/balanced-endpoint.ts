@@ -8,7 +8,7 @@ import { type Admission, admits, RefusalLog } from './admission.ts'
 import { isCancelRequest, sendCancelRequest } from './cancel-request.ts'
 import type { BalancedEndpointReport, BalancedEndpointSettings } from './gateway-command.ts'
 import { type Candidate, chooseMember } from './member-choice.ts'
-import { isSameAddress, type SocketAddress } from './socket-address.ts'
+import { clientAddress, isSameAddress, type SocketAddress } from './socket-address.ts'
 
 /** The kernel accepts connections for a live engine in less than a millisecond, even when the engine itself is busy. */
 const CONNECT_MS_MAX = 1000
@@ -74,6 +74,11 @@ export class BalancedEndpoint {
     this.#formerMembers = before.filter((member) => member.connections > 0 && !this.#members.includes(member))
   }
 
+  /** The members that a new client can reach: none unless it listens. */
+  get members(): readonly SocketAddress[] {
+    return this.#listener.state === 'listening' ? this.#members.map(({ address }) => address) : []
+  }
+
   listensOn(address: SocketAddress): boolean {
     return isSameAddress(this.#listener.address, address)
   }
@@ -82,7 +87,7 @@ export class BalancedEndpoint {
     this.#clients.add(client)
     client.once('close', () => this.#clients.delete(client))
     client.on('error', () => {})
-    const { remoteAddress: address } = client
+    const address = clientAddress(client)
     if (address === undefined) return void client.destroy()
     if (this.admission !== undefined && !admits(this.admission, address)) {
       refusals.add(`endpoint ${this.name}`, address)

@@ -4,6 +4,7 @@
  */
 import { BalancedEndpoint } from './balanced-endpoint.ts'
 import type { BalancedEndpointReport, BalancedEndpointSettings } from './gateway-command.ts'
+import type { SocketAddress } from './socket-address.ts'
 
 export class Balancer {
   readonly #onChange: () => void
@@ -32,6 +33,11 @@ export class Balancer {
         endpoint.setMembers(settings.members)
       }
     }
+  }
+
+  /** @see BalancedEndpoint.members */
+  membersOf(name: string): readonly SocketAddress[] {
+    return this.#endpoints.get(name)?.members ?? []
   }
 
   report(): BalancedEndpointReport[] {

@@ -27,9 +27,9 @@ const PREFIXES: Readonly<Record<EndpointType, string>> = {
 
 /** RFC 1035: six bits hold the length of a label; a name has 255 bytes including the lengths of all labels and the root. */
 const LABEL_CHARS_MAX = 63
-const NAME_CHARS_MAX = 253
+export const NAME_CHARS_MAX = 253
 
-const isLabel = (text: string): boolean =>
+export const isLabel = (text: string): boolean =>
   /^[a-z0-9](?:[a-z0-9-]*[a-z0-9])?$/.test(text) && text.length <= LABEL_CHARS_MAX
 
 /** @param name of the cluster, the custom endpoint or the instance */

@@ -5,7 +5,7 @@ import { type AddressInfo, createServer, type Server, type Socket } from 'node:n
 import { dial, isLocalClient } from '../ipc/dial.ts'
 import { spliceTcp } from '../ipc/splice.ts'
 import { SOCKET_OPTIONS } from '../ipc/tcp-options.ts'
-import type { SocketAddress } from './socket-address.ts'
+import { clientAddress, type SocketAddress } from './socket-address.ts'
 
 export interface ForwarderOptions {
   /** Whether servers see that a client is on another machine (`ipc/dial.ts`). Otherwise all clients look local. */
@@ -40,8 +40,7 @@ export class Forwarder {
 
   #connect(client: Socket): void {
     this.#track(client)
-    // Without the marks of mapped IPv4 addresses and of interfaces.
-    const address = client.remoteAddress?.replace(/^::ffff:|%.*/g, '')
+    const address = clientAddress(client)
     const target = address === undefined ? undefined : this.#target(address)
     if (address === undefined || target === undefined) {
       client.resetAndDestroy()

@@ -1,5 +1,6 @@
 /**
- * The gateway process, which runs the load balancer of reader and custom endpoints, and the front ends of instances that can pause:
+ * The gateway process, which runs the load balancer of reader and custom endpoints, fixed ports with their health checks, and
+ * the front ends of instances that can pause:
  *
  *   node src/gateway/gateway-main.ts --control SOCKET
  *
@@ -15,6 +16,7 @@ import { messageOf } from '../system/user-error.ts'
 import { Balancer } from './balancer.ts'
 import { FrontEnds } from './front-ends.ts'
 import { type GatewayReport, parseGatewayCommand } from './gateway-command.ts'
+import { HealthChecks } from './health-checks.ts'
 
 const HEARTBEAT_MS = 1000
 
@@ -39,6 +41,7 @@ async function serve(path: string): Promise<void> {
     pid: process.pid,
     endpoints: balancer.report(),
     frontEnds: frontEnds.report(),
+    health: health.report(),
   })
   const sendReport = (): void => control?.broadcast(report())
   let isReportDue = false
@@ -53,6 +56,7 @@ async function serve(path: string): Promise<void> {
   }
   const balancer = new Balancer(reportSoon)
   const frontEnds = new FrontEnds(reportSoon)
+  const health = new HealthChecks(balancer, reportSoon)
   const stop = async (): Promise<void> => {
     await control?.close()
     process.exit(0)
@@ -64,7 +68,8 @@ async function serve(path: string): Promise<void> {
       else if (command.do === 'front-ends')
         frontEnds.configure(command.frontEnds).catch((error: unknown) => logError('front ends', error))
       else {
-        balancer.configure(command.endpoints)
+        if (command.do === 'health') health.configure(command)
+        else balancer.configure(command.endpoints)
         sendReport()
       }
     } catch (error) {

@@ -1,4 +1,4 @@
-import { isIPv4, isIPv6 } from 'node:net'
+import { isIPv4, isIPv6, type Socket } from 'node:net'
 import type { TcpAddress } from '../ipc/tcp-options.ts'
 import { fields, integer, text } from '../system/text/json-fields.ts'
 
@@ -14,10 +14,14 @@ export function parseAddressAndPort(text: string): SocketAddress | undefined {
   return (isIPv4(four) || isIPv6(six)) && port > 0 && port < 65_536 ? { address: four + six, port } : undefined
 }
 
+/** Returns a client's address without the marks of mapped IPv4 addresses and of interfaces. */
+export const clientAddress = ({ remoteAddress }: Socket): string | undefined =>
+  remoteAddress?.replace(/^::ffff:|%.*/g, '')
+
 export const isSameAddress = (a: SocketAddress, b: SocketAddress): boolean =>
   a.address === b.address && a.port === b.port
 
-const PORT_MAX = 65_535
+export const PORT_MAX = 65_535
 
 /** @throws SystemError `InvalidField` */
 export function parseSocketAddress(value: unknown, path: string): SocketAddress {

@@ -2,7 +2,12 @@
 
 import { join } from 'node:path'
 import type { FrontEndReport, FrontEndSettings } from '../gateway/front-end-messages.ts'
-import type { BalancedEndpointSettings, GatewayReport } from '../gateway/gateway-command.ts'
+import type {
+  BalancedEndpointSettings,
+  GatewayReport,
+  HealthSettings,
+  ListenerReport,
+} from '../gateway/gateway-command.ts'
 import { hostTimeouts } from '../instance/failure-detection/host-stage.ts'
 import { SupervisedProcess } from '../ipc/supervised-process.ts'
 import { isAlive } from '../system/process/process-identity.ts'
@@ -54,6 +59,8 @@ export class GatewayProcess {
   #endpoints: readonly BalancedEndpointSettings[] = []
   #frontEnds: readonly FrontEndSettings[] = []
   #hadFrontEnds = false
+  #health: HealthSettings | undefined
+  #reported = { listeners: [] as readonly ListenerReport[], atMs: 0 }
   readonly #problems = new Map<string, Problem>()
   #checkedMs = 0
   #timer: NodeJS.Timeout | undefined
@@ -75,8 +82,12 @@ export class GatewayProcess {
         list.add('gateway', NAME, pid, [])
         this.#process.send({ do: 'endpoints', endpoints: this.#endpoints })
         if (this.#frontEnds.length > 0) this.setFrontEnds(this.#frontEnds)
+        if (this.#health !== undefined) this.setHealth(this.#health)
       },
-      onFailure: (reason) => say(`gateway: ${reason}; it is being restarted`),
+      onFailure: (reason) => {
+        this.#reported.listeners = []
+        say(`gateway: ${reason}; it is being restarted`)
+      },
     })
   }
 
@@ -99,6 +110,18 @@ export class GatewayProcess {
     this.#process.send({ do: 'front-ends', frontEnds })
   }
 
+  /** A gateway that does not run gets them when it starts. */
+  setHealth(settings: HealthSettings): void {
+    this.#health = settings
+    this.#process.send({ do: 'health', ...settings })
+  }
+
+  /** Returns the listeners of endpoints and health checks in the last report; none if that is overdue. */
+  listeners(): readonly ListenerReport[] {
+    const { listeners, atMs } = this.#reported
+    return this.#state === 'started' && performance.now() - atMs < this.#limits().silentMsMax ? listeners : []
+  }
+
   #onFrontEnds(reports: GatewayReport['frontEnds']): void {
     if (reports === undefined) {
       // The next gateway is of this version.
@@ -109,9 +132,12 @@ export class GatewayProcess {
     this.#hadFrontEnds = reports.length > 0
   }
 
-  #onReport({ endpoints, frontEnds }: GatewayReport): void {
+  #onReport({ endpoints, frontEnds, health }: GatewayReport): void {
     this.#onFrontEnds(frontEnds)
+    // The next gateway is of this version.
+    if (health === undefined && (this.#health?.servers.length ?? 0) > 0) this.#process.signal('SIGTERM')
     const nowMs = performance.now()
+    this.#reported = { listeners: [...(endpoints ?? []), ...(health ?? [])], atMs: nowMs }
     this.#process.ready()
     const solved = new Set(this.#problems.keys())
     for (const { name, listen, problem } of endpoints ?? []) {

@@ -16,3 +16,8 @@ export const CLUSTER_READERS_MAX = CLUSTER_INSTANCES_MAX - 1
 export const USER_KEYS_MAX = 2
 /** The account's own key, and those that were imported from other regions. */
 export const ROOT_KEYS_MAX = 10
+
+/** Each host may probe all of them for one health check. */
+export const FIXED_PORTS_MAX = 500
+/** Each name is in the certificates of all instances of the cluster. */
+export const FIXED_PORT_NAMES_MAX = 8

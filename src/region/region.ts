@@ -187,6 +187,7 @@ export class Region {
     const listener = new LoginListener({ home, machines, database, authority, say })
     const iamLoginPort = (): Promise<number> => listener.port()
     const leases = new StorageLeases({ store, machines, hasLocalData: databases !== undefined })
+    const hostAddresses = (): string[] => machines.list().map(({ address }) => address)
     const startRequests = new StartRequests({
       store,
       authority,
@@ -195,7 +196,7 @@ export class Region {
       names: space,
       memoryMib,
       iamLoginPort,
-      hostAddresses: () => machines.list().map(({ address }) => address),
+      hostAddresses,
     })
 
     // The control plane.
@@ -272,7 +273,7 @@ export class Region {
     const recordOf = (id: string) => globalOfCluster(store.database, id)
     const statuses = new StatusExchange({ links, region: space.region, recordOf })
     const topology = new TopologyUpdates(control, hosts, space, statuses)
-    this.#logins = new IamLogins({ listener, control, names: space, barrier, say })
+    this.#logins = new IamLogins({ listener, control, names: space, hostAddresses, barrier, say })
     this.past = new PastServers({
       home,
       machines,

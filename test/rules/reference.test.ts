@@ -55,6 +55,7 @@ it('docs/reference/limits.md has the quotas of the code', () => {
     'paired regions': REGIONS_MAX,
     'accounts besides the first': MEMBERS_MAX,
     'DSQL clusters witnessed': WITNESSES_MAX,
+    'fixed ports': quotas.FIXED_PORTS_MAX,
     'running exports': quotas.EXPORTS_MAX,
     clusters: quotas.CLUSTERS_MAX,
     'DSQL clusters': quotas.DSQL_CLUSTERS_MAX,

@@ -40,7 +40,7 @@ export async function decideDsqlLogin(
     })
     const action = user === 'admin' ? 'DbConnectAdmin' : 'DbConnect'
     if (searchParams.getAll('Action').join() !== action) return `this user needs a token for the action ${action}`
-    if (!hosts.includes(hostname)) return `the token is for another host, ${host}`
+    if (!hosts.includes(hostname.replace(/^\[|\]$/g, ''))) return `the token is for another host, ${host}`
     const { principal } = caller.identity
     const plane = accounts.find(principal.account)?.plane
     if (plane === undefined) return 'the account of the token does not exist'

@@ -19,7 +19,7 @@ const SERVICE = 'rds-db'
 const VALID_SECONDS_MAX = 900
 
 /**
- * @param hosts names and addresses of the cluster's endpoints
+ * @param hosts names and addresses of the cluster's endpoints; `HOST:PORT` for one that is valid only with that port
  * @returns why the login is refused; undefined: it is allowed
  */
 export async function refusalOfLogin(
@@ -45,7 +45,8 @@ export async function refusalOfLogin(
     })
     if (searchParams.get('Action') !== 'connect' || searchParams.get('DBUser') !== user)
       return 'the token is for another user'
-    if (!hosts.has(hostname.replace(/^\[|\]$/g, '').toLowerCase())) return `the token is for another host, ${host}`
+    if (!hosts.has(hostname.replace(/^\[|\]$/g, '').toLowerCase()) && !hosts.has(host.toLowerCase()))
+      return `the token is for another host, ${host}`
     const resource = `arn:aws:rds-db:${plane.region}:${plane.account}:dbuser:${cluster}/${user}`
     const decision = identities.decide(identity, { action: 'rds-db:connect', resource })
     if (decision.isAllowed) return undefined

@@ -1,6 +1,7 @@
 /** Decides by security groups which clients on other machines may connect to each endpoint of a cluster. */
 import type { Admission } from '../../gateway/admission.ts'
 import type { Endpoint } from '../../gateway/endpoint.ts'
+import type { PublishedPort } from '../../gateway/fixed-port.ts'
 import { ownerOf } from '../../records/accounts/owner.ts'
 import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
@@ -16,6 +17,7 @@ export interface NetworkScope extends ArnScope {
 export interface PublishedEndpoint extends Endpoint {
   /** Missing: no client on another machine may connect. */
   readonly admission?: Admission
+  readonly fixedPorts?: readonly PublishedPort[]
 }
 
 /** Reader and custom endpoints can lead to any instance, so they are public only if all instances are `PubliclyAccessible`. */
@@ -23,7 +25,7 @@ export function withAdmissions(
   scope: NetworkScope,
   cluster: ClusterRecord,
   endpoints: readonly RegionEndpoint[],
-): PublishedEndpoint[] {
+): (RegionEndpoint & PublishedEndpoint)[] {
   const { store, zones } = scope
   const owner = { ...ownerOf(scope, store.database, cluster), zones }
   const instances = store.instancesOf(cluster.name)

@@ -7,6 +7,7 @@ import { forEachInSlices } from '../../system/time/time-slices.ts'
 import { clusterKind } from '../cluster-kinds.ts'
 import type { WatchedClusters } from '../decisions/watched-clusters.ts'
 import { type NetworkScope, type PublishedEndpoint, withAdmissions } from '../endpoints/endpoint-admission.ts'
+import { withFixedPorts } from '../endpoints/port-endpoints.ts'
 import type { RegionEndpoint } from '../endpoints/region-endpoints.ts'
 
 /** The hosts files, DNS servers and gateways of all hosts. */
@@ -88,7 +89,10 @@ export class EndpointPublisher {
     if (this.#stopWatching === undefined) return
     const { control } = this.#options
     const record = control.store.cluster(cluster)
-    const endpoints = record === undefined ? [] : withAdmissions(control, record, this.endpointsOf(cluster))
+    const endpoints =
+      record === undefined
+        ? []
+        : withFixedPorts(control.store, record, withAdmissions(control, record, this.endpointsOf(cluster)))
     if (isDeepStrictEqual(endpoints, this.#endpoints.get(cluster) ?? [])) return
     if (endpoints.length === 0) this.#endpoints.delete(cluster)
     else this.#endpoints.set(cluster, endpoints)

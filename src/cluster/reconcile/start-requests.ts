@@ -1,6 +1,6 @@
 /** The settings with which a host starts an instance: they follow from the records of the instance and its cluster. */
 
-import { hostname, networkInterfaces, totalmem } from 'node:os'
+import { totalmem } from 'node:os'
 import { engineNamed } from '../../engine/engines.ts'
 import { originParameter } from '../../engine/interface/detachment.ts'
 import { VERSION_NAME_PARAMETER } from '../../engine/interface/version-name.ts'
@@ -28,6 +28,8 @@ import { capacityTarget } from '../decisions/capacity-target.ts'
 import { primaryAddress } from '../decisions/cluster-plan.ts'
 import { isServerless } from '../decisions/pause.ts'
 import { engineProxy } from '../endpoints/engine-proxy.ts'
+import { machineNames } from '../endpoints/machine-names.ts'
+import { fixedPortHosts } from '../endpoints/port-endpoints.ts'
 import { globalNamesOf } from '../global-clusters/global-endpoint.ts'
 import type { EngineParameters, InstanceCapacity } from '../parameters/engine-parameters.ts'
 import { ServerKeys } from './server-keys.ts'
@@ -42,18 +44,6 @@ const MEMORY_SHARE = 2
  * the smallest capacity: its formula gives that for this memory.
  */
 const SMALL_MINIMUM_BYTES_MAX = 18_180 * MIB
-
-/**
- * Names and addresses of this machine, at which `borealis up --listen` can forward connections to the writer. Some clients
- * check `localhost` when they connect to an address.
- */
-const machineNames = (): string[] => [
-  'localhost',
-  hostname(),
-  ...Object.values(networkInterfaces()).flatMap((all = []) =>
-    all.filter(({ scopeid = 0 }) => scopeid === 0).map(({ address }) => address),
-  ),
-]
 
 /** All names and addresses by which clients connect to an instance: any endpoint of its cluster can lead to it. */
 function certificateNames(
@@ -151,12 +141,14 @@ export class StartRequests {
     const serverKey = await this.#serverKeys.keyFor(instance, authority.resolve(settings.caIdentifier))
     // Signing takes a millisecond, and the keys of hundreds of instances may arrive together.
     await nextSlice()
-    const { certificate, key, untilMs } = authority.issue(
+    const hostAddresses = this.#options.hostAddresses?.() ?? []
+    const ownNames =
       kind.certificateNames?.(cluster, instance, names) ??
-        certificateNames(store, cluster, instance, names, this.#options.hostAddresses?.()),
-      settings.caIdentifier,
-      serverKey,
-    )
+      certificateNames(store, cluster, instance, names, hostAddresses)
+    // The base of a DSQL cluster serves no clients.
+    const portHosts = isWriter && cluster.dsql !== undefined ? [] : fixedPortHosts(store, cluster, hostAddresses)
+    const portNames = new Set(portHosts.map((each) => each.address)).difference(new Set(ownNames))
+    const { certificate, key, untilMs } = authority.issue([...ownNames, ...portNames], settings.caIdentifier, serverKey)
     this.#certificateUntilMs.set(name, untilMs)
     const capacity = this.#capacityOf(cluster, settings.instanceClass)
     const parameters = (fixed = {}) => this.#parameters(cluster, instance, capacity, fixed)

@@ -33,6 +33,7 @@ import {
 } from '../../records/clusters/cluster-records.ts'
 import { versionEvent, versionNamesOf } from '../../records/clusters/cluster-version.ts'
 import type { Cluster, ClusterSpec, RestoreSpec } from '../../records/clusters/descriptions.ts'
+import { checkClusterPort } from '../../records/clusters/fixed-port-records.ts'
 import { inheritedFrom, refuseDsqlData, withVersion } from '../../records/clusters/inherited.ts'
 import {
   type Feature,
@@ -201,6 +202,7 @@ export abstract class ClusterCommands extends VisibleResources {
       volume: this.options.volumes.newId(),
       readerAddress: this.newAddress(),
     })
+    checkClusterPort(this.store, record.settings.port)
     if (kindOf(record) !== 'standard') requireVolume(databases, `${kindOf(record)} clusters`)
     if (hosts.machines().length > 1) requireFeature(record, 'severalHosts', databases)
     for (const feature of featuresOf(record.settings)) requireFeature(record, feature, databases)
@@ -224,6 +226,7 @@ export abstract class ClusterCommands extends VisibleResources {
     // Callers expect that the password is valid within moments, so the writer must be able to receive it.
     if (masterPassword !== undefined && record.writer !== null) this.requireInstance(record.writer)
     if (newName !== undefined && newName !== name) this.#checkNewCluster(newName)
+    checkClusterPort(this.store, change.port)
     const { immediate, pending } = splitClusterChange(record, change)
     return this.transaction(() => {
       const changed = {

@@ -18,6 +18,7 @@ import { openHostChanges } from '../machine/host-change-kinds.ts'
 import { transferOperations } from '../transfers/host-transfers.ts'
 import { TransferFile, transferFolder } from '../transfers/transfer-file.ts'
 import { ExternalEndpoints } from './external-endpoints.ts'
+import { FixedPorts, type FixedPortsOptions } from './fixed-ports.ts'
 import { HostNames } from './host-names.ts'
 import type { HostRouting } from './host-routing.ts'
 import { keepRequest, keptRequest } from './kept-requests.ts'
@@ -25,7 +26,7 @@ import { LoginForwarder } from './login-forwarder.ts'
 
 export interface ClientServicesOptions {
   readonly home: Home
-  readonly gateway: {
+  readonly gateway: FixedPortsOptions['gateway'] & {
     configure(endpoints: readonly BalancedEndpointSettings[]): Promise<void>
     stop(): Promise<void>
   }
@@ -67,6 +68,7 @@ export class ClientServices {
   readonly #options: ClientServicesOptions
   readonly #names: HostNames
   readonly #logins: LoginForwarder
+  readonly #ports: FixedPorts
   /** undefined unless the administrator has given this host an external range. */
   readonly #external: ExternalEndpoints | undefined
 
@@ -88,6 +90,8 @@ export class ClientServices {
       keepRequest(this.#options.home, 'setListenTarget', request)
       return null
     },
+    describePorts: async ({ ports }) => this.#ports.describe(ports),
+    testPort: (port) => this.#ports.test(port),
     ...transferOperations((name, id) => TransferFile.of(transferFolder(this.#options.home, name), id)),
     forwardLogins: async (route) => {
       this.#logins.configure(route)
@@ -101,6 +105,7 @@ export class ClientServices {
     this.#options = options
     this.#names = new HostNames(options.home, options.say)
     this.#logins = new LoginForwarder(options.home, options.say)
+    this.#ports = new FixedPorts(options)
     const range = configuredExternalRange()
     this.#external = range && new ExternalEndpoints({ ...range, home: options.home, isCutOff: options.isCutOff })
   }
@@ -125,7 +130,11 @@ export class ClientServices {
       this.#names.publish(request),
       routing.keep().then(() => this.#external?.serveNames()),
       gateway
-        .configure([...balancedEndpoints(request.endpoints), ...(this.#external?.publish(request) ?? [])])
+        .configure([
+          ...balancedEndpoints(request.endpoints),
+          ...(this.#external?.publish(request) ?? []),
+          ...this.#ports.publish(request),
+        ])
         .catch((error: unknown) => say(`gateway: ${messageOf(error)}`)),
     ])
   }
@@ -147,12 +156,13 @@ export class ClientServices {
       changes,
       durabilityProblem: durabilityProblem(dataFolders(home)) ?? null,
       external: this.#external?.status() ?? null,
-      networkProblems: [...routingProblems, ...(this.#external?.problems() ?? [])],
+      networkProblems: [...routingProblems, ...(this.#external?.problems() ?? []), ...this.#ports.problems()],
     }
   }
 
   async stop(): Promise<void> {
     this.#logins.close()
+    this.#ports.withdraw()
     await this.#external?.withdraw()
     await this.#options.gateway.stop()
     await this.#names.withdraw()

@@ -2,6 +2,7 @@
 import type { Admission } from '../../gateway/admission.ts'
 import type { Endpoint } from '../../gateway/endpoint.ts'
 import type { EndpointNamespace } from '../../gateway/endpoint-name.ts'
+import type { FixedPort, PublishedPort } from '../../gateway/fixed-port.ts'
 import type { NamePlaces } from '../../gateway/name-places.ts'
 import type { NamesStatus } from '../../gateway/published-names.ts'
 import type { SocketAddress } from '../../gateway/socket-address.ts'
@@ -12,7 +13,10 @@ export interface EndpointsRequest {
   /** null: the host's own settings. */
   readonly places: NamePlaces | null
   /** `admission`: an index into `admissions`. Without it, no client on another machine may connect. */
-  readonly endpoints: readonly (Endpoint & { readonly admission?: number })[]
+  readonly endpoints: readonly (Endpoint & {
+    readonly admission?: number
+    readonly fixedPorts?: readonly PublishedPort[]
+  })[]
   /** Each only once, as it may have a thousand ranges. */
   readonly admissions?: readonly Admission[]
 }
@@ -20,6 +24,12 @@ export interface EndpointsRequest {
 /** The destination of connections to the address of `borealis up --listen`. */
 export interface ListenTarget extends Admission {
   readonly writer: SocketAddress
+}
+
+/** A fixed port or a health port on one host. */
+export interface PortState extends SocketAddress {
+  /** Why the host does not or cannot listen there. */
+  readonly problem: string | null
 }
 
 /** The route by which the engines of a host have IAM tokens verified. */
@@ -64,5 +74,9 @@ export interface ClientOperations extends TransferOperations {
   setAuthorityCertificate: { takes: { readonly certificate: string }; answers: null }
   /** @param target null: connections are refused */
   setListenTarget: { takes: { readonly target: ListenTarget | null }; answers: null }
+  /** Says whether the gateway listens on fixed ports and their health ports. */
+  describePorts: { takes: { readonly ports: readonly FixedPort[] }; answers: readonly PortState[] }
+  /** Says whether it could. */
+  testPort: { takes: FixedPort; answers: readonly PortState[] }
   forwardLogins: { takes: LoginRoute; answers: null }
 }

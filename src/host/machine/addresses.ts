@@ -16,13 +16,17 @@ export const ADDRESSES: readonly string[] = Array.from(
 /** Storage nodes do not listen on any network: the address of a node is the name of its Unix socket. */
 export const NODE_HOST = '127.0.0.1'
 
-export function isFree(address: string, port: number): Promise<boolean> {
+/** Tries to listen. @returns the system's message; null if it is possible */
+export function listenProblem(address: string, port: number): Promise<string | null> {
   const server = createServer()
   return new Promise((resolve) => {
-    server.once('error', () => resolve(false))
-    server.listen({ host: address, port, exclusive: true }, () => server.close(() => resolve(true)))
+    server.once('error', ({ message }) => resolve(message))
+    server.listen({ host: address, port, exclusive: true }, () => server.close(() => resolve(null)))
   })
 }
+
+export const isFree = async (address: string, port: number): Promise<boolean> =>
+  (await listenProblem(address, port)) === null
 
 const FREE_POLL_MS = 50
 

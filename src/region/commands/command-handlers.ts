@@ -25,6 +25,7 @@ function checkLocation({ machines: { self } }: Region, location: string, origin:
 /** Commands without a result answer with null. */
 const done = (work: Promise<unknown>): Promise<null> => work.then(() => null)
 
+const loadPorts = () => import('./port-handlers.ts')
 const loadDsql = () => import('./dsql-handlers.ts')
 
 export function regionHandlers(region: Region, commands: RegionCommands) {
@@ -72,6 +73,9 @@ export function regionHandlers(region: Region, commands: RegionCommands) {
     dsqlSnapshot: async (request, say) => (await loadDsql()).createSnapshot(region, request, say),
     dsqlRestore: async (request) => (await loadDsql()).restoreSnapshot(region, request),
     dsqlLogs: async (request) => (await loadDsql()).readLogs(region, request),
+    setPort: async (request) => (await loadPorts()).setPort(region, request),
+    listPorts: async () => (await loadPorts()).listPorts(region),
+    removePort: async ({ port }) => (await loadPorts()).removePort(region, port),
     patch: ({ name }) => commands.patch(name),
     pauseCluster: ({ name }) => done(region.pauses.pauseNow(name)),
     changeCopies: (change) => done(region.changeCopies(change.copies)),

@@ -32,6 +32,7 @@ import type { PastServer } from '../history/past-servers.ts'
 import type { DsqlCommandTypes } from '../messages/dsql-messages.ts'
 import type { HostCommandTypes } from '../messages/host-messages.ts'
 import type { MaintenanceCommandTypes } from '../messages/maintenance-messages.ts'
+import type { PortCommandTypes } from '../messages/port-messages.ts'
 import type { PairingCommandTypes } from '../pairing/pairing-messages.ts'
 import type { RegionState } from '../region.ts'
 import type { StorePromotion } from '../secondaries/store-following.ts'
@@ -41,7 +42,12 @@ import type { RecordQuery } from './record-queries.ts'
 import type { BacktrackRequest, BacktrackResult, BranchTtl, PastPoint } from './region-commands.ts'
 
 /** Arguments and results by command. */
-export interface Commands extends DsqlCommandTypes, HostCommandTypes, MaintenanceCommandTypes, PairingCommandTypes {
+export interface Commands
+  extends DsqlCommandTypes,
+    HostCommandTypes,
+    MaintenanceCommandTypes,
+    PairingCommandTypes,
+    PortCommandTypes {
   /** Answers with the key of the secrets in the control plane's database, in base64 (`cluster/keys/secrets-key.ts`). */
   secretsKey: { argument: Record<string, never>; result: string }
   /** Answers as `queryRecords` does. */

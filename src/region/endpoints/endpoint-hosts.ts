@@ -55,9 +55,10 @@ export class EndpointHosts {
     const [byText, byObject] = [new Map<string, number>(), new Map<Admission, number>()]
     const indexOf = (admission: Admission): number =>
       byText.getOrInsertComputed(JSON.stringify(admission), () => admissions.push(admission) - 1)
-    const endpoints = all.map(({ dnsName, type, port, addresses, balancer, admission }) => ({
+    const endpoints = all.map(({ dnsName, type, port, addresses, balancer, admission, fixedPorts }) => ({
       ...{ dnsName, type, port, addresses, balancer },
       ...(admission && { admission: byObject.getOrInsertComputed(admission, indexOf) }),
+      ...(fixedPorts && { fixedPorts }),
     }))
     return this.#broadcast.send({ namespace: this.namespace, places: this.#places, endpoints, admissions })
   }

@@ -27,6 +27,8 @@ const REPEATABLE: readonly Command[] = [
   'ready',
   'published',
   'queryRecords',
+  'setPort',
+  'listPorts',
   'joined',
   'drainHost',
   'removeHost',

@@ -3,10 +3,12 @@ import type { LoginDecision } from '../../api/rds-db/login-server.ts'
 import type { DatabaseLogin } from '../../api/rds-db/login-token.ts'
 import { isServerless } from '../../cluster/decisions/pause.ts'
 import { dsqlHosts } from '../../cluster/endpoints/dsql-endpoints.ts'
+import { fixedPortHosts } from '../../cluster/endpoints/port-endpoints.ts'
 import type { RegionControl } from '../../control/region-control.ts'
 import { engineNamed } from '../../engine/engines.ts'
 import { type EndpointNamespace, endpointName } from '../../gateway/endpoint-name.ts'
 import { frontAddress } from '../../gateway/front-end-messages.ts'
+import { formatSocketAddress } from '../../gateway/socket-address.ts'
 import { type ClusterRecord, type DsqlCluster, isDsql } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
 import { exportRefusedLogin } from '../../services/logs/log-exports.ts'
@@ -18,6 +20,7 @@ export interface IamLoginsOptions {
   readonly listener: LoginListener
   readonly control: RegionControl
   readonly names: EndpointNamespace
+  readonly hostAddresses: () => readonly string[]
   readonly barrier?: Barrier | undefined
   readonly say: (line: string) => void
 }
@@ -66,12 +69,15 @@ export class IamLogins {
   /** @see CheckLogin */
   async #check(login: DatabaseLogin): Promise<LoginDecision> {
     const { refusalOfLogin } = await import('../../api/rds-db/login-token.ts')
-    const { control, names } = this.#options
+    const { control, names, hostAddresses } = this.#options
     const cluster = control.store.clusterById(login.cluster)
     if (cluster === undefined) return 'there is no such cluster'
     if (isDsql(cluster)) return this.#checkDsql(cluster, login)
     const { plane } = control.accounts.of(cluster.account)
-    const reason = await refusalOfLogin(plane, login, hostsOf(control.store, cluster, names), Date.now())
+    // Clusters share these hosts, so the port keeps one of them from using a token that it has received for another.
+    const atPorts = fixedPortHosts(control.store, cluster, hostAddresses()).map(formatSocketAddress)
+    const hosts = hostsOf(control.store, cluster, names).union(new Set(atPorts))
+    const reason = await refusalOfLogin(plane, login, hosts, Date.now())
     if (reason !== undefined) void this.#logRefusal(cluster, login.user, reason)
     // A manager that was replaced does not know which keys were deleted since.
     await this.#options.barrier?.()
@@ -81,8 +87,10 @@ export class IamLogins {
   /** The processor logs refusals. */
   async #checkDsql(cluster: DsqlCluster, login: DatabaseLogin): Promise<LoginDecision> {
     const { decideDsqlLogin } = await import('../../api/dsql/login-token.ts')
-    const { control, names, barrier } = this.#options
-    const hosts = dsqlHosts(cluster, control.store.instancesOf(cluster.name), names)
+    const { control, names, hostAddresses, barrier } = this.#options
+    // DSQL's tokens name no port, and its users cannot read the tokens that a processor receives.
+    const atPorts = fixedPortHosts(control.store, cluster, hostAddresses()).map(({ address }) => address)
+    const hosts = [...dsqlHosts(cluster, control.store.instancesOf(cluster.name), names), ...atPorts]
     const decision = await decideDsqlLogin(control.accounts, cluster, login, hosts, Date.now())
     await barrier?.()
     return decision

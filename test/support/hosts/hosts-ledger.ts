@@ -32,7 +32,12 @@ export class HostsLedger {
 
   /** Creates the table, and starts clients on the first host. */
   static async start(first: RegionHost, cluster = 'demo'): Promise<HostsLedger> {
-    const ledger = new HostsLedger(await WriterSessions.of(first, LIMITS, cluster))
+    return HostsLedger.through(await WriterSessions.of(first, LIMITS, cluster), first)
+  }
+
+  /** Starts a ledger whose clients use these sessions. */
+  static async through(sessions: WriterSessions, first: RegionHost): Promise<HostsLedger> {
+    const ledger = new HostsLedger(sessions)
     await ledger.#query(first, 'CREATE SCHEMA IF NOT EXISTS hosts')
     await ledger.#query(first, 'CREATE TABLE IF NOT EXISTS hosts.ledger (id int PRIMARY KEY)')
     ledger.runOn(first)

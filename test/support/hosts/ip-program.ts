@@ -12,21 +12,27 @@ import { engineHome } from '../engines/postgres-instance.ts'
 /** Scripts of packages are not run, so their interpreters are not needed. */
 const OMITTED = ['debconf', 'perl', 'perl-base']
 
-/** @returns the command line @throws EngineError when it cannot be installed */
-export async function installIp(folder: string): Promise<readonly [string, ...string[]]> {
+/** Installs a package of the distribution, unless the folder exists. @throws EngineError */
+export async function installPackage(name: string, folder: string): Promise<PrivatePrograms> {
   if (!existsSync(folder)) {
     const temporary = await makeTemporaryFolder(folder)
     try {
       const [index, prefix] = [join(temporary, 'index'), join(temporary, 'prefix')]
       await mkdir(index)
       const client = await PackageClient.open({ folder: index, source: HOST_REPOSITORIES, omitted: OMITTED })
-      await client.install(['iproute2'], prefix)
+      await client.install([name], prefix)
       await moveIntoPlace(prefix, folder)
     } finally {
       await rm(temporary, { recursive: true, force: true })
     }
   }
-  return new PrivatePrograms(folder).command(existsSync(join(folder, 'usr/bin/ip')) ? 'usr/bin/ip' : 'bin/ip')
+  return new PrivatePrograms(folder)
+}
+
+/** @returns the command line @throws EngineError when it cannot be installed */
+export async function installIp(folder: string): Promise<readonly [string, ...string[]]> {
+  const programs = await installPackage('iproute2', folder)
+  return programs.command(existsSync(join(folder, 'usr/bin/ip')) ? 'usr/bin/ip' : 'bin/ip')
 }
 
 function findInstalled(name: string): string | undefined {

@@ -1,6 +1,7 @@
 /** Sessions of the master user with a cluster's writer, as clients on the hosts of a region open them: by name, and with TLS. */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
+import { isIP } from 'node:net'
 import { join } from 'node:path'
 import pg from 'pg'
 import { MysqlClient } from '../engines/mysql-client.ts'
@@ -20,6 +21,8 @@ export interface SessionLimits {
 interface Login {
   readonly isMysql: boolean
   readonly name: string
+  /** Default: the name is resolved on the client's host. */
+  readonly address?: string
   readonly port: number
   readonly user: string
   readonly password: string
@@ -52,10 +55,16 @@ export class WriterSessions {
     return new WriterSessions({ isMysql: engine === 'mysql', name: dnsName, port, user: master, password, ca }, limits)
   }
 
+  /** Returns sessions that connect to another address, such as that of a load balancer. */
+  at(route: Required<Pick<Login, 'name' | 'address' | 'port'>>): WriterSessions {
+    return new WriterSessions({ ...this.#login, ...route }, this.#limits)
+  }
+
   /** Makes the endpoint reachable from this process, as the first session on a host would. @returns the local port */
   async prepare(host: RegionHost): Promise<number> {
-    const { name, port } = this.#login
-    if (!this.#ports.has(host)) this.#ports.set(host, await host.machine.forward(() => resolveOn(host, name), port))
+    const { name, address, port } = this.#login
+    if (!this.#ports.has(host))
+      this.#ports.set(host, await host.machine.forward(() => address ?? resolveOn(host, name), port))
     return this.#ports.get(host)!
   }
 
@@ -70,7 +79,8 @@ export class WriterSessions {
       }
     }
     const limits = { connectionTimeoutMillis: this.#limits.connectMsMax, query_timeout: this.#limits.answerMsMax }
-    const client = new pg.Client({ ...login, ...limits, database: 'postgres', ssl: { ca, servername: name } })
+    const ssl = isIP(name) === 0 ? { ca, servername: name } : { ca, host: name }
+    const client = new pg.Client({ ...login, ...limits, database: 'postgres', ssl })
     client.on('error', () => {})
     await client.connect()
     return {

@@ -37,7 +37,7 @@ export class ClientHost implements HostAgent {
     const configure = async (endpoints: readonly BalancedEndpointSettings[]): Promise<void> => {
       this.balanced = endpoints
     }
-    const gateway = { configure, stop: () => configure([]) }
+    const gateway = { configure, stop: () => configure([]), setHealth: () => {}, listeners: () => [] }
     // The routing is that of the machine on which the test runs.
     const routing = { keep: async () => {}, problems: async () => [], release: async () => {} }
     return new ClientServices({ home: this.home, gateway, routing, isCutOff: () => false, say: () => {} })
@@ -60,11 +60,11 @@ export class ClientHost implements HostAgent {
     }
   }
 
-  /** As a new agent process does, without telling a manager. */
-  async restart(): Promise<void> {
+  /** As a new agent process does, without telling a manager. @param wasDown whether the whole host starts */
+  async restart(wasDown = false): Promise<void> {
     await this.services.stop()
     this.services = this.#newServices()
-    this.#withSettings(() => this.services.resume())
+    this.#withSettings(() => this.services.resume(wasDown))
   }
 
   report(event: 'state' | 'silent'): void {

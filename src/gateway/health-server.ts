@@ -1,0 +1,76 @@
+/** The HTTP server of one health port. Its clients are not authenticated, so responses contain only fixed texts. */
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
+import { Listener } from '../ipc/listener.ts'
+import type { SocketAddress } from './socket-address.ts'
+
+export type Health = 'ok' | 'cut-off' | 'unavailable' | 'not-found'
+
+const RESPONSES = {
+  ok: [200, 'ok'],
+  'cut-off': [503, 'this host is cut off from its region'],
+  unavailable: [503, 'no instance responds through this host'],
+  'not-found': [404, 'not found'],
+  'wrong-method': [405, 'use GET, HEAD or OPTIONS'],
+} as const
+
+/** HAProxy sends OPTIONS by default. */
+const METHODS = ['GET', 'HEAD', 'OPTIONS']
+const HEADER_BYTES_MAX = 8192
+/** Covers the request and two probes. */
+const CONNECTION_MS_MAX = 6000
+/** The oldest connection is closed for another one, so that idle clients cannot keep load balancers out. */
+const CONNECTIONS_MAX = 1024
+
+/** @param port undefined: any of the fixed ports */
+export type CheckHealth = (port: number | undefined) => Promise<Health>
+
+async function respond(check: CheckHealth, { method = '', url = '' }: IncomingMessage, to: ServerResponse) {
+  const [path, digits] = /^\/ports(?:\/(\d{1,5}))?\/?(?:\?|$)/.exec(url) ?? []
+  const port = digits === undefined ? undefined : Number(digits)
+  const result = !METHODS.includes(method) ? 'wrong-method' : path === undefined ? 'not-found' : await check(port)
+  const [status, text] = RESPONSES[result]
+  to.writeHead(status, {
+    'content-type': 'text/plain',
+    'content-length': text.length + 1,
+    'cache-control': 'no-store',
+    allow: METHODS.join(', '),
+    connection: 'close',
+  })
+  to.end(`${text}\n`)
+}
+
+export class HealthServer {
+  readonly listener: Listener
+  readonly #clients = new Set<Socket>()
+
+  /** @param onChange is called when it starts or fails to listen */
+  constructor(address: SocketAddress, check: CheckHealth, onChange: () => void) {
+    const options = { maxHeaderSize: HEADER_BYTES_MAX, requireHostHeader: false }
+    const http = createServer(options, (request, response) => void respond(check, request, response))
+    // Scripts end their direction after the request.
+    Object.assign(http, { httpAllowHalfOpen: true, maxRequestsPerSocket: 1 })
+    const accept = (client: Socket): void => {
+      this.#track(client)
+      http.emit('connection', client)
+      client.resume()
+    }
+    this.listener = new Listener(address, accept, { onChange })
+  }
+
+  #track(client: Socket): void {
+    const [oldest] = this.#clients
+    if (oldest !== undefined && this.#clients.size >= CONNECTIONS_MAX) this.#clients.delete(oldest.destroy())
+    this.#clients.add(client)
+    const late = setTimeout(() => client.destroy(), CONNECTION_MS_MAX)
+    client.once('close', () => {
+      clearTimeout(late)
+      this.#clients.delete(client)
+    })
+  }
+
+  close(): void {
+    this.listener.close()
+    for (const client of this.#clients) client.destroy()
+  }
+}

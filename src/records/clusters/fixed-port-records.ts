@@ -1,0 +1,65 @@
+/** The region's fixed ports. A region that has never had one has no table. */
+import type { DatabaseSync } from 'node:sqlite'
+import { type FixedPort, openedPorts } from '../../gateway/fixed-port.ts'
+import { hasTable, statement } from '../../system/files/sqlite-statements.ts'
+import { refuse } from '../control-plane-error.ts'
+import type { ControlStore } from './control-store.ts'
+
+/** An endpoint of a cluster. Resource ids keep a port with it through renames, and away from a later namesake. */
+export type PortTarget =
+  | { readonly type: 'writer' | 'reader' }
+  | { readonly type: 'custom' | 'instance'; readonly resourceId: string }
+
+export interface FixedPortRecord extends FixedPort {
+  /** The resource id of the cluster. */
+  readonly cluster: string
+  readonly target: PortTarget
+  /** DNS names and IP addresses of load balancers, for certificates and IAM tokens. */
+  readonly names: readonly string[]
+}
+
+/** Returns the present name of the port's endpoint; undefined if that was deleted. */
+export function targetName(store: ControlStore, { cluster: id, target }: FixedPortRecord): string | undefined {
+  const cluster = store.clusterById(id)?.name
+  if (cluster === undefined || !('resourceId' in target)) return cluster
+  const candidates = target.type === 'custom' ? store.endpointsOf(cluster) : store.instancesOf(cluster)
+  return candidates.find(({ resourceId }) => resourceId === target.resourceId)?.name
+}
+
+function select(database: DatabaseSync, sql: string, ...values: readonly string[]): FixedPortRecord[] {
+  const rows = hasTable(database, 'fixed_port') ? statement(database, sql).all(...values) : []
+  return rows.map(({ record }) => JSON.parse(String(record)))
+}
+
+const ALL = 'SELECT record FROM fixed_port ORDER BY port'
+const OF_CLUSTER = 'SELECT record FROM fixed_port WHERE cluster = ? ORDER BY port'
+
+/** Lists the ports whose endpoints exist, lowest first. @param cluster a resource id; default: all clusters */
+export function fixedPorts(store: ControlStore, cluster?: string): FixedPortRecord[] {
+  const records = cluster === undefined ? select(store.database, ALL) : select(store.database, OF_CLUSTER, cluster)
+  return records.filter((record) => targetName(store, record) !== undefined)
+}
+
+export function removeFixedPort({ database }: ControlStore, port: number): void {
+  statement(database, 'DELETE FROM fixed_port WHERE port = ?').run(port)
+}
+
+/** Also removes the rows of deleted endpoints. */
+export function putFixedPort(store: ControlStore, record: FixedPortRecord): void {
+  const { database } = store
+  database.exec(
+    'CREATE TABLE IF NOT EXISTS fixed_port (port INTEGER PRIMARY KEY, cluster TEXT NOT NULL, record TEXT NOT NULL) STRICT',
+  )
+  store.transaction(() => {
+    for (const each of select(database, ALL))
+      if (targetName(store, each) === undefined) removeFixedPort(store, each.port)
+    const sql = 'INSERT INTO fixed_port VALUES (?1, ?2, ?3) ON CONFLICT (port) DO UPDATE SET cluster = ?2, record = ?3'
+    statement(database, sql).run(record.port, record.cluster, JSON.stringify(record))
+  })
+}
+
+/** Refuses a cluster port that hosts have open at all addresses, as no instance could listen on it. @throws ControlPlaneError */
+export function checkClusterPort(store: ControlStore, port: number | undefined): void {
+  if (port !== undefined && fixedPorts(store).some((each) => each.bind === 'all' && openedPorts(each).includes(port)))
+    refuse('InvalidValue', `The hosts of this region use port ${port} for another purpose: choose another port.`)
+}

@@ -1,0 +1,142 @@
+// e2e: 190 s, release, alone
+/** HAProxy and keepalived, configured as in docs/operate/load-balancers.md, through the loss of the writer's host. */
+import assert from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
+import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { after, afterEach, before, describe, it } from 'node:test'
+import { until } from '../../support/harness/waiting.ts'
+import {
+  type BalancerProgram,
+  documentedConfiguration,
+  installBalancer,
+} from '../../support/hosts/balancer-programs.ts'
+import { HostsLedger } from '../../support/hosts/hosts-ledger.ts'
+import { HostsRegion, type RegionHost } from '../../support/hosts/hosts-region.ts'
+import { hostsProblem, writerOf } from '../../support/hosts/loaded-hosts.ts'
+import { WriterSessions } from '../../support/hosts/writer-sessions.ts'
+
+const skip = (await hostsProblem()) || (spawnSync('/usr/bin/curl', ['-V']).status !== 0 && 'curl is not installed')
+
+const NAME = 'db.example.com'
+const VIRTUAL = '10.66.0.100'
+const WAIT_MS_MAX = 60_000
+const LIMITS = { connectMsMax: 2000, answerMsMax: 3000 }
+const CLIENT = `SELECT split_part(host(inet_client_addr()), '.', 4)::int AS id`
+
+describe('load balancers in front of three hosts', { skip }, () => {
+  let region: HostsRegion
+  let [first, second, third, outside] = [] as unknown as readonly [RegionHost, RegionHost, RegionHost, RegionHost]
+  let sessions: WriterSessions
+  let ledger: HostsLedger
+  let output = ''
+  const programs = new Map<BalancerProgram, readonly string[]>()
+
+  const haproxy = (port: number) => sessions.at({ name: NAME, address: outside.machine.address, port })
+  const virtual = () => sessions.at({ name: VIRTUAL, address: VIRTUAL, port: 5440 })
+  const ask = (through: WriterSessions, statement: string, from = outside) =>
+    until(statement, () => through.query(from, statement).catch(() => undefined), WAIT_MS_MAX)
+  const hasVirtual = async ({ machine }: RegionHost) => (await machine.ip('address show')).includes(VIRTUAL)
+
+  async function health({ machine }: RegionHost, path = '/ports/5440'): Promise<string> {
+    const socket = outside.machine.connect(machine.address, 8008)
+    socket.write(`GET ${path} HTTP/1.0\r\n\r\n`)
+    return (await text(socket).catch(String)).replace(/^HTTP\/1\.1 (\d+).*\r\n\r\n/s, '$1 ').trim()
+  }
+  const becomes = (host: RegionHost, expected: RegExp) =>
+    until(`${host.machine.name}: ${expected}`, async () => expected.test(await health(host)), WAIT_MS_MAX)
+
+  function start(name: BalancerProgram, { machine, home }: RegionHost): void {
+    const file = join(home.root, `${name}.conf`)
+    writeFileSync(file, documentedConfiguration(name), { mode: 0o644 })
+    const options =
+      name === 'haproxy'
+        ? ['-db', '-n', '200']
+        : ['--dont-fork', '--log-console', '--no-syslog', '--vrrp', `--pid=${file}.pid`, `--vrrp_pid=${file}.vrrp`]
+    const child = machine.spawn([...programs.get(name)!, '-f', file, ...options])
+    for (const stream of [child.stdout, child.stderr])
+      stream?.on('data', (lines) => {
+        output += `${machine.name} ${name}: ${lines}`
+      })
+  }
+
+  before(async () => {
+    for (const name of ['haproxy', 'keepalived'] as const) programs.set(name, await installBalancer(name))
+    region = await HostsRegion.create(4)
+    ;[first, second, third, outside] = [region.host(1), region.host(2), region.host(3), region.host(4)]
+    await first.up('--readers', '1')
+    sessions = await WriterSessions.of(first, LIMITS)
+    // Hosts that join later get this port.
+    await first.borealis('port', 'set', '5440', 'demo', '--bind', 'all')
+    await region.grow([second, third])
+  })
+  afterEach((t) => {
+    if (!t.passed) console.log(`${region.logs()}\n${output}`)
+  })
+  after(async () => {
+    await ledger?.stop()
+    await region?.[Symbol.asyncDispose]()
+  })
+
+  it('get ports on all hosts, which show the address of the client', async () => {
+    const { address } = third.machine
+    assert.deepEqual(await ask(sessions.at({ name: address, address, port: 5440 }), CLIENT), [4])
+    const readers = await second.borealis('port', 'set', '5441', 'demo', '--reader')
+    assert.match(readers, /at 10\.66\.0\.1:5441, 10\.66\.0\.2:5441, 10\.66\.0\.3:5441/)
+    const options = ['--bind', 'all', '--health-port', '8008', '--name', NAME, '--name', VIRTUAL]
+    await third.borealis('port', 'set', '5440', 'demo', ...options)
+    await third.borealis('port', 'set', '5441', 'demo', '--reader', ...options)
+    assert.match(await first.borealis('port', 'list'), /^5441 +demo +reader +all +8008 +db\.example\.com.* 3 of 3$/m)
+    for (const host of [first, second, third]) await becomes(host, /^200 ok$/)
+  })
+
+  it('carry sessions with verified TLS; only HAProxy hides the client', async () => {
+    start('haproxy', outside)
+    start('keepalived', first)
+    assert.deepEqual(await ask(haproxy(5440), CLIENT, second), [4])
+    assert.deepEqual(await ask(haproxy(5441), 'SELECT pg_is_in_recovery()::int AS id'), [1])
+    await until('the first host has the virtual address', () => hasVirtual(first), WAIT_MS_MAX)
+    for (const host of [second, third]) start('keepalived', host)
+    assert.deepEqual(await ask(virtual(), CLIENT), [4])
+    ledger = await HostsLedger.through(haproxy(5440), outside)
+  })
+
+  it('lose no acknowledged row with the host of the writer and of the virtual address', async (t) => {
+    assert.equal(writerOf(await first.home.status()).machine, 'host-1')
+    assert.ok(await hasVirtual(first))
+    // Least connections: some of them pass through each host.
+    const idle = Array.from({ length: 9 }, () => outside.machine.connect(outside.machine.address, 5440).resume())
+    await Promise.all(idle.map((socket) => once(socket, 'connect')))
+    await ledger.progress(outside)
+    ledger.longestGapMs = 0
+    await first.machine.powerOff()
+    const lostMs = performance.now()
+    const direct = ask(sessions, 'SELECT txid_current() AS id', second).then(() => performance.now() - lostMs)
+    const [directMs] = await Promise.all([direct, ledger.progress(outside)])
+    t.diagnostic(`longest time without a commit: ${Math.round(ledger.longestGapMs)} ms`)
+    t.diagnostic(`time until a commit without HAProxy: ${Math.round(directMs)} ms`)
+    await until('idle connections are closed', () => idle.every((each) => each.readableEnded || each.destroyed), 20_000)
+    assert.match(output, /shop-writer\/host-1 is DOWN/)
+    assert.deepEqual(
+      await ask(virtual(), 'INSERT INTO hosts.ledger VALUES (0) ON CONFLICT (id) DO UPDATE SET id = 0 RETURNING id'),
+      [0],
+    )
+    assert.deepEqual(await ask(haproxy(5441), 'SELECT 1 AS id'), [1])
+    await ledger.check(outside)
+    assert.match(await second.borealis('port', 'list'), /2 of 3\nport 5440 on host-1: it does not respond/)
+  })
+
+  it('get health checks without a manager, and none that passes from a host that is cut off', async () => {
+    const [etcd] = second.home.processes('listen-peer-urls')
+    process.kill(etcd ?? assert.fail('etcd does not run'), 'SIGSTOP')
+    await assert.rejects(third.borealis('status'), /manager/)
+    for (const host of [second, third]) await becomes(host, /^200 ok$/)
+    await ledger.progress(outside)
+    await ledger.check(outside)
+    await region.network.cutOneWay([second.machine], [third.machine])
+    for (const host of [second, third]) await becomes(host, /^503 this host is cut off/)
+    assert.match(await health(third, '/ports'), /^503 /)
+  })
+})
