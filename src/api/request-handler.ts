@@ -33,6 +33,7 @@ import { RegionForwarder, type VerifiedRequest } from './paired-regions/region-f
 import { ApiMetrics } from './prometheus.ts'
 import { respondForMissingService } from './protocols/missing-service.ts'
 import { fault } from './rds/requests/fault.ts'
+import { formatRecordsMetrics } from './records-metrics.ts'
 import { BODY_BYTES_MAX, BodyReader, bodyTooLarge } from './request-body.ts'
 import { readSignature } from './signature/credentials.ts'
 import {
@@ -106,6 +107,8 @@ export interface RequestHandlerOptions extends Pick<ServiceDependencies, 'accoun
   /** undefined with several hosts, where each adds its own series. */
   readonly measureOwnHost?: (() => Promise<OwnHostFigures>) | undefined
   readonly measureMaintenance?: () => MaintenanceFigures
+  /** @see formatRecordsMetrics */
+  readonly recordsAgeMs?: () => number | undefined
 }
 
 export class RequestHandler {
@@ -314,7 +317,8 @@ export class RequestHandler {
     const hosts = await this.#options.measureHosts?.().then(formatHostMetrics)
     const { measureMaintenance } = this.#options
     const maintenance = measureMaintenance && (await formatMaintenanceMetrics(measureMaintenance()))
+    const records = await formatRecordsMetrics(this.#options.recordsAgeMs?.())
     const body = [await this.#metrics.text(), hosts, maintenance].filter((part) => part !== undefined).join('\n')
-    return { status: 200, contentType: this.#metrics.contentType, body: body + own }
+    return { status: 200, contentType: this.#metrics.contentType, body: body + records + own }
   }
 }

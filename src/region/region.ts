@@ -60,6 +60,7 @@ import { ApiCallLog } from './api/api-call-log.ts'
 import { apiCertificate } from './api/api-certificate.ts'
 import { DatabaseServers } from './api/database-servers.ts'
 import { serveSqlRequests } from './api/sql-services.ts'
+import { RecordsBackup } from './backup/records-backup.ts'
 import { EndpointHosts } from './endpoints/endpoint-hosts.ts'
 import { GlobalEndpoints } from './endpoints/global-endpoints.ts'
 import { regionNamespace } from './endpoints/region-names.ts'
@@ -105,6 +106,7 @@ export class Region {
   readonly control: RegionControl
   readonly storage: StorageMaintenance
   readonly backups: BackupStores
+  readonly recordsBackup: RecordsBackup
   readonly authority: Authority
   readonly endpoints: EndpointPublisher
   readonly links: PairedLinks
@@ -314,6 +316,12 @@ export class Region {
       say,
     })
     this.#calls = new ApiCallLog(home, say)
+    this.recordsBackup = new RecordsBackup({
+      ...{ home, database, backups, keys: security.keys, names: space, say },
+      hasVolumes: databases === undefined,
+      hasSeveralHosts: replica !== undefined,
+      copies: () => storageNodes.copies,
+    })
 
     this.agent = agent
     this.zones = zones
@@ -392,6 +400,7 @@ export class Region {
     // Before their instances are started.
     deleteExpiredBranches(this.control, Date.now())
     this.control.start()
+    this.recordsBackup.start()
     this.links.start(this.control.security.storageKeys)
     this.pauses.start()
     void this.past.removeLeft()
@@ -438,6 +447,7 @@ export class Region {
           hosts: this.machines.list().map(({ name }) => name),
           active: this.maintenanceMode.list().map(({ host }) => host),
         }),
+        recordsAgeMs: () => this.recordsBackup.ageMs,
         logCall: (line) => this.#calls.write(line),
       })
     } catch (error) {
@@ -518,6 +528,7 @@ export class Region {
     await this.#api?.stop()
     this.#calls.close()
     await Promise.all([this.control.stop(), this.past.close(), this.links.stop(), this.#notifications.stop()])
+    await this.recordsBackup.stop(how === 'stop')
     if (how === 'stop') {
       await this.agent.request('endInstances', {})
       await this.endpoints.stop()

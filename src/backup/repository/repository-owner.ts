@@ -31,8 +31,11 @@ export class RepositoryOwner {
   readonly #earlier: readonly string[]
   /** Earlier tokens are no longer needed. */
   readonly token: string
+  /** `GENERATION-TOKEN`. The claim of a later owner sorts after it. */
+  readonly claim: string
 
-  private constructor(store: ObjectStore, folder: string, earlier: readonly string[], token: string) {
+  private constructor(store: ObjectStore, folder: string, earlier: readonly string[], token: string, claim: string) {
+    this.claim = claim
     this.#store = store
     this.#folder = folder
     this.#earlier = earlier
@@ -52,8 +55,8 @@ export class RepositoryOwner {
     // Before the object exists, so that a crash in between does not make us unknown to ourselves.
     remember(token)
     const generation = `${(last?.generation ?? 0) + 1}`.padStart(GENERATION_CHARS, '0')
-    await store.create(`${folder}${generation}-${token}`, new Uint8Array())
-    const owner = new RepositoryOwner(store, folder, earlier, token)
+    const owner = new RepositoryOwner(store, folder, earlier, token, `${generation}-${token}`)
+    await store.create(folder + owner.claim, new Uint8Array())
     await owner.check()
     await store.delete(claims.map(({ key }) => key))
     return owner

@@ -5,9 +5,11 @@
  *     snapshots/REGION/ID    a manifest for each snapshot. Without it, the snapshot does not exist
  *     archives/REGION/...    continuous backups of volumes (`archive/`)
  *     owners/REGION/...      which copy of the region may write (`repository-owner.ts`)
+ *     records/REGION/...     the control plane's database, under another key (`region/backup/`)
+ *     heartbeats/REGION/...  shows that the region runs
  *
- * Objects never change, except that damaged content is replaced by the same content. All are encrypted, except for owners, which are
- * empty.
+ * Objects never change, except that damaged content is replaced by the same content. All are encrypted, except for owners and
+ * heartbeats, which are empty.
  */
 import { parseJson } from '../../system/text/json-fields.ts'
 import type { ObjectStore } from '../stores/object-store.ts'

@@ -2,7 +2,7 @@
 import type { LifecycleRule } from '@aws-sdk/client-s3'
 
 /** The folders of a backup store (`repository.ts`). */
-const FOLDERS = ['data/', 'snapshots/', 'archives/', 'owners/']
+const FOLDERS = ['data/', 'snapshots/', 'archives/', 'owners/', 'records/']
 /** Objects in these storage classes cannot be read without a restore that takes hours. */
 const ARCHIVE_CLASSES: readonly (string | undefined)[] = ['GLACIER', 'DEEP_ARCHIVE']
 

@@ -1,4 +1,5 @@
 import type { GroupDefinition } from '../usage/definition.ts'
+import { STORE_TEXT } from './shared-arguments.ts'
 
 const page = 'use/global-databases.md#pairing-regions'
 
@@ -21,7 +22,7 @@ const pairing = {
 } as const
 
 export const definition = {
-  summary: 'pair this region with others, for global databases',
+  summary: 'pair this region with others, or restore a lost one',
   subcommands: {
     invite: {
       summary: 'print a token with which one other region can pair for 15 minutes',
@@ -47,6 +48,26 @@ export const definition = {
       arguments: [{ name: 'REGION', text: 'its name' }],
       examples: ['region remove local-2'],
       page,
+    },
+    restore: {
+      summary: 'restore a lost region from its backup store into an empty home',
+      details:
+        'Clusters keep their endpoints, CA, users and settings. The command refuses while the region still writes its heartbeat. If it is interrupted, run it again.',
+      options: {
+        from: { value: 'STORE', text: STORE_TEXT, isRequired: true, completes: 'path' },
+        'key-file': {
+          value: 'FILE',
+          text: 'the file with the root key of the lost region; not its recovery key',
+          defaultText: '`BOREALIS_ROOT_KEY` or `BOREALIS_ROOT_KEY_COMMAND`',
+          completes: 'path',
+        },
+        id: { value: 'ID', text: 'the region, if the key opens several; the command lists them' },
+        'no-start': { text: 'only prepare the home; the next `up` restores the clusters' },
+        listen: { value: 'ADDRESS:PORT', text: 'as for `up`' },
+        'memory-mib': { value: 'N', text: 'as for `up`' },
+      },
+      examples: ['region restore --from s3://backups/main --key-file root.key'],
+      page: 'operate/backups.md#after-losing-the-region',
     },
   },
 } as const satisfies GroupDefinition

@@ -26,5 +26,5 @@ export const definition = {
     'restore --from /mnt/backups',
     'restore shop shop-2 --from s3://backups/main --key-file recovery.key --at "1 hour ago"',
   ],
-  page: 'operate/backups.md#after-losing-the-region',
+  page: 'operate/backups.md#single-clusters',
 } as const satisfies CommandDefinition

@@ -1,4 +1,4 @@
-/** `borealis region`: pairs this region with others. */
+/** `borealis region`: pairs this region with others, or restores a lost one. */
 import { isIP, SocketAddress } from 'node:net'
 import { text } from 'node:stream/consumers'
 import type { Home } from '../../host/home/home.ts'
@@ -97,4 +97,8 @@ async function remove(home: Home, { positionals: [name] }: Input['remove']): Pro
   print(`no longer paired with ${name}`)
 }
 
-export const subcommands = { invite, join, list, remove }
+async function restore(home: Home, input: Input['restore']): Promise<void> {
+  await (await import('../backups/region-restore.ts')).restoreRegion(home, input)
+}
+
+export const subcommands = { invite, join, list, remove, restore }

@@ -44,7 +44,8 @@ export async function startInBackground(options: UpOptions): Promise<void> {
   print(`Stop it with ${COMMAND} down; the data is kept.`)
 }
 
-async function waitUntilReady(home: Home): Promise<true> {
+/** @throws NotRunning; UserError if an instance does not become available */
+export async function waitUntilReady(home: Home): Promise<true> {
   const printed = new Set<string>()
   const problems = await ask(home, 'ready', {}, (line) => {
     // Steps that fail are repeated, with the same message.

@@ -9,6 +9,7 @@ import { checkSpace } from '../../host/home/space-check.ts'
 import { type Membership, readMembership } from '../../host/peers/membership.ts'
 import { reapOrphans } from '../../host/processes/orphans.ts'
 import { claimHome } from '../../region/home-lock.ts'
+import { checkNotHalfRestored } from '../../region/restore/restore-marker.ts'
 import { ignoreFullDisk } from '../../system/log-line.ts'
 import { print, printWithTimes } from '../output/print.ts'
 import { inheritTunables } from './region-memory.ts'
@@ -45,6 +46,7 @@ export async function runHost(options: UpOptions): Promise<void> {
   if (printsToLog(home)) printWithTimes()
   const membership = readMembership(home)
   if (membership !== undefined) await (await import('../../region/hosts/own-address.ts')).checkOwnHome(home, membership)
+  checkNotHalfRestored(home)
   checkRoutingSettings(home)
   inheritTunables(process.env)
   createHome(home)

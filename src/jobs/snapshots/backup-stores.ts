@@ -26,7 +26,7 @@ import { recordStoreMove } from './store-move.ts'
 const IN_HOME = 'home'
 /** The free space that databases need on the same disk: below this, storage deletes history. */
 export const FREE_BYTES_MIN = 2 ** 31
-const TOKEN_CHARS = 20
+export const TOKEN_CHARS = 20
 /** Lifecycle rules act on objects that are at least a day old. */
 const CHECK_RULES_MS = 3_600_000
 

@@ -235,6 +235,12 @@ export const EVENTS = {
     'backup',
     'Changes since {since} are missing in the continuous backup, until the next base backup is stored: {reason}.',
   ),
+  restoredWithRegion: event(
+    'BOREALIS-EVENT-0550',
+    'db-cluster',
+    'recovery',
+    'The region was restored from its backup store. The cluster has its data of {time}.',
+  ),
   backupDamaged: event(
     'BOREALIS-EVENT-0040',
     'db-cluster',

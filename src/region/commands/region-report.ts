@@ -96,7 +96,9 @@ export async function buildStatus(region: Region, origin?: CommandOrigin): Promi
     backupStore: region.backups.isConfigured ? region.backups.current : null,
     snapshotsWarning: region.backups.warning ?? null,
     snapshotsProblem:
-      [region.control.snapshots.problem, ...region.control.archives.problems].filter(Boolean).join('; ') || null,
+      [region.control.snapshots.problem, ...region.control.archives.problems, ...region.recordsBackup.problems]
+        .filter(Boolean)
+        .join('; ') || null,
     secretsProblem: region.secrets.problem ?? null,
     storageNodes: nodesOf(region),
     storage: space && { level: space.level, freeBytes: space.freeBytes, advice: spaceAdvice(space) },

@@ -43,6 +43,11 @@ export async function regionIdentity(registry: Registry, wanted?: string): Promi
   return { hash: raw.hash, region: raw.region }
 }
 
+/** Gives a new home the identity of a lost region. */
+export async function adoptIdentity(registry: Registry, { hash, region }: RegionIdentity): Promise<void> {
+  await update(registry, IDENTITY, () => JSON.stringify({ format: FORMAT, hash, region }))
+}
+
 export interface NameSettings extends NamePlaces {
   /** undefined: that of the home, or the default in a new one. */
   readonly region?: string | undefined

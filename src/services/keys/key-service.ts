@@ -175,6 +175,11 @@ export class KeyService {
     if (rootFingerprint(this.database.connection) !== undefined) (await this.#root()).fill(0)
   }
 
+  /** Derives a key from the root key, after verifying that. @throws KeyError `KeyUnavailableException` */
+  deriveFromRoot<T>(derive: (root: Buffer) => T): Promise<T> {
+    return this.#transactionWithRoot(derive)
+  }
+
   // -------------------------------------------------------------- changing keys
 
   /** Allows everything to the account, which can delegate it with IAM policies. */

@@ -26,7 +26,7 @@ const unavailable = (message: string, cause?: unknown): KeyError =>
 const BASE64 = /^[A-Za-z0-9+/]{43}=$/
 
 /** @param text 32 bytes in base64, as `openssl rand -base64 32` prints them */
-function parseRootKey(text: string, source: string): Buffer {
+export function parseRootKey(text: string, source: string): Buffer {
   if (!BASE64.test(text.trim())) throw unavailable(`The root key from ${source} must be ${KEY_BYTES} bytes in base64.`)
   return Buffer.from(text.trim(), 'base64')
 }
