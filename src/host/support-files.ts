@@ -15,7 +15,7 @@ import { readMembership } from './peers/membership.ts'
 import { ProcessList } from './processes/process-list.ts'
 
 const LOG_NAME = /^([\w-]+)\.log(?:\.\d+)?$/
-/** These have the parameters of API calls, or come from processes that handle rows. */
+/** Logs with the parameters of API calls, or of processes that handle rows. */
 const PRIVATE_LOGS = ['api-calls', 'data-api', 'export']
 
 function isCollected(file: string): boolean {

@@ -24,7 +24,7 @@ export interface CollectedHost {
   /** The instances and zones, as the agent sees them. */
   processes?: ReturnType<typeof processesOf>
   readonly logs: { readonly file: OwnLogFile; readonly gzipped: Buffer }[]
-  /** What is missing, and why. */
+  /** The missing parts, each with its reason. */
   readonly problems: string[]
 }
 

@@ -14,7 +14,7 @@ export interface CollectedRegion {
   /** A line for each event, oldest first. */
   readonly events: readonly string[] | undefined
   readonly etcd: readonly MemberHealth[] | undefined
-  /** What is missing, and why. */
+  /** The missing parts, each with its reason. */
   readonly problems: readonly string[]
 }
 
