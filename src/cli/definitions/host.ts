@@ -14,6 +14,12 @@ const start = {
   'memory-mib': up.options['memory-mib'],
   'no-start': { text: 'leave the start to `borealis up`, such as that of a systemd unit' },
 } as const
+const records = {
+  name: 'FILE',
+  text: "from `host backup`; without it, this host's member of etcd, or else the backup that its manager keeps",
+  isOptional: true,
+  keepsCase: true,
+} as const
 const backups = 'operate/running-hosts.md#backups-of-etcd'
 
 export const definition = {
@@ -84,20 +90,26 @@ export const definition = {
       summary: 'recreate etcd on this host, after it has lost its data or its quorum for good',
       details:
         'Stop this host first, and leave the others running. Records that no longer fit the storage are refused.',
-      arguments: [
-        {
-          name: 'FILE',
-          text: "from `host backup`; without it, this host's member of etcd, or else the backup that its manager keeps",
-          isOptional: true,
-          keepsCase: true,
-        },
-      ],
+      arguments: [records],
       options: {
         force: { text: 'accept a read quorum of copies, and volumes and instances that differ from the records' },
         ...start,
       },
       examples: ['host restore', 'host restore /var/backups/etcd.gz'],
       page: backups,
+    },
+    recover: {
+      summary: 'continue on this host alone, after all others were lost for good',
+      details:
+        'Stop this host first. The last commits may be lost. Without `--hosts-off`, it only shows the time up to which each cluster is complete.',
+      arguments: [records],
+      options: {
+        'hosts-off': { value: 'HOSTS', text: 'confirm that these, all other hosts, are off; they are removed' },
+        'give-up': { value: 'NAMES', text: 'confirm the deletion of the clusters that cannot be recovered' },
+        ...start,
+      },
+      examples: ['host recover', 'host recover --hosts-off host-1,host-2'],
+      page: 'operate/last-host.md',
     },
   },
 } as const satisfies GroupDefinition

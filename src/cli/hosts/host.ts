@@ -112,4 +112,7 @@ async function backup(home: Home, input: Input['backup']): Promise<void> {
 const restore = async (home: Home, input: Input['restore']): Promise<void> =>
   (await import('./host-restore.ts')).restore(home, requireSeveral(home), input)
 
-export const subcommands = { invite, join, list, drain, remove, single, backup, restore }
+const recover = async (home: Home, input: Input['recover']): Promise<void> =>
+  (await import('./host-restore.ts')).recover(home, requireSeveral(home), input)
+
+export const subcommands = { invite, join, list, drain, remove, single, backup, restore, recover }

@@ -5,7 +5,7 @@
 import { parseVolumeName, type VolumeId, volumeName } from '../../protocol/lsn.ts'
 import { within } from '../../system/time/within.ts'
 import { messageOf } from '../../system/user-error.ts'
-import { update } from '../../volume/registry/registry.ts'
+import { type Registry, update } from '../../volume/registry/registry.ts'
 import type { Fleet } from '../../volume/tcp-fleet.ts'
 import { removeVolume } from './volume-removal.ts'
 
@@ -15,6 +15,14 @@ const CELL = JSON.stringify({ format: 1 })
 const CHECK_MS = 1000
 
 type Storage = Pick<Fleet, 'volumes' | 'membership' | 'dependencies'>
+
+export async function markReleased(registry: Registry, id: VolumeId): Promise<void> {
+  await update(registry, PREFIX + volumeName(id), () => CELL)
+}
+
+export async function listReleased(registry: Registry): Promise<VolumeId[]> {
+  return (await registry.list(PREFIX)).flatMap((key) => parseVolumeName(key.slice(PREFIX.length)) ?? [])
+}
 
 export class ReleasedVolumes {
   readonly #fleet: Storage
@@ -34,16 +42,15 @@ export class ReleasedVolumes {
       removal ??= this.#removalOf(id).then(() => true)
       if (await within(CHECK_MS, removal, { ref: false })) return
     }
-    await update(this.#fleet.dependencies.registry, PREFIX + volumeName(id), () => CELL)
+    await markReleased(this.#fleet.dependencies.registry, id)
     this.#say(`volume ${volumeName(id)} is deleted when all copies of its clones respond`)
     // A removal that has begun continues when the host is back.
     const running = this.#removals.get(id)
     if (running !== undefined) this.#reportEnd(id, running)
   }
 
-  async list(): Promise<VolumeId[]> {
-    const keys = await this.#fleet.dependencies.registry.list(PREFIX)
-    return keys.flatMap((key) => parseVolumeName(key.slice(PREFIX.length)) ?? [])
+  list(): Promise<VolumeId[]> {
+    return listReleased(this.#fleet.dependencies.registry)
   }
 
   /** Begins the removals that are possible now, and does not wait for them. Call it regularly. */

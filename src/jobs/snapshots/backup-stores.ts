@@ -70,6 +70,11 @@ export function sealRecoveryKey(database: DatabaseSync): void {
   database.prepare('UPDATE backup_key SET key = ?').run(sealed)
 }
 
+/** Records a claim of a store as one of this region, which may then claim it again. */
+export function rememberClaim(database: DatabaseSync, location: string, token: string): void {
+  database.prepare('INSERT OR IGNORE INTO backup_claim VALUES (?, ?)').run(location, token)
+}
+
 /** The setting `BOREALIS_BACKUP_STORE`. @returns undefined: the home @throws UserError */
 export function configuredStore(env: NodeJS.ProcessEnv = process.env): string | undefined {
   const { BOREALIS_BACKUP_STORE: location } = env
@@ -285,7 +290,7 @@ export class BackupStores {
       knownTokens: tokens.map(({ token }) => String(token)),
       hasClaimed: this.#hasClaimed(location),
       newToken: () => randomId(TOKEN_CHARS),
-      remember: (token) => void database.prepare('INSERT INTO backup_claim VALUES (?, ?)').run(location, token),
+      remember: (token) => rememberClaim(database, location, token),
     })
     database.prepare('INSERT OR IGNORE INTO backup_claimed VALUES (?)').run(location)
     database.prepare('DELETE FROM backup_claim WHERE store = ? AND token <> ?').run(location, owner.token)

@@ -229,6 +229,18 @@ export const EVENTS = {
     'notification',
     'Storage has enough free space again: {free} are free.',
   ),
+  clusterRecovered: event(
+    'BOREALIS-EVENT-0560',
+    'db-cluster',
+    'failure',
+    'The DB cluster was recovered from its copy on {host}, up to {time}. Later commits may be lost.',
+  ),
+  clusterGivenUp: event(
+    'BOREALIS-EVENT-0561',
+    'db-cluster',
+    'failure',
+    'The DB cluster could not be recovered on {host} and is deleted, as {reason}. Its backups are retained.',
+  ),
   backupGap: event(
     'BOREALIS-EVENT-0011',
     'db-cluster',

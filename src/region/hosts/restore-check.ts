@@ -29,11 +29,27 @@ export function refuseOutdated(change: string, otherwise = ''): never {
   throw new UserError(`these records are too old, as ${change} since; nothing was changed. ${LATER}${otherwise}`)
 }
 
-const latestState = (copies: readonly StoredCopy[], order: 'epoch' | 'grantVersion') =>
+type NodeState = Pick<StoredCopy, 'state' | 'fencedEpoch'>
+
+const latestState = (copies: readonly NodeState[], order: 'epoch' | 'grantVersion') =>
   copies
     .map(({ state }) => state)
     .toSorted((a, b) => a[order] - b[order])
     .at(-1)
+
+/** Takes over the openings and collections that nodes have stored. */
+export function withStateOfNodes(record: VolumeRecord, copies: readonly NodeState[]): VolumeRecord {
+  const [opened, granted] = [latestState(copies, 'epoch'), latestState(copies, 'grantVersion')]
+  if (opened === undefined || granted === undefined) return record
+  const { truncations, truncationsFromEpoch, orderKey } = opened
+  return {
+    ...record,
+    ...(opened.epoch > epochInForce(record) && { truncations, truncationsFromEpoch, ...(orderKey && { orderKey }) }),
+    epoch: Math.max(record.epoch, opened.epoch, ...copies.map(({ fencedEpoch }) => fencedEpoch)),
+    cutoff: maxLsn(record.cutoff, granted.cutoff),
+    pins: record.pins.filter(({ lsn }) => lsn >= granted.cutoff || granted.pins.includes(lsn)),
+  }
+}
 
 const valuesOf = (cells: Cells, prefix: string): string[] =>
   [...cells].flatMap(([key, value]) => (key.startsWith(prefix) ? value : []))
@@ -119,17 +135,7 @@ class RegistryUpdate {
   // -------------------------------------------------------------- volumes
 
   #withStateOfNodes(record: VolumeRecord): VolumeRecord {
-    const copies = this.#found.of(record.id)
-    const [opened, granted] = [latestState(copies, 'epoch'), latestState(copies, 'grantVersion')]
-    if (opened === undefined || granted === undefined) return record
-    const { truncations, truncationsFromEpoch, orderKey } = opened
-    return {
-      ...record,
-      ...(opened.epoch > epochInForce(record) && { truncations, truncationsFromEpoch, ...(orderKey && { orderKey }) }),
-      epoch: Math.max(record.epoch, opened.epoch, ...copies.map(({ fencedEpoch }) => fencedEpoch)),
-      cutoff: maxLsn(record.cutoff, granted.cutoff),
-      pins: record.pins.filter(({ lsn }) => lsn >= granted.cutoff || granted.pins.includes(lsn)),
-    }
+    return withStateOfNodes(record, this.#found.of(record.id))
   }
 
   #dropIfDeleted(record: VolumeRecord): void {

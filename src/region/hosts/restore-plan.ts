@@ -16,7 +16,7 @@ import type { EtcdBackup } from '../../volume/registry/real-etcd-backup.ts'
 import { HEARTBEAT } from '../managers/leadership.ts'
 import { writeState } from '../managers/state-image.ts'
 import { stateInBackup, withStateImage } from '../managers/stored-state.ts'
-import { refuseOutdated, updateCells } from './restore-check.ts'
+import { type Cells, refuseOutdated, updateCells } from './restore-check.ts'
 
 type Inventory = Answers<'readInventory'>
 /** The hosts that answer, by name. */
@@ -55,13 +55,20 @@ async function askHosts(home: Home, { self, machines }: Membership): Promise<Hos
   return hosts
 }
 
-function updateRegistry(entries: EtcdBackup['entries'], hosts: Hosts, isForced: boolean) {
-  const isCell = ({ key }: { readonly key: string }): boolean => key.startsWith(CELL_PREFIX)
-  const before = entries.filter(isCell).map((entry) => parseCell({ ...entry, modRevision: 0 }, 0))
-  const { cells, notes } = updateCells(new Map(before.map(({ key, value }) => [key, value])), hosts, isForced)
+type Entries = EtcdBackup['entries']
+
+const isCell = ({ key }: Entries[number]): boolean => key.startsWith(CELL_PREFIX)
+
+export function cellsOf(entries: Entries): Cells {
+  const cells = entries.filter(isCell).map((entry) => parseCell({ ...entry, modRevision: 0 }, 0))
+  return new Map(cells.map(({ key, value }) => [key, value]))
+}
+
+/** Replaces the registry, and drops the lease of the former manager. */
+export function withCells(entries: Entries, cells: Cells): Entries {
   const updated = [...cells].map(([cell, value]) => putCell(cell, value, 'restore'))
   const others = entries.filter((entry) => !isCell(entry) && entry.key !== HEARTBEAT)
-  return { entries: [...updated.map(({ put, value }) => ({ key: put, value: Buffer.from(value) })), ...others], notes }
+  return [...updated.map(({ put, value }) => ({ key: put, value: Buffer.from(value) })), ...others]
 }
 
 function updateMachines(store: ControlStore, self: string, hosts: Hosts): Omit<RestorePlan, 'backup'> {
@@ -96,31 +103,42 @@ function checkInstances(store: ControlStore, hosts: Hosts): void {
     )
 }
 
-/** @param isForced see `host restore --force` @throws UserError */
-export async function planRestore(
+/** Changes the control plane's database in a backup. @param change gets a temporary copy, and returns the backup's new entries */
+export async function changeState<T extends { readonly entries: Entries }>(
   home: Home,
-  membership: Membership,
   backup: EtcdBackup,
-  isForced: boolean,
-): Promise<RestorePlan> {
+  change: (store: ControlStore) => Promise<T>,
+): Promise<T & { readonly backup: EtcdBackup }> {
   const { image, changesets } = await stateInBackup(backup.entries)
-  const hosts = await askHosts(home, membership)
   const scratch = homeAt(join(home.peers, 'restore-scratch'))
   mkdirSync(scratch.region, { recursive: true, mode: 0o700 })
   try {
     writeState(scratch, image, changesets)
     const store = ControlStore.open(scratch.control)
     try {
-      const plan = updateMachines(store, membership.self, hosts)
-      const { entries, notes } = updateRegistry(backup.entries, hosts, isForced)
-      if (!isForced) checkInstances(store, hosts)
+      const result = await change(store)
       const state = { ...image, database: store.database.serialize() }
-      const restored = { ...backup, entries: await withStateImage(entries, state) }
-      return { ...plan, backup: restored, notes: [...notes, ...plan.notes] }
+      return { ...result, backup: { ...backup, entries: await withStateImage(result.entries, state) } }
     } finally {
       store.close()
     }
   } finally {
     rmSync(scratch.root, { recursive: true, force: true })
   }
+}
+
+/** @param isForced see `host restore --force` @throws UserError */
+export function planRestore(
+  home: Home,
+  membership: Membership,
+  backup: EtcdBackup,
+  isForced: boolean,
+): Promise<RestorePlan> {
+  return changeState(home, backup, async (store) => {
+    const hosts = await askHosts(home, membership)
+    const plan = updateMachines(store, membership.self, hosts)
+    const { cells, notes } = updateCells(cellsOf(backup.entries), hosts, isForced)
+    if (!isForced) checkInstances(store, hosts)
+    return { ...plan, entries: withCells(backup.entries, cells), notes: [...notes, ...plan.notes] }
+  })
 }

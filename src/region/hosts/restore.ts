@@ -16,7 +16,7 @@ import { usesExternalEtcd, withEtcd } from '../../host/peers/open-etcd.ts'
 import { writeDurably } from '../../system/files/secret-file.ts'
 import { UserError } from '../../system/user-error.ts'
 import { parseState, STATE_KEY } from '../../volume/registry/etcd-cells.ts'
-import { packBackup } from '../../volume/registry/real-etcd-backup.ts'
+import { type EtcdBackup, packBackup } from '../../volume/registry/real-etcd-backup.ts'
 
 function restoreFiles({ peers }: Home) {
   const folder = join(peers, 'restore')
@@ -49,16 +49,14 @@ export const isRestoreDecided = (home: Home): boolean =>
   readMembership(restoreFiles(home).decided) !== undefined || existsSync(restoreFiles(home).loading)
 
 /**
- * The caller holds the lock of the home, and no process of the host runs.
- * @param file undefined: the data of this host's member, or else the backup that its manager has kept
- * @returns messages for the operator @throws UserError, and has changed nothing then
+ * Reads the records of an etcd that no longer works.
+ * @param file undefined: the data of this host's member, or else the backup that its manager has kept @throws UserError
  */
-export async function decideRestore(
+export async function readLostEtcd(
   home: Home,
   membership: Membership,
   file: string | undefined,
-  isForced: boolean,
-): Promise<readonly string[]> {
+): Promise<{ readonly backup: EtcdBackup; readonly notes: readonly string[] }> {
   const machine = ownMachine(membership)
   if (machine === undefined || !existsSync(peerFiles(home).authorityKey))
     throw new UserError(`${membership.self} has never been a manager, so it lacks the region's keys: use one that was`)
@@ -69,12 +67,33 @@ export async function decideRestore(
   const given = source === undefined ? undefined : await readBackupFile(source)
   await checkEtcdIsLost(home)
   const backup = given ?? (await readMemberData(home, machine))
-  const plan = await (await import('./restore-plan.ts')).planRestore(home, membership, backup, isForced)
+  return { backup, notes: given ? [`restoring the records of ${new Date(given.createdMs).toISOString()}`] : [] }
+}
+
+export async function recordDecision(
+  home: Home,
+  plan: { readonly backup: EtcdBackup; readonly membership: Membership },
+): Promise<void> {
   const files = restoreFiles(home)
   mkdirSync(files.folder, { recursive: true, mode: 0o700 })
   writeDurably(files.backup, await packBackup(plan.backup), 0o600)
   writeMembership(files.decided, plan.membership)
-  return [...(given ? [`restoring the records of ${new Date(given.createdMs).toISOString()}`] : []), ...plan.notes]
+}
+
+/**
+ * The caller holds the lock of the home, and no process of the host runs.
+ * @param file see `readLostEtcd` @returns messages for the operator @throws UserError, and has changed nothing then
+ */
+export async function decideRestore(
+  home: Home,
+  membership: Membership,
+  file: string | undefined,
+  isForced: boolean,
+): Promise<readonly string[]> {
+  const { backup, notes } = await readLostEtcd(home, membership, file)
+  const plan = await (await import('./restore-plan.ts')).planRestore(home, membership, backup, isForced)
+  await recordDecision(home, plan)
+  return [...notes, ...plan.notes]
 }
 
 /** Moves the former member aside. Call it with the lock of the home, before the agent starts. */

@@ -27,6 +27,8 @@ export interface NodePort {
   background(): boolean
   /** Periodic duties, at least every 20 ms unless a single other call takes longer, or the node rests. */
   tick(): void
+  /** Stores how far its volumes are complete (`segment/complete-marks.ts`). Call it every few seconds, and before `close`. */
+  saveMarks?(): void
   /** Whether no duty is due within a second, unless a message arrives. */
   readonly isResting: boolean
   /** Shuts the node down cleanly; never called after the node has thrown. */

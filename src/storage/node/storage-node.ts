@@ -22,6 +22,7 @@ import { LayerCache } from '../layers/layer-cache.ts'
 import { HotLog, type LogPosition } from '../log/hot-log.ts'
 import { LogFloor } from '../log/log-floor.ts'
 import { Repairs } from '../repair/repairs.ts'
+import { CompleteMarks } from '../segment/complete-marks.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { SegmentDependencies } from '../segment/segment-dependencies.ts'
 import { SegmentTable } from '../segment/segment-table.ts'
@@ -37,6 +38,7 @@ import { VolumeLocks } from './volume-locks.ts'
 
 export class StorageNode implements NodePort {
   readonly table: SegmentTable
+  readonly marks: CompleteMarks
   readonly space: NodeSpace
   readonly work: BackgroundWork
   readonly repairs: Repairs
@@ -58,6 +60,7 @@ export class StorageNode implements NodePort {
     const node = new NodeContext(nodeDependencies, disk, config, options)
     this.#node = node
     this.table = new SegmentTable(disk)
+    this.marks = new CompleteMarks(disk, this.table)
     const dependencies = this.#segmentDependencies()
     this.table.load(dependencies)
     const { table } = this
@@ -269,6 +272,10 @@ export class StorageNode implements NodePort {
     this.work.tick()
     if (this.space.update() && !this.full) this.#prepareLog()
     this.#recycling.tick()
+  }
+
+  saveMarks(): void {
+    this.marks.save()
   }
 
   get isResting(): boolean {

@@ -37,6 +37,8 @@ import { Peers } from './worker-peers.ts'
 
 /** `NodePort.tick` must be called every 20 ms, and a wait may take 1 ms longer than requested. */
 const TICK_MS = 18
+/** A forced recovery may lose this much more of a volume with several groups. Each time costs four flushes of the disk. */
+const SAVE_MARKS_MS = 10_000
 /** The interval of an idle node, whose next duties are due in seconds: fewer wake-ups. */
 const QUIET_TICK_MS = 90
 /** Longer than a segment needs to notice a gap at the end of a burst, and to ask its peers. */
@@ -92,6 +94,7 @@ export class WorkerLoop {
   #refusedMs = Number.NEGATIVE_INFINITY
   /** Selects the node with the next background slice. */
   #turn = 0
+  #saveMarksAt = 0
   /** Whether a writer has sent log since the last tick was planned. Announcements and calls do not end a node's rest. */
   #hasLog = false
   /** Whether a read has arrived in this step. Reads need no commit, and create no work that their caller waits for. */
@@ -134,6 +137,7 @@ export class WorkerLoop {
   run(): void {
     try {
       this.#loop()
+      for (const { node } of this.#nodes) node?.saveMarks?.()
       this.#flush()
       for (const { node } of this.#nodes) node?.close()
     } catch (error) {
@@ -248,9 +252,12 @@ export class WorkerLoop {
   }
 
   #tick(): void {
+    const savesMarks = now() >= this.#saveMarksAt
+    if (savesMarks) this.#saveMarksAt = now() + SAVE_MARKS_MS
     for (const hosted of this.#nodes) {
       this.#running = hosted
       hosted.node?.tick()
+      if (savesMarks) hosted.node?.saveMarks?.()
     }
     this.#running = undefined
     if (this.#watcher.isDue(now())) this.#closeUseless()
