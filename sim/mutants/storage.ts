@@ -27,6 +27,7 @@ const suspects = of('repair/gossip.ts', 'test/integration/storage/suspect-copies
 const deleted = of('segment/segment-table.ts', 'src/storage/segment/segment-table.test.ts')
 const wantOfLog = of('repair/repairs.ts', 'src/storage/repair/gossip.test.ts')
 const ended = of('repair/layer-copy.ts', 'src/storage/repair/gossip.test.ts')
+const marks = of('segment/complete-marks.ts', 'test/integration/storage/forced-recovery.test.ts')
 const retention = of('segment/segment.ts', 'test/integration/storage/retention.test.ts')
 const history = of('segment/node-volume.ts', 'test/integration/storage/retention.test.ts')
 const cuts = of('segment/segment.ts', 'src/storage/node/truncations.test.ts')
@@ -343,5 +344,17 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     rule: 'A tail keeps its log until all full members have it in layers.',
     find: 'upTo = upTo === undefined ? flushed : minLsn(upTo, flushed)',
     replace: 'upTo = upTo === undefined ? flushed : maxLsn(upTo, flushed)',
+  }),
+  marks({
+    name: 'mark above an incomplete group',
+    rule: 'A mark is an LSN up to which all segments of a volume on the node are complete.',
+    find: 'completeTo.reduce(minLsn)',
+    replace: 'completeTo.reduce(maxLsn)',
+  }),
+  marks({
+    name: 'marks not stored',
+    rule: 'Marks survive a crash of the node.',
+    find: 'writeState(this.#disk, FOLDER, NAME, marks)',
+    replace: 'void writeState',
   }),
 ]

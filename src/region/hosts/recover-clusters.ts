@@ -12,8 +12,11 @@ import {
 } from '../../control/forced-recovery.ts'
 import { copyRules } from '../../protocol/group.ts'
 import { type VolumeId, volumeId, volumeName } from '../../protocol/lsn.ts'
+import { ownerOf } from '../../records/accounts/owner.ts'
 import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
+import { dsqlArnOf } from '../../records/clusters/dsql-records.ts'
 import { globalOfCluster } from '../../records/global/global-table.ts'
+import { tagsOf } from '../../records/resources/tags.ts'
 import { readCopyCount } from '../../volume/fleet/copy-count.ts'
 import type { Registry } from '../../volume/registry/registry.ts'
 import { type SurvivingNode, SurvivingVolumes } from './recover-volumes.ts'
@@ -31,7 +34,15 @@ const KEY_BYTES = 32
 const newId = (): VolumeId => volumeId(randomInt(1, 2 ** 32 - 1))
 const newKey = (): string => randomBytes(KEY_BYTES).toString('base64url')
 
-function describe({ name, secondary }: ClusterRecord, recovery: ClusterRecovery, isGlobal: boolean): string[] {
+/** Users know a DSQL cluster by its tag `Name`, as its identifier is random. */
+function labelOf(records: RecoveryRecords, cluster: ClusterRecord): string {
+  const { name, dsql } = cluster
+  const owner = ownerOf(records, records.store.database, cluster)
+  const tag = dsql && tagsOf(owner.database, dsqlArnOf(owner, name)).find(({ key }) => key === 'Name')
+  return tag ? `${name} (${JSON.stringify(tag.value)})` : name
+}
+
+function describe(name: string, { secondary }: ClusterRecord, recovery: ClusterRecovery, isGlobal: boolean): string[] {
   if (recovery.is === 'lost') return [`${name}: cannot be recovered, as ${recovery.reason}`]
   const { timeMs, needsBranch, needsJournal } = recovery
   const details = [
@@ -64,7 +75,7 @@ class Recovery {
   async recoverCluster(cluster: ClusterRecord): Promise<void> {
     const isGlobal = globalOfCluster(this.#records.store.database, cluster.resourceId) !== undefined
     const recovery = planClusterRecovery(cluster, this.#volumes.findings, isGlobal)
-    this.notes.push(...describe(cluster, recovery, isGlobal))
+    this.notes.push(...describe(labelOf(this.#records, cluster), cluster, recovery, isGlobal))
     if (recovery.is === 'lost') {
       this.lost.push(cluster.name)
       for (const id of volumesOf(cluster)) await this.#volumes.retire(id)

@@ -88,6 +88,7 @@ export class TimedLedger {
 
 /** Returns the time that `host recover` has printed for a cluster. */
 export function announcedMs(output: string, cluster: string): number {
-  const [, time] = new RegExp(`^${cluster}: complete up to (\\S+);`, 'm').exec(output) ?? assert.fail(output)
+  const label = `(?:${cluster}|\\w+ \\("${cluster}"\\))`
+  const [, time] = new RegExp(`^${label}: complete up to (\\S+);`, 'm').exec(output) ?? assert.fail(output)
   return Date.parse(time ?? '')
 }

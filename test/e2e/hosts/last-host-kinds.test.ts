@@ -1,0 +1,66 @@
+// e2e: 200 s, release, alone
+/** `host recover` with MySQL and DSQL, on a survivor that ran until the end and was stopped cleanly. */
+import assert from 'node:assert/strict'
+import { after, afterEach, before, describe, it } from 'node:test'
+import { mysqlProblem } from '../../support/engines/mysql-packages.ts'
+import { HostsRegion, type RegionHost } from '../../support/hosts/hosts-region.ts'
+import { hostsProblem } from '../../support/hosts/loaded-hosts.ts'
+import { announcedMs, type Query, TimedLedger } from '../../support/hosts/timed-ledger.ts'
+import { WriterSessions } from '../../support/hosts/writer-sessions.ts'
+
+describe('the last host of three with MySQL and DSQL', {
+  skip: (await hostsProblem()) || ((await mysqlProblem()) ?? false),
+}, () => {
+  let region: HostsRegion
+  let sessions: WriterSessions
+  const ledgers = new Map<string, TimedLedger>()
+
+  const queryOn =
+    (host: RegionHost, cluster: string): Query =>
+    async (statement) => {
+      if (cluster === 'demo') return sessions.query(host, statement)
+      const rows = await host.borealis('dsql', 'psql', 'shop', '-Atqc', statement)
+      return rows.split('\n').flatMap((row) => (row === '' ? [] : Number(row)))
+    }
+  const eachLedger = (work: (ledger: TimedLedger) => unknown) => Promise.all([...ledgers.values()].map(work))
+
+  before(async () => {
+    region = await HostsRegion.create(3)
+    // The announced times are compared with the clock of this process.
+    for (const { home } of region.hosts) Object.assign(home.environment, { NODE_OPTIONS: '' })
+    const first = region.host(1)
+    await first.up('--engine', 'mysql')
+    await region.grow()
+    await first.borealis('dsql', 'create', 'shop')
+    sessions = await WriterSessions.of(first, { connectMsMax: 3000, answerMsMax: 5000 })
+    for (const name of ['demo', 'shop']) ledgers.set(name, await TimedLedger.create(queryOn(first, name)))
+  })
+  afterEach((context) => {
+    if (!context.passed) console.log(region.logs())
+  })
+  after(async () => {
+    await eachLedger((ledger) => ledger.stop())
+    await region?.[Symbol.asyncDispose]()
+  })
+
+  it('keeps all rows from before the announced times, and accepts new ones', async (test) => {
+    const last = region.host(2)
+    await eachLedger((ledger) => ledger.start())
+    await eachLedger((ledger) => ledger.progress(2000))
+    const lostMs = Date.now()
+    await Promise.all(region.others(last).map(({ machine }) => machine.powerOff()))
+    await eachLedger((ledger) => ledger.stop())
+    await last.borealis('down')
+    const output = await last.borealis('host', 'recover', '--hosts-off', 'host-3,host-1', '--memory-mib', '256')
+    test.diagnostic(output)
+    for (const [name, ledger] of ledgers) {
+      const timeMs = announcedMs(output, name)
+      assert(lostMs - timeMs < 20_000, `${name} is ${lostMs - timeMs} ms too early`)
+      test.diagnostic(`${name} has lost ${await ledger.checkRecovered(queryOn(last, name), timeMs)} rows`)
+      ledger.start()
+    }
+    await eachLedger((ledger) => ledger.progress())
+    await eachLedger((ledger) => ledger.stop())
+    await eachLedger((ledger) => ledger.check())
+  })
+})
