@@ -65,7 +65,7 @@ describe('the forced recovery of a cluster', () => {
   })
 
   it('is refused for a copy of a multi-region journal', () => {
-    const peer = { region: 'west', identifier: 'other' }
+    const peer = { region: 'west', identifier: 'other', arn: 'arn' }
     const multiRegion = { witnessRegion: 'north', peer, isPeered: true, isLeaving: false } as const
     assert.equal(plan({ dsql: { ...dsql, multiRegion } }, at('intact')).is, 'lost')
     assert.equal(plan({ witnessOf: { peers: [peer, peer], witnessRegion: 'here' } }, at('intact')).is, 'lost')

@@ -2,8 +2,10 @@
  * `borealis host recover`: continues a region on its last host, from that host's full copy. It is a restore of etcd (`restore.ts`)
  * with changed records, so it is decided by one write, and every later start completes it.
  */
+import { setTimeout as pause } from 'node:timers/promises'
 import { lastClaimToken } from '../../backup/repository/repository-owner.ts'
 import { openStore } from '../../backup/repository/store-location.ts'
+import { StoreError } from '../../backup/stores/store-error.ts'
 import type { Home } from '../../host/home/home.ts'
 import { freeBytesAt } from '../../host/home/space-reserve.ts'
 import type { Machine } from '../../host/peers/machine.ts'
@@ -14,12 +16,14 @@ import { configuredStore, createBackupTables, rememberClaim } from '../../jobs/s
 import { accountId } from '../../records/accounts/account.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
 import { machineList, machineOf, saveMachineList } from '../../records/machines/machine-records.ts'
+import { readMaintenance, saveMaintenance } from '../../records/machines/maintenance-records.ts'
 import { DEFAULT_NODE_OPTIONS } from '../../storage/context/node-options.ts'
 import { sizeText } from '../../system/text/size-text.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
 import { listNodes, removeNode } from '../../volume/records/fleet-nodes.ts'
 import type { Registry } from '../../volume/registry/registry.ts'
 import { SqliteRegistry } from '../../volume/registry/sqlite-registry.ts'
+import { isBeating } from '../backup/heartbeat.ts'
 import { regionIdentity } from '../endpoints/region-names.ts'
 import { RegionSecrets } from '../region-secrets.ts'
 import { retireName } from '../storage/node-records.ts'
@@ -82,22 +86,32 @@ function keepOnly(store: ControlStore, { self, version: ownVersion, machines: kn
   return { version, self, machines: machines.map(machineOf) }
 }
 
-/** A manager that was elected after this host was cut off has claimed the store with a token that the records lack. */
+/** Hosts that this one cannot reach may still reach the backup store. @throws UserError if they do */
 async function takeBackupStore({ database }: ControlStore, region: string, say: Say): Promise<void> {
   const location = configuredStore()
   if (location === undefined) return
   try {
-    const token = await lastClaimToken(await openStore(location), region)
+    const store = await openStore(location)
+    const clock = { wallMs: Date.now, monotonicMs: () => performance.now(), pause }
+    const onWait = (_: unknown, watchMs: number): void =>
+      say(`watching the backup store for ${Math.ceil(watchMs / 1000)} s, to be sure that no other host runs the region`)
+    if (await isBeating(store, region, clock, onWait))
+      throw new UserError(
+        `other hosts still run the region, and have just written to ${location}: repair the network, and start this host with borealis up`,
+      )
+    // A manager that was elected after this host was cut off has claimed the store with a token that the records lack.
+    const token = await lastClaimToken(store, region)
     createBackupTables(database)
     if (token !== undefined) rememberClaim(database, location, token)
   } catch (error) {
+    if (!(error instanceof StoreError)) throw error
     say(`warning: ${location} cannot be read (${messageOf(error)}); check afterwards that backups continue`)
   }
 }
 
 /** @returns the names of what cannot be recovered */
 async function recoverData(home: Home, self: string, store: ControlStore, registry: Registry, say: Say) {
-  const { region, hash } = await regionIdentity(registry)
+  const { region } = await regionIdentity(registry)
   const scratch = { control: String(store.database.location()), rootKey: home.rootKey }
   const secrets = new RegionSecrets({ home: scratch, store, region, say: () => {} })
   await secrets.open(KEY_ANSWER_MS_MAX)
@@ -119,7 +133,6 @@ async function recoverData(home: Home, self: string, store: ControlStore, regist
     throw new UserError(
       `${home.zones} has ${sizeText(free)} free, and rebuilding the other copies needs ${sizeText(needed)}: enlarge that disk; nothing was changed`,
     )
-  await takeBackupStore(store, hash, say)
   return lost
 }
 
@@ -150,7 +163,10 @@ export async function decideRecovery(home: Home, membership: Membership, request
     for (const [key, value] of cellsOf(backup.entries)) await registry.cas(key, 0, value)
     const plan = await changeState(home, backup, async (store) => {
       const remaining = keepOnly(store, membership)
+      // The recovery needs failovers and rebuilds.
+      if (readMaintenance(store.database).length > 0) saveMaintenance(store.database, [])
       checkConfirmed(request, namesOf(others), await recoverData(home, self, store, registry, say))
+      await takeBackupStore(store, (await regionIdentity(registry)).hash, say)
       const cells = new Map<string, string>()
       for (const key of await registry.list('')) cells.set(key, (await registry.get(key))?.value ?? '')
       return { membership: remaining, entries: withCells(backup.entries, cells) }

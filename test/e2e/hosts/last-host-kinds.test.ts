@@ -29,9 +29,12 @@ describe('the last host of three with MySQL and DSQL', {
     // The announced times are compared with the clock of this process.
     for (const { home } of region.hosts) Object.assign(home.environment, { NODE_OPTIONS: '' })
     const first = region.host(1)
-    await first.up('--engine', 'mysql')
+    await first.up('--no-demo')
     await region.grow()
-    await first.borealis('dsql', 'create', 'shop')
+    await Promise.all([
+      first.borealis('cluster', 'create', 'demo', '--engine', 'mysql', '--zone', 'a'),
+      first.borealis('dsql', 'create', 'shop'),
+    ])
     sessions = await WriterSessions.of(first, { connectMsMax: 3000, answerMsMax: 5000 })
     for (const name of ['demo', 'shop']) ledgers.set(name, await TimedLedger.create(queryOn(first, name)))
   })

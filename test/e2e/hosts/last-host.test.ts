@@ -46,8 +46,9 @@ describe('the last host of three', { skip: await hostsProblem() }, () => {
     // The announced times are compared with the clock of this process.
     for (const { home } of region.hosts)
       Object.assign(home.environment, { NODE_OPTIONS: '', BOREALIS_BACKUP_STORE: store })
-    await first.up()
+    await first.up('--no-demo')
     await region.grow([region.host(2), last])
+    await first.borealis('cluster', 'create', 'demo', '--zone', 'a')
     await first.borealis('cluster', 'branch', 'demo', 'early')
     for (const name of CLUSTERS) {
       sessions.set(name, await WriterSessions.of(first, { connectMsMax: 3000, answerMsMax: 5000 }, name))
@@ -76,15 +77,19 @@ describe('the last host of three', { skip: await hostsProblem() }, () => {
     await eachLedger((ledger) => ledger.stop())
     // The pin of this clone tells host-3, through etcd, that its copy of demo is behind.
     await region.host(1).borealis('cluster', 'branch', 'demo', 'late')
+    await region.host(1).borealis('maintenance', 'on')
     await last.machine.powerOff()
     await last.machine.powerOn()
     await assert.rejects(recover(...OFF), /other hosts still respond \(host-1, host-2\)/)
   })
 
-  step('changes nothing until the lost hosts and clusters are confirmed', async () => {
-    await Promise.all([1, 2].map((number) => region.host(number).machine.powerOff()))
+  step('changes nothing while it is only cut off, or until the lost hosts and clusters are confirmed', async () => {
     const membership = () => readFileSync(join(last.home.root, 'region/peers/membership.json'), 'utf8')
     const before = membership()
+    await region.network.cut(last.machine)
+    await assert.rejects(recover(...OFF, '--give-up', 'late'), /other hosts still run the region/)
+    await Promise.all([1, 2].map((number) => region.host(number).machine.powerOff()))
+    await region.network.heal()
     await assert.rejects(recover('--hosts-off', 'host-1'), /must name all other hosts of the region: host-1,host-2/)
     await assert.rejects(recover(...OFF), /nothing was changed.*--hosts-off host-1,host-2 --give-up late/)
     assert.equal(membership(), before)
