@@ -1,4 +1,5 @@
 /** Handles requests for all services of the API; the scope of a request's signature names its service. */
+
 import { randomUUID } from 'node:crypto'
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http'
 import type { RegionPlane } from '../control/interface/control-plane.ts'
@@ -7,6 +8,7 @@ import { KeyError } from '../records/sealing/key-error.ts'
 import type { CallerIdentity, Credential } from '../services/iam/identity-service.ts'
 import type { Barrier } from '../system/barrier.ts'
 import { isDiskFull } from '../system/log-line.ts'
+import { type BackupFigures, formatBackupMetrics } from './backup-metrics.ts'
 import { describeCall } from './calls/call-log.ts'
 import type {
   ApiCall,
@@ -100,6 +102,7 @@ export interface RequestHandlerOptions extends Pick<ServiceDependencies, 'accoun
   readonly log: (line: string) => void
   /** Receives each call (`call-log.ts`). */
   readonly logCall: (line: string) => void
+  readonly measureBackups?: () => Promise<BackupFigures>
   /** Every response waits for it, because also reads and errors show decisions. */
   readonly barrier?: Barrier | undefined
   /** undefined on a single machine. */
@@ -318,7 +321,10 @@ export class RequestHandler {
     const { measureMaintenance } = this.#options
     const maintenance = measureMaintenance && (await formatMaintenanceMetrics(measureMaintenance()))
     const records = await formatRecordsMetrics(this.#options.recordsAgeMs?.())
-    const body = [await this.#metrics.text(), hosts, maintenance].filter((part) => part !== undefined).join('\n')
+    const backups = await this.#options.measureBackups?.().then(formatBackupMetrics)
+    const body = [await this.#metrics.text(), hosts, maintenance, backups]
+      .filter((part) => part !== undefined)
+      .join('\n')
     return { status: 200, contentType: this.#metrics.contentType, body: body + records + own }
   }
 }

@@ -73,6 +73,7 @@ const SECTIONS: readonly { readonly title: string; readonly commands: readonly C
   ] },
   { title: 'Backups and earlier states', commands: [
     group('snapshot', () => import('./definitions/snapshot.ts'), () => import('./backups/snapshot.ts')),
+    group('backup', () => import('./definitions/backup.ts'), () => import('./backups/backup.ts')),
     command('restore', () => import('./definitions/restore.ts'), () => import('./backups/restore.ts')),
     command('backtrack', () => import('./definitions/backtrack.ts'), () => import('./backups/backtrack.ts')),
     command('diff', () => import('./definitions/diff.ts'), () => import('./backups/diff.ts')),

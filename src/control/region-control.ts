@@ -16,6 +16,7 @@ import { RegionAdvisor } from '../jobs/recommendations/region-advisor.ts'
 import type { StartFollower } from '../jobs/secondaries/follower.ts'
 import { RegionSecondaries } from '../jobs/secondaries/region-secondaries.ts'
 import { RegionSnapshots } from '../jobs/snapshots/region-snapshots.ts'
+import { BackupVerifier } from '../jobs/verification/backup-verifier.ts'
 import type { RegionLinks } from '../link/interface/region-links.ts'
 import type { VolumeId } from '../protocol/lsn.ts'
 import { accountId, recordRegion } from '../records/accounts/account.ts'
@@ -59,6 +60,7 @@ export class RegionControl extends ResourceCommands implements RegionPlane {
   readonly accounts: RegionAccounts
   readonly snapshots: RegionSnapshots
   readonly archives: RegionArchives
+  readonly verifier: BackupVerifier
   readonly exports: RegionExports
   readonly advisor: RegionAdvisor
   readonly secondaries: RegionSecondaries
@@ -104,6 +106,11 @@ export class RegionControl extends ResourceCommands implements RegionPlane {
       storageKeys,
       machine,
       runExport,
+    })
+    this.verifier = new BackupVerifier({
+      ...{ ...backup, storageKeys, hosts: options.hosts, archives: this.archives },
+      clusters: this,
+      storage: () => this.storage,
     })
     this.advisor = new RegionAdvisor({
       ...{ store, storageKeys, logError, hosts: options.hosts, insights: this.insights },
@@ -151,6 +158,7 @@ export class RegionControl extends ResourceCommands implements RegionPlane {
     this.loops.start()
     this.snapshots.start()
     this.archives.start()
+    this.verifier.start()
     this.exports.begin()
     this.advisor.start()
     this.globals.start()
@@ -167,6 +175,7 @@ export class RegionControl extends ResourceCommands implements RegionPlane {
       this.dsqlPeering,
       this.snapshots,
       this.archives,
+      this.verifier,
       this.exports,
       this.advisor,
       this.accounts,

@@ -11,6 +11,7 @@ import { messageOf, UserError } from '../system/user-error.ts'
 import { formatRegistryAddress } from '../volume/registry/real-registry.ts'
 import { adviceOperations } from './advice-requests.ts'
 import { AgentMemory } from './agent-memory.ts'
+import { backupOperations } from './backup-requests.ts'
 import { ClientServices } from './clients/client-services.ts'
 import { HostRouting } from './clients/host-routing.ts'
 import { listLogFiles, readLogFile } from './engine-logs.ts'
@@ -228,6 +229,7 @@ export class LocalAgent implements HostAgent {
       ...this.#clients.operations,
       ...this.#insights.operations,
       ...adviceOperations(home, this.#insights),
+      ...backupOperations(home),
       ...pauseOperations(home, this.#gateway, memory, () => instances.prepareStart()),
       configureRoutes: (routes) => done(this.#relay.configureRoutes(routes)),
       allocateEnginePort: ({ port, taken }) => freeEnginePort(port, taken),

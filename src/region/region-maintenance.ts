@@ -198,9 +198,10 @@ export class RegionMaintenance {
   }
 
   async #runBackupSchedules(): Promise<void> {
-    const { archives, snapshots } = this.#options.control
+    const { archives, snapshots, verifier } = this.#options.control
     await snapshots.runSchedule(Date.now())
     await archives.runSchedule(Date.now())
+    await verifier.runSchedule(Date.now())
   }
 
   /** Copying data may take long. Nothing waits for it: the next call continues, perhaps in the next region. */

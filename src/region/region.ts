@@ -60,7 +60,9 @@ import { ApiCallLog } from './api/api-call-log.ts'
 import { apiCertificate } from './api/api-certificate.ts'
 import { DatabaseServers } from './api/database-servers.ts'
 import { serveSqlRequests } from './api/sql-services.ts'
+import { measureBackups } from './backup/backup-report.ts'
 import { RecordsBackup } from './backup/records-backup.ts'
+import { StoreChecks } from './backup/store-checks.ts'
 import { EndpointHosts } from './endpoints/endpoint-hosts.ts'
 import { GlobalEndpoints } from './endpoints/global-endpoints.ts'
 import { regionNamespace } from './endpoints/region-names.ts'
@@ -107,6 +109,7 @@ export class Region {
   readonly storage: StorageMaintenance
   readonly backups: BackupStores
   readonly recordsBackup: RecordsBackup
+  readonly storeChecks: StoreChecks
   readonly authority: Authority
   readonly endpoints: EndpointPublisher
   readonly links: PairedLinks
@@ -334,6 +337,13 @@ export class Region {
     this.#parameters = parameters
     this.#loginListener = listener
     this.backups = backups
+    this.storeChecks = new StoreChecks({
+      database,
+      machines,
+      region: space.hash,
+      isConfigured: backups.isConfigured,
+      say,
+    })
     this.control = control
     this.#topology = topology
     this.hostUpdates = readMembership(home) && new HostUpdates(this, say)
@@ -403,6 +413,7 @@ export class Region {
     this.recordsBackup.start()
     this.links.start(this.control.security.storageKeys)
     this.pauses.start()
+    this.storeChecks.start()
     void this.past.removeLeft()
     this.#logins.resume()
     // After the first instances, as the programs that start would slow each other down.
@@ -434,6 +445,7 @@ export class Region {
         links: this.links,
         files,
         secureContext,
+        measureBackups: () => measureBackups(this),
         parameters: new RequestParameters(this.home.root, this.#parameters),
         databases: new DatabaseServers(this, this.#stopped.signal),
         ...listen,
@@ -522,6 +534,7 @@ export class Region {
     const maintenanceEnded = this.#maintenance.stop()
     this.#topology.stop()
     this.pauses.stop()
+    this.storeChecks.stop()
     this.hostUpdates?.stop()
     this.#stopSampling()
     this.storageNodes.stop()

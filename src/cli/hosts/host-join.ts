@@ -15,6 +15,7 @@ import { type Invitation, parseToken } from '../../host/peers/invitation.ts'
 import { readMembership, writeCredentials, writeMembership } from '../../host/peers/membership.ts'
 import { connectToJoin } from '../../host/peers/peer-connection.ts'
 import { settingHashes } from '../../host/peers/shared-settings.ts'
+import { checkBackupStore } from '../../host/store-check/store-check.ts'
 import { writeHostStage } from '../../instance/failure-detection/host-stage.ts'
 import { ask, askOver } from '../../region/commands/control-socket.ts'
 import { lockHome } from '../../region/home-lock.ts'
@@ -37,11 +38,19 @@ function checkEmpty(home: Home): void {
   throw new UserError(`${home.root} has ${content} already: choose another BOREALIS_HOME, or delete that directory`)
 }
 
+/** The manager then checks that it is the region's store. @throws UserError */
+async function checkStore(): Promise<Pick<JoinRequest, 'backupStore'>> {
+  if (!process.env.BOREALIS_BACKUP_STORE) return {}
+  const backupStore = await checkBackupStore()
+  if (backupStore.problem !== null) throw new UserError(`this host cannot use the backup store: ${backupStore.problem}`)
+  return { backupStore }
+}
+
 /** Asks the region to admit this machine, and stores what it needs to start. */
 async function register(
   home: Home,
   invitation: Invitation,
-  place: Pick<JoinRequest, 'address' | 'port' | 'zone' | 'isEtcdExternal'>,
+  place: Pick<JoinRequest, 'address' | 'port' | 'zone' | 'isEtcdExternal' | 'backupStore'>,
 ): Promise<JoinAnswer> {
   const mountProblem = await mountingCommand(home).then(() => null, messageOf)
   const { key, publicKey } = createHostKey()
@@ -77,11 +86,12 @@ export async function join(home: Home, { positionals: [token], values }: Inputs<
   checkEmpty(home)
   await checkPorts(place)
   const isEtcdExternal = await checkExternalEtcd('joining')
+  const access = await checkStore()
   createHome(home)
   checkSpace(home, [])
   const lock = lockHome(home)
   const { membership, notes } = await Promise.resolve(isEtcdExternal || installEtcd(home.root))
-    .then(() => register(home, invitation, { ...place, isEtcdExternal }))
+    .then(() => register(home, invitation, { ...place, ...access, isEtcdExternal }))
     .finally(() => lock.release())
   if (values['no-start']) {
     for (const note of notes) print(`note: ${note}`)

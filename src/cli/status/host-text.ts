@@ -3,12 +3,24 @@ import type { HostStatus } from '../../region/messages/host-messages.ts'
 import { formatTable } from '../output/table.ts'
 
 export function hostsText(hosts: readonly HostStatus[]): string {
+  const hasStore = hosts.some(({ backupStore }) => backupStore !== undefined)
   const table = formatTable([
-    ['HOST', 'ZONE', 'ADDRESS', 'STATE', 'MANAGER', 'VERSION', 'INSTANCES', 'STORAGE NODES'],
-    ...hosts.map(({ name, zone, address, state, manager, version, instances, storageNodes }) => [
+    [
+      'HOST',
+      'ZONE',
+      'ADDRESS',
+      'STATE',
+      'MANAGER',
+      'VERSION',
+      'INSTANCES',
+      'STORAGE NODES',
+      ...(hasStore ? ['BACKUP STORE'] : []),
+    ],
+    ...hosts.map(({ name, zone, address, state, manager, version, instances, storageNodes, backupStore = null }) => [
       ...[name, zone, address, state, manager, version],
       instances.length,
       storageNodes.join(' ') || null,
+      ...(hasStore ? [backupStore] : []),
     ]),
   ])
   const lines = hosts.flatMap(({ name, problems }) => problems.map((problem) => `${name}: ${problem}`))

@@ -72,6 +72,7 @@ export function statusText({
   failureDetection,
   maintenance = [],
   backupStore = null,
+  backupStoreChecks = [],
   snapshotsWarning = null,
   snapshotsProblem = null,
   secretsProblem = null,
@@ -160,6 +161,9 @@ export function statusText({
   if (storage?.advice != null) tables.push(storage.advice)
   if (backupStore !== null) tables.push(backupText(backupStore))
   if (backupStore !== null && snapshotsWarning !== null) tables.push(snapshotsWarning)
+  // The list of several hosts has their problems.
+  for (const { problem } of machines.length === 0 ? backupStoreChecks : [])
+    if (problem !== null) tables.push(`this host cannot use the backup store: ${problem}`)
   if (snapshotsProblem !== null) tables.push(snapshotsProblem)
   if (secretsProblem !== null) tables.push(secretsProblem)
   const nowMs = Date.now()
@@ -170,6 +174,9 @@ export function statusText({
     if (cluster.secondary !== undefined) tables.push(secondaryText(cluster.name, cluster.secondary))
     if (cluster.pause != null) tables.push(pauseText(cluster.name, cluster.pause))
     if (keyProblem !== null) tables.push(`${cluster.name} cannot be decrypted: ${keyProblem}`)
+    const { verificationProblem } = cluster.backup ?? {}
+    if (verificationProblem !== undefined)
+      tables.push(`the backup of ${cluster.name} has failed its verification: ${verificationProblem}`)
     const left = remainingText(cluster, nowMs)
     if (left === 'expired') tables.push(`${cluster.name} has expired, but is protected from deletion`)
     else if (left !== null) tables.push(`${cluster.name} will be deleted in ${left}`)

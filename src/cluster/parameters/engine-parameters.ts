@@ -90,7 +90,10 @@ export class EngineParameters {
       )
     const values = mergeGroupValues(
       definitions,
-      valuesOf('cluster', cluster.settings.parameterGroup),
+      new Map([
+        ...valuesOf('cluster', cluster.settings.parameterGroup),
+        ...Object.entries(cluster.settings.parameterValues ?? {}),
+      ]),
       valuesOf('instance', instance.settings.parameterGroup),
     )
     const capacity = {

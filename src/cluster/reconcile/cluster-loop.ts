@@ -65,6 +65,7 @@ export type { RestoredVolume }
 /** A step that fails repeatedly. */
 export interface FailingStep {
   readonly message: string
+  readonly cause: unknown
   readonly sinceMs: number
 }
 
@@ -297,7 +298,7 @@ export class ClusterLoop {
         const sinceMs = this.#failing.get(key)?.sinceMs ?? performance.now()
         // The plan waits for a silent host, and says so. The step may well succeed when it is back.
         const isSilence = error instanceof AgentUnreachable && this.#dependencies.hosts.machines().length > 1
-        if (!isSilence) this.#failing.set(key, { message: messageOf(error), sinceMs })
+        if (!isSilence) this.#failing.set(key, { message: messageOf(error), cause: error, sinceMs })
         this.#reportError(`cluster ${this.name}: ${step.do} ${key}`, error)
         // The step is planned again, and would probably fail again at once.
         return pause(FAILED_PAUSE_MS)

@@ -21,6 +21,7 @@ import type { RegionArchives } from '../../jobs/archives/region-archives.ts'
 import { retainedPartAt } from '../../jobs/archives/retained-part.ts'
 import type { BackupStores } from '../../jobs/snapshots/backup-stores.ts'
 import type { RegionSnapshots } from '../../jobs/snapshots/region-snapshots.ts'
+import { isRestoredCopy } from '../../jobs/verification/restored-copy.ts'
 import { volumeName } from '../../protocol/lsn.ts'
 import { ownerOf } from '../../records/accounts/owner.ts'
 import {
@@ -197,7 +198,8 @@ export abstract class ClusterCommands extends VisibleResources {
     if (installProblem !== undefined) refuse('InvalidValue', `${installProblem}.`)
     if (branchOf !== null || restored !== undefined) requireVolume(databases, 'clones and restored clusters')
     const others = this.store.clusters().filter(({ account, isTemporary }) => account === spec.account && !isTemporary)
-    if (others.length >= CLUSTERS_MAX) refuse('ClusterQuota', `There are ${CLUSTERS_MAX} DB clusters.`)
+    if (others.length >= CLUSTERS_MAX && !isRestoredCopy(spec))
+      refuse('ClusterQuota', `There are ${CLUSTERS_MAX} DB clusters.`)
     const record = newCluster(spec, branchOf, {
       volume: this.options.volumes.newId(),
       readerAddress: this.newAddress(),

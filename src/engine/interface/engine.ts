@@ -15,6 +15,7 @@ import type { AddedServers } from './added-servers.ts'
 import type { DatabaseAdvisor } from './database-advisor.ts'
 import type { DatabaseEngine, EngineEvents, EngineInstance } from './database-engine.ts'
 import type { FileRules } from './file-rules.ts'
+import type { IntegrityReport } from './integrity-check.ts'
 import type { InvalidValue, ParameterDefinitions } from './parameter-definition.ts'
 import type { PauseSupport } from './pause-support.ts'
 import type { SessionSampling } from './session-sampling.ts'
@@ -294,6 +295,8 @@ export interface EngineKind {
   advisor(): Promise<DatabaseAdvisor>
   /** Reads the tables of a running server. @param runFolder the instance's folder with the engine's socket */
   tableReader(runFolder: string, port: number): Promise<TableReader>
+  /** Checks all tables and indexes. Call this only for a temporary cluster: it changes the server. */
+  checkIntegrity(runFolder: string, port: number): Promise<IntegrityReport>
   /** Loads the driver with which the Data API runs the statements of users. */
   userSessions(): Promise<UserSessions>
 }

@@ -157,6 +157,7 @@ export const MYSQL: EngineKind = {
 
   sampling: async () => (await import('./sampling/session-sampling.ts')).MYSQL_SAMPLING,
   advisor: async () => (await import('./advice/advisor.ts')).MYSQL_ADVISOR,
+  checkIntegrity: async (runFolder) => (await import('./integrity/integrity-check.ts')).checkIntegrity(runFolder),
 
   async tableReader(runFolder) {
     const { MysqlTables } = await import('./export/table-reader.ts')

@@ -188,6 +188,8 @@ export const POSTGRES: EngineKind = {
 
   sampling: async () => (await import('./sampling/session-sampling.ts')).POSTGRES_SAMPLING,
   advisor: async () => (await import('./advice/advisor.ts')).POSTGRES_ADVISOR,
+  checkIntegrity: async (folder, port) =>
+    (await import('./integrity/integrity-check.ts')).checkIntegrity({ folder, port }),
 
   async tableReader(runFolder, port) {
     const { PostgresTables } = await import('./export/table-reader.ts')

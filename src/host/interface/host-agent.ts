@@ -19,6 +19,7 @@ import type { Membership } from '../peers/membership.ts'
 import type { Routes } from '../peers/routes.ts'
 import type { SettingHashes } from '../peers/shared-settings.ts'
 import type { AdviceOperations } from './advice-operations.ts'
+import type { BackupOperations } from './backup-operations.ts'
 import type { ClientOperations } from './client-operations.ts'
 import type { HostHeadroom } from './host-headroom.ts'
 import type { InsightsOperations } from './insights-operations.ts'
@@ -103,6 +104,7 @@ type Empty = Readonly<Record<string, never>>
 /** The requests: what each takes, and what it answers. */
 export interface HostOperations
   extends AdviceOperations,
+    BackupOperations,
     ClientOperations,
     InsightsOperations,
     PauseOperations,

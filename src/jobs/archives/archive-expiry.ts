@@ -35,7 +35,8 @@ export async function expireArchives(dependencies: ArchiveExpiryDependencies, no
     if (record === undefined) return
     // The period may have been changed since an earlier archive of the cluster ended.
     const { cluster } = recordOf(newest.get(summary.resourceId) ?? summary) ?? record
-    await deleteBefore(dependencies, record, nowMs - cluster.settings.backupRetentionDays * DAY_MS)
+    const sinceMs = nowMs - cluster.settings.backupRetentionDays * DAY_MS
+    await dependencies.stores.failures.counting(cluster, 'expiry', deleteBefore(dependencies, record, sinceMs))
   })
 }
 

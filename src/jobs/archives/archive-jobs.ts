@@ -1,4 +1,5 @@
 /** The jobs of continuous backups that must not run beside an upload of a snapshot: base backups, checks, expiry and deletion. */
+
 import { VolumeArchive } from '../../backup/archive/volume-archive.ts'
 import { type VolumeId, volumeName } from '../../protocol/lsn.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
@@ -13,11 +14,12 @@ import {
   archiveSummaries,
   deleteArchiveRecord,
 } from '../snapshots/archive-records.ts'
+import type { FailureKind } from '../snapshots/backup-failures.ts'
 import type { BackupStores } from '../snapshots/backup-stores.ts'
 import type { Job } from '../snapshots/job-lane.ts'
 import { deleteUnusedData } from '../snapshots/unused-data.ts'
 import { expireArchives } from './archive-expiry.ts'
-import { isCheckDue, verifyArchive } from './archive-verification.ts'
+import { isCheckDue, markDamaged, verifyArchive } from './archive-verification.ts'
 import { type ArchiveState, storeWantedBase } from './wanted-base.ts'
 
 /** A small part of a retention period, which is at least a day. */
@@ -57,23 +59,25 @@ export class ArchiveJobs {
     // Volumes that cannot be decrypted at present can be read later.
     const locked = new Set(this.#options.store.clusters().flatMap((each) => (each.keyProblem ? [each.volume] : [])))
     const readable = summaries.filter(({ volume }) => !locked.has(volume))
-    const jobOf = (what: string, run: (record: ArchiveRecord) => Promise<void>) => (summary: ArchiveSummary) => ({
-      key: `${what} of ${summary.name}`,
-      run: async () => {
-        const record = this.#stateOf(summary).record()
-        if (record !== undefined) await run(record)
-      },
-    })
+    const jobOf =
+      (what: string, kind: FailureKind, run: (record: ArchiveRecord) => Promise<void>) =>
+      (summary: ArchiveSummary) => ({
+        key: `${what} of ${summary.name}`,
+        run: async () => {
+          const record = this.#stateOf(summary).record()
+          if (record !== undefined) await this.#options.stores.failures.counting(summary, kind, run(record))
+        },
+      })
     return [
       ...readable
         .filter(({ wantedBaseId, is }) => wantedBaseId !== null && is === 'active')
-        .map(jobOf('continuous backup', (record) => this.storeBase(record))),
+        .map(jobOf('continuous backup', 'base', (record) => this.storeBase(record))),
       ...summaries
         .filter(({ is, volume }) => is === 'deleting' && !this.#options.isStoring(volume))
-        .map(jobOf('deleting the continuous backup', (record) => this.#delete(record))),
+        .map(jobOf('deleting the continuous backup', 'expiry', (record) => this.#delete(record))),
       ...readable
         .filter((summary) => isCheckDue(summary, nowMs))
-        .map(jobOf('checking the continuous backup', (record) => this.#check(record))),
+        .map(jobOf('checking the continuous backup', 'check', (record) => this.#check(record))),
       ...(this.isExpiryDue(nowMs) && summaries.length > 0
         ? [{ key: 'deleting expired continuous backups', run: () => this.#expire(nowMs) }]
         : []),
@@ -105,6 +109,20 @@ export class ArchiveJobs {
     const archive = new VolumeArchive(repository, volumeName(record.volume))
     const damage = await verifyArchive(this.#stateOf(record), record, archive)
     if (damage === undefined) return
+    this.#options.stores.failures.count(record.cluster, 'check')
+    this.#reportDamage(record, damage)
+  }
+
+  /** Lets an archive begin again, unless it has ended or is being repaired already. */
+  repair(checked: ArchiveRecord, damage: Error): void {
+    const state = this.#stateOf(checked)
+    const record = state.record()
+    if (record?.state.is !== 'active' || record.base === null) return
+    markDamaged(state, damage)
+    this.#reportDamage(record, damage)
+  }
+
+  #reportDamage(record: ArchiveRecord, damage: Error): void {
     this.#options.recordEvent('backupDamaged', record, { reason: damage.message })
     this.#options.logError(`the continuous backup of ${record.cluster.name} is damaged, and begins again`, damage)
   }

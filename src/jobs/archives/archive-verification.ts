@@ -13,6 +13,10 @@ const DAY_MS = 86_400_000
 export const isCheckDue = ({ is, baseId, checkedMs }: ArchiveSummary, nowMs: number): boolean =>
   is === 'active' && baseId !== null && clockDistanceMs(checkedMs ?? 0, nowMs) > DAY_MS
 
+/** Lets the archive begin again. Its next base backup repairs what cannot be restored. */
+export const markDamaged = (state: ArchiveState, damage: Error): void =>
+  state.change({ checkedMs: Date.now(), problem: damage.message, point: null, base: null })
+
 /** Records the result, and lets a damaged archive begin again. @returns the damage, if any @throws StoreError, VolumeError */
 export async function verifyArchive(
   state: ArchiveState,
@@ -29,8 +33,7 @@ export async function verifyArchive(
     // The cluster was deleted during the check, and its volume with it.
     if (error instanceof VolumeError && state.record()?.state.is !== 'active') return undefined
     if (!(error instanceof StoreError) || error.retryable) throw error
-    // The next complete copy repairs what cannot be restored.
-    state.change({ checkedMs: Date.now(), problem: error.message, point: null, base: null })
+    markDamaged(state, error)
     return error
   }
 }

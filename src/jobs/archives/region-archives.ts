@@ -32,6 +32,7 @@ import { describeSource, sourceOf } from '../snapshots/snapshot-source.ts'
 import { ArchiveJobs, type ArchiveKey } from './archive-jobs.ts'
 import { LogDestination } from './log-destination.ts'
 import { LogUploads } from './log-uploads.ts'
+import { restorableUntilMs, withChainState } from './restorable-time.ts'
 import { UnsentObjects } from './unsent-objects.ts'
 import { VolumeArchiving } from './volume-archiving.ts'
 
@@ -53,6 +54,8 @@ const FOLLOW_BATCH = 32
 interface Following {
   readonly archiving: VolumeArchiving
   running: Promise<void> | undefined
+  /** The last time at which the store had all of the volume's log. The log of an idle volume does not have the time. */
+  storedAtMs?: number | undefined
 }
 
 export class RegionArchives {
@@ -107,6 +110,20 @@ export class RegionArchives {
     return archiveRecords(this.#options.store.database)
   }
 
+  /** @returns the time up to which an archive can restore all changes; null if it cannot restore any */
+  restorableUntilMs(key: ArchiveKey): number | null {
+    const record = this.#record(key)
+    const untilMs = record === undefined ? null : restorableUntilMs(record)
+    const isFollowed = record?.state.is === 'active' && record.store === this.#options.stores.current
+    const { storedAtMs = 0 } = (isFollowed && this.#followed.get(key.volume)) || {}
+    return untilMs && Math.max(untilMs, storedAtMs)
+  }
+
+  /** @see ArchiveJobs.repair */
+  reportDamage(record: ArchiveRecord, damage: Error): void {
+    this.#jobs.repair(record, damage)
+  }
+
   #summaries(): readonly ArchiveSummary[] {
     return archiveSummaries(this.#options.store.database)
   }
@@ -147,9 +164,14 @@ export class RegionArchives {
     const following = this.#following(cluster, unsent)
     following.running ??= following.archiving
       .step(nowMs)
+      .then(() => {
+        if (!unsent.isBehind(cluster.volume)) following.storedAtMs = following.archiving.completeAtMs
+      })
       .catch((error: unknown) => {
         const canRetry = (error instanceof VolumeError || error instanceof StoreError) && error.retryable
-        if (!canRetry) this.#options.logError(`continuous backup of ${cluster.name}`, error)
+        if (canRetry) return
+        this.#options.stores.failures.count(cluster, 'log')
+        this.#options.logError(`continuous backup of ${cluster.name}`, error)
       })
       .finally(() => {
         following.running = undefined
@@ -166,7 +188,8 @@ export class RegionArchives {
   }
 
   #event(kind: EventKind, record: ArchiveRecord, details: Readonly<Record<string, string>> = {}): void {
-    const { scope, store } = this.#options
+    const { scope, store, stores } = this.#options
+    if (kind === 'backupGap') stores.failures.count(record.cluster, 'gap')
     const { name } = this.#clusterOf(record) ?? record.cluster
     recordBackupEvent({ scope, database: store.database }, kind, { ...ownedBy(record.account), name }, details)
   }
@@ -184,11 +207,20 @@ export class RegionArchives {
     await forEachInSlices(this.#summaries(), (summary) => this.#checkUnsent(summary, unsent))
     this.#uploads = new LogUploads({
       unsent,
-      upload: (object) => this.#destination.store(object, unsent.store),
+      upload: (object) =>
+        this.#destination.store(object, unsent.store).catch((error: unknown) => {
+          this.#countLogFailure(({ volume }) => volume === object.volume)
+          throw error
+        }),
       onProblem: (error) => this.#options.logError(this.#uploadsName, error),
     })
     this.#wakeUploads()
     return unsent
+  }
+
+  #countLogFailure(isAffected: (archive: ArchiveSummary) => boolean): void {
+    for (const archive of this.#summaries())
+      if (archive.is === 'active' && isAffected(archive)) this.#options.stores.failures.count(archive, 'log')
   }
 
   /** Begins an archive again whose last log is neither stored nor here: it waited on the host of the previous manager. */
@@ -263,7 +295,7 @@ export class RegionArchives {
 
   #put(record: ArchiveRecord): void {
     const before = archiveRecord(this.#options.store.database, record.volume, record.store)
-    putArchiveRecord(this.#options.store.database, record)
+    putArchiveRecord(this.#options.store.database, withChainState(before, record))
     if (before?.wantedBase?.id !== record.wantedBase?.id || before?.state.is !== record.state.is)
       this.#options.onChange()
   }
@@ -274,7 +306,12 @@ export class RegionArchives {
     const { stores, onChange } = this.#options
     const key = `opening the backup store ${stores.current}`
     const run = async (): Promise<void> => {
-      await stores.openCurrent().finally(onChange)
+      try {
+        await stores.openCurrent().finally(onChange)
+      } catch (error) {
+        this.#countLogFailure(() => true)
+        throw error
+      }
       this.#wakeUploads()
     }
     return !stores.isOpen && isDue(key) ? { key, run } : undefined

@@ -1,4 +1,5 @@
 /** Follows the log of one volume, and hands over what belongs into its archive. */
+
 import { setTimeout as pause } from 'node:timers/promises'
 import type { ArchivePoint } from '../../backup/archive/archive-objects.ts'
 import { LogCollector, type LogPiece, PIECE_LIMITS, type PieceLimits } from '../../backup/archive/log-collector.ts'
@@ -11,6 +12,7 @@ import { randomId } from '../../system/crypto/random-id.ts'
 import { clockDistanceMs } from '../../system/time/wall-clock.ts'
 import type { ArchiveRecord } from '../snapshots/archive-records.ts'
 import { originOf } from './archive-origin.ts'
+import { isChainRestorable } from './restorable-time.ts'
 import type { UnsentObjects } from './unsent-objects.ts'
 import { type ArchiveState, needsBase, requestBase } from './wanted-base.ts'
 
@@ -60,11 +62,17 @@ export class VolumeArchiving {
   readonly #system: ArchivingSystem
   #collector: LogCollector | undefined
   #idleSinceMs = Number.NEGATIVE_INFINITY
+  #completeAtMs: number | undefined
   #hasTriedBranchPoint = false
 
   constructor(dependencies: VolumeArchivingDependencies) {
     this.#dependencies = dependencies
     this.#system = dependencies.system ?? REAL_SYSTEM
+  }
+
+  /** The last time at which all of the volume's log had been handed over, and continued a base. */
+  get completeAtMs(): number | undefined {
+    return this.#completeAtMs
   }
 
   /** Whether `step` has nothing to do. */
@@ -92,7 +100,9 @@ export class VolumeArchiving {
       const before = collector.position
       for (let piece = await collector.collect(nowMs); piece !== undefined; piece = await collector.collect(nowMs))
         await this.#add(piece)
-      if (collector.position === before) this.#idleSinceMs = nowMs
+      if (collector.position !== before) return
+      this.#idleSinceMs = nowMs
+      if (record.point?.lsn === before && isChainRestorable(record)) this.#completeAtMs = nowMs
     } catch (error) {
       this.#handle(error, record)
     }

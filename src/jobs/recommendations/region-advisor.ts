@@ -10,6 +10,7 @@ import { kindOf, supports } from '../../records/clusters/kind-features.ts'
 import type { InstanceInsights } from '../../services/insights/instance-insights.ts'
 import { DAY_MS, type MetricHistory, MINUTE_MS, STATISTICS } from '../../services/metrics/metric-history.ts'
 import { SerialQueue } from '../../system/time/serial-queue.ts'
+import { unlessAborted } from '../../system/time/unless-aborted.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
 import { bloatFinding } from './evidence.ts'
 import type { Examination, Recommendation } from './finding.ts'
@@ -94,17 +95,8 @@ export class RegionAdvisor {
   }
 
   /** Hosts may need minutes to answer, which must not delay the end of the region. */
-  async #unlessStopped<T>(answer: Promise<T>): Promise<T> {
-    const { signal } = this.#stopped
-    const stopped = Promise.withResolvers<never>()
-    const onAbort = (): void => stopped.reject(signal.reason)
-    if (signal.aborted) onAbort()
-    signal.addEventListener('abort', onAbort)
-    try {
-      return await Promise.race([stopped.promise, answer])
-    } finally {
-      signal.removeEventListener('abort', onAbort)
-    }
+  #unlessStopped<T>(answer: Promise<T>): Promise<T> {
+    return unlessAborted(this.#stopped.signal, answer)
   }
 
   #find(name: string): ClusterRecord {

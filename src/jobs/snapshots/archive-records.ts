@@ -46,6 +46,8 @@ export interface ArchiveRecord extends Owned {
    */
   readonly earliestMs: number | null
   readonly latestMs: number | null
+  /** The latest restorable time, while the log after a gap or after damage has no base yet. */
+  readonly brokenAtMs?: number
   /** The last time whose data was compared with the volume. */
   readonly verifiedMs: number | null
   /** When that was tried last. */

@@ -3,6 +3,7 @@
  * proves that the region owns its part of a store are in the control plane's database. That proof also identifies a store that
  * has moved.
  */
+
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
@@ -20,6 +21,7 @@ import type { Barrier } from '../../system/barrier.ts'
 import { randomId } from '../../system/crypto/random-id.ts'
 import { clockDistanceMs } from '../../system/time/wall-clock.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
+import { BackupFailures } from './backup-failures.ts'
 import { recordStoreMove } from './store-move.ts'
 
 /** The location in records of snapshots in the home, which can be moved. With several hosts, it is the first one's home. */
@@ -104,6 +106,7 @@ export interface BackupStoresOptions {
 }
 
 export class BackupStores {
+  readonly failures = new BackupFailures()
   readonly #options: BackupStoresOptions
   readonly #claimed = new Map<string, Promise<OwnRepository>>()
   /** Folders in which this host has found the region's backups. */

@@ -196,6 +196,8 @@ export class RegionSnapshots extends SnapshotControl {
         this.requestAutomated(name, cluster)
         await this.fixed(name)
       } catch (error) {
+        const source = store.cluster(cluster)
+        if (source !== undefined) stores.failures.count(source, 'snapshot')
         logError(`automated snapshot ${name}`, error)
       }
     })

@@ -20,7 +20,7 @@ export interface SnapshotPlan {
 }
 
 /** @param window `hh:mm-hh:mm`, UTC @returns when it began last */
-function lastWindowMs(window: string, nowMs: number): number {
+export function lastWindowMs(window: string, nowMs: number): number {
   const [hours = 0, minutes = 0] = window.slice(0, 5).split(':').map(Number)
   const today = Math.floor(nowMs / DAY_MS) * DAY_MS + (hours * 60 + minutes) * MINUTE_MS
   return today <= nowMs ? today : today - DAY_MS

@@ -154,7 +154,7 @@ export class SnapshotWorker {
   /** Some errors do not go away: the snapshot has failed. */
   async #failIfLost(record: SnapshotRecord, work: () => Promise<void>): Promise<void> {
     try {
-      await work()
+      await this.#dependencies.stores.failures.counting(record.cluster, 'snapshot', work())
     } catch (error) {
       const isLost =
         (error instanceof VolumeError && (error.code === 'NotFound' || error.code === 'ReadPointTooOld')) ||

@@ -265,6 +265,25 @@ export const EVENTS = {
     'backup',
     'The continuous backup is repaired: a verified base backup is stored.',
   ),
+  backupStoreFailed: event(
+    'BOREALIS-EVENT-0540',
+    HOST_SOURCE,
+    'failure',
+    '{host} cannot use the backup store: {reason}.',
+  ),
+  backupStoreRecovered: event('BOREALIS-EVENT-0541', HOST_SOURCE, 'backup', '{host} can use the backup store again.'),
+  backupVerified: event(
+    'BOREALIS-EVENT-0542',
+    'db-cluster',
+    'backup',
+    'The continuous backup is verified: the data of {time} was restored from the backup store and checked in {seconds} seconds.',
+  ),
+  backupVerificationFailed: event(
+    'BOREALIS-EVENT-0543',
+    'db-cluster',
+    'failure',
+    'The continuous backup has failed its verification: {reason}.',
+  ),
   backupUnreadable: event(
     'BOREALIS-EVENT-0042',
     'db-cluster',

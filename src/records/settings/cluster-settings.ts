@@ -20,6 +20,8 @@ export interface ServerlessSettings extends CapacityRange {
 export interface ClusterSettings extends VersionPolicy, MonitoringSettings {
   /** Name of a DB cluster parameter group. A new one takes effect when each instance is rebooted. */
   readonly parameterGroup: string
+  /** Values by name, which a temporary cluster has in addition to those of its group. */
+  readonly parameterValues?: Readonly<Record<string, string>>
   readonly subnetGroup: string
   /** The VPC of the subnet group, which snapshots still name when that is deleted; undefined: the default VPC. */
   readonly vpc?: string

@@ -1,4 +1,5 @@
 /** The commands that a region answers in the same way on a single machine and as the active manager. */
+
 import { isAbsolute } from 'node:path'
 import { metricsAccessOf } from '../../api/metrics-access.ts'
 import { deleteImportedKey, importKey, listRootKeys } from '../../control/accounts/imported-keys.ts'
@@ -9,6 +10,7 @@ import { UserError } from '../../system/user-error.ts'
 import type { Region } from '../region.ts'
 import { reportLoad } from '../status/load-report.ts'
 import { addAuthority, removeAuthority, useAuthority } from './authority-rotation.ts'
+import { backupHandlers } from './backup-handlers.ts'
 import type { CommandOrigin, Handlers } from './control-socket.ts'
 import { needsSecrets, queryRecords } from './record-queries.ts'
 import type { RegionCommands } from './region-commands.ts'
@@ -30,6 +32,7 @@ const loadDsql = () => import('./dsql-handlers.ts')
 
 export function regionHandlers(region: Region, commands: RegionCommands) {
   return {
+    ...backupHandlers(region),
     ...region.pairing.handlers,
     secretsKey: async () => region.secrets.key(),
     queryRecords: async ({ query, name }) => {

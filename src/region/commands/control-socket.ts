@@ -29,6 +29,7 @@ import type { Barrier } from '../../system/barrier.ts'
 import type { KeyType } from '../../system/crypto/certificates.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
 import type { PastServer } from '../history/past-servers.ts'
+import type { BackupCommandTypes } from '../messages/backup-messages.ts'
 import type { DsqlCommandTypes } from '../messages/dsql-messages.ts'
 import type { HostCommandTypes } from '../messages/host-messages.ts'
 import type { MaintenanceCommandTypes } from '../messages/maintenance-messages.ts'
@@ -43,7 +44,8 @@ import type { BacktrackRequest, BacktrackResult, BranchTtl, PastPoint } from './
 
 /** Arguments and results by command. */
 export interface Commands
-  extends DsqlCommandTypes,
+  extends BackupCommandTypes,
+    DsqlCommandTypes,
     HostCommandTypes,
     MaintenanceCommandTypes,
     PairingCommandTypes,

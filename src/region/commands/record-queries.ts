@@ -39,7 +39,8 @@ const QUERIES = {
   },
 
   accounts(store: ControlStore): AccountSummary[] {
-    const count = (member?: string): number => store.clusters().filter(({ account }) => account === member).length
+    const count = (member?: string): number =>
+      store.clusters().filter(({ account, isTemporary }) => account === member && !isTemporary).length
     const members = memberAccounts(store.database)
     return [
       { id: accountId(store.database), name: null, createdMs: null, clusters: count() },

@@ -3,6 +3,7 @@
 import { spaceAdvice } from '../../cluster/decisions/storage-space.ts'
 import { connectAddress, connectableHost } from '../../gateway/endpoint.ts'
 import type { HostDescription } from '../../host/interface/client-operations.ts'
+import { isRestoredCopy } from '../../jobs/verification/restored-copy.ts'
 import { volumeName } from '../../protocol/lsn.ts'
 import { type ClusterRecord, machineOf } from '../../records/clusters/cluster-records.ts'
 import { forEachInSlices, nextSlice } from '../../system/time/time-slices.ts'
@@ -66,6 +67,7 @@ export async function buildStatus(region: Region, origin?: CommandOrigin): Promi
   await forEachInSlices(store.clusters(), ({ resourceId }) => {
     const cluster = store.clusterById(resourceId)
     if (cluster === undefined || cluster.dsql !== undefined || cluster.witnessOf !== undefined) return
+    if (isRestoredCopy(cluster)) return
     clusters.push(clusterOf(region, cluster, pauses.get(resourceId) ?? null))
     instances.push(...store.instancesOf(cluster.name).map((each) => instanceOf(region, cluster, each)))
     endpoints.push(...endpointsOf(region, cluster, host?.resolved))
@@ -94,6 +96,7 @@ export async function buildStatus(region: Region, origin?: CommandOrigin): Promi
     },
     maintenance: region.maintenanceMode.list(),
     backupStore: region.backups.isConfigured ? region.backups.current : null,
+    backupStoreChecks: region.storeChecks.results(),
     snapshotsWarning: region.backups.warning ?? null,
     snapshotsProblem:
       [region.control.snapshots.problem, ...region.control.archives.problems, ...region.recordsBackup.problems]

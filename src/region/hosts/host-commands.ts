@@ -9,12 +9,14 @@ import { FIRST_MACHINE } from '../../host/peers/machine.ts'
 import { peerFiles, readCredentials, readRemovedHosts } from '../../host/peers/membership.ts'
 import { usesExternalEtcd } from '../../host/peers/open-etcd.ts'
 import { differingSettings } from '../../host/peers/shared-settings.ts'
+import { isRestoredCopy } from '../../jobs/verification/restored-copy.ts'
 import { type ClusterRecord, machineOf as machineOfInstance } from '../../records/clusters/cluster-records.ts'
 import { ControlPlaneError } from '../../records/control-plane-error.ts'
 import { stageOf } from '../../records/machines/detection-setting.ts'
 import { addInvitation, isInvited, type MachineRecord, machineOf } from '../../records/machines/machine-records.ts'
 import { integer, oneOf, record, text } from '../../system/text/json-fields.ts'
 import { UserError } from '../../system/user-error.ts'
+import { storeProblem } from '../backup/store-checks.ts'
 import type { Handlers, Say } from '../commands/control-socket.ts'
 import { buildStatus } from '../commands/region-report.ts'
 import type { HostStatus, JoinAnswer, JoinRequest } from '../messages/host-messages.ts'
@@ -77,15 +79,25 @@ export class HostCommands {
     }))
   }
 
-  #describe(name: string): Pick<HostStatus, 'version' | 'problems'> {
+  #describe(name: string): Pick<HostStatus, 'version' | 'backupStore' | 'problems'> {
     const { version, problems } = this.#loop.describe(name)
-    return { version, problems: [...problems, ...this.#region.failureDetection.problemsOf(name)] }
+    const check = this.#region.storeChecks.results().find(({ host }) => host === name)
+    const ofStore = check?.problem == null ? [] : [`cannot use the backup store: ${check.problem}`]
+    return {
+      version,
+      ...(check && { backupStore: check.state }),
+      problems: [...problems, ...ofStore, ...this.#region.failureDetection.problemsOf(name)],
+    }
   }
 
   #contentOf(name: string): Pick<HostStatus, 'instances' | 'storageNodes'> {
     const { store, zones } = this.#region
     return {
-      instances: store.instances().flatMap((each) => (machineOfInstance(each) === name ? [each.name] : [])),
+      instances: store
+        .instances()
+        .flatMap((each) =>
+          machineOfInstance(each) === name && !isRestoredCopy(store.cluster(each.cluster)) ? [each.name] : [],
+        ),
       storageNodes: zones.status().flatMap(({ id, machine }) => (machine === name ? [id] : [])),
     }
   }
@@ -148,6 +160,9 @@ export class HostCommands {
     if ((request.isEtcdExternal === true) !== usesExternalEtcd(this.#region.home)) settings.push('BOREALIS_ETCD_URLS')
     if (settings.length > 0)
       throw new UserError(`set ${settings.join(' and ')} as on the other hosts: any host may become the active manager`)
+    const problem =
+      request.backupStore === undefined ? null : storeProblem(request.backupStore, this.#region.control.hash)
+    if (problem !== null) throw new UserError(`this host cannot use the backup store: ${problem}`)
   }
 
   async #join(request: JoinRequest): Promise<JoinAnswer> {

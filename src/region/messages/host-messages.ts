@@ -1,8 +1,10 @@
 /** The arguments and answers of the commands about hosts. */
 
+import type { StoreAccess } from '../../host/interface/backup-operations.ts'
 import type { Membership } from '../../host/peers/membership.ts'
 import type { SettingHashes } from '../../host/peers/shared-settings.ts'
 import type { Stage } from '../../instance/failure-detection/timeouts.ts'
+import type { StoreCheck } from './backup-messages.ts'
 
 /** Comes from a machine without a certificate, so the manager checks every field. */
 export interface JoinRequest {
@@ -19,6 +21,8 @@ export interface JoinRequest {
   readonly isEtcdExternal: boolean
   /** Whether it can follow the region's preset for failure detection. Missing in earlier versions. */
   readonly hasPresets?: boolean
+  /** Missing if it has no backup store, and in earlier versions. */
+  readonly backupStore?: StoreAccess
   readonly nowMs: number
   readonly settings: SettingHashes
 }
@@ -49,6 +53,8 @@ export interface HostStatus {
   readonly version: string | null
   readonly instances: readonly string[]
   readonly storageNodes: readonly string[]
+  /** Missing in a region without a backup store, and in earlier versions. */
+  readonly backupStore?: StoreCheck['state']
   readonly problems: readonly string[]
 }
 

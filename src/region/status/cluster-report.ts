@@ -14,6 +14,7 @@ import type { Hosts } from '../../host/hosts.ts'
 import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import { archiveRecord } from '../../jobs/snapshots/archive-records.ts'
 import type { BackupStores } from '../../jobs/snapshots/backup-stores.ts'
+import { verificationRecord } from '../../jobs/verification/verification-records.ts'
 import { volumeName } from '../../protocol/lsn.ts'
 import type { ClusterRecord, InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import {
@@ -122,16 +123,18 @@ function detachmentOf({ detachment }: ClusterRecord): Pick<ClusterStatus, 'detac
   return stopped.length === 0 ? {} : { detachment: { state: 'done', stopped } }
 }
 
-function backupOf(region: ReportSources, { volume }: ClusterRecord): ClusterStatus['backup'] {
+function backupOf(region: ReportSources, { volume, resourceId }: ClusterRecord): ClusterStatus['backup'] {
   const archive = archiveRecord(region.store.database, volume, region.backups.current)
   if (archive === undefined || archive.earliestMs === null || archive.latestMs === null) return null
   const { earliestMs, latestMs, verifiedMs, problem = null } = archive
+  const verificationProblem = verificationRecord(region.store.database, resourceId)?.problem
   const time = (ms: number): string => new Date(ms).toISOString()
   return {
     earliest: time(earliestMs),
     latest: time(latestMs),
     verified: verifiedMs === null ? null : time(verifiedMs),
     problem,
+    ...(verificationProblem && { verificationProblem }),
   }
 }
 

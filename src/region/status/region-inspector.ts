@@ -65,6 +65,8 @@ export class RegionInspector implements ClusterInspector {
     const { space } = storage.report
     const ofRegion = mayShowHosts ? [storageNodes.lossWarning, space && spaceAdvice(space)] : []
     const ofCapacity = instances.map(({ name: own, capacity }) => capacity?.problem && `${own}: ${capacity.problem}`)
+    const unverified =
+      backup?.verificationProblem && `The backup has failed its verification: ${backup.verificationProblem}`
     const [copies, pause] = await Promise.all([
       region.databases === undefined ? this.#copies(cluster, showsHosts) : undefined,
       region.pauses.statusOf(cluster),
@@ -86,7 +88,7 @@ export class RegionInspector implements ClusterInspector {
       Volume: copies && { ...copies, UsedBytes: volume.bytesUsed ?? undefined },
       Pause: pause === null ? undefined : pauseState(pause),
       Waits: waiting.map((wait) => ({ For: wait.for, WaitedMs: wait.waitedMs, Problem: wait.problem ?? undefined })),
-      Warnings: [keyProblem, versionWarning, backup?.problem, ...ofCapacity, ...ofRegion].filter(
+      Warnings: [keyProblem, versionWarning, backup?.problem, unverified, ...ofCapacity, ...ofRegion].filter(
         (text) => typeof text === 'string',
       ),
     }

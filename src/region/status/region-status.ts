@@ -10,6 +10,7 @@ import type { CopyCount } from '../../protocol/group.ts'
 import type { ServerlessCapacity } from '../../records/clusters/descriptions.ts'
 import type { SecondaryProgress, SecondaryState } from '../../records/clusters/secondary.ts'
 import type { UnreadyCopy } from '../../volume/fleet/copy-survey.ts'
+import type { StoreCheck } from '../messages/backup-messages.ts'
 import type { DsqlClusterStatus, DsqlWitnessStatus } from '../messages/dsql-messages.ts'
 import type { HostStatus } from '../messages/host-messages.ts'
 import type { MaintenanceStatus } from '../messages/maintenance-messages.ts'
@@ -58,6 +59,8 @@ export interface ClusterStatus {
     readonly verified: string | null
     /** The problem that the comparison found; null if there was none. */
     readonly problem: string | null
+    /** Why the last `borealis backup verify` has failed; missing if it has passed, or there was none. */
+    readonly verificationProblem?: string
   } | null
   /** Missing unless it is a multi-master cluster. */
   readonly members?: readonly MemberStatus[]
@@ -193,6 +196,8 @@ export interface RegionStatus {
   readonly maintenance?: readonly MaintenanceStatus[]
   /** Where all changes are backed up continuously; null when no place was chosen. */
   readonly backupStore: string | null
+  /** Whether each host can use that store; empty without one. Missing in the status of a region that runs an earlier version. */
+  readonly backupStoreChecks?: readonly StoreCheck[]
   /** Why snapshots may be lost together with the databases; null when they are on another disk. */
   readonly snapshotsWarning: string | null
   /** Why snapshots are not being stored or deleted. It is tried again. */

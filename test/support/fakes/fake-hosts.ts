@@ -78,6 +78,8 @@ export class FakeHost implements HostAgent {
   headroom: HostHeadroom = { hasIdleProcessor: true, memoryBytes: 2 ** 36, availableBytes: 2 ** 36 }
   /** What its servers report as their release. */
   release: string | undefined
+  /** What its engines find when they check their tables. */
+  corruption: readonly string[] = []
   /** Running instances by name. */
   readonly instances = new Map<string, FakeInstance>()
   /** The log files of engines by `INSTANCE/FILE`. */
@@ -177,6 +179,7 @@ export class FakeHost implements HostAgent {
     },
     measureHeadroom: async () => this.headroom,
     findBloat: async () => [],
+    checkIntegrity: async () => ({ tables: 1, problems: this.corruption }),
     listInstances: async () => [...this.folders],
     listLogFiles: async ({ name }) =>
       [...this.logs]

@@ -81,6 +81,8 @@ export interface FakeRegionOptions {
   readonly writesData?: boolean
   /** @defaultValue true */
   readonly hasBackupStore?: boolean
+  /** true: the backup store is a directory, from which restored volumes can be completed. @defaultValue false */
+  readonly isStoreOnDisk?: boolean
   /** @defaultValue the services of a real region */
   readonly services?: readonly AwsService[]
   /** Replaces dependencies of the control plane. */
@@ -122,6 +124,8 @@ export class FakeRegion implements AsyncDisposable {
     this.authority = new Authority(home, database)
     const { authority, hosts } = this
     const configured = hasBackupStore ? join(home.root, 'store') : undefined
+    if (configured !== undefined && options.isStoreOnDisk) mkdirSync(configured)
+    const Stores = options.isStoreOnDisk ? BackupStores : MemoryBackups
     this.control = new RegionControl({
       ...{ store, hosts, volumes, rootKey, logError, names: NAMES, authorities: authority },
       zones: [...this.agents.keys()],
@@ -130,7 +134,7 @@ export class FakeRegion implements AsyncDisposable {
         ...{ store, authority, parameters, names: NAMES, memoryMib: 1024 },
         iamLoginPort: async () => LOGIN_PORT,
       }),
-      backups: new MemoryBackups({ home, database, region: NAMES.hash, configured }),
+      backups: new Stores({ home, database, region: NAMES.hash, configured }),
       giveKeys: async (keys) => fleet.keys.set(Object.values(keys).map((key) => Buffer.from(key, 'base64'))),
       storage: () => this.storage,
       runExport: async () => ({ bytes: 0, tables: 0, skipped: [] }),
