@@ -10,10 +10,18 @@ export interface HostFigures {
   }[]
   readonly etcdVoters: number
   readonly etcdBytes: number
+  /** undefined if no member tells it. */
+  readonly etcdQuotaBytes: number | undefined
   readonly isLossCritical: boolean
 }
 
-export function formatHostMetrics({ hosts, etcdVoters, etcdBytes, isLossCritical }: HostFigures): Promise<string> {
+export function formatHostMetrics({
+  hosts,
+  etcdVoters,
+  etcdBytes,
+  etcdQuotaBytes,
+  isLossCritical,
+}: HostFigures): Promise<string> {
   const registry = new Registry()
   const gauge = (name: string, help: string, labelNames: string[] = []) =>
     new Gauge({ name, help, labelNames, registers: [registry] })
@@ -26,5 +34,7 @@ export function formatHostMetrics({ hosts, etcdVoters, etcdBytes, isLossCritical
   gauge('borealis_host_loss_stops_writes', '1 while the loss of one host could stop writes.').set(+isLossCritical)
   gauge('borealis_etcd_voters', 'Voting members of etcd that respond and have a leader.').set(etcdVoters)
   gauge('borealis_etcd_bytes', 'The size of the largest database of a member of etcd.').set(etcdBytes)
+  if (etcdQuotaBytes !== undefined)
+    gauge('borealis_etcd_quota_bytes', 'The size of a database at which etcd rejects writes.').set(etcdQuotaBytes)
   return registry.metrics()
 }

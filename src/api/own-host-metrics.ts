@@ -19,6 +19,8 @@ export interface OwnHostFigures {
   } | null
   /** null on a single host. */
   readonly hasEtcdLeader: boolean | null
+  /** null on a single host, and while no member responds. */
+  readonly etcdAlarms: readonly string[] | null
 }
 
 /** The place of the active manager, as seen from a host. */
@@ -27,7 +29,7 @@ export type ManagerContact = 'local' | 'remote' | 'none'
 export const METRICS_CONTENT_TYPE = Registry.PROMETHEUS_CONTENT_TYPE
 
 export function formatOwnHostMetrics(figures: OwnHostFigures, manager: ManagerContact): Promise<string> {
-  const { host, processes, hasEtcdLeader } = figures
+  const { host, processes, hasEtcdLeader, etcdAlarms } = figures
   const registry = new Registry()
   const gauge = (name: string, help: string, ...labels: string[]) =>
     new Gauge({ name, help, labelNames: ['host', ...labels], registers: [registry] })
@@ -39,6 +41,10 @@ export function formatOwnHostMetrics(figures: OwnHostFigures, manager: ManagerCo
   set('borealis_host_manager_reachable', '1 if the active manager has responded to this host.', manager !== 'none')
   set('borealis_host_manager_active', '1 if the active manager runs on this host, and responds.', manager === 'local')
   set('borealis_host_etcd_has_leader', '1 if this host reaches an etcd member that has a leader.', hasEtcdLeader)
+  // An alarm leaves no active manager that could report it.
+  const alarms = gauge('borealis_etcd_alarm', '1 while etcd has this alarm, and rejects writes.', 'alarm')
+  if (etcdAlarms !== null)
+    for (const alarm of ['NOSPACE', 'CORRUPT']) alarms.set({ host, alarm }, Number(etcdAlarms.includes(alarm)))
   set('borealis_host_agent_up', '1 while the agent of this host responds.', processes !== null)
   set('borealis_host_cpus', 'CPUs of this host.', figures.cpus)
   new Counter({

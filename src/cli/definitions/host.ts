@@ -80,6 +80,12 @@ export const definition = {
       examples: ['host single'],
       page: `${page}#removing-a-host`,
     },
+    'upgrade-etcd': {
+      summary: "install a later release of etcd on this host, and restart the host's member",
+      details: 'Use it on each host, one after the other. With `BOREALIS_ETCD`, replace that program first.',
+      examples: ['host upgrade-etcd'],
+      page: 'operate/etcd.md#upgrading',
+    },
     backup: {
       summary: 'write the records of the region, which are in etcd, to a file',
       arguments: [{ name: 'FILE', text: 'the backup; an existing file is replaced', keepsCase: true }],

@@ -4,7 +4,7 @@ import { existsSync, mkdirSync } from 'node:fs'
 import { text } from 'node:stream/consumers'
 import { DEFAULT_ENGINE } from '../../engine/engines.ts'
 import { checkRoutingSettings } from '../../host/clients/host-routing.ts'
-import { installEtcd } from '../../host/etcd/etcd-program.ts'
+import { installCurrentEtcd } from '../../host/etcd/etcd-program.ts'
 import { checkExternalEtcd } from '../../host/etcd/external-etcd.ts'
 import { createRegistryPointer } from '../../host/etcd/registry-place.ts'
 import { createHome, type Home } from '../../host/home/home.ts'
@@ -50,7 +50,7 @@ async function checkStore(): Promise<Pick<JoinRequest, 'backupStore'>> {
 async function register(
   home: Home,
   invitation: Invitation,
-  place: Pick<JoinRequest, 'address' | 'port' | 'zone' | 'isEtcdExternal' | 'backupStore'>,
+  place: Pick<JoinRequest, 'address' | 'port' | 'zone' | 'isEtcdExternal' | 'backupStore' | 'etcdVersion'>,
 ): Promise<JoinAnswer> {
   const mountProblem = await mountingCommand(home).then(() => null, messageOf)
   const { key, publicKey } = createHostKey()
@@ -90,8 +90,10 @@ export async function join(home: Home, { positionals: [token], values }: Inputs<
   createHome(home)
   checkSpace(home, [])
   const lock = lockHome(home)
-  const { membership, notes } = await Promise.resolve(isEtcdExternal || installEtcd(home.root))
-    .then(() => register(home, invitation, { ...place, ...access, isEtcdExternal }))
+  const { membership, notes } = await Promise.resolve(isEtcdExternal ? undefined : installCurrentEtcd(home.root))
+    .then((etcd) =>
+      register(home, invitation, { ...place, ...access, isEtcdExternal, ...(etcd && { etcdVersion: etcd.version }) }),
+    )
     .finally(() => lock.release())
   if (values['no-start']) {
     for (const note of notes) print(`note: ${note}`)

@@ -8,8 +8,6 @@ import { UsageError, UserError } from '../../system/user-error.ts'
 import type { definition } from '../definitions/host.ts'
 import { COMMAND } from '../output/command-name.ts'
 import { print, tell } from '../output/print.ts'
-import { formatTable } from '../output/table.ts'
-import { hostsText } from '../status/host-text.ts'
 import { maintenanceText } from '../status/maintenance-text.ts'
 import type { Inputs } from '../usage/definition.ts'
 import { parseHostPlace } from './host-place.ts'
@@ -49,29 +47,10 @@ async function invite(home: Home, { values: { address, port } }: Input['invite']
   tell(`on each new machine, within ${INVITATION_MS / 60_000} minutes: borealis host join TOKEN --address ADDRESS`)
 }
 
-/** Shows what this host finds out by itself, for an operator who has to bring a quorum back. */
-async function tellManagers(home: Home): Promise<void> {
-  const health = await (await import('../../host/etcd/etcd-health.ts')).etcdHealth(home)
-  const rows = (readMembership(home)?.machines ?? []).map(({ name, zone, address }) => [
-    ...[name, zone, address],
-    health.find(({ machine }) => machine === name)?.state ?? null,
-  ])
-  if (rows.length > 0) tell(formatTable([['HOST', 'ZONE', 'ADDRESS', 'ETCD'], ...rows]))
-}
-
 async function list(home: Home, { values: { json } }: Input['list']): Promise<void> {
-  const {
-    machines = [],
-    maintenance = [],
-    hostLossWarning,
-  } = await ask(home, 'status', {}).catch(async (error: unknown) => {
-    if (readMembership(home) !== undefined) await tellManagers(home)
-    throw error
-  })
-  if (json) return print(JSON.stringify(machines, undefined, 2))
-  print(machines.length === 0 ? SINGLE : hostsText(machines))
-  if (hostLossWarning) print(hostLossWarning)
-  for (const period of maintenance) print(maintenanceText(period))
+  if (readMembership(home) !== undefined) return (await import('./host-list.ts')).listHosts(home, json)
+  const { maintenance = [] } = await ask(home, 'status', {})
+  print(json ? '[]' : [SINGLE, ...maintenance.map((period) => maintenanceText(period))].join('\n'))
 }
 
 function requireSeveral(home: Home): Membership {
@@ -115,4 +94,20 @@ const restore = async (home: Home, input: Input['restore']): Promise<void> =>
 const recover = async (home: Home, input: Input['recover']): Promise<void> =>
   (await import('./host-restore.ts')).recover(home, requireSeveral(home), input)
 
-export const subcommands = { invite, join, list, drain, remove, single, backup, restore, recover }
+async function upgradeEtcd(home: Home): Promise<void> {
+  requireSeveral(home)
+  print(await (await import('../../host/etcd/etcd-upgrade.ts')).upgradeEtcd(home))
+}
+
+export const subcommands = {
+  invite,
+  join,
+  list,
+  drain,
+  remove,
+  single,
+  backup,
+  restore,
+  recover,
+  'upgrade-etcd': upgradeEtcd,
+}

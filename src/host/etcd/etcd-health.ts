@@ -1,6 +1,6 @@
 /** The health of the members of etcd, as each of them reports it. */
 import { readEtcdAccessFile } from '../../system/etcd/etcd-access-file.ts'
-import type { EtcdClient } from '../../system/etcd/etcd-client.ts'
+import type { EtcdClient, MemberStatus } from '../../system/etcd/etcd-client.ts'
 import { messageOf } from '../../system/user-error.ts'
 import type { Home } from '../home/home.ts'
 import { etcdClientUrl } from '../peers/machine.ts'
@@ -12,8 +12,11 @@ const STATUS_MS = 2000
 export interface MemberHealth {
   /** The name of the manager, or the URL of a member of an external etcd. */
   readonly machine: string
+  readonly url: string
   /** `no-leader`: it runs, but is not in contact with a quorum. */
   readonly state: 'leader' | 'follower' | 'learner' | 'no-leader' | 'unreachable'
+  /** undefined while it is unreachable. */
+  readonly status: MemberStatus | undefined
   readonly databaseBytes: number | null
   /** Alarms of etcd, or the reason why it is unreachable. */
   readonly problems: readonly string[]
@@ -21,21 +24,37 @@ export interface MemberHealth {
 
 async function healthOf(etcd: EtcdClient, machine: string, url: string): Promise<MemberHealth> {
   try {
-    const { id, leader, isLearner, databaseBytes, errors } = await etcd.status(url, { timeoutMs: STATUS_MS })
+    const status = await etcd.status(url, { timeoutMs: STATUS_MS })
+    const { id, leader, isLearner, databaseBytes, errors } = status
     const role = isLearner ? 'learner' : leader === id ? 'leader' : 'follower'
-    return { machine, state: leader === undefined ? 'no-leader' : role, databaseBytes, problems: errors }
+    return { machine, url, state: leader === undefined ? 'no-leader' : role, status, databaseBytes, problems: errors }
   } catch (error) {
-    return { machine, state: 'unreachable', databaseBytes: null, problems: [messageOf(error)] }
+    return { machine, url, state: 'unreachable', status: undefined, databaseBytes: null, problems: [messageOf(error)] }
   }
 }
 
-/** Takes at most 2 s, and needs no quorum. @returns none in a region of a single machine */
-export async function etcdHealth(home: Home): Promise<MemberHealth[]> {
+/**
+ * Takes at most 2 s, and needs no quorum.
+ * @param client default: one with new connections
+ * @returns none in a region of a single machine
+ */
+export async function etcdHealth(home: Home, client?: EtcdClient): Promise<MemberHealth[]> {
   const managers = readMembership(home)?.machines.filter(({ isManager }) => isManager)
   if (managers === undefined) return []
   const { isExternal, endpoints } = readEtcdAccessFile(peerFiles(home).etcd)
   const members = isExternal
     ? endpoints.map((url) => ({ name: url, url }))
     : managers.map((machine) => ({ name: machine.name, url: etcdClientUrl(machine) }))
-  return withEtcd(home, (etcd) => Promise.all(members.map(({ name, url }) => healthOf(etcd, name, url))))
+  const ask = (etcd: EtcdClient) => Promise.all(members.map(({ name, url }) => healthOf(etcd, name, url)))
+  return client === undefined ? withEtcd(home, ask) : ask(client)
+}
+
+/** Returns the releases of the members that respond. */
+export const versionsOf = (members: readonly MemberHealth[]): string[] =>
+  members.flatMap(({ status }) => status?.version ?? [])
+
+/** An alarm applies to the whole cluster. A member without a leader may not know that it has ended, so it counts only if all are. */
+export function alarmsOf(members: readonly MemberHealth[]): string[] {
+  const current = members.filter(({ status }) => status?.leader !== undefined)
+  return [...new Set((current.length > 0 ? current : members).flatMap(({ status }) => status?.alarms ?? []))].sort()
 }

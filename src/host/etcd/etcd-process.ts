@@ -9,6 +9,7 @@ import type { EtcdMember } from '../../system/etcd/etcd-client.ts'
 import { writeDurably } from '../../system/files/secret-file.ts'
 import { titleOf } from '../../system/process/processes.ts'
 import { SerialQueue } from '../../system/time/serial-queue.ts'
+import { messageOf } from '../../system/user-error.ts'
 import { placeOfCells } from '../../volume/registry/sqlite-pointer.ts'
 import { type Home, logFile } from '../home/home.ts'
 import {
@@ -24,8 +25,10 @@ import { usesExternalEtcd, withEtcd } from '../peers/open-etcd.ts'
 import type { ProcessList } from '../processes/process-list.ts'
 import { currentMembers, memberOf } from './etcd-members.ts'
 import { etcdArguments, type InitialCluster } from './etcd-options.ts'
-import { ETCD_ENVIRONMENT, installEtcd } from './etcd-program.ts'
+import { ETCD_ENVIRONMENT, type EtcdProgram, installEtcd } from './etcd-program.ts'
 import { hasCurrentTrust } from './etcd-trust.ts'
+import { fitToCluster } from './etcd-upgrade.ts'
+import { upgradeProblem } from './etcd-versions.ts'
 
 export interface EtcdProcessOptions {
   readonly home: Home
@@ -79,16 +82,38 @@ class Member {
   }
 
   async #prepare(): Promise<void> {
-    const program = await installEtcd(this.#home.root)
+    const installed = await installEtcd(this.#home.root)
     if (this.#hasFailed) await this.#discardReplacedData()
     for (; this.process.state === 'starting'; await pause(ASK_PAUSE_MS)) {
       const initial = await this.#initialCluster()
       if (initial === undefined) continue
+      const program = await this.#checkRelease(installed, initial)
       const environment = Object.entries(ETCD_ENVIRONMENT).map(([name, value]) => `${name}=${value}`)
       const args = etcdArguments(this.#home, this.machine, initial)
-      this.#command = ['env', '-i', '-C', this.#files.folder, ...environment, program, ...args]
+      this.#command = ['env', '-i', '-C', this.#files.folder, ...environment, program.path, ...args]
       this.commandLine = this.#command.join(' ')
       return
+    }
+  }
+
+  /** @returns the program to start @throws Error if it would damage the data, as after an upgrade of the host's packages */
+  async #checkRelease(program: EtcdProgram, { state }: InitialCluster): Promise<EtcdProgram> {
+    if (!hasMemberData(this.#home)) return state === 'new' ? program : fitToCluster(this.#home, program)
+    const last = this.#lastVersion()
+    const problem = last && upgradeProblem(last, program.version)
+    if (problem) throw new Error(`${program.path} cannot be used: ${problem}`)
+    return program
+  }
+
+  #lastVersion(): string | undefined {
+    return existsSync(this.#files.version) ? readFileSync(this.#files.version, 'utf8') : undefined
+  }
+
+  #recordVersion(version: string): void {
+    try {
+      if (version !== this.#lastVersion()) writeDurably(this.#files.version, version, 0o600)
+    } catch (error) {
+      this.#say(`etcd: its version cannot be recorded: ${messageOf(error)}`)
     }
   }
 
@@ -129,7 +154,9 @@ class Member {
   async #askUntilReady(pid: number): Promise<void> {
     const ask = () => withEtcd(this.#home, (etcd) => etcd.status(etcdClientUrl(this.machine), ASK))
     for (; this.process.state === 'starting' && this.process.pid === pid; await pause(ASK_PAUSE_MS)) {
-      if ((await ask().catch(() => undefined)) === undefined) continue
+      const status = await ask().catch(() => undefined)
+      if (status === undefined) continue
+      this.#recordVersion(status.version)
       rmSync(this.#files.founding, { force: true })
       this.process.ready()
     }

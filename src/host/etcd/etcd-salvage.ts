@@ -32,7 +32,7 @@ async function freePort(host: string): Promise<number> {
  * etcd. The member must not be running. @throws UserError
  */
 export async function readMemberData(home: Home, machine: Machine): Promise<EtcdBackup> {
-  const program = await installEtcd(home.root)
+  const { path: program } = await installEtcd(home.root)
   const copy = join(home.peers, 'etcd-copy')
   rmSync(copy, { recursive: true, force: true })
   cpSync(memberFiles(home).data, copy, { recursive: true })

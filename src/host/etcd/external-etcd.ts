@@ -1,6 +1,6 @@
-/** Checks an etcd that the user runs, before a region depends on it. */
+/** Checks an etcd that the user runs, before a region depends on it and before managers maintain it. */
 import { etcdAccessOf } from '../../system/etcd/etcd-access-file.ts'
-import { EtcdClient, EtcdError } from '../../system/etcd/etcd-client.ts'
+import { type CallOptions, EtcdClient, EtcdError } from '../../system/etcd/etcd-client.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
 import { STATE_KEY } from '../../volume/registry/etcd-cells.ts'
 import { externalEtcdSettings } from '../peers/etcd-access.ts'
@@ -8,6 +8,18 @@ import { externalEtcdSettings } from '../peers/etcd-access.ts'
 /** The limit of a cell of the registry. etcd's default limit of a request is 1.5 MiB. */
 const CELL_BYTES_MAX = 4 << 20
 const PROBE_KEY = 'probe'
+
+/** All keys of a region begin with one of these. */
+const OWN_PREFIXES = ['registry/', 'control/', 'manager/']
+
+export const SHARED_ETCD =
+  'the etcd of BOREALIS_ETCD_URLS has keys of another program, so managers do not compact, defragment or disarm it'
+
+export async function hasForeignKeys(etcd: EtcdClient, options?: CallOptions): Promise<boolean> {
+  const apply = ['', ...OWN_PREFIXES].map((prefix) => ({ range: { prefix, limit: 1, keysOnly: true } }))
+  const [all = 0, ...own] = (await etcd.txn({ apply }, options)).pages.map(({ count }) => count)
+  return all > own.reduce((sum, count) => sum + count, 0)
+}
 
 async function checkEmpty(etcd: EtcdClient): Promise<void> {
   const { count, entries } = await etcd.range({ prefix: '', limit: 1, keysOnly: true })

@@ -17,6 +17,8 @@ export function memberFiles({ peers }: Pick<Home, 'peers'>) {
     founding: join(folder, 'founding'),
     /** The id with which the member has joined a cluster. */
     id: join(folder, 'id'),
+    /** The release of etcd that has last run on the data. Missing if an earlier version of Borealis has started it. */
+    version: join(folder, 'version'),
   }
 }
 

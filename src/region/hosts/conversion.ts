@@ -6,7 +6,7 @@
 import { existsSync, mkdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { foundEtcd } from '../../host/etcd/etcd-members.ts'
-import { installEtcd } from '../../host/etcd/etcd-program.ts'
+import { installCurrentEtcd } from '../../host/etcd/etcd-program.ts'
 import { checkExternalEtcd } from '../../host/etcd/external-etcd.ts'
 import { moveRegistryToEtcd } from '../../host/etcd/registry-place.ts'
 import type { Home } from '../../host/home/home.ts'
@@ -54,7 +54,7 @@ export function checkClusters(store: ControlStore): void {
 export async function prepareConversion(home: Home, place: Pick<Machine, 'address' | 'port'>): Promise<void> {
   checkProcesses(home)
   await checkPorts(place)
-  if (!(await checkExternalEtcd('founding'))) await installEtcd(home.root)
+  if (!(await checkExternalEtcd('founding'))) await installCurrentEtcd(home.root)
 }
 
 /** The region must end after this, and the host start again. */

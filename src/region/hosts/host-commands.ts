@@ -23,6 +23,7 @@ import type { HostStatus, JoinAnswer, JoinRequest } from '../messages/host-messa
 import type { Region } from '../region.ts'
 import { ZONES } from '../storage/storage-layout.ts'
 import { checkClusters } from './conversion.ts'
+import { checkJoiningEtcd } from './etcd-admission.ts'
 import { machineName, removedMachines, zoneForNewMachine } from './machine-plan.ts'
 import type { MembershipLoop, Revocation } from './membership-loop.ts'
 import { parseHostAddress } from './own-address.ts'
@@ -167,6 +168,7 @@ export class HostCommands {
 
   async #join(request: JoinRequest): Promise<JoinAnswer> {
     this.#checkNewcomer(request)
+    const etcdNotes = await checkJoiningEtcd(this.#region.home, request.etcdVersion)
     const address = parseHostAddress(text(request.address, 'address'))
     const port = integer(request.port, 'port', 1, 65_533)
     const { joined, machines: before } = this.#loop.list
@@ -192,7 +194,14 @@ export class HostCommands {
     const membership = { version, self: machine.name, machines: machines.map(machineOf) }
     const isInFolders = this.#region.databases !== undefined
     const stage = stageOf(this.#region.failureDetection.setting)
-    return { membership, certificate, authorityCertificate, isInFolders, stage, notes: this.#whatStays() }
+    return {
+      membership,
+      certificate,
+      authorityCertificate,
+      isInFolders,
+      stage,
+      notes: [...this.#whatStays(), ...etcdNotes],
+    }
   }
 
   #whatStays(): string[] {

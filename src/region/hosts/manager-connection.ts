@@ -2,6 +2,7 @@
 
 import type { Duplex } from 'node:stream'
 import { setTimeout as pause } from 'node:timers/promises'
+import { alarmsOf, etcdHealth } from '../../host/etcd/etcd-health.ts'
 import type { Home } from '../../host/home/home.ts'
 import { readCredentials, readMembership } from '../../host/peers/membership.ts'
 import { openEtcd } from '../../host/peers/open-etcd.ts'
@@ -9,7 +10,7 @@ import { connectToPeer } from '../../host/peers/peer-connection.ts'
 import { serviceSocket } from '../../host/peers/peer-protocol.ts'
 import { hostTimeouts } from '../../instance/failure-detection/host-stage.ts'
 import { connectLocally } from '../../ipc/local-stream.ts'
-import type { EtcdClient } from '../../system/etcd/etcd-client.ts'
+import { type EtcdClient, EtcdError } from '../../system/etcd/etcd-client.ts'
 import { within } from '../../system/time/within.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
 import { askOver, type Command, type CommandOrigin, type Commands, NotRunning } from '../commands/control-socket.ts'
@@ -91,10 +92,17 @@ export class ManagerConnection {
         const sinceMs = before !== undefined && lastMs - before.lastMs < managerOutageMs ? before.sinceMs : lastMs
         this.#outage = { sinceMs, lastMs }
         if (lastMs - sinceMs < managerOutageMs) continue
-        const advice = 'more than half of the managers must run: see borealis host list'
+        const advice = `${await this.#obstacle(cause)}: see borealis host list`
         throw new NoManager(`no manager of the region responds (${messageOf(cause)}); ${advice}`, { cause })
       }
     }
+  }
+
+  /** Tells why no manager is elected. @param cause the failure of the last attempt */
+  async #obstacle(cause: unknown): Promise<string> {
+    // Members that have just failed to respond are not waited for again.
+    const [alarm] = cause instanceof EtcdError ? [] : alarmsOf(await etcdHealth(this.#home, this.#etcd))
+    return alarm === undefined ? 'more than half of the managers must run' : `etcd has the alarm ${alarm}`
   }
 
   /** Passes a command on. @param client ends the connection */

@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { join } from 'node:path'
 import { offerAddedServers } from '../../engine/interface/added-servers.ts'
 import { mirrorEtcd } from '../../host/etcd/etcd-mirror.ts'
+import { keepUpEtcd } from '../../host/etcd/etcd-upkeep.ts'
 import { type Home, homeAt } from '../../host/home/home.ts'
 import type { MachinesOptions } from '../../host/machines.ts'
 import { readCredentials, readMembership, writeMembership } from '../../host/peers/membership.ts'
@@ -123,6 +124,8 @@ export async function runManager(settings: ManagerSettings, signal: AbortSignal,
   const machine = readMembership(home)?.self
   if (machine === undefined) throw new UserError(`${home.root} is not a host of a region with several`)
   void mirrorEtcd(home, signal, say)
+  let elected: Leadership | undefined
+  void keepUpEtcd({ home, isActive: () => elected?.isHeld ?? false, say }, signal)
   const renewElsewhere = startLeaseThread(home, (error) =>
     say(`manager: the thread for its lease has failed: ${messageOf(error)}`),
   )
@@ -136,6 +139,7 @@ export async function runManager(settings: ManagerSettings, signal: AbortSignal,
       process.exit(1)
     },
   })
+  elected = leadership
   try {
     await lead(settings, leadership, signal, say)
   } finally {

@@ -5,10 +5,11 @@
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { hasContent, readBackupFile, restoreEtcd } from '../../host/etcd/etcd-backup.ts'
-import { etcdHealth } from '../../host/etcd/etcd-health.ts'
+import { alarmsOf, etcdHealth } from '../../host/etcd/etcd-health.ts'
 import { foundEtcd } from '../../host/etcd/etcd-members.ts'
 import { mirrorFile } from '../../host/etcd/etcd-mirror.ts'
 import { readMemberData } from '../../host/etcd/etcd-salvage.ts'
+import { alarmWarnings } from '../../host/etcd/etcd-warnings.ts'
 import type { Home } from '../../host/home/home.ts'
 import { hasMemberData, memberFiles } from '../../host/peers/etcd-member-folder.ts'
 import { type Membership, ownMachine, peerFiles, readMembership, writeMembership } from '../../host/peers/membership.ts'
@@ -31,11 +32,14 @@ async function hasRegistry(home: Home): Promise<boolean> {
 
 /** @throws UserError */
 async function checkEtcdIsLost(home: Home): Promise<void> {
+  const members = await etcdHealth(home)
+  if (alarmsOf(members).length > 0 && members.some(({ status }) => status?.leader !== undefined))
+    throw new UserError(`nothing was restored, because ${(await alarmWarnings(home, members)).join('; ')}`)
   if (usesExternalEtcd(home)) {
     if (!(await withEtcd(home, hasContent))) return
     throw new UserError('the external etcd must be empty: a restore would delete its keys')
   }
-  const answering = (await etcdHealth(home)).filter(({ state }) => state !== 'unreachable')
+  const answering = members.filter(({ state }) => state !== 'unreachable')
   if (answering.length === 0) return
   const names = answering.map(({ machine }) => machine).join(' and ')
   throw new UserError(

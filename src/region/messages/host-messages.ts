@@ -19,6 +19,8 @@ export interface JoinRequest {
   readonly mountProblem: string | null
   /** Whether its settings name an etcd that the user runs. */
   readonly isEtcdExternal: boolean
+  /** The release of its etcd. Missing with an external etcd, and in earlier versions. */
+  readonly etcdVersion?: string
   /** Whether it can follow the region's preset for failure detection. Missing in earlier versions. */
   readonly hasPresets?: boolean
   /** Missing if it has no backup store, and in earlier versions. */

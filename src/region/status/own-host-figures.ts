@@ -2,7 +2,7 @@
 import { statfs } from 'node:fs/promises'
 import { cpus } from 'node:os'
 import type { OwnHostFigures } from '../../api/own-host-metrics.ts'
-import { etcdHealth } from '../../host/etcd/etcd-health.ts'
+import { alarmsOf, etcdHealth } from '../../host/etcd/etcd-health.ts'
 import { measureMemory, processorTimes } from '../../host/headroom.ts'
 import type { Home } from '../../host/home/home.ts'
 import type { HostAgent } from '../../host/interface/host-agent.ts'
@@ -42,6 +42,7 @@ export async function measureOwnHost(home: Home, host: string, agent: HostAgent)
     diskBytes: disk.blocks * disk.bsize,
     freeDiskBytes: disk.bavail * disk.bsize,
     processes: latestProcesses(agent),
+    etcdAlarms: members.some(({ status }) => status !== undefined) ? alarmsOf(members) : null,
     hasEtcdLeader:
       members.length === 0 ? null : members.some(({ state }) => state !== 'no-leader' && state !== 'unreachable'),
   }

@@ -90,7 +90,14 @@ export interface MemberStatus {
   readonly leader: string | undefined
   readonly isLearner: boolean
   readonly revision: number
+  /** The release, such as `3.5.30`. */
+  readonly version: string
+  /** The size of the file, which the quota limits. */
   readonly databaseBytes: number
+  /** The part of the file that is not free pages. */
+  readonly usedBytes: number
+  /** The cluster's alarms as the member knows them: `NOSPACE`, `CORRUPT`. */
+  readonly alarms: readonly string[]
   /** Alarms, and a missing leader. */
   readonly errors: readonly string[]
 }
@@ -121,8 +128,13 @@ interface RawMembers {
 interface RawStatus extends RawHeader {
   readonly leader?: string
   readonly isLearner?: boolean
+  readonly version?: string
   readonly dbSize?: string
+  readonly dbSizeInUse?: string
   readonly errors?: readonly string[]
+}
+interface RawAlarms {
+  readonly alarms?: readonly { readonly memberID?: string; readonly alarm?: string }[]
 }
 
 const PAGE_ENTRIES = 256
@@ -253,6 +265,11 @@ export class EtcdClient {
     await this.#call('cluster/member/promote', { ID: id }, options)
   }
 
+  /** Stores the record of a voting member again, unchanged. Some releases would promote a learner. */
+  async rewriteMember({ id, peerUrls }: EtcdMember, options?: CallOptions): Promise<void> {
+    await this.#call('cluster/member/update', { ID: id, peerURLs: peerUrls }, options).catch(ignoreNotFound)
+  }
+
   async removeMember(id: string, options?: CallOptions): Promise<void> {
     await this.#call('cluster/member/remove', { ID: id }, options).catch(ignoreNotFound)
   }
@@ -265,9 +282,37 @@ export class EtcdClient {
       leader: raw.leader,
       isLearner: raw.isLearner ?? false,
       revision: Number(raw.header.revision ?? 0),
+      version: /^\d+\.\d+\.\d+/.exec(raw.version ?? '')?.[0] ?? '0.0.0',
       databaseBytes: Number(raw.dbSize ?? 0),
+      usedBytes: Number(raw.dbSizeInUse ?? raw.dbSize ?? 0),
+      alarms: (raw.errors ?? []).flatMap((each) => /\balarm:\s*(\w+)/.exec(each)?.[1] ?? []),
       errors: raw.errors ?? [],
     }
+  }
+
+  /** Returns the Prometheus metrics of the member at `endpoint`. */
+  metrics(endpoint: string, options?: CallOptions): Promise<string> {
+    return this.#connection.readPage(endpoint, 'metrics', options)
+  }
+
+  /**
+   * Deletes the history before a revision on all members. Resolves when the member at `endpoint` has freed the pages.
+   * @throws EtcdError `Compacted` if that was done already
+   */
+  async compact(endpoint: string, revision: number, options?: CallOptions): Promise<void> {
+    await this.#connection.callMember(endpoint, 'kv/compaction', { revision, physical: true }, options)
+  }
+
+  /** Rewrites the file of the member at `endpoint` without its free pages. The member serves no client meanwhile. */
+  async defragment(endpoint: string, options?: CallOptions): Promise<void> {
+    await this.#connection.callMember(endpoint, 'maintenance/defragment', {}, options)
+  }
+
+  /** Ends an alarm, whichever members have raised it. */
+  async disarm(alarm: 'NOSPACE', options?: CallOptions): Promise<void> {
+    const { alarms = [] } = await this.#call<RawAlarms>('maintenance/alarm', { action: 'GET' }, options)
+    for (const each of alarms)
+      if (each.alarm === alarm) await this.#call('maintenance/alarm', { ...each, action: 'DEACTIVATE' }, options)
   }
 
   close(): void {

@@ -162,6 +162,15 @@ export class EtcdConnection {
     }
   }
 
+  /** Gets a page outside of the JSON gateway from one member. @throws EtcdError */
+  async readPage(endpoint: string, path: string, { timeoutMs = CALL_MS }: CallOptions = {}): Promise<string> {
+    const [status, text] = await this.#send(endpoint, path, undefined, timeoutMs, false).catch((error: unknown) => {
+      throw error instanceof FailedAttempt ? unreachable(endpoint, error) : error
+    })
+    if (status !== 200) throw new EtcdError('Refused', `${endpoint}/${path} has responded with status ${status}`)
+    return text
+  }
+
   /** Calls that are under way fail with `Closed`. */
   close(): void {
     this.#isClosed = true
@@ -170,6 +179,17 @@ export class EtcdConnection {
   }
 
   async #post(endpoint: string, path: string, text: string, timeoutMs: number, needsLeader: boolean): Promise<unknown> {
+    return parseAnswer(...(await this.#send(endpoint, `v3/${path}`, text, timeoutMs, needsLeader)))
+  }
+
+  /** @param text undefined: a GET request @returns the status and the body */
+  async #send(
+    endpoint: string,
+    path: string,
+    text: string | undefined,
+    timeoutMs: number,
+    needsLeader: boolean,
+  ): Promise<[number | undefined, string]> {
     if (this.#isClosed) throw closed()
     const agent = this.#agentFor(endpoint)
     const { promise, resolve, reject } = Promise.withResolvers<[number | undefined, string]>()
@@ -178,12 +198,16 @@ export class EtcdConnection {
     let isSent = false
     const fail = (error: Error): void =>
       reject(new FailedAttempt(isSent ? 'interrupted' : 'not carried out', error.message))
-    const call = request(`${endpoint}/v3/${path}`, { method: 'POST', agent, headers }, (answer) => {
-      const chunks: Buffer[] = []
-      answer.on('data', (chunk: Buffer) => chunks.push(chunk))
-      answer.on('error', fail)
-      answer.on('end', () => resolve([answer.statusCode, Buffer.concat(chunks).toString()]))
-    })
+    const call = request(
+      `${endpoint}/${path}`,
+      { method: text === undefined ? 'GET' : 'POST', agent, headers },
+      (answer) => {
+        const chunks: Buffer[] = []
+        answer.on('data', (chunk: Buffer) => chunks.push(chunk))
+        answer.on('error', fail)
+        answer.on('end', () => resolve([answer.statusCode, Buffer.concat(chunks).toString()]))
+      },
+    )
     call.on('socket', (socket) => {
       if (!socket.connecting) isSent = true
       else socket.once('secureConnect', () => (isSent = true))
@@ -193,14 +217,13 @@ export class EtcdConnection {
     // An answer that has arrived while this thread was busy is read first.
     const giveUp = () => setImmediate(() => reject(new FailedAttempt('silent', 'no response in time')))
     const late = setTimeout(giveUp, Math.max(1, timeoutMs))
-    const [status, answer] = await promise
+    return promise
       .catch((error: unknown) => {
         call.destroy()
         this.#retire(endpoint, agent)
         throw this.#isClosed ? closed() : error
       })
       .finally(() => clearTimeout(late))
-    return parseAnswer(status, answer)
   }
 
   #agentFor(endpoint: string): Agent {

@@ -2,18 +2,19 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { randomInt } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { debianSource, hostRepositories } from '../../../src/engine/packages/package-source.ts'
 import { etcdArguments } from '../../../src/host/etcd/etcd-options.ts'
-import { ETCD_ENVIRONMENT, installEtcd } from '../../../src/host/etcd/etcd-program.ts'
+import { ETCD_ENVIRONMENT, installCurrentEtcd, unpackEtcd, unpackedEtcd } from '../../../src/host/etcd/etcd-program.ts'
 import { createHome, type Home, homeAt } from '../../../src/host/home/home.ts'
 import { etcdClientUrl, etcdPeerUrl, type Machine } from '../../../src/host/peers/machine.ts'
 import { peerFiles, writeCredentials, writeMembership } from '../../../src/host/peers/membership.ts'
 import { openEtcd } from '../../../src/host/peers/open-etcd.ts'
 import { createAuthority, issuePeer } from '../../../src/system/crypto/certificates.ts'
-import type { EtcdClient } from '../../../src/system/etcd/etcd-client.ts'
+import { type EtcdClient, EtcdError } from '../../../src/system/etcd/etcd-client.ts'
 import { until } from '../harness/waiting.ts'
 
 export interface TestHost {
@@ -21,12 +22,21 @@ export interface TestHost {
   readonly machine: Machine
 }
 
+const CACHE = join(import.meta.dirname, '../../../node_modules/.cache/borealis')
 let program: Promise<string> | undefined
 
 /** Installs etcd once for all tests, if the machine has none. Give the path to regions as `BOREALIS_ETCD`. */
 export function testEtcdProgram(): Promise<string> {
-  program ??= installEtcd(join(import.meta.dirname, '../../../node_modules/.cache/borealis'))
+  program ??= installCurrentEtcd(CACHE).then(({ path }) => path)
   return program
+}
+
+/** Installs the etcd of a suite of Debian: 3.4.23 from `bookworm`, 3.5.16 from `trixie`, a current one from `sid`. */
+export async function debianEtcdProgram(name: 'bookworm' | 'trixie' | 'sid'): Promise<string> {
+  const root = join(CACHE, `etcd-${name}`)
+  if (!existsSync(unpackedEtcd(root)))
+    await unpackEtcd(root, debianSource({ name, hasSecurity: false }, await hostRepositories()), () => undefined)
+  return unpackedEtcd(root)
 }
 
 async function isFree(port: number): Promise<boolean> {
@@ -74,16 +84,18 @@ export class EtcdCluster {
   readonly #folder: string
   readonly #processes = new Map<number, ChildProcess>()
   readonly #clients: EtcdClient[] = []
+  readonly #options: readonly string[]
 
-  private constructor(folder: string, hosts: readonly TestHost[]) {
+  private constructor(folder: string, hosts: readonly TestHost[], options: readonly string[]) {
+    this.#options = options
     this.#folder = folder
     this.hosts = hosts
   }
 
-  /** Resolves when every member answers. */
-  static async start(count: 1 | 3 = 1): Promise<EtcdCluster> {
+  /** Resolves when every member answers. @param options of etcd, which replace those of Borealis */
+  static async start(count: 1 | 3 = 1, options: readonly string[] = []): Promise<EtcdCluster> {
     const folder = mkdtempSync(join(tmpdir(), 'borealis-etcd-'))
-    const cluster = new EtcdCluster(folder, await createTestHosts(folder, count))
+    const cluster = new EtcdCluster(folder, await createTestHosts(folder, count), options)
     try {
       await Promise.all(cluster.hosts.map((_, index) => cluster.startMember(index)))
     } catch (error) {
@@ -108,7 +120,11 @@ export class EtcdCluster {
   async startMember(index: number): Promise<void> {
     const { home, machine } = this.hosts[index] as TestHost
     const members = this.hosts.map((each) => ({ name: each.machine.name, peerUrl: etcdPeerUrl(each.machine) }))
-    const command = [await testEtcdProgram(), ...etcdArguments(home, machine, { state: 'new', members })]
+    const command = [
+      await testEtcdProgram(),
+      ...etcdArguments(home, machine, { state: 'new', members }),
+      ...this.#options,
+    ]
     const env = { PATH: process.env.PATH, ...ETCD_ENVIRONMENT }
     this.#processes.set(index, spawn('setpriv', ['--pdeathsig', 'KILL', ...command], { stdio: 'ignore', env }))
     await until(`etcd of ${machine.name}`, async () => (await this.#status(index))?.leader, 60_000)
@@ -150,5 +166,17 @@ export class EtcdCluster {
     const status = await client.status(etcdClientUrl(machine), { timeoutMs: 2000 }).catch(() => undefined)
     client.close()
     return status
+  }
+}
+
+/** Writes until etcd has reached its quota. @param keyOf returns the same key to fill it with history */
+export async function fillEtcd(etcd: EtcdClient, keyOf: (write: number) => string): Promise<void> {
+  for (let write = 0; ; write++) {
+    try {
+      await etcd.txn({ apply: [{ put: keyOf(write), value: Buffer.alloc(256 << 10) }] }, { timeoutMs: 60_000 })
+    } catch (error) {
+      if (error instanceof EtcdError && error.code === 'NoSpace') return
+      throw error
+    }
   }
 }
