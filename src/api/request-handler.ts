@@ -2,6 +2,7 @@
 
 import { randomUUID } from 'node:crypto'
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http'
+import type { CertificateExpiry } from '../control/certificate-upkeep.ts'
 import type { RegionPlane } from '../control/interface/control-plane.ts'
 import type { Caller as LinkCaller, RegionLinks } from '../link/interface/region-links.ts'
 import { KeyError } from '../records/sealing/key-error.ts'
@@ -18,6 +19,7 @@ import type {
   Responder,
   ServiceDependencies,
 } from './calls/service.ts'
+import { formatCertificateMetrics } from './certificate-metrics.ts'
 import { ApiError, malformed, UnknownOutcome } from './errors/api-error.ts'
 import { formatHostMetrics, type HostFigures } from './host-metrics.ts'
 import { formatMaintenanceMetrics, type MaintenanceFigures } from './maintenance-metrics.ts'
@@ -105,6 +107,7 @@ export interface RequestHandlerOptions extends Pick<ServiceDependencies, 'accoun
   readonly measureBackups?: () => Promise<BackupFigures>
   /** Every response waits for it, because also reads and errors show decisions. */
   readonly barrier?: Barrier | undefined
+  readonly certificates?: () => readonly CertificateExpiry[]
   /** undefined on a single machine. */
   readonly measureHosts?: (() => Promise<HostFigures>) | undefined
   /** undefined with several hosts, where each adds its own series. */
@@ -322,7 +325,8 @@ export class RequestHandler {
     const maintenance = measureMaintenance && (await formatMaintenanceMetrics(measureMaintenance()))
     const records = await formatRecordsMetrics(this.#options.recordsAgeMs?.())
     const backups = await this.#options.measureBackups?.().then(formatBackupMetrics)
-    const body = [await this.#metrics.text(), hosts, maintenance, backups]
+    const certificates = await formatCertificateMetrics(this.#options.certificates?.() ?? [])
+    const body = [await this.#metrics.text(), hosts, maintenance, backups, certificates]
       .filter((part) => part !== undefined)
       .join('\n')
     return { status: 200, contentType: this.#metrics.contentType, body: body + records + own }

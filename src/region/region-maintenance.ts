@@ -12,6 +12,7 @@ import type { StorageMaintenance } from '../cluster/volumes/storage-maintenance.
 import { storageAnswers } from '../cluster/volumes/storage-probe.ts'
 import { removeOrphanedVolumes } from '../cluster/volumes/volume-removal.ts'
 import { ServiceSchedule } from '../control/accounts/service-schedule.ts'
+import type { CertificateUpkeep } from '../control/certificate-upkeep.ts'
 import type { MissedSettings } from '../control/missed-settings.ts'
 import type { RegionControl } from '../control/region-control.ts'
 import { runScheduledMaintenance } from '../control/scheduled-maintenance.ts'
@@ -55,6 +56,8 @@ const OPEN_SECRETS_EVERY_MS = 2000
 const EXPORT_LOGS_EVERY_MS = 1000
 /** A failover that began with the manager's start is complete by then. */
 const MISSED_SETTINGS_EVERY_MS = 10_000
+/** Later than the missed settings, which also renew certificates. */
+const CERTIFICATES_EVERY_MS = 30_000
 /** Sampling begins this soon after it was turned on. */
 const INSIGHTS_EVERY_MS = 1000
 /** How often SQL gets the lag of readers. */
@@ -63,6 +66,7 @@ const WATCH_EVERY_MS = 1000
 const MEASURE_HOSTS_EVERY_MS = 4000
 
 export interface RegionMaintenanceOptions {
+  readonly certificates: CertificateUpkeep
   readonly control: RegionControl
   readonly hosts: Hosts
   readonly maintenanceMode: MaintenanceMode
@@ -138,6 +142,7 @@ export class RegionMaintenance {
       this.#every(FORMER_VOLUMES_EVERY_MS, () => this.#options.released.continueRemovals()),
       this.#every(MISSED_SETTINGS_EVERY_MS, async () => this.#options.missedSettings?.send()),
       this.#every(WATCH_EVERY_MS, async () => passwords.repeat()),
+      this.#every(CERTIFICATES_EVERY_MS, () => this.#options.certificates.run(isStopping)),
       this.#every(CHECK_KEYS_EVERY_MS, () => this.#options.control.checkKeys()),
       this.#every(SEND_ACTIVITY_EVERY_MS, () => this.#options.activity.run(isStopping)),
       this.#every(OPEN_SECRETS_EVERY_MS, () => this.#options.secrets.check()),

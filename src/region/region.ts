@@ -24,6 +24,7 @@ import { ReleasedVolumes } from '../cluster/volumes/released-volumes.ts'
 import { StorageMaintenance } from '../cluster/volumes/storage-maintenance.ts'
 import { regionConsole } from '../console/region-console.ts'
 import { deleteExpiredBranches } from '../control/branches.ts'
+import { CertificateUpkeep } from '../control/certificate-upkeep.ts'
 import { MissedSettings } from '../control/missed-settings.ts'
 import { RegionControl } from '../control/region-control.ts'
 import type { EndpointNamespace } from '../gateway/endpoint-name.ts'
@@ -111,6 +112,7 @@ export class Region {
   readonly recordsBackup: RecordsBackup
   readonly storeChecks: StoreChecks
   readonly authority: Authority
+  readonly certificates: CertificateUpkeep
   readonly endpoints: EndpointPublisher
   readonly links: PairedLinks
   readonly pairing: Pairing
@@ -293,7 +295,9 @@ export class Region {
     this.pauses = new RegionPauses({ control, machines, hosts, startRequests, say })
     this.endpoints = new EndpointPublisher({ control, names: this.names })
     this.globalEndpoints = new GlobalEndpoints({ control, machines, endpoints: this.endpoints })
+    this.certificates = new CertificateUpkeep({ control, authority, startRequests })
     this.#maintenance = new RegionMaintenance({
+      certificates: this.certificates,
       insights: new InsightsDelivery({ region: control.regionInsights, accounts, logError }),
       maintenanceMode: this.maintenanceMode,
       missedSettings: replica && new MissedSettings({ machines, hosts, control }),
@@ -446,6 +450,7 @@ export class Region {
         files,
         secureContext,
         measureBackups: () => measureBackups(this),
+        certificates: () => this.certificates.expiries(),
         parameters: new RequestParameters(this.home.root, this.#parameters),
         databases: new DatabaseServers(this, this.#stopped.signal),
         ...listen,

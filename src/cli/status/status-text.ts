@@ -76,6 +76,7 @@ export function statusText({
   snapshotsWarning = null,
   snapshotsProblem = null,
   secretsProblem = null,
+  certificateWarnings = [],
 }: RegionStatus): string {
   const mebibytes = (bytes: number | null): string => (bytes === null ? '-' : `${Math.ceil(bytes / MIB)} MiB`)
   const showsHosts =
@@ -155,7 +156,7 @@ export function statusText({
   tables.push(...maintenance.map(maintenanceText))
   tables.push(detectionText(failureDetection), namesText(names))
   if (external !== null) tables.push(externalText(external))
-  tables.push(...networkProblems)
+  tables.push(...networkProblems, ...certificateWarnings)
   if (hostChanges.length > 0) tables.push(hostChangesText(hostChanges))
   if (durabilityProblem !== null) tables.push(durabilityProblem)
   if (storage?.advice != null) tables.push(storage.advice)

@@ -126,7 +126,7 @@ export class StartRequests {
     this.#options = options
   }
 
-  /** Returns the expiry of the certificate of an instance's latest run; null when this region has not started it. */
+  /** Returns the expiry of the certificate that an instance was last given; null if this process has given it none. */
   certificateUntilMs(instance: string): number | null {
     return this.#certificateUntilMs.get(instance) ?? null
   }
@@ -149,10 +149,11 @@ export class StartRequests {
     const portHosts = isWriter && cluster.dsql !== undefined ? [] : fixedPortHosts(store, cluster, hostAddresses)
     const portNames = new Set(portHosts.map((each) => each.address)).difference(new Set(ownNames))
     const { certificate, key, untilMs } = authority.issue([...ownNames, ...portNames], settings.caIdentifier, serverKey)
-    this.#certificateUntilMs.set(name, untilMs)
     const capacity = this.#capacityOf(cluster, settings.instanceClass)
     const parameters = (fixed = {}) => this.#parameters(cluster, instance, capacity, fixed)
     const own = await kind.startSettings({ cluster, instance, authority, names, iamLoginPort, parameters })
+    // Not earlier, as a renewal that has failed must stay due.
+    this.#certificateUntilMs.set(name, untilMs)
     const target = capacityTarget(cluster, instance, store.instancesOf(cluster.name))
     // A server of a past state has no record, and its data cannot become outdated.
     const lease = store.instance(name) && leases?.settingsFor(cluster)

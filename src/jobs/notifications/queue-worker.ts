@@ -37,6 +37,10 @@ const EXPIRY_FAILURES_MIN = 16
 /** Endpoints choose parts of an error's text. */
 const ERROR_CHARS_MAX = 300
 
+/** Returns whether a message without a delivery policy is given up. */
+export const isExpired = (failures: number, ageMs: number): boolean =>
+  failures >= EXPIRY_FAILURES_MIN && ageMs > EXPIRY_MS
+
 export interface QueueAccount extends ArnScope {
   readonly database: AccountDatabase
   transaction<T>(body: () => T): T
@@ -145,8 +149,9 @@ export class QueueWorker {
       if (this.#retried.id !== message.id) this.#retried = { id: message.id, count: 0 }
       return policy.pausesMs[this.#retried.count++]
     }
-    const isExpired = this.#failures >= EXPIRY_FAILURES_MIN && Date.now() - message.atMs > EXPIRY_MS
-    return isExpired ? undefined : backoffMs(this.#failures, RETRY_MS_MIN, RETRY_MS_MAX)
+    return isExpired(this.#failures, Date.now() - message.atMs)
+      ? undefined
+      : backoffMs(this.#failures, RETRY_MS_MIN, RETRY_MS_MAX)
   }
 
   /** Stores the outcome of an attempt. While the disk is full it waits, instead of sending the same message again. */

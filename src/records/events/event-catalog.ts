@@ -71,6 +71,12 @@ export const EVENTS = {
     'notification',
     'Engine version {version} runs on {server}.',
   ),
+  authorityExpires: event(
+    'BOREALIS-EVENT-0590',
+    'db-cluster',
+    'maintenance',
+    'The certificate authority {expiry}. Rotate it, or clients cannot verify the DB cluster.',
+  ),
   versionOlder: event('BOREALIS-EVENT-0431', 'db-cluster', 'notification', 'Warning: {warning}'),
   readersScaled: event(
     'BOREALIS-EVENT-0120',

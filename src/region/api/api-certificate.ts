@@ -8,6 +8,8 @@ import { messageOf, UserError } from '../../system/user-error.ts'
 
 /** A renewed file, a new address and another default authority are used after this time. */
 const RENEWAL_MS = 60_000
+/** Monitors of certificates commonly warn 30 days before an expiry. */
+const REPLACED_BEFORE_MS = 60 * 86_400_000
 
 function readOwnCertificate(path: string): { readonly key: string; readonly certificate: string } {
   try {
@@ -63,7 +65,7 @@ export function apiCertificate(
   // Browsers remember an accepted warning by the certificate, so it only changes when it must.
   const regionCertificate = () => {
     const identity = JSON.stringify([authority.resolve('default').id, ownNames(), hostAddresses()])
-    if (issued?.identity !== identity || issued.certified.untilMs < Date.now() + 2 * RENEWAL_MS)
+    if (issued?.identity !== identity || issued.certified.untilMs < Date.now() + REPLACED_BEFORE_MS)
       issued = { identity, certified: issue() }
     return issued.certified
   }

@@ -103,6 +103,7 @@ export async function buildStatus(region: Region, origin?: CommandOrigin): Promi
         .filter(Boolean)
         .join('; ') || null,
     secretsProblem: region.secrets.problem ?? null,
+    certificateWarnings: region.certificates.warnings(Date.now()),
     storageNodes: nodesOf(region),
     storage: space && { level: space.level, freeBytes: space.freeBytes, advice: spaceAdvice(space) },
     endpoints,

@@ -204,6 +204,8 @@ export interface RegionStatus {
   readonly snapshotsProblem: string | null
   /** Why passwords and keys cannot be decrypted, so that no instance can start and the API refuses requests; null when they can. */
   readonly secretsProblem: string | null
+  /** The CAs in use that expire within a year. Missing in the status of a region that runs an earlier version. */
+  readonly certificateWarnings?: readonly string[]
   /** Where it listens. */
   readonly api: string | null
   readonly home: string

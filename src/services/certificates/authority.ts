@@ -24,8 +24,8 @@ import { replaceSecretFile, writeDurably } from '../../system/files/secret-file.
 import { UserError } from '../../system/user-error.ts'
 
 const AUTHORITY_DAYS = 3650
-/** Some clients refuse certificates that are valid for more than 825 days (Apple's limit). Each start of an instance issues a new one. */
-const ISSUED_DAYS = 820
+/** Some clients refuse certificates that are valid for more than 825 days (Apple's limit). */
+export const ISSUED_DAYS = 820
 
 const idOf = (keyType: KeyType, number: number): string => `rds-ca-${keyType}-g${number}`
 

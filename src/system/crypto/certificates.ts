@@ -51,7 +51,7 @@ export const replicationName = (volume: string): string => `${volume}.replicatio
 
 const DAY_MS = 86_400_000
 /** Certificates are valid from an hour ago, so that clients whose clock is slow accept new ones. */
-const EARLIER_MS = 3_600_000
+export const EARLIER_MS = 3_600_000
 
 export const KEY_TYPES = ['ecc256', 'ecc384', 'rsa2048', 'rsa4096'] as const
 export type KeyType = (typeof KEY_TYPES)[number]

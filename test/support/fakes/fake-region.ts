@@ -99,6 +99,7 @@ export class FakeRegion implements AsyncDisposable {
   readonly machines: Machines
   readonly hosts: Hosts
   readonly authority: Authority
+  readonly startRequests: StartRequests
   readonly control: RegionControl
   readonly fleet: LocalFleet
   /** What the control plane has logged as errors. */
@@ -126,14 +127,15 @@ export class FakeRegion implements AsyncDisposable {
     const configured = hasBackupStore ? join(home.root, 'store') : undefined
     if (configured !== undefined && options.isStoreOnDisk) mkdirSync(configured)
     const Stores = options.isStoreOnDisk ? BackupStores : MemoryBackups
+    this.startRequests = new StartRequests({
+      ...{ store, authority, parameters, names: NAMES, memoryMib: 1024 },
+      iamLoginPort: async () => LOGIN_PORT,
+    })
     this.control = new RegionControl({
       ...{ store, hosts, volumes, rootKey, logError, names: NAMES, authorities: authority },
       zones: [...this.agents.keys()],
       observer: new InstanceObserver(hosts),
-      startRequests: new StartRequests({
-        ...{ store, authority, parameters, names: NAMES, memoryMib: 1024 },
-        iamLoginPort: async () => LOGIN_PORT,
-      }),
+      startRequests: this.startRequests,
       backups: new Stores({ home, database, region: NAMES.hash, configured }),
       giveKeys: async (keys) => fleet.keys.set(Object.values(keys).map((key) => Buffer.from(key, 'base64'))),
       storage: () => this.storage,
