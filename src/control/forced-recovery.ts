@@ -16,7 +16,7 @@ export type VolumeFinding =
   | {
       readonly is: 'intact' | 'behind'
       readonly end: Lsn
-      /** Everything that was acknowledged before is included; undefined: the log has no time. */
+      /** The time before which all acknowledged changes are included; undefined: the log has no time. */
       readonly timeMs: number | undefined
       readonly bytes: number
     }
