@@ -18,6 +18,7 @@ import { listLogFiles, readLogFile } from './engine-logs.ts'
 import type { EtcdProcess } from './etcd/etcd-process.ts'
 import { GatewayProcess } from './gateway-process.ts'
 import { measureHeadroom } from './headroom.ts'
+import { historyOperations } from './history-files.ts'
 import { deleteDatabaseFolder } from './home/data-place.ts'
 import { agentFiles, type Home, instanceFolder, registrySocket } from './home/home.ts'
 import type { MountingCommand } from './home/mount-check.ts'
@@ -228,6 +229,7 @@ export class LocalAgent implements HostAgent {
       changeZoneFaults: (request) => changeZoneFaults(home, request),
       ...this.#clients.operations,
       ...this.#insights.operations,
+      ...historyOperations(home),
       ...adviceOperations(home, this.#insights),
       ...backupOperations(home),
       ...pauseOperations(home, this.#gateway, memory, () => instances.prepareStart()),

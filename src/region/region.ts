@@ -29,7 +29,8 @@ import { MissedSettings } from '../control/missed-settings.ts'
 import { RegionControl } from '../control/region-control.ts'
 import type { EndpointNamespace } from '../gateway/endpoint-name.ts'
 import { runExportProcess } from '../host/export-process.ts'
-import { type Home, memberLogGroups } from '../host/home/home.ts'
+import { historyFile } from '../host/history-files.ts'
+import type { Home } from '../host/home/home.ts'
 import { Hosts } from '../host/hosts.ts'
 import { Machines } from '../host/machines.ts'
 import { readMembership } from '../host/peers/membership.ts'
@@ -256,9 +257,9 @@ export class Region {
       rootKey: secrets.rootKey,
       externalKey: secrets.externalKey,
       onDecision: describeDecisionsTo(say),
-      logGroups: new LogStore(home.logGroups),
-      newLogGroups: (member) => new LogStore(memberLogGroups(home, member)),
-      metrics: { folder: home.region, logError },
+      logGroups: new LogStore(historyFile(home, { kind: 'log-groups' })),
+      newLogGroups: (member) => new LogStore(historyFile(home, { kind: 'log-groups', member })),
+      metrics: (member) => ({ path: historyFile(home, { kind: 'metrics', member }), logError }),
     })
 
     // What follows the control plane.

@@ -5,6 +5,9 @@ import { KMS } from '@aws-sdk/client-kms'
 import { signingOf, userWithPolicy } from '../../../test/support/api/account-fixture.ts'
 import { suiteApi } from '../../../test/support/api/api-server.ts'
 import { deleteKey } from '../../services/keys/key-records.ts'
+import { logReplica } from '../../services/logs/log-copies.ts'
+import { readEvents } from '../../services/logs/log-reading.ts'
+import { readFeed } from '../../system/files/change-feed.ts'
 import { deleteExpiredEvents } from '../../services/logs/log-expiry.ts'
 import { LogExports } from '../../services/logs/log-exports.ts'
 import { LogStore } from '../../services/logs/log-store.ts'
@@ -50,6 +53,19 @@ describe('log groups with a KMS key', () => {
     other.useKeys({ database: plane.database, cache: security.dataKeyCache })
     await append('app', 3, 'card 3400', other)
     assert.deepEqual([other.group('app')?.name, isStored('card', other)], ['app', false])
+    other.close()
+  })
+
+  it('are copied to other managers as ciphertext, which these decrypt once they are active', async () => {
+    await append('app', 4, 'card 6011 declined')
+    const other = new LogStore(':memory:')
+    const page = readFeed(api.plane.logGroups.database, { after: 0, seen: {} })
+    logReplica(other).addCopies(page)
+    assert.deepEqual([JSON.stringify(page).includes('card'), isStored('card', other)], [false, false])
+    const { plane, security } = api.plane.accounts.of(undefined)
+    other.useKeys({ database: plane.database, cache: security.dataKeyCache })
+    const events = [...readEvents(other, { of: { group: other.group('app')! }, fromMs: 0, toMs: 9 })]
+    assert.deepEqual((await other.decrypt(events)).map(({ message }) => message), ['card 6011 declined'])
     other.close()
   })
 

@@ -1,12 +1,12 @@
 /** `PutMetricData`. A request is recorded as a whole, or not at all. */
 import { type MetricDatum, type PutMetricDataInput, StandardUnit } from '@aws-sdk/client-cloudwatch'
 import { DAY_MS, groupKey } from '../../services/metrics/metric-history.ts'
-import { COUNT_MAX, type Totals } from '../../services/metrics/minute-file.ts'
+import { COUNT_MAX, type Totals } from '../../services/metrics/minute-store.ts'
 import { invalidCombination, invalidValue, missingParameter, refuse } from '../errors/api-error.ts'
 import { oneOf, parseDimensions, parseName } from './alarm-definition.ts'
 import type { MetricsCall } from './metric-operations.ts'
 
-/** A metric takes 46 KB in the file of metrics. */
+/** A metric takes up to 140 KB in the database of metrics. */
 export const CUSTOM_METRICS_MAX = 2000
 /** The limit for all dimensions of a metric together, as they are in memory. */
 const DIMENSION_CHARS_MAX = 4096

@@ -47,7 +47,8 @@ export interface RegionAccountsOptions
   readonly services: readonly ServiceDefinition[]
   /** Creates the log groups of a member account. */
   readonly newLogGroups: (member: string) => LogStore
-  readonly metrics?: MetricHistoryOptions | undefined
+  /** Locates the metrics of an account; undefined: they are in memory. */
+  readonly metrics?: ((member: string | undefined) => MetricHistoryOptions) | undefined
 }
 
 export class RegionAccounts {
@@ -94,7 +95,7 @@ export class RegionAccounts {
     const isOfRegion = (account: string) => this.has(account)
     const plane = new AccountPlane({ ...this.#options, member, security, logGroups, isOfRegion })
     logGroups.useKeys({ database: plane.database, cache: security.dataKeyCache })
-    const services = { plane, security, logGroups, metrics: new MetricHistory(this.#options.metrics) }
+    const services = { plane, security, logGroups, metrics: new MetricHistory(this.#options.metrics?.(member)) }
     this.#services.set(member, services)
     return services
   }
@@ -170,7 +171,7 @@ export class RegionAccounts {
     keys.forgetDestroyed()
     await this.#close(services)
     services.logGroups.remove()
-    services.metrics.close()
+    services.metrics.remove()
     return account
   }
 

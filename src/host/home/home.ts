@@ -28,8 +28,6 @@ export interface Home {
   readonly rootKey: string
   /** The machines of the region, and this one's credentials. Exists only in a region with several hosts (`peers/`). */
   readonly peers: string
-  /** The log groups of CloudWatch Logs. */
-  readonly logGroups: string
   /** Logs of all processes except engines. */
   readonly logs: string
   /** Data of storage nodes, by zone. */
@@ -67,7 +65,6 @@ export function homeAt(root: string): Home {
     authorityKey: join(region, 'authority.key'),
     rootKey: join(region, 'root.key'),
     peers: join(region, 'peers'),
-    logGroups: join(region, 'log-groups.sqlite'),
     logs: join(root, 'logs'),
     zones: join(root, 'zones'),
     instances: join(root, 'instances'),
@@ -76,10 +73,6 @@ export function homeAt(root: string): Home {
     activityStreams: join(root, 'activity-streams'),
   }
 }
-
-/** @param account a member account of the region, which has log groups of its own */
-export const memberLogGroups = ({ region }: Home, account: string): string =>
-  join(region, `log-groups-${account}.sqlite`)
 
 /** Engines run as other users, which have no access to root's own folder on most machines. */
 const ROOT_HOME = '/var/lib/borealis'

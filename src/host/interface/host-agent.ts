@@ -21,6 +21,7 @@ import type { SettingHashes } from '../peers/shared-settings.ts'
 import type { AdviceOperations } from './advice-operations.ts'
 import type { BackupOperations } from './backup-operations.ts'
 import type { ClientOperations } from './client-operations.ts'
+import type { HistoryOperations } from './history-operations.ts'
 import type { HostHeadroom } from './host-headroom.ts'
 import type { InsightsOperations } from './insights-operations.ts'
 import type { ObservedInstance } from './observed-instance.ts'
@@ -106,7 +107,7 @@ export interface HostOperations
   extends AdviceOperations,
     BackupOperations,
     ClientOperations,
-    InsightsOperations,
+    HistoryOperations, InsightsOperations,
     PauseOperations,
     SupportOperations {
   /**

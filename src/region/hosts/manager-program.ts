@@ -27,6 +27,7 @@ import { nameSettings } from '../endpoints/region-names.ts'
 import { ControlReplica } from '../managers/control-replica.ts'
 import { recordElection } from '../managers/election-event.ts'
 import { Leadership } from '../managers/leadership.ts'
+import { regionCopier, StandbyHistories } from '../managers/manager-histories.ts'
 import { startLeaseThread } from '../managers/renewal-thread.ts'
 import { Region } from '../region.ts'
 import { HostCommands } from './host-commands.ts'
@@ -35,6 +36,8 @@ import { MembershipLoop } from './membership-loop.ts'
 
 /** A host that has started does not wait longer for instances, which may be on a host that is down. */
 const READY_MS_MAX = 60_000
+/** The failovers that follow a takeover are complete by then, and the region has opened the same databases. */
+const CLOSE_STANDBY_AFTER_MS = 15_000
 
 /** The host may have been away while it was replaced as a manager, or removed. Its process then follows the membership. */
 function readMachines(home: Home, self: string): MachinesOptions['machines'] {
@@ -63,9 +66,10 @@ async function preloadRegion(): Promise<void> {
   saveCompiledCode()
 }
 
-async function lead(settings: ManagerSettings, leadership: Leadership, signal: AbortSignal, say: Say): Promise<void> {
+async function lead(settings: ManagerSettings, leadership: Leadership, standby: StandbyHistories, signal: AbortSignal, say: Say): Promise<void> {
   const home = homeAt(settings.home)
   const self = leadership.machine
+  standby.stop()
   const electedMs = Date.now()
   const replica = await ControlReplica.restore(leadership, home)
   const machines = readMachines(home, self)
@@ -108,7 +112,11 @@ async function lead(settings: ManagerSettings, leadership: Leadership, signal: A
   const socket = serviceSocket(home, 'commands')
   const server = await serveCommands({ socket }, handlers, () => region.state, replica.barrier)
   say(`${self} is the active manager`)
+  const copier = regionCopier(home, region.control.accounts, say)
+  void copier.run()
+  setTimeout(() => standby.close(), CLOSE_STANDBY_AFTER_MS).unref()
   await ended
+  copier.stop()
   // New commands wait for the next manager.
   server.close()
   loop.stop()
@@ -130,6 +138,8 @@ export async function runManager(settings: ManagerSettings, signal: AbortSignal,
     say(`manager: the thread for its lease has failed: ${messageOf(error)}`),
   )
   await preloadRegion()
+  const standby = new StandbyHistories(home, say)
+  standby.start()
   const leadership = await Leadership.acquire({
     ...{ etcd: openEtcd(home), machine, signal, renewElsewhere },
     timeouts: () => hostTimeouts(home.root),
@@ -141,7 +151,7 @@ export async function runManager(settings: ManagerSettings, signal: AbortSignal,
   })
   elected = leadership
   try {
-    await lead(settings, leadership, signal, say)
+    await lead(settings, leadership, standby, signal, say)
   } finally {
     await leadership.resign()
   }

@@ -15,7 +15,7 @@ interface AlarmAccount {
 
 export interface EvaluationTimes {
   readonly nowMs: number
-  /** When the region started. Metrics from before are lost. */
+  /** When the region started. A gap before that may be its downtime, and is not missing data. */
   readonly startedMs: number
 }
 

@@ -193,9 +193,11 @@ export class InsightsDelivery {
       logGroups.transaction(() =>
         logGroups.setRetention(logGroups.createGroup(OS_METRICS_GROUP, nowMs), OS_METRICS_DAYS),
       )
+    // A new manager gets the documents again that the agent still has.
+    const events = documents.map((each) => ({ ...each, source: { file: id, end: each.timeMs } }))
     void this.#attempt(
       `Enhanced Monitoring of ${instance.name}`,
-      logGroups.append(OS_METRICS_GROUP, id, documents, nowMs),
+      logGroups.append(OS_METRICS_GROUP, id, events, nowMs),
     )
   }
 }

@@ -13,8 +13,13 @@ export interface LogPortion {
   readonly timeMs: number
 }
 
+export interface SplitEvent extends NewLogEvent {
+  /** The position behind it in the portion. */
+  readonly end: number
+}
+
 export interface SplitPortion {
-  readonly events: readonly NewLogEvent[]
+  readonly events: readonly SplitEvent[]
   /** How much of the portion the events contain. */
   readonly length: number
 }
@@ -25,11 +30,11 @@ export function splitEntries(
   entryTimeMs: (line: string) => number | undefined,
 ): SplitPortion {
   const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
-  const events: NewLogEvent[] = []
+  const events: SplitEvent[] = []
   let entry = { from: 0, timeMs, hasTime: false }
   const end = (to: number): void => {
     const message = text.toString('utf8', entry.from, to).trimEnd()
-    if (message !== '') events.push({ timeMs: entry.timeMs, message })
+    if (message !== '') events.push({ timeMs: entry.timeMs, message, end: to })
   }
   let line = 0
   for (let next = text.indexOf(NEWLINE) + 1; next > 0; next = text.indexOf(NEWLINE, line) + 1) {

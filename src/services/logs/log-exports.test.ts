@@ -158,6 +158,7 @@ describe('log exports', () => {
 
   it('continue in the database of an earlier version', async () => {
     await logs.append(GROUP, 'demo-1', [{ timeMs: 1, message: 'old' }], 1)
+    logs.database.exec('DROP VIEW change')
     logs.database.exec('ALTER TABLE log_event DROP sealed; ALTER TABLE log_event DROP log_key; DROP TABLE log_key')
     logs.close()
     await logs.append(GROUP, 'demo-1', [{ timeMs: 2, message: 'new' }], 2)

@@ -165,9 +165,10 @@ export class LogExports {
       return this.#exportPortion(logs, group, instance, file, isQuiet, entryTimeMs, EVENT_BYTES_MAX)
     if (split.length === 0 && !isEnd) split = splitEntries({ bytes, isComplete: true, timeMs }, entryTimeMs)
     if (split.length === 0 && !isEnd)
-      split = { events: [{ timeMs, message: Buffer.from(bytes).toString('utf8') }], length: bytes.length }
+      split = { events: [{ timeMs, message: Buffer.from(bytes).toString('utf8'), end: bytes.length }], length: bytes.length }
     if (split.length === 0) return false
-    await logs.append(group, instance, split.events, Date.now(), () =>
+    const events = split.events.map(({ end, ...event }) => ({ ...event, source: { file: file.id, end: position + end } }))
+    await logs.append(group, instance, events, Date.now(), () =>
       logs.setPosition(file.id, instance, position + split.length, split.events.at(-1)?.timeMs ?? timeMs),
     )
     return !isEnd
@@ -181,8 +182,9 @@ export class LogExports {
     const events = eventsOfInstance(tables, name, logs.position(key)?.position ?? 0, createdMs)
     const last = events.at(-1)
     if (last === undefined) return
-    const lines = events.map(({ atMs, id, message }) => ({
+    const lines = events.map(({ atMs, id, message, number }) => ({
       timeMs: atMs,
+      source: { file: key, end: number },
       message: `${new Date(atMs).toISOString()} [${id}] ${message}`,
     }))
     await logs.append(exportGroup(cluster.name, INSTANCE_LOG), name, lines, Date.now(), () =>

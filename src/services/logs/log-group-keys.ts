@@ -1,6 +1,6 @@
 /**
- * The data keys with which log groups encrypt new events. They are in the control plane's database, because each manager has its own
- * events: the next one must not continue in plaintext.
+ * The data keys with which log groups encrypt new events. They are in the control plane's database, because managers copy each
+ * other's events with a delay: the next one must not continue in plaintext.
  */
 import type { DatabaseSync } from 'node:sqlite'
 import type { AccountDatabase } from '../../records/database/account-database.ts'

@@ -6,10 +6,14 @@
 import { chmodSync, existsSync, rmSync, writeFileSync } from 'node:fs'
 import { DatabaseSync } from 'node:sqlite'
 import { seal, unseal } from '../../system/crypto/sealing.ts'
+import { FEED_BUSY_MS, reserveIds } from '../../system/files/change-feed.ts'
 import { inTransaction, statement } from '../../system/files/sqlite-statements.ts'
 import { forEachInSlices } from '../../system/time/time-slices.ts'
 import { RECHECK_MS } from '../keys/data-key-cache.ts'
+import { DuplicateEvents, type EventSource } from './duplicate-events.ts'
 import { keyOfGroup, type LogKey, type LogKeys, logKeyContext } from './log-group-keys.ts'
+import { createLogTables } from './log-schema.ts'
+import { deletedAt, findSetting, type LogSetting, storeSetting } from './log-settings.ts'
 
 export interface LogGroupRecord {
   readonly id: number
@@ -31,6 +35,7 @@ export interface LogStreamRecord {
 export interface NewLogEvent {
   readonly timeMs: number
   readonly message: string
+  readonly source?: EventSource | undefined
 }
 
 /** The message of an event in a group with a KMS key. */
@@ -43,37 +48,12 @@ export interface SealedMessage {
 export interface StoredLogEvent extends NewLogEvent {
   /** Replaces the message, which is empty. */
   readonly sealed?: SealedMessage | undefined
+  /** Set if another manager has collected it. */
+  readonly copy?: { readonly id: number; readonly number: number; readonly ingestedMs: number }
 }
 
 /** The data key belongs to one group, so only the time remains to be bound to a message. */
 const contextOf = ({ timeMs }: NewLogEvent): Buffer => Buffer.from(`log event ${timeMs}`)
-
-/** A group or stream without a name was deleted, and its events are being removed. `log_key` has the keys that events have used. */
-const SCHEMA = `
-  CREATE TABLE IF NOT EXISTS log_group (
-    id INTEGER PRIMARY KEY, name TEXT UNIQUE, created_ms INTEGER NOT NULL, retention_days INTEGER,
-    stored_bytes INTEGER NOT NULL DEFAULT 0
-  ) STRICT;
-  CREATE TABLE IF NOT EXISTS log_stream (
-    id INTEGER PRIMARY KEY, log_group INTEGER NOT NULL, name TEXT, created_ms INTEGER NOT NULL, ingested_ms INTEGER,
-    UNIQUE (log_group, name)
-  ) STRICT;
-  CREATE TABLE IF NOT EXISTS log_event (
-    id INTEGER PRIMARY KEY AUTOINCREMENT, log_group INTEGER NOT NULL, log_stream INTEGER NOT NULL,
-    time_ms INTEGER NOT NULL, ingested_ms INTEGER NOT NULL, message TEXT NOT NULL
-  ) STRICT;
-  CREATE INDEX IF NOT EXISTS event_of_group ON log_event (log_group, time_ms, id);
-  CREATE INDEX IF NOT EXISTS event_of_stream ON log_event (log_stream, time_ms, id);
-  CREATE TABLE IF NOT EXISTS exported_file (
-    file TEXT PRIMARY KEY, instance TEXT NOT NULL, position INTEGER NOT NULL, time_ms INTEGER NOT NULL
-  ) STRICT, WITHOUT ROWID;
-  CREATE TABLE IF NOT EXISTS log_key (
-    id INTEGER PRIMARY KEY AUTOINCREMENT, log_group INTEGER NOT NULL, record TEXT NOT NULL, UNIQUE (log_group, record)
-  ) STRICT;
-`
-
-/** Databases of 0.3.0 and earlier lack these columns. */
-const SEALED_COLUMNS = 'ALTER TABLE log_event ADD log_key INTEGER; ALTER TABLE log_event ADD sealed BLOB'
 
 /** The bytes that CloudWatch Logs adds to the length of each message. */
 const EVENT_BYTES = 26
@@ -92,6 +72,7 @@ const toGroup = ({ id, name, created_ms, retention_days, stored_bytes }: Row): L
 
 export class LogStore {
   readonly #path: string
+  readonly #duplicates = new DuplicateEvents()
   #database: DatabaseSync | undefined
   #keys: LogKeys | undefined
 
@@ -117,12 +98,15 @@ export class LogStore {
 
   #open(): DatabaseSync {
     if (this.#path !== ':memory:' && !existsSync(this.#path)) writeFileSync(this.#path, '', { mode: 0o600 })
-    const database = new DatabaseSync(this.#path)
-    // A power cut may undo the last transactions, but each has events together with their positions in the log files.
-    database.exec('PRAGMA auto_vacuum = INCREMENTAL; PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL')
-    database.exec(SCHEMA)
-    if (database.prepare(`SELECT 1 FROM pragma_table_info('log_event') WHERE name = 'sealed'`).get() === undefined)
-      inTransaction(database, () => database.exec(SEALED_COLUMNS))
+    const database = new DatabaseSync(this.#path, { timeout: FEED_BUSY_MS })
+    try {
+      // A power cut may undo the last transactions, but each has events together with their positions in the log files.
+      database.exec('PRAGMA auto_vacuum = INCREMENTAL; PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL')
+      createLogTables(database)
+    } catch (error) {
+      database.close()
+      throw error
+    }
     if (this.#path !== ':memory:') chmodSync(this.#path, 0o600)
     return database
   }
@@ -138,8 +122,17 @@ export class LogStore {
     if (this.#path !== ':memory:') rmSync(this.#path, { force: true })
   }
 
+  /** Joins the caller's transaction, if there is one. */
   transaction<T>(body: () => T): T {
-    return inTransaction(this.database, body)
+    return this.database.isTransaction ? body() : inTransaction(this.database, body)
+  }
+
+  /** Makes a change, and records it for the other managers. */
+  #change<T>(setting: Omit<LogSetting, 'version'>, change: () => T): T {
+    return this.transaction(() => {
+      storeSetting(this.database, setting)
+      return change()
+    })
   }
 
   // -------------------------------------------------------------- groups and streams
@@ -156,21 +149,35 @@ export class LogStore {
 
   /** The caller has checked that there is no group of this name. */
   createGroup(name: string, nowMs: number): LogGroupRecord {
-    statement(this.database, 'INSERT INTO log_group (name, created_ms) VALUES (?, ?)').run(name, nowMs)
+    return this.#change({ group: name, stream: '', kind: 'created', value: nowMs }, () => this.insertGroup(name, nowMs))
+  }
+
+  /** Creates a group in this database only. Its retention may have been copied before. */
+  insertGroup(name: string, createdMs: number): LogGroupRecord {
+    const retention = findSetting(this.database, { group: name, stream: '', kind: 'retention' })
+    const days = retention !== undefined && retention.version > deletedAt(this.database, name) ? retention.value : null
+    const insert = 'INSERT INTO log_group (name, created_ms, retention_days) VALUES (?, ?, ?)'
+    statement(this.database, insert).run(name, createdMs, days)
     return this.group(name) as LogGroupRecord
   }
 
   /** Deletes a group. Its events are removed later (`log-expiry.ts`). */
-  deleteGroup({ id }: LogGroupRecord): void {
-    this.transaction(() => {
-      statement(this.database, 'UPDATE log_group SET name = NULL WHERE id = ?').run(id)
-      statement(this.database, 'DELETE FROM log_stream WHERE log_group = ?').run(id)
-      statement(this.database, 'DELETE FROM log_key WHERE log_group = ?').run(id)
-    })
+  deleteGroup(group: LogGroupRecord): void {
+    this.#change({ group: group.name, stream: '', kind: 'deleted', value: null }, () => this.dropGroup(group))
   }
 
-  setRetention({ id }: LogGroupRecord, days: number | null): void {
-    statement(this.database, 'UPDATE log_group SET retention_days = ? WHERE id = ?').run(days, id)
+  /** Deletes a group in this database only, in a transaction of the caller. */
+  dropGroup({ id }: LogGroupRecord): void {
+    statement(this.database, 'UPDATE log_group SET name = NULL WHERE id = ?').run(id)
+    // The rows stay, so that no new stream gets an id that events still have.
+    statement(this.database, 'UPDATE log_stream SET name = NULL WHERE log_group = ?').run(id)
+    statement(this.database, 'DELETE FROM log_key WHERE log_group = ?').run(id)
+  }
+
+  setRetention({ id, name }: LogGroupRecord, days: number | null): void {
+    this.#change({ group: name, stream: '', kind: 'retention', value: days }, () =>
+      statement(this.database, 'UPDATE log_group SET retention_days = ? WHERE id = ?').run(days, id),
+    )
   }
 
   /** Sorted by name. */
@@ -186,8 +193,10 @@ export class LogStore {
   }
 
   /** Deletes a stream. Its events are removed later. */
-  deleteStream({ id }: LogStreamRecord): void {
-    statement(this.database, 'UPDATE log_stream SET name = NULL WHERE id = ?').run(id)
+  deleteStream(group: LogGroupRecord, { id, name }: LogStreamRecord): void {
+    this.#change({ group: group.name, stream: name, kind: 'deleted', value: null }, () =>
+      statement(this.database, 'UPDATE log_stream SET name = NULL WHERE id = ?').run(id),
+    )
   }
 
   // -------------------------------------------------------------- events
@@ -217,9 +226,10 @@ export class LogStore {
     this.transaction(() => {
       if (key === undefined) this.addEvents(group, stream, events, nowMs)
       else {
-        const id = this.#idOfKey(this.group(group) ?? this.createGroup(group, nowMs), key)
-        const sealed = events.map(({ timeMs }, i) => ({
+        const id = this.idOfKey(this.group(group) ?? this.createGroup(group, nowMs), JSON.stringify(key))
+        const sealed = events.map(({ timeMs, source }, i) => ({
           timeMs,
+          source,
           message: '',
           sealed: { key: id, bytes: messages[i] as Buffer },
         }))
@@ -229,8 +239,8 @@ export class LogStore {
     })
   }
 
-  #idOfKey({ id }: LogGroupRecord, key: LogKey): number {
-    const record = JSON.stringify(key)
+  /** Returns `SealedMessage.key`. @param record a `LogKey` as JSON */
+  idOfKey({ id }: LogGroupRecord, record: string): number {
     const known = statement(this.database, 'SELECT id FROM log_key WHERE log_group = ? AND record = ?').get(id, record)
     const insert = 'INSERT INTO log_key (log_group, record) VALUES (?, ?) RETURNING id'
     return Number((known ?? statement(this.database, insert).get(id, record))?.id)
@@ -260,26 +270,45 @@ export class LogStore {
     return decrypted
   }
 
-  /** Stores events as they are, in a transaction of the caller. Use `append` for a group that may have a key. */
-  addEvents(group: string, stream: string, events: readonly StoredLogEvent[], nowMs: number): void {
-    if (events.length === 0) return
+  /**
+   * Stores events as they are, in a transaction of the caller. Use `append` for a group that may have a key.
+   * @param origin of copies
+   * @returns the events that were not there yet
+   */
+  addEvents(
+    group: string,
+    stream: string,
+    events: readonly StoredLogEvent[],
+    nowMs: number,
+    origin: number | null = null,
+  ): readonly StoredLogEvent[] {
+    if (events.length === 0) return events
     const { database } = this
-    const { id } = this.group(group) ?? this.createGroup(group, nowMs)
+    const { id } = this.group(group) ?? (origin === null ? this.createGroup(group, nowMs) : this.insertGroup(group, nowMs))
     const { stream: streamId } = statement(
       database,
-      `INSERT INTO log_stream (log_group, name, created_ms, ingested_ms) VALUES (?1, ?2, ?3, ?3)
-        ON CONFLICT (log_group, name) DO UPDATE SET ingested_ms = ?3 RETURNING id AS stream`,
-    ).get(id, stream, nowMs) as { stream: number }
+      `INSERT INTO log_stream (log_group, name, created_ms, ingested_ms) VALUES (?1, ?2, ?3, ?4)
+        ON CONFLICT (log_group, name) DO UPDATE SET ingested_ms = max(ingested_ms, ?4) RETURNING id AS stream`,
+    ).get(id, stream, nowMs, events.at(-1)?.copy?.ingestedMs ?? nowMs) as { stream: number }
+    const isDuplicate = this.#duplicates.finder(database, streamId, origin)
+    const added = events.filter((event) => !isDuplicate(event))
+    const first = origin === null ? reserveIds(database, added.length).first : 0
     const insert = statement(
       database,
-      'INSERT INTO log_event (log_group, log_stream, time_ms, ingested_ms, message, log_key, sealed) VALUES (?, ?, ?, ?, ?, ?, ?)',
+      `INSERT INTO log_event (id, log_group, log_stream, time_ms, ingested_ms, message, log_key, sealed, origin, number, file, file_end)
+        VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
     )
     let bytes = 0
-    for (const { timeMs, message, sealed } of events) {
-      insert.run(id, streamId, timeMs, nowMs, message, sealed?.key ?? null, sealed?.bytes ?? null)
+    for (const [i, { timeMs, message, sealed, source, copy }] of added.entries()) {
+      insert.run(
+        ...[copy?.id ?? first + i, id, streamId, timeMs, copy?.ingestedMs ?? nowMs, message],
+        ...[sealed?.key ?? null, sealed?.bytes ?? null, origin, copy?.number ?? null],
+        ...[source?.file ?? null, source?.end ?? null],
+      )
       bytes += (sealed?.bytes.length ?? Buffer.byteLength(message)) + EVENT_BYTES
     }
     statement(database, 'UPDATE log_group SET stored_bytes = stored_bytes + ? WHERE id = ?').run(bytes, id)
+    return added
   }
 
   /**

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync, statSync } from 'node:fs'
 import { availableParallelism, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
@@ -87,9 +87,10 @@ describe('metrics', () => {
     assert.deepEqual(listed(history), [])
   })
 
-  it('are the same from memory and from the file, over days with gaps, changes of roles and deleted series', (context) => {
+  it('are the same from memory and from the file, over days with gaps, restarts, changes of roles and deleted series', (context) => {
     const folder = mkdtempSync(join(tmpdir(), 'borealis-metrics-'))
-    const history = new MetricHistory({ folder, logError: assert.fail })
+    const open = () => new MetricHistory({ path: join(folder, 'metrics.sqlite'), logError: assert.fail })
+    let history = open()
     context.after(() => {
       history.close()
       rmSync(folder, { recursive: true })
@@ -115,6 +116,10 @@ describe('metrics', () => {
         )
       }
       if (minute % 211 !== 0) continue
+      if (minute % 2 === 0) {
+        history.close()
+        history = open()
+      }
       for (const name of ['demo', 'other', 'writer', 'reader', instance]) {
         const recent = all.filter((each) => each.minute > minute - 1440 && each.names.includes(name))
         const expected = [...Map.groupBy(recent, (each) => each.minute - (each.minute % 7))].map(([start, found]) => {
@@ -137,7 +142,9 @@ describe('metrics', () => {
         )
       }
     }
-    assert.deepEqual(readdirSync(folder), [])
+    history.close()
+    // Five days would take more than 1 MB.
+    assert(statSync(join(folder, 'metrics.sqlite')).size < 300_000)
   })
 
   it('take no more memory after a day than after a minute', () => {
@@ -158,7 +165,7 @@ describe('metrics', () => {
 
   it('keep the last half hour when the file cannot be written, which is reported once', () => {
     const errors: string[] = []
-    const history = new MetricHistory({ folder: '/dev/null/missing', logError: (what) => void errors.push(what) })
+    const history = new MetricHistory({ path: '/dev/null/missing', logError: (what) => void errors.push(what) })
     for (let minute = 0; minute <= 90; minute++) history.record(minute * MINUTE_MS, lag, minute)
     const kept = history.statistics(lag, 0, DAY_MS, DAY_MS)
     assert.deepEqual([kept[0]?.least, kept[0]?.count, errors.length], [61, 30, 1])

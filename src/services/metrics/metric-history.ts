@@ -1,7 +1,7 @@
-/** The metrics of the last day, with a resolution of one minute. They are lost when the region restarts. */
-import { tmpdir } from 'node:os'
+/** The metrics of the last day, with a resolution of one minute. Their names are in memory, and their values in a database. */
 import type { StandardUnit } from '@aws-sdk/client-cloudwatch'
-import { KEPT_MINUTES, MinuteFile, MinuteSeries, type Totals } from './minute-file.ts'
+import type { FeedPage, FeedProgress, FeedReplica } from '../../system/files/change-feed.ts'
+import { addTotals, type MinuteRow, MinuteStore, type Totals } from './minute-store.ts'
 
 /** `{ DBInstanceIdentifier: 'demo-1' }` */
 export type Dimensions = Readonly<Record<string, string>>
@@ -36,13 +36,25 @@ export const STATISTICS = {
 export type StatisticName = keyof typeof STATISTICS
 export const STATISTIC_NAMES = Object.keys(STATISTICS) as readonly StatisticName[]
 
+const KEPT_MINUTES = 24 * 60
+/** Custom metrics may be two hours ahead. Later values come from a wrong clock, and would hide the others. */
+const AHEAD_MINUTES_MAX = 3 * 60
+/** Values wait in memory for this time, so that all of a sample share a transaction. */
+const STORE_AFTER_MS = 500
+/** The minutes of a source that stay in memory while the database cannot be written. */
+const UNSTORED_MINUTES_MAX = 30
+
 export const MINUTE_MS = 60_000
 export const DAY_MS = KEPT_MINUTES * MINUTE_MS
 
 /** A measured object, such as an instance in one role. Its values are stored once, and count for several groups. */
 interface Source {
+  /** The `groupKey` of a custom metric, or a list of dimensions as JSON. */
+  readonly key: string
   readonly groups: readonly Group[]
-  readonly metrics: Map<string, { readonly unit: StandardUnit; readonly minutes: MinuteSeries }>
+  readonly metrics: Map<string, { readonly unit: StandardUnit; lastMinute: number }>
+  /** The values that are not in the database yet, by minute and metric. */
+  readonly unstored: Map<number, Map<string, Totals>>
 }
 
 /** The sources that a set of dimensions stands for. Each custom metric has a group and a source of its own. */
@@ -74,24 +86,93 @@ const merged = (a: Statistics, b: Totals): Statistics => ({
   most: Math.max(a.most, b.most),
 })
 
+/** Returns the series that a source counts for. @param key `Source.key` */
+function seriesOf(key: string): readonly Omit<MetricSeries, 'unit'>[] {
+  const parsed: Dimensions[] | { namespace: string; metric: string; sorted: [string, string][] } = JSON.parse(key)
+  if (Array.isArray(parsed)) return parsed.map((dimensions) => ({ metric: '', dimensions }))
+  return [{ namespace: parsed.namespace, metric: parsed.metric, dimensions: Object.fromEntries(parsed.sorted) }]
+}
+
 export interface MetricHistoryOptions {
-  /** Where the file with the older minutes is (`minute-file.ts`). */
-  readonly folder: string
+  /** The database (`minute-store.ts`). */
+  readonly path: string
   logError(what: string, error: unknown): void
 }
 
-export class MetricHistory {
-  readonly #file: MinuteFile
+export class MetricHistory implements FeedReplica {
+  readonly #store: MinuteStore
+  readonly #logError: MetricHistoryOptions['logError'] | undefined
   readonly #sources = new Map<string, Source>()
   /** The groups in the order of their numbers. */
   readonly #groups = new Map<string, Group>()
   #groupCount = 0
   #deletedBefore = Number.NEGATIVE_INFINITY
+  /** The minute of the last sample. */
+  #minute = Number.NEGATIVE_INFINITY
+  #storing: NodeJS.Timeout | undefined
+  /** The database is read at the first use, so that a start or a takeover does not wait for it. */
+  #state: 'unread' | 'open' | 'closed' = 'unread'
+  /** The work that has failed at its last attempt. A lasting error is reported once. */
+  readonly #failing = new Set<string>()
 
   constructor(options?: MetricHistoryOptions) {
-    this.#file = new MinuteFile(options?.folder ?? tmpdir(), (error) =>
-      options?.logError('metrics that are older than 30 minutes have gaps', error),
+    this.#store = new MinuteStore(options?.path ?? ':memory:')
+    this.#logError = options?.logError
+  }
+
+  /** Uses the database. Metrics continue in memory without it. @returns whether that has succeeded */
+  #attempt(consequence: string, work: () => void): boolean {
+    if (this.#state === 'closed') return false
+    try {
+      work()
+      this.#failing.delete(consequence)
+      return true
+    } catch (error) {
+      if (!this.#failing.has(consequence)) this.#logError?.(consequence, error)
+      this.#failing.add(consequence)
+      return false
+    }
+  }
+
+  #load(): void {
+    if (this.#state !== 'unread') return
+    const isRead = this.#attempt('earlier metrics cannot be read', () => {
+      for (const [key, metrics] of this.#store.sources()) for (const metric of metrics) this.#note(key, ...metric)
+    })
+    if (isRead) this.#state = 'open'
+  }
+
+  /** Notes that a source has a metric in a minute. A new metric gets the unit. */
+  #note(key: string, metric: string, unit: StandardUnit, minute: number, series?: MetricSeries): Source {
+    const source = this.#sources.get(key) ?? this.#addSource(key, series ? [series] : seriesOf(key))
+    const known = source.metrics.getOrInsert(metric, { unit, lastMinute: minute })
+    known.lastMinute = Math.max(known.lastMinute, minute)
+    return source
+  }
+
+  #add({ unstored }: Source, metric: string, minute: number, totals: Totals): void {
+    const values = unstored.getOrInsertComputed(minute, () => new Map())
+    values.set(metric, addTotals(values.get(metric), totals))
+    this.#storing ??= setTimeout(() => this.store(), STORE_AFTER_MS).unref()
+  }
+
+  /** Writes the values in memory to the database. That also happens by itself. */
+  store(): void {
+    clearTimeout(this.#storing)
+    this.#storing = undefined
+    const sources = [...this.#sources.values()].filter(({ unstored }) => unstored.size > 0)
+    if (sources.length === 0) return
+    const rows = sources.flatMap(({ key, metrics, unstored }) =>
+      [...unstored].map(([minute, all]): MinuteRow => {
+        const values = [...all].map(([name, totals]) => [name, metrics.get(name)?.unit ?? 'None', totals] as const)
+        return { key, minute, values }
+      }),
     )
+    const isStored = this.#attempt('metrics that are older than 30 minutes have gaps', () => this.#store.add(rows))
+    for (const { unstored } of sources) {
+      const newestFirst = [...unstored.keys()].sort((a, b) => b - a)
+      for (const minute of newestFirst.slice(isStored ? 0 : UNSTORED_MINUTES_MAX)) unstored.delete(minute)
+    }
   }
 
   record(atMs: number, { metric, unit, dimensions }: Omit<MetricSeries, 'namespace'>, value: number): void {
@@ -101,30 +182,35 @@ export class MetricHistory {
   /** Records each value for each set of dimensions. */
   recordAll(atMs: number, dimensions: readonly Dimensions[], measured: readonly Measured[]): void {
     if (measured.length === 0) return
+    this.#load()
     const key = JSON.stringify(dimensions)
-    const { metrics } =
-      this.#sources.get(key) ??
-      this.#addSource(
-        key,
-        dimensions.map((each) => ({ metric: '', dimensions: each })),
-      )
     const minute = Math.floor(atMs / MINUTE_MS)
-    for (const [metric, unit, value] of measured) {
-      if (!metrics.has(metric)) metrics.set(metric, { unit, minutes: new MinuteSeries(this.#file, minute) })
-      metrics.get(metric)?.minutes.add(minute, value)
-    }
+    for (const [metric, unit, value] of measured)
+      this.#add(this.#note(key, metric, unit, minute), metric, minute, { count: 1, sum: value, least: value, most: value })
+    if (minute !== this.#minute) this.store()
+    this.#minute = minute
   }
 
   /** Adds values of a custom metric, in any order. A new metric gets its unit. */
   publish(atMs: number, series: MetricSeries & { readonly namespace: string }, totals: Totals): void {
-    const key = groupKey(series)
-    const { metrics } = this.#sources.get(key) ?? this.#addSource(key, [series])
+    this.#load()
     const minute = Math.floor(atMs / MINUTE_MS)
-    const newSeries = () => ({ unit: series.unit, minutes: new MinuteSeries(this.#file, minute) })
-    metrics.getOrInsertComputed(series.metric, newSeries).minutes.addTotals(minute, totals)
+    this.#add(this.#note(groupKey(series), series.metric, series.unit, minute, series), series.metric, minute, totals)
+  }
+
+  progress(origin: number): FeedProgress {
+    return this.#store.progress(origin)
+  }
+
+  /** Adds the values that other managers have measured. */
+  addCopies(page: FeedPage): void {
+    this.#load()
+    for (const { key, minute, values } of this.#store.addCopies(page))
+      for (const [metric, unit] of values) this.#note(key, metric, unit, minute)
   }
 
   countCustom(): number {
+    this.#load()
     return this.#groups.values().reduce((sum, { namespace }) => sum + Number(namespace !== METRICS_NAMESPACE), 0)
   }
 
@@ -138,22 +224,28 @@ export class MetricHistory {
         sources: new Set(),
       })),
     )
-    const source: Source = { groups, metrics: new Map() }
+    const source: Source = { key, groups, metrics: new Map(), unstored: new Map() }
     for (const { sources } of groups) sources.add(source)
     this.#sources.set(key, source)
     return source
   }
 
-  /** Deletes series without recent values, such as those of deleted instances. Only the first call in a minute has work. */
+  /**
+   * Deletes old values, and series without recent ones, such as those of deleted instances. Only the first call in a minute has work.
+   * @param sinceMs a day ago
+   */
   deleteBefore(sinceMs: number): void {
     const before = Math.floor(sinceMs / MINUTE_MS)
     if (before === this.#deletedBefore) return
     this.#deletedBefore = before
+    this.#load()
+    this.store()
+    const last = before + KEPT_MINUTES + AHEAD_MINUTES_MAX
+    this.#attempt('old metrics are not deleted', () => this.#store.deleteOutside(before, last))
     for (const [key, source] of this.#sources) {
-      for (const [metric, { minutes }] of source.metrics) {
-        if (minutes.lastMinute >= before) continue
-        minutes.free()
-        source.metrics.delete(metric)
+      for (const [name, metric] of source.metrics) {
+        if (metric.lastMinute < before) source.metrics.delete(name)
+        else if (metric.lastMinute > last) metric.lastMinute = before + KEPT_MINUTES
       }
       if (source.metrics.size > 0) continue
       this.#sources.delete(key)
@@ -166,6 +258,7 @@ export class MetricHistory {
 
   /** All series, in the order of their groups' numbers. */
   *groups(): Generator<SeriesGroup> {
+    this.#load()
     for (const { number, namespace, dimensions, sources } of this.#groups.values())
       yield {
         number,
@@ -176,8 +269,11 @@ export class MetricHistory {
   }
 
   #partsOf(series: Omit<MetricSeries, 'unit'>) {
-    const sources = this.#groups.get(groupKey(series))?.sources ?? []
-    return [...sources].flatMap(({ metrics }) => metrics.get(series.metric) ?? [])
+    this.#load()
+    return [...(this.#groups.get(groupKey(series))?.sources ?? [])].flatMap((source) => {
+      const metric = source.metrics.get(series.metric)
+      return metric === undefined ? [] : [{ ...metric, source }]
+    })
   }
 
   /** @returns the series that has exactly these dimensions */
@@ -197,20 +293,36 @@ export class MetricHistory {
     periodMs: number,
     originMs = 0,
   ): readonly Statistics[] {
-    const parts = this.#partsOf(series).map(({ minutes }) => minutes)
+    const parts = this.#partsOf(series)
     // A source that has ended still has minutes that the others have lost.
     const kept = Math.max(...parts.map(({ lastMinute }) => lastMinute)) - KEPT_MINUTES + 1
+    const [from, end] = [Math.max(kept, Math.ceil(fromMs / MINUTE_MS)), Math.ceil(toMs / MINUTE_MS)]
     const periods = new Map<number, Statistics>()
-    for (const part of parts)
-      part.forEach(Math.max(kept, Math.ceil(fromMs / MINUTE_MS)), Math.ceil(toMs / MINUTE_MS), (minute, totals) => {
-        const atMs = minute * MINUTE_MS - ((minute * MINUTE_MS - originMs) % periodMs)
-        const period = periods.get(atMs)
-        periods.set(atMs, period === undefined ? { atMs, ...totals } : merged(period, totals))
-      })
+    const visit = (minute: number, totals: Totals): void => {
+      const atMs = minute * MINUTE_MS - ((minute * MINUTE_MS - originMs) % periodMs)
+      const period = periods.get(atMs)
+      periods.set(atMs, period === undefined ? { atMs, ...totals } : merged(period, totals))
+    }
+    for (const { source } of parts) {
+      if (this.#state === 'open') this.#store.forEach(source.key, series.metric, from, end, visit)
+      for (const [minute, values] of source.unstored) {
+        const totals = values.get(series.metric)
+        if (totals !== undefined && minute >= from && minute < end) visit(minute, totals)
+      }
+    }
     return [...periods.values()].sort((a, b) => a.atMs - b.atMs)
   }
 
+  /** Stores the last values. A sample that is still in progress is lost. */
   close(): void {
-    this.#file.close()
+    this.store()
+    this.#state = 'closed'
+    this.#store.close()
+  }
+
+  /** Deletes the database. */
+  remove(): void {
+    this.#state = 'closed'
+    this.#store.remove()
   }
 }

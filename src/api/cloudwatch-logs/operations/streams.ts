@@ -40,5 +40,6 @@ export const describeLogStreams: LogsOperation<aws.DescribeLogStreamsRequest, aw
 
 export const deleteLogStream: LogsOperation<aws.DeleteLogStreamRequest, undefined> = (input, call) => {
   const { logStreamName: name = '' } = input
-  call.logs.deleteStream(streamNamed(call, groupNamed(call, input, name), name))
+  const group = groupNamed(call, input, name)
+  call.logs.deleteStream(group, streamNamed(call, group, name))
 }
