@@ -6,11 +6,11 @@ import { signingOf, userWithPolicy } from '../../../test/support/api/account-fix
 import { suiteApi } from '../../../test/support/api/api-server.ts'
 import { deleteKey } from '../../services/keys/key-records.ts'
 import { logReplica } from '../../services/logs/log-copies.ts'
-import { readEvents } from '../../services/logs/log-reading.ts'
-import { readFeed } from '../../system/files/change-feed.ts'
 import { deleteExpiredEvents } from '../../services/logs/log-expiry.ts'
 import { LogExports } from '../../services/logs/log-exports.ts'
+import { readEvents } from '../../services/logs/log-reading.ts'
 import { LogStore } from '../../services/logs/log-store.ts'
+import { readFeed } from '../../system/files/change-feed.ts'
 
 describe('log groups with a KMS key', () => {
   const api = suiteApi({ writesData: false })
@@ -65,7 +65,10 @@ describe('log groups with a KMS key', () => {
     const { plane, security } = api.plane.accounts.of(undefined)
     other.useKeys({ database: plane.database, cache: security.dataKeyCache })
     const events = [...readEvents(other, { of: { group: other.group('app')! }, fromMs: 0, toMs: 9 })]
-    assert.deepEqual((await other.decrypt(events)).map(({ message }) => message), ['card 6011 declined'])
+    assert.deepEqual(
+      (await other.decrypt(events)).map(({ message }) => message),
+      ['card 6011 declined'],
+    )
     other.close()
   })
 

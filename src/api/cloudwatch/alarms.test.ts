@@ -88,7 +88,7 @@ describe('an alarm', () => {
     assert.equal((await list({ AlarmNamePrefix: 'other', StateValue: 'INSUFFICIENT_DATA' })).length, 3)
   })
 
-  it('keeps its state when a restart has lost the metrics', async () => {
+  it('keeps its state over the gap in the metrics before a restart', async () => {
     await put('quiet', { TreatMissingData: 'breaching' })
     assert.equal(await startRegion('quiet')(1), 'OK')
     const minute = startRegion('quiet', Date.now() + 10 * MINUTE_MS)

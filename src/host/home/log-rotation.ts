@@ -10,7 +10,7 @@ import { logError } from '../../system/log-line.ts'
 import { earlierLogs, type RotatedLogOptions, shiftLogs } from '../../system/process/rotated-log.ts'
 import { type Home, logFile } from './home.ts'
 
-/** About half a million lines for each process. */
+/** Room for about half a million lines of each process. */
 const FILES: RotatedLogOptions = { bytesMax: 16 << 20, keptMax: 3 }
 const CHECK_EVERY_MS = 10_000
 const PART_BYTES = 1 << 20

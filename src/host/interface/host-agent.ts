@@ -107,7 +107,8 @@ export interface HostOperations
   extends AdviceOperations,
     BackupOperations,
     ClientOperations,
-    HistoryOperations, InsightsOperations,
+    HistoryOperations,
+    InsightsOperations,
     PauseOperations,
     SupportOperations {
   /**

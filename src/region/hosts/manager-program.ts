@@ -66,7 +66,13 @@ async function preloadRegion(): Promise<void> {
   saveCompiledCode()
 }
 
-async function lead(settings: ManagerSettings, leadership: Leadership, standby: StandbyHistories, signal: AbortSignal, say: Say): Promise<void> {
+async function lead(
+  settings: ManagerSettings,
+  leadership: Leadership,
+  standby: StandbyHistories,
+  signal: AbortSignal,
+  say: Say,
+): Promise<void> {
   const home = homeAt(settings.home)
   const self = leadership.machine
   standby.stop()

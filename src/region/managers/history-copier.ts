@@ -68,7 +68,7 @@ export class HistoryCopier {
     } while (await this.#pause(COPY_EVERY_MS))
   }
 
-  /** Nothing is written after this call. */
+  /** Stops at once: nothing is written after this call. */
   stop(): void {
     this.#stopped.abort()
     for (const agent of this.#agents.values()) agent?.close()

@@ -60,7 +60,14 @@ describe('the CloudWatch logs and metrics of managers', () => {
     await copy(0, 2)
     measure(1, 8)
     assert.deepEqual(sums(1), [[3, 11]])
-    for (const [from, to] of [[2, 1], [0, 1], [1, 0], [1, 2], [0, 2]] as const) await copy(from, to)
+    for (const [from, to] of [
+      [2, 1],
+      [0, 1],
+      [1, 0],
+      [1, 2],
+      [0, 2],
+    ] as const)
+      await copy(from, to)
     assert.deepEqual([sums(0), sums(1), sums(2)], Array(3).fill([[4, 15]]))
     assert.deepEqual(of(1).metrics.find(QUEUE), QUEUE)
     assert.equal(of(1).metrics.statistics(QUEUE, 0, nowMs + 1, MINUTE_MS)[0]?.sum, 7)
@@ -81,9 +88,19 @@ describe('the CloudWatch logs and metrics of managers', () => {
     assert.deepEqual([of(1).logGroups.groups(), sums(1), of(1, MEMBER).logGroups.groups().length], [[], [], 1])
     hosts[0]!.histories.close()
     const options = { peers: () => [], connect: () => assert.fail(), say: assert.fail }
-    await new HistoryCopier({ ...options, home: hosts[0]!.home, historiesOf: () => undefined }).copyFrom(hosts[1]!.agent)
-    for (const [from, to] of [[0, 1], [2, 1], [1, 2]] as const) await copy(from, to)
-    assert.deepEqual(hosts.flatMap(({ home }) => ownHistories(home)), [])
+    await new HistoryCopier({ ...options, home: hosts[0]!.home, historiesOf: () => undefined }).copyFrom(
+      hosts[1]!.agent,
+    )
+    for (const [from, to] of [
+      [0, 1],
+      [2, 1],
+      [1, 2],
+    ] as const)
+      await copy(from, to)
+    assert.deepEqual(
+      hosts.flatMap(({ home }) => ownHistories(home)),
+      [],
+    )
   })
 
   it('are copied from one host while another has an earlier version, which is reported', async (t) => {

@@ -70,7 +70,9 @@ export class StandbyHistories {
     const { signal } = this.#stopped
     // The first round follows soon, as it also lets other hosts read the databases of an earlier version.
     for (let ms = 1000; await pause(ms, true, { signal, ref: false }).catch(() => false); ms = EXPIRE_EVERY_MS)
-      await this.expire(Date.now()).catch((error: unknown) => this.#say(`expiring CloudWatch logs: ${messageOf(error)}`))
+      await this.expire(Date.now()).catch((error: unknown) =>
+        this.#say(`expiring CloudWatch logs: ${messageOf(error)}`),
+      )
   }
 
   /** Applies the same limits as the active manager. */

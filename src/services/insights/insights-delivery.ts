@@ -195,10 +195,7 @@ export class InsightsDelivery {
       )
     // A new manager gets the documents again that the agent still has.
     const events = documents.map((each) => ({ ...each, source: { file: id, end: each.timeMs } }))
-    void this.#attempt(
-      `Enhanced Monitoring of ${instance.name}`,
-      logGroups.append(OS_METRICS_GROUP, id, events, nowMs),
-    )
+    void this.#attempt(`Enhanced Monitoring of ${instance.name}`, logGroups.append(OS_METRICS_GROUP, id, events, nowMs))
   }
 }
 

@@ -22,7 +22,7 @@ interface ComparedEvent {
 }
 
 export class DuplicateEvents {
-  /** By stream: the origin of the last events, and the latest time that the stream had before these. */
+  /** The origin of the last events of each stream, and the latest time that it had before these. */
   readonly #overlaps = new Map<number, { readonly origin: number | null; readonly untilMs: number }>()
 
   /** Returns a test for the events that are added now. @param origin null: this database */
@@ -39,7 +39,8 @@ export class DuplicateEvents {
       const marks = new Set<string>()
       for (const row of statement(database, sql).iterate(stream, timeMs)) {
         if (row.file !== null) marks.add(`at ${row.file} ${row.file_end}`)
-        if (row.origin !== origin && row.message !== '') marks.add(`${row.file === null ? 'bare' : 'text'} ${row.message}`)
+        if (row.origin !== origin && row.message !== '')
+          marks.add(`${row.file === null ? 'bare' : 'text'} ${row.message}`)
       }
       return marks
     }

@@ -132,17 +132,32 @@ describe('copies of log groups', () => {
     assert.deepEqual([a.groups(), b.groups(), c.groups()], [[], [], []])
   })
 
+  it('do not show the events of a deleted group in a new stream', () => {
+    const [a, b] = newStores()
+    add(a, 'old')
+    copy(a, b)
+    a.deleteGroup(a.group('app')!)
+    add(a, 'new', 2, 'demo-2')
+    copy(a, b)
+    assert.deepEqual([messagesOf(a), messagesOf(b)], [['new'], ['new']])
+  })
+
   it('continue after a file was truncated', () => {
     const [a, b] = newStores()
     exportTo(a, 9)
-    a.transaction(() => a.addEvents('app', 'demo-1', [{ timeMs: 7, message: 'new', source: { file: 'file', end: 1 } }], 5))
+    a.transaction(() =>
+      a.addEvents('app', 'demo-1', [{ timeMs: 7, message: 'new', source: { file: 'file', end: 1 } }], 5),
+    )
     copy(a, b)
     assert.deepEqual([messagesOf(b).at(-1), b.position('file')?.position], ['new', 1])
   })
 
   it('merge what managers of an earlier version have each exported', () => {
     const [a, b] = newStores()
-    for (const [store, count] of [[a, 3], [b, 2]] as const) {
+    for (const [store, count] of [
+      [a, 3],
+      [b, 2],
+    ] as const) {
       for (let i = 0; i < count; i++) add(store, `line ${i}`, i)
       store.setRetention(store.group('app')!, 10 * count)
       store.database.exec(`DROP VIEW change; DROP TABLE feed; DROP TABLE feed_origin; DROP TABLE log_setting;

@@ -37,7 +37,9 @@ function addEvents(store: LogStore, copies: readonly CopiedEvent[]): void {
       ...{ timeMs, message, copy: { id, number, ingestedMs } },
       source: file === null ? undefined : { file, end: Number(end) },
       sealed:
-        key === null ? undefined : { key: keys.getOrInsertComputed(key, idOfKey), bytes: Buffer.from(data ?? '', 'base64') },
+        key === null
+          ? undefined
+          : { key: keys.getOrInsertComputed(key, idOfKey), bytes: Buffer.from(data ?? '', 'base64') },
     }))
   const lastOfFile = new Map<string, StoredLogEvent>()
   for (const event of store.addEvents(group, stream, events, createdMs, first.origin))
@@ -45,7 +47,8 @@ function addEvents(store: LogStore, copies: readonly CopiedEvent[]): void {
   // This manager will continue the export from there. A later event at an earlier position means that the file was truncated.
   for (const [file, { timeMs, source: { end } = { end: 0 } }] of lastOfFile) {
     const known = store.position(file)
-    if (known === undefined || end > known.position || timeMs > known.timeMs) store.setPosition(file, stream, end, timeMs)
+    if (known === undefined || end > known.position || timeMs > known.timeMs)
+      store.setPosition(file, stream, end, timeMs)
   }
 }
 
@@ -61,7 +64,12 @@ function deleteStreams({ database }: LogStore, group: LogGroupRecord, { stream, 
     const found = statement(database, `SELECT ingested_ms FROM log_event WHERE ${later} LIMIT 1`).get(id, version)
     if (found === undefined) continue
     const insert = statement(database, 'INSERT INTO log_stream VALUES (NULL, ?, ?, ?, ?)')
-    const { lastInsertRowid } = insert.run(group.id, String(row.name), Number(found.ingested_ms), row.ingested_ms ?? null)
+    const { lastInsertRowid } = insert.run(
+      group.id,
+      String(row.name),
+      Number(found.ingested_ms),
+      row.ingested_ms ?? null,
+    )
     statement(database, `UPDATE log_event SET log_stream = ?3 WHERE ${later}`).run(id, version, lastInsertRowid)
   }
 }
@@ -120,5 +128,6 @@ const POSITIONS_KEPT_MS = 15 * 86_400_000
 
 /** Forgets old positions on a standby, which does not know which files still exist. */
 export function forgetOldPositions(store: LogStore, nowMs: number): void {
-  if (store.exists) statement(store.database, 'DELETE FROM exported_file WHERE time_ms < ?').run(nowMs - POSITIONS_KEPT_MS)
+  if (store.exists)
+    statement(store.database, 'DELETE FROM exported_file WHERE time_ms < ?').run(nowMs - POSITIONS_KEPT_MS)
 }

@@ -165,9 +165,15 @@ export class LogExports {
       return this.#exportPortion(logs, group, instance, file, isQuiet, entryTimeMs, EVENT_BYTES_MAX)
     if (split.length === 0 && !isEnd) split = splitEntries({ bytes, isComplete: true, timeMs }, entryTimeMs)
     if (split.length === 0 && !isEnd)
-      split = { events: [{ timeMs, message: Buffer.from(bytes).toString('utf8'), end: bytes.length }], length: bytes.length }
+      split = {
+        events: [{ timeMs, message: Buffer.from(bytes).toString('utf8'), end: bytes.length }],
+        length: bytes.length,
+      }
     if (split.length === 0) return false
-    const events = split.events.map(({ end, ...event }) => ({ ...event, source: { file: file.id, end: position + end } }))
+    const events = split.events.map(({ end, ...event }) => ({
+      ...event,
+      source: { file: file.id, end: position + end },
+    }))
     await logs.append(group, instance, events, Date.now(), () =>
       logs.setPosition(file.id, instance, position + split.length, split.events.at(-1)?.timeMs ?? timeMs),
     )

@@ -49,7 +49,10 @@ const FEED_VIEW = `
 /** The groups of an earlier version get low versions, so any later change wins, and otherwise the longest retention. */
 function addFeed(database: DatabaseSync): void {
   database.exec(`${FEED_COLUMNS}; ${SETTINGS_SCHEMA}`)
-  createFeed(database, Number(database.prepare(`SELECT seq FROM sqlite_sequence WHERE name = 'log_event'`).get()?.seq ?? 0))
+  createFeed(
+    database,
+    Number(database.prepare(`SELECT seq FROM sqlite_sequence WHERE name = 'log_event'`).get()?.seq ?? 0),
+  )
   for (const row of database.prepare('SELECT * FROM log_group WHERE name IS NOT NULL').all()) {
     const [name, days] = [{ group: String(row.name), stream: '' }, row.retention_days as number | null]
     storeSetting(database, { ...name, kind: 'created', value: Number(row.created_ms), version: 1 })

@@ -284,7 +284,8 @@ export class LogStore {
   ): readonly StoredLogEvent[] {
     if (events.length === 0) return events
     const { database } = this
-    const { id } = this.group(group) ?? (origin === null ? this.createGroup(group, nowMs) : this.insertGroup(group, nowMs))
+    const { id } =
+      this.group(group) ?? (origin === null ? this.createGroup(group, nowMs) : this.insertGroup(group, nowMs))
     const { stream: streamId } = statement(
       database,
       `INSERT INTO log_stream (log_group, name, created_ms, ingested_ms) VALUES (?1, ?2, ?3, ?4)

@@ -6,10 +6,12 @@ import { describe, it } from 'node:test'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import fc from 'fast-check'
+import { until } from '../../../test/support/harness/waiting.ts'
 import { MetricSampler } from '../../cluster/metric-sampler.ts'
 import type { EngineActivity, EngineMetric } from '../../engine/interface/engine-activity.ts'
 import type { Cluster, Instance } from '../../records/clusters/descriptions.ts'
 import { DAY_MS, MetricHistory, type MetricSeries } from './metric-history.ts'
+import { MinuteStore } from './minute-store.ts'
 
 setFlagsFromString('--expose-gc')
 const collectGarbage: () => void = runInNewContext('gc')
@@ -145,6 +147,18 @@ describe('metrics', () => {
     history.close()
     // Five days would take more than 1 MB.
     assert(statSync(join(folder, 'metrics.sqlite')).size < 300_000)
+  })
+
+  it('reach the database by themselves, also with many sources', async (context) => {
+    const folder = mkdtempSync(join(tmpdir(), 'borealis-metrics-'))
+    const path = join(folder, 'metrics.sqlite')
+    const [history, store] = [new MetricHistory({ path, logError: assert.fail }), new MinuteStore(path)]
+    context.after(() => {
+      for (const each of [history, store]) each.close()
+      rmSync(folder, { recursive: true })
+    })
+    for (let i = 0; i < 250; i++) history.record(0, { ...lag, dimensions: { name: `${i}` } }, i)
+    await until('all are stored', () => store.sources().size === 250)
   })
 
   it('take no more memory after a day than after a minute', () => {

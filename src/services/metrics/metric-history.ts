@@ -41,6 +41,8 @@ const KEPT_MINUTES = 24 * 60
 const AHEAD_MINUTES_MAX = 3 * 60
 /** Values wait in memory for this time, so that all of a sample share a transaction. */
 const STORE_AFTER_MS = 500
+/** Storing these takes some milliseconds, in which the region does nothing else. */
+const SOURCES_AT_ONCE = 100
 /** The minutes of a source that stay in memory while the database cannot be written. */
 const UNSTORED_MINUTES_MAX = 30
 
@@ -153,14 +155,19 @@ export class MetricHistory implements FeedReplica {
   #add({ unstored }: Source, metric: string, minute: number, totals: Totals): void {
     const values = unstored.getOrInsertComputed(minute, () => new Map())
     values.set(metric, addTotals(values.get(metric), totals))
-    this.#storing ??= setTimeout(() => this.store(), STORE_AFTER_MS).unref()
+    this.#storeAfter(STORE_AFTER_MS)
+  }
+
+  #storeAfter(ms: number): void {
+    this.#storing ??= setTimeout(() => this.store(SOURCES_AT_ONCE), ms).unref()
   }
 
   /** Writes the values in memory to the database. That also happens by itself. */
-  store(): void {
+  store(sourcesMax = Number.POSITIVE_INFINITY): void {
     clearTimeout(this.#storing)
     this.#storing = undefined
-    const sources = [...this.#sources.values()].filter(({ unstored }) => unstored.size > 0)
+    const waiting = [...this.#sources.values()].filter(({ unstored }) => unstored.size > 0)
+    const sources = waiting.slice(0, sourcesMax)
     if (sources.length === 0) return
     const rows = sources.flatMap(({ key, metrics, unstored }) =>
       [...unstored].map(([minute, all]): MinuteRow => {
@@ -169,7 +176,8 @@ export class MetricHistory implements FeedReplica {
       }),
     )
     const isStored = this.#attempt('metrics that are older than 30 minutes have gaps', () => this.#store.add(rows))
-    for (const { unstored } of sources) {
+    if (isStored && waiting.length > sources.length) this.#storeAfter(0)
+    for (const { unstored } of isStored ? sources : waiting) {
       const newestFirst = [...unstored.keys()].sort((a, b) => b - a)
       for (const minute of newestFirst.slice(isStored ? 0 : UNSTORED_MINUTES_MAX)) unstored.delete(minute)
     }
@@ -186,7 +194,12 @@ export class MetricHistory implements FeedReplica {
     const key = JSON.stringify(dimensions)
     const minute = Math.floor(atMs / MINUTE_MS)
     for (const [metric, unit, value] of measured)
-      this.#add(this.#note(key, metric, unit, minute), metric, minute, { count: 1, sum: value, least: value, most: value })
+      this.#add(this.#note(key, metric, unit, minute), metric, minute, {
+        count: 1,
+        sum: value,
+        least: value,
+        most: value,
+      })
     if (minute !== this.#minute) this.store()
     this.#minute = minute
   }

@@ -59,19 +59,20 @@ const SCHEMA = `
 /** An entry has four doubles. One with the count 0 is empty. */
 const ENTRY_BYTES = 32
 
-function entryAt(bytes: Uint8Array, index: number): Totals | undefined {
-  if (bytes.length < (index + 1) * ENTRY_BYTES) return undefined
-  const view = new DataView(bytes.buffer, bytes.byteOffset + index * ENTRY_BYTES, ENTRY_BYTES)
-  const count = view.getFloat64(0)
-  return count > 0 ? { count, sum: view.getFloat64(8), least: view.getFloat64(16), most: view.getFloat64(24) } : undefined
+const viewOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+
+function entryAt(view: DataView, at: number): Totals | undefined {
+  const count = at < view.byteLength ? view.getFloat64(at) : 0
+  if (count === 0) return undefined
+  return { count, sum: view.getFloat64(at + 8), least: view.getFloat64(at + 16), most: view.getFloat64(at + 24) }
 }
 
-function setEntry(bytes: Buffer, index: number, { count, sum, least, most }: Totals): void {
-  const at = index * ENTRY_BYTES
-  bytes.writeDoubleBE(count, at)
-  bytes.writeDoubleBE(sum, at + 8)
-  bytes.writeDoubleBE(least, at + 16)
-  bytes.writeDoubleBE(most, at + 24)
+function addToEntry(view: DataView, at: number, added: Totals): void {
+  const { count, sum, least, most } = addTotals(entryAt(view, at), added)
+  view.setFloat64(at, count)
+  view.setFloat64(at + 8, sum)
+  view.setFloat64(at + 16, least)
+  view.setFloat64(at + 24, most)
 }
 
 /** The file is created at the first write. */
@@ -144,7 +145,8 @@ export class MinuteStore {
     const select = 'SELECT totals FROM metric_minute WHERE source = ? AND minute = ? AND origin = ?'
     const earlier = number === null ? statement(database, select).get(source, minute, origin) : undefined
     if (earlier !== undefined) bytes.set(earlier.totals as Uint8Array)
-    for (const { index, totals } of entries) setEntry(bytes, index, addTotals(earlier && entryAt(bytes, index), totals))
+    const view = viewOf(bytes)
+    for (const { index, totals } of entries) addToEntry(view, index * ENTRY_BYTES, totals)
     const insert = statement(database, 'INSERT OR REPLACE INTO metric_minute VALUES (?, ?, ?, ?, ?, ?)')
     insert.run(id, source, minute, origin, number, bytes)
   }
@@ -167,9 +169,9 @@ export class MinuteStore {
     addPage(this.#database, page, (changes) => {
       for (const { id, origin, number, body, data } of changes) {
         const [key, minute, metrics] = body as [string, number, readonly StoredMetric[]]
-        const bytes = Buffer.from(data ?? '', 'base64')
+        const view = viewOf(Buffer.from(data ?? '', 'base64'))
         const values = metrics.flatMap(([name, unit], index): MinuteRow['values'] => {
-          const totals = entryAt(bytes, index)
+          const totals = entryAt(view, index * ENTRY_BYTES)
           return totals === undefined ? [] : [[name, unit, totals]]
         })
         rows.push({ key, minute, values })
@@ -184,11 +186,15 @@ export class MinuteStore {
     const source = this.#exists ? this.#source(key) : undefined
     const index = source?.metrics.findIndex(([each]) => each === name) ?? -1
     if (source === undefined || index < 0) return
-    const sql = `SELECT minute, substr(totals, ?, ${ENTRY_BYTES}) AS entry FROM metric_minute
-      WHERE source = ? AND minute >= ? AND minute < ? ORDER BY minute, origin`
-    for (const { minute, entry } of statement(this.#database, sql).all(index * ENTRY_BYTES + 1, source.id, from, end)) {
-      const totals = entry === null ? undefined : entryAt(entry as Uint8Array, 0)
-      if (totals !== undefined) visit(Number(minute), totals)
+    // One value with all minutes, each before its entry: an object for each row would take several times as long.
+    const sql = `SELECT unhex(group_concat(format('%08x', minute) || hex(substr(totals, ?1 + 1, ${ENTRY_BYTES})), '')) AS packed
+      FROM metric_minute WHERE source = ?2 AND minute >= ?3 AND minute < ?4 AND length(totals) > ?1`
+    const { packed } = statement(this.#database, sql).get(index * ENTRY_BYTES, source.id, from, end) ?? {}
+    if (!(packed instanceof Uint8Array)) return
+    const view = viewOf(packed)
+    for (let at = 0; at < packed.length; at += 4 + ENTRY_BYTES) {
+      const totals = entryAt(view, at + 4)
+      if (totals !== undefined) visit(view.getUint32(at), totals)
     }
   }
 

@@ -27,7 +27,7 @@ export interface FeedHead {
   readonly lastId: number
 }
 
-/** What the reader of a feed has already. */
+/** The changes that the reader of a feed has already. */
 export interface FeedProgress {
   /** An id of that feed. */
   readonly after: number
@@ -39,7 +39,7 @@ export interface Change {
   readonly origin: number
   readonly number: number
   readonly body: unknown
-  /** In base64. */
+  /** Binary data, in base64. */
   readonly data: string | null
 }
 
@@ -104,7 +104,12 @@ export function readFeed(database: DatabaseSync, { after, seen }: FeedProgress):
       const [from, number] = [Number(row.origin ?? origin), Number(row.number ?? row.id)]
       const [body, data] = [row.body as string | null, row.data as Uint8Array | null]
       if (body !== null && number > (seen[from] ?? 0))
-        changes.push({ origin: from, number, body: JSON.parse(body), data: data && Buffer.from(data).toString('base64') })
+        changes.push({
+          origin: from,
+          number,
+          body: JSON.parse(body),
+          data: data && Buffer.from(data).toString('base64'),
+        })
       bytes += (body?.length ?? 0) + (data?.length ?? 0)
       if (++rows === PAGE_ROWS || bytes >= PAGE_BYTES) return { origin, changes, position: Number(row.id) }
     }
