@@ -143,6 +143,20 @@ tests:
             exp_annotations:
               summary: More than 5% of API requests fail with a server error
               runbook: docs/operate/alerts.md#borealisapierrors
+  - name: BorealisMaintenanceMode
+    interval: 1m
+    input_series:
+      - { series: 'borealis_maintenance_active{region="r",host="host-2"}', values: 0x124 1x124 }
+      - { series: 'borealis_maintenance_active{region="r"}', values: 0x124 0x124 }
+    alert_rule_test:
+      - { alertname: BorealisMaintenanceMode, eval_time: 244m }
+      - alertname: BorealisMaintenanceMode
+        eval_time: 245m
+        exp_alerts:
+          - exp_labels: { region: r, host: host-2, severity: warning }
+            exp_annotations:
+              summary: Maintenance mode has suspended failovers for two hours
+              runbook: docs/operate/alerts.md#borealismaintenancemode
   - name: BorealisEtcdDegraded
     interval: 1m
     input_series:
@@ -212,6 +226,34 @@ tests:
             exp_annotations:
               summary: shop-2 is more than 30 s behind its writer
               runbook: docs/operate/alerts.md#borealisreplicalag
+  - name: BorealisDsqlClusterDown
+    interval: 1m
+    input_series:
+      - { series: 'borealis_dsql_cluster_up{region="r",cluster="shop",status="ACTIVE"}', values: 1x6 0x6 }
+      - { series: 'borealis_dsql_cluster_up{region="r",cluster="new",status="CREATING"}', values: 0x6 0x6 }
+    alert_rule_test:
+      - { alertname: BorealisDsqlClusterDown, eval_time: 8m }
+      - alertname: BorealisDsqlClusterDown
+        eval_time: 9m
+        exp_alerts:
+          - exp_labels: { region: r, cluster: shop, severity: critical }
+            exp_annotations:
+              summary: The DSQL cluster shop is not available
+              runbook: docs/operate/alerts.md#borealisdsqlclusterdown
+  - name: BorealisSecondaryBehind
+    interval: 1m
+    input_series:
+      - { series: 'borealis_global_lag_seconds{region="r",global_cluster="g",member_region="eu"}', values: 60x14 61x14 }
+      - { series: 'borealis_global_member_info{region="r",global_cluster="g",member_region="eu",state="connected"}', values: 1x14 1x14 }
+    alert_rule_test:
+      - { alertname: BorealisSecondaryBehind, eval_time: 24m }
+      - alertname: BorealisSecondaryBehind
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: { region: r, global_cluster: g, member_region: eu, severity: warning }
+            exp_annotations:
+              summary: The member of g in eu is behind or not connected
+              runbook: docs/operate/alerts.md#borealissecondarybehind
   - name: BorealisWritesWaiting
     interval: 1m
     input_series:
@@ -279,3 +321,30 @@ tests:
             exp_annotations:
               summary: Storage is full, so tables cannot grow
               runbook: docs/operate/alerts.md#borealisstoragefull
+  - name: BorealisRecordsNotBackedUp
+    interval: 1m
+    input_series:
+      - { series: 'borealis_backup_records_age_seconds{region="r"}', values: 300x9 301x9 }
+    alert_rule_test:
+      - { alertname: BorealisRecordsNotBackedUp, eval_time: 14m }
+      - alertname: BorealisRecordsNotBackedUp
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { region: r, severity: warning }
+            exp_annotations:
+              summary: The backup store lacks the region's current records
+              runbook: docs/operate/alerts.md#borealisrecordsnotbackedup
+  - name: BorealisNoBackupStore
+    interval: 1m
+    input_series:
+      - { series: 'borealis_cluster_info{region="r",cluster="shop"}', values: 1x64 1x64 }
+      - { series: 'borealis_backup_records_age_seconds{region="r"}', values: 5x64 stale }
+    alert_rule_test:
+      - { alertname: BorealisNoBackupStore, eval_time: 124m }
+      - alertname: BorealisNoBackupStore
+        eval_time: 125m
+        exp_alerts:
+          - exp_labels: { region: r, severity: warning }
+            exp_annotations:
+              summary: The region has clusters, but no backup store
+              runbook: docs/operate/alerts.md#borealisnobackupstore

@@ -75,6 +75,13 @@ groups:
         annotations:
           summary: More than 5% of API requests fail with a server error
           runbook: docs/operate/alerts.md#borealisapierrors
+      - alert: BorealisMaintenanceMode
+        expr: max by (region, host) (borealis_maintenance_active) == 1
+        for: 2h
+        labels: { severity: warning }
+        annotations:
+          summary: Maintenance mode has suspended failovers for two hours
+          runbook: docs/operate/alerts.md#borealismaintenancemode
   - name: borealis-etcd
     rules:
       - alert: BorealisEtcdDegraded
@@ -121,6 +128,23 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} is more than 30 s behind its writer'
           runbook: docs/operate/alerts.md#borealisreplicalag
+      - alert: BorealisDsqlClusterDown
+        expr: max by (region, cluster) (borealis_dsql_cluster_up{status=~"ACTIVE|UPDATING|INACTIVE|FAILED"}) == 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: The DSQL cluster {{ $labels.cluster }} is not available
+          runbook: docs/operate/alerts.md#borealisdsqlclusterdown
+      - alert: BorealisSecondaryBehind
+        expr: |
+          max by (region, global_cluster, member_region) (
+            borealis_global_lag_seconds > 60 or borealis_global_member_info{state!="connected"}
+          )
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: The member of {{ $labels.global_cluster }} in {{ $labels.member_region }} is behind or not connected
+          runbook: docs/operate/alerts.md#borealissecondarybehind
   - name: borealis-storage
     rules:
       - alert: BorealisWritesWaiting
@@ -158,3 +182,19 @@ groups:
         annotations:
           summary: Storage is full, so tables cannot grow
           runbook: docs/operate/alerts.md#borealisstoragefull
+  - name: borealis-backups
+    rules:
+      - alert: BorealisRecordsNotBackedUp
+        expr: max by (region) (borealis_backup_records_age_seconds) > 300
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The backup store lacks the region's current records
+          runbook: docs/operate/alerts.md#borealisrecordsnotbackedup
+      - alert: BorealisNoBackupStore
+        expr: max by (region) (borealis_cluster_info) unless max by (region) (borealis_backup_records_age_seconds)
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: The region has clusters, but no backup store
+          runbook: docs/operate/alerts.md#borealisnobackupstore

@@ -20,6 +20,7 @@ import type {
   ServiceDependencies,
 } from './calls/service.ts'
 import { formatCertificateMetrics } from './certificate-metrics.ts'
+import { type ClusterKindFigures, formatClusterKindMetrics } from './cluster-kind-metrics.ts'
 import { ApiError, malformed, UnknownOutcome } from './errors/api-error.ts'
 import { formatHostMetrics, type HostFigures } from './host-metrics.ts'
 import { formatMaintenanceMetrics, type MaintenanceFigures } from './maintenance-metrics.ts'
@@ -110,6 +111,7 @@ export interface RequestHandlerOptions extends Pick<ServiceDependencies, 'accoun
   readonly certificates?: () => readonly CertificateExpiry[]
   /** undefined on a single machine. */
   readonly measureHosts?: (() => Promise<HostFigures>) | undefined
+  readonly measureClusterKinds?: () => ClusterKindFigures
   /** undefined with several hosts, where each adds its own series. */
   readonly measureOwnHost?: (() => Promise<OwnHostFigures>) | undefined
   readonly measureMaintenance?: () => MaintenanceFigures
@@ -319,6 +321,8 @@ export class RequestHandler {
     const scope = metricsScopeOf(url)
     if (scope === undefined) return UNKNOWN_SCOPE
     if (scope === 'local' && measureOwnHost === undefined) return FORWARDED_SCOPE
+    const kindFigures = this.#options.measureClusterKinds?.()
+    const kinds = kindFigures === undefined ? '' : `\n${await formatClusterKindMetrics(kindFigures)}`
     const own = measureOwnHost === undefined ? '' : `\n${await formatOwnHostMetrics(await measureOwnHost(), 'local')}`
     const hosts = await this.#options.measureHosts?.().then(formatHostMetrics)
     const { measureMaintenance } = this.#options
@@ -329,6 +333,6 @@ export class RequestHandler {
     const body = [await this.#metrics.text(), hosts, maintenance, backups, certificates]
       .filter((part) => part !== undefined)
       .join('\n')
-    return { status: 200, contentType: this.#metrics.contentType, body: body + records + own }
+    return { status: 200, contentType: this.#metrics.contentType, body: body + records + kinds + own }
   }
 }

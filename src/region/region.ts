@@ -79,6 +79,8 @@ import { RegionMaintenance } from './region-maintenance.ts'
 import type { RegionOptions } from './region-options.ts'
 import { RegionSecrets } from './region-secrets.ts'
 import { followerStarter } from './secondaries/follower-process.ts'
+import { dsqlClustersOf } from './status/dsql-report.ts'
+import { globalsOf } from './status/global-report.ts'
 import { measureHosts } from './status/host-figures.ts'
 import { measureOwnHost } from './status/own-host-figures.ts'
 import { RegionInspector } from './status/region-inspector.ts'
@@ -459,6 +461,7 @@ export class Region {
         barrier: this.#options.replica?.barrier,
         measureHosts:
           this.#options.replica && (() => measureHosts(this.home, this.machines, this.storageNodes.lossWarning)),
+        measureClusterKinds: () => ({ dsql: dsqlClustersOf(this), globals: globalsOf(this) }),
         measureOwnHost:
           'socket' in listen ? undefined : () => measureOwnHost(this.home, this.machines.self, this.agent),
         measureMaintenance: () => ({

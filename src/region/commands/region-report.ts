@@ -10,10 +10,10 @@ import { forEachInSlices, nextSlice } from '../../system/time/time-slices.ts'
 import type { Region } from '../region.ts'
 import { clusterOf, instanceOf } from '../status/cluster-report.ts'
 import { dsqlClustersOf, dsqlWitnessesOf } from '../status/dsql-report.ts'
+import { globalsOf } from '../status/global-report.ts'
 import type { ClusterStatus, EndpointStatus, InstanceStatus, RegionStatus } from '../status/region-status.ts'
 import { copiesWarning, FOLDER_WARNING } from '../storage/copies.ts'
 import type { CommandOrigin } from './control-socket.ts'
-import { globalsOf } from './global-report.ts'
 
 function endpointsOf(region: Region, of: ClusterRecord, resolved: HostDescription['resolved'] = {}): EndpointStatus[] {
   return region.endpoints.endpointsOf(of.name).map((endpoint) => {

@@ -1,7 +1,7 @@
 // e2e: 240 s, release, alone
 /** The real Prometheus watches three hosts with the files of `deploy/` while two are lost, and support bundles are collected. */
 import assert from 'node:assert/strict'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
@@ -16,12 +16,15 @@ import { freePort } from '../../support/storage/process-fleet.ts'
 const ROW = 'Qx7canaryrow'
 const PASSWORD = 'Vk3canarypassword'
 /** The region has no data for these. */
-const EMPTY_PANELS = /Performance Insights/
+const EMPTY_PANELS = /Performance Insights|DSQL|secondary|verification/
 
 describe('monitoring three hosts', { skip: (await hostsProblem()) || (await prometheusProblem()) }, () => {
   const hosts = new LoadedHosts(3)
   const host = (number: number) => hosts.region.host(number)
   const folder = mkdtempSync(join(tmpdir(), 'borealis-monitoring-'))
+  // The hosts inherit it.
+  process.env.BOREALIS_BACKUP_STORE = join(folder, 'store')
+  mkdirSync(process.env.BOREALIS_BACKUP_STORE)
   const targets = new Map<RegionHost, string>()
   const secrets = [ROW, PASSWORD]
   let prometheus: Prometheus
@@ -50,6 +53,8 @@ describe('monitoring three hosts', { skip: (await hostsProblem()) || (await prom
   }
 
   before(async () => {
+    // Prometheus shares the CPUs, and nothing here depends on short timeouts.
+    await host(1).borealis('failure-detection', 'shared')
     await hosts.grow(3)
     for (const each of hosts.members) targets.set(each, `127.0.0.1:${await each.machine.forward('127.0.0.1', 8200)}`)
     prometheus = await startPrometheus(folder, [...targets.values()], await freePort())
@@ -64,7 +69,7 @@ describe('monitoring three hosts', { skip: (await hostsProblem()) || (await prom
   })
   after(async () => {
     await prometheus?.[Symbol.asyncDispose]()
-    rmSync(folder, { recursive: true })
+    rmSync(folder, { recursive: true, force: true, maxRetries: 5 })
   })
 
   it("stores each host's series, and the region's once", async () => {
@@ -140,8 +145,11 @@ describe('monitoring three hosts', { skip: (await hostsProblem()) || (await prom
     const text = await (await scrape(host(3), rootKey)).text()
     assert.match(text, /^borealis_host_manager_reachable\{host="host-3"\} 0$/m)
     assert.match(text, /^borealis_host_storage_zone_up\{host="host-3",zone="c"\} 1$/m)
-    assert.equal((await scrape(host(3))).status, 401)
-    assert.equal((await scrape(host(3), `${rootKey}x`)).status, 401)
+    const refused = await Promise.all([scrape(host(3)), scrape(host(3), `${rootKey}x`)])
+    assert.deepEqual(
+      refused.map(({ status }) => status),
+      [401, 401],
+    )
 
     const { output, files, missing } = await collect(host(3), 'outage.tar.gz')
     assert.match(output, /has logs of 2 of 3 hosts: host-3, host-2$/)

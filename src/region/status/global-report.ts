@@ -1,4 +1,4 @@
-/** The global clusters in `borealis status`. */
+/** The global clusters in `borealis status` and `/metrics`. */
 import { globalEndpointName } from '../../cluster/global-clusters/global-endpoint.ts'
 import {
   failoverLoss,
@@ -7,6 +7,7 @@ import {
   isSynchronized,
   lacksUpgrade,
 } from '../../cluster/global-clusters/global-status.ts'
+import type { RegionControl } from '../../control/region-control.ts'
 import {
   type GlobalMember,
   type GlobalRecord,
@@ -15,11 +16,16 @@ import {
   primaryOf,
   secondariesOf,
 } from '../../records/global/global-records.ts'
-import type { Region } from '../region.ts'
-import type { GlobalClusterStatus, GlobalMemberStatus } from '../status/region-status.ts'
+import type { GlobalEndpoints } from '../endpoints/global-endpoints.ts'
+import type { GlobalClusterStatus, GlobalMemberStatus } from './region-status.ts'
+
+interface Sources {
+  readonly control: RegionControl
+  readonly globalEndpoints: GlobalEndpoints
+}
 
 /** A region knows the lag of its own secondary, and the primary's region that of all. */
-function lagOf({ control }: Region, record: GlobalRecord, member: GlobalMember): number | null {
+function lagOf({ control }: Sources, record: GlobalRecord, member: GlobalMember): number | null {
   const primary = primaryOf(record)
   if (primary === undefined || member === primary) return null
   if (member.region === control.region) return control.secondaries.progress(member.facts.cluster)?.lagMs ?? null
@@ -27,7 +33,7 @@ function lagOf({ control }: Region, record: GlobalRecord, member: GlobalMember):
   return confirmed == null ? null : Math.max(0, Date.now() - confirmed.timeMs)
 }
 
-function stateOf({ control }: Region, record: GlobalRecord, member: GlobalMember): GlobalMemberStatus['state'] {
+function stateOf({ control }: Sources, record: GlobalRecord, member: GlobalMember): GlobalMemberStatus['state'] {
   if (!control.globals.isReachable(member.region)) return 'unreachable'
   if (isSynchronized(record, member)) return 'connected'
   if (member === primaryOf(record)) return 'promoting'
@@ -36,13 +42,13 @@ function stateOf({ control }: Region, record: GlobalRecord, member: GlobalMember
   return role.is === 'secondary' && (role.continuation === null || facts.isReseeding) ? 'copying' : 'rejoining'
 }
 
-function lossOf({ control }: Region, record: GlobalRecord): string | undefined {
+function lossOf({ control }: Sources, record: GlobalRecord): string | undefined {
   const own = secondariesOf(record).find(({ region }) => region === control.region)
   const dataMs = own && control.secondaries.progress(own.facts.cluster)?.position?.timeMs
   return own && failoverLoss(record, own, primaryOf(record), dataMs)
 }
 
-function globalOf(region: Region, record: GlobalRecord): GlobalClusterStatus {
+function globalOf(region: Sources, record: GlobalRecord): GlobalClusterStatus {
   const { globals } = region.control
   const primary = primaryOf(record)
   const dnsName = globalEndpointName(record, globals.domain)
@@ -66,7 +72,7 @@ function globalOf(region: Region, record: GlobalRecord): GlobalClusterStatus {
 }
 
 /** Cross-region replicas are only shown in the regions that take part. */
-export const globalsOf = (region: Region): GlobalClusterStatus[] =>
+export const globalsOf = (region: Sources): GlobalClusterStatus[] =>
   region.control.globals
     .all()
     .map(({ record }) => record)
