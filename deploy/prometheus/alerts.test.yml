@@ -321,6 +321,61 @@ tests:
             exp_annotations:
               summary: Storage is full, so tables cannot grow
               runbook: docs/operate/alerts.md#borealisstoragefull
+  - name: BorealisBackupsBehind
+    interval: 1m
+    input_series:
+      - { series: 'borealis_backup_restorable_age_seconds{region="r",cluster="shop"}', values: 600x9 601x9 }
+    alert_rule_test:
+      - { alertname: BorealisBackupsBehind, eval_time: 14m }
+      - alertname: BorealisBackupsBehind
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { region: r, cluster: shop, severity: critical }
+            exp_annotations:
+              summary: The backup of shop is more than 10 minutes behind
+              runbook: docs/operate/alerts.md#borealisbackupsbehind
+  - name: BorealisBackupStoreFailing
+    interval: 1m
+    input_series:
+      - { series: 'borealis_backup_store_up{region="r",host="host-2"}', values: 1x9 0x9 }
+      - { series: 'borealis_backup_store_up{region="r",host="host-1"}', values: 1x9 1x9 }
+    alert_rule_test:
+      - { alertname: BorealisBackupStoreFailing, eval_time: 14m }
+      - alertname: BorealisBackupStoreFailing
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { region: r, host: host-2, severity: warning }
+            exp_annotations:
+              summary: host-2 cannot use the backup store
+              runbook: docs/operate/alerts.md#borealisbackupstorefailing
+  - name: BorealisBackupFailures
+    interval: 1m
+    input_series:
+      - { series: 'borealis_backup_failures_total{region="r",cluster="shop",kind="gap",instance="a"}', values: 0x5 stale }
+      - { series: 'borealis_backup_failures_total{region="r",cluster="shop",kind="gap",instance="b"}', values: _x6 1x5 }
+      - { series: 'borealis_backup_failures_total{region="r",cluster="shop",kind="log"}', values: 0x5 2x5 }
+    alert_rule_test:
+      - { alertname: BorealisBackupFailures, eval_time: 6m }
+      - alertname: BorealisBackupFailures
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: { region: r, cluster: shop, kind: gap, severity: warning }
+            exp_annotations:
+              summary: Backups of shop have failures of the kind gap
+              runbook: docs/operate/alerts.md#borealisbackupfailures
+  - name: BorealisBackupNotVerified
+    interval: 1m
+    input_series:
+      - { series: 'borealis_backup_verified_timestamp_seconds{region="r",cluster="shop"}', values: -691200+0x64 -777600+0x64 }
+    alert_rule_test:
+      - { alertname: BorealisBackupNotVerified, eval_time: 124m }
+      - alertname: BorealisBackupNotVerified
+        eval_time: 125m
+        exp_alerts:
+          - exp_labels: { region: r, cluster: shop, severity: warning }
+            exp_annotations:
+              summary: No verification of shop has passed for 9 days
+              runbook: docs/operate/alerts.md#borealisbackupnotverified
   - name: BorealisRecordsNotBackedUp
     interval: 1m
     input_series:

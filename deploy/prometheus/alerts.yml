@@ -184,6 +184,37 @@ groups:
           runbook: docs/operate/alerts.md#borealisstoragefull
   - name: borealis-backups
     rules:
+      - alert: BorealisBackupsBehind
+        expr: max by (region, cluster) (borealis_backup_restorable_age_seconds) > 600
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: The backup of {{ $labels.cluster }} is more than 10 minutes behind
+          runbook: docs/operate/alerts.md#borealisbackupsbehind
+      - alert: BorealisBackupStoreFailing
+        expr: min by (region, host) (borealis_backup_store_up) == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.host }} cannot use the backup store'
+          runbook: docs/operate/alerts.md#borealisbackupstorefailing
+      - alert: BorealisBackupFailures
+        expr: |
+          # Uploads are retried, so a few failures of those kinds are harmless.
+          increase(max by (region, cluster, kind) (borealis_backup_failures_total{kind=~"gap|check|verify"})[1h:1m]) > 0
+            or increase(max by (region, cluster, kind) (borealis_backup_failures_total)[1h:1m]) > 5
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: Backups of {{ $labels.cluster }} have failures of the kind {{ $labels.kind }}
+          runbook: docs/operate/alerts.md#borealisbackupfailures
+      - alert: BorealisBackupNotVerified
+        expr: time() - max by (region, cluster) (borealis_backup_verified_timestamp_seconds) > 9 * 86400
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: No verification of {{ $labels.cluster }} has passed for 9 days
+          runbook: docs/operate/alerts.md#borealisbackupnotverified
       - alert: BorealisRecordsNotBackedUp
         expr: max by (region) (borealis_backup_records_age_seconds) > 300
         for: 5m
