@@ -173,7 +173,8 @@ tests:
   - name: BorealisEtcdNearQuota
     interval: 1m
     input_series:
-      - { series: 'borealis_etcd_bytes{region="r"}', values: 1e9x19 3e9x19 }
+      - { series: 'borealis_etcd_bytes{region="r"}', values: 3e9x19 3.5e9x19 }
+      - { series: 'borealis_etcd_quota_bytes{region="r"}', values: 4e9x19 4e9x19 }
     alert_rule_test:
       - { alertname: BorealisEtcdNearQuota, eval_time: 34m }
       - alertname: BorealisEtcdNearQuota
@@ -181,8 +182,22 @@ tests:
         exp_alerts:
           - exp_labels: { region: r, severity: warning }
             exp_annotations:
-              summary: etcd's database is approaching its quota
+              summary: etcd's database has reached 80% of its quota
               runbook: docs/operate/alerts.md#borealisetcdnearquota
+  - name: BorealisEtcdAlarm
+    interval: 1m
+    input_series:
+      - { series: 'borealis_etcd_alarm{region="r",host="host-2",alarm="NOSPACE"}', values: 0x6 1x6 }
+      - { series: 'borealis_etcd_alarm{region="r",host="host-2",alarm="CORRUPT"}', values: 0x6 0x6 }
+    alert_rule_test:
+      - { alertname: BorealisEtcdAlarm, eval_time: 8m }
+      - alertname: BorealisEtcdAlarm
+        eval_time: 9m
+        exp_alerts:
+          - exp_labels: { region: r, alarm: NOSPACE, severity: critical }
+            exp_annotations:
+              summary: etcd has the alarm NOSPACE, and rejects writes
+              runbook: docs/operate/alerts.md#borealisetcdalarm
   - name: BorealisWriterUnavailable
     interval: 1m
     input_series:
@@ -254,6 +269,19 @@ tests:
             exp_annotations:
               summary: The member of g in eu is behind or not connected
               runbook: docs/operate/alerts.md#borealissecondarybehind
+  - name: BorealisCertificateExpiring
+    interval: 1m
+    input_series:
+      - { series: 'borealis_certificate_expiry_timestamp_seconds{region="r",kind="ca",name="g1"}', values: 15638400x64 15465600x64 }
+    alert_rule_test:
+      - { alertname: BorealisCertificateExpiring, eval_time: 124m }
+      - alertname: BorealisCertificateExpiring
+        eval_time: 125m
+        exp_alerts:
+          - exp_labels: { region: r, kind: ca, name: g1, severity: warning }
+            exp_annotations:
+              summary: The certificate of g1 expires within 180 days
+              runbook: docs/operate/alerts.md#borealiscertificateexpiring
   - name: BorealisWritesWaiting
     interval: 1m
     input_series:

@@ -92,12 +92,21 @@ groups:
           summary: Fewer than three etcd members vote
           runbook: docs/operate/alerts.md#borealisetcddegraded
       - alert: BorealisEtcdNearQuota
-        expr: max by (region) (borealis_etcd_bytes) > 2e9
+        expr: |
+          # 2 GiB is etcd's default quota.
+          max by (region) (borealis_etcd_bytes / (borealis_etcd_quota_bytes or borealis_etcd_bytes * 0 + 2 ^ 31)) > 0.8
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: etcd's database is approaching its quota
+          summary: etcd's database has reached 80% of its quota
           runbook: docs/operate/alerts.md#borealisetcdnearquota
+      - alert: BorealisEtcdAlarm
+        expr: max by (region, alarm) (borealis_etcd_alarm) == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: etcd has the alarm {{ $labels.alarm }}, and rejects writes
+          runbook: docs/operate/alerts.md#borealisetcdalarm
   - name: borealis-clusters
     rules:
       - alert: BorealisWriterUnavailable
@@ -145,6 +154,13 @@ groups:
         annotations:
           summary: The member of {{ $labels.global_cluster }} in {{ $labels.member_region }} is behind or not connected
           runbook: docs/operate/alerts.md#borealissecondarybehind
+      - alert: BorealisCertificateExpiring
+        expr: min by (region, kind, name) (borealis_certificate_expiry_timestamp_seconds) - time() < 180 * 86400
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: The certificate of {{ $labels.name }} expires within 180 days
+          runbook: docs/operate/alerts.md#borealiscertificateexpiring
   - name: borealis-storage
     rules:
       - alert: BorealisWritesWaiting

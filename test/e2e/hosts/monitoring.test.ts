@@ -100,7 +100,7 @@ describe('monitoring three hosts', { skip: (await hostsProblem()) || (await prom
     const sql = (statement: string) => host(1).borealis('psql', 'demo', '-Atc', statement)
     await sql(`CREATE TABLE people AS SELECT '${ROW}' AS name; CREATE ROLE app PASSWORD '${PASSWORD}'`)
     // The supervisor takes the last line with this word for the reason of a crash.
-    await assert.rejects(sql(`DO $$ BEGIN RAISE 'PANIC: %', (SELECT name FROM people); END $$ -- PANIC: ${ROW}`))
+    await assert.rejects(sql(`SELECT 1 / 0 FROM people -- PANIC: ${ROW}`))
     const writer = (await host(1).home.status()).instances.find(({ role }) => role === 'writer')!
     process.kill(writer.enginePid!, 'SIGQUIT')
     await until('a log repeats the row', () => hosts.region.host(writer.machine).home.logs().includes(ROW), 30_000)
@@ -114,7 +114,7 @@ describe('monitoring three hosts', { skip: (await hostsProblem()) || (await prom
     assert.equal(JSON.parse(files.get('status.json') ?? '').clusters[0].name, 'demo')
     for (const { machine } of hosts.members) {
       assert.equal(JSON.parse(files.get(`${machine.name}/host.json`) ?? '').node, process.version)
-      assert.match(files.get(`${machine.name}/logs/etcd.log`) ?? '', /leader/)
+      assert.match(files.get(`${machine.name}/logs/etcd.log`) ?? '', /etcdserver|rafthttp/)
     }
   })
 
