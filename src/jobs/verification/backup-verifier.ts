@@ -129,6 +129,7 @@ export class BackupVerifier {
       if (reason !== undefined) ended.abort(reason)
     }
     const watching = setInterval(watch, WATCH_MS)
+    client?.addEventListener('abort', watch)
     this.#current = resourceId
     try {
       watch()
@@ -144,6 +145,7 @@ export class BackupVerifier {
       throw this.#recordFailure(resourceId, archive, startedMs, error)
     } finally {
       clearInterval(watching)
+      client?.removeEventListener('abort', watch)
       this.#current = undefined
     }
   }
