@@ -26,7 +26,7 @@ const TESTS: Readonly<Record<string, readonly [string, string]>> = {
   'material of a KMS key with rotation': ['src/services/keys/key-service.test.ts', 'which happens when it is due'],
   'KMS key pending deletion': ['src/services/keys/key-service.test.ts', 'when their deletion is due'],
   'deleted secret': [OWN, 'after its recovery window'],
-  'maintenance mode': ['src/region/agents/maintenance-mode.test.ts', 'and expires for the region'],
+  'maintenance mode': ['src/control/maintenance-mode.test.ts', 'and expires for the region'],
   'stopped cluster': [OWN, 'starts after 7 days'],
   'clone with an expiry': ['src/control/branches.test.ts', 'also long after its end'],
   'volume history': ['src/cluster/volumes/history-retention.test.ts', 'is kept for the retention period'],

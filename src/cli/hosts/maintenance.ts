@@ -1,5 +1,6 @@
 /** `borealis maintenance`: turns maintenance mode on and off, for the region or one host. */
 import { parseDurationMs } from '../../cluster/volumes/history-time.ts'
+import { targetText } from '../../control/interface/maintenance-commands.ts'
 import type { Home } from '../../host/home/home.ts'
 import {
   MAINTENANCE_HOURS_MAX,
@@ -7,7 +8,6 @@ import {
   MAINTENANCE_MS_MIN,
 } from '../../records/machines/maintenance-records.ts'
 import { ask } from '../../region/commands/control-socket.ts'
-import { targetText } from '../../region/messages/maintenance-messages.ts'
 import { UsageError } from '../../system/user-error.ts'
 import type { definition } from '../definitions/maintenance.ts'
 import { parseName } from '../input/typed-values.ts'

@@ -1,4 +1,4 @@
-import { type MaintenanceStatus, targetText } from '../../region/messages/maintenance-messages.ts'
+import { type MaintenanceStatus, targetText } from '../../control/interface/maintenance-commands.ts'
 import { durationText } from './branches.ts'
 
 export const maintenanceText = ({ host, until, remainingMs }: MaintenanceStatus): string =>

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { FakeRegion } from '../../../test/support/fakes/fake-region.ts'
-import { until } from '../../../test/support/harness/waiting.ts'
-import { MAINTENANCE_MS_MAX } from '../../records/machines/maintenance-records.ts'
+import { FakeRegion } from '../../test/support/fakes/fake-region.ts'
+import { until } from '../../test/support/harness/waiting.ts'
+import { MAINTENANCE_MS_MAX } from '../records/machines/maintenance-records.ts'
 import { MaintenanceMode } from './maintenance-mode.ts'
 
 const HOUR_MS = 3_600_000

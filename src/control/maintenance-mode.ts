@@ -2,22 +2,22 @@
  * Maintenance mode of the region and of single hosts (docs/operate/maintenance-mode.md). It is recorded in the control plane's
  * database, so the next manager continues it. Decisions learn of it through `ObservedMachine.maintenance`.
  */
-import type { Hosts } from '../../host/hosts.ts'
-import { machineOf } from '../../records/clusters/cluster-records.ts'
-import type { ControlStore } from '../../records/clusters/control-store.ts'
-import type { EventKind } from '../../records/events/event-catalog.ts'
-import { recordResourceEvent } from '../../records/events/resource-events.ts'
+import type { Hosts } from '../host/hosts.ts'
+import { machineOf } from '../records/clusters/cluster-records.ts'
+import type { ControlStore } from '../records/clusters/control-store.ts'
+import type { EventKind } from '../records/events/event-catalog.ts'
+import { recordResourceEvent } from '../records/events/resource-events.ts'
 import {
   MAINTENANCE_MS_MAX,
   MAINTENANCE_MS_MIN,
   type MaintenancePeriod,
   readMaintenance,
   saveMaintenance,
-} from '../../records/machines/maintenance-records.ts'
-import type { ArnScope } from '../../records/names/arn.ts'
-import { integer } from '../../system/text/json-fields.ts'
-import { UserError } from '../../system/user-error.ts'
-import { type MaintenanceCommandTypes, type MaintenanceStatus, targetText } from '../messages/maintenance-messages.ts'
+} from '../records/machines/maintenance-records.ts'
+import type { ArnScope } from '../records/names/arn.ts'
+import { integer } from '../system/text/json-fields.ts'
+import { UserError } from '../system/user-error.ts'
+import { type MaintenanceCommandTypes, type MaintenanceStatus, targetText } from './interface/maintenance-commands.ts'
 
 export interface MaintenanceModeOptions {
   readonly records: ArnScope & { readonly store: ControlStore }
