@@ -1,5 +1,5 @@
 /**
- * The key that encrypts all backups of a region. It is never in the backup store, whose content is worthless without it. Users
+ * The key that encrypts all backups of a region. The backup store has it only encrypted, and is worthless without it. Users
  * keep a copy as text, to restore after the region's disk is lost.
  */
 import { createHash, hkdfSync, randomBytes } from 'node:crypto'

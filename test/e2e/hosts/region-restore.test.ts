@@ -1,4 +1,4 @@
-// e2e: 300 s, release, alone
+// e2e: 350 s, release, alone
 /** Three hosts are lost under load. One command brings the region back from S3 on a new host, and clients change nothing. */
 import assert from 'node:assert/strict'
 import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs'
@@ -75,14 +75,14 @@ describe('a region of three hosts that is lost', {
 
   before(async () => {
     s3 = await S3Server.start()
-    region = await HostsRegion.create(4)
+    region = await HostsRegion.create(5)
     ;[first, fresh] = [region.host(1), region.host(4)]
     store = `s3://backups/store?endpoint=${await offer(fresh.machine, s3.endpoint)}&region=${S3_REGION}`
     const { accessKeyId, secretAccessKey } = S3_CREDENTIALS
     for (const { home } of region.hosts)
       Object.assign(home.environment, { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey })
     for (const { home } of region.others(fresh)) home.environment.BOREALIS_BACKUP_STORE = store
-    Object.assign(fresh.home.environment, skewedClock(NEW_HOST_SKEW_MS))
+    for (const { home } of [fresh, region.host(5)]) Object.assign(home.environment, skewedClock(NEW_HOST_SKEW_MS))
     await first.up('--readers', '1')
     await createResources()
     await region.grow([region.host(2), region.host(3)])
@@ -120,7 +120,7 @@ describe('a region of three hosts that is lost', {
     const layout = layoutOf(await first.home.status())
     const authority = readFileSync(authorityFile(first), 'utf8')
     const lostMs = Date.now()
-    await Promise.all(region.others(fresh).map(({ machine }) => machine.powerOff()))
+    await Promise.all(region.others(fresh, region.host(5)).map(({ machine }) => machine.powerOff()))
     const stopped = Promise.all(ledgers.map((each) => each.stop()))
 
     let failure: unknown
@@ -158,5 +158,18 @@ describe('a region of three hosts that is lost', {
     for (const ledger of ledgers) ledger.start(fresh)
     await Promise.all(ledgers.map((each) => each.untilBackedUp(fresh, NEW_HOST_SKEW_MS)))
     assert.equal((await fresh.home.status()).snapshotsProblem, null)
+  })
+
+  it('admits a new host, which resolves the old names', async () => {
+    const joining = region.host(5)
+    await Promise.all(ledgers.map((each) => each.stop()))
+    fresh.home.environment.BOREALIS_BACKUP_STORE = store
+    await joining.join(await fresh.borealis('host', 'invite', '--address', fresh.machine.address))
+    for (const { sessions } of ledgers)
+      assert.deepEqual(await eventually('a query', () => sessions.query(joining, 'SELECT 1 AS id')), [1])
+    assert.deepEqual(
+      (await fresh.home.status()).machines.map(({ name }) => name),
+      ['host-1', 'host-2'],
+    )
   })
 })
