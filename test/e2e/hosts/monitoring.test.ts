@@ -1,4 +1,4 @@
-// e2e: 240 s, release, alone
+// e2e: 360 s, release, alone
 /** The real Prometheus watches three hosts with the files of `deploy/` while two are lost, and support bundles are collected. */
 import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
@@ -29,6 +29,7 @@ describe('monitoring three hosts', { skip: (await hostsProblem()) || (await prom
   const secrets = [ROW, PASSWORD]
   let prometheus: Prometheus
   let rootKey: string
+  let ofSingleHost: string
 
   const scrape = (of: RegionHost, key?: string) =>
     fetch(`http://${targets.get(of)}/metrics`, { headers: key ? { authorization: `Basic ${btoa(key)}` } : {} })
@@ -53,6 +54,8 @@ describe('monitoring three hosts', { skip: (await hostsProblem()) || (await prom
   }
 
   before(async () => {
+    const port = await host(1).machine.forward('127.0.0.1', 8200)
+    ofSingleHost = await (await fetch(`http://127.0.0.1:${port}/metrics?scope=local`)).text()
     // Prometheus shares the CPUs, and nothing here depends on short timeouts.
     await host(1).borealis('failure-detection', 'shared')
     await hosts.grow(3)
@@ -70,6 +73,12 @@ describe('monitoring three hosts', { skip: (await hostsProblem()) || (await prom
   after(async () => {
     await prometheus?.[Symbol.asyncDispose]()
     rmSync(folder, { recursive: true, force: true, maxRetries: 5 })
+  })
+
+  it('has both kinds of series while there is a single host', () => {
+    assert.match(ofSingleHost, /^borealis_cluster_info\{cluster="demo"/m)
+    assert.match(ofSingleHost, /^borealis_host_instances\{host="host-1",role="writer",state="available"\} 1$/m)
+    assert.doesNotMatch(ofSingleHost, /^borealis_host_etcd_has_leader/m)
   })
 
   it("stores each host's series, and the region's once", async () => {
