@@ -116,12 +116,12 @@ export async function findEtcd(root: string, environment = process.env): Promise
   return undefined
 }
 
-/** Unpacks the release of the host's distribution. `host list` then warns. @throws UserError */
+/** Falls back to the release of the host's distribution if there is no current one. `host list` then warns. @throws UserError */
 function downloadAnyEtcd(root: string): Promise<EtcdProgram> {
   const check: VersionCheck = (version) => (corruptsData(version) ? `etcd ${version} can corrupt its data` : undefined)
-  return unpackEtcd(root, HOST_REPOSITORIES, check).catch((error: unknown) => {
-    throw cannotInstall([messageOf(error)])
-  })
+  return downloadEtcd(root).catch((error: unknown) =>
+    unpackEtcd(root, HOST_REPOSITORIES, check).catch(() => Promise.reject(error)),
+  )
 }
 
 /** Returns the program of this host, and installs one only if there is none: a member never changes its release unasked. @throws UserError */
@@ -129,9 +129,12 @@ export async function installEtcd(root: string, environment = process.env): Prom
   return (await findEtcd(root, environment)) ?? downloadAnyEtcd(root)
 }
 
-/** Returns the program for a host that has no member yet. @throws UserError */
+/** Returns the program for a host that has no member yet. An outdated one is replaced if that is possible. @throws UserError */
 export async function installCurrentEtcd(root: string, environment = process.env): Promise<EtcdProgram> {
-  const program = await installEtcd(root, environment)
+  const found = await findEtcd(root, environment)
+  if (found === undefined) return downloadAnyEtcd(root)
+  const program =
+    isOutdated(found.version) && !isEtcdNamed(environment) ? await downloadEtcd(root).catch(() => found) : found
   if (corruptsData(program.version))
     throw cannotInstall([`${program.path} is ${program.version}, which can corrupt its data`])
   return program
