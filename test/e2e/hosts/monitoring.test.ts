@@ -1,4 +1,4 @@
-// e2e: 360 s, release, alone
+// e2e: 250 s, release, alone
 /** The real Prometheus watches three hosts with the files of `deploy/` while two are lost, and support bundles are collected. */
 import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
@@ -90,7 +90,8 @@ describe('monitoring three hosts', { skip: (await hostsProblem()) || (await prom
     assert.equal(await measured('count(borealis_cluster_info)'), 1)
     assert.equal(await measured('count(borealis_instance_info{instance="demo-1"})'), 1)
     assert.equal(await measured('sum(borealis_host_manager_active)'), 1)
-    assert.equal(await measured('sum(borealis_host_storage_zone_up)'), 3)
+    // The first host stops the zones that have moved.
+    await until('three zones run', async () => (await measured('sum(borealis_host_storage_zone_up)')) === 3, 60_000)
     // The machine of the test may be short of both.
     await alertsWhen('no alert is active', (names) => names.every((name) => /MemoryLow|DiskFillingUp/.test(name)))
   })
