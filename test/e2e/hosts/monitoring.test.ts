@@ -124,7 +124,7 @@ describe('monitoring three hosts', { skip: (await hostsProblem()) || (await prom
     assert.equal(JSON.parse(files.get('status.json') ?? '').clusters[0].name, 'demo')
     for (const { machine } of hosts.members) {
       assert.equal(JSON.parse(files.get(`${machine.name}/host.json`) ?? '').node, process.version)
-      assert.match(files.get(`${machine.name}/logs/etcd.log`) ?? '', /etcdserver|rafthttp/)
+      assert.match(files.get(`${machine.name}/logs/etcd.log`) ?? '', /"level":"\w+".*"msg":"/)
     }
   })
 
