@@ -4,7 +4,7 @@
  * programs need arrays of this size all the time, so they do not inherit the setting.
  */
 const INHERITED = 'glibc.malloc.hugetlb=1'
-/** `scripts/setup.mjs` has the same text, for regions in the foreground. */
+/** `scripts/setup.mjs` and `deploy/borealis.service` have the same text, for regions in the foreground. */
 const OF_REGION = `${INHERITED}:glibc.malloc.mmap_threshold=1048576`
 
 /** Returns the region's tunables, unless the user has set the variable. */

@@ -1,7 +1,7 @@
 /**
  * Each engine has a cgroup (version 2) that limits it to the processors and the memory of its instance's class:
  *
- *     the highest group above this process that is delegated to it: `/` for root, for others what systemd delegates
+ *     the group of this user's nearest unit with `Delegate=yes`, or else the highest group that this process may change
  *       borealis
  *         root:.borealis:instances:demo-1     the engine with its sessions
  *
@@ -10,10 +10,11 @@
  * If such a group cannot be created, the engine runs without limits (docs/operate/host.md#instance-classes-and-cgroups).
  */
 
-import { accessSync, constants, existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs'
+import { accessSync, constants, existsSync, mkdirSync, readFileSync, rmdirSync, statSync, writeFileSync } from 'node:fs'
 import { availableParallelism, totalmem } from 'node:os'
 import { dirname, join } from 'node:path'
 import { instanceClass } from '../../instance/resources/instance-classes.ts'
+import { ffi } from '../../system/libc.ts'
 import type { Cgroup } from '../../system/sandbox/cgroup.ts'
 import { messageOf } from '../../system/user-error.ts'
 import { createGroupV1, groupFoldersV1, removeGroupV1 } from './cgroups-v1.ts'
@@ -48,7 +49,7 @@ export function limitsOf(className: string, engineBytes: number, machine: Capaci
 const MOUNT = '/sys/fs/cgroup'
 
 /** Whether this process may create groups with limits in a group. */
-function isDelegated(group: string): boolean {
+function isWritable(group: string): boolean {
   try {
     accessSync(join(group, 'cgroup.subtree_control'), constants.W_OK)
     return true
@@ -57,11 +58,26 @@ function isDelegated(group: string): boolean {
   }
 }
 
+const { getxattr } = ffi.dlopen('libc.so.6', {
+  getxattr: { return: 'i64', arguments: ['string', 'string', 'pointer', 'u64'] },
+}).functions
+
+/** The extended attributes by which systemd marks the group of a unit with `Delegate=yes`. Only root can read the first. */
+const DELEGATION_MARKS = ['trusted.delegate', 'user.delegate']
+
+/** Whether systemd has delegated a group to this user. After `sudo`, root may be in a group that another user controls. */
+const isDelegated = (group: string): boolean =>
+  statSync(group).uid === process.geteuid?.() && DELEGATION_MARKS.some((name) => getxattr(group, name, 0n, 0n) > 0n)
+
 /** The group with the groups of all engines. @throws Error when this process may not create groups */
 function parentGroup(mount = MOUNT): string {
   const ours = /^0::(.*)$/m.exec(readFileSync('/proc/self/cgroup', 'utf8'))?.[1] ?? '/'
   let highest: string | undefined
-  for (let group = join(mount, ours); isDelegated(group); group = dirname(group)) highest = group
+  for (let group = join(mount, ours); isWritable(group); group = dirname(group)) {
+    highest = group
+    // Above it, engines would escape the unit's limits, and survive its stop.
+    if (isDelegated(group)) break
+  }
   if (highest === undefined) throw new Error(`this user cannot create cgroups (version 2) in ${mount}`)
   return join(highest, 'borealis')
 }

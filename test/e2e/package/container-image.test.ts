@@ -1,245 +1,51 @@
 // e2e: 900 s, release, alone
 /**
- * Builds the image of the `Dockerfile` and runs it, without a container engine: Debian's packages are the base, and namespaces
- * are the containers. They have the privileges that Docker gives by default.
+ * Builds the `Dockerfile` with Podman, and runs the commands of the manual, with Docker Compose on Podman's API. The base image is
+ * made with debootstrap, so no registry of images is needed.
  *
- *   node_modules/.bin/node test/e2e/package/container-image.test.ts [--keep FOLDER [--built]]
+ *   node_modules/.bin/node test/e2e/package/container-image.test.ts [--base FOLDER] [--keep FOLDER [--built]]
  *
- * `--built` uses the image that an earlier run has kept.
+ * `--base` skips debootstrap. `--built` uses the image that an earlier run has kept.
  *
- * Needs root, `debootstrap`, and the registries of Debian and npm.
+ * Needs root, Debian's debootstrap, podman, crun and catatonit, micromamba, and the registries of Debian, npm and conda-forge.
  */
 import assert from 'node:assert/strict'
-import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process'
-import { once } from 'node:events'
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync } from 'node:fs'
+import { cpSync, existsSync, mkdtempSync, realpathSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { it } from 'node:test'
-import { setTimeout as pause } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { enginesFolder } from '../../../src/engine/installation/engines-folder.ts'
-import { childrenOf } from '../../../src/system/process/processes.ts'
+import { installFromCondaForge } from '../../../src/engine/packages/conda-forge.ts'
+import { installEtcd } from '../../../src/host/etcd/etcd-program.ts'
 import { engineHome } from '../../support/engines/postgres-instance.ts'
-import { endWithUs } from '../../support/harness/child-processes.ts'
+import { until } from '../../support/harness/waiting.ts'
+import { isComplete } from '../../support/hosts/hosts-region.ts'
+import { createDebianRoot, EXTRA_CERTIFICATES, missingProgram, run, SUITE } from './debian-root.ts'
+import { Podman } from './podman.ts'
 
 const ROOT = join(import.meta.dirname, '../../..')
-const SUITE = 'bookworm'
-/** The certificates that Node accepts in addition to its own, if this machine has such a setting. */
-const CERTIFICATES = process.env.NODE_EXTRA_CA_CERTS
-const START_MS_MAX = 180_000
+const BASE_IMAGE = `docker.io/library/node:22-${SUITE}-slim`
+const START_MS_MAX = 300_000
+const MAY_MOUNT = ['--device', '/dev/fuse', '--cap-add', 'SYS_ADMIN', '--security-opt', 'apparmor=unconfined']
 
-const run = (command: readonly string[], input?: string): string => {
-  const [program = '', ...args] = command
-  return execFileSync(program, args, { encoding: 'utf8', stdio: ['pipe', 'pipe', 'inherit'], input })
-}
+const { values } = parseArgs({
+  options: { base: { type: 'string' }, keep: { type: 'string' }, built: { type: 'boolean', default: false } },
+})
 
-// -------------------------------------------------------------- containers
-
-/** https://docs.docker.com/engine/security/#linux-kernel-capabilities */
-const CAPABILITIES =
-  'chown dac_override fowner fsetid kill setgid setuid setpcap net_bind_service net_raw sys_chroot mknod audit_write setfcap'
-
-interface ContainerOptions {
-  readonly environment?: Readonly<Record<string, string>>
-  /** As with `--device /dev/fuse --cap-add SYS_ADMIN`. */
-  readonly canMount?: boolean
-  /** Uses the machine's network, for the registries. */
-  readonly hasNetwork?: boolean
-}
-
-/** $0 is the root of the container; the command follows. */
-const ENTER = `set -e
-mount --make-rprivate /
-mount --bind "$0" "$0"
-cd "$0"
-mkdir -p proc dev sys .before
-mount -t proc proc proc
-mount -t tmpfs -o mode=755 dev dev
-mkdir dev/shm && mount -t tmpfs -o size=64m shm dev/shm
-for device in $DEVICES; do touch dev/$device && mount --bind /dev/$device dev/$device; done
-ln -s /proc/self/fd dev/fd
-[ -n "$HAS_NETWORK" ] || ip link set lo up
-pivot_root . .before
-umount -l .before
-exec /usr/bin/setpriv --bounding-set "$BOUNDS" --inh-caps "$BOUNDS" -- "$@"`
-
-/** @returns the command that runs another one in a container */
-function inContainer(root: string, command: readonly string[], options: ContainerOptions = {}): readonly string[] {
-  const { environment = {}, canMount = false, hasNetwork = false } = options
-  const capabilities = [...CAPABILITIES.split(' '), ...(canMount ? ['sys_admin'] : [])].map((name) => `+${name}`)
-  const devices = ['null', 'zero', 'full', 'random', 'urandom', 'tty', ...(canMount ? ['fuse'] : [])]
-  const variables = Object.entries(environment).map(([name, value]) => `${name}=${value}`)
-  return [
-    ...['env', `DEVICES=${devices.join(' ')}`, `BOUNDS=${['-all', ...capabilities].join(',')}`],
-    ...(hasNetwork ? ['HAS_NETWORK=1'] : []),
-    ...['unshare', '--mount', '--pid', '--ipc', '--uts', '--fork', '--kill-child', ...(hasNetwork ? [] : ['--net'])],
-    ...['sh', '-c', ENTER, root, '/usr/bin/env', '-i', ...variables, ...command],
+/** Imports what the base image contains: Debian, and Node in /usr/local. */
+function importBase(podman: Podman, root: string): void {
+  createDebianRoot(root, values.base)
+  const pathOf = (program: string) => realpathSync(run(['sh', '-c', `command -v ${program}`]))
+  cpSync(pathOf('node'), join(root, 'usr/local/bin/node'))
+  cpSync(dirname(dirname(pathOf('npm'))), join(root, 'usr/local/lib/node_modules/npm'), { recursive: true })
+  symlinkSync('../lib/node_modules/npm/bin/npm-cli.js', join(root, 'usr/local/bin/npm'))
+  const variables = [
+    'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',
+    ...(existsSync(join(root, EXTRA_CERTIFICATES)) ? [`NODE_EXTRA_CA_CERTS=${EXTRA_CERTIFICATES}`] : []),
   ]
-}
-
-// -------------------------------------------------------------- the image
-
-/** What the image `node:22-bookworm-slim` contains: Debian, and Node in /usr/local. */
-function createBase(root: string): void {
-  // What it mounts disappears with its namespace.
-  run(['unshare', '--mount', 'debootstrap', '--variant=minbase', SUITE, root])
-  const node = realpathSync(run(['sh', '-c', 'command -v node']).trim())
-  const npm = dirname(dirname(realpathSync(run(['sh', '-c', 'command -v npm']).trim())))
-  cpSync(node, join(root, 'usr/local/bin/node'))
-  cpSync(npm, join(root, 'usr/local/lib/node_modules/npm'), { recursive: true })
-  for (const name of ['npm', 'npx'])
-    run(['ln', '-s', `../lib/node_modules/npm/bin/${name}-cli.js`, join(root, 'usr/local/bin', name)])
-  // npm reaches its registry as on this machine.
-  cpSync('/etc/resolv.conf', join(root, 'etc/resolv.conf'), { dereference: true })
-  if (CERTIFICATES !== undefined) {
-    mkdirSync(join(root, dirname(CERTIFICATES)), { recursive: true })
-    cpSync(CERTIFICATES, join(root, CERTIFICATES), { dereference: true })
-  }
-}
-
-interface Image {
-  readonly root: string
-  readonly environment: Readonly<Record<string, string>>
-  readonly command: readonly string[]
-}
-
-const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
-
-/** The instructions that the `Dockerfile` uses. Anything else is an error. */
-function build(folder: string, isBuilt: boolean): Image {
-  const text = readFileSync(join(ROOT, 'Dockerfile'), 'utf8')
-  const lines = text
-    .replace(/^#.*\n/gm, '')
-    .replace(/\\\n/g, ' ')
-    .split('\n')
-    .filter((line) => line.trim() !== '')
-  const base = join(folder, 'base')
-  const stages = new Map<string, string>()
-  let root = ''
-  let workdir = '/'
-  let environment: Record<string, string> = {}
-  let command: readonly string[] = []
-  for (const line of lines) {
-    if (!isBuilt) console.log(line)
-    const [, instruction = '', rest = ''] = /^(\w+)\s+(.*)$/.exec(line) ?? []
-    switch (instruction) {
-      case 'FROM': {
-        const [, image = '', name = 'last'] = /^(\S+)(?: AS (\S+))?$/.exec(rest) ?? []
-        const from = stages.get(image) ?? base
-        assert(from !== base || image === `node:22-${SUITE}-slim`, image)
-        if (!existsSync(base)) createBase(base)
-        root = join(folder, name)
-        stages.set(name, root)
-        if (!isBuilt) run(['cp', '--archive', '--reflink=auto', from, root])
-        ;[workdir, environment] = ['/', { PATH }]
-        break
-      }
-      case 'COPY': {
-        if (isBuilt) break
-        const [, stage, from = '', to = ''] = /^(?:--from=(\S+) )?(\S+) (\S+)$/.exec(rest) ?? []
-        mkdirSync(join(root, dirname(to)), { recursive: true })
-        // The files of the next commit, as `.dockerignore` leaves out the rest.
-        if (stage === undefined)
-          run([
-            'sh',
-            '-c',
-            `mkdir "$1" && git ls-files -co --exclude-standard | while read -r f; do [ ! -e "$f" ] || echo "$f"; done | tar c -T - | tar x -C "$1"`,
-            'sh',
-            join(root, to),
-          ])
-        else run(['cp', '--archive', join(stages.get(stage) ?? '', from), join(root, to)])
-        break
-      }
-      case 'WORKDIR':
-        workdir = rest
-        break
-      case 'ENV':
-        for (const [, name = '', value = ''] of rest.matchAll(/(\w+)=(\S+)/g))
-          environment[name] = value.replace(/\$(\w+)/g, (_, other: string) => environment[other] ?? '')
-        break
-      case 'RUN':
-        if (isBuilt) break
-        run(
-          inContainer(root, ['sh', '-c', `cd ${workdir} && ${rest}`], {
-            environment:
-              CERTIFICATES === undefined ? environment : { ...environment, NODE_EXTRA_CA_CERTS: CERTIFICATES },
-            hasNetwork: true,
-          }),
-        )
-        break
-      case 'CMD':
-        command = JSON.parse(rest)
-        break
-      case 'VOLUME':
-      case 'EXPOSE':
-        break
-      default:
-        assert.fail(`${instruction} is not supported here`)
-    }
-  }
-  return { root, environment, command }
-}
-
-// -------------------------------------------------------------- containers that run
-
-class Container {
-  readonly #image: Image
-  readonly #child: ChildProcess
-  readonly #ended: Promise<unknown>
-  output = ''
-
-  /** Starts the image's own command. */
-  constructor(image: Image, canMount: boolean) {
-    this.#image = image
-    const [program = '', ...args] = inContainer(image.root, image.command, { ...image, canMount })
-    this.#child = endWithUs(spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'], cwd: '/' }))
-    for (const stream of [this.#child.stdout, this.#child.stderr])
-      stream?.on('data', (data) => {
-        this.output += data
-      })
-    this.#ended = once(this.#child, 'close')
-  }
-
-  /** Resolves when its output has the text. */
-  async prints(text: string): Promise<void> {
-    for (const end = performance.now() + START_MS_MAX; !this.output.includes(text); await pause(100))
-      assert(this.#child.exitCode === null && performance.now() < end, this.output)
-  }
-
-  /** Its first process, as this machine sees it. */
-  get #pid(): number {
-    return childrenOf(this.#child.pid ?? 0)[0] ?? 0
-  }
-
-  /** As `docker exec`. @returns the output */
-  execute(...command: readonly string[]): string {
-    const variables = Object.entries(this.#image.environment).map(([name, value]) => `${name}=${value}`)
-    const enter = [
-      'nsenter',
-      '--target',
-      `${this.#pid}`,
-      '--mount',
-      '--pid',
-      '--net',
-      '--ipc',
-      '--uts',
-      '--root',
-      '--wd',
-    ]
-    return run([...enter, 'env', '-i', ...variables, ...command]).trim()
-  }
-
-  /** As `docker stop`. @returns the exit status */
-  async stop(): Promise<number | null> {
-    process.kill(this.#pid, 'SIGTERM')
-    return this.ended()
-  }
-
-  async ended(): Promise<number | null> {
-    await this.#ended
-    return this.#child.exitCode
-  }
+  run(['tar', '-cf', `${root}.tar`, '-C', root, '.'])
+  podman.run('podman', 'import', ...variables.map((each) => `--change=ENV ${each}`), `${root}.tar`, BASE_IMAGE)
 }
 
 /** A test of a project that uses the library, without a test runner. */
@@ -256,66 +62,117 @@ startCluster().then(async (db) => {
   await db.stop()
 })`
 
-const libraryUser = (image: Image): Image => ({
-  ...image,
-  environment: { ...image.environment, NODE_PATH: '/opt/borealis/lib/node_modules' },
-  command: ['node', '-e', LIBRARY_USER],
-})
+/** Repeats a command until it succeeds. */
+const eventually = (what: string, command: () => string): Promise<string> =>
+  until(
+    what,
+    async () => {
+      try {
+        return command()
+      } catch {
+        await new Promise((resolve) => setTimeout(resolve, 3000))
+        return false
+      }
+    },
+    START_MS_MAX,
+  )
 
-/** Starts a region twice. */
-async function keepsData(image: Image, canMount: boolean): Promise<void> {
-  for (const expected of ['1', '2']) {
-    const container = new Container(image, canMount)
-    await container.prints('Ctrl-C stops it')
-    const url = container.execute('borealis', 'cluster', 'url', 'demo')
-    const published = url.replace(/@[^/]+/, '@localhost:5432')
-    const sql =
-      'CREATE TABLE IF NOT EXISTS starts (at timestamptz); INSERT INTO starts VALUES (now()); SELECT count(*) FROM starts'
-    assert.equal(container.execute('psql', published, '-qAtc', sql), expected)
-    assert.equal(container.output.includes('in ordinary directories'), !canMount)
-    assert.equal(await container.stop(), 0)
-  }
-}
-
-const PLAIN_HOME = '/var/lib/plain'
-
-const CHECKS: Readonly<Record<string, (image: Image) => Promise<void>>> = {
-  'with /dev/fuse, a region runs and keeps its data': (image) => keepsData(image, true),
-  'without /dev/fuse, the same region says what is missing': async (image) => {
-    const container = new Container(image, false)
-    assert.equal(await container.ended(), 1)
-    assert.match(container.output, /--device \/dev\/fuse --cap-add SYS_ADMIN/)
-  },
-  'without /dev/fuse, a new region runs and keeps its data in a folder': (image) =>
-    keepsData({ ...image, environment: { ...image.environment, BOREALIS_HOME: PLAIN_HOME } }, false),
-  'without /dev/fuse, tests get a database in a folder': async (image) => {
-    const container = new Container(libraryUser(image), false)
-    assert.equal(await container.ended(), 0, container.output)
-    assert.match(container.output, /^folder 1$/m)
-  },
-  'with /dev/fuse, tests get a volume': async (image) => {
-    const container = new Container(libraryUser(image), true)
-    assert.equal(await container.ended(), 0, container.output)
-    assert.match(container.output, /^volume 1$/m)
-  },
-}
-
-const { values } = parseArgs({ options: { keep: { type: 'string' }, built: { type: 'boolean', default: false } } })
-const skip =
-  !values.built && spawnSync('debootstrap', ['--version']).error !== undefined && 'debootstrap is not installed'
-
-it('the container image', { skip }, async (t) => {
+it('the container image', { skip: missingProgram('debootstrap', 'podman', 'micromamba') }, async (t) => {
   const folder = values.keep ?? mkdtempSync(join(tmpdir(), 'borealis-image-'))
-  try {
-    const image = build(folder, values.built)
-    // Containers have no network. They use the engines of this machine, as if they had downloaded them.
-    for (const home of ['var/lib/borealis', 'var/cache/borealis', PLAIN_HOME].map((path) => join(image.root, path))) {
-      rmSync(home, { recursive: true, force: true })
-      mkdirSync(home, { recursive: true })
-      run(['cp', '--archive', enginesFolder(engineHome), home])
-    }
-    for (const [name, check] of Object.entries(CHECKS)) await t.test(name, () => check(image))
-  } finally {
-    if (values.keep === undefined) rmSync(folder, { recursive: true, force: true })
+  using cleanUp = new DisposableStack()
+  if (values.keep === undefined) cleanUp.defer(() => rmSync(folder, { recursive: true, force: true }))
+  const engine = cleanUp.use(await Podman.start(folder))
+  const podman = (...args: string[]) => engine.run('podman', ...args)
+  if (!values.built) {
+    importBase(engine, join(folder, 'base'))
+    engine.runOnline('podman', 'build', '--network=host', '--pull=never', '--tag=borealis', ROOT)
+    await installFromCondaForge(['docker-compose=2.40.1'], join(folder, 'compose'))
   }
+  const pathOf = (volume: string) => podman('volume', 'inspect', '--format={{.Mountpoint}}', volume)
+
+  /** Creates a home with the programs that a container has downloaded, as Podman's network reaches no registry. */
+  function createHome(volume: string): void {
+    podman('volume', 'rm', '--force', volume)
+    podman('volume', 'create', volume)
+    run(['cp', '--archive', enginesFolder(pathOf('cache')), pathOf(volume)])
+  }
+
+  const query = (port: number, password: string, sql: string) =>
+    engine.run('psql', `postgres://postgres:${password}@127.0.0.1:${port}?connect_timeout=10`, '-qAtc', sql)
+
+  /** Starts a region twice. */
+  async function keepsData(volume: string, options: readonly string[]): Promise<void> {
+    createHome(volume)
+    for (const expected of ['1', '2']) {
+      const mounts = ['--publish=127.0.0.1:5432:5432', `--volume=${volume}:/var/lib/borealis`]
+      const id = podman('run', '--detach', '--stop-timeout=60', ...options, ...mounts, 'borealis')
+      const logs = () => engine.run('sh', '-c', `podman logs ${id} 2>&1`)
+      await eventually('the region', () => engine.run('sh', '-c', `podman logs ${id} 2>&1 | grep 'Ctrl-C stops it'`))
+      const sql = 'CREATE TABLE IF NOT EXISTS starts (); INSERT INTO starts DEFAULT VALUES; SELECT count(*) FROM starts'
+      assert.equal(query(5432, podman('exec', id, 'borealis', 'cluster', 'password', 'demo'), sql), expected)
+      assert.equal(logs().includes('in ordinary directories'), options.length === 0)
+      podman('stop', id)
+      assert.equal(podman('wait', id), '0')
+      podman('rm', id)
+    }
+  }
+
+  await t.test('downloads an engine for tests, which get a volume or a folder', () => {
+    const library = ['--volume=cache:/var/cache/borealis', '--env=NODE_PATH=/opt/borealis/lib/node_modules']
+    const test = (options: readonly string[]) =>
+      engine.runOnline(
+        'podman',
+        'run',
+        '--rm',
+        '--network=host',
+        ...library,
+        ...options,
+        'borealis',
+        'node',
+        '-e',
+        LIBRARY_USER,
+      )
+    assert.match(test(MAY_MOUNT), /^volume 1$/m)
+    assert.match(test([]), /^folder 1$/m)
+  })
+
+  await t.test('with /dev/fuse, a region runs and keeps its data', () => keepsData('mounted', MAY_MOUNT))
+
+  await t.test('without /dev/fuse, the same region says what is missing', () => {
+    const output = engine.run('sh', '-c', 'podman run --rm --volume=mounted:/var/lib/borealis borealis 2>&1; echo $?')
+    assert.match(output, /--device \/dev\/fuse --cap-add SYS_ADMIN.*\n1$/s)
+  })
+
+  await t.test('without /dev/fuse, a new region keeps its data in a folder', () => keepsData('plain', []))
+
+  await t.test('the hosts of the Compose file form a region, which survives the loss of the first', async () => {
+    const etcdFolder = dirname(dirname(dirname(await installEtcd(engineHome))))
+    run(['cp', '--archive', etcdFolder, enginesFolder(pathOf('cache'))])
+    for (const number of [1, 2, 3]) {
+      createHome(`borealis_host-${number}`)
+      podman('tag', 'borealis', `docker.io/library/borealis-host-${number}`)
+    }
+    const compose = (...args: string[]) =>
+      engine.run(join(folder, 'compose/bin/docker-compose'), `--file=${ROOT}/deploy/compose.yaml`, ...args)
+    const borealis = (...args: string[]) => compose('exec', '--no-TTY', 'host-2', 'borealis', ...args)
+    try {
+      compose('up', '--detach', '--no-build', 'host-1', 'host-2')
+      // Podman needs systemd to run health checks by itself.
+      await eventually('the second host', () => `${podman('healthcheck', 'run', 'borealis-host-2-1')}.`)
+      compose('up', '--detach', '--no-build')
+      await eventually('three complete hosts', () => {
+        const status = borealis('status', '--json')
+        assert(isComplete(JSON.parse(status)))
+        return status
+      })
+      const password = borealis('cluster', 'password', 'demo')
+      query(5433, password, 'CREATE TABLE kept AS SELECT 7 AS id')
+      compose('kill', 'host-1')
+      const sql = 'INSERT INTO kept VALUES (8); SELECT count(*) FROM kept WHERE id = 7'
+      assert.equal(await eventually('a commit', () => query(5432, password, sql)), '1')
+    } catch (error) {
+      console.log(compose('logs', '--tail=40'))
+      throw error
+    }
+  })
 })

@@ -1,0 +1,82 @@
+#!/bin/bash
+# The steps of debian-package.test.ts, which run in a booted Debian system. The arguments name them.
+set -eu -o pipefail
+export DEBIAN_FRONTEND=noninteractive
+UNIT=/system.slice/borealis.service
+
+finish() {
+  status=$?
+  [ $status = 0 ] || journalctl --no-pager --unit borealis --lines 60
+  echo "result: $status"
+}
+trap finish EXIT
+
+fail() { echo "failed: $*" && exit 1; }
+sql() { borealis psql demo -qAtc "$1"; }
+unit() { systemctl show --value --property "$1" borealis; }
+engine() { pgrep --full '^postgres: .*checkpointer'; }
+engine_group() { sed -n 's/^0:://p' "/proc/$(engine)/cgroup"; }
+
+# Adds a row, and checks that all earlier ones exist.
+ledger() {
+  until journalctl "_SYSTEMD_INVOCATION_ID=$(unit InvocationID)" | grep 'Ctrl-C stops it' >/dev/null; do
+    [ "$(unit ActiveState)" != failed ] || fail 'the unit has failed'
+    sleep 5
+  done
+  echo >>/ledger
+  rows=$(sql 'CREATE TABLE IF NOT EXISTS ledger (); INSERT INTO ledger DEFAULT VALUES; SELECT count(*) FROM ledger')
+  [ "$rows" = "$(wc -l </ledger)" ] || fail "the ledger has $rows rows"
+}
+
+installs() {
+  apt-get -qq install --yes /borealis.deb >/dev/null
+  ! command -v node || fail 'Node is on the PATH'
+  ! systemctl is-active --quiet borealis || fail 'a new host has started'
+  echo 'BOREALIS_OPTIONS=--readers 0 --copies 1 --memory-mib 256' >>/etc/default/borealis
+}
+
+starts() {
+  systemctl enable --now borealis
+  ledger
+}
+
+stays_in_its_unit() {
+  [[ $(engine_group) == "$UNIT"* ]] || fail "the engine is in $(engine_group)"
+}
+
+limits_engines() {
+  [ "$(cat "/sys/fs/cgroup$(engine_group)/memory.max")" = $((1 << 30)) ] || fail "$(engine_group) has no limit"
+}
+
+survives_a_crash() {
+  before=$(engine)
+  kill -KILL "$(unit MainPID)"
+  until [ "$(unit NRestarts)" = 1 ]; do sleep 1; done
+  [ ! -e "/proc/$before" ] || fail 'an engine has survived its unit'
+  ledger
+}
+
+upgrades() {
+  before=$(unit InvocationID)
+  dpkg --install /borealis.deb
+  [ "$(unit InvocationID)" != "$before" ] || fail 'the old version still runs'
+  ledger
+}
+
+stops() {
+  systemctl stop borealis
+  [ "$(unit Result)" = success ] || fail 'the unit did not stop cleanly'
+}
+
+is_purged() {
+  dpkg --purge borealis
+  ! pgrep --list-full --full '/(opt|var/lib)/borealis' || fail 'processes remain'
+  ! grep /var/lib/borealis /proc/mounts || fail 'mounts remain'
+  [ ! -e /opt/borealis ] || fail 'files remain'
+  [ -f /var/lib/borealis/region/root.key ] || fail 'the home is gone'
+}
+
+for step in "$@"; do
+  echo "step: $step"
+  $step
+done
