@@ -14,17 +14,18 @@ trap finish EXIT
 fail() { echo "failed: $*" && exit 1; }
 sql() { borealis psql demo -qAtc "$1"; }
 unit() { systemctl show --value --property "$1" borealis; }
-engine() { pgrep --full '^postgres: .*checkpointer'; }
-engine_group() { sed -n 's/^0:://p' "/proc/$(engine)/cgroup"; }
+engine_group() { sed -n 's/^0:://p' "/proc/$engine/cgroup"; }
 
-# Adds a row, and checks that all earlier ones exist.
+# Adds a row, checks that all earlier ones exist, and sets `engine` to one of the engine's processes.
 ledger() {
   until journalctl "_SYSTEMD_INVOCATION_ID=$(unit InvocationID)" | grep 'Ctrl-C stops it' >/dev/null; do
     [ "$(unit ActiveState)" != failed ] || fail 'the unit has failed'
     sleep 5
   done
   echo >>/ledger
-  rows=$(sql 'CREATE TABLE IF NOT EXISTS ledger (); INSERT INTO ledger DEFAULT VALUES; SELECT count(*) FROM ledger')
+  result=$(sql "CREATE TABLE IF NOT EXISTS ledger (); INSERT INTO ledger DEFAULT VALUES;
+    SELECT (SELECT count(*) FROM ledger), pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'")
+  rows=${result%|*} engine=${result#*|}
   [ "$rows" = "$(wc -l </ledger)" ] || fail "the ledger has $rows rows"
 }
 
@@ -49,10 +50,10 @@ limits_engines() {
 }
 
 survives_a_crash() {
-  before=$(engine)
+  [ -e "/proc/$engine" ] || fail "there is no process $engine"
   kill -KILL "$(unit MainPID)"
   until [ "$(unit NRestarts)" = 1 ]; do sleep 1; done
-  [ ! -e "/proc/$before" ] || fail 'an engine has survived its unit'
+  [ ! -e "/proc/$engine" ] || fail 'an engine has survived its unit'
   ledger
 }
 
