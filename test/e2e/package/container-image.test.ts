@@ -85,7 +85,7 @@ it('the container image', { skip: missingProgram('debootstrap', 'podman', 'micro
   const podman = (...args: string[]) => engine.run('podman', ...args)
   if (!values.built) {
     importBase(engine, join(folder, 'base'))
-    engine.runOnline('podman', 'build', '--network=host', '--pull=never', '--tag=borealis', ROOT)
+    engine.runOnline('podman', 'build', '--isolation=chroot', '--pull=never', '--tag=borealis', ROOT)
     await installFromCondaForge(['docker-compose=2.40.1'], join(folder, 'compose'))
   }
   const pathOf = (volume: string) => podman('volume', 'inspect', '--format={{.Mountpoint}}', volume)
