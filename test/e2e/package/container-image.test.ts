@@ -18,7 +18,6 @@ import { parseArgs } from 'node:util'
 import { enginesFolder } from '../../../src/engine/installation/engines-folder.ts'
 import { installFromCondaForge } from '../../../src/engine/packages/conda-forge.ts'
 import { installEtcd } from '../../../src/host/etcd/etcd-program.ts'
-import { engineHome } from '../../support/engines/postgres-instance.ts'
 import { until } from '../../support/harness/waiting.ts'
 import { isComplete } from '../../support/hosts/hosts-region.ts'
 import { createDebianRoot, EXTRA_CERTIFICATES, missingProgram, run, SUITE } from './debian-root.ts'
@@ -146,8 +145,7 @@ it('the container image', { skip: missingProgram('debootstrap', 'podman', 'micro
   await t.test('without /dev/fuse, a new region keeps its data in a folder', () => keepsData('plain', []))
 
   await t.test('the hosts of the Compose file form a region, which survives the loss of the first', async () => {
-    const etcdFolder = dirname(dirname(dirname(await installEtcd(engineHome))))
-    run(['cp', '--archive', etcdFolder, enginesFolder(pathOf('cache'))])
+    await installEtcd(pathOf('cache'))
     for (const number of [1, 2, 3]) {
       createHome(`borealis_host-${number}`)
       podman('tag', 'borealis', `docker.io/library/borealis-host-${number}`)
