@@ -9,7 +9,7 @@ FROM system AS build
 COPY . /source
 WORKDIR /source
 RUN npm ci --no-audit --no-fund
-RUN npm pack --pack-destination / && npm install --global --prefix /opt/borealis --no-audit --no-fund /borealis-*.tgz
+RUN npm pack --silent --pack-destination / && npm install --global --prefix /opt/borealis --no-audit --no-fund /borealis-*.tgz
 
 FROM system
 COPY --from=build /opt/borealis /opt/borealis

@@ -157,7 +157,7 @@ it('the container image', { skip: missingProgram('debootstrap', 'podman', 'micro
       compose('up', '--detach', '--no-build', 'host-1', 'host-2')
       // Podman needs systemd to run health checks by itself.
       await eventually('the second host', () => `${podman('healthcheck', 'run', 'borealis-host-2-1')}.`)
-      compose('up', '--detach', '--no-build')
+      compose('up', '--detach', '--no-build', '--no-deps', 'host-3')
       await eventually('three complete hosts', () => {
         const status = borealis('status', '--json')
         assert(isComplete(JSON.parse(status)))

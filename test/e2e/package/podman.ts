@@ -1,20 +1,18 @@
-/** Podman with its own storage and its own network namespace, so that nothing of the machine changes. */
+/** Podman with its own storage, mounts and network, so that nothing of the machine changes. */
 import { type ChildProcess, spawn } from 'node:child_process'
-import { existsSync, mkdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { endWithUs } from '../../support/harness/child-processes.ts'
 import { until } from '../../support/harness/waiting.ts'
 import { run } from './debian-root.ts'
 
 export class Podman implements Disposable {
-  readonly #folder: string
   readonly #socket: string
   readonly #environment: NodeJS.ProcessEnv
-  /** Serves Docker's API, and holds the network namespace. */
+  /** Serves Docker's API, and holds the namespaces. */
   readonly #service: ChildProcess
 
   private constructor(folder: string) {
-    this.#folder = folder
     this.#socket = join(folder, 'podman.sock')
     mkdirSync(join(folder, 'networks'), { recursive: true })
     const write = (name: string, text: string): string => {
@@ -34,9 +32,13 @@ export class Podman implements Disposable {
       CONTAINERS_CONF: write('containers.conf', containers),
       DOCKER_HOST: `unix://${this.#socket}`,
     }
-    const serve = 'ip link set lo up && exec podman system service --time 0 "$DOCKER_HOST"'
+    const serve = [
+      // crun does not run where it sees cgroups of both versions. The containers use neither.
+      'umount --quiet /sys/fs/cgroup/unified 2>/dev/null',
+      'ip link set lo up && exec podman system service --time 0 "$DOCKER_HOST"',
+    ].join('; ')
     this.#service = endWithUs(
-      spawn('unshare', ['--net', 'sh', '-c', serve], {
+      spawn('unshare', ['--mount', '--net', 'sh', '-c', serve], {
         env: this.#environment,
         stdio: ['ignore', 'ignore', 'inherit'],
       }),
@@ -52,18 +54,16 @@ export class Podman implements Disposable {
 
   /** Runs a command in Podman's network, where ports are published. @returns its output */
   run(...command: readonly string[]): string {
-    return run(['nsenter', `--net=/proc/${this.#service.pid}/ns/net`, ...command], this.#environment)
+    return run(['nsenter', `--target=${this.#service.pid}`, '--mount', '--net', ...command], this.#environment)
   }
 
   /** Runs a command in the machine's network, which reaches the registries. @returns its output */
   runOnline(...command: readonly string[]): string {
-    return run(command, this.#environment)
+    return run(['nsenter', `--target=${this.#service.pid}`, '--mount', ...command], this.#environment)
   }
 
   [Symbol.dispose](): void {
     this.run('podman', 'rm', '--all', '--force', '--time', '0')
     this.#service.kill()
-    const mounts = readFileSync('/proc/mounts', 'utf8').match(/(?<= )\/\S+/g) ?? []
-    for (const path of mounts.filter((each) => each.startsWith(this.#folder)).reverse()) run(['umount', '--lazy', path])
   }
 }
