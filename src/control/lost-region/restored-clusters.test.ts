@@ -25,6 +25,16 @@ describe('the backup from which a cluster is restored', () => {
     assert.equal(chosen([backup('a', 1, 20, 5), backup('next', 2, 1, 6, { isAfterRecords: true })]), 'next')
   })
 
+  it('is not of a history that a forced recovery has given up', () => {
+    const { source } = backup('current', 1, 0, 0)
+    const current = backup('current', 1, 20, 900_000, { source: { ...source, archive: { timeMs: null } } })
+    assert.equal(chosen([current, backup('snapshot', 1, 99, 5)]), 'current')
+    assert.equal(chosen([current, backup('undone', 2, 1, 5, { isAfterRecords: true })]), 'current')
+    // These are later, by a clock that is behind.
+    assert.equal(chosen([current, backup('snapshot', 1, 99, 870_000)]), 'snapshot')
+    assert.equal(chosen([current, backup('next', 2, 1, 870_000, { isAfterRecords: true })]), 'next')
+  })
+
   it('is of an earlier volume, or the snapshot that it came from, until it has one of its own', () => {
     assert.equal(chosen([backup('b', 3, 1, 9), backup('a', 2, 20, 5)]), 'b')
     const origin = backup('origin', 7, 1, 1, OTHER)

@@ -22,12 +22,25 @@ export interface Backup {
 const latest = (backups: readonly Backup[], position: (backup: Backup) => number): Backup | undefined =>
   backups.toSorted((a, b) => position(a) - position(b)).at(-1)
 
+/** The clocks of two managers may differ by 30 s each. */
+const CLOCK_MARGIN_MS = 60_000
+
+/**
+ * Omits the backups that end well before the continuous backup of the cluster's volume does. After `host recover`, the store may have
+ * some of a history that was given up, with higher LSNs, or of a volume that the records never had.
+ */
+function withoutSuperseded({ volume }: ClusterRecord, own: readonly Backup[]): readonly Backup[] {
+  const current = own.find((each) => each.volume === volumeName(volume) && each.source.archive !== undefined)
+  return current === undefined ? own : own.filter(({ timeMs }) => timeMs >= current.timeMs - CLOCK_MARGIN_MS)
+}
+
 /**
  * Chooses the backup with the cluster's newest data. Volumes and LSNs decide before times do: clocks of managers differ, and a
  * replaced region may have added to the archive of an earlier volume.
  */
 export function chooseBackup(cluster: ClusterRecord, backups: readonly Backup[]): Backup | undefined {
-  const own = backups.filter((each) => each.cluster.resourceId === cluster.resourceId)
+  const all = backups.filter((each) => each.cluster.resourceId === cluster.resourceId)
+  const own = withoutSuperseded(cluster, all)
   const newer = own.filter(({ isAfterRecords }) => isAfterRecords)
   const volume = latest(newer, ({ timeMs }) => timeMs)?.volume ?? volumeName(cluster.volume)
   const ofVolume = own.filter((each) => each.volume === volume)
