@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { clusterRecord } from '../../test/support/fakes/cluster-records.ts'
+import { restorableUntilMs, withChainState } from '../jobs/archives/restorable-time.ts'
 import {
   archiveRecords,
   createArchiveTable,
@@ -101,6 +102,19 @@ describe('the backups of a cluster after a forced recovery', () => {
     const { state, point, wantedBase } = records.archive() ?? assert.fail()
     assert.deepEqual([state.is, point, wantedBase], ['active', null, null])
     assert.deepEqual(records.snapshots(), ['available 1', 'available null', 'uploading 1'])
+  })
+
+  it('count as restorable again only when the new chain has its base backup', () => {
+    using records = setUp()
+    const before = records.archive() ?? assert.fail()
+    const stored = { base: before.point, wantedBase: null, earliestMs: 1, latestMs: 2 * TIME_MS }
+    putArchiveRecord(records.store.database, { ...before, ...stored })
+    recordRecovered(records, records.cluster, TIME_MS, {})
+    const recovered = records.archive() ?? assert.fail()
+    const point = { id: 'next', lsn: 500, timeMs: 4 * TIME_MS }
+    const begun = withChainState(recovered, { ...recovered, point, wantedBase: point, latestMs: 5 * TIME_MS })
+    const complete = withChainState(begun, { ...begun, base: point, wantedBase: null })
+    assert.deepEqual([begun, complete].map(restorableUntilMs), [2 * TIME_MS, 5 * TIME_MS])
   })
 
   it('read nothing more from a volume that was replaced', () => {

@@ -1,6 +1,7 @@
 /** Decides and records what a recovery from one copy (`borealis host recover`) means for each cluster, its backups and its snapshots. */
 import { volumesOf } from '../cluster/cluster-kinds.ts'
 import { currentBacktrack } from '../cluster/decisions/backtrack.ts'
+import { withChainState } from '../jobs/archives/restorable-time.ts'
 import { archiveRecords, putArchiveRecord } from '../jobs/snapshots/archive-records.ts'
 import { recordBackupEvent } from '../jobs/snapshots/backup-events.ts'
 import { needsVolume, putSnapshotRecord, snapshotRecords } from '../jobs/snapshots/snapshot-records.ts'
@@ -105,7 +106,7 @@ function endBackups(records: RecoveryRecords, volumes: readonly VolumeId[], isDe
 function restartArchive({ store: { database } }: RecoveryRecords, volume: VolumeId): void {
   for (const archive of archiveRecords(database))
     if (archive.volume === volume && archive.state.is === 'active')
-      putArchiveRecord(database, { ...archive, point: null, wantedBase: null })
+      putArchiveRecord(database, withChainState(archive, { ...archive, point: null, wantedBase: null }))
 }
 
 /** Makes restores of later snapshots read the store: a branch at their LSN would lack the truncated changes. */
