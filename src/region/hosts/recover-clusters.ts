@@ -10,6 +10,7 @@ import {
   recordRecovered,
   recoveredTimeText,
 } from '../../control/forced-recovery.ts'
+import { isRestoredCopy } from '../../jobs/verification/restored-copy.ts'
 import { copyRules } from '../../protocol/group.ts'
 import { type VolumeId, volumeId, volumeName } from '../../protocol/lsn.ts'
 import { ownerOf } from '../../records/accounts/owner.ts'
@@ -75,9 +76,11 @@ class Recovery {
   async recoverCluster(cluster: ClusterRecord): Promise<void> {
     const isGlobal = globalOfCluster(this.#records.store.database, cluster.resourceId) !== undefined
     const recovery = planClusterRecovery(cluster, this.#volumes.findings, isGlobal)
-    this.notes.push(...describe(labelOf(this.#records, cluster), cluster, recovery, isGlobal))
+    // The next manager deletes the cluster of an interrupted verification in any case.
+    const isVisible = !isRestoredCopy(cluster)
+    if (isVisible) this.notes.push(...describe(labelOf(this.#records, cluster), cluster, recovery, isGlobal))
     if (recovery.is === 'lost') {
-      this.lost.push(cluster.name)
+      if (isVisible) this.lost.push(cluster.name)
       for (const id of volumesOf(cluster)) await this.#volumes.retire(id)
       return recordGivenUp(this.#records, cluster, recovery.reason)
     }

@@ -1,11 +1,17 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { removeVolume } from '../../../src/cluster/volumes/volume-removal.ts'
+import { createArchiveTable } from '../../../src/jobs/snapshots/archive-records.ts'
+import { createSnapshotTable } from '../../../src/jobs/snapshots/snapshot-records.ts'
 import { type VolumeId, volumeId } from '../../../src/protocol/lsn.ts'
 import { decodeAppend } from '../../../src/protocol/message.ts'
+import { ControlStore } from '../../../src/records/clusters/control-store.ts'
+import { createEventTable } from '../../../src/records/events/event-log.ts'
+import { recoverClusters } from '../../../src/region/hosts/recover-clusters.ts'
 import { SurvivingVolumes } from '../../../src/region/hosts/recover-volumes.ts'
 import { FleetHealth } from '../../../src/volume/fleet/fleet-health.ts'
 import { removeNode } from '../../../src/volume/records/fleet-nodes.ts'
+import { clusterRecord } from '../../support/fakes/cluster-records.ts'
 import { openNew, put, valuesIn, writeDurably } from '../../support/storage/blocks.ts'
 import { type Drop, isAppend, isolated, LocalFleet, SMALL } from '../../support/storage/local-fleet.ts'
 
@@ -154,6 +160,20 @@ describe('a forced recovery from one zone', () => {
     const next = fleet.client()
     await new FleetHealth(next.dependencies, next.membership).check()
     assert.deepEqual(await valuesIn(await next.volumes.open(early), BLOCKS), [1, 0])
+  })
+
+  it('asks to give up a lost cluster, but not that of a backup verification', async (context) => {
+    using fleet = await LocalFleet.start()
+    const store = ControlStore.open(':memory:')
+    context.after(() => store.close())
+    for (const create of [createArchiveTable, createSnapshotTable, createEventTable]) create(store.database)
+    for (const fields of [{ name: 'demo' }, { name: 'verify-a', isTemporary: true }] as const) {
+      const volume = await fleet.client().volumes.create(SMALL)
+      store.putCluster(clusterRecord({ ...fields, resourceId: fields.name, volume, writer: null }))
+    }
+    const records = { store, region: 'here', account: '111122223333', host: 'host-3', nowMs: 0 }
+    const { notes, lost } = await recoverClusters(records, fleet.registry, [])
+    assert.deepEqual([lost, notes.length, store.cluster('verify-a')?.stage], [['demo'], 1, 'deleting'])
   })
 
   it('does not use a copy that may have lost log', async () => {
