@@ -16,6 +16,7 @@ import { volumeId, volumeName } from '../../src/protocol/lsn.ts'
 import { accountId } from '../../src/records/accounts/account.ts'
 import type { ClusterRecord } from '../../src/records/clusters/cluster-records.ts'
 import { ControlStore } from '../../src/records/clusters/control-store.ts'
+import { putFixedPort } from '../../src/records/clusters/fixed-port-records.ts'
 import { createMachineTables, machineList, saveMachineList } from '../../src/records/machines/machine-records.ts'
 import { writeHeartbeat } from '../../src/region/backup/heartbeat.ts'
 import { RecordsBackup } from '../../src/region/backup/records-backup.ts'
@@ -132,6 +133,19 @@ describe('the records of a region in its backup store', () => {
     await assert.rejects(openRegion(lost.home), { code: 'Foreign' })
     assert.deepEqual(await listRecords(store), copies)
     await assert.rejects(prepare(home), /has a region already/)
+  })
+
+  it('name the fixed ports that a single host cannot offer to other machines', async () => {
+    const common = {
+      cluster: clusterRecord().resourceId,
+      target: { type: 'writer' },
+      healthPort: null,
+      names: [],
+    } as const
+    putFixedPort(lost.records, { ...common, port: 5440, bind: 'host' })
+    putFixedPort(lost.records, { ...common, port: 5441, bind: 'all' })
+    await lost.save()
+    assert.match((await prepare(newHome('new'))).notes.join('\n'), /^warning: port 5440 listens only at 127.0.0.1.*$/)
   })
 
   it('are at most three copies without plaintext, of which a damaged one is skipped with a warning', async () => {

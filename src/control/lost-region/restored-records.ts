@@ -5,6 +5,7 @@ import { exportRecords, isActive, putExportRecord } from '../../jobs/exports/exp
 import { type VolumeId, volumeId, volumeName } from '../../protocol/lsn.ts'
 import { accountId, recordedRegion } from '../../records/accounts/account.ts'
 import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
+import { fixedPorts } from '../../records/clusters/fixed-port-records.ts'
 import { recordResourceEvent } from '../../records/events/resource-events.ts'
 import { globalOfCluster } from '../../records/global/global-table.ts'
 import { pairedRegions, removePairedRegion } from '../../records/regions/paired-regions.ts'
@@ -93,6 +94,8 @@ export async function restoreRecords(
     })
     retainArchives(records.database, dropped)
     forgetLostWork(sources)
+    for (const { port } of fixedPorts(records).filter(({ bind }) => bind === 'host'))
+      note(`warning: port ${port} listens only at 127.0.0.1 until you add hosts, or set it again with --bind all`)
     return restored
   })
 }
