@@ -1,17 +1,17 @@
 /** `borealis up` in the foreground: holds the lock of the home, and keeps the host's agent running for the region. */
 
-import { fstatSync, statSync } from 'node:fs'
 import { AgentProcess } from '../../host/agent-process.ts'
 import { checkRoutingSettings } from '../../host/clients/host-routing.ts'
 import { findDataPlace } from '../../host/home/data-place.ts'
-import { createHome, type Home, logFile } from '../../host/home/home.ts'
+import { createHome, type Home } from '../../host/home/home.ts'
 import { checkSpace } from '../../host/home/space-check.ts'
 import { type Membership, readMembership } from '../../host/peers/membership.ts'
 import { reapOrphans } from '../../host/processes/orphans.ts'
 import { claimHome } from '../../region/home-lock.ts'
 import { checkNotHalfRestored } from '../../region/restore/restore-marker.ts'
 import { ignoreFullDisk } from '../../system/log-line.ts'
-import { print, printWithTimes } from '../output/print.ts'
+import { print } from '../output/print.ts'
+import { keepRegionLog } from './region-log.ts'
 import { inheritTunables } from './region-memory.ts'
 import type { UpOptions } from './up-options.ts'
 
@@ -31,19 +31,9 @@ async function prepareMember(home: Home, membership: Membership): Promise<void> 
   prepareRestore(home, print)
 }
 
-/** Whether stdout is `region.log`. A terminal needs no times, and journald and container engines add their own. */
-function printsToLog(home: Home): boolean {
-  try {
-    const [output, log] = [fstatSync(process.stdout.fd), statSync(logFile(home, 'region'))]
-    return output.dev === log.dev && output.ino === log.ino
-  } catch {
-    return false
-  }
-}
-
 export async function runHost(options: UpOptions): Promise<void> {
   const { home, copies, nodeSettings, memoryMib } = options
-  if (printsToLog(home)) printWithTimes()
+  keepRegionLog(home)
   const membership = readMembership(home)
   if (membership !== undefined) await (await import('../../region/hosts/own-address.ts')).checkOwnHome(home, membership)
   checkNotHalfRestored(home)
