@@ -150,7 +150,7 @@ describe('the gateway', () => {
     await until('the endpoint listens', () => state('other') === 'listening')
     assert.equal(state(NAME), 'listening')
     await until('the unknown message is logged', () =>
-      /^\S+ control: command\.do must be one of endpoints, front-ends, stop$/m.test(
+      /^\S+ control: command\.do must be one of endpoints, front-ends, health, stop$/m.test(
         readFileSync(join(folder, 'log'), 'utf8'),
       ),
     )
