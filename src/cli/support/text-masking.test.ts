@@ -12,6 +12,7 @@ describe('masking', () => {
     '2026-12-30T11:47:41.123Z instance demo-1: the engine ended; it is being restarted',
     "the host's disks are full: c3 10.0.0.2:7400 250ms 1798631261123",
     "the hosts' disks are full",
+    '2026-12-30 11:47:41 failed',
   ])
     it(`keeps ${line}`, () => assert.equal(mask(line), line))
 
@@ -31,6 +32,7 @@ describe('masking', () => {
     ['failed: DETAIL: secret', 'failed: ***'],
     ['smtp://demo:secret@mail failed', 'smtp://***@mail failed'],
     ['https://host/hook?x=42 failed', 'https://host/hook?*** failed'],
+    ['failed: 4111 1111 1111 1111, 123-45-6789', 'failed: ***, ***'],
     ['password=secret failed', 'password=*** failed'],
     ['failed\r\n\u001b[2 row', 'failed \n [2 row'],
   ] as const)

@@ -9,6 +9,9 @@ const WORD = /[\p{L}\p{M}\p{N}]+/gu
 /** Numbers up to the length of a time in milliseconds, with units; parts of ISO times; storage nodes. */
 const FIGURE = /^(?:\d{1,13}(?:m?s|[kmgt]i?b)?|\d\dt\d\d|\d{2,9}z|[a-c]\d{1,3})$/
 
+/** Three or more groups of digits that are not a date, as in the number of a card or a phone. */
+const GROUPED_DIGITS = /(?<![\w.:-])(?!\d{4}-\d\d-\d\d\b|\d{4}-\d\d-\d\dT)\d{2,6}(?:[ -]\d{2,6}){2,}/g
+
 /** The start of a statement, or of the details of an engine's error. */
 const ENGINE_TEXT =
   /\b(?:(?:SELECT|INSERT|UPDATE|DELETE|REPLACE|MERGE|VALUES|COPY|CREATE|ALTER|GRANT|SET|CALL|DO|CHANGE) |(?:DETAIL|STATEMENT|CONTEXT|QUERY):|Key \(|[Ff]ailing row |-----BEGIN )/
@@ -52,6 +55,7 @@ export class TextMasking {
       .replace(/:\/\/[^\s/]*@/g, `://${MASK}@`)
       .replace(/\?\S+/g, `?${MASK}`)
       .replace(/(password|secret|token|key) ?= ?\S+/gi, `$1=${MASK}`)
+      .replace(GROUPED_DIGITS, MASK)
       .replace(/[\p{Cc}\p{Cf}]/gu, ' ')
       .replace(WORD, (word) => this.#word(word))
   }
