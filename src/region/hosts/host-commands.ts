@@ -237,13 +237,14 @@ export class HostCommands {
 
   /** @returns whether a failover away from the host has begun */
   #failOver({ name, writer }: ClusterRecord, host: string): boolean {
-    const { store, control } = this.#region
+    const { store, control, maintenanceMode } = this.#region
     if (writer === null || store.machineOf(writer) !== host) return false
     const readers = store.instancesOf(name).filter((each) => each.name !== writer && control.isAvailable(each))
     const elsewhere = readers.filter((each) => machineOfInstance(each) !== host)
-    if (elsewhere[0] === undefined) return false
+    const target = elsewhere.find((each) => !maintenanceMode.covers(machineOfInstance(each))) ?? elsewhere[0]
+    if (target === undefined) return false
     try {
-      control.failoverCluster(name, elsewhere.length === readers.length ? null : elsewhere[0].name)
+      control.failoverCluster(name, elsewhere.length === readers.length ? null : target.name)
       return true
     } catch (error) {
       // The cluster is busy with another change.
