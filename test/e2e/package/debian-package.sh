@@ -45,8 +45,10 @@ stays_in_its_unit() {
   [[ $(engine_group) == "$UNIT"* ]] || fail "the engine is in $(engine_group)"
 }
 
+# The default class has 1 or 2 GiB, depending on the machine that created the cluster.
 limits_engines() {
-  [ "$(cat "/sys/fs/cgroup$(engine_group)/memory.max")" = $((1 << 30)) ] || fail "$(engine_group) has no limit"
+  limit=$(cat "/sys/fs/cgroup$(engine_group)/memory.max")
+  [[ $limit == $((1 << 30)) || $limit == $((2 << 30)) ]] || fail "$(engine_group) has the limit $limit"
 }
 
 survives_a_crash() {
