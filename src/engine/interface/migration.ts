@@ -97,7 +97,10 @@ export interface Importer {
   inspect(source: SourceServer, options: InspectionOptions & { readonly follows: boolean }): Promise<Inspection>
   /** @returns undefined if it is not a dump of this engine */
   inspectDump(dump: Dump, options: InspectionOptions): Promise<Inspection | undefined>
-  /** Fills a new cluster. With `follows`, the target follows the source from the copy's snapshot on. */
+  /**
+   * Fills a new cluster. With `follows`, the target follows the source from the copy's snapshot on. Otherwise, the step compares
+   * the target with that snapshot, which no later step can read, and ends with `requireEqualCopy`.
+   */
   copy(
     target: LocalServer,
     channel: Channel,
