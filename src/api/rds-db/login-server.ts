@@ -8,7 +8,12 @@
 import { rmSync } from 'node:fs'
 import { createServer, type Server, type Socket } from 'node:net'
 import { createSecureContext, type SecureContext } from 'node:tls'
-import { LOGIN_ANSWER_SECONDS_MAX, LOGIN_SERVER_HOST } from '../../engine/logins/login-server-address.ts'
+import {
+  LOGIN_ANSWER_SECONDS_MAX,
+  LOGIN_SERVER_HOST,
+  REVOKED,
+  SESSION_SUFFIX,
+} from '../../engine/logins/login-server-address.ts'
 import { isOurs, listenLocally } from '../../ipc/local-stream.ts'
 import { acceptTls } from '../../ipc/tls.ts'
 import type { Certified } from '../../system/crypto/certificates.ts'
@@ -146,10 +151,13 @@ export class LoginServer {
     { id, name, password }: { readonly id: number; readonly name: string; readonly password: string },
   ): Promise<void> {
     const end = name.lastIndexOf(' ')
-    const login = { user: name.slice(0, end), cluster: name.slice(end + 1), token: password }
+    const isSession = name.endsWith(SESSION_SUFFIX)
+    const cluster = name.slice(end + 1, isSession ? -SESSION_SUFFIX.length : undefined)
+    const login = { user: name.slice(0, end), cluster, token: password, ...(isSession && { isSession }) }
     let decision: LoginDecision = 'the login could not be checked'
     try {
       decision = await this.#options.check(login)
+      if (isSession && typeof decision === 'string') decision = REVOKED + decision
     } catch (error) {
       this.#options.log(`checking a login with IAM: ${messageOf(error)}`)
     }

@@ -15,14 +15,17 @@ const tokenOf = (credentials: Credentials, user = 'app', region = 'local-1'): Pr
 describe('a token of IAM for a database', () => {
   const api = suiteApi()
 
-  const login = (token: string, { user = 'app', cluster = CLUSTER, minutes = 0, hosts = [HOST] } = {}) =>
-    refusalOfLogin(api.plane, { user, cluster, token }, new Set(hosts), Date.now() + minutes * 60_000)
+  const login = (
+    token: string,
+    { user = 'app', cluster = CLUSTER, minutes = 0, hosts = [HOST], isSession = false } = {},
+  ) => refusalOfLogin(api.plane, { user, cluster, token, isSession }, new Set(hosts), Date.now() + minutes * 60_000)
 
   it('is accepted for 15 minutes, repeatedly', async () => {
     const token = await tokenOf(api.credentials)
     assert.equal(await login(token), undefined)
     assert.equal(await login(token, { minutes: 14 }), undefined)
     assert.match((await login(token, { minutes: 16 })) ?? '', /expired/i)
+    assert.equal(await login(token, { minutes: 16, hosts: ['renamed'], isSession: true }), undefined)
   })
 
   it('is refused for another user, host or region, if it was changed, and if it is none', async () => {
@@ -44,6 +47,7 @@ describe('a token of IAM for a database', () => {
     const keys = { accessKeyId: AccessKey?.AccessKeyId ?? '', secretAccessKey: AccessKey?.SecretAccessKey ?? '' }
     const token = await tokenOf(keys)
     assert.match((await login(token)) ?? '', /developer is not authorized to perform rds-db:connect/)
+    assert.match((await login(token, { isSession: true })) ?? '', /not authorized/)
     const Resource = `arn:aws:rds-db:local-1:${api.plane.account}:dbuser:${CLUSTER}/app`
     const Statement = [{ Effect: 'Allow', Action: 'rds-db:connect', Resource }]
     const PolicyDocument = JSON.stringify({ Version: '2012-10-17', Statement })

@@ -14,6 +14,8 @@ export interface DatabaseLogin {
   readonly cluster: string
   readonly user: string
   readonly token: string
+  /** Set if a pool has accepted the token earlier. It may have expired since, and its endpoint may have been renamed. */
+  readonly isSession?: boolean
   /** `ClusterRecord.predecessors` */
   readonly predecessors?: readonly string[] | undefined
 }
@@ -45,7 +47,7 @@ export function refusalOfIdentity(
  */
 export async function refusalOfLogin(
   plane: LoginPlane,
-  { cluster, user, token, predecessors }: DatabaseLogin,
+  { cluster, user, token, predecessors, isSession = false }: DatabaseLogin,
   hosts: ReadonlySet<string>,
   nowMs: number,
 ): Promise<string | undefined> {
@@ -56,17 +58,18 @@ export async function refusalOfLogin(
   const { identities } = plane.security
   try {
     const request = { method: 'GET', url: token.slice(host.length), headers: { host }, body: new Uint8Array() }
-    const { expiresSeconds } = readSignature(request.headers, searchParams)
+    const { expiresSeconds, dateMs } = readSignature(request.headers, searchParams)
     if (expiresSeconds === null || expiresSeconds > VALID_SECONDS_MAX) return 'the token is valid for too long'
+    const loginMs = isSession ? dateMs : nowMs
     const { identity } = await verifyRequest(request, {
-      nowMs,
+      nowMs: loginMs,
       region: plane.region,
       services: [SERVICE],
-      credential: (accessKey, session) => identities.credential(accessKey, session, nowMs),
+      credential: (accessKey, session) => identities.credential(accessKey, session, loginMs),
     })
     if (searchParams.get('Action') !== 'connect' || searchParams.get('DBUser') !== user)
       return 'the token is for another user'
-    if (!hosts.has(hostname.replace(/^\[|\]$/g, '').toLowerCase()) && !hosts.has(host.toLowerCase()))
+    if (!isSession && !hosts.has(hostname.replace(/^\[|\]$/g, '').toLowerCase()) && !hosts.has(host.toLowerCase()))
       return `the token is for another host, ${host}`
     return refusalOfIdentity(plane, identity, { cluster, user, predecessors })
   } catch (error) {

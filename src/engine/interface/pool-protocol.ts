@@ -65,6 +65,8 @@ export interface ServerTarget {
 export interface ServerConnection {
   /** The server's `max_connections`. */
   readonly connectionsMax: number
+  /** Set once the connection has ended, which the engine may notice before the socket closes. */
+  readonly isClosed?: boolean
   /** Removes all that a departed client may have left on an idle connection. @throws Error to have it closed */
   reset(): Promise<void>
   close(): void
@@ -72,7 +74,10 @@ export interface ServerConnection {
 
 /** The way to open server connections for a client. */
 export interface ServerLogin<Server extends ServerConnection> {
-  /** Clients with equal keys share connections. */
+  /**
+   * Clients with equal keys share connections. Clients that have proven different passwords need different keys, or a session
+   * would regain revoked access through another client's login.
+   */
   readonly key: string
   /** Set for the pool's own short queries, which have two connections to each instance beyond the limits. */
   readonly isInternal?: boolean
@@ -80,8 +85,8 @@ export interface ServerLogin<Server extends ServerConnection> {
   readonly usesClientAddress?: boolean
   /**
    * Logs in, and checks that a writer accepts writes. The pool destroys `socket` if that fails or takes too long.
-   * @throws PoolError `LoginRefused`, which `borrow` passes on; after any other error the pool retries, and after
-   * `TooManyClients`, for a connection limit of the server or the user, it first closes another connection
+   * @throws PoolError `LoginRefused`, which `borrow` passes on, and the engine then ends the session; after any other error the
+   * pool retries, and after `TooManyClients`, for a connection limit of the server or the user, it first closes another connection
    */
   connect(socket: Socket, target: ServerTarget): Promise<Server>
 }
@@ -121,7 +126,7 @@ export interface PoolClient {
   /** Whether the pool has a client certificate (`ServerTarget.startTls`). */
   readonly canLookUpUsers: boolean
 
-  /** Verifies an IAM token. @returns undefined if the region does not respond */
+  /** Verifies an IAM token. The pool ends the session if it later finds the token revoked. @returns undefined if the region does not respond */
   checkToken(user: string, token: string): Promise<boolean | undefined>
   /** Counts and logs a failed authentication. */
   loginFailed(user: string, reason: string): void

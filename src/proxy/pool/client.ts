@@ -14,11 +14,13 @@ import {
   type ServerLogin,
   type ServerRole,
 } from '../../engine/interface/pool-protocol.ts'
-import { checkToken } from '../../engine/logins/token-check.ts'
+import { SESSION_SUFFIX } from '../../engine/logins/login-server-address.ts'
+import { checkToken, type TokenAnswer } from '../../engine/logins/token-check.ts'
 import type { Borrower, Lane, Slot, Waiter } from './lane.ts'
 import type { Destination, Pool } from './pool.ts'
 import type { PoolCounters, PoolEndpoint, PoolSettings } from './pool-messages.ts'
 import type { TlsContexts } from './server-target.ts'
+import { TokenReview } from './token-review.ts'
 
 /** The parts of the process that all clients share. */
 export interface ClientContext {
@@ -48,6 +50,8 @@ const MIB = 1 << 20
 /** The limit `total` refuses only clients that hold more than `guaranteed`. */
 const MEMORY_BYTES = { client: 256 * MIB, total: 1024 * MIB, guaranteed: MIB / 4 }
 
+const disconnected = (): PoolError => new PoolError('Cancelled', 'the client has disconnected')
+
 export class Client implements PoolClient, Borrower {
   readonly endpoint: ServedEndpoint
   readonly address: string
@@ -60,6 +64,7 @@ export class Client implements PoolClient, Borrower {
   readonly #context: ClientContext
   #user: string | undefined
   #session: PooledSession | undefined
+  #tokenReview: TokenReview | undefined
   #isClosed = false
   /** The connections that it borrows or has used last. */
   #slots: Slot[] = []
@@ -118,10 +123,23 @@ export class Client implements PoolClient, Borrower {
     if (this.settings.hasDebugLogging) this.#log(text)
   }
 
-  async checkToken(user: string, token: string): Promise<boolean | undefined> {
+  async #askRegion(user: string, token: string, suffix = ''): Promise<TokenAnswer | undefined> {
     const { loginServer } = this.settings
-    if (loginServer === null || token === '') return false
-    return (await checkToken(loginServer, this.#context.tls.authority, user, token))?.isValid
+    if (loginServer === null || token === '') return { isValid: false, message: '' }
+    const cluster = loginServer.cluster + suffix
+    return checkToken({ ...loginServer, cluster }, this.#context.tls.authority, user, token)
+  }
+
+  async checkToken(user: string, token: string): Promise<boolean | undefined> {
+    const { losses } = this.#context.pool
+    const answer = await this.#askRegion(user, token)
+    if (answer?.isValid)
+      this.#tokenReview = new TokenReview(
+        losses,
+        () => this.#askRegion(user, token, SESSION_SUFFIX),
+        (reason) => this.end(new PoolError('LoginRefused', reason)),
+      )
+    return answer?.isValid
   }
 
   loginFailed(user: string, reason: string): void {
@@ -171,7 +189,7 @@ export class Client implements PoolClient, Borrower {
   }
 
   tryBorrow<Server extends ServerConnection>(role: ServerRole, login: ServerLogin<Server>): Server | undefined {
-    if (this.#isClosed) return undefined
+    if (this.#isClosed || this.#tokenReview?.isDue(this.#context.pool.losses)) return undefined
     const key = this.#keyOf(login)
     for (const slot of this.#slots) {
       if (slot.lane !== this.#lanes[role] || slot.lane.target.role !== role || slot.key !== key) continue
@@ -185,9 +203,31 @@ export class Client implements PoolClient, Borrower {
   }
 
   borrow<Server extends ServerConnection>(role: ServerRole, login: ServerLogin<Server>): Promise<Server> {
-    if (this.#isClosed) return Promise.reject(new PoolError('Cancelled', 'the client has disconnected'))
+    if (this.#isClosed) return Promise.reject(disconnected())
     const idle = this.tryBorrow(role, login)
     if (idle !== undefined) return Promise.resolve(idle)
+    return this.#tokenReview === undefined
+      ? this.#wait(role, login)
+      : this.#waitReviewed(this.#tokenReview, role, login)
+  }
+
+  /** Reviews the token without occupying a connection, and again if connections were terminated during the wait. */
+  async #waitReviewed<Server extends ServerConnection>(
+    review: TokenReview,
+    role: ServerRole,
+    login: ServerLogin<Server>,
+  ): Promise<Server> {
+    const { pool } = this.#context
+    for (;;) {
+      if (review.isDue(pool.losses)) await review.run(pool.losses)
+      if (this.#isClosed) throw disconnected()
+      const server = this.tryBorrow(role, login) ?? (await this.#wait(role, login))
+      if (!review.isDue(pool.losses) || login.isInternal) return server
+      this.release(server)
+    }
+  }
+
+  #wait<Server extends ServerConnection>(role: ServerRole, login: ServerLogin<Server>): Promise<Server> {
     const { promise, resolve, reject } = Promise.withResolvers<Server>()
     const { pool } = this.#context
     const { counters } = this.endpoint
@@ -209,6 +249,7 @@ export class Client implements PoolClient, Borrower {
       login,
       needsAddress: this.#needsAddress(login),
       isLoggedIn: this.#session !== undefined,
+      acceptsWriter: this.mode === 'split',
       sinceMs: performance.now(),
       onConnect: (problem) => {
         lastProblem = problem

@@ -38,6 +38,8 @@ export interface Slot extends Fit {
   borrower: Borrower | undefined
   /** The time since its last use, as `sweep` has counted it. */
   idleMs: number
+  /** Whether it is closed when its borrower returns it. */
+  isRetired: boolean
 }
 
 export interface Waiter {
@@ -48,6 +50,8 @@ export interface Waiter {
   readonly needsAddress: boolean
   /** Whether it may wait for existing connections when the server refuses new ones, as after a password change. */
   readonly isLoggedIn: boolean
+  /** Whether the writer serves it if readers refuse it. */
+  readonly acceptsWriter: boolean
   readonly sinceMs: number
   /** Called after each attempt to connect for it. */
   onConnect(problem: string | undefined): void
@@ -69,6 +73,8 @@ export interface LaneOptions {
   readonly reroute: (waiter: Waiter) => void
   /** Called when the server has no room for a waiter's connection. */
   readonly onFull: (waiter: Waiter) => void
+  /** Called when the server has closed a connection, perhaps at an administrator's request. */
+  readonly onLost: (key: string) => void
   readonly log: (line: string) => void
 }
 
@@ -195,7 +201,7 @@ export class Lane {
 
   release(slot: Slot): void {
     if (slot.state === 'closed') return
-    const isSurplus = this.#state === 'removed' || this.#slots.size > this.#connectionsMax
+    const isSurplus = slot.isRetired || this.#state === 'removed' || this.#slots.size > this.#connectionsMax
     if (isSurplus && this.kind !== 'dedicated') this.#close(slot)
     else this.#become(slot, 'idle')
     if (this.#full.needsRoom) this.#makeRoom()
@@ -215,6 +221,7 @@ export class Lane {
   #close(slot: Slot): void {
     if (slot.state === 'closed') return
     this.#become(slot, 'closed')
+    if (slot.server.isClosed) this.#options.onLost(slot.key)
     slot.server.close()
   }
 
@@ -225,6 +232,13 @@ export class Lane {
 
   closeIdle(isWanted: (slot: Slot) => boolean): void {
     for (const slot of this.#idle.filter(isWanted)) this.#close(slot)
+  }
+
+  /** Closes the connections of a key as soon as they are idle. */
+  retire(key: string): void {
+    for (const slot of this.#slots) slot.isRetired ||= slot.key === key
+    this.closeIdle(({ isRetired }) => isRetired)
+    this.#serve()
   }
 
   /** Breaks all connections, as if the server had. */
@@ -358,10 +372,13 @@ export class Lane {
     const isRefusal = error instanceof PoolError && error.code === 'LoginRefused'
     const isFull = error instanceof PoolError && error.code === 'TooManyClients'
     const problem = messageOf(error)
-    this.#health = { health: isRefusal ? 'login-refused' : isFull ? 'available' : 'unreachable', problem }
+    // A session whose password has been changed says nothing about the target.
+    if (!isRefusal || !waiter.isLoggedIn)
+      this.#health = { health: isRefusal ? 'login-refused' : isFull ? 'available' : 'unreachable', problem }
     waiter.onConnect(problem)
     const canShare = waiter.isLoggedIn && this.#countOf(fit) > 0
-    const isFinal = (isRefusal && !canShare) || (isFull && this.kind === 'dedicated')
+    const canMove = waiter.acceptsWriter && this.target.role === 'reader'
+    const isFinal = (isRefusal && !canShare && !canMove) || (isFull && this.kind === 'dedicated')
     if (isFinal && this.dequeue(waiter)) waiter.reject(error)
     else if (isFull && this.#waiters.has(waiter)) this.#options.onFull(waiter)
   }
@@ -375,6 +392,7 @@ export class Lane {
       state: 'borrowed',
       borrower: undefined,
       idleMs: 0,
+      isRetired: false,
     }
     this.#connecting.delete(socket)
     this.#slots.add(slot)
@@ -382,6 +400,7 @@ export class Lane {
     this.#health = { health: 'available', problem: null }
     socket.once('close', () => {
       const wasIdle = slot.state === 'idle'
+      if (slot.state !== 'closed') this.#options.onLost(slot.key)
       this.#become(slot, 'closed')
       if (wasIdle) slot.borrower?.onLost(slot)
       this.#serve()

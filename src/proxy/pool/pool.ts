@@ -22,13 +22,22 @@ const HEALTH_ORDER = ['unreachable', 'login-refused', 'available', 'unknown'] as
 const idOf = ({ name, address, port }: PoolTarget): string => `${name} ${address} ${port}`
 const serverOf = ({ name, server }: PoolTarget): string => server ?? name
 
+interface Place {
+  readonly destination: Destination
+  lane: Lane | undefined
+  /** The number of failed attempts to connect. */
+  failures: number
+}
+
 export class Pool {
+  /** The number of clients' connections that servers have closed. */
+  losses = 0
   readonly #reach: (target: () => PoolTarget, role: ServerRole) => ServerTarget
   readonly #log: (line: string) => void
   #topology: Topology
   readonly #lanes = new Map<string, { readonly lane: Lane; readonly targetId: string; readonly server: string }>()
   /** All waiters in the order of their arrival. A waiter has no lane while no instance is available. */
-  readonly #waiters = new Map<Waiter, { readonly destination: Destination; lane: Lane | undefined }>()
+  readonly #waiters = new Map<Waiter, Place>()
   #heldSinceMs = new Map<string, number>()
   /** The targets that accept new transactions. */
   #open: Pick<Topology, 'writer' | 'readers'> = { writer: null, readers: [] }
@@ -99,11 +108,12 @@ export class Pool {
     const id = `${targetId} ${role} ${kind}`
     const existing = this.#lanes.get(id)
     if (existing !== undefined) return existing.lane
-    const lane = new Lane({
+    const lane: Lane = new Lane({
       kind,
       target: this.#reach(() => this.#targets.find((each) => idOf(each) === targetId) ?? target, role),
       limits: () => this.#topology.limits,
-      reroute: (waiter) => this.#place(waiter),
+      reroute: (waiter) => this.#reroute(waiter),
+      onLost: (key) => this.#onLost(lane, key),
       onFull: (waiter) => this.#lanes.get(`${targetId} ${role} shared`)?.lane.makeRoom(waiter),
       log: this.#log,
     })
@@ -111,9 +121,18 @@ export class Pool {
     return lane
   }
 
+  /** Makes a user whose connection to the writer was terminated log in to the readers again. */
+  #onLost({ kind, target }: Lane, key: string): void {
+    if (kind === 'internal') return
+    this.losses++
+    if (target.role !== 'writer') return
+    for (const { lane } of this.#lanes.values())
+      if (lane.kind === 'shared' && lane.target.role === 'reader') lane.retire(key)
+  }
+
   /** The caller calls `endWait` when the waiter is settled. */
   wait(waiter: Waiter, destination: Destination, lane: Lane | undefined): void {
-    this.#waiters.set(waiter, { destination, lane })
+    this.#waiters.set(waiter, { destination, lane, failures: 0 })
     if (lane === undefined) this.#place(waiter)
     else lane.enqueue(waiter)
   }
@@ -123,7 +142,16 @@ export class Pool {
     this.#waiters.delete(waiter)
   }
 
-  #place(waiter: Waiter): void {
+  /** Gives the writer a turn after each round of the readers, which may be down or lack a new database or user. */
+  #reroute(waiter: Waiter): void {
+    const place = this.#waiters.get(waiter)
+    if (place === undefined) return
+    const { length } = this.#open.readers
+    const triesWriter = place.destination.acceptsWriter && ++place.failures % (length + 1) === length
+    this.#place(waiter, triesWriter ? this.laneFor({ ...place.destination, role: 'writer' }) : undefined)
+  }
+
+  #place(waiter: Waiter, preferred?: Lane): void {
     const place = this.#waiters.get(waiter)
     if (place === undefined) return
     const { role, instance, acceptsWriter } = place.destination
@@ -132,7 +160,7 @@ export class Pool {
       return void waiter.reject(
         new PoolError('NoReaders', "Target group doesn't have any associated read-only instances"),
       )
-    const lane = this.laneFor(place.destination)
+    const lane = preferred ?? this.laneFor(place.destination)
     if (lane === place.lane) return
     place.lane?.dequeue(waiter)
     place.lane = lane

@@ -143,14 +143,28 @@ for (const version of VERSIONS)
       assert.equal(await outcome(pooled({ options })), await outcome(direct({ options })))
     })
 
-    it('outlive a change of the password', async () => {
-      const client = await pooled()
-      await client.query(`ALTER ROLE app PASSWORD 'two'`)
-      await client.query('SELECT')
-      await logIn({ password: 'two' })
-      await closeConnections()
-      assert.equal(await ask(Promise.resolve(client)), 'app')
-    })
+    async function terminate(user: string): Promise<void> {
+      const sql = `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = '${user}'`
+      await until('no backend is left', async () => (await master.query(sql)).rowCount === 0)
+      await pool.report()
+    }
+
+    for (const kind of ['SCRAM', 'MD5', 'secret'])
+      it(`outlive a change of the password until their backends are terminated: ${kind}`, async () => {
+        const setPassword = async (password: string) => {
+          const stored = kind === 'MD5' ? `md5${hash('md5', `${password}app`)}` : password
+          await master.query(`ALTER ROLE app PASSWORD '${stored}'`)
+          if (kind === 'secret') await useSecrets([secret('app', [password])])
+        }
+        await setPassword('one')
+        const client = await pooled()
+        await setPassword('two')
+        await client.query('SELECT')
+        await terminate('app')
+        await logIn({ password: 'two' })
+        await assert.rejects(client.query('SELECT'), { ...WRONG_PASSWORD, severity: 'FATAL' })
+        assert.equal((await pool.report()).targets[0]?.health, 'available')
+      })
 
     it('do not reveal by the salt whether a user exists', async () => {
       const saltAt = async (address: { host: string; port: number }, user: string): Promise<string> => {
@@ -280,8 +294,9 @@ for (const version of VERSIONS)
         if (hasLookups) await logIn({ password: 'two' })
         await useSecrets([secret('app', ['two'])])
         await assert.rejects(pooled(), WRONG_PASSWORD)
+        await client.query('SELECT')
         await closeConnections()
-        assert.equal(await ask(Promise.resolve(client)), 'app')
+        await assert.rejects(client.query('SELECT'), /no longer accepts its login/)
         await master.query(`ALTER ROLE app PASSWORD 'three'`)
         await closeConnections()
         await assert.rejects(logIn({ password: 'two' }), WRONG_PASSWORD)
@@ -333,11 +348,14 @@ for (const version of VERSIONS)
 
     it('accept IAM tokens over TLS, for secrets that need them and for members of rds_iam', async (t) => {
       const certificate = issueServer(authority, [LOGIN_SERVER_HOST], validity)
+      let revoked = ''
       const logins = await LoginServer.start({
         port: 0,
         certificate: () => certificate,
         check: async ({ user, cluster, token }) =>
-          token === (cluster === 'prx' ? `token of ${user}` : 'token of the pool') ? undefined : 'wrong',
+          token !== revoked && token === (cluster === 'prx' ? `token of ${user}` : 'token of the pool')
+            ? undefined
+            : 'wrong',
         log: assert.fail,
       })
       t.after(() => logins.stop())
@@ -359,12 +377,22 @@ for (const version of VERSIONS)
           await assert.rejects(pooled({ ...robot, password }), WRONG_PASSWORD)
         await assert.rejects(pooled({ ...robot, ssl: false }), { code: '28000' })
       }
+      const session = await pooled(robot)
+      await terminate('robot')
+      await session.query('SELECT')
+      revoked = robot.password
+      await terminate('robot')
+      await assert.rejects(session.query('SELECT'), /IAM access of this session was revoked/)
+      revoked = ''
       await assert.rejects(pooled({ password: 'token of app' }), /grant rds_iam/)
       await useSecrets([secret('app', ['one'], { needsToken: true })])
       await logIn({ password: 'token of app' })
       await assert.rejects(pooled(), WRONG_PASSWORD)
       await assert.rejects(pooled(robot), WRONG_PASSWORD)
+      const survivor = await pooled({ password: 'token of app' })
       await logins.stop()
+      await terminate('app')
+      assert.equal(await ask(Promise.resolve(survivor)), 'app')
       await assert.rejects(pooled({ password: 'token of app' }), { code: '57P03' })
     })
   })

@@ -23,6 +23,14 @@ function fieldsOf(error: unknown): ErrorFields {
   return { C: error instanceof ProtocolError ? error.code : '08006', M: messageOf(error) }
 }
 
+/** Explains to a session why it ends with the error of a login. */
+export const loginExpired = (refusal: PoolError): BackendError =>
+  new BackendError({
+    C: fieldsOf(refusal).C ?? SQLSTATES.LoginRefused,
+    M: `terminating connection because the server no longer accepts its login: ${refusal.message}`,
+    H: 'Reconnect with the current credentials.',
+  })
+
 export function encodeError(severity: 'ERROR' | 'FATAL', error: unknown): Buffer {
   const { S: _translated, V: _severity, ...fields } = fieldsOf(error)
   return encodeErrorResponse({ S: severity, V: severity, ...fields })

@@ -12,7 +12,7 @@ import { HEADER_BYTES, sizeAt, typeAt } from '../wire/fields.ts'
 import { readyForQuery, SYNC, type TransactionStatus } from '../wire/messages.ts'
 import { Batch, type BatchContext, type Verdict } from './batch.ts'
 import { PREVIEW_BYTES_MAX, previewBatch } from './batch-preview.ts'
-import { encodeError } from './client-errors.ts'
+import { encodeError, loginExpired } from './client-errors.ts'
 import { CLASSIFIER, Forwarding } from './forwarding.ts'
 import { Lease } from './lease.ts'
 import { Outbox } from './outbox.ts'
@@ -327,6 +327,7 @@ export class ClientSession implements PooledSession, ServerBorrower, BatchContex
       if (this.#isCancelled && this.#status === 'I') throw cancelled()
       this.#run()
     } catch (error) {
+      if (error instanceof PoolError && error.code === 'LoginRefused') return this.end(loginExpired(error))
       // A transaction that has not failed on a server cannot fail for the client alone.
       if (this.#status !== 'I' && this.#lease.server?.exchange.status !== 'E') return this.end(error)
       this.responses.add(encodeError('ERROR', this.#isCancelled ? cancelled() : error))

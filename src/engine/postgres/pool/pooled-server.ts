@@ -101,6 +101,10 @@ export class PooledServer implements ServerConnection {
     return Number(this.defaults.get('max_connections'))
   }
 
+  get isClosed(): boolean {
+    return this.endedBy !== undefined
+  }
+
   get isHandingOver(): boolean {
     return this.#handoverLeft > 0
   }

@@ -8,7 +8,6 @@ import { BackendError, ProtocolError } from '../../wire/errors.ts'
 import { ITERATIONS, KEY_BYTES, type ProvenKeys, SALT_BYTES, type Verifier } from '../../wire/scram.ts'
 import { askForMd5, askForScram, askForToken, completeScram } from './challenges.ts'
 import { md5Hash } from './md5.ts'
-import { recoveredCredentials } from './recovered-keys.ts'
 import {
   CANNOT_CONNECT_NOW,
   fatal,
@@ -43,6 +42,8 @@ interface Login {
 
 interface Verified {
   readonly credentials: Credentials
+  /** The password, hash or key that the client has proven; absent for a token. */
+  readonly proof?: string | Buffer
   /** undefined if the server offers no look-ups. It then checks the user only when a connection is opened. */
   readonly facts: LoginFacts | undefined
 }
@@ -112,10 +113,20 @@ async function withSecret(login: Login, secret: SecretLogin): Promise<Verified> 
   if (facts !== undefined && actual === undefined)
     throw fatal(INVALID_PASSWORD, `the database does not accept the password in the proxy's secret for user "${user}"`)
   if (proven !== undefined) completeScram(socket, proven)
-  const passwords = (): readonly string[] => [...(secretOf(login)?.passwords ?? []), ...secret.passwords]
+  // The session follows the secret only while its client could log in again.
+  const passwords = (): readonly string[] => {
+    const current = secretOf(login)?.passwords ?? []
+    if (secret.needsToken) return [...current, ...secret.passwords]
+    return current[0] === password ? current : [password]
+  }
+  const md5 = (): string | undefined =>
+    passwords()
+      .map((each) => md5Hash(user, each))
+      .find((each) => each === facts?.md5)
   return {
     facts,
-    credentials: { method: 'scram', md5: facts?.md5, attempt: (salting) => nextAttempt(passwords(), salting) },
+    ...(!secret.needsToken && { proof: password }),
+    credentials: { method: 'scram', md5, attempt: (salting) => nextAttempt(passwords(), salting) },
   }
 }
 
@@ -138,13 +149,14 @@ async function asAtServer(login: Login): Promise<Verified> {
   if (facts.usesToken) return verifyToken(login).then(() => ({ facts, credentials: { method: 'token' } }))
   if (facts.md5 !== undefined) {
     if (!(await askForMd5(socket))(facts.md5)) throw wrongPassword(user)
-    return { facts, credentials: { method: 'md5', md5: facts.md5 } }
+    return { facts, proof: facts.md5, credentials: { method: 'md5', md5: () => facts.md5 } }
   }
   const verifier = facts.verifier ?? mockVerifier(user, facts.nonce)
   const proven = (await askForScram(socket, verifier))(verifier)
   if (proven === undefined) throw wrongPassword(user)
   completeScram(socket, proven)
-  return { facts, credentials: recoveredCredentials(`${facts.roleId} ${user}`, verifier.salt, proven.keys) }
+  const { keys } = proven
+  return { facts, proof: keys.storedKey, credentials: { method: 'scram', attempt: async () => ({ keys }) } }
 }
 
 function verify(login: Login): Promise<Verified> {
@@ -171,10 +183,18 @@ export async function authenticate(
 ): Promise<Identity> {
   const user = Buffer.from(userName).toString('utf8', 0, NAME_BYTES_MAX)
   try {
-    const { credentials, facts } = await verify({ socket, client, user, database })
+    const { credentials, proof = '', facts } = await verify({ socket, client, user, database })
     if (facts?.obstacle) throw OBSTACLES[facts.obstacle](user, database)
     return {
-      key: JSON.stringify([user, database, credentials.method, facts?.roleId, facts?.databaseId, facts?.defaults]),
+      key: JSON.stringify([
+        user,
+        database,
+        credentials.method,
+        hash('sha256', proof),
+        facts?.roleId,
+        facts?.databaseId,
+        facts?.defaults,
+      ]),
       logIn: (server, target, parameters) => logInToServer(server, target, { user, database, credentials }, parameters),
     }
   } catch (cause) {

@@ -38,8 +38,8 @@ export interface ScramAttempt {
 
 export type Credentials =
   /** `md5`: the hash of a secret's password, until a rotation gives the user a SCRAM verifier. */
-  | { readonly method: 'scram'; readonly md5?: string | undefined; attempt(salting: Salting): Promise<ScramAttempt> }
-  | { readonly method: 'md5'; readonly md5: string }
+  | { readonly method: 'scram'; md5?(): string | undefined; attempt(salting: Salting): Promise<ScramAttempt> }
+  | { readonly method: 'md5'; md5(): string | undefined }
   | { readonly method: 'token' | 'certificate' }
 
 export interface Account {
@@ -103,11 +103,11 @@ export async function sendCredentials(
   const { code, data } = await receiveRequest(socket)
   if (code === AUTHENTICATION.ok) return
   const { method } = credentials
+  const md5 = code === AUTHENTICATION.md5 && 'md5' in credentials ? credentials.md5?.() : undefined
   if (method === 'token' && token === null)
     throw fatal(INVALID_AUTHORIZATION, `instance ${name} accepts no IAM tokens of this region`)
   if (method === 'scram' && code === AUTHENTICATION.sasl) await proveKeys(socket, credentials.attempt)
-  else if (code === AUTHENTICATION.md5 && 'md5' in credentials && credentials.md5 !== undefined)
-    socket.write(message('p', md5Response(credentials.md5, Buffer.from(data, 'latin1'))))
+  else if (md5 !== undefined) socket.write(message('p', md5Response(md5, Buffer.from(data, 'latin1'))))
   else if (method === 'token' && code === AUTHENTICATION.password) socket.write(message('p', token!))
   else if (method === 'token') throw needsIamRole(user)
   else throw fatal(INVALID_AUTHORIZATION, `the server does not accept ${method} authentication for user "${user}"`)
