@@ -19,8 +19,12 @@ const MESSAGE_CHARS_MAX = 4096
 /** CloudTrail's spelling of parameter names: `DBClusterIdentifier` is `dBClusterIdentifier`. */
 const eventName = (member: string): string => member.charAt(0).toLowerCase() + member.slice(1)
 
-/** Masks the password of a URL, as SNS does. Other texts remain. */
-export const maskUrlPassword = (text: string): string => text.replace(/^(https?:\/\/[^/?#:]*):[^/?#]*@/i, `$1:${MASK}@`)
+/** Masks the password of a URL, as SNS does, or a user name without one, which is an API token. Other texts remain. */
+export const maskUrlPassword = (text: string): string =>
+  text.replace(/^(https?:\/\/)([^/?#]+)@/i, (_, scheme: string, login: string) => {
+    const [user = ''] = /^[^:]*:(?=.)/s.exec(login) ?? []
+    return `${scheme}${user}${MASK}@`
+  })
 
 /** Confidential members that SNS's schemas do not mark, by their structure. */
 const UNMARKED: Readonly<Record<string, readonly string[]>> = {

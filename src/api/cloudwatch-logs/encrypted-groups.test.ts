@@ -130,4 +130,38 @@ describe('log groups with a KMS key', () => {
     })
     assert.equal(await described(logGroupName), undefined)
   })
+
+  const allow = (...Action: string[]) => ({ Effect: 'Allow', Action, Resource: '*' })
+  const forGroup = (name: string) => ({
+    ArnLike: { 'kms:EncryptionContext:aws:logs:arn': `arn:aws:logs:*:*:log-group:${name}` },
+  })
+  const userWith = async (name: string, ...statements: object[]) =>
+    new CloudWatchLogs(await userWithPolicy(api, name, [allow('logs:*', 'kms:DescribeKey'), ...statements]))
+
+  it('get a key only if its policy admits the service, or the caller may encrypt with it', async () => {
+    const [user, kmsKeyId] = [await userWith('describer'), await newKey()]
+    await assert.rejects(user.createLogGroup({ logGroupName: 'admitted', kmsKeyId }), /kms:GenerateDataKey/)
+    await assert.rejects(user.associateKmsKey({ logGroupName: 'app', kmsKeyId }), /logs.local-1.amazonaws.com/)
+    await (await userWith('encrypter', allow('kms:GenerateDataKey'))).createLogGroup({ logGroupName: 'own', kmsKeyId })
+    const service = { ...allow('kms:GenerateDataKey*'), Principal: { Service: 'logs.local-1.amazonaws.com' } }
+    const Statement = [
+      { ...allow('kms:*'), Principal: { AWS: api.plane.account } },
+      { ...service, Condition: forGroup('admitted') },
+    ]
+    await kms.putKeyPolicy({ KeyId: kmsKeyId, Policy: JSON.stringify({ Version: '2012-10-17', Statement }) })
+    await user.createLogGroup({ logGroupName: 'admitted', kmsKeyId })
+    await assert.rejects(user.createLogGroup({ logGroupName: 'other', kmsKeyId }), /kms:GenerateDataKey/)
+  })
+
+  it('are read only by callers that may decrypt, also after the key was disassociated', async () => {
+    const logGroupName = 'private'
+    await logs.createLogGroup({ logGroupName, kmsKeyId: await newKey() })
+    await append(logGroupName, 1, 'card 4111')
+    await logs.disassociateKmsKey({ logGroupName })
+    const stranger = await userWith('stranger', { ...allow('kms:Decrypt'), Condition: forGroup('other') })
+    await assert.rejects(stranger.filterLogEvents({ logGroupName, filterPattern: 'absent' }), /kms:Decrypt/)
+    await assert.rejects(stranger.getLogEvents({ logGroupName, logStreamName: 'stream' }), /kms:Decrypt/)
+    const reader = await userWith('reader', { ...allow('kms:Decrypt'), Condition: forGroup(logGroupName) })
+    assert.equal((await reader.filterLogEvents({ logGroupName })).events?.[0]?.message, 'card 4111')
+  })
 })

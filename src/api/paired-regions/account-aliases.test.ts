@@ -98,6 +98,40 @@ describe("an account's id in a paired region", () => {
     assert.ok(!(await allows({ Condition: { StringEquals: { 'aws:ResourceTag/account': ALIAS } } })))
   })
 
+  it('restricts access also where a wildcard or a variable matches it', async () => {
+    const cluster = (id: string) => `arn:aws:rds:local-2:${id}:cluster:shop`
+    let users = 0
+    async function allows(id: string, ...statements: readonly object[]): Promise<boolean> {
+      const name = `restricted-${users++}`
+      await userWithPolicy(api, name, [...statements])
+      const context = { 'aws:RequestTag/id': ALIAS, 'aws:SourceAccount': id, 'aws:SourceArn': cluster(id) }
+      const { EvaluationResults } = await new IAM(signingOf(api)).simulatePrincipalPolicy({
+        PolicySourceArn: `arn:aws:iam::${api.plane.account}:user/${name}`,
+        ActionNames: ['rds:DeleteDBCluster'],
+        ResourceArns: [cluster(id)],
+        ContextEntries: Object.entries(context).map(([key, value]) => ({
+          ContextKeyName: key,
+          ContextKeyValues: [value],
+        })),
+      })
+      return EvaluationResults?.[0]?.EvalDecision === 'allowed'
+    }
+    const denial = { ...ALL, Effect: 'Deny' }
+    for (const pattern of ['11112222*', '11112222333?', `*${ALIAS}*`, `\${aws:RequestTag/id}`]) {
+      for (const statements of [
+        [ALL, { ...denial, Resource: cluster(pattern) }],
+        [ALL, { ...denial, Condition: { ArnLike: { 'aws:SourceArn': cluster(pattern) } } }],
+        [ALL, { ...denial, Condition: { StringLike: { 'aws:SourceAccount': pattern } } }],
+        [{ Effect: 'Allow', Action: '*', NotResource: cluster(pattern) }],
+        [{ ...ALL, Condition: { StringNotLike: { 'aws:SourceAccount': pattern } } }],
+      ]) {
+        const results = [await allows(ALIAS, ...statements), await allows('999988887777', ...statements)]
+        assert.deepEqual(results, [false, true], JSON.stringify(statements))
+      }
+      assert.ok(!(await allows(api.plane.account, { ...ALL, Resource: cluster(pattern) })), 'it adds no rights')
+    }
+  })
+
   it('stands for one account, and never replaces an id of this region', async () => {
     const { id: team } = api.plane.accounts.create('team', Date.now())
     const teamAlias = '444455556666'

@@ -316,6 +316,10 @@ describe('Performance Insights', () => {
     await delivery.run()
     const load = async () => (await keys('db', pi, { Identifier })).Keys?.[0]?.Total
     assert.equal(await load(), 1)
+    const readAs = async (name: string, ...Action: string[]) =>
+      keys('db', new PI(await userWithPolicy(api, name, [{ Effect: 'Allow', Action, Resource: '*' }])), { Identifier })
+    await assert.rejects(readAs('without-key', 'pi:*'), /kms:Decrypt/)
+    await readAs('with-key', 'pi:*', 'kms:Decrypt')
     await rds.modifyDBInstance({ ...instance, ...wanted, PerformanceInsightsKMSKeyId: KeyId.split('/')[1] })
     await assert.rejects(rds.modifyDBCluster({ ...cluster, PerformanceInsightsKMSKeyId: other }), /cannot be changed/)
 

@@ -36,7 +36,7 @@ export async function readSecretLogin(
   const authorized = (stage: string) => secretNamed(call, id, { 'secretsmanager:VersionStage': stage })
   const read = async (version: VersionRecord, stage: string) => {
     authorized(stage)
-    await authorizeSecretKey(call, version.key, 'Decrypt')
+    await authorizeSecretKey(call, version, 'Decrypt')
     const login = parseLogin((await secrets.read(version)).toString())
     if (login !== undefined && login.user.length <= CHARS_MAX && login.password.length <= CHARS_MAX) return login
     throw new UserError(

@@ -129,4 +129,39 @@ describe('a topic', () => {
     await member.createTopic({ Name: 'own' })
     await assert.rejects(api.plane.accounts.delete(id), /still has 1 SNS topic/)
   })
+
+  it("shows an endpoint's credentials only to callers that may subscribe it", async () => {
+    const { sns, api, web } = region
+    const url = web.url.replace('http:', 'https:')
+    await region.restart({ BOREALIS_NOTIFICATION_TARGETS: url })
+    await region.stop()
+    const TopicArn = await region.createTopic('credentials')
+    const read = { Effect: 'Allow', Action: ['sns:Get*', 'sns:List*'], Resource: '*' }
+    const subscribe = { Effect: 'Allow', Action: 'sns:Subscribe', Resource: TopicArn }
+    const byMail = { ...subscribe, Condition: { StringEquals: { 'sns:Protocol': 'email' } } }
+    const user = async (name: string, ...more: object[]) => new SNS(await userWithPolicy(api, name, [read, ...more]))
+    const [auditor, mailer, deployer] = [
+      await user('auditor'),
+      await user('mailer', byMail),
+      await user('deployer', subscribe),
+    ]
+    for (const [login, masked] of [
+      ['user:sesame', 'user:****'],
+      ['me@home:open@sesame', 'me@home:****'],
+      ['sesame', '****'],
+      ['sesame:', '****'],
+    ]) {
+      const [Endpoint, shown] = [login, masked].map((each) => url.replace('//', `//${each}@`))
+      const { SubscriptionArn } = await sns.subscribe({
+        TopicArn,
+        Protocol: 'https',
+        Endpoint,
+        ReturnSubscriptionArn: true,
+      })
+      const seenBy = async (client: SNS) =>
+        (await client.getSubscriptionAttributes({ SubscriptionArn })).Attributes?.Endpoint
+      assert.deepEqual(await Promise.all([auditor, mailer, deployer].map(seenBy)), [shown, shown, Endpoint])
+    }
+    assert.doesNotMatch(JSON.stringify([await auditor.listSubscriptions({}), api.calls]), /sesame/)
+  })
 })

@@ -99,14 +99,21 @@ export function accountAliases(database: DatabaseSync): ReadonlyMap<string, stri
   return aliases
 }
 
-/** Returns a function that maps an alias to its account's id, and any other id to itself. Use it for one request. */
-export function localAccountIds(database: DatabaseSync, caller: string): (id: string) => string {
+/** The ids that this region's accounts have in paired regions. */
+export interface AccountIds {
+  /** Maps an alias to its account's id, and any other id to itself. */
+  readonly localId: (id: string) => string
+  readonly aliasesOf: (localId: string) => readonly string[]
+}
+
+/** Use the result for one request. */
+export function localAccountIds(database: DatabaseSync, caller: string): AccountIds {
   // Most policies and requests have no other id than the caller's.
-  let aliases: ReadonlyMap<string, string> | undefined
-  return (id) => {
-    if (id === caller) return id
-    aliases ??= accountAliases(database)
-    return aliases.get(id) ?? id
+  let known: ReadonlyMap<string, string> | undefined
+  const aliases = () => (known ??= accountAliases(database))
+  return {
+    localId: (id) => (id === caller ? id : (aliases().get(id) ?? id)),
+    aliasesOf: (id) => [...aliases()].flatMap(([alias, localId]) => (localId === id ? [alias] : [])),
   }
 }
 

@@ -19,8 +19,8 @@ export function assumeProxyRole(plane: ControlPlane, { roleArn, resourceId }: Pr
     account,
     sourceArn: `arn:aws:rds:${region}:${account}:db-proxy:${resourceId}`,
   } as const
-  const localId = localAccountIds(database.connection, account)
-  return allowsService(trust, service, 'sts:AssumeRole', roleArn, localId, 'trust')
+  const ids = localAccountIds(database.connection, account)
+  return allowsService(trust, service, 'sts:AssumeRole', roleArn, ids, 'trust')
     ? caller
     : `the trust policy of ${roleArn} does not allow ${SERVICE} to assume it`
 }

@@ -1,4 +1,5 @@
 /** Replaces the ids that this region's accounts have in paired regions with their ids here, in policies and in requests. Pure. */
+import type { AccountIds } from '../../records/regions/paired-regions.ts'
 import type { AccessRequest } from './evaluation.ts'
 import type { Policy, Selection, Statement } from './policy-document.ts'
 
@@ -37,9 +38,18 @@ export const localPolicy = (policy: Policy, localId: LocalId): Policy => ({
   statements: policy.statements.map((each) => localStatement(each, localId)),
 })
 
+/** Returns a request's value with each alias of an account id in it. */
+function aliasedValues(value: string, key: string, { aliasesOf }: AccountIds): readonly string[] {
+  if (ACCOUNT_KEY.test(key) && ID.test(value)) return aliasesOf(value)
+  return [...new Set(value.match(ID_IN_ARN))].flatMap((id) =>
+    aliasesOf(id).map((alias) => value.replaceAll(`:${id}:`, `:${alias}:`)),
+  )
+}
+
 /** A request can name a cluster of a paired region, whose ARN has the id there. */
-export const localRequest = (request: AccessRequest, localId: LocalId): AccessRequest => ({
+export const localRequest = (request: AccessRequest, ids: AccountIds): AccessRequest => ({
   ...request,
-  resource: localArn(request.resource, localId),
-  context: new Map([...request.context].map(([key, values]) => [key, localValues(key, values, localId)])),
+  resource: localArn(request.resource, ids.localId),
+  context: new Map([...request.context].map(([key, values]) => [key, localValues(key, values, ids.localId)])),
+  aliasesOf: (value, key = '') => aliasedValues(value, key, ids),
 })

@@ -90,12 +90,18 @@ export function parseOperator(text: string): Operator {
   return { name, set: (set as Operator['set']) ?? null, ifExists: ifExists !== undefined }
 }
 
-/** @param wanted the values in the policy, one of which must match; for an opposite, none */
+export const isNegated = (operator: string): boolean => Object.hasOwn(OPPOSITES, parseOperator(operator).name)
+
+/**
+ * @param wanted the values in the policy, one of which must match; for an opposite, none
+ * @param spellingsOf returns the texts that stand for a given value
+ */
 export function holds(
   operator: string,
   wanted: readonly string[],
   given: readonly string[] | undefined,
   variables: RequestContext | null,
+  spellingsOf: (value: string) => readonly string[],
 ): boolean {
   const { name, set, ifExists } = parseOperator(operator)
   const isMissing = given === undefined || given.length === 0
@@ -105,7 +111,8 @@ export function holds(
   if (compare === undefined) return false
   if (isMissing) return ifExists || set === 'ForAllValues' || (set === null && positive !== undefined)
   const matches = (value: string): boolean =>
-    wanted.some((each) => compare(each, value, variables)) === (positive === undefined)
+    spellingsOf(value).some((text) => wanted.some((each) => compare(each, text, variables))) ===
+    (positive === undefined)
   // Without a set operator, a key has one value. If it has more, an opposite must hold for all of them.
   return set === 'ForAllValues' || (set === null && positive !== undefined) ? given.every(matches) : given.some(matches)
 }

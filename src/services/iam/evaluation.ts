@@ -1,5 +1,5 @@
 /** Decides whether a request is allowed, by AWS's rules for requests within one account and between two. Pure. */
-import { holds } from './condition-operators.ts'
+import { holds, isNegated } from './condition-operators.ts'
 import type { Policy, Selection, Statement } from './policy-document.ts'
 import { matchesAction, matchesArn, patternOf, type RequestContext } from './policy-matching.ts'
 
@@ -24,6 +24,8 @@ export interface AccessRequest {
   readonly context: RequestContext
   /** Prefixes of condition keys whose values are not known. What depends on them holds in a denial, and not in a grant. */
   readonly unknownKeys?: readonly string[] | undefined
+  /** Returns the resource, or the value of a condition key, with the ids that its account has in paired regions. */
+  readonly aliasesOf?: (value: string, key?: string) => readonly string[]
 }
 
 export interface ApplicablePolicies {
@@ -54,7 +56,7 @@ const selects = ({ values, isInverted }: Selection, matches: (value: string) => 
 function applies(
   statement: Statement,
   { hasVariables }: Policy,
-  { action, resource, context, unknownKeys = [] }: AccessRequest,
+  { action, resource, context, unknownKeys = [], aliasesOf }: AccessRequest,
 ): boolean {
   const variables = hasVariables ? context : null
   // Resources and the values of conditions can contain keys as variables.
@@ -62,14 +64,22 @@ function applies(
     unknownKeys.some((prefix) => texts.some((each) => each.toLowerCase().includes(prefix.toLowerCase())))
   const { resources, effect } = statement
   const isDenial = effect === 'Deny'
+  // An id with a wildcard or from a variable cannot be translated. It matches an alias wherever a match takes rights away.
+  const spellings = (value: string, isInverted: boolean, key?: string): readonly string[] =>
+    aliasesOf !== undefined && isDenial !== isInverted ? [value, ...aliasesOf(value, key)] : [value]
+  const selectsResource = (selection: Selection): boolean => {
+    const arns = spellings(resource, selection.isInverted)
+    return selects(selection, (each) => arns.some((arn) => matchesArn(patternOf(each, variables), arn)))
+  }
   return (
     selects(statement.actions, (each) => matchesAction(each, action)) &&
-    (resources === null ||
-      (isUnknown(resources.values)
-        ? isDenial
-        : selects(resources, (each) => matchesArn(patternOf(each, variables), resource)))) &&
+    (resources === null || (isUnknown(resources.values) ? isDenial : selectsResource(resources))) &&
     statement.conditions.every(({ operator, key, values }) =>
-      isUnknown([key, ...values]) ? isDenial : holds(operator, values, context.get(key.toLowerCase()), variables),
+      isUnknown([key, ...values])
+        ? isDenial
+        : holds(operator, values, context.get(key.toLowerCase()), variables, (value) =>
+            spellings(value, isNegated(operator), key),
+          ),
     )
   )
 }

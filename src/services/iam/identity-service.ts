@@ -222,7 +222,7 @@ export class IdentityService {
     if ([resource, ...known.flatMap(([, values]) => values)].some((each) => each.length > VALUE_CHARS_MAX))
       return { isAllowed: false, isExplicit: true, reason: 'because a value in the request is too long' }
     const request = { principal: caller.principal, action, resource, context: new Map(known), unknownKeys }
-    const localId = localAccountIds(this.database.connection, this.account)
-    return evaluateAccess(localRequest(request, localId), this.#applicable(caller, access, localId))
+    const ids = localAccountIds(this.database.connection, this.account)
+    return evaluateAccess(localRequest(request, ids), this.#applicable(caller, access, ids.localId))
   }
 }

@@ -40,7 +40,7 @@ export class PrincipalDirectory {
   constructor({ connection }: Pick<AccountDatabase, 'connection'>) {
     const ids = [accountId(connection), ...memberAccounts(connection).map(({ id }) => id)]
     this.accounts = new Map(ids.map((id) => [id, new AccountDatabase(connection, id)]))
-    this.#localId = localAccountIds(connection, accountId(connection))
+    this.#localId = localAccountIds(connection, accountId(connection)).localId
   }
 
   #find(account: string, kind: 'user' | 'role', name: string): IdentityRecord | undefined {

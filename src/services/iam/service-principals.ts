@@ -1,5 +1,6 @@
 /** Decides whether the policy of a resource allows an AWS service to use it on behalf of an account. Pure. */
-import { type LocalId, localPolicy, localRequest } from './account-aliases.ts'
+import type { AccountIds } from '../../records/regions/paired-regions.ts'
+import { localPolicy, localRequest } from './account-aliases.ts'
 import { evaluateAccess } from './evaluation.ts'
 import { parsePolicy, type Statement } from './policy-document.ts'
 
@@ -9,6 +10,8 @@ export interface ServiceCaller {
   readonly account: string
   /** The ARN of the resource that causes the request. undefined: asks whether the policy may allow some resource. */
   readonly sourceArn: string | undefined
+  /** Further condition keys. */
+  readonly keys?: Readonly<Record<string, string | readonly string[] | undefined>>
 }
 
 const SOURCE_ARN = 'aws:sourcearn'
@@ -28,12 +31,13 @@ export function allowsService(
   caller: ServiceCaller,
   action: string,
   resource: string,
-  localId: LocalId,
+  ids: AccountIds,
   type: 'resource' | 'trust' = 'resource',
 ): boolean {
-  const { names, account, sourceArn } = caller
-  const policy = localPolicy(parsePolicy(document, type), localId)
-  const context = new Map([
+  const { names, account, sourceArn, keys = {} } = caller
+  const policy = localPolicy(parsePolicy(document, type), ids.localId)
+  const context = new Map<string, readonly string[]>([
+    ...Object.entries(keys).map(([key, value = []]) => [key.toLowerCase(), [value].flat()] as const),
     ['aws:sourceaccount', [account]],
     ['aws:sourceowner', [account]],
     [SOURCE_ARN, sourceArn === undefined ? [] : [sourceArn]],
@@ -42,7 +46,7 @@ export function allowsService(
     ['aws:securetransport', ['true']],
   ])
   const statements = policy.statements.flatMap((each) => forService(each, caller))
-  const request = localRequest({ principal: { account: '', arn: names[0] }, action, resource, context }, localId)
+  const request = localRequest({ principal: { account: '', arn: names[0] }, action, resource, context }, ids)
   return evaluateAccess(request, { identity: [], resource: { ...policy, statements }, needsResourcePolicy: true })
     .isAllowed
 }

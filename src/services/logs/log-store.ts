@@ -252,11 +252,15 @@ export class LogStore {
   }
 
   /** Decrypts events that were just read. @throws KeyError */
-  async decrypt<E extends StoredLogEvent>(events: readonly E[]): Promise<readonly E[]> {
+  async decrypt<E extends StoredLogEvent>(
+    events: readonly E[],
+    authorize?: (key: LogKey) => Promise<void>,
+  ): Promise<readonly E[]> {
     const ids = new Set(events.flatMap(({ sealed }) => sealed?.key ?? []))
     if (ids.size === 0) return events
     const select = statement(this.database, 'SELECT record FROM log_key WHERE id = ?')
     const keys = [...ids].map((id) => [id, JSON.parse(String(select.get(id)?.record)) as LogKey] as const)
+    for (const [, key] of keys) await authorize?.(key)
     const plaintexts = new Map<number, Buffer>()
     for (const [id, key] of keys) plaintexts.set(id, await this.#plaintextOf(key, 0))
     const decrypted: E[] = []

@@ -27,14 +27,14 @@ const exportPublic = (key: KeyObject): string => key.export({ type: 'spki', form
 const importPublic = (text: string): KeyObject => createPublicKey({ key: bytesOf(text), type: 'spki', format: 'der' })
 
 /** AWS's encryption context. */
-const contextOf = (topicArn: string) => ({ 'aws:sns:topicArn': topicArn })
+export const topicKeyContext = (topicArn: string) => ({ 'aws:sns:topicArn': topicArn })
 const dataKeyOf = (key: TopicKey) => ({ key: key.kmsKey, encrypted: bytesOf(key.encryptedPrivateKey) })
 
 /** @param reference the id, alias or ARN of a KMS key @throws KeyError */
 export async function createTopicKey(dataKeys: DataKeys, reference: string, topicArn: string): Promise<TopicKey> {
   const pair = generateKeyPairSync('x25519')
   const privateKey = pair.privateKey.export({ type: 'pkcs8', format: 'der' })
-  const { key, encrypted } = await dataKeys.encrypt(reference, 'sns', privateKey, contextOf(topicArn))
+  const { key, encrypted } = await dataKeys.encrypt(reference, 'sns', privateKey, topicKeyContext(topicArn))
   privateKey.fill(0)
   const encryptedPrivateKey = Buffer.from(encrypted).toString('base64')
   return { kmsKey: key, publicKey: exportPublic(pair.publicKey), encryptedPrivateKey }
@@ -42,7 +42,7 @@ export async function createTopicKey(dataKeys: DataKeys, reference: string, topi
 
 /** @throws KeyError unless messages can be decrypted now */
 export const checkTopicKey = (dataKeys: DataKeys, key: TopicKey, topicArn: string): Promise<void> =>
-  dataKeys.check(dataKeyOf(key), contextOf(topicArn))
+  dataKeys.check(dataKeyOf(key), topicKeyContext(topicArn))
 
 export function encryptContent(key: TopicKey, content: MessageContent): EncryptedContent {
   const { publicKey, privateKey } = generateKeyPairSync('x25519')
@@ -58,7 +58,7 @@ export async function decryptContent(
   { key, senderKey, ciphertext }: EncryptedContent,
   topicArn: string,
 ): Promise<MessageContent> {
-  const der = await dataKeys.decrypt(dataKeyOf(key), contextOf(topicArn))
+  const der = await dataKeys.decrypt(dataKeyOf(key), topicKeyContext(topicArn))
   const privateKey = createPrivateKey({ key: der, type: 'pkcs8', format: 'der' })
   der.fill(0)
   const shared = diffieHellman({ privateKey, publicKey: importPublic(senderKey) })

@@ -51,7 +51,7 @@ export function topicForService(
   const topic = findTopic(database, name)
   if (topic === undefined) return account === own.account ? 'topic-not-exist' : 'no-permission'
   const service = { ...caller, account: own.account }
-  const localId = localAccountIds(own.connection, own.account)
-  const isAllowed = allowsService(topic.attributes.Policy, service, 'sns:Publish', arn, localId)
+  const ids = localAccountIds(own.connection, own.account)
+  const isAllowed = allowsService(topic.attributes.Policy, service, 'sns:Publish', arn, ids)
   return isAllowed ? { database, topic } : 'no-permission'
 }

@@ -1,7 +1,9 @@
 /** Access to a key: its policy decides, together with the policies of the caller, or a grant. */
+
 import { localAccountIds } from '../../../records/regions/paired-regions.ts'
 import { localPrincipal } from '../../../services/iam/account-aliases.ts'
 import { storedPrincipal } from '../../../services/iam/named-principals.ts'
+import { allowsService } from '../../../services/iam/service-principals.ts'
 import { aliases, type GrantRecord, grantsOf, type KeyRecord } from '../../../services/keys/key-records.ts'
 import type { EncryptionContext, KeyService } from '../../../services/keys/key-service.ts'
 import {
@@ -28,6 +30,7 @@ export interface ServiceKeyUse {
   /** An id, an alias or an ARN. */
   readonly reference: string
   readonly action: string
+  readonly encryptionContext?: EncryptionContext
   readonly keys?: ConditionKeys
 }
 
@@ -49,7 +52,7 @@ function meetsConstraints({ constraints }: GrantRecord, context: EncryptionConte
 /** Returns a function that tells whether a grant names the caller, or the role of the caller's session. */
 export function callerMatcher({ caller, plane }: AccessContext) {
   const { arn, id, roleId } = caller.identity.principal
-  const localId = localAccountIds(plane.database.connection, plane.account)
+  const { localId } = localAccountIds(plane.database.connection, plane.account)
   return (grant: GrantRecord, as: 'grantee' | 'retiring'): boolean => {
     const stored = grant[as] && storedPrincipal(grant[as], grant.principalIds)
     return stored !== undefined && [arn, id, roleId].includes(localPrincipal(stored, localId))
@@ -100,7 +103,7 @@ export function authorizeKey(context: AccessContext, service: KeyService, use: K
 /** Callers need the right to use a key that users manage, as on AWS. @throws ApiError `AccessDenied`; KeyError `NotFoundException` */
 export async function authorizeServiceKey(
   context: AccessContext,
-  { service, reference, action, keys: conditions }: ServiceKeyUse,
+  { service, reference, action, encryptionContext, keys: conditions }: ServiceKeyUse,
 ): Promise<void> {
   const { plane } = context
   const keys = keysWith(context, reference)
@@ -112,12 +115,33 @@ export async function authorizeServiceKey(
   const via = { ...conditions, 'kms:ViaService': `${service}.${plane.region}.amazonaws.com` }
   if (keys === plane.security.keys) {
     const key = await keys.find(reference)
-    if (key.manager === 'CUSTOMER') authorizeKey(context, keys, { action, key, keys: via })
+    if (key.manager === 'CUSTOMER') authorizeKey(context, keys, { action, key, encryptionContext, keys: via })
     return
   }
   try {
-    authorizeKey(context, keys, { action, key: await keys.find(reference), keys: via })
+    authorizeKey(context, keys, { action, key: await keys.find(reference), encryptionContext, keys: via })
   } catch {
     throw foreignRefusal(context, `kms:${action}`, reference)
   }
+}
+
+/**
+ * Whether the policy of a key of the caller's account lets a service use the key by itself.
+ * @param sourceArn the resource to encrypt @throws KeyError `NotFoundException`
+ */
+export async function admitsService({ plane }: AccessContext, use: ServiceKeyUse, sourceArn: string): Promise<boolean> {
+  const { service, reference, action, encryptionContext } = use
+  const { account, region, database } = plane
+  const { keys } = plane.security
+  if (reference.startsWith('arn:') && !reference.startsWith(keys.arn(''))) return false
+  const key = await keys.find(reference)
+  const names = [`${service}.${region}.amazonaws.com`, `${service}.amazonaws.com`] as const
+  const caller = { names, account, sourceArn, keys: contextKeys(encryptionContext) }
+  return allowsService(
+    key.policy,
+    caller,
+    `kms:${action}`,
+    keys.keyArn(key),
+    localAccountIds(database.connection, account),
+  )
 }

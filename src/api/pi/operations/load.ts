@@ -5,7 +5,14 @@ import type { SeriesQuery } from '../../../insights/queries/query-types.ts'
 import { pager } from '../../calls/pages.ts'
 import { fullName, LIMIT_MAX, parseFilter, parseGroup, showDimensions } from '../requests/dimensions.ts'
 import { countersOf, parseMetric, requireLoad } from '../requests/metrics.ts'
-import { type PiOperation, paging, quoted, readableInstance, refuseArgument } from '../requests/pi-call.ts'
+import {
+  type PiOperation,
+  paging,
+  quoted,
+  readableInstance,
+  refuseArgument,
+  withHistoryAccess,
+} from '../requests/pi-call.ts'
 import { parseStatistics, showStatistics } from '../requests/statistics.ts'
 import { dateOf, seriesRange, showRange, totalsRange } from '../requests/time-range.ts'
 
@@ -28,10 +35,13 @@ export const getResourceMetrics: PiOperation<aws.GetResourceMetricsRequest, aws.
     refuseArgument('PeriodAlignment must be END_TIME or START_TIME.')
   const { items, ...next } = pageOfQueries(MetricQueries, input)
   const choices = items.map(({ GroupBy }) => GroupBy && parseGroup(GroupBy))
-  const { name, engine } = readableInstance(call, input, [
-    ...choices.flatMap((choice) => choice?.dimensions ?? []),
-    ...items.flatMap(({ Filter = {} }) => Object.keys(Filter)),
-  ])
+  const { name, engine } = await withHistoryAccess(
+    call,
+    readableInstance(call, input, [
+      ...choices.flatMap((choice) => choice?.dimensions ?? []),
+      ...items.flatMap(({ Filter = {} }) => Object.keys(Filter)),
+    ]),
+  )
   const range = seriesRange(input, call.context.nowMs)
   const counters = await countersOf(engine)
   const queries = items.map(({ Metric, Filter }, i): SeriesQuery => {
@@ -72,7 +82,7 @@ export const describeDimensionKeys: PiOperation<
   const choice = parseGroup(input.GroupBy ?? refuseArgument('GroupBy is required.'))
   const partition = input.PartitionBy && parseGroup(input.PartitionBy)
   const dimensions = [...choice.dimensions, ...(partition?.dimensions ?? []), ...Object.keys(input.Filter ?? {})]
-  const { name, engine } = readableInstance(call, input, dimensions)
+  const { name, engine } = await withHistoryAccess(call, readableInstance(call, input, dimensions))
   requireLoad(input.Metric)
   const statistics = await parseStatistics(input.AdditionalMetrics ?? [], input.GroupBy?.Group, engine)
   const { from, to } = totalsRange(input)
@@ -110,7 +120,7 @@ export const getDimensionKeyDetails: PiOperation<
   if (!wanted.isSubsetOf(new Set([STATEMENT, PLAN])))
     refuseArgument(`RequestedDimensions can only have ${STATEMENT} and ${PLAN}.`)
   // A plan shows most of its statement.
-  const { name } = readableInstance(call, input, [STATEMENT, ...wanted])
+  const { name } = await withHistoryAccess(call, readableInstance(call, input, [STATEMENT, ...wanted]))
   const { insights } = call.context.plane
   const detail = async (Dimension: string): Promise<aws.DimensionKeyDetail> => {
     if (Dimension === STATEMENT) {

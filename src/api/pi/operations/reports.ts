@@ -22,6 +22,7 @@ import {
   type ResourceInput,
   refuseArgument,
   sampledInstance,
+  withHistoryAccess,
 } from '../requests/pi-call.ts'
 import { dateOf, totalsRange } from '../requests/time-range.ts'
 
@@ -57,7 +58,7 @@ type ReportInput = ResourceInput & { readonly AnalysisReportId: string | undefin
 async function analyze(call: PiCall, input: ReportInput) {
   const arn = reportArn(call, input, input.AnalysisReportId)
   const record = reportAt(call, arn, { ...instanceTagKeys(call, input), 'pi:Dimensions': REPORTED_DIMENSIONS })
-  const { name } = sampledInstance(call, input)
+  const { name } = await withHistoryAccess(call, sampledInstance(call, input))
   return { record, insights: await findInsights(call.context.plane.insights, name, record) }
 }
 

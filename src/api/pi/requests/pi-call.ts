@@ -1,10 +1,13 @@
 /** The type of the operations of Performance Insights, and the checks that all of them begin with. */
+
 import type { Instance } from '../../../records/clusters/descriptions.ts'
 import { arnOf } from '../../../records/names/arn.ts'
 import { tagsOf } from '../../../records/resources/tags.ts'
+import { INSIGHTS_CONTEXT } from '../../../services/insights/history-keys.ts'
 import { authorize, type ConditionKeys, taggedKeys } from '../../calls/authorization.ts'
 import type { RequestContext } from '../../calls/service.ts'
 import { refuse } from '../../errors/api-error.ts'
+import { authorizeServiceKey } from '../../kms/requests/key-access.ts'
 
 export interface PiCall {
   /** `GetResourceMetrics` */
@@ -68,6 +71,15 @@ export const metricsAccess = (call: PiCall, input: ResourceInput, dimensions: re
 export function readableInstance(call: PiCall, input: ResourceInput, dimensions?: readonly string[]): Instance {
   authorize(call.context, metricsAccess(call, input, dimensions))
   return sampledInstance(call, input)
+}
+
+/** Checks the right to the separate KMS key of an instance's history, if it has one. @throws ApiError; KeyError */
+export async function withHistoryAccess({ context }: PiCall, instance: Instance): Promise<Instance> {
+  const reference = instance.settings.insightsKey?.kmsKey
+  const encryptionContext = { ...INSIGHTS_CONTEXT, 'aws:rds:db-id': instance.resourceId }
+  if (reference !== undefined)
+    await authorizeServiceKey(context, { service: 'rds', reference, action: 'Decrypt', encryptionContext })
+  return instance
 }
 
 export const paging = (max: number) =>

@@ -53,7 +53,7 @@ export const createSecret: SecretsOperation<aws.CreateSecretRequest, aws.CreateS
   const keys = { 'secretsmanager:Name': name, 'secretsmanager:KmsKeyId': input.KmsKeyId, ...requestedTagKeys(tags) }
   for (const action of ['CreateSecret', ...(tags.length > 0 ? ['TagResource'] : [])])
     authorize(call.context, { action: `secretsmanager:${action}`, resource: secret.arn, keys })
-  await authorizeSecretKey(call, secret.kmsKey, 'GenerateDataKey')
+  await authorizeSecretKey(call, { secret: secret.arn, key: secret.kmsKey }, 'GenerateDataKey')
   const existing = secretRecord(secrets.database, name)
   if (existing !== undefined && value !== undefined && token !== undefined && existing.deletionMs === null) {
     // The request was repeated.
@@ -79,7 +79,7 @@ export const updateSecret: SecretsOperation<aws.UpdateSecretRequest, aws.UpdateS
   const value: SecretValue | undefined = givenValue(input)
   // An empty text chooses the default key.
   const kmsKey = input.KmsKeyId === undefined ? secret.kmsKey : input.KmsKeyId || null
-  await authorizeSecretKey(call, kmsKey, 'GenerateDataKey')
+  await authorizeSecretKey(call, { secret: secret.arn, key: kmsKey }, 'GenerateDataKey')
   const change: Partial<SecretRecord> = {
     ...(input.Description !== undefined && { description: parseDescription(input.Description) }),
     ...(input.KmsKeyId !== undefined && { kmsKey }),

@@ -78,7 +78,7 @@ export const getSecretValue: SecretsOperation<aws.GetSecretValueRequest, aws.Get
   const secret = secretNamed(call, input.SecretId, keys)
   const wanted = { ...(id !== undefined && { id }), ...(stage !== undefined && { stage }) }
   const version = secrets.version(secret, id === undefined && stage === undefined ? { stage: CURRENT } : wanted)
-  await authorizeSecretKey(call, version.key, 'Decrypt')
+  await authorizeSecretKey(call, version, 'Decrypt')
   const value = await secrets.read(version)
   // AWS records the day.
   const accessedMs = nowMs - (nowMs % DAY_MS)
@@ -126,7 +126,7 @@ export const putSecretValue: SecretsOperation<aws.PutSecretValueRequest, aws.Put
   const value = givenValue(input)
   if (value === undefined)
     return refuse('InvalidParameterException', 'You must provide either SecretString or SecretBinary.')
-  await authorizeSecretKey(call, secret.kmsKey, 'GenerateDataKey')
+  await authorizeSecretKey(call, { secret: secret.arn, key: secret.kmsKey }, 'GenerateDataKey')
   const { VersionStages: stages = [CURRENT] } = input
   if (stages.length === 0 || stages.length > STAGES_MAX || stages.some((each) => each === '' || each.length > 256))
     refuse('InvalidParameterException', `VersionStages must have 1 to ${STAGES_MAX} labels of at most 256 characters.`)

@@ -51,13 +51,16 @@ export function anySecret(call: SecretAccess, id = '', keys: ConditionKeys = {})
 export const secretNamed = (call: SecretAccess, id: string | undefined, keys?: ConditionKeys): SecretRecord =>
   call.secrets.usable(anySecret(call, id, keys).arn)
 
-/** @param key null: the default key, which all callers can use */
+/** @param version its `key` is null for the default key, which all callers can use. A new version has no `id` yet */
 export async function authorizeSecretKey(
   { context }: SecretAccess,
-  key: string | null,
+  version: { readonly secret: string; readonly key: string | null; readonly id?: string },
   action: 'Decrypt' | 'GenerateDataKey',
 ): Promise<void> {
-  if (key !== null) await authorizeServiceKey(context, { service: 'secretsmanager', reference: key, action })
+  const { secret, key, id } = version
+  if (key === null) return
+  const encryptionContext = { SecretARN: secret, ...(id !== undefined && { SecretVersionId: id }) }
+  await authorizeServiceKey(context, { service: 'secretsmanager', reference: key, action, encryptionContext })
 }
 
 /** Users can read, tag and rotate the secrets of clusters, but change them only through the cluster. */

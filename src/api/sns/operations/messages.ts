@@ -1,7 +1,7 @@
 /** The operation `Publish`. */
 import type * as aws from '@aws-sdk/client-sns'
 import type { MessageAttribute, MessageContent } from '../../../services/notifications/message-content.ts'
-import { checkTopicKey } from '../../../services/notifications/message-encryption.ts'
+import { checkTopicKey, topicKeyContext } from '../../../services/notifications/message-encryption.ts'
 import { BACKLOG_BYTES_MAX, backlogBytes } from '../../../services/notifications/message-queue.ts'
 import { publishMessage } from '../../../services/notifications/publishing.ts'
 import { PROTOCOLS } from '../../../services/notifications/topic-records.ts'
@@ -80,7 +80,12 @@ export const publish: SnsOperation<aws.PublishInput, aws.PublishResponse> = asyn
   const { owner, arn, topic } = find()
   const content = parseContent(input)
   if (topic.key !== undefined) {
-    await authorizeServiceKey(context, { service: 'sns', reference: topic.key.kmsKey, action: 'GenerateDataKey' })
+    await authorizeServiceKey(context, {
+      service: 'sns',
+      reference: topic.key.kmsKey,
+      action: 'GenerateDataKey',
+      encryptionContext: topicKeyContext(arn),
+    })
     await checkTopicKey(owner.security.dataKeys, topic.key, arn)
   }
   return owner.transaction(() => {

@@ -25,6 +25,7 @@ import { checkEndpoint } from '../requests/endpoint.ts'
 import {
   authorizeSubscription,
   invalidParameter,
+  maySubscribe,
   pageOf,
   type SnsOperation,
   subscriptionNamed,
@@ -62,12 +63,16 @@ function findOrCreate({ database }: ControlPlane, request: Request): Subscriptio
   return created
 }
 
+const endpointKeys = (protocol: string | undefined, endpoint: string) => ({
+  'sns:Protocol': protocol,
+  'sns:Endpoint': endpoint,
+})
+
 /** Repeating it sends the request for confirmation again. */
 export const subscribe: SnsOperation<aws.SubscribeInput, aws.SubscribeResponse> = async (input, context) => {
   const { plane, nowMs } = context
   const { Endpoint: endpoint = '', Attributes: given = {} } = input
-  const find = () =>
-    topicNamed(context, 'Subscribe', input.TopicArn, { 'sns:Protocol': input.Protocol, 'sns:Endpoint': endpoint })
+  const find = () => topicNamed(context, 'Subscribe', input.TopicArn, endpointKeys(input.Protocol, endpoint))
   find()
   const protocol = PROTOCOLS.find((each) => each === input.Protocol)
   if (protocol === undefined) throw invalidParameter('Protocol', `this region supports ${PROTOCOLS.join(', ')}`)
@@ -119,7 +124,8 @@ const summaryOf = (plane: ControlPlane, subscription: Subscription) => ({
   TopicArn: topicArn(plane, subscription.topic),
   Owner: plane.account,
   Protocol: subscription.protocol,
-  Endpoint: subscription.endpoint,
+  // Earlier versions have stored a token without a password unmasked.
+  Endpoint: maskUrlPassword(subscription.endpoint),
 })
 
 export const getSubscriptionAttributes: SnsOperation<
@@ -129,6 +135,7 @@ export const getSubscriptionAttributes: SnsOperation<
   const { plane } = context
   const found = subscriptionNamed(context, 'GetSubscriptionAttributes', input.SubscriptionArn)
   const { FilterPolicyScope = 'MessageAttributes', ...attributes } = found.attributes
+  const Endpoint = fullEndpoint(plane.database.connection, found)
   return {
     Attributes: {
       ...attributes,
@@ -136,7 +143,7 @@ export const getSubscriptionAttributes: SnsOperation<
       ...(attributes.FilterPolicy !== undefined && { FilterPolicyScope }),
       ...summaryOf(plane, found),
       // Terraform replaces a subscription whose endpoint differs from the configured one.
-      Endpoint: fullEndpoint(plane.database.connection, found),
+      ...(maySubscribe(context, found.topic, endpointKeys(found.protocol, Endpoint)) && { Endpoint }),
       PendingConfirmation: `${found.state === 'pending'}`,
       ConfirmationWasAuthenticated: `${found.state === 'protected'}`,
       // AWS has CloudWatch metrics and logs instead of these two.

@@ -4,7 +4,7 @@ import type * as aws from '@aws-sdk/client-sns'
 import { replaceTags, tagsOf } from '../../../records/resources/tags.ts'
 import { PolicyError } from '../../../services/iam/policy-document.ts'
 import { PrincipalDirectory } from '../../../services/iam/principal-directory.ts'
-import { createTopicKey, type TopicKey } from '../../../services/notifications/message-encryption.ts'
+import { createTopicKey, type TopicKey, topicKeyContext } from '../../../services/notifications/message-encryption.ts'
 import {
   type Attributes,
   findTopic,
@@ -54,7 +54,12 @@ const defaultPolicy = (arn: string, account: string): string =>
 async function keyFor(context: RequestContext, arn: string, changes: Attributes): Promise<TopicKey | undefined> {
   const { KmsMasterKeyId: reference } = changes
   if (!reference) return undefined
-  await authorizeServiceKey(context, { service: 'sns', reference, action: 'GenerateDataKey' })
+  await authorizeServiceKey(context, {
+    service: 'sns',
+    reference,
+    action: 'GenerateDataKey',
+    encryptionContext: topicKeyContext(arn),
+  })
   return createTopicKey(context.plane.security.dataKeys, reference, arn)
 }
 

@@ -46,6 +46,16 @@ export interface FoundTopic {
   readonly topic: Topic
 }
 
+const policyOf = (topic: Topic | undefined) =>
+  topic && ({ document: topic.attributes.Policy, type: 'resource', ids: topic.principalIds } as const)
+
+/** @param name a topic of the caller's account */
+export function maySubscribe(context: RequestContext, name: string, keys: ConditionKeys): boolean {
+  const { plane } = context
+  const policy = policyOf(findTopic(plane.database, name))
+  return refusalOf(context, { action: 'sns:Subscribe', resource: topicArn(plane, name), keys, policy }) === undefined
+}
+
 /**
  * Other accounts can only publish, if the topic's policy allows it.
  * @returns undefined if the caller's account has no such topic @throws ApiError
@@ -62,8 +72,7 @@ export function authorizeTopic(
     throw invalidParameter('TopicArn', `it must be the ARN of a topic in ${plane.region}`)
   const owner = ownerOfArn(context, arn)
   const topic = owner.account === named.account ? findTopic(owner.database, named.name) : undefined
-  const policy = topic && ({ document: topic.attributes.Policy, type: 'resource', ids: topic.principalIds } as const)
-  const access = { action: `sns:${operation}`, resource: arn, keys, policy }
+  const access = { action: `sns:${operation}`, resource: arn, keys, policy: policyOf(topic) }
   if (named.account !== plane.account) {
     if (operation !== 'Publish')
       throw new ApiError('AuthorizationError', 403, `Only the account of a topic can call ${operation}.`)
