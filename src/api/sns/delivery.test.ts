@@ -157,6 +157,41 @@ describe('a message', () => {
     assert.equal(region.said.filter((line) => /:poison:.* was discarded/.test(line)).length, 2)
   })
 
+  it('is retried only after the statuses 5xx and 429', async () => {
+    const { web } = region
+    const topic = await region.createTopic('statuses')
+    await region.subscribe(topic, '/statuses')
+    const seen = new Set<string>()
+    web.statusFor = (_, body) => (seen.has(body) ? 200 : seen.add(body) && Number(JSON.parse(body).Message))
+    await publish(topic, '302', '401', '403', '404', '409', '429', '500', '200')
+    assert.deepEqual(await region.texts('/statuses', 3), ['429', '500', '200'])
+  })
+
+  it('does not hold up later messages if the endpoint fails only on this one', async () => {
+    const { web } = region
+    const TopicArn = await region.createTopic('overtaken')
+    const DeliveryPolicy = JSON.stringify({
+      healthyRetryPolicy: { numRetries: 30, minDelayTarget: 2, maxDelayTarget: 2 },
+    })
+    const paths = ['/overtaken', '/scheduled']
+    const arns = [
+      await region.subscribe(TopicArn, '/overtaken'),
+      await region.subscribe(TopicArn, '/scheduled', { DeliveryPolicy }),
+    ]
+    web.statusFor = (_, body) => (body.includes('"bad"') ? 500 : 200)
+    await publish(TopicArn, 'bad', 'bad', 'alarm', 'ok')
+    for (const path of paths) assert.deepEqual(await region.texts(path, 2), ['alarm', 'ok'])
+    for (const arn of arns)
+      await until(
+        'only the failing messages wait',
+        async () => (await region.attributesOf(arn)).PendingMessages === '2',
+      )
+    await region.stop()
+    web.statusFor = () => 200
+    await region.restart()
+    for (const path of paths) assert.deepEqual(await region.texts(path, 4), ['alarm', 'ok', 'bad', 'bad'])
+  })
+
   it('is discarded, oldest first, when the backlog of its account is full', async () => {
     const topic = await region.createTopic('full')
     const arn = await region.subscribe(topic, '/full')
@@ -224,11 +259,12 @@ describe('a message', () => {
     const named = web.url.replace('127.0.0.1', 'hooks.test')
     await assert.rejects(subscribe(`${named}/named`), /must add it to BOREALIS_NOTIFICATION_TARGETS/)
 
-    web.statusFor = (path) => (path === '/redirecting' ? 307 : 200)
+    web.statusFor = (path) => ({ '/redirecting': 307, '/waiting': 503 })[path] ?? 200
     const redirecting = await subscribe(`${web.url}/redirecting`)
     await lastError(redirecting, /status 307, and redirects are not followed/)
+    const waiting = await subscribe(`${web.url}/waiting`)
     await region.restart({ BOREALIS_NOTIFICATION_TARGETS: named })
-    await lastError(redirecting, /is not allowed/)
+    await lastError(waiting, /is not allowed/)
     await lastError(await subscribe(`${named}/named`), /hooks.test resolves to a private address/)
     assert.deepEqual(
       web.requests.filter(({ path }) => ['/moved', '/named'].includes(path)),

@@ -6,8 +6,8 @@ import { checkUrl, type NotificationSettings } from '../../services/notification
 import type { HttpMessage } from './message-format.ts'
 import { RejectedMessage } from './rejected-message.ts'
 
-/** Statuses that concern the message. Others, such as 404, often last only while the receiver is deployed. */
-const REJECTIONS = [400, 413, 415, 422]
+/** AWS treats all other statuses as permanent failures. */
+const isRetryable = (status: number): boolean => status === 429 || status >= 500
 
 /** The socket connects to the addresses that were checked, so a second DNS response cannot differ. */
 const allowedLookup =
@@ -45,5 +45,5 @@ export async function postMessage(
   })
   if (status >= 200 && status < 300) return
   const problem = `the endpoint responded with status ${status}${status < 400 ? ', and redirects are not followed' : ''}`
-  throw REJECTIONS.includes(status) ? new RejectedMessage(problem) : new Error(problem)
+  throw isRetryable(status) ? new Error(problem) : new RejectedMessage(problem)
 }

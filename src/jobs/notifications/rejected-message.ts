@@ -1,4 +1,4 @@
-/** An endpoint has refused the message itself. A retry would not help, and would hold up all later messages. */
+/** An endpoint has refused the message permanently, so it is not retried. */
 export class RejectedMessage extends Error {
   override readonly name = 'RejectedMessage'
 }

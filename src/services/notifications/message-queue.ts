@@ -50,19 +50,25 @@ export function enqueue(database: AccountDatabase, message: Message, subscriptio
   for (const id of subscriptions) database.run('INSERT INTO sns_delivery VALUES (:account, ?, ?)', id, number)
 }
 
-const firstNumber = (database: AccountDatabase, subscription: string): number =>
-  Number(
-    database.get(
-      'SELECT min(number) AS first FROM sns_delivery WHERE account = :account AND subscription = ?',
-      subscription,
-    )?.first,
-  )
+/** A message's place in the queues. Numbers are used again, and ids are not. */
+export interface QueueEntry {
+  readonly number: number
+  readonly id: string
+}
 
-export const firstMessage = (database: AccountDatabase, subscription: string): Message | undefined =>
-  database.record(
-    'SELECT record FROM sns_message WHERE account = :account AND number = ?',
-    firstNumber(database, subscription),
-  )
+/** Lists the first entries of a queue, oldest first. */
+export const queueEntries = (database: AccountDatabase, subscription: string, count: number): QueueEntry[] =>
+  database
+    .all(
+      `SELECT number, id FROM sns_delivery JOIN sns_message USING (account, number)
+       WHERE account = :account AND subscription = ? ORDER BY number LIMIT ?`,
+      subscription,
+      count,
+    )
+    .map(({ number, id }) => ({ number: Number(number), id: String(id) }))
+
+export const messageAt = (database: AccountDatabase, { number }: QueueEntry): Message | undefined =>
+  database.record('SELECT record FROM sns_message WHERE account = :account AND number = ?', number)
 
 function remove(database: AccountDatabase, subscription: string, number: number): void {
   database.run(
@@ -74,9 +80,8 @@ function remove(database: AccountDatabase, subscription: string, number: number)
     database.run('DELETE FROM sns_message WHERE account = :account AND number = ?', number)
 }
 
-/** Removes the first message of a queue, if it still is the one with this id: it may have been discarded during its delivery. */
-export function dequeue(database: AccountDatabase, subscription: string, id: string): void {
-  const number = firstNumber(database, subscription)
+/** Removes a message from a queue, unless it has been discarded during its delivery. */
+export function dequeue(database: AccountDatabase, subscription: string, { number, id }: QueueEntry): void {
   if (database.get('SELECT 1 FROM sns_message WHERE account = :account AND number = ? AND id = ?', number, id))
     remove(database, subscription, number)
 }
