@@ -3,8 +3,8 @@
 import { spawnSync } from 'node:child_process'
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
+import { root } from './setup.mjs'
 
-const root = join(import.meta.dirname, '..')
 const dist = join(root, 'dist')
 
 if (process.env.npm_command !== 'ci') {

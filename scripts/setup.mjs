@@ -5,10 +5,15 @@ import { closeSync, existsSync, openSync, readFileSync, realpathSync } from 'nod
 import * as module from 'node:module'
 import { constants, homedir } from 'node:os'
 import { delimiter, join } from 'node:path'
-import { pathToFileURL } from 'node:url'
+import { fileURLToPath, pathToFileURL } from 'node:url'
 import { installedNode, isSuitableNode, pinnedVersion, runsOnSuitableNode } from './node-program.mjs'
 
-export const root = join(import.meta.dirname, '..')
+const NODE_MAJOR_MIN = 20
+if (Number.parseInt(process.versions.node, 10) < NODE_MAJOR_MIN)
+  fail(`Borealis needs Node ${NODE_MAJOR_MIN} or later, and this is ${process.versions.node}: see https://nodejs.org`)
+
+// `import.meta.dirname` needs 20.11.
+export const root = join(fileURLToPath(import.meta.url), '../..')
 const isClone = existsSync(join(root, 'src'))
 
 const readJson = (...path) => JSON.parse(readFileSync(join(root, ...path), 'utf8'))
