@@ -18,9 +18,11 @@ import {
 import { EngineError } from '../interface/engine-error.ts'
 import { addedInstallation, linkPlugins, presentRelease } from './installation/added-installation.ts'
 import { condaKey } from './installation/conda-installation.ts'
-import { findInstallation } from './installation/installation.ts'
+import { findInstallation, type MysqlInstallation } from './installation/installation.ts'
 import { unpackServer } from './installation/server-archive.ts'
 import { serverVariables } from './parameter-groups/variable-catalog.ts'
+import { BASE_BYTES, serverSettings } from './parameters/settings.ts'
+import { withTrialServer } from './process/trial-server.ts'
 import {
   ADDED_SERVER_FILE,
   type AddedServer,
@@ -121,6 +123,14 @@ async function formerRelease(home: string, series: string): Promise<string | und
   return seriesOf(release) === series ? release : undefined
 }
 
+/** Starts the server with its own defaults, and with those of a cluster's writer. */
+async function tryServer(installation: MysqlInstallation): Promise<void> {
+  await serverVariables(installation)
+  const settings = serverSettings({ memoryBytes: BASE_BYTES, isReader: false, series: installation.version.series })
+  const values = Object.fromEntries(settings.map(({ name, value }) => [name, value]))
+  await withTrialServer(installation, values, (query) => query('DO 1'))
+}
+
 async function tryAndAdd(home: string, folder: string, addition: Addition): Promise<AddedVersion> {
   const { from, say, signal } = addition
   await checkReachable([folder], engineAccount())
@@ -140,7 +150,7 @@ async function tryAndAdd(home: string, folder: string, addition: Addition): Prom
   const added: AddedServer = { id, release, from, program, changedMs: (await stat(resolve(folder, program))).ctimeMs }
   try {
     say(`trying MySQL ${release}: creating a database, and starting the server`)
-    await serverVariables(addedInstallation(folder, added, version))
+    await tryServer(addedInstallation(folder, added, version))
     await writeFile(join(folder, ADDED_SERVER_FILE), `${JSON.stringify(added)}\n`)
     await chmod(join(folder, ADDED_SERVER_FILE), 0o644)
     await syncFolder(folder)

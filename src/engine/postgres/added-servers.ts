@@ -2,7 +2,8 @@
 import { existsSync } from 'node:fs'
 import { rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { engineAccount } from '../../system/process/account.ts'
+import { createAuthority, issueServer } from '../../system/crypto/certificates.ts'
+import { engineAccount, letThrough, namedAccount } from '../../system/process/account.ts'
 import { messageOf } from '../../system/user-error.ts'
 import { withTemporaryFolder } from '../installation/installation-folder.ts'
 import {
@@ -13,10 +14,16 @@ import {
   type ServerOrigin,
 } from '../interface/added-servers.ts'
 import { EngineError } from '../interface/engine-error.ts'
-import { installationFolder, prepareBinaries, recordedBinaries } from './installation/binaries.ts'
+import {
+  installationFolder,
+  type PostgresBinaries,
+  prepareBinaries,
+  recordedBinaries,
+} from './installation/binaries.ts'
 import { findPrograms } from './installation/copied-build.ts'
 import { type BuildSource, createBuild, deleteBuild } from './installation/recorded-builds.ts'
 import { refuseBuild, refuseVersion, serverRelease } from './installation/server-inspection.ts'
+import { withTrialStarts } from './parameter-trials/trial-start.ts'
 import { engineParameters } from './parameters/parameter-catalog.ts'
 import { lostBetween, missingFeaturesText } from './versions/build-features.ts'
 import { type BuildRecord, buildRecord, recordFile } from './versions/build-records.ts'
@@ -38,13 +45,35 @@ async function sourceOf({ from, version }: Addition): Promise<BuildSource> {
   return { conda: version }
 }
 
-/** Runs `initdb`, and the server in single-user mode. */
+const TRIAL_MEMORY_BYTES = 256 << 20
+
+/** Starts the server with the settings of a cluster's writer. @returns why it does not start */
+function startProblem(binaries: PostgresBinaries): Promise<string | undefined> {
+  const validity = { nowMs: Date.now(), days: 1 }
+  const authority = createAuthority('trial', validity)
+  const configuration = {
+    ...{ name: 'trial', volume: 'trial', address: '', port: 5432, memoryBytes: TRIAL_MEMORY_BYTES, parameters: {} },
+    certificate: issueServer(authority, ['localhost'], validity),
+    authorityCertificate: authority.certificate,
+    tlsOnly: true,
+  }
+  return withTemporaryFolder(binaries.folder, async (temporary) => {
+    const account = await namedAccount()
+    await letThrough(temporary, account)
+    return withTrialStarts({ binaries, account, folder: join(temporary, 't') }, configuration, (tryStart) =>
+      tryStart({}),
+    )
+  })
+}
+
 async function tryBuild(home: string, version: PostgresVersion, record: BuildRecord): Promise<void> {
   const binaries = recordedBinaries(home, version, record)
   await prepareBinaries(home, binaries, engineAccount())
   for (const { name, defaultValue } of await engineParameters(binaries))
     if (Object.hasOwn(SIZES, name) && defaultValue !== SIZES[name])
       throw refuseBuild(`its ${name} is ${defaultValue}, and must be ${SIZES[name]}`)
+  const problem = await startProblem(binaries)
+  if (problem !== undefined) throw refuseBuild(`it does not start with the settings of a cluster: ${problem}`)
 }
 
 const namesOf = ({ name, major }: PostgresVersion): AddedVersion => ({ name, major: `${major}` })

@@ -95,6 +95,17 @@ describe('a build of PostgreSQL that is added', { skip: whyNoMount() ?? false },
     assert.match(await run(0, 'engine list'), /^postgres +16\.\d+\.conda +16\.\d+ +1 +0 +conda-forge$/m)
   })
 
+  it('without syncfs runs clusters, and recovers', { skip }, async () => {
+    await run(0, 'engine add postgres --from conda-forge --engine-version 16.2')
+    await run(0, 'cluster create early --engine-version 16.2.conda --readers 1')
+    await sql('early', 'CREATE TABLE kept AS SELECT 7 AS n')
+    await run(0, 'failover early')
+    await run(0, 'cluster branch early recovered')
+    assert.equal(await sql('recovered', "SELECT n, current_setting('recovery_init_sync_method') FROM kept"), '7|fsync')
+    for (const cluster of ['recovered', 'early']) await home.deleteCluster(cluster)
+    await run(0, 'engine remove postgres 16.2.conda')
+  })
+
   it('also runs new DSQL clusters', { skip }, async () => {
     await run(0, 'dsql create ledger')
     for (const statement of ['CREATE TABLE t (id int PRIMARY KEY)', 'INSERT INTO t VALUES (7)'])

@@ -3,19 +3,14 @@
  * runs. A server on a copy of the template is asked once for each installed version; the answer is kept next to its programs.
  */
 
-import { readFile, rm, writeFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { makeOwnedFolder } from '../../../system/files/owned-files.ts'
-import { engineAccount, letThrough } from '../../../system/process/account.ts'
-import { copyDatabase } from '../../files/database-copy.ts'
-import { makeTemporaryFolder, moveIntoPlace } from '../../installation/installation-folder.ts'
+import { engineAccount } from '../../../system/process/account.ts'
+import { moveIntoPlace, withTemporaryFolder } from '../../installation/installation-folder.ts'
 import { runProgram } from '../../process/program.ts'
-import { PROCESS_FILE } from '../files/data-directory.ts'
-import { socketFile } from '../files/socket-file.ts'
 import type { MysqlInstallation } from '../installation/installation.ts'
-import { ensureTemplate } from '../installation/template.ts'
-import { optionFile, optionLine, optionName } from '../parameters/configuration.ts'
-import { MysqlServer } from '../process/mysql-server.ts'
+import { optionName } from '../parameters/configuration.ts'
+import { withTrialServer } from '../process/trial-server.ts'
 import { MysqlError, type Query, type Row } from '../sql/session.ts'
 
 export interface ServerVariable {
@@ -31,7 +26,6 @@ export interface ServerVariable {
 /** Changes with `ServerVariable`. */
 const FORMAT = 2
 const HELP_DEADLINE_MS = 60_000
-const QUESTIONS_DEADLINE_MS = 60_000
 
 /** ER_INCORRECT_GLOBAL_LOCAL_VAR */
 const READ_ONLY = 1238
@@ -95,41 +89,13 @@ export function startOptions(help: string): ReadonlySet<string> {
   return new Set([...table.matchAll(/^([a-z][\w-]*) /gm)].map(([, name = '']) => name.replaceAll('-', '_')))
 }
 
-async function inspect(installation: MysqlInstallation, folder: string): Promise<readonly ServerVariable[]> {
-  const { server, options } = installation
-  const account = engineAccount()
-  await letThrough(folder, account)
-  const [data, run, logs] = [join(folder, 'data'), join(folder, 'run'), join(folder, 'logs')]
-  for (const each of [run, logs]) await makeOwnedFolder(each, account)
-  const [program, ...first] = server
+async function inspect(installation: MysqlInstallation): Promise<readonly ServerVariable[]> {
+  const [program, ...first] = installation.server
   const help = await runProgram(program, [...first, '--no-defaults', '--verbose', '--help'], {
-    account,
+    account: engineAccount(),
     deadlineMs: HELP_DEADLINE_MS,
   })
-  await copyDatabase({ template: await ensureTemplate(installation), directory: data, account })
-  const settings = {
-    ...options,
-    datadir: data,
-    socket: socketFile(run),
-    pid_file: join(data, PROCESS_FILE),
-    log_error: join(logs, 'mysql-error.log'),
-    secure_file_priv: 'NULL',
-    skip_networking: 'ON',
-    mysqlx: 'OFF',
-  }
-  const lines = Object.entries(settings).map(([name, value]) => optionLine(name, value))
-  await writeFile(optionFile(run), ['[mysqld]', ...lines, ''].join('\n'), { mode: 0o644 })
-  const paths = { data, run, temporary: run, logs, instance: folder }
-  const mysql = new MysqlServer({ installation, paths, account, cgroup: undefined }, () => {})
-  try {
-    await mysql.start(
-      async () => {},
-      async () => {},
-    )
-    return await mysql.session((query) => askForVariables(query, startOptions(help.output)), QUESTIONS_DEADLINE_MS)
-  } finally {
-    await mysql.kill()
-  }
+  return withTrialServer(installation, {}, (query) => askForVariables(query, startOptions(help.output)))
 }
 
 /** @throws EngineError */
@@ -138,14 +104,10 @@ export async function serverVariables(installation: MysqlInstallation): Promise<
   const file = 'variables.json'
   const known = await readFile(join(path, file), 'utf8').catch(() => undefined)
   if (known !== undefined) return JSON.parse(known) as readonly ServerVariable[]
-  const temporary = await makeTemporaryFolder(path)
-  const finished = await makeTemporaryFolder(path)
-  try {
-    const variables = await inspect(installation, temporary)
+  const variables = await inspect(installation)
+  await withTemporaryFolder(path, async (finished) => {
     await writeFile(join(finished, file), `${JSON.stringify(variables, null, 1)}\n`)
     await moveIntoPlace(finished, path)
-    return variables
-  } finally {
-    for (const folder of [temporary, finished]) await rm(folder, { recursive: true, force: true })
-  }
+  })
+  return variables
 }

@@ -35,6 +35,8 @@ export interface SettingsOptions {
   readonly extensions?: readonly string[]
   /** The parameters with which the running server was started; default: the present ones. */
   readonly startParameters?: Readonly<Record<string, string>> | undefined
+  /** Whether the build was compiled against a C library without syncfs(2). */
+  readonly lacksSyncfs?: boolean
   /** @see outputPluginLibraries */
   readonly outputPlugins?: string | undefined
 }
@@ -164,7 +166,7 @@ const storage = (options: SettingsOptions): Setting[] => [
     value: '1MB',
     reason: "the pages of a bulk write reach the file server while it runs, and not all at a checkpoint's sync",
   },
-  ...(options.major >= 14
+  ...(options.major >= 14 && !options.lacksSyncfs
     ? [
         {
           name: 'recovery_init_sync_method',

@@ -12,6 +12,7 @@ import { EngineError } from '../../interface/engine-error.ts'
 import { runProgram } from '../../process/program.ts'
 import type { PostgresBinaries } from '../installation/binaries.ts'
 import { ensureTemplate } from '../installation/template.ts'
+import { hasRecord } from '../versions/versions.ts'
 import type { EngineParameter } from './engine-parameter.ts'
 import { withExtensionParameters } from './extension-parameters.ts'
 import { installedPreloadLibraries } from './preload-libraries.ts'
@@ -71,6 +72,13 @@ async function queryParameters(binaries: PostgresBinaries, temporary: string): P
 /** All parameters of a version, with those of loadable libraries. */
 export const engineParameters = async (binaries: PostgresBinaries): Promise<readonly EngineParameter[]> =>
   withExtensionParameters(await reportedParameters(binaries), binaries.version.major)
+
+/** Earlier builds of conda-forge, such as 16.2, lack it. npm's and Debian's are known to have it. */
+export async function lacksSyncfs(binaries: PostgresBinaries): Promise<boolean> {
+  if (binaries.version.major < 14 || !hasRecord(binaries.version)) return false
+  const method = (await reportedParameters(binaries)).find(({ name }) => name === 'recovery_init_sync_method')
+  return !method?.choices?.includes('syncfs')
+}
 
 async function reportedParameters(binaries: PostgresBinaries): Promise<readonly EngineParameter[]> {
   const folder = dirname(binaries.folder)

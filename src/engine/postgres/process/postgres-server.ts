@@ -37,6 +37,7 @@ import {
   writeIdent,
 } from '../parameters/configuration.ts'
 import { outputPluginLibraries } from '../parameters/output-plugins.ts'
+import { lacksSyncfs } from '../parameters/parameter-catalog.ts'
 import type { PlanEntry } from '../plans/captured-plan.ts'
 import { hasLibraries, hasOldIndexes, updateCollations } from '../sql/collation-versions.ts'
 import { isDatabaseClosed, isNotAccepting, type Query, reopenDatabase, withSession } from '../sql/session.ts'
@@ -104,6 +105,7 @@ export class PostgresServer {
   /** The extensions that users can create. */
   #extensions: readonly string[] = []
   #outputPlugins: string | undefined
+  #lacksSyncfs = false
   #startParameters: Configuration['parameters'] | undefined
   /**
    * false after a start with promotion that failed. The next start then uses a normal recovery, since a standby may refuse data
@@ -306,11 +308,12 @@ export class PostgresServer {
     await this.#packageRequests?.installNeeded()
   }
 
-  /** Finds the installed extensions and plugins, which the next configuration lists. */
+  /** Finds the build's extensions, plugins and sync methods, on which the next configuration depends. */
   async readExtensions(): Promise<void> {
     const { binaries } = this.#options
     this.#extensions = await creatableExtensions(binaries.extensions)
     this.#outputPlugins = await outputPluginLibraries(binaries)
+    this.#lacksSyncfs = await lacksSyncfs(binaries)
   }
 
   #settingsOptions(configuration: Configuration): SettingsOptions {
@@ -326,6 +329,7 @@ export class PostgresServer {
       isRecovering: this.#startsByPromotion && this.#state.name !== 'running',
       extensions: this.#extensions,
       outputPlugins: this.#outputPlugins,
+      lacksSyncfs: this.#lacksSyncfs,
       startParameters: this.#startParameters,
     }
   }
