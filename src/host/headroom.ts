@@ -1,7 +1,7 @@
 /** Measures the processor time and the memory that this machine has left. */
-import { existsSync, readFileSync } from 'node:fs'
-import { availableParallelism, cpus, freemem, totalmem } from 'node:os'
+import { availableParallelism, cpus } from 'node:os'
 import { setTimeout as pause } from 'node:timers/promises'
+import { measureMemory } from '../system/process/host-memory.ts'
 import { UserError } from '../system/user-error.ts'
 import type { HostHeadroom } from './interface/host-headroom.ts'
 
@@ -30,30 +30,6 @@ async function measureIdlePercent(): Promise<number> {
   const after = processorTimes()
   const [idleMs, busyMs] = [after.idleMs - before.idleMs, after.busyMs - before.busyMs]
   return busyMs === 0 ? 100 : (100 * idleMs) / (idleMs + busyMs)
-}
-
-/** Returns the page cache of this process's cgroup, which counts as used although the kernel would free it. */
-function reclaimableBytes(): number {
-  try {
-    const [, group = '/'] = /^0::(.*)$/m.exec(readFileSync('/proc/self/cgroup', 'utf8')) ?? []
-    // Version 2, and version 1 as a container sees it.
-    const file = [`/sys/fs/cgroup${group}/memory.stat`, '/sys/fs/cgroup/memory/memory.stat'].find((path) =>
-      existsSync(path),
-    )
-    const sizes = readFileSync(file ?? '', 'utf8').matchAll(/^(?:in)?active_file (\d+)$/gm)
-    return sizes.reduce((sum, [, bytes]) => sum + Number(bytes), 0)
-  } catch {
-    return 0
-  }
-}
-
-export function measureMemory(): Pick<HostHeadroom, 'memoryBytes' | 'availableBytes'> {
-  const limit = process.constrainedMemory()
-  const isConstrained = limit > 0 && limit < totalmem()
-  return {
-    memoryBytes: isConstrained ? limit : totalmem(),
-    availableBytes: isConstrained ? Math.min(freemem(), process.availableMemory() + reclaimableBytes()) : freemem(),
-  }
 }
 
 export async function measureHeadroom({ needsIdleCpus = false } = {}): Promise<HostHeadroom> {

@@ -43,6 +43,7 @@ interface Undelivered {
 /** The state of one machine. */
 interface Host {
   addresses: readonly string[]
+  memoryBytes?: number | undefined
   /** The names of its instances in `seen`, by their local names. */
   readonly instances: Map<string, string>
   readonly strays: StrayInstances
@@ -91,6 +92,11 @@ export class Hosts implements InstanceHosts {
 
   machineOf(instance: string): string {
     return this.#options.machineOf(instance) ?? this.#options.machines.self
+  }
+
+  /** Returns the memory of an instance's machine; undefined if its agent has not reported it. */
+  memoryBytesOf(instance: string): number | undefined {
+    return this.#hosts.get(this.machineOf(instance))?.memoryBytes
   }
 
   /** Whether the machine of an instance has stopped answering, or has left the region. */
@@ -167,10 +173,12 @@ export class Hosts implements InstanceHosts {
     }
   }
 
-  #onState(machine: string, host: Host, { instances, addresses }: HostEvent & { readonly event: 'state' }): void {
+  #onState(machine: string, host: Host, state: HostEvent & { readonly event: 'state' }): void {
+    const { instances, addresses, memoryBytes } = state
     const wasSilent = this.#observer.contactOf(machine) === 'silent'
     this.#observer.setContact(machine, 'answers')
     host.addresses = addresses
+    host.memoryBytes = memoryBytes
     const names = new Set(instances.map(({ name }) => name))
     for (const name of host.instances.keys()) if (!names.has(name)) this.#set(host, name, undefined)
     // The agent may have been suspended with its machine. Its instances get the usual time for their next report.

@@ -4,7 +4,6 @@
  */
 
 import { existsSync, readdirSync, rmSync } from 'node:fs'
-import { totalmem } from 'node:os'
 import { basename, join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { DEFAULT_ENGINE, engineNamed } from '../engine/engines.ts'
@@ -25,6 +24,7 @@ import {
 import { endProcessesBelow, killProcessesBelow } from '../instance/resources/leftover-processes.ts'
 import { Daemon, type DaemonConnection } from '../ipc/daemon.ts'
 import { below, removeEntry } from '../system/files/confined-files.ts'
+import { hostMemoryBytes } from '../system/process/host-memory.ts'
 import { endAll, isAlive } from '../system/process/process-identity.ts'
 import { messageOf } from '../system/user-error.ts'
 import { type Home, instanceFolder, instanceOfFolder, instanceSocket, logFile, mountFolder } from './home/home.ts'
@@ -85,9 +85,7 @@ const MIB = 1 << 20
 
 /** A sixteenth: several instances, six storage nodes and other programs share the machine. */
 function defaultMemoryMib(): number {
-  const limit = process.constrainedMemory()
-  const memory = limit > 0 ? Math.min(totalmem(), limit) : totalmem()
-  return Math.min(Math.max(Math.floor(memory / 16 / MIB), 256), 2048)
+  return Math.min(Math.max(Math.floor(hostMemoryBytes() / 16 / MIB), 256), 2048)
 }
 
 export class InstanceProcesses {

@@ -5,6 +5,7 @@ import { writeHostStage } from '../instance/failure-detection/host-stage.ts'
 import { STAGES } from '../instance/failure-detection/timeouts.ts'
 import type { KeyTable } from '../storage/zone/key-board.ts'
 import { ownVersion } from '../system/own-version.ts'
+import { hostMemoryBytes } from '../system/process/host-memory.ts'
 import { isAlive } from '../system/process/process-identity.ts'
 import { oneOf } from '../system/text/json-fields.ts'
 import { messageOf, UserError } from '../system/user-error.ts'
@@ -319,6 +320,7 @@ export class LocalAgent implements HostAgent {
       zones: this.#zoneStatus(),
       addresses: ADDRESSES,
       pools: this.#pools.ids(),
+      memoryBytes: hostMemoryBytes(),
     })
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)

@@ -220,6 +220,7 @@ export class Region {
       memoryMib,
       iamLoginPort,
       hostAddresses,
+      hostMemoryBytesOf: (instance) => hosts.memoryBytesOf(instance),
     })
     const pools = new RegionPools({ store, machines, observer, authority, names: space, iamLoginPort, say })
     this.pools = pools

@@ -1,6 +1,5 @@
 /** The settings with which a host starts an instance: they follow from the records of the instance and its cluster. */
 
-import { totalmem } from 'node:os'
 import { engineNamed } from '../../engine/engines.ts'
 import { originParameter } from '../../engine/interface/detachment.ts'
 import { VERSION_NAME_PARAMETER } from '../../engine/interface/version-name.ts'
@@ -24,6 +23,7 @@ import { logsActivity } from '../../records/resources/activity-records.ts'
 import { requireSecret } from '../../records/sealing/secret-texts.ts'
 import type { Authority } from '../../services/certificates/authority.ts'
 import { replicationName } from '../../system/crypto/certificates.ts'
+import { hostMemoryBytes } from '../../system/process/host-memory.ts'
 import { nextSlice } from '../../system/time/time-slices.ts'
 import { clusterKind } from '../cluster-kinds.ts'
 import { capacityTarget } from '../decisions/capacity-target.ts'
@@ -39,7 +39,7 @@ import type { StorageLeases } from './storage-leases.ts'
 import { tokenPasswordOf } from './token-password.ts'
 
 const MIB = 1 << 20
-/** No engine gets more than this part of the machine's memory, whatever its class. */
+/** No engine gets more than this part of its host's memory, whatever its class. */
 const MEMORY_SHARE = 2
 /**
  * Tables for all connections take memory at any capacity. As on AWS, PostgreSQL therefore allows at most 2,000 if the minimum is
@@ -105,6 +105,8 @@ export interface StartRequestsOptions {
   readonly names: EndpointNamespace
   /** The addresses of all hosts, at which clients of `--listen` connect. Default: only those of this one. */
   readonly hostAddresses?: () => readonly string[]
+  /** Returns the memory of an instance's host. Default: that of this host. */
+  readonly hostMemoryBytesOf?: (instance: string) => number | undefined
   /** Memory for each engine; undefined: its class decides. */
   readonly memoryMib: number | undefined
   /** The port of the server that verifies tokens of IAM. */
@@ -158,7 +160,7 @@ export class StartRequests {
       new Set(ownNames),
     )
     const { certificate, key, untilMs } = authority.issue([...ownNames, ...moreNames], settings.caIdentifier, serverKey)
-    const capacity = this.#capacityOf(cluster, settings.instanceClass)
+    const capacity = this.#capacityOf(cluster, instance)
     const parameters = (fixed = {}) => this.#parameters(cluster, instance, capacity, fixed)
     const own = await kind.startSettings({ cluster, instance, authority, names, iamLoginPort, parameters })
     // Not earlier, as a renewal that has failed must stay due.
@@ -229,29 +231,32 @@ export class StartRequests {
     return engineNamed(engine).logins.iamSettings?.(await this.#options.iamLoginPort(), resourceId) ?? {}
   }
 
-  #memoryBytesOf({ settings }: ClusterRecord, className: string): number {
-    const { memoryMib } = this.#options
-    if (memoryMib !== undefined && className !== SERVERLESS_CLASS) return memoryMib * MIB
-    return Math.min(largestSize(className, settings.serverless)?.memoryBytes ?? 0, totalmem() / MEMORY_SHARE)
+  #memoryBytesOf({ settings }: ClusterRecord, { name, settings: { instanceClass } }: InstanceRecord): number {
+    const { memoryMib, hostMemoryBytesOf } = this.#options
+    if (memoryMib !== undefined && instanceClass !== SERVERLESS_CLASS) return memoryMib * MIB
+    const hostBytes = hostMemoryBytesOf?.(name) ?? hostMemoryBytes()
+    return Math.min(largestSize(instanceClass, settings.serverless)?.memoryBytes ?? 0, hostBytes / MEMORY_SHARE)
   }
 
   /** The memory from which parameters follow that must be the same on all instances. */
-  #sharedBytesOf(cluster: ClusterRecord, className: string): number {
-    const isSmall = className === SERVERLESS_CLASS && (cluster.settings.serverless?.minAcu ?? 0) <= ACU_STEP
+  #sharedBytesOf(cluster: ClusterRecord, instance: InstanceRecord): number {
+    const isServerless = instance.settings.instanceClass === SERVERLESS_CLASS
+    const isSmall = isServerless && (cluster.settings.serverless?.minAcu ?? 0) <= ACU_STEP
     return Math.min(
-      this.#memoryBytesOf(cluster, className),
+      this.#memoryBytesOf(cluster, instance),
       isSmall ? SMALL_MINIMUM_BYTES_MAX : Number.POSITIVE_INFINITY,
     )
   }
 
-  #capacityOf(cluster: ClusterRecord, className: string): InstanceCapacity {
+  #capacityOf(cluster: ClusterRecord, instance: InstanceRecord): InstanceCapacity {
     const all = this.#options.store.instancesOf(cluster.name)
-    const vcpusOf = (name: string): number => Math.ceil(largestSize(name, cluster.settings.serverless)?.vcpus ?? 1)
+    const vcpusOf = ({ settings }: InstanceRecord): number =>
+      Math.ceil(largestSize(settings.instanceClass, cluster.settings.serverless)?.vcpus ?? 1)
     return {
-      vcpus: vcpusOf(className),
-      largestVcpus: Math.max(vcpusOf(className), ...all.map(({ settings }) => vcpusOf(settings.instanceClass))),
-      memoryBytes: this.#memoryBytesOf(cluster, className),
-      largestMemoryBytes: Math.max(...all.map(({ settings }) => this.#sharedBytesOf(cluster, settings.instanceClass))),
+      vcpus: vcpusOf(instance),
+      largestVcpus: Math.max(...[instance, ...all].map(vcpusOf)),
+      memoryBytes: this.#memoryBytesOf(cluster, instance),
+      largestMemoryBytes: Math.max(...all.map((each) => this.#sharedBytesOf(cluster, each))),
     }
   }
 }

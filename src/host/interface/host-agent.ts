@@ -238,6 +238,8 @@ export type HostEvent =
       readonly addresses: readonly string[]
       /** The ids of its connection pools. Missing if the agent is of a version without them. */
       readonly pools?: readonly string[]
+      /** The host's memory, or its container's limit. Agents of earlier versions omit it. */
+      readonly memoryBytes?: number
     }
   /** The agent has not answered for `hostSilentMs`. A `state` event follows when it answers again. */
   | { readonly event: 'silent' }

@@ -4,33 +4,19 @@
  */
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
-import { basename, join, relative } from 'node:path'
-import { type CgroupV1, cgroupField, cgroupFolders } from '../../system/sandbox/cgroup.ts'
+import { basename, join } from 'node:path'
+import { type CgroupV1, cgroupAncestry, cgroupField, cgroupFolders } from '../../system/sandbox/cgroup.ts'
 
 /** The weight of one process. */
 const PROCESS_SHARES = 1024
 
 const groupName = (folder: string): string => `borealis${folder.replaceAll('/', ':')}`
 
-/**
- * Finds the groups of a process.
- * @param memberships the text of `/proc/PID/cgroup`
- * @param mounts the text of `/proc/PID/mountinfo`. In a container, a mount shows only a part of a tree
- * @returns undefined unless all three controllers are mounted as version 1
- */
+/** Finds the groups of a process. @see cgroupAncestry @returns undefined unless all three controllers are mounted as version 1 */
 export function findGroupsV1(memberships: string, mounts: string): CgroupV1 | undefined {
-  const has = (list: string | undefined, controller: string): boolean => (list ?? '').split(',').includes(controller)
-  const folderOf = (controller: string): string | undefined => {
-    const path = [...memberships.matchAll(/^\d+:([^:]*):(.*)$/gm)].find(([, list]) => has(list, controller))?.[2]
-    for (const [, root = '', place = '', options] of mounts.matchAll(
-      /^\S+ \S+ \S+ (\S+) (\S+) .* - cgroup \S+ (\S+)$/gm,
-    )) {
-      const below = path === undefined || !has(options, controller) ? '..' : relative(root, path)
-      if (!below.startsWith('..')) return join(place, below)
-    }
-    return undefined
-  }
-  const [cpu, cpuacct, memory] = ['cpu', 'cpuacct', 'memory'].map(folderOf)
+  const [cpu, cpuacct, memory] = ['cpu', 'cpuacct', 'memory'].map(
+    (each) => cgroupAncestry(memberships, mounts, each)[0],
+  )
   return cpu && cpuacct && memory ? { cpu, cpuacct, memory } : undefined
 }
 

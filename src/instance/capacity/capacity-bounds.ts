@@ -1,5 +1,6 @@
 /** The capacities that a serverless instance can have on its host. */
-import { availableParallelism, totalmem } from 'node:os'
+import { availableParallelism } from 'node:os'
+import { hostMemoryBytes } from '../../system/process/host-memory.ts'
 import type { CapacityTarget } from '../messages/capacity-messages.ts'
 import { acuWithin, roundUpAcu } from '../resources/capacity-units.ts'
 
@@ -11,8 +12,7 @@ export interface HostSize {
 
 /** Leaves half of the memory to storage nodes, file servers and other instances, as provisioned instances do. */
 export function hostSize(): HostSize {
-  const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY)
-  return { acu: acuWithin(memoryBytes / 2), vcpus: availableParallelism() }
+  return { acu: acuWithin(hostMemoryBytes() / 2), vcpus: availableParallelism() }
 }
 
 export const mostAcu = ({ maxAcu }: CapacityTarget, host: HostSize): number => Math.min(maxAcu, host.acu)

@@ -1,6 +1,6 @@
 /** Defaults for settings that a request does not contain: those of RDS, where this region can have them. */
 
-import { totalmem } from 'node:os'
+import { hostMemoryBytes } from '../../system/process/host-memory.ts'
 import { type ClusterEngine, parameterFamily } from '../resources/parameter-family.ts'
 import { defaultGroupName } from '../resources/parameter-groups.ts'
 import { DEFAULT_SUBNET_GROUP } from '../resources/subnet-groups.ts'
@@ -18,7 +18,8 @@ const GIB = 1 << 30
 /** A host with less memory needs small instances, to run several engines and six storage nodes. */
 const SMALL_HOST_BYTES = 16 * GIB
 
-export const defaultInstanceClass = (): string => (totalmem() < SMALL_HOST_BYTES ? 'db.t4g.micro' : 'db.t4g.small')
+export const defaultInstanceClass = (): string =>
+  hostMemoryBytes() < SMALL_HOST_BYTES ? 'db.t4g.micro' : 'db.t4g.small'
 
 export const defaultClusterSettings = (cluster: ClusterEngine, port: number): ClusterSettings => ({
   parameterGroup: defaultGroupName(parameterFamily(cluster)),

@@ -3,10 +3,11 @@ import { statfs } from 'node:fs/promises'
 import { cpus } from 'node:os'
 import type { OwnHostFigures } from '../../api/own-host-metrics.ts'
 import { alarmsOf, etcdHealth } from '../../host/etcd/etcd-health.ts'
-import { measureMemory, processorTimes } from '../../host/headroom.ts'
+import { processorTimes } from '../../host/headroom.ts'
 import type { Home } from '../../host/home/home.ts'
 import type { HostAgent } from '../../host/interface/host-agent.ts'
 import { ownVersion } from '../../system/own-version.ts'
+import { measureMemory } from '../../system/process/host-memory.ts'
 
 /** Read at the start, as an upgrade replaces the files of a running host. */
 const VERSION = ownVersion()
