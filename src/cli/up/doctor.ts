@@ -2,7 +2,7 @@
 
 import { accessSync, constants, existsSync, mkdirSync, mkdtempSync, rmSync, statfsSync } from 'node:fs'
 import { createServer } from 'node:net'
-import { arch, freemem, release, totalmem } from 'node:os'
+import { arch, release } from 'node:os'
 import { dirname, join } from 'node:path'
 import { DEFAULT_ENGINE, ENGINES } from '../../engine/engines.ts'
 import { offerAddedServers } from '../../engine/interface/added-servers.ts'
@@ -14,7 +14,9 @@ import { probeBroker } from '../../ipc/broker/probe.ts'
 import { apiAddress } from '../../region/api/api-address.ts'
 import { ask } from '../../region/commands/control-socket.ts'
 import { nameSettings } from '../../region/endpoints/region-names.ts'
+import { installUpgradePrograms } from '../../region/upgrade-programs.ts'
 import { DEFAULT_NODE_OPTIONS } from '../../storage/context/node-options.ts'
+import { measureMemory } from '../../system/process/host-memory.ts'
 import { sizeText } from '../../system/text/size-text.ts'
 import { messageOf } from '../../system/user-error.ts'
 import { readRecords } from '../client/control-database.ts'
@@ -83,9 +85,8 @@ function checkDisk({ root, region }: Home): Finding {
 }
 
 function checkMemory(): Finding {
-  const limit = process.constrainedMemory()
-  const total = limit > 0 ? Math.min(totalmem(), limit) : totalmem()
-  const text = `${sizeText(total)} of memory, ${sizeText(freemem())} free`
+  const { memoryBytes: total, availableBytes } = measureMemory()
+  const text = `${sizeText(total)} of memory, ${sizeText(availableBytes)} free`
   return total >= MEMORY_BYTES_MIN
     ? ok(text)
     : warning(`${text}: start with --copies 1 --readers 0, or give the host ${sizeText(MEMORY_BYTES_MIN)}`)
@@ -143,6 +144,12 @@ async function checkBuilds(home: Home): Promise<Finding> {
   }
 }
 
+const checkUpgrade = (home: Home): Promise<Finding> =>
+  installUpgradePrograms(home).then(
+    () => ok('this version needs no further programs to open the home'),
+    (error: unknown) => problem(messageOf(error)),
+  )
+
 const SIGNS = { ok: 'ok      ', warning: 'warning ', problem: 'PROBLEM ' } as const
 
 /** @returns 1 when there is a problem that prevents a start */
@@ -157,6 +164,7 @@ export async function run(home: Home): Promise<number> {
     checkNames,
     () => checkIsolation(home),
     () => checkBuilds(home),
+    () => checkUpgrade(home),
   ]
   let problems = 0
   for (const check of checks) {

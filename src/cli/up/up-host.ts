@@ -9,6 +9,7 @@ import { type Membership, readMembership } from '../../host/peers/membership.ts'
 import { reapOrphans } from '../../host/processes/orphans.ts'
 import { claimHome } from '../../region/home-lock.ts'
 import { checkNotHalfRestored } from '../../region/restore/restore-marker.ts'
+import { installUpgradePrograms } from '../../region/upgrade-programs.ts'
 import { ignoreFullDisk } from '../../system/log-line.ts'
 import { print } from '../output/print.ts'
 import { keepRegionLog } from './region-log.ts'
@@ -44,6 +45,7 @@ export async function runHost(options: UpOptions): Promise<void> {
   checkSpace(home, nodeSettings, copies)
   reapOrphans()
   const place = await findDataPlace(home)
+  await installUpgradePrograms(home)
   const lock = await claimHome(home, print)
   if (membership !== undefined) await prepareMember(home, membership)
   const signalled = new Promise<void>((resolve) => {

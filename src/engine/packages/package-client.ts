@@ -138,6 +138,12 @@ export class PackageClient {
     return names.split('\n').filter(Boolean).sort()
   }
 
+  /** Lists the versions of a package that can be downloaded, without their epochs. */
+  async offeredVersions(name: string): Promise<readonly string[]> {
+    const table = await this.#run('apt-cache', ['madison', name])
+    return Array.from(table.matchAll(/^ *\S+ \| +(?:\d+:)?(\S+) \|/gm), ([, version = '']) => version)
+  }
+
   /** Whether a package is in the folder. */
   has(name: string): boolean {
     return packageNames(this.#installed).includes(name)

@@ -1,5 +1,4 @@
 /** The repositories that packages are installed from. */
-import { existsSync } from 'node:fs'
 import { runProgram } from '../process/program.ts'
 
 /** `ID`, `ID_LIKE` and `VERSION_ID` of os-release(5). */
@@ -38,15 +37,18 @@ export async function hostRepositories(): Promise<readonly string[]> {
 const DEBIAN_MIRROR = 'http://deb.debian.org/debian/'
 const DEBIAN_SECURITY = 'http://security.debian.org/debian-security/'
 /** Contains the keys of all suites, also on older releases and derived distributions. */
-const DEBIAN_KEYS = '/usr/share/keyrings/debian-archive-keyring.gpg'
+export const DEBIAN_KEYS = '/usr/share/keyrings/debian-archive-keyring.gpg'
 
-export const hasDebianKeys = (): boolean => existsSync(DEBIAN_KEYS)
+/** Debian's archive on a day when `sid` had MySQL 9.7.4, and `forky` PostgreSQL 18.6. Debian keeps such snapshots for good. */
+export const DEBIAN_SNAPSHOT = 'http://snapshot.debian.org/archive/debian/20261031T000000Z/'
 
 export interface DebianSuite {
   /** `trixie` */
   readonly name: string
   /** Whether Debian publishes security updates for it separately: releases have them, `sid` and `testing` do not. */
   readonly hasSecurity: boolean
+  /** The address of an earlier state, for a suite that replaces its packages with later major versions. */
+  readonly snapshot?: string
 }
 
 /**
@@ -67,3 +69,9 @@ export function debianSource(
   const updates = hasSecurity && securityAddress !== undefined ? line(securityAddress, `${name}-security`) : ''
   return { name: `Debian ${name}`, list: `${line(mirror ?? DEBIAN_MIRROR, name)}${updates}` }
 }
+
+/** The index of a snapshot has expired, but its signature is verified. */
+export const snapshotSource = (suite: string, address: string, keys: string): PackageSource => ({
+  name: `the snapshot of Debian ${suite}`,
+  list: `deb [signed-by=${keys} check-valid-until=no] ${address} ${suite} main\n`,
+})

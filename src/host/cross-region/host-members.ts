@@ -2,14 +2,13 @@
 import { rm } from 'node:fs/promises'
 import { SerialQueue } from '../../system/time/serial-queue.ts'
 import { UserError } from '../../system/user-error.ts'
-import { downloadEtcd, findEtcd, isEtcdNamed, type VersionCheck } from '../etcd/etcd-program.ts'
-import { crossRegionProblem } from '../etcd/etcd-versions.ts'
 import type { Home } from '../home/home.ts'
 import type { MemberOrders, MemberReport } from '../interface/cross-region-operations.ts'
 import { memberFolder, storedMembers } from '../peers/cross-region-folder.ts'
-import { endMemberProcess, hasMemberData } from '../peers/etcd-member-folder.ts'
+import { endMemberProcess } from '../peers/etcd-member-folder.ts'
 import type { ProcessList } from '../processes/process-list.ts'
 import { MemberProcess } from './member-process.ts'
+import { installCrossRegionEtcd } from './member-program.ts'
 
 export class HostMembers {
   readonly #home: Home
@@ -27,20 +26,7 @@ export class HostMembers {
 
   /** @see CrossRegionOperations.installCrossRegionEtcd */
   install(versions: readonly string[]): Promise<string> {
-    const home = this.#home
-    const check: VersionCheck = (version) => crossRegionProblem(version, versions)
-    return this.#installations.run(async () => {
-      const found = await findEtcd(home.root)
-      if (found !== undefined) {
-        const problem = check(found.version)
-        if (problem === undefined) return found.version
-        // A member never changes its release unasked.
-        if (hasMemberData(home)) throw new UserError(`${problem}: see borealis host upgrade-etcd`)
-        if (isEtcdNamed() || storedMembers(home).length > 0)
-          throw new UserError(`${problem}: set BOREALIS_ETCD to another release`)
-      }
-      return (await downloadEtcd(home.root, check)).version
-    })
+    return this.#installations.run(() => installCrossRegionEtcd(this.#home, versions))
   }
 
   /** @see CrossRegionOperations.setCrossRegionMembers */

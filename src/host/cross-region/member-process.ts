@@ -144,7 +144,7 @@ export class MemberProcess {
     const problem = this.#damage() ?? (last && upgradeProblem(last, program.version))
     if (problem) throw new Error(problem)
     if (last !== program.version) writeDurably(version, program.version, 0o600)
-    return etcdCommand(program, folder, memberArguments(this.#order))
+    return etcdCommand(program, folder, memberArguments(this.#order, program.version))
   }
 
   #passOn(local: Socket, to: number): void {

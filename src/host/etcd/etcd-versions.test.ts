@@ -3,9 +3,9 @@ import { describe, it } from 'node:test'
 import { crossRegionProblem, isCurrent, memberProblem, upgradeProblem, weaknessOf } from './etcd-versions.ts'
 
 describe('releases of etcd', () => {
-  it('are installed from 3.5.26 up to the last 3.6', () => {
-    const versions = ['3.4.40', '3.5.9', '3.5.25', '3.5.26', '3.5.100', '3.6.0', '3.7.0', '3.10.0', '4.0.0']
-    assert.deepEqual(versions.filter(isCurrent), ['3.5.26', '3.5.100', '3.6.0'])
+  it('are installed from 3.5.26 up to the last 3.7', () => {
+    const versions = ['3.4.40', '3.5.9', '3.5.25', '3.5.26', '3.5.100', '3.6.0', '3.7.0', '3.8.0', '3.10.0', '4.0.0']
+    assert.deepEqual(versions.filter(isCurrent), ['3.5.26', '3.5.100', '3.6.0', '3.7.0'])
   })
 
   it('have a warning until then', () => {
@@ -41,7 +41,7 @@ describe('releases of etcd', () => {
 })
 
 it('a cross-region etcd takes current releases that are not older than its minor version', () => {
-  for (const version of ['3.4.23', '3.5.16', '3.7.0'])
+  for (const version of ['3.4.23', '3.5.16', '3.8.0'])
     assert.match(`${crossRegionProblem(version, [])}`, /needs a release/)
   assert.equal(crossRegionProblem('3.6.4', ['3.5.30']), undefined)
   assert.equal(crossRegionProblem('3.5.26', ['3.6.4', '3.5.30']), undefined)

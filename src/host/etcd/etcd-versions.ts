@@ -2,8 +2,8 @@
 
 /** The first release with all fixes that an upgrade to 3.6 needs (https://etcd.io/docs/v3.6/upgrades/upgrade_3_6/). */
 export const CURRENT_MIN = '3.5.26'
-/** etcd has announced that this release removes an option of `etcd-options.ts`, so it is not installed. */
-const UNKNOWN_MIN = '3.7.0'
+/** Minor versions rename and remove options, so one that has not been tested is not installed. */
+const UNKNOWN_MIN = '3.8.0'
 
 const partsOf = (version: string): number[] => version.split('.', 3).map((part) => Number.parseInt(part, 10))
 const minorOf = (version: string): number => partsOf(version)[1] ?? 0
@@ -31,6 +31,10 @@ export const isCurrent = (version: string): boolean => !isOutdated(version) && i
 
 /** Returns whether a release can correct the records of members that an earlier 3.5 has stored. */
 export const repairsMembers = (version: string): boolean => minorOf(version) === 5 && !isOutdated(version)
+
+/** Returns the name of an option that 3.6 has stabilized. 3.7 rejects the former name. */
+export const stabilizedOption = (version: string, name: string): string =>
+  minorOf(version) < 6 ? `experimental-${name}` : name
 
 /** A member of these releases that crashes under load can lose committed changes. */
 export const corruptsData = (version: string): boolean => minorOf(version) === 5 && isBefore(version, '3.5.3')
@@ -64,9 +68,9 @@ export function memberProblem(version: string, members: readonly string[]): stri
   return problem && `the region's ${problem}`
 }
 
-/** Returns why a release cannot run in a cross-region etcd, which needs options that outdated releases lack. */
+/** Returns why a release cannot run in a cross-region etcd; undefined if it can. */
 export function crossRegionProblem(version: string, members: readonly string[]): string | undefined {
-  if (!isCurrent(version)) return `a cross-region etcd needs a release from ${CURRENT_MIN} to 3.6, not ${version}`
+  if (!isCurrent(version)) return `a cross-region etcd needs a release from ${CURRENT_MIN} to 3.7, not ${version}`
   const [oldest] = members.toSorted(compareVersions)
   return memberProblem(version, members) && `etcd ${version} cannot join the other regions' ${oldest}`
 }

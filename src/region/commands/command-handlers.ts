@@ -93,7 +93,7 @@ export function regionHandlers(region: Region, commands: RegionCommands) {
     describeImport: async ({ name }) => region.control.imports.find(name).status(),
     listImports: () => region.control.imports.list('all'),
     deployments: async () => region.control.deployments.descriptions(),
-    checkBlue: async (request) => (await loadDeployments()).checkBlue(region.control, request),
+    checkBlue: async (request) => (await loadDeployments()).checkBlue(region.control, region.hosts, request),
     switchDeployment: async (request) => (await loadDeployments()).switchDeployment(region.control, request),
     patch: ({ name }) => commands.patch(name),
     pauseCluster: ({ name }) => done(region.pauses.pauseNow(name)),

@@ -5,6 +5,7 @@ import { it } from 'node:test'
 import { otherPeer, PATIENCE_MS, PEERS, PeeredDsql, WITNESS } from '../../support/dsql/peered-dsql.ts'
 import { type RegionName, ThreeRegions } from '../../support/global/three-regions.ts'
 import { until } from '../../support/harness/waiting.ts'
+import type { RegionHome } from '../../support/region/region-home.ts'
 import { checkOut, historyProblem } from '../../support/released-homes/released-code.ts'
 
 const RELEASE = '747564c3'
@@ -18,6 +19,15 @@ const UPGRADES = [
   { order: ['witness', 'leader', 'follower'], stop: 'down' },
 ] as const
 
+/** The instances that the release has left must keep running. */
+async function assertRefusedWithoutEtcd(home: RegionHome): Promise<void> {
+  const before = home.processes('supervisor')
+  const { status, output } = await home.borealisThrough(['env', 'BOREALIS_ETCD=/missing'], 'up', '--detach')
+  assert.equal(status, 1)
+  assert.match(output, /cannot be upgraded, as its multi-region DSQL clusters need etcd/)
+  assert.deepEqual(home.processes('supervisor'), before)
+}
+
 for (const { order, stop } of UPGRADES)
   it(`a DSQL cluster of ${RELEASE} keeps its commits when upgraded in the order ${order.join(', ')}`, {
     skip,
@@ -30,6 +40,7 @@ for (const { order, stop } of UPGRADES)
       if (stop === 'kill') regions.kill(name)
       else await regions.home(name).down()
       regions.home(name).environment.TEST_CHECKOUT = undefined
+      await assertRefusedWithoutEtcd(regions.home(name))
       await regions.up(name)
     }
     const witnessedCopies = async () => (await regions.home(WITNESS).status()).dsqlWitnesses?.length ?? 0

@@ -3,11 +3,10 @@
  * folder. It takes 0.8 GB.
  */
 import { closeSync, lstatSync, openSync, readdirSync, readSync, renameSync, writeFileSync } from 'node:fs'
-import { mkdir, rm } from 'node:fs/promises'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { makeTemporaryFolder, moveIntoPlace } from '../../../src/engine/installation/installation-folder.ts'
-import { packageSource } from '../../../src/engine/mysql/installation/installation.ts'
-import { PackageClient } from '../../../src/engine/packages/package-client.ts'
+import { openPackages } from '../../../src/engine/mysql/installation/installation.ts'
 import { PrivatePrograms } from '../../../src/engine/packages/private-programs.ts'
 
 const PACKAGES = ['mysql-testsuite', 'mysql-server-core', 'mysql-client-core']
@@ -51,10 +50,8 @@ export async function installSuite(folder: string): Promise<void> {
   if (lstatSync(folder, { throwIfNoEntry: false }) !== undefined) return
   const temporary = await makeTemporaryFolder(folder)
   try {
-    const index = join(temporary, 'index')
-    await mkdir(index)
     // The suite is run by the host's perl.
-    const client = await PackageClient.open({ folder: index, source: await packageSource(), omitted: ['perl'] })
+    const client = await openPackages(temporary)
     const prefix = join(temporary, 'prefix')
     await client.install(PACKAGES, prefix)
     const samples = join(prefix, SUITE_FOLDER, 'std_data')

@@ -6,9 +6,9 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { debianSource, hostRepositories } from '../../../src/engine/packages/package-source.ts'
 import { etcdArguments } from '../../../src/host/etcd/etcd-options.ts'
 import { ETCD_ENVIRONMENT, installCurrentEtcd, unpackEtcd, unpackedEtcd } from '../../../src/host/etcd/etcd-program.ts'
+import { debianEtcd } from '../../../src/host/etcd/etcd-sources.ts'
 import { createHome, type Home, homeAt } from '../../../src/host/home/home.ts'
 import { etcdClientUrl, etcdPeerUrl, type Machine } from '../../../src/host/peers/machine.ts'
 import { peerFiles, writeCredentials, writeMembership } from '../../../src/host/peers/membership.ts'
@@ -34,8 +34,7 @@ export function testEtcdProgram(): Promise<string> {
 /** Installs the etcd of a suite of Debian: 3.4.23 from `bookworm`, 3.5.16 from `trixie`, a current one from `sid`. */
 export async function debianEtcdProgram(name: 'bookworm' | 'trixie' | 'sid'): Promise<string> {
   const root = join(CACHE, `etcd-${name}`)
-  if (!existsSync(unpackedEtcd(root)))
-    await unpackEtcd(root, debianSource({ name, hasSecurity: false }, await hostRepositories()), () => undefined)
+  if (!existsSync(unpackedEtcd(root))) await unpackEtcd(root, debianEtcd(name), () => undefined)
   return unpackedEtcd(root)
 }
 

@@ -3,14 +3,15 @@
  * named (`server-records.ts`). Afterwards no network is needed.
  */
 import { existsSync } from 'node:fs'
-import { mkdir, readdir, rm, writeFile } from 'node:fs/promises'
+import { readdir, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { Account } from '../../../system/process/account.ts'
 import { checkReachable } from '../../files/reachable-paths.ts'
 import { moveIntoPlace, withTemporaryFolder } from '../../installation/installation-folder.ts'
 import { EngineError } from '../../interface/engine-error.ts'
+import { openDebianSuite } from '../../packages/debian-suite.ts'
 import { PackageClient } from '../../packages/package-client.ts'
-import { debianSource, HOST_REPOSITORIES, hostRepositories, type PackageSource } from '../../packages/package-source.ts'
+import { DEBIAN_SNAPSHOT, HOST_REPOSITORIES } from '../../packages/package-source.ts'
 import { PrivatePrograms } from '../../packages/private-programs.ts'
 import { runProgram } from '../../process/program.ts'
 import {
@@ -24,6 +25,7 @@ import {
 } from '../versions/server-records.ts'
 import {
   condaRelease,
+  DEBIAN_SERIES,
   hostDistribution,
   hostServer,
   installProblem,
@@ -43,9 +45,14 @@ const OMITTED_PACKAGES = ['perl']
 
 const PROGRAMS_FOLDER = 'usr/bin'
 
-export async function packageSource(): Promise<PackageSource> {
-  if (hostDistribution().ids[0] === 'ubuntu') return HOST_REPOSITORIES
-  return debianSource({ name: 'sid', hasSecurity: false }, await hostRepositories())
+const SID = { name: 'sid', hasSecurity: false, snapshot: DEBIAN_SNAPSHOT }
+
+/** @param folder an empty directory for the package index */
+export function openPackages(folder: string): Promise<PackageClient> {
+  const options = { folder, omitted: OMITTED_PACKAGES }
+  return hostDistribution().ids[0] === 'ubuntu'
+    ? PackageClient.open({ ...options, source: HOST_REPOSITORIES })
+    : openDebianSuite(SID, options, { name: 'mysql-server-core', series: DEBIAN_SERIES })
 }
 
 /** `mysql-server-core`, or with a series in the name: `mysql-server-core-8.0`. */
@@ -54,10 +61,7 @@ const packageNamed = (names: readonly string[], name: string): string | undefine
 
 async function installPackages(folder: string, version: MysqlVersion): Promise<void> {
   await withTemporaryFolder(folder, async (temporary) => {
-    const source = await packageSource()
-    const index = join(temporary, 'index')
-    await mkdir(index)
-    const client = await PackageClient.open({ folder: index, source, omitted: OMITTED_PACKAGES })
+    const client = await openPackages(temporary)
     const names = await client.findPackages('mysql-')
     const wanted = ['mysql-server-core', 'mysql-client-core'].map((name) => packageNamed(names, name) ?? name)
     const prefix = join(temporary, 'prefix')

@@ -39,7 +39,7 @@ export function compareReleases(a: string, b: string): number {
 /** @param name `EngineVersion.name` of this or an earlier release of Borealis */
 export const seriesOf = (name: string): Series => name.split('.').slice(0, 2).join('.')
 
-/** The series in Debian's unstable suite; no other suite has MySQL. */
+/** The series in Debian's unstable suite, or else in its snapshot; no other suite has MySQL. */
 export const DEBIAN_SERIES: Series = '9.7'
 const VERSION_DEADLINE_MS = 30_000
 /** The first release of Ubuntu with 8.4; earlier ones have 8.0. */

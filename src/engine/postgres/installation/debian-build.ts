@@ -8,8 +8,8 @@ import { dirname, join, relative } from 'node:path'
 import { waitForLock } from '../../../system/files/folder-lock.ts'
 import { makeTemporaryFolder, moveIntoPlace } from '../../installation/installation-folder.ts'
 import { EngineError } from '../../interface/engine-error.ts'
-import { PackageClient, packageNames } from '../../packages/package-client.ts'
-import { debianSource, HOST_REPOSITORIES, hasDebianKeys, hostRepositories } from '../../packages/package-source.ts'
+import { openDebianSuite } from '../../packages/debian-suite.ts'
+import { type PackageClient, packageNames } from '../../packages/package-client.ts'
 import { runProgram } from '../../process/program.ts'
 import { adaptExtensions } from '../extensions/trusted-extensions.ts'
 import { requestPackage } from '../sql/extension-scripts.ts'
@@ -34,19 +34,6 @@ const UNUSED_FILES = [
 const PACKAGE_LIST = 'installed-packages'
 /** Marks an installation with all extensions. Change the number when `extension-packages.ts` has more. */
 const COMPLETE = 'extensions-2'
-
-const DEBIAN_KEYS_PACKAGE = 'debian-archive-keyring'
-
-/** Other distributions than Debian have Debian's keys in a package, which is signed by keys that the host already trusts. */
-async function debianKeys(temporary: string): Promise<string | undefined> {
-  if (hasDebianKeys()) return undefined
-  const folder = join(temporary, 'keys')
-  const index = join(temporary, 'keys-index')
-  await mkdir(index)
-  const client = await PackageClient.open({ folder: index, source: HOST_REPOSITORIES, omitted: [] })
-  await client.install([DEBIAN_KEYS_PACKAGE], folder)
-  return join(folder, 'usr/share/keyrings', `${DEBIAN_KEYS_PACKAGE}.gpg`)
-}
 
 /** Languages whose locales are kept: all would take 150 MB more, as many have their own order of characters. */
 const LANGUAGES = [
@@ -148,15 +135,13 @@ async function checkRelease(prefix: string, version: PostgresVersion, program: s
 
 /** @param temporary an empty folder */
 async function openPackages(
-  { packages }: PostgresVersion,
+  { packages, major }: PostgresVersion,
   temporary: string,
   installed?: string,
 ): Promise<PackageClient> {
   if (packages.from !== 'debian') throw new Error('only for builds from Debian')
-  const index = join(temporary, 'index')
-  await mkdir(index)
-  const source = debianSource(packages.suite, await hostRepositories(), await debianKeys(temporary))
-  return PackageClient.open({ folder: index, source, omitted: OMITTED_PACKAGES, ...(installed && { installed }) })
+  const options = { folder: temporary, omitted: OMITTED_PACKAGES, ...(installed && { installed }) }
+  return openDebianSuite(packages.suite, options, { name: `postgresql-${major}`, series: `${major}` })
 }
 
 /** @param temporary an empty folder next to `folder` */

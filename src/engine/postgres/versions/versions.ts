@@ -7,7 +7,7 @@ import { delimiter, join } from 'node:path'
 import { homeOfAddedServers } from '../../interface/added-servers.ts'
 import { EngineError } from '../../interface/engine-error.ts'
 import { findCondaClient, HOW_TO_GET_CONDA } from '../../packages/conda-forge.ts'
-import type { DebianSuite } from '../../packages/package-source.ts'
+import { DEBIAN_SNAPSHOT, type DebianSuite } from '../../packages/package-source.ts'
 import { FEATURES, type Feature, lostBetween } from './build-features.ts'
 import { type BuildRecord, buildRecords } from './build-records.ts'
 
@@ -78,7 +78,7 @@ interface DebianBuild {
 const DEBIAN_BUILDS: Readonly<Partial<Record<Major, DebianBuild>>> = {
   15: { suite: { name: 'bookworm', hasSecurity: true }, release: '15.20', formerReleases: [] },
   17: { suite: { name: 'trixie', hasSecurity: true }, release: '17.12', formerReleases: [] },
-  18: { suite: { name: 'forky', hasSecurity: false }, release: '18.6', formerReleases: [] },
+  18: { suite: { name: 'forky', hasSecurity: false, snapshot: DEBIAN_SNAPSHOT }, release: '18.6', formerReleases: [] },
 }
 
 /** The last release of 13, which is installed from conda-forge at its first use. */
