@@ -8,6 +8,7 @@ import { basename, join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { DEFAULT_ENGINE, engineNamed } from '../engine/engines.ts'
 import { enginesFolder } from '../engine/installation/engines-folder.ts'
+import { DIVERGED_READER } from '../engine/interface/promotion-plan.ts'
 import { clearMounts, resolveMountPoint } from '../fuse/real-mount.ts'
 import { hostTimeouts } from '../instance/failure-detection/host-stage.ts'
 import type { InstanceCommand } from '../instance/messages/instance-command.ts'
@@ -255,6 +256,7 @@ export class InstanceProcesses {
     const lateMs = performance.now() + PROMOTION_MS_MAX + writerTakeoverMs
     const problemOf = ({ phase, report, reason, reportedAtMs }: ObservedInstance): string | null | undefined => {
       if (phase === 'gone') return reason
+      if (report?.promotion === 'diverged') return DIVERGED_READER
       if (report?.promotion !== 'possible' && report?.promotion !== 'running') return report?.reason ?? null
       if (performance.now() > reportedAtMs + instanceSilentMs) return 'it does not respond'
       return performance.now() > lateMs ? 'it takes too long' : undefined

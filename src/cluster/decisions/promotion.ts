@@ -38,7 +38,7 @@ const recordedCandidate = (reader: InstanceRecord, seen: Observation['seen']): C
   name: reader.name,
   tier: reader.settings.promotionTier,
   memoryBytes: memoryBytesOf(reader, seen),
-  isWarm: false,
+  isWarm: seen.get(reader.name)?.report?.promotion !== 'diverged',
   position: null,
 })
 

@@ -111,7 +111,7 @@ function forwardingParameters({ database }: ControlStore, { account, engine, set
   )
 }
 
-/** The writer has an endpoint too, so that the clients of a promoted reader stay connected. */
+/** The writer has an endpoint too, so that a promoted reader's address keeps working. */
 function planForwarding({ store, observation, names, hostAddresses }: PoolSources, cluster: ClusterRecord): PoolPlan {
   const { resourceId: id, engine, settings } = cluster
   const instances = store.instancesOf(cluster.name)

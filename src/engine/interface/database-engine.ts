@@ -224,13 +224,15 @@ export interface EngineEvents {
 
 /** An engine's steps of a promotion in place (docs/spec/promotion.md). Each throws the condition that is not met. */
 export interface EnginePromotion {
+  /** Whether it is already known that the steps would end with `DIVERGED_READER`. */
+  readonly hasDiverged: boolean
   /** Leaves the writer, and takes the settings that a start as the writer would have. */
   begin(changes: Partial<EngineChanges>): Promise<void>
   /** Replays the volume's log up to its end. */
   replayTo(position: string): Promise<void>
   /** Runs `work` while no process of the engine is in a system call, or can begin one. */
   suspendFor<T>(work: () => Promise<T>): Promise<T>
-  /** Makes the engine the writer, once it has the volume's files. */
+  /** Closes the sessions of clients and makes the engine the writer, once it has the volume's files. */
   complete(): Promise<void>
 }
 

@@ -69,7 +69,9 @@ export interface CopiedLog {
 
 export interface PromotionRules {
   /** @param files of a volume whose writer was fenced @throws EngineError `WrongState` with the condition that is not met */
-  plan(files: DataFiles): Promise<PromotionPlan>
+  plan(files: DataFiles, reader: DataFiles): Promise<PromotionPlan>
+  /** Whether a writer's recovery or promotion still awaits its checkpoint. A reader that starts now cannot be promoted in place. */
+  isRecovering(files: DataFiles): Promise<boolean>
   /** Whether a file is a part of the log. Processes that have started in a reader may not sync it. */
   isLog(path: string): boolean
 }

@@ -36,6 +36,7 @@ import { readControlFile, removeSlots } from './files/data-directory.ts'
 import { prepareReaderWal, removeReaderWal } from './files/reader-wal.ts'
 import { prepareTemporaryFiles } from './files/temporary-files-folder.ts'
 import { hasUnloggedRelations } from './files/unlogged-relations.ts'
+import { prepareReaderMaps } from './files/visibility-maps.ts'
 import { WAL_COPIES } from './files/wal-copier.ts'
 import { completeInstallation, installPostgres, type PostgresBinaries } from './installation/binaries.ts'
 import { type DataNeed, readDataNeeds, withDataNeeds } from './parameter-trials/data-needs.ts'
@@ -110,6 +111,8 @@ export class PostgresDatabase implements DatabaseEngine {
   #accepted: AcceptedParameters | undefined
   #parametersAtStart: Parameters = {}
   #readsWalCopies = false
+  /** The result of `prepareReaderMaps`, until the engine exits: its next recovery may lose bits. */
+  #mapsTimeline: number | undefined
   /** Whether the latest start has created the master user: it was the first one of this database. */
   #isNew = false
   /** Set while the engine may be stopped for another start with other settings, which `#reconfigure` must not replace. */
@@ -162,6 +165,8 @@ export class PostgresDatabase implements DatabaseEngine {
     const carried = upgradesFrom === undefined ? undefined : await upgradeData(instance, upgradesFrom, binaries)
     await prepareData(binaries, instance)
     const temporaryBytesMax = await prepareTemporaryFiles(paths, account)
+    const mapsTimeline =
+      role === 'reader' && !instance.isPast ? await prepareReaderMaps(paths.data, account) : undefined
     if (role === 'reader') {
       await removeSlots(paths.data)
       await prepareReaderWal(paths, account)
@@ -175,6 +180,7 @@ export class PostgresDatabase implements DatabaseEngine {
     const server = new PostgresServer({ ...place, onPlan, capture }, (state) => database.#changedState(state))
     const tried = await openTriedParameters(instance, place, (error) => events.onError('testing parameters', error))
     const database = new PostgresDatabase(instance, events, { server, capture, tried, temporaryBytesMax, carried })
+    database.#mapsTimeline = mapsTimeline
     if (!instance.isPast)
       database.#addExtensions(binaries).catch((error: unknown) => events.onError('adding extensions', error))
     return database
@@ -195,6 +201,7 @@ export class PostgresDatabase implements DatabaseEngine {
     if (state.name === 'starting') this.#events.onStarting()
     if (state.name !== 'failed' && state.name !== 'stopped') return
     if (this.#starting === undefined) this.#requests?.close()
+    this.#mapsTimeline = undefined
     this.#access.onEnded()
     this.#running?.stop()
     this.#running = undefined
@@ -501,10 +508,11 @@ export class PostgresDatabase implements DatabaseEngine {
     const replay = (query: Query, end: string) =>
       replayTo(query, end, new ReplayWaker(state.pid), this.#instance.paths.data)
     return {
+      hasDiverged: this.#mapsTimeline === undefined || (this.#running?.latestTimeline ?? 0) > this.#mapsTimeline,
       begin: (changes) => this.#beginPromotion(changes),
       replayTo: (end) => this.#server.session((query) => replay(query, end), 2 * REPLAY_MS_MAX),
       suspendFor: (work) => whileSuspended(state.pid, work),
-      complete: () => this.#completePromotion(),
+      complete: () => this.#completePromotion(state.pid),
     }
   }
 
@@ -520,7 +528,7 @@ export class PostgresDatabase implements DatabaseEngine {
     this.#events.copyLog(await this.#server.session(checkStandby))
   }
 
-  async #completePromotion(): Promise<void> {
+  async #completePromotion(postmaster: number): Promise<void> {
     const { paths } = this.#instance
     this.#instance = { ...this.#instance, role: 'writer' }
     if (await this.#server.hasNewLibraries())
@@ -528,7 +536,7 @@ export class PostgresDatabase implements DatabaseEngine {
     if (await hasUnprotectedWorkers(this.#configuration(), paths.data))
       refusePromotion('background workers need new settings')
     await this.#reconfigure()
-    await this.#server.session((query) => promote(query, paths.data), PROMOTION_MS_MAX)
+    await this.#server.session((query) => promote(query, postmaster, paths.data), PROMOTION_MS_MAX)
     // Not the master user: its password may have changed since this instance started.
     await this.#server.session((query) => protectServerRoles(query).then(() => ensureReplicationRole(query)))
     await Promise.all([this.#server.installNeededPackages(), this.#iamUsers.save()])

@@ -46,7 +46,8 @@ export async function openForPromotion(reader: ServedFiles, served: ServedVolume
   const opened = await openPromoted({ ...served, left: undefined })
   const { volume, nodes, rules } = opened
   nodes.add(reader.overlay.files.getattr(ROOT_INO), volume.getattr(ROOT_INO))
-  return { ...opened, plan: await rules.promotion!.plan(new VolumeDataFiles(volume)) }
+  const plan = await rules.promotion!.plan(new VolumeDataFiles(volume), new VolumeDataFiles(reader.overlay.files))
+  return { ...opened, plan }
 }
 
 /**

@@ -22,7 +22,7 @@ import { OverlayStore } from '../../volume/reading/overlay-store.ts'
 import { type LeaseHolder, readerLease, type StorageLease } from '../../volume/reading/storage-lease.ts'
 import type { BlockView } from '../../volume/reading/volume-view.ts'
 import { isAnsweredSoon } from '../../volume/registry/registry-absence.ts'
-import { holdsDatabase } from '../files/history-files.ts'
+import { findDatabase } from '../files/history-files.ts'
 import { localClock } from '../files/local-clock.ts'
 import { FILES_LEFT_FORMAT, type FilesLeft } from '../files/volume-files.ts'
 import type { RebuildWhen } from '../messages/server-report.ts'
@@ -37,6 +37,8 @@ import { UsedBytes } from './used-bytes.ts'
 
 /** The pause between attempts to open a volume that has no database yet, or whose nodes do not answer. */
 const OPEN_RETRY_MS = 250
+/** The wait for `PromotionRules.isRecovering`, which usually ends within a second. Serving reads matters more after this time. */
+const RECOVERY_MS_MAX = 10_000
 /** The pause between attempts to read a block that no copy returns. */
 const READ_RETRY_MS = 100
 /** The interval between checks, in which an engine cannot write more than the disk's reserve. */
@@ -67,17 +69,20 @@ async function openRestoring({ fleet: { volumes }, volume }: ServedVolume): Prom
 }
 
 /**
- * Opens a view of the volume; retries while the volume contains no database, and while its nodes do not answer.
+ * Opens a view of the volume; retries while the volume contains no database or is being recovered, and while its nodes do not answer.
  * @throws VolumeError `NotFound`, `ReadPointTooOld`, `Closed` when the instance is stopping
  */
 async function openView(served: ServedVolume): Promise<ReaderView> {
   const { fleet, volume, readPoint, rules, left, isWanted } = served
   const at = readPointOf(left) ?? readPoint
+  const lateMs = performance.now() + RECOVERY_MS_MAX
   for (;;) {
     try {
       const restoring = at === undefined ? await openRestoring(served) : undefined
       const view = restoring ?? (await fleet.volumes.view(volume, at, { isFixed: true }))
-      if (await holdsDatabase(view, rules)) return view
+      const files = await findDatabase(view, rules)
+      const mayWait = at === undefined && restoring === undefined && performance.now() < lateMs
+      if (files !== undefined && !(mayWait && (await rules.promotion?.isRecovering(files)))) return view
       await view.close()
     } catch (error) {
       if (!isRetryable(error)) throw error

@@ -1,5 +1,5 @@
 /** The files of a volume at an LSN: read-only, or with changes that are stored locally. */
-import type { FileRules } from '../../engine/interface/file-rules.ts'
+import type { DataFiles, FileRules } from '../../engine/interface/file-rules.ts'
 import { overlayDevice, viewDevice } from '../../filesystem/devices/volume-devices.ts'
 import { FileSystem } from '../../filesystem/file-system.ts'
 import { FsError } from '../../filesystem/interface/fs-error.ts'
@@ -22,14 +22,18 @@ export function attachHistory(view: BlockView, scratch?: ScratchFileLimit): Prom
   return FileSystem.attach(overlayDevice(overlay, blockBytes), { now: localClock })
 }
 
-/** Whether the volume contained a complete database at that LSN. */
-export async function holdsDatabase(view: BlockView, rules: FileRules): Promise<boolean> {
+/** Returns the data directory at that LSN; undefined if the volume contained no complete database. */
+export async function findDatabase(view: BlockView, rules: FileRules): Promise<DataFiles | undefined> {
   try {
-    const names = new VolumeDataFiles(await attachHistory(view)).names('')
-    return names !== undefined && rules.isDatabase(names)
+    const files = new VolumeDataFiles(await attachHistory(view))
+    const names = files.names('')
+    return names !== undefined && rules.isDatabase(names) ? files : undefined
   } catch (error) {
     // There is no file system yet.
-    if (error instanceof FsError && (error.code === 'EINVAL' || error.code === 'ENOENT')) return false
+    if (error instanceof FsError && (error.code === 'EINVAL' || error.code === 'ENOENT')) return undefined
     throw error
   }
 }
+
+export const holdsDatabase = async (view: BlockView, rules: FileRules): Promise<boolean> =>
+  (await findDatabase(view, rules)) !== undefined

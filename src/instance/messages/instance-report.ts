@@ -106,7 +106,7 @@ export interface InstanceReport {
   readonly certificateId?: string
   /** null for a provisioned instance. */
   readonly capacity?: CapacityReport | null
-  /** Missing unless a reader can be promoted in place, or that was tried. */
+  /** Missing unless a reader is configured to be promoted in place, or that was tried. */
   readonly promotion?: PromotionState
   /** `EngineReport.release` */
   readonly release?: string

@@ -4,8 +4,8 @@ import { accessField } from './access-messages.ts'
 import { leaseField } from './lease-messages.ts'
 import { type InstanceSettingsFile, parametersField } from './settings-file.ts'
 
-/** A reader in the state `possible` accepts the command `promote`. After `failed`, it waits to be ended. */
-export const PROMOTION_STATES = ['possible', 'running', 'failed'] as const
+/** A reader in the state `possible` accepts the command `promote`, and one in `diverged` needs a restart. After `failed`, it waits to be ended. */
+export const PROMOTION_STATES = ['possible', 'diverged', 'running', 'failed'] as const
 export type PromotionState = (typeof PROMOTION_STATES)[number]
 
 /** Settings that only a start applies. */

@@ -27,7 +27,7 @@ type Scratch = (PromotionStep & { readonly do: 'open' })['scratch']
 export class InstancePromotion {
   /** The writer's. */
   readonly lease: LeaseGuard
-  state: Exclude<PromotionState, 'possible'> = 'running'
+  state: Exclude<PromotionState, 'possible' | 'diverged'> = 'running'
   problem: string | undefined
   readonly #scratch: Scratch
   readonly #send: (step: PromotionStep) => void

@@ -206,8 +206,8 @@ export class Instance {
   get #promotionReport(): InstanceStatus['promotion'] {
     if (this.#settings.role === 'writer') return undefined
     const isSteady = this.#state.name === 'available' && this.#replacingCount === 0
-    const isPossible = isSteady && this.#engine?.promotion && mayBePromoted(this.#settings)
-    return this.#promotion ?? (isPossible ? { state: 'possible' } : undefined)
+    const engine = isSteady && mayBePromoted(this.#settings) ? this.#engine?.promotion : undefined
+    return this.#promotion ?? (engine && { state: engine.hasDiverged ? 'diverged' : 'possible' })
   }
 
   /** True until the first checkpoint: the engine could not recover from its control file, and only this file server has all files. */

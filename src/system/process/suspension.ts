@@ -10,7 +10,17 @@ async function suspend(pids: readonly number[]): Promise<void> {
   for (const pid of pids) while (isAlive(pid) && statusOf(pid)?.[0]?.toUpperCase() !== 'T') await pause(POLL_MS)
 }
 
-/** Runs `work` while they are suspended. The parent comes first, so that it starts and reaps no children. */
+/** Runs `work` while only the parent is suspended. */
+export async function whileParentSuspended<T>(parent: number, work: () => Promise<T>): Promise<T> {
+  await suspend([parent])
+  try {
+    return await work()
+  } finally {
+    signal(parent, 'SIGCONT')
+  }
+}
+
+/** Runs `work` while all are suspended. The parent comes first, so that it starts and reaps no children. */
 export async function whileSuspended<T>(parent: number, work: () => Promise<T>): Promise<T> {
   await suspend([parent])
   const children = childrenOf(parent)

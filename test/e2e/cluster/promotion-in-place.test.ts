@@ -66,6 +66,7 @@ describe('promotion in place', { skip }, () => {
       'VACUUM later',
       'UPDATE later SET n = -n WHERE n % 1000 = 0',
       'TRUNCATE rewritten',
+      `COMMENT ON TABLE later IS '${'x'.repeat(1000)}';`.repeat(30),
     ])
       await cluster.query(writer, statement)
     const [shared] = await cluster.query(writer, `SELECT pg_current_wal_insert_lsn() - '0/0' AS lsn`)
@@ -85,17 +86,24 @@ describe('promotion in place', { skip }, () => {
     await cluster.query(next, 'CHECKPOINT')
     await cluster.succeeds('cluster', 'branch', 'demo', 'promoted')
     const copies = [await cluster.home.writer('recovered'), await cluster.home.writer('promoted')]
+    // Reading prunes the earlier comments.
+    await cluster.query(copies[0]!, 'SELECT max(description) FROM pg_description')
     for (const copy of copies) await cluster.query(copy, 'CHECKPOINT')
     const [first = '', second = ''] = copies.map((copy) => dataDirectoryOf(cluster.folderOf(copy)))
     const [database] = await cluster.query(next, `SELECT oid::int FROM pg_database WHERE datname = 'postgres'`)
-    const { pages, differences } = await comparePages(first, second, `base/${database?.oid}`, Number(shared?.lsn))
+    const { pages, pruned, differences } = await comparePages(
+      first,
+      second,
+      `base/${database?.oid}`,
+      Number(shared?.lsn),
+    )
     assert.deepEqual(differences, [])
-    assert(pages > 2000, `${pages} pages`)
+    assert(pages > 2000 && pruned > 0, `${pages} pages, ${pruned} pruned`)
     for (const name of ['recovered', 'promoted']) await cluster.home.deleteCluster(name)
     assert.deepEqual(await loaded.check(), [])
   })
 
-  it('keeps sessions and commits, and gives no client of the writer endpoint a read-only session', async () => {
+  it('keeps commits, and gives no client of the writer endpoint a read-only session', async () => {
     const { home } = cluster
     const { writer, reader } = await cluster.instances()
     const [password, ca] = [await home.passwordOf('demo'), await readFile(join(home.root, 'authority.crt'), 'utf8')]
@@ -119,6 +127,34 @@ describe('promotion in place', { skip }, () => {
     assert.deepEqual(await loaded.check(), [])
   })
 
+  it('lets no session that began on the reader write, however late it began', async () => {
+    const { home } = cluster
+    const { writer, reader } = await cluster.instances()
+    const [password, ca] = [await home.passwordOf('demo'), await readFile(join(home.root, 'authority.crt'), 'utf8')]
+    const { host, port } = reader
+    let [sessions, survivors, isPromoted] = [0, 0, false]
+    async function watchRole(): Promise<void> {
+      const client = new pg.Client({ host, port, user: 'postgres', password, ssl: { ca, host } }).on('error', () => {})
+      await client.connect()
+      const reads = async () => (await client.query('SELECT pg_sleep(0.02) WHERE pg_is_in_recovery()')).rowCount === 1
+      if (await reads()) {
+        sessions++
+        while (await reads());
+        survivors++
+      }
+      await client.end()
+    }
+    const clients = Array.from({ length: 4 }, async () => {
+      while (!isPromoted) await watchRole().catch(() => {})
+    })
+    await until('the sessions have begun', () => sessions >= clients.length)
+    const { next, log } = await failOver(writer, reader).finally(() => {
+      isPromoted = true
+    })
+    await Promise.all(clients)
+    assert.deepEqual([next.enginePid, survivors], [reader.enginePid, 0], log)
+  })
+
   it('leaves a writer whose file server can be replaced, and whose engine restarts after a crash', async () => {
     const { writer, reader } = await cluster.instances()
     await cluster.session(writer, async (query) => {
@@ -137,6 +173,8 @@ describe('promotion in place', { skip }, () => {
   })
 
   it('is used for a requested failover, and survives a clean restart', async () => {
+    // The reader has outlived the crash above.
+    await cluster.succeeds('instance', 'reboot', (await cluster.instances()).reader.name)
     const { writer, reader } = await cluster.instances()
     // As after a slow recovery.
     await writeFile(join(dataDirectoryOf(cluster.folderOf(writer)), 'promote'), '')

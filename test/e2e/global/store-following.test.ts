@@ -31,13 +31,18 @@ const home = await RegionHome.make(['--no-demo', '--copies', '1'])
 after(() => Promise.all([home, source].map((each) => each[Symbol.asyncDispose]())))
 source.environment.BOREALIS_BACKUP_STORE = store
 
-/** Runs a statement on an instance of the cluster `demo`, with a new session. */
-async function query(where: RegionHome, sql: string): Promise<pg.QueryResult> {
+/** Connects to an instance of the cluster `demo`. */
+async function connect(where: RegionHome): Promise<pg.Client> {
   const { host, port } = (await where.status()).instances.find(({ cluster }) => cluster === 'demo') ?? assert.fail()
   const ssl = { ca: readFileSync(join(where.root, 'authority.crt'), 'utf8'), host }
   const client = new pg.Client({ host, port, ssl, user: 'postgres', password: await source.passwordOf('demo') })
   client.on('error', () => {})
   await client.connect()
+  return client
+}
+
+async function query(where: RegionHome, sql: string): Promise<pg.QueryResult> {
+  const client = await connect(where)
   return client.query(sql).finally(() => client.end())
 }
 
@@ -148,7 +153,9 @@ async function prove(): Promise<void> {
     const storedMs = async () => Date.parse((await source.status()).clusters[0]?.backup?.latest ?? '')
     await until('the store has it', async () => (await transfer().then(storedMs)) > writtenMs + 1000, PATIENCE_MS)
     await source.down()
+    const earlier = await connect(home)
     console.log((await succeeds(home, 'cluster', 'promote', 'demo')).trim())
+    await assert.rejects(earlier.query('SELECT 1'), /not queryable/)
     await query(home, `INSERT INTO mark VALUES ('promoted')`)
     await arrives('last')
     await refuses(/not a secondary/, 'cluster', 'promote', 'demo')

@@ -44,6 +44,11 @@ for (const driver of DRIVERS)
       await shop.check(ledger)
     })
 
+    it('close the sessions that reach a promoted reader from another host', async () => {
+      const remote = await shopAt(region.host((await shop.instance('writer')).machine))
+      await remote.closesReaderSessions(() => shop.failOver())
+    })
+
     async function restart(host: RegionHost): Promise<void> {
       await host.borealis('down')
       await host.up()

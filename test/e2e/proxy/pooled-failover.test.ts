@@ -1,5 +1,5 @@
 // e2e: 35 s, always
-/** A requested failover behind a DB proxy. `pooled-restarts.test.ts` is the long form. */
+/** A requested failover behind a DB proxy, and the sessions of the promoted reader. `pooled-restarts.test.ts` is the long form. */
 import { describe, it } from 'node:test'
 import { LedgerCluster } from '../../support/pool/ledger-cluster.ts'
 import { PooledCluster } from '../../support/pool/pooled-cluster.ts'
@@ -7,6 +7,7 @@ import { DRIVERS, suiteOptions } from '../../support/pool/pooled-drivers.ts'
 import { PooledLedger } from '../../support/pool/pooled-ledger.ts'
 import type { RegionHome } from '../../support/region/region-home.ts'
 import { withSharedRegion } from '../../support/region/shared-region.ts'
+import { freePort } from '../../support/storage/process-fleet.ts'
 
 describe('a requested failover', () => {
   let home: RegionHome
@@ -22,7 +23,9 @@ describe('a requested failover', () => {
       t.after(() => shop.cluster.rds.deleteDBProxy({ DBProxyName: shop.cluster.name }))
       using ledger = new PooledLedger(driver)
       await shop.load(ledger)
-      t.diagnostic(await ledger.across(() => shop.failOver()))
+      const fixed = { dnsName: 'localhost', address: '127.0.0.1', port: await freePort() }
+      await shop.cluster.borealis('port', 'set', `${fixed.port}`, shop.cluster.name, '--reader')
+      await shop.closesReaderSessions(async () => t.diagnostic(await ledger.across(() => shop.failOver())), fixed)
       await shop.check(ledger)
     })
 })

@@ -56,9 +56,10 @@ export interface DatabaseReport {
 /** @param client a session of the superuser; the database must not change meanwhile */
 export async function checkDatabase(client: pg.Client): Promise<DatabaseReport> {
   const { problems, ...counts } = await checkRelations(client)
+  const ofMaps = await checkVisibilityMaps(client, ['pg_check_frozen'])
   return {
     ...counts,
-    problems: [...problems, ...(await checkBalances(client)), ...(await checkMaintenanceLoad(client))],
+    problems: [...problems, ...ofMaps, ...(await checkBalances(client)), ...(await checkMaintenanceLoad(client))],
   }
 }
 
@@ -77,4 +78,21 @@ export async function checkRelations(client: RelationSession): Promise<DatabaseR
   const failures = Number(rows[0]?.failures)
   if (failures > 0) problems.push(`${failures} pages had a wrong checksum`)
   return { indexes: indexes.length, tables: tables.length, problems }
+}
+
+/**
+ * Checks that no visibility map promises more than its table keeps. Before 17, `pg_check_visible` is only reliable without
+ * `hot_standby_feedback`, which can move the horizon back.
+ */
+export async function checkVisibilityMaps(
+  client: RelationSession,
+  checks: readonly string[] = ['pg_check_frozen', 'pg_check_visible'],
+): Promise<string[]> {
+  await client.query('CREATE EXTENSION IF NOT EXISTS pg_visibility')
+  const problems: string[] = []
+  for (const check of checks) {
+    const { rows } = await client.query(`WITH t AS MATERIALIZED (${TABLES}) SELECT name, t_ctid FROM t, ${check}(oid)`)
+    problems.push(...rows.map(({ name, t_ctid }) => `table ${name}: ${check} finds ${t_ctid}`))
+  }
+  return problems
 }

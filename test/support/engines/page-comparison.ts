@@ -44,33 +44,57 @@ const isCompared = (name: string): boolean => /^\d+(_vm|_init)?(\.\d+)?$/.test(n
 
 const FIRST_USER_OID = 16_384
 const lsnOf = (page: Buffer): number => page.readUInt32LE(0) * 2 ** 32 + page.readUInt32LE(4)
-const upperOf = (page: Buffer): number => page.readUInt16LE(14)
 
-/** Whether a page has gained free space after the shared WAL. */
-const isPrunedSince = (page: Buffer, other: Buffer, sharedLsn: number): boolean =>
-  lsnOf(page) > sharedLsn && upperOf(page) > upperOf(other)
+/** Returns the tuples of a masked page by their line pointers. */
+function tuplesOf(page: Buffer): Map<number, Buffer> {
+  const tuples = new Map<number, Buffer>()
+  for (let at = HEADER_BYTES; at < page.readUInt16LE(12); at += 4) {
+    const item = page.readUInt32LE(at)
+    const [offset, length] = [item & 0x7fff, item >>> 17]
+    if (length > 0) tuples.set(at, page.subarray(offset, offset + length))
+  }
+  return tuples
+}
+
+const XMAX_LOCK_ONLY = 0x80
+const isDeleted = (tuple: Buffer): boolean =>
+  tuple.readUInt32LE(4) !== 0 && (tuple.readUInt16LE(20) & XMAX_LOCK_ONLY) === 0
+
+/**
+ * Whether two heap pages have the same tuples, apart from deleted ones that a server has removed after the shared WAL. Even a login
+ * reads catalogs, and so prunes their full pages (`heap_page_prune_opt`).
+ */
+function differOnlyByPruning(pages: readonly Buffer[], sharedLsn: number): boolean {
+  if (pages.some((page) => page.readUInt16LE(16) !== PAGE_BYTES || page.readUInt16LE(10) & ALL_VISIBLE)) return false
+  const tuples = pages.map((page) => tuplesOf(masked(page, false)))
+  const isKeptOrPruned = (side: number, at: number, tuple: Buffer): boolean =>
+    tuples[side]!.get(at)?.equals(tuple) ?? (isDeleted(tuple) && lsnOf(pages[side]!) > sharedLsn)
+  return (
+    tuples[0]!.size !== tuples[1]!.size &&
+    tuples.every((own, side) => [...own].every(([at, tuple]) => isKeptOrPruned(1 - side, at, tuple)))
+  )
+}
 
 /**
  * @param folder `base/5`
- * @param sharedLsn the end of the WAL that both have. Any session may prune a catalog later.
- * @returns the number of compared pages, and those that differ. A missing page counts as an empty one.
+ * @param sharedLsn the end of the WAL that both have.
+ * @returns the numbers of compared and of pruned pages, and those that differ. A missing page counts as an empty one.
  */
 export async function comparePages(first: string, second: string, folder: string, sharedLsn: number) {
   const names = await Promise.all([first, second].map((data) => readdir(join(data, folder))))
   const differences: string[] = []
-  let pages = 0
+  let [pages, pruned] = [0, 0]
   for (const name of new Set(names.flat().filter(isCompared))) {
     const files = await Promise.all(
       [first, second].map((data) => readFile(join(data, folder, name)).catch(() => Buffer.alloc(0))),
     )
     for (let at = 0; files.some((file) => at < file.length); at += PAGE_BYTES, pages++) {
       const both = files.map((file) => Buffer.concat([file.subarray(at)], PAGE_BYTES))
-      if (Number(name) < FIRST_USER_OID && both.some((page, i) => isPrunedSince(page, both[1 - i]!, sharedLsn)))
-        continue
       const [a, b] = both.map((page) => masked(page, name.includes('_vm')))
-      if (!a!.equals(b!))
-        differences.push(`${name}, page ${at / PAGE_BYTES}, from byte ${a!.findIndex((byte, i) => byte !== b![i])}`)
+      if (a!.equals(b!)) continue
+      if (Number(name) < FIRST_USER_OID && differOnlyByPruning(both, sharedLsn)) pruned++
+      else differences.push(`${name}, page ${at / PAGE_BYTES}, from byte ${a!.findIndex((byte, i) => byte !== b![i])}`)
     }
   }
-  return { pages, differences }
+  return { pages, pruned, differences }
 }

@@ -101,6 +101,28 @@ export class LedgerCluster {
     await until(`${name} is available`, isSettled, WAIT_MS_MAX)
   }
 
+  /** Checks that the promotion of the only reader closes its sessions. @param others more ways to reach the reader */
+  async closesReaderSessions(promote: () => Promise<unknown>, ...others: readonly Destination[]): Promise<void> {
+    const { rds, name } = this.cluster
+    const custom = { DBClusterIdentifier: name, DBClusterEndpointIdentifier: `${name}-reports` }
+    await rds.createDBClusterEndpoint({ ...custom, EndpointType: 'READER' })
+    const endpoints = [await this.cluster.endpoint('reader'), await this.cluster.endpoint('custom', `${name}-reports`)]
+    using opened = new DisposableStack()
+    const pinned = opened.use(await this.proxied('read-only'))
+    await pinned.query(this.#driver.engine === 'mysql' ? `SELECT GET_LOCK('pin', 0)` : 'SELECT pg_advisory_lock(1)')
+    const sessions = new Map([['pinned', pinned]])
+    for (const to of [...endpoints, ...others]) {
+      const session = await until(`${to.dnsName} listens`, () => this.#connect(to).catch(() => undefined), WAIT_MS_MAX)
+      sessions.set(`${to.dnsName} at ${to.address}`, opened.use(session))
+    }
+    const role = `SELECT ${this.#driver.isReader} AS is_reader`
+    for (const session of sessions.values()) assert.deepEqual(await session.query(role), [{ is_reader: 1 }])
+    await promote()
+    const survivors: string[] = []
+    for (const [way, session] of sessions) if (await session.query(role).catch(() => false)) survivors.push(way)
+    assert.deepEqual(survivors, [])
+  }
+
   /** Promotes the first reader by name, and waits until the old writer is back. */
   async failOver(): Promise<void> {
     const { rds, name: DBClusterIdentifier } = this.cluster

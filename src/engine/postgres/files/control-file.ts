@@ -96,6 +96,18 @@ export function lastCheckpoint(controlFile: Buffer): LastCheckpoint {
   }
 }
 
+/** Whether a primary has completed a checkpoint since its last recovery or promotion. */
+export function isRecovered(controlFile: Buffer): boolean {
+  const { timeline, latestTimeline } = lastCheckpoint(controlFile)
+  return timeline === latestTimeline && (isInProduction(controlFile) || wasShutDown(controlFile))
+}
+
+/** `checkPointCopy.time`, at the same offset in 13 to 18. */
+const CHECKPOINT_TIME_AT = 104
+
+/** Returns when the last checkpoint began, in Unix time. */
+export const checkpointSeconds = (controlFile: Buffer): number => Number(controlFile.readBigInt64LE(CHECKPOINT_TIME_AT))
+
 /** `minRecoveryPoint`, at the same offset in 14 to 18, followed by its timeline. */
 const MIN_RECOVERY_POINT_AT = 136
 

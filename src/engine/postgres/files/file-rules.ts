@@ -11,17 +11,15 @@ import type { FileRules, PageCheck } from '../../interface/file-rules.ts'
 import { VERSION_FILE } from './data-directory-names.ts'
 import { syncIsDurable } from './durable-syncs.ts'
 import { hasRightChecksum } from './page-checksum.ts'
-import { isWalFile, planPromotion } from './promotion-plan.ts'
+import { isRecovering, isWalFile, planPromotion } from './promotion-plan.ts'
 import { readAheadOfRecovery } from './redo-ahead.ts'
 import { isRelation } from './relation-names.ts'
 import { SCRATCH_PATHS } from './scratch.ts'
 import { isUserTable, mayTablesGrow } from './table-growth.ts'
+import { FILE_PAGES } from './wal-blocks.ts'
 import { WAL_COPIES, WalCopier } from './wal-copier.ts'
 
 export const PAGE_BYTES = 8192
-
-/** A relation continues in the next file after 1 GiB. */
-const FILE_PAGES = 131_072
 
 function pageCheckOf(path: string): PageCheck {
   const firstBlock = Number(path.split('.')[1] ?? 0) * FILE_PAGES
@@ -47,5 +45,5 @@ export const POSTGRES_FILES: FileRules = {
   mayGrow: mayTablesGrow,
   readAheadOfRecovery,
   copiedLog: { folder: WAL_COPIES, open: (folder) => new WalCopier(folder) },
-  promotion: { plan: planPromotion, isLog: isWalFile },
+  promotion: { plan: planPromotion, isLog: isWalFile, isRecovering },
 }

@@ -1,5 +1,5 @@
 /**
- * Verifies the data checksums of PostgreSQL's pages, whose definition is the same from 14 to 18 (`storage/checksum_impl.h`): the
+ * Computes the data checksums of PostgreSQL's pages, whose definition is the same from 14 to 18 (`storage/checksum_impl.h`): the
  * page is a table of 32 columns of words, and each column is hashed by a variant of FNV-1a. Little-endian machines only.
  *
  * Hot path: called for each page that the kernel writes back.
@@ -40,13 +40,25 @@ function hashColumns(words: Int32Array, first: number, stored: number): number {
   return finish(a) ^ finish(b) ^ finish(c) ^ finish(d)
 }
 
-/** Whether a page has the right checksum, or is new and contains only zeros. @param block its number in the relation */
-export function hasRightChecksum(page: Uint8Array, block: number): boolean {
+function wordsOf(page: Uint8Array): Int32Array {
   const aligned = page.byteOffset % 4 === 0 ? page : new Uint8Array(page)
-  const words = new Int32Array(aligned.buffer, aligned.byteOffset, page.length / 4)
+  return new Int32Array(aligned.buffer, aligned.byteOffset, page.length / 4)
+}
+
+function checksumOf(words: Int32Array, block: number): number {
   const stored = words[CHECKSUM_WORD]! & 0xffff
-  if (stored === 0) return words.every((word) => word === 0)
   let hash = block
   for (let column = 0; column < COLUMNS; column += 4) hash ^= hashColumns(words, column, stored)
-  return ((hash >>> 0) % 0xffff) + 1 === stored
+  return ((hash >>> 0) % 0xffff) + 1
+}
+
+/** Whether a page has the right checksum, or is new and contains only zeros. @param block its number in the relation */
+export function hasRightChecksum(page: Uint8Array, block: number): boolean {
+  const words = wordsOf(page)
+  const stored = words[CHECKSUM_WORD]! & 0xffff
+  return stored === 0 ? words.every((word) => word === 0) : checksumOf(words, block) === stored
+}
+
+export function setChecksum(page: Buffer, block: number): void {
+  page.writeUInt16LE(checksumOf(wordsOf(page), block), 4 * CHECKSUM_WORD)
 }

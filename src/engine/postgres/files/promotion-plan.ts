@@ -1,12 +1,21 @@
 /** Decides what a reader's files contribute to the volume when its PostgreSQL is promoted in place (docs/spec/promotion.md). */
 import { EngineError } from '../../interface/engine-error.ts'
 import type { DataFiles } from '../../interface/file-rules.ts'
-import type { Origin, PromotionPlan } from '../../interface/promotion-plan.ts'
-import { copyMinRecoveryPoint, isInProduction, lastCheckpoint, redoStart, walFileBytes } from './control-file.ts'
+import { DIVERGED_READER, type Origin, type PromotionPlan } from '../../interface/promotion-plan.ts'
+import {
+  checkpointSeconds,
+  copyMinRecoveryPoint,
+  isInProduction,
+  isRecovered,
+  lastCheckpoint,
+  redoStart,
+  walFileBytes,
+} from './control-file.ts'
 import { CONTROL_FILE, WAL_FOLDER } from './data-directory-names.ts'
 import { readControl, readWal } from './redo-ahead.ts'
 import { isRelation, isRelationFolder } from './relation-names.ts'
 import { SCRATCH_PATHS } from './scratch.ts'
+import { hasWritersMaps, pageLsn } from './visibility-maps.ts'
 import { WalBlocks } from './wal-blocks.ts'
 import { walFileAt, walFileOf, walLsnText } from './wal-position.ts'
 
@@ -25,7 +34,7 @@ const isScratch = (path: string): boolean => SCRATCH_PATHS.some((each) => `${pat
 
 function originOf(path: string): Origin {
   if (isScratch(path) || OF_RUNNING_ENGINE.test(path)) return 'reader'
-  // A record that clears a bit of the visibility map neither names its page nor changes its LSN.
+  // A record that clears a bit of the visibility map need not name its page, or change its LSN.
   if (isRelation(path)) return path.includes('_vm') ? 'checkpoint' : 'pages'
   const folder = folderOf(path)
   return folder === 'base' || isRelationFolder(folder) || STATUS_FOLDERS.test(folder) ? 'checkpoint' : 'volume'
@@ -45,12 +54,6 @@ function refuse(reason: string): never {
   throw new EngineError('WrongState', reason)
 }
 
-/** `pd_lsn`: the upper half comes first. */
-function pageLsn(page: Uint8Array): number {
-  const header = new DataView(page.buffer, page.byteOffset)
-  return header.getUint32(0, true) * 2 ** 32 + header.getUint32(4, true)
-}
-
 /**
  * A writer's sequence has values left that need no record until the next checkpoint. The promoted engine does not know the
  * volume's checkpoint, and would use them, so it must get the reader's page, which has none.
@@ -60,13 +63,20 @@ function isSequence(page: Uint8Array): boolean {
   return view.getUint16(SPECIAL_AT, true) === PAGE_BYTES - 8 && view.getUint32(PAGE_BYTES - 8, true) === SEQUENCE_MAGIC
 }
 
+/** `PromotionRules.isRecovering` */
+export async function isRecovering(files: DataFiles): Promise<boolean> {
+  const control = await readControl(files)
+  return control !== undefined && !isRecovered(control)
+}
+
 /** `PromotionRules.plan` */
-export async function planPromotion(files: DataFiles): Promise<PromotionPlan> {
+export async function planPromotion(files: DataFiles, reader: DataFiles): Promise<PromotionPlan> {
   const control = (await readControl(files)) ?? refuse('the volume has no control file')
   const redo = redoStart(control) ?? refuse('the writer has shut down cleanly, which keeps its unlogged tables')
   const { timeline } = lastCheckpoint(control)
   if (!isInProduction(control) || files.names(WAL_FOLDER)?.some((name) => timelineOf(name) > timeline))
     refuse('the writer has not completed a checkpoint since its own start')
+  if (!(await hasWritersMaps(reader, files, timeline))) refuse(DIVERGED_READER)
   // PostgreSQL reads both only when it starts.
   if (hasEntries(files, 'pg_replslot')) refuse('the writer has replication slots')
   if (hasEntries(files, 'pg_twophase')) refuse('the writer has prepared transactions')
@@ -80,7 +90,9 @@ export async function planPromotion(files: DataFiles): Promise<PromotionPlan> {
   return {
     position: walLsnText(BigInt(end)),
     controlFile: CONTROL_FILE,
+    checkpointSeconds: checkpointSeconds(control),
     originOf,
+    isContinuation: (path) => isRelation(path) && path.includes('.'),
     isMirrored: (folder) => folder === 'base' || isRelationFolder(folder) || isScratch(folder),
     changedPages: (path, bytes) => (bytes === PAGE_BYTES ? [0] : (logged.get(path)?.map(({ page }) => page) ?? [])),
     mayReplace: (page) => pageLsn(page) > redo || isSequence(page),

@@ -3,6 +3,8 @@
  * the other, when it reaches a WAL record that changes it. This reads many pages at the same time, while PostgreSQL still
  * allocates its memory.
  */
+import { constants } from 'node:fs'
+import { below, listNames, withFile } from '../../../system/files/confined-files.ts'
 import type { DataFile, DataFiles } from '../../interface/file-rules.ts'
 import { redoStart, walFileBytes } from './control-file.ts'
 import { CONTROL_FILE, WAL_FOLDER } from './data-directory-names.ts'
@@ -22,14 +24,30 @@ export interface WalFiles extends Pick<DataFiles, 'names'> {
   file(path: string): ReadableFile | undefined
 }
 
+/** Returns the `WalFiles` of a mounted data directory. */
+export async function openWal(dataDirectory: string): Promise<WalFiles> {
+  const names = await listNames(below(dataDirectory, WAL_FOLDER))
+  return {
+    names: (directory) => (directory === WAL_FOLDER ? names : undefined),
+    file: (path) => ({
+      read: (offset, into) =>
+        withFile(
+          below(dataDirectory, path),
+          constants.O_RDONLY,
+          async (file) => (await file.read(into, 0, into.length, offset)).bytesRead,
+        ),
+    }),
+  }
+}
+
 /** Reads up to `length` bytes; fewer only at the end of the file. */
 async function readBytes(file: ReadableFile, offset: number, length: number): Promise<Buffer> {
   const into = Buffer.alloc(length)
   return into.subarray(0, await file.read(offset, into))
 }
 
-export async function readControl(files: WalFiles): Promise<Buffer | undefined> {
-  const controlFile = files.file(CONTROL_FILE)
+export async function readControl(files: WalFiles, path = CONTROL_FILE): Promise<Buffer | undefined> {
+  const controlFile = files.file(path)
   return controlFile && readBytes(controlFile, 0, PAGE_BYTES)
 }
 

@@ -1,9 +1,8 @@
 /** Tells from the files of a stopped server that it has no subscriptions, which saves most copies a start. */
-import { constants } from 'node:fs'
-import { below, listNames, readBytes, statEntry, withFile } from '../../../system/files/confined-files.ts'
+import { below, readBytes, statEntry } from '../../../system/files/confined-files.ts'
 import { lastCheckpoint } from './control-file.ts'
-import { CONTROL_FILE, WAL_FOLDER } from './data-directory-names.ts'
-import { readLoggedPages, type WalFiles } from './redo-ahead.ts'
+import { CONTROL_FILE } from './data-directory-names.ts'
+import { openWal, readLoggedPages } from './redo-ahead.ts'
 
 /** `SubscriptionRelationId` in 14 to 18. */
 const PG_SUBSCRIPTION = 6100
@@ -17,21 +16,6 @@ async function findCatalogFile(dataDirectory: string): Promise<string | undefine
   for (let i = 0, at = entriesAt; i < map.readUInt32LE(countAt); i++, at += entryBytes)
     if (map.readUInt32LE(at) === PG_SUBSCRIPTION) return `global/${map.readUInt32LE(at + 4)}`
   return undefined
-}
-
-async function openWal(dataDirectory: string): Promise<WalFiles> {
-  const names = await listNames(below(dataDirectory, WAL_FOLDER))
-  return {
-    names: (directory) => (directory === WAL_FOLDER ? names : undefined),
-    file: (path) => ({
-      read: (offset, into) =>
-        withFile(
-          below(dataDirectory, path),
-          constants.O_RDONLY,
-          async (file) => (await file.read(into, 0, into.length, offset)).bytesRead,
-        ),
-    }),
-  }
 }
 
 /** @returns false only if `pg_subscription` is empty, and no WAL that a recovery replays changes it */

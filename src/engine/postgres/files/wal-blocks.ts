@@ -44,7 +44,8 @@ const IMAGE_IS_COMPRESSED = { before15: 0x02, since15: 0x1c }
 const DEFAULT_TABLESPACE = 1663
 const GLOBAL_TABLESPACE = 1664
 const FORKS = ['', '_fsm', '_vm', '_init']
-const FILE_PAGES = 131_072
+/** A relation continues in the next file after 1 GiB. */
+export const FILE_PAGES = 131_072
 
 export interface PageReference {
   /** Relative to the data directory. */

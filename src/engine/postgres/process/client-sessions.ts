@@ -1,4 +1,4 @@
-/** Terminates the sessions that began before the access of clients was restricted. */
+/** Terminates the sessions that began before the access of clients was restricted, or before a promotion. */
 import { setTimeout as pause } from 'node:timers/promises'
 import { childrenOf, signal, titleOf } from '../../../system/process/processes.ts'
 import { MIGRATION_LOGINS } from '../../interface/client-access.ts'
@@ -33,4 +33,14 @@ export async function terminateClients(query: Query, postmaster: number): Promis
     remaining = remaining.filter((pid) => children.has(pid) && (sessions.get(pid) ?? mayBeClient(titleOf(pid))))
     if (performance.now() > lateMs) for (const pid of remaining) signal(pid, 'SIGTERM')
   }
+}
+
+/**
+ * Tells the sessions of clients to exit, while the postmaster is suspended. None of them begins another transaction afterwards. It does
+ * not wait, as the leader of a parallel query cannot exit without the postmaster.
+ */
+export async function signalClients(query: Query, postmaster: number): Promise<void> {
+  const children = childrenOf(postmaster)
+  const loggedIn = new Set((await query(SESSIONS, [children])).map(({ pid }) => pid))
+  for (const pid of children) if (!loggedIn.has(pid) && mayBeClient(titleOf(pid))) signal(pid, 'SIGTERM')
 }

@@ -22,6 +22,7 @@ import {
   setStandby,
   walFileBytesOf,
 } from '../files/data-directory.ts'
+import { recordRecovery } from '../files/visibility-maps.ts'
 import { type PostgresBinaries, sortingLibraries } from '../installation/binaries.ts'
 import { PackageRequests } from '../installation/package-requests.ts'
 import type { CaptureListener } from '../logs/captured-entries.ts'
@@ -268,7 +269,9 @@ export class PostgresServer {
     this.#startParameters = configuration.parameters
     this.#newLibraries = configuration.primary === undefined ? await this.#findNewLibraries() : undefined
     const isStandby = configuration.primary !== undefined
-    const isPromoted = !isStandby && this.#mayPromote && (await mayRecoverByPromotion(dataDirectory))
+    const recovers = !isStandby && (await mayRecoverByPromotion(dataDirectory))
+    const isPromoted = recovers && this.#mayPromote
+    if (recovers && !isPromoted) await recordRecovery(dataDirectory, account)
     this.#startsByPromotion = isPromoted
     // Without a promotion, there is no moment at which the postmaster could be suspended in time.
     while (!isPromoted && this.#holdsClients(configuration)) {

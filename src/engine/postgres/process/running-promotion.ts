@@ -1,11 +1,15 @@
 /** Promotes a standby that has clients (docs/spec/promotion.md). `promotion.ts` ends the recovery of a writer that starts. */
 import { setTimeout as pause } from 'node:timers/promises'
-import { below, listNames, removeEntry } from '../../../system/files/confined-files.ts'
+import { below, listNames } from '../../../system/files/confined-files.ts'
+import { createOwned } from '../../../system/files/owned-files.ts'
+import { signal } from '../../../system/process/processes.ts'
+import { whileParentSuspended } from '../../../system/process/suspension.ts'
 import { EngineError } from '../../interface/engine-error.ts'
 import { compareWalPositions, parseWalLsn, walFileAt } from '../files/wal-position.ts'
 import type { Query } from '../sql/session.ts'
+import { signalClients } from './client-sessions.ts'
 import { PROMOTE_FILE } from './promotion.ts'
-import type { ReplayWaker } from './startup-process.ts'
+import { findStartupProcess, type ReplayWaker } from './startup-process.ts'
 
 const POLL_MS = 10
 /** Each search for WAL starts programs. */
@@ -48,10 +52,17 @@ export async function replayTo(query: Query, end: string, waker: ReplayWaker, da
     if ((await listNames(below(dataDirectory, folder))).length > 0) refusePromotion(`the reader has files in ${folder}`)
 }
 
-export async function promote(query: Query, dataDirectory: string): Promise<void> {
-  // A slow recovery of the previous writer may have left a repeated request, which the engine cannot overwrite.
-  await removeEntry(below(dataDirectory, PROMOTE_FILE))
-  // With `true`, it would check only ten times a second.
-  await query('SELECT pg_promote(false)')
-  while ((await query('SELECT WHERE pg_is_in_recovery()')).length > 0) await pause(POLL_MS)
+/**
+ * Terminates the sessions of clients, and ends the recovery. The server cannot tell which of them came through a read-only
+ * endpoint. New connections wait in the kernel meanwhile, so that no session begins on the standby and continues on the writer.
+ */
+export async function promote(query: Query, postmaster: number, dataDirectory: string): Promise<void> {
+  const startupProcess = findStartupProcess(postmaster) ?? refusePromotion('the engine is not replaying WAL')
+  await whileParentSuspended(postmaster, async () => {
+    await signalClients(query, postmaster)
+    // `pg_promote` would need the postmaster.
+    await (await createOwned(below(dataDirectory, PROMOTE_FILE), undefined, 0o644)).close()
+    signal(startupProcess, 'SIGUSR2')
+    while ((await query('SELECT WHERE pg_is_in_recovery()')).length > 0) await pause(POLL_MS)
+  })
 }

@@ -15,6 +15,8 @@ export interface EngineFigures {
   readonly walLsn: string | null
   /** The WAL file that a reader is replaying. */
   readonly walFile: string | null
+  /** The timeline that a reader is streaming. */
+  readonly timeline: number | null
   readonly connections: number | null
   readonly streaming: boolean | null
   readonly lagMs: number | null
@@ -27,6 +29,7 @@ export interface EngineFigures {
 export const NO_FIGURES: EngineFigures = {
   walLsn: null,
   walFile: null,
+  timeline: null,
   connections: null,
   streaming: null,
   lagMs: null,
@@ -58,12 +61,13 @@ const READER = `
       SELECT FROM pg_stat_activity WHERE backend_type = 'startup' AND wait_event = 'RecoveryRetrieveRetryInterval'
     ) AS "waitsForWal",
     received.lsn::text AS received,
+    received.timeline,
     coalesce(pg_last_wal_replay_lsn() >= received.lsn, false) AS "upToDate",
     extract(epoch FROM clock_timestamp() - pg_last_xact_replay_timestamp())::float8 * 1000 AS "ageMs",
     ${CONNECTIONS} AS connections
   FROM (VALUES (1)) AS one
     LEFT JOIN (
-      SELECT status = 'streaming' AS streaming, flushed_lsn AS lsn FROM pg_stat_wal_receiver
+      SELECT status = 'streaming' AS streaming, flushed_lsn AS lsn, received_tli AS timeline FROM pg_stat_wal_receiver
     ) AS received ON true`
 
 const numberOrNull = (value: unknown): number | null => (typeof value === 'number' ? value : null)
@@ -190,6 +194,7 @@ export class EngineWatch {
     })
     this.#replay = state
     const walFile = walLsn === null ? null : walFileAt(parseWalLsn(walLsn), Number(row.fileBytes))
-    return { walLsn, walFile, connections, streaming, lagMs, waitsForWal, isPaused: row.paused === true }
+    const timeline = numberOrNull(row.timeline)
+    return { walLsn, walFile, timeline, connections, streaming, lagMs, waitsForWal, isPaused: row.paused === true }
   }
 }

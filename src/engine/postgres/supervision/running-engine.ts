@@ -66,6 +66,8 @@ export const readerIndexOf = (name: string, members: readonly ClusterMember[]): 
 export class RunningEngine {
   /** Resolves when a writer has Aurora's functions, or they could not be installed. */
   readonly hasFunctions: Promise<void>
+  /** The highest timeline that a reader has streamed. */
+  latestTimeline = 0
   readonly #options: RunningEngineOptions
   readonly #events: EngineEvents
   readonly #replication: ReplicationControl
@@ -181,6 +183,7 @@ export class RunningEngine {
   #receive(figures: EngineFigures): void {
     const isNews = figures.streaming !== this.#figures.streaming
     this.#figures = figures
+    this.latestTimeline = Math.max(this.latestTimeline, figures.timeline ?? 0)
     if (this.#options.role === 'reader') this.#searchWal()
     // An injected fault pauses the replay as well: then no settings are missing.
     if (figures.isPaused && this.#missingSettings === null) void this.#checkSettings()

@@ -51,6 +51,7 @@ const namesIn = (files: FileOperations, folder: Ino): ByteName[] =>
 
 /** Enough reads to keep the storage nodes busy. */
 const AT_ONCE = 32
+const ZEROS = Buffer.alloc(256 << 10)
 
 export async function forEachAtOnce<T>(items: readonly T[], work: (item: T) => Promise<void>): Promise<void> {
   const next = items.values()
@@ -84,13 +85,30 @@ class CarryOver {
       const child = path === '' ? name : `${path}/${name}`
       const [own, stored] = [reader.files.find(parent, name), volume.find(storedParent, name)]
       if (isFolder(own) && isFolder(stored)) await this.folder(child, this.#sides.nodes.add(own, stored))
-      else if (own === undefined && plan.isMirrored(path)) await this.#remove(storedParent, name)
+      else if (own === undefined && plan.isMirrored(path) && !(await this.#isEmptyContinuation(child, stored!)))
+        await this.#remove(storedParent, name)
       else if (own !== undefined && plan.originOf(child) !== 'volume') await this.#carry(child, own, storedParent, name)
       else {
         this.carried.changedNames.push({ parent, name })
         if (stored !== undefined) this.#findNeededLog(child, stored)
       }
     }
+  }
+
+  /**
+   * Whether a file of the volume ends with nothing but empty pages from an offset on. Extending a file is not logged, so the reader
+   * lacks them. They have to stay, as the volume's free space map may point to them.
+   */
+  async #hasEmptyTail({ ino, size }: Attributes, from: number): Promise<boolean> {
+    for (let offset = from; offset < size; offset += ZEROS.length) {
+      const bytes = await readBytes(this.#sides.volume, ino, offset, ZEROS.length)
+      if (!ZEROS.subarray(0, bytes.length).equals(bytes)) return false
+    }
+    return size > from
+  }
+
+  async #isEmptyContinuation(path: string, stored: Attributes): Promise<boolean> {
+    return this.#sides.plan.isContinuation(path) && this.#hasEmptyTail(stored, 0)
   }
 
   #findNeededLog(path: string, stored: Attributes): void {
@@ -125,12 +143,14 @@ class CarryOver {
     if (typeOf(own) === FileType.DIRECTORY) return this.folder(path, pair)
     if (typeOf(own) !== FileType.REGULAR) return
     const origin = plan.originOf(path)
+    const mayBeAhead = stored.mtime.seconds >= plan.checkpointSeconds
     if (origin === 'pages') {
-      if (stored.size !== own.size) await volume.setattr(stored.ino, { size: own.size })
+      if (stored.size !== own.size && !(await this.#hasEmptyTail(stored, own.size)))
+        await volume.setattr(stored.ino, { size: own.size })
       await this.#copyPages(path, pair, own.size)
     } else if (origin === 'reader' || isNew) await copyFile(reader.files, volume, pair)
     // If the reader has not written the file, all changes since its start are in its buffers.
-    else if (path === plan.controlFile || own.size !== stored.size || reader.isWritten(own.ino))
+    else if (path === plan.controlFile || own.size !== stored.size || mayBeAhead || reader.isWritten(own.ino))
       this.carried.deferred.set(path, pair)
   }
 
