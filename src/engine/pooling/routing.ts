@@ -5,8 +5,8 @@ export interface RoutingState {
   readonly mode: EndpointMode
   readonly consistency: Consistency
   /**
-   * The server that the session cannot leave: because of a pin, a transaction that has written, or a transaction with one
-   * snapshot. A READ COMMITTED transaction that has only read is not bound.
+   * The server that the session cannot leave: because of a pin, a transaction on the writer, or a read-only
+   * transaction that has taken its one snapshot.
    */
   readonly boundTo: ServerRole | undefined
   readonly hasReader: boolean

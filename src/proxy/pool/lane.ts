@@ -234,9 +234,9 @@ export class Lane {
     for (const slot of this.#idle.filter(isWanted)) this.#close(slot)
   }
 
-  /** Closes the connections of a key as soon as they are idle. */
-  retire(key: string): void {
-    for (const slot of this.#slots) slot.isRetired ||= slot.key === key
+  /** Closes connections as soon as they are idle. */
+  retire(isWanted: (slot: Slot) => boolean): void {
+    for (const slot of this.#slots) slot.isRetired ||= isWanted(slot)
     this.closeIdle(({ isRetired }) => isRetired)
     this.#serve()
   }

@@ -127,7 +127,7 @@ export class Pool {
     this.losses++
     if (target.role !== 'writer') return
     for (const { lane } of this.#lanes.values())
-      if (lane.kind === 'shared' && lane.target.role === 'reader') lane.retire(key)
+      if (lane.kind === 'shared' && lane.target.role === 'reader') lane.retire((slot) => slot.key === key)
   }
 
   /** The caller calls `endWait` when the waiter is settled. */
@@ -167,9 +167,11 @@ export class Pool {
     lane?.enqueue(waiter)
   }
 
+  /** Includes the connections on which only the pool's own queries still run. */
   closeIdle(exceptKey: string): void {
     for (const { lane } of this.#lanes.values())
-      if (lane.kind !== 'dedicated') lane.closeIdle(({ key }) => key !== exceptKey)
+      if (lane.kind !== 'dedicated')
+        lane.retire(({ key, state, borrower }) => key !== exceptKey && (state === 'idle' || !borrower?.isActive))
   }
 
   sweep(elapsedMs: number): void {

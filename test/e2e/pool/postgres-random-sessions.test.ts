@@ -1,4 +1,4 @@
-// e2e: 20 s, always
+// e2e: 30 s, always
 /**
  * Interleaves random stateful sessions on few server connections, and compares each response with that of a direct connection.
  * Long form: `--steps 50000 --seed N`.
@@ -8,6 +8,8 @@ import { after, it } from 'node:test'
 import { parseArgs } from 'node:util'
 import fc from 'fast-check'
 import { type WireClient, wire } from '../../support/engines/postgres-wire.ts'
+import { until } from '../../support/harness/waiting.ts'
+import { secretLogins } from '../../support/pool/pool-process.ts'
 import { connectWire, PooledPostgres } from '../../support/pool/pooled-postgres.ts'
 
 const { values } = parseArgs({
@@ -41,7 +43,17 @@ const SETTINGS = [
   'DISCARD ALL',
   'SET SESSION CHARACTERISTICS AS TRANSACTION ISOLATION LEVEL REPEATABLE READ',
 ]
+const INDIRECT = [
+  `SELECT public.enter('function#')`,
+  'SELECT public.demote()',
+  'TABLE public.entering',
+  'INSERT INTO public.triggered VALUES (#)',
+  `CALL public.set_other('call#')`,
+  'RESET ALL',
+  'DISCARD ALL',
+]
 const TRANSACTIONS = [
+  'BEGIN READ ONLY',
   'BEGIN',
   'BEGIN',
   'COMMIT',
@@ -52,7 +64,12 @@ const TRANSACTIONS = [
   'ROLLBACK TO s',
   'RELEASE s',
 ]
+/** Pins until DISCARD ALL. */
+const DYNAMIC = `SELECT public.run('SET app.' || 'other = dynamic#')`
 const PINS = [
+  'SELECT public.claim()',
+  'SELECT public.scratch(#)',
+  DYNAMIC,
   'SELECT pg_try_advisory_lock(1)',
   'CREATE TEMP TABLE mine AS SELECT #',
   'SELECT # INTO TEMP mine',
@@ -90,6 +107,7 @@ const among = (...lists: string[][]) => fc.oneof(...lists.map((list) => fc.const
 const statement = among(
   SETTINGS,
   SETTINGS,
+  INDIRECT,
   TRANSACTIONS,
   TRANSACTIONS,
   [...PINS, ...UNPINS],
@@ -127,6 +145,16 @@ const step = fc.record({ id: fc.nat(SESSIONS - 1), requests: batch, dice: fc.nat
 const SCHEMA = `CREATE TABLE t (n int);
   CREATE FUNCTION write_quietly(int) RETURNS int LANGUAGE plpgsql
     AS $$BEGIN INSERT INTO t VALUES ($1); RETURN 1; EXCEPTION WHEN OTHERS THEN RETURN 1; END$$;
+  CREATE FUNCTION enter(text) RETURNS text LANGUAGE sql AS $$SELECT set_config('app.tenant', $1, false)$$;
+  CREATE FUNCTION demote() RETURNS void LANGUAGE sql AS $$SET ROLE staff; SET work_mem = '33MB'$$;
+  CREATE FUNCTION claim() RETURNS bool LANGUAGE sql AS 'SELECT pg_try_advisory_lock(1)';
+  CREATE FUNCTION scratch(n int) RETURNS void LANGUAGE plpgsql AS 'BEGIN CREATE TEMP TABLE mine AS SELECT n; END';
+  CREATE FUNCTION run(text) RETURNS void LANGUAGE plpgsql AS 'BEGIN EXECUTE $1; END';
+  CREATE FUNCTION on_row() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN PERFORM public.enter('row' || NEW.n); RETURN NULL; END$$;
+  CREATE PROCEDURE set_other(text) LANGUAGE sql AS $$SELECT set_config('app.other', $1, false)$$;
+  CREATE VIEW entering AS SELECT enter('view');
+  CREATE TABLE triggered (n int);
+  CREATE TRIGGER t AFTER INSERT ON triggered FOR EACH ROW EXECUTE FUNCTION on_row();
   ${Array.from({ length: SESSIONS }, (_, id) => `CREATE SCHEMA s${id}; GRANT ALL ON SCHEMA s${id} TO staff; CREATE TABLE s${id}.t (n int)`).join(';')}`
 
 const servers = await PooledPostgres.start({ hasReader: true })
@@ -144,7 +172,7 @@ async function responsesOf(client: WireClient, parameters: Map<string, string>, 
   return responses.filter((each, at) => !each.startsWith('parameter ') && !isHalfDescription(at))
 }
 
-for (const mode of ['read-write', 'split', 'forward'] as const)
+for (const mode of ['read-write', 'read-only', 'split', 'forward'] as const)
   it(`random sessions on a ${mode} endpoint get the responses of direct connections`, async () => {
     await using pool = await servers.startPool(CONNECTIONS, { consistency: 'global', limits: { borrowMsMax: 30_000 } })
     const databases = [`direct ${mode}`, `pooled ${mode}`]
@@ -152,12 +180,20 @@ for (const mode of ['read-write', 'split', 'forward'] as const)
       await servers.administer(`CREATE DATABASE "${database}" OWNER app`)
       await servers.administer(`SET ROLE app; ${SCHEMA}`, servers.writer, database)
     }
-    await servers.catchUp()
+    let password = ''
+    async function changePassword(): Promise<void> {
+      password += mode
+      await servers.administer(`ALTER ROLE app PASSWORD '${password}'`)
+      await pool.configure({ logins: secretLogins({ app: password }) })
+      await servers.catchUp()
+    }
+    await changePassword()
+    const reference = mode === 'read-only' ? servers.directReader : servers.direct
     const open = async (id: number) => {
       const application_name = `client${id}`
-      const direct = await connectWire({ ...servers.direct, application_name, database: databases[0] })
+      const direct = await connectWire({ ...reference, password, application_name, database: databases[0] })
       const ssl = id % 2 === 0 && { ca: pool.ca }
-      const pooled = await connectWire({ ...pool.at(mode), ssl, application_name, database: databases[1] })
+      const pooled = await connectWire({ ...pool.at(mode), ssl, password, application_name, database: databases[1] })
       const [, row] = await direct.query(`SELECT current_setting('TimeZone')`)
       const initial = Object.entries({ application_name, DateStyle: 'ISO, MDY', TimeZone: row!.slice(4) })
       return { direct, pooled, told: [new Map(initial), new Map(initial)] as const, history: [] as string[] }
@@ -186,24 +222,40 @@ for (const mode of ['read-write', 'split', 'forward'] as const)
 
     async function free(id: number): Promise<void> {
       await compare(id, query(['ROLLBACK', ...UNPINS].join(';')))
+      if (sessions[id]!.history.some((line) => line.includes(DYNAMIC))) await compare(id, query('DISCARD ALL'))
       holders.delete(id)
+    }
+
+    /** Changes the password and terminates all backends. No session may continue beside those with the new password. */
+    async function revokeAccess(): Promise<void> {
+      await changePassword()
+      const terminate = `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'app'`
+      for (const server of [servers.writer, servers.reader])
+        await until('no backend is left', async () => (await servers.administer(terminate, server)).length === 0)
+      holders.clear()
+      for (const [id, { direct, pooled }] of sessions.entries()) {
+        sessions[id] = await open(id)
+        await compare(id, query('SELECT 1'))
+        assert.match(`${await pooled.query('SELECT 1')}`, /^(?:FATAL \w+,)?end$/)
+        for (const { socket } of [direct, pooled]) socket.destroy()
+      }
     }
 
     try {
       for (const { id, requests, dice } of fc.sample(fc.noBias(step), { seed, numRuns: STEPS })) {
         await compare(id, requests)
         if (holders.size === CONNECTIONS) await free([...holders][0]!)
+        if (dice === 1 && id < 2) await revokeAccess()
         if (dice > 0) continue
         await free(id)
         for (const { socket } of [sessions[id]!.direct, sessions[id]!.pooled]) socket.destroy()
         sessions[id] = await open(id)
       }
       for (const id of holders) await free(id)
-      const { targets, endpoints } = await pool.report()
-      assert.deepEqual(
-        targets.map(({ borrowed }) => borrowed),
-        [0, 0],
+      await until('all connections are free', async () =>
+        (await pool.report()).targets.every(({ borrowed }) => borrowed === 0),
       )
+      const { targets, endpoints } = await pool.report()
       assert.ok(targets[0]!.connections <= CONNECTIONS)
       const { pins, requests, forwardedStatements } = endpoints.find((each) => each.name === mode)!.counters
       assert.ok(pins > 0, 'some sessions were pinned')

@@ -1,20 +1,25 @@
 // e2e: 25 s, always
 /** What PostgreSQL's clients see of a pool: isolation, pins, cancel requests, holds, crashes and limits. */
 import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { connect as connectTcp } from 'node:net'
 import { after, beforeEach, describe, it } from 'node:test'
 import type pg from 'pg'
+import { programOf } from '../../../src/engine/postgres/upgrade/pg-upgrade.ts'
 import { int32, message } from '../../../src/engine/postgres/wire/messages.ts'
 import { sendCancelRequest } from '../../../src/engine/postgres/wire/startup-requests.ts'
+import { installed } from '../../support/engines/postgres-instance.ts'
 import { wire } from '../../support/engines/postgres-wire.ts'
 import { pause, until } from '../../support/harness/waiting.ts'
-import { connect, connectWire, PooledPostgres } from '../../support/pool/pooled-postgres.ts'
+import { APP, connect, connectWire, PooledPostgres } from '../../support/pool/pooled-postgres.ts'
 
 const servers = await PooledPostgres.start({ hasReader: true })
 const asSuperuser = (sql: string) => servers.administer(sql, servers.writer, 'app')
+// The pool does not inspect the functions in pg_catalog.
 await asSuperuser(`CREATE EXTENSION dblink; SET ROLE app; CREATE TABLE t (id serial, n int); CREATE TABLE hidden (sql text);
-  CREATE FUNCTION run_hidden() RETURNS void LANGUAGE plpgsql AS $$BEGIN EXECUTE (SELECT sql FROM hidden); END$$`)
+  CREATE FUNCTION run_hidden() RETURNS void LANGUAGE plpgsql AS $$BEGIN EXECUTE (SELECT sql FROM hidden); END$$;
+  RESET ROLE; ALTER FUNCTION run_hidden SET SCHEMA pg_catalog`)
 await servers.catchUp()
 /** All clients share one connection to each server. */
 const pool = await servers.startPool(1)
@@ -168,7 +173,7 @@ describe('COPY', () => {
       client.send(wire.run(`COPY ${target} FROM STDIN`), wire.sync)
       await client.readUntil('copy in')
       assert.deepEqual(await client.exchange(wire.copyData(data), wire.copyDone, wire.sync), [end, 'ready I'])
-      assert.equal((await writerReport()).borrowed, 0)
+      await until('the connection is free', async () => (await writerReport()).borrowed === 0)
     })
 })
 
@@ -272,6 +277,61 @@ describe('forwarding', () => {
     await until('reads return to the reader', async () => (await outcome(reading, onReader)) === 'true 1')
   })
 
+  for (const mode of ['split', 'forward'] as const) {
+    it(`lets pg_dump read unlogged tables: ${mode}`, async () => {
+      await asSuperuser('SET ROLE app; CREATE UNLOGGED TABLE IF NOT EXISTS carts AS SELECT generate_series(1, 3)')
+      await servers.catchUp()
+      const url = `postgresql://app:${APP.password}@${pool.host}:${pool.at(mode).port}/app`
+      const dump = execFileSync(programOf(await installed('17.12'), 'pg_dump'), ['--inserts', '-t', 'carts', url])
+      assert.equal(`${dump}`.match(/^INSERT/gm)?.length, 3)
+    })
+
+    it(`makes DDL wait for a transaction that has only read: ${mode}`, async () => {
+      await using client = await open(pool.at(mode))
+      for (const sql of ['BEGIN', 'TABLE t']) await client.query(sql)
+      await assert.rejects(asSuperuser('BEGIN; LOCK t NOWAIT'), { code: '55P03' })
+    })
+
+    it(`takes no advisory lock on a reader: ${mode}`, async () => {
+      await using holder = await open(servers.direct)
+      await holder.query(`SELECT pg_advisory_lock(9);
+        CREATE OR REPLACE FUNCTION claim() RETURNS bool LANGUAGE sql AS 'SELECT pg_try_advisory_xact_lock(9)'`)
+      await servers.catchUp()
+      await using client = await open({ ...pool.at(mode), options: '-c apg_write_forward.consistency_mode=eventual' })
+      for (const [first, sql, expected] of [
+        ['', 'SELECT claim()', 'false'],
+        ['SELECT', 'SELECT claim()', '25006'],
+        ['SELECT', 'TABLE t_id_seq', '25006'],
+        ['SELECT', `SELECT set_config('a.b', 'c', true)`, 'c'],
+      ] as const) {
+        await client.query(`BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; ${first}`)
+        assert.equal(await outcome(client, sql), expected)
+        await client.query('ROLLBACK')
+      }
+    })
+  }
+
+  it('reads from the writer what the reader lacks', async (t) => {
+    await servers.administer('SELECT pg_wal_replay_pause()', servers.reader)
+    t.after(() => servers.administer('SELECT pg_wal_replay_resume()', servers.reader))
+    for (const sql of ['CREATE DATABASE recent', 'ALTER TABLE t ADD recent int']) await asSuperuser(sql)
+    await using inNew = await open({ ...pool.at('split'), database: 'recent' })
+    assert.equal(await outcome(inNew, 'SELECT current_database()'), 'recent')
+    await using client = await open(pool.at('split'))
+    assert.equal(await outcome(client, 'SELECT count(recent) FROM t'), '0')
+  })
+
+  it('ends the reads of a user whose backends on the writer were terminated', async (t) => {
+    await using client = await open(pool.at('split'))
+    for (const sql of ['SELECT txid_current()', 'SELECT 1']) await client.query(sql)
+    await asSuperuser('ALTER ROLE app NOLOGIN')
+    t.after(() => asSuperuser('ALTER ROLE app LOGIN').then(() => servers.catchUp()))
+    await servers.catchUp()
+    await asSuperuser(`SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'app'`)
+    await until('the pool has noticed', async () => (await writerReport()).connections === 0)
+    await assert.rejects(client.query('SELECT 1'), /no longer accepts its login/)
+  })
+
   it('is not pinned by a statement that was deallocated on the other server', async () => {
     await using client = await open(pool.at('forward'))
     for (const sql of ['PREPARE a AS SELECT 1', 'EXECUTE a', 'BEGIN', 'DEALLOCATE a', 'END', 'RESET ALL'])
@@ -281,11 +341,11 @@ describe('forwarding', () => {
 
   it('refuses what may write while a session cannot leave its reader', async () => {
     await using client = await open(pool.at('split'))
-    await client.query('BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY')
+    await client.query('BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SELECT')
     await assert.rejects(client.query('COMMIT; SELECT run_hidden()'), /cannot forward/)
     await client.query('ROLLBACK')
     for (const sql of [
-      'BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY',
+      'BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SELECT',
       'DECLARE c CURSOR WITH HOLD FOR SELECT 1',
       'END',
     ])
@@ -307,7 +367,7 @@ describe('a restart of the server', () => {
     const later = outcome(held, 'SELECT count(*) FROM t WHERE n = 5')
     assert.equal((await writerReport()).busy, 1)
     await running.query('INSERT INTO t (n) VALUES (5); COMMIT')
-    assert.equal((await writerReport()).busy, 0)
+    await until('the writer is drained', async () => (await writerReport()).busy === 0)
     await pool.configure({ writer: settings.writer })
     assert.equal(await later, '1')
   })

@@ -1,6 +1,7 @@
 // e2e: 60 s, if-time
 /** The SQL suite on a PostgreSQL cluster. `--version` selects another engine version than the default. */
-import { after, before, describe } from 'node:test'
+import assert from 'node:assert/strict'
+import { after, before, describe, it } from 'node:test'
 import { parseArgs } from 'node:util'
 import { type ClusterPaths, createPaths } from '../../support/pool/cluster-paths.ts'
 import { RegionHome } from '../../support/region/region-home.ts'
@@ -20,4 +21,12 @@ describe('PostgreSQL responds equally directly, pooled, split and forwarded', ()
   after(() => home?.[Symbol.asyncDispose]())
 
   runSuite(POSTGRES_SUITE, () => paths)
+
+  for (const path of ['split', 'forwarded'] as const)
+    it(`serves a database that was just created: ${path}`, async () => {
+      using creator = await POSTGRES_SUITE.connect(paths.login(path), paths.ca)
+      await creator.run(`CREATE DATABASE ${path}`, 'text')
+      using client = await POSTGRES_SUITE.connect({ ...paths.login(path), database: path }, paths.ca)
+      assert.match(`${await client.run('SELECT upper(current_database())', 'text')}`, new RegExp(path.toUpperCase()))
+    })
 })

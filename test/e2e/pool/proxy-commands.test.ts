@@ -11,7 +11,8 @@ import type { RegionHome } from '../../support/region/region-home.ts'
 import { withSharedRegion } from '../../support/region/shared-region.ts'
 
 const ROLE_QUERIES = {
-  postgres: `SELECT CASE WHEN pg_is_in_recovery() THEN 'reader' ELSE 'writer' END`,
+  // A split endpoint runs `pg_is_in_recovery` on the writer.
+  postgres: `SELECT CASE WHEN aurora_db_instance_identifier() = 'shop-2' THEN 'reader' ELSE 'writer' END`,
   mysql: `SELECT IF(@@read_only, 'reader', 'writer')`,
 }
 

@@ -56,10 +56,10 @@ export async function connectWire(options: pg.ClientConfig): Promise<WireClient>
 
 export class PooledPostgres {
   readonly direct = { host: randomLoopback(), port: PORT }
+  readonly directReader = { host: randomLoopback(), port: PORT }
   readonly ca = authority.certificate
   writer!: PlainPostgres
   reader: PlainPostgres | undefined
-  readonly #readerHost = randomLoopback()
 
   /** Creates the user `app`, which is a member of `staff` and owns the database `app`. */
   static async start({ hasReader = false } = {}): Promise<PooledPostgres> {
@@ -73,7 +73,11 @@ export class PooledPostgres {
     if (!hasReader) return servers
     await servers.administer('CHECKPOINT')
     const primary_conninfo = `host=${writer.folder} user=${writer.address.superuser}`
-    servers.reader = await startServer(servers.#readerHost, { primary_conninfo, hot_standby_feedback: 'on' }, writer)
+    servers.reader = await startServer(
+      servers.directReader.host,
+      { primary_conninfo, hot_standby_feedback: 'on' },
+      writer,
+    )
     return servers
   }
 
@@ -95,7 +99,7 @@ export class PooledPostgres {
     const settings = {
       authority: this.ca,
       writer: { name: 'writer', address: this.direct.host, port: PORT },
-      readers: this.reader ? [{ name: 'reader', address: this.#readerHost, port: PORT }] : [],
+      readers: this.reader ? [{ name: 'reader', address: this.directReader.host, port: PORT }] : [],
       logins: secretLogins({ app: APP.password }),
       ...changes,
       limits: { connectionsPercent: connections, ...changes.limits },

@@ -22,6 +22,7 @@ export interface BatchContext {
   readonly portals: Map<string, Effects>
   /** Called for each text that is about to run. */
   onStatement(sql: string, effects: Effects): void
+  onDiscardAll(): void
 }
 
 /** The server sends its responses at the latest when they fill 8 KiB, so waiting at this limit needs no Flush. */
@@ -41,6 +42,10 @@ const CHANGED_RESULT = encodeErrorResponse({
   M: 'cached plan must not change result type',
   R: 'RevalidateCachedQuery',
 })
+
+/** The OIDs of the large object functions, which drivers call with FunctionCall. They are equal in all versions. */
+const LARGE_OBJECT_FUNCTIONS = new Set([715, 952, 953, 954, 955, 956, 957, 958, 964, 1004, 3170, 3171, 3172])
+const UNKNOWN_CALL: Effects = { ...NO_EFFECTS, unseenState: 'a fast-path function call' }
 
 /** Reads `$n` of a Bind message, of which only the beginning may be there. */
 function parameterOf(bind: Buffer, n: number): string | undefined {
@@ -201,6 +206,7 @@ export class Batch {
         return 'done'
       case 'F':
         this.isHarmless = false
+        if (!LARGE_OBJECT_FUNCTIONS.has(fields.oid())) state.note(UNKNOWN_CALL)
         return this.#end(type)
       default:
         // COPY data that follows an error is ignored.
@@ -227,12 +233,17 @@ export class Batch {
     return names.map((name) => statements.align(this.server, name, this.#parserContext)).every(Boolean)
   }
 
+  /** Also aligns the statements that the functions of a text execute. */
+  #alignText(sql: string, effects: Effects): boolean {
+    const { names } = this.server.catalog
+    const isAligned = effects === NO_EFFECTS || this.#alignNames(effects)
+    return (!names.executesPrepared || this.#alignNames(names.effectsOf(sql))) && isAligned
+  }
+
   #alignStatement(name: string): boolean {
     const { statements } = this.#context
-    const effects = statements.get(name)?.effects ?? NO_EFFECTS
-    return (
-      (effects === NO_EFFECTS || this.#alignNames(effects)) && statements.align(this.server, name, this.#parserContext)
-    )
+    const { sql = '', effects = NO_EFFECTS } = statements.get(name) ?? {}
+    return this.#alignText(sql, effects) && statements.align(this.server, name, this.#parserContext)
   }
 
   #note(sql: string, effects: Effects, bind?: Buffer): void {
@@ -242,7 +253,12 @@ export class Batch {
     if (effects === NO_EFFECTS) return
     this.#hasEffects = true
     state.note(effects, bind && ((n) => parameterOf(bind, n)))
-    for (const name of effects.executes) state.note(statements.get(name)?.effects ?? NO_EFFECTS)
+    for (const name of effects.executes) {
+      const executed = statements.get(name)
+      if (executed === undefined) continue
+      this.#context.onStatement(executed.sql, executed.effects)
+      state.note(executed.effects)
+    }
   }
 
   /** Returns handlers that follow a text's statements as they complete. */
@@ -256,7 +272,7 @@ export class Batch {
       next++
       this.giveUpRetry()
       this.#context.statements.apply(this.server, change)
-      if (change.tag === 'DISCARD ALL') this.#context.state.onDiscardAll()
+      if (change.tag === 'DISCARD ALL') this.#context.onDiscardAll()
     }
     return { shows: 'all', onResponse }
   }
@@ -270,7 +286,7 @@ export class Batch {
       return 'done'
     }
     const effects = effectsOf(sql, this.#context.state.quoting)
-    if (effects !== NO_EFFECTS) this.#alignNames(effects)
+    this.#alignText(sql, effects)
     if (server.exchange.pendingRequests > 0) {
       // After an error, the server would skip the Query. If the error is not the client's own, that sends no Sync.
       if (this.#stage === 'new') this.#stage = 'aligning'

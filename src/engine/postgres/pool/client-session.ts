@@ -13,7 +13,8 @@ import { readyForQuery, SYNC, type TransactionStatus } from '../wire/messages.ts
 import { Batch, type BatchContext, type Verdict } from './batch.ts'
 import { PREVIEW_BYTES_MAX, previewBatch } from './batch-preview.ts'
 import { encodeError, loginExpired } from './client-errors.ts'
-import { CLASSIFIER, Forwarding } from './forwarding.ts'
+import { Forwarding, forgetDefinitions } from './forwarding.ts'
+import { IndirectEffects } from './indirect-effects.ts'
 import { Lease } from './lease.ts'
 import { Outbox } from './outbox.ts'
 import { HandoverFailed, type PooledServer, type ServerBorrower } from './pooled-server.ts'
@@ -24,9 +25,10 @@ import type { Effects } from './statement-effects.ts'
 /**
  * - `preparing`: a batch waits for its server.
  * - `skipping`: the rest of a refused batch is dropped.
+ * - `checking`: the client has its response, and the session keeps the connection while the catalog is checked.
  * - `refreshing`: the server is asked for the session's state.
  */
-type Phase = 'idle' | 'preparing' | 'running' | 'skipping' | 'refreshing' | 'closed'
+type Phase = 'idle' | 'preparing' | 'running' | 'skipping' | 'checking' | 'refreshing' | 'closed'
 
 const MIB = 1 << 20
 /** The limit for SQL, which is read as a whole. */
@@ -44,6 +46,8 @@ const SHORT_READ_BYTES = 512
 const RETRIES_MAX = 3
 /** The errors of a reader that the writer would not give: read-only, not supported or not possible in recovery, and conflicts. */
 const READER_ERRORS = new Set(['25006', '0A000', '55000', '40001'])
+/** The errors of a reader that may lack another session's DDL: unknown objects and roles, and missing privileges. */
+const LAG_ERRORS = new Set(['42P01', '42703', '42704', '42883', '3F000', '22023', '42501'])
 const READY = { I: readyForQuery('I'), T: readyForQuery('T'), E: readyForQuery('E') }
 
 const cancelled = (): PoolError => new PoolError('Cancelled', 'canceling statement due to user request')
@@ -72,6 +76,10 @@ export class ClientSession implements PooledSession, ServerBorrower, BatchContex
   readonly #channel: Channel
   readonly #lease: Lease
   readonly #forwarding: Forwarding | undefined
+  readonly #indirect = new IndirectEffects((effects) => {
+    this.state.note(effects)
+    this.#forwarding?.noteStatement(effects)
+  }, forgetDefinitions)
   #phase: Phase = 'idle'
   /** Set in the phase `running`. */
   #batch: Batch | undefined
@@ -116,7 +124,13 @@ export class ClientSession implements PooledSession, ServerBorrower, BatchContex
   onStatement(sql: string, effects: Effects): void {
     this.state.noteSequences(sql)
     this.#forwarding?.noteStatement(effects)
+    if (this.#batch?.onlyReads === false) this.#indirect.note(this.#batch.server.catalog, sql, effects)
     if (effects.traits.has('exclusive')) this.#client.closeIdleConnections(this.#lease.login.key)
+  }
+
+  onDiscardAll(): void {
+    this.state.onDiscardAll()
+    this.#lease.resetOtherServer()
   }
 
   /** Continues after any event, and applies back pressure. */
@@ -139,8 +153,10 @@ export class ClientSession implements PooledSession, ServerBorrower, BatchContex
     this.#flushResponses()
     const waitingBytesMax = Math.max(WAITING_BYTES_MAX, this.#awaitedBytes)
     channel.setPaused(server?.channel.isCongested === true || channel.backlogBytes > waitingBytesMax)
-    server?.channel.setPaused(channel.isCongested)
-    if (this.#drainTimer === undefined || this.#isYielding) return
+    // Other sessions may wait for the pool's own queries.
+    const isQuerying = this.#phase === 'checking' || this.#phase === 'refreshing'
+    server?.channel.setPaused(channel.isCongested && !isQuerying)
+    if (this.#drainTimer === undefined || this.#isYielding || isQuerying) return
     if (channel.backlogBytes === 0 || this.#phase === 'idle') this.#close()
   }
 
@@ -171,7 +187,8 @@ export class ClientSession implements PooledSession, ServerBorrower, BatchContex
     else if (batch !== undefined && this.#isBatchComplete) this.#complete(batch)
     const error = this.#lease.server?.endedBy
     if (error === undefined) return
-    if (this.#phase !== 'preparing' || this.#status !== 'I' || this.state.pin !== undefined) throw error
+    const isUnused = this.#phase === 'preparing' || this.#phase === 'checking'
+    if (!isUnused || this.#status !== 'I' || this.state.pin !== undefined) throw error
     this.#lease.release()
   }
 
@@ -182,7 +199,8 @@ export class ClientSession implements PooledSession, ServerBorrower, BatchContex
     if (endedBy instanceof HandoverFailed) return this.state.pin === undefined
     // An administrator may have terminated the backend because of this very query.
     if (endedBy !== undefined) return isHarmless && !(onlyReads && endedBy instanceof BackendError)
-    return isHarmless && onlyReads && errorCode !== undefined && READER_ERRORS.has(errorCode)
+    if (!isHarmless || !onlyReads || errorCode === undefined) return false
+    return READER_ERRORS.has(errorCode) || (this.#client.mode === 'split' && LAG_ERRORS.has(errorCode))
   }
 
   #retry({ copies = [] }: Batch): void {
@@ -200,22 +218,30 @@ export class ClientSession implements PooledSession, ServerBorrower, BatchContex
     const { state } = this
     this.statements.settle(false)
     this.#forwarding?.afterBatch(status, completed)
+    const check = status === 'I' ? this.#indirect.endTransaction(server, state.mayHaveChangedDefinitions) : undefined
     if (status !== 'I' || server.errorCode !== undefined) state.doubtSettings()
     if (status === 'I' && this.portals.size > 0) this.portals.clear()
-    if (status === 'I' && state.isSuspect) void this.#refresh(server)
+    if (status === 'I' && state.isSuspect) void this.#refreshAndRespond(server, check)
+    else if (check !== undefined) void this.#respondAndCheck(server, check)
     else this.#ready()
   }
 
-  async #refresh(server: PooledServer): Promise<void> {
+  /** @returns as `SessionState.refresh` */
+  async #refresh(server: PooledServer): Promise<BackendError | undefined> {
     const { state } = this
+    const refusal = await state.refresh(server)
+    server.addSettings(state.settings)
+    await server.completeHandover()
+    this.#client.setPin(state.pin)
+    return refusal
+  }
+
+  async #refreshAndRespond(server: PooledServer, check?: () => Promise<void>): Promise<void> {
     this.#become('refreshing')
-    if (state.mayHaveChangedDefinitions) CLASSIFIER.forget()
     try {
-      const refusal = await state.refresh(server)
-      this.#lease.applySettings()
-      await server.completeHandover()
+      if (check !== undefined) await check()
+      const refusal = await this.#refresh(server)
       if (refusal !== undefined) this.responses.add(encodeError('ERROR', refusal))
-      this.#client.setPin(state.pin)
       this.#ready()
       this.advance()
     } catch (error) {
@@ -223,8 +249,31 @@ export class ClientSession implements PooledSession, ServerBorrower, BatchContex
     }
   }
 
-  /** Ends a batch for the client. */
+  /** The check rarely finds anything, so the response does not wait for it. */
+  async #respondAndCheck(server: PooledServer, check: () => Promise<void>): Promise<void> {
+    this.#respond()
+    this.#become('checking')
+    try {
+      // An idle session survives a failover.
+      await check().catch((error) => server.isClosed || Promise.reject(error))
+      if (this.state.isSuspect) {
+        this.#become('refreshing')
+        await this.#refresh(server)
+      }
+      this.#rest()
+      this.advance()
+    } catch (error) {
+      this.end(error)
+    }
+  }
+
   #ready(): void {
+    this.#respond()
+    this.#rest()
+  }
+
+  /** Ends a batch for the client. */
+  #respond(): void {
     const { server } = this.#lease
     this.#status = server?.exchange.status ?? 'I'
     if (server !== undefined && !server.isHandingOver) this.state.report(server, this.responses)
@@ -233,6 +282,9 @@ export class ClientSession implements PooledSession, ServerBorrower, BatchContex
     this.#isCancelled = false
     this.#lease.isCautious = false
     this.#client.requestEnded(this.#status !== 'I')
+  }
+
+  #rest(): void {
     if (this.#status === 'I' && this.state.pin === undefined) this.#lease.release()
     this.#become('idle')
   }
@@ -338,7 +390,8 @@ export class ClientSession implements PooledSession, ServerBorrower, BatchContex
 
   /** Cancels the running request. Resolves when the server has the cancel request. */
   async cancel(): Promise<void> {
-    if (this.#phase !== 'preparing' && this.#phase !== 'running') return
+    const isQueued = this.#phase === 'checking' && this.#channel.backlogBytes > 0
+    if (this.#phase !== 'preparing' && this.#phase !== 'running' && !isQueued) return
     this.#isCancelled = true
     this.#client.cancelBorrow()
     await this.#batch?.server.cancel()

@@ -1,10 +1,12 @@
 /**
- * Chooses the server for each batch of a `split` or `forward` session. A READ COMMITTED transaction starts on the reader. At its
- * first statement that is not known to read, it is rolled back there and continues on the writer, with its savepoints.
+ * Chooses the server for each batch of a `split` or `forward` session. Only a transaction that is declared read-only starts on the
+ * reader, where its locks hold up no DDL. At its first statement that the reader cannot serve, it is rolled back there and continues
+ * on the writer, with its savepoints, unless it has taken a snapshot that it must keep.
  */
 import { isAscii } from 'node:buffer'
 import { type Consistency, type PoolClient, PoolError, type ServerRole } from '../../interface/pool-protocol.ts'
 import { route } from '../../pooling/routing.ts'
+import { TEXT_LENGTH_MAX } from '../../pooling/statement-cache.ts'
 import { BackendError } from '../wire/errors.ts'
 import type { TransactionStatus } from '../wire/messages.ts'
 import type { Step } from './batch-preview.ts'
@@ -14,16 +16,27 @@ import { ReadClassifier } from './reads/read-classifier.ts'
 import type { SessionState } from './session-state.ts'
 import { type Effects, effectsOf } from './statement-effects.ts'
 
-export const CLASSIFIER = new ReadClassifier()
+const CLASSIFIERS = {
+  reads: new ReadClassifier('reads'),
+  hidden: new ReadClassifier('hidden'),
+  snapshot: new ReadClassifier('snapshot'),
+}
+
+/** Called when DDL has committed. */
+export function forgetDefinitions(): void {
+  for (const classifier of Object.values(CLASSIFIERS)) classifier.forget()
+}
 
 /** `movable`: `replay` rebuilds it on the writer. `bound`: it has one snapshot, or is on the writer. */
-type Transaction = { readonly is: 'none' | 'bound' } | { readonly is: 'movable'; readonly replay: string }
+type Transaction =
+  | { readonly is: 'none' | 'bound' }
+  | { readonly is: 'movable'; readonly replay: string; readonly isRepeatable: boolean }
 
 /** A transaction with more savepoints and settings than fit in this moves to the writer. */
 const REPLAY_CHARS_MAX = 1 << 16
 const ISOLATION = /serializable|repeatable read|read (?:un)?committed/gi
-/** Drivers ask for these to find the writer, which a `split` endpoint stands for. */
-const ASKS_FOR_ROLE = /transaction_read_only|in_hot_standby/i
+/** Drivers ask for these to find the writer. */
+const ASKS_FOR_ROLE = /\btransaction_read_only|in_hot_standby|^show\s+all\b/i
 /** A transaction that moved after it has read these would get another value. */
 const START_TIME = /\b(?:now|current_(?:date|time|timestamp)|localtime(?:stamp)?|transaction_timestamp)\b/i
 const FAILING_QUERY = `SELECT 'the transaction has failed'::pg_catalog.int4`
@@ -53,6 +66,11 @@ export class Forwarding {
     return consistency === 'off' && this.#client.mode === 'split' ? 'session' : consistency
   }
 
+  /** `pg_dump` omits the rows of unlogged tables if its server is in recovery, although its transaction runs on the writer. */
+  get #standsForWriter(): boolean {
+    return this.#client.mode === 'split' || this.#state.setting('application_name') === 'pg_dump'
+  }
+
   get #route(): ServerRole | 'by-statement' {
     const { mode, hasReader } = this.#client
     const isBound = this.#transaction.is === 'bound' || this.#state.pin !== undefined
@@ -75,25 +93,45 @@ export class Forwarding {
    */
   async prepare(steps: readonly Step[] | 'unknown', status: TransactionStatus): Promise<void> {
     const role = this.#route
-    if (role === 'reader') return this.#checkBoundToReader(steps)
+    if (role === 'reader') return this.#checkBoundToReader(steps, status)
     if (role === 'by-statement' && steps !== 'unknown' && (await this.#staysOnReader(steps, status))) this.reads = steps
     else await this.#moveToWriter(status)
   }
 
-  /** Refuses what might write outside of a read-only transaction, as a function could swallow the reader's error. */
-  async #checkBoundToReader(steps: readonly Step[] | 'unknown'): Promise<void> {
-    if (this.#state.pin === undefined) {
-      const running = steps === 'unknown' ? [] : steps.filter(({ runs }) => runs !== 'no')
-      if (!running.slice(0, -1).some(({ kind }) => kind === 'end')) return
-      await this.#lease.server?.query(FAILING_QUERY).catch(() => {})
-      throw cannotForward('send the end of the read-only transaction as a request of its own')
+  /** Fails the client's statement, and its transaction with it. */
+  async #refuse(reason: string): Promise<never> {
+    await this.#lease.server?.query(FAILING_QUERY).catch(() => {})
+    throw cannotForward(reason)
+  }
+
+  async #checkSnapshot(steps: readonly Step[], status: TransactionStatus): Promise<void> {
+    if (steps.slice(0, -1).some(({ kind }) => kind === 'end'))
+      await this.#refuse('send the end of the read-only transaction as a request of its own')
+    if (status === 'E') return
+    const { server, login } = this.#lease
+    for (const { sql } of steps.filter(({ kind }) => kind === 'query')) {
+      const text = Buffer.from(sql.slice(0, TEXT_LENGTH_MAX), 'latin1').toString()
+      if (!(await CLASSIFIERS.snapshot.classify(login.key, text, (lookup) => server!.query(lookup))))
+        await this.#refuse(
+          'it uses an advisory lock or a sequence, and the transaction has its snapshot on a reader; omit READ ONLY',
+        )
     }
+  }
+
+  /** Refuses what might write outside of a read-only transaction, as a function could swallow the reader's error. */
+  async #checkBoundToReader(steps: readonly Step[] | 'unknown', status: TransactionStatus): Promise<void> {
+    if (this.#state.pin === undefined)
+      return this.#checkSnapshot(steps === 'unknown' ? [] : steps.filter(({ runs }) => runs !== 'no'), status)
     const endsPin = (sql: string): boolean => effectsOf(sql, this.#state.quoting).traits.has('releases')
     const mayWrite = ({ kind, sql }: Step): boolean =>
       (kind === 'query' || kind === 'other') && !/^(?:fetch|move)\b/i.test(sql) && !endsPin(sql)
     if (steps !== 'unknown' && (await this.#areReads(steps.filter(mayWrite), steps.some(mayWrite)))) return
-    await this.#lease.server?.query(FAILING_QUERY).catch(() => {})
-    throw cannotForward(`the session is pinned to the reader by ${this.#state.pin}`)
+    await this.#refuse(`the session is pinned to the reader by ${this.#state.pin}`)
+  }
+
+  /** Such a setting pins the session, which must still be able to write. */
+  #setsPrivileged(sql: string): boolean {
+    return effectsOf(sql, this.#state.quoting).settings.some((name) => this.#state.isPrivileged(`${name}`))
   }
 
   /** Returns the transaction after a step on the reader; undefined if the step needs the writer. */
@@ -105,26 +143,27 @@ export class Forwarding {
       case 'begin': {
         if (transaction.is !== 'none' || /read write/i.test(sql)) return undefined
         const level = sql.match(ISOLATION)?.at(-1) ?? this.#state.setting('default_transaction_isolation')
-        if (/^read/i.test(level)) return { is: 'movable', replay: sql }
-        return /^repeatable/i.test(level) && /read only/i.test(sql) ? { is: 'bound' } : undefined
+        const isReadOnly = /read only/i.test(sql) || this.#state.setting('default_transaction_read_only') === 'on'
+        if (!isReadOnly || /^serializable/i.test(level)) return undefined
+        return { is: 'movable', replay: sql, isRepeatable: /^repeatable/i.test(level) }
       }
       case 'end':
         return { is: 'none' }
       case 'local':
         if (!isMovable) return transaction.is === 'bound' ? transaction : undefined
         if (transaction.replay.length + sql.length > REPLAY_CHARS_MAX) return undefined
-        return { is: 'movable', replay: `${transaction.replay}; ${sql}` }
+        return { ...transaction, replay: `${transaction.replay}; ${sql}` }
       case 'session':
-        return isMovable ? undefined : transaction
+        return isMovable || this.#setsPrivileged(sql) ? undefined : transaction
       default:
+        if (isMovable && transaction.isRepeatable && kind === 'query') return { is: 'bound' }
         return isMovable && (runs === 'part' || START_TIME.test(sql)) ? undefined : transaction
     }
   }
 
   async #staysOnReader(steps: readonly Step[], status: TransactionStatus): Promise<boolean> {
     if (this.#state.setting('default_transaction_isolation') === 'serializable') return false
-    if (this.#client.mode === 'split' && steps.some(({ kind, sql }) => kind === 'show' && ASKS_FOR_ROLE.test(sql)))
-      return false
+    if (this.#standsForWriter && steps.some(({ sql }) => ASKS_FOR_ROLE.test(sql))) return false
     let transaction: Transaction | undefined = this.#transaction
     for (const step of steps) transaction &&= this.#after(transaction, step)
     const queries = steps.filter(({ kind }) => kind === 'query')
@@ -141,22 +180,34 @@ export class Forwarding {
     }
   }
 
+  /** @returns as `ReaderPosition.catchUp` */
+  async #catchUp(): Promise<boolean> {
+    const transaction = this.#transaction
+    // Asking the reader for its position would take the transaction's snapshot too early.
+    const restarts = transaction.is === 'movable' && transaction.isRepeatable && this.#consistency === 'global'
+    if (restarts) await this.#lease.server?.query('ROLLBACK')
+    const hasCaughtUp = await this.#position.catchUp(this.#consistency)
+    if (restarts) await this.#lease.server?.query(transaction.replay)
+    return hasCaughtUp
+  }
+
   /** Borrows the reader, unless the text alone shows a write. */
   async #areReads(queries: readonly Step[], needsData: boolean): Promise<boolean> {
     const state = this.#state
     const scope = this.#lease.login.key
+    const classifier = this.#standsForWriter ? CLASSIFIERS.hidden : CLASSIFIERS.reads
     const texts = new Set<string>()
     for (const { sql } of queries) {
       const bytes = Buffer.from(sql, 'latin1')
       const isReadable =
         state.quoting === 'standard' && (isAscii(bytes) || state.parameters.get('client_encoding') === 'UTF8')
-      const isRead = isReadable && CLASSIFIER.known(scope, bytes.toString())
+      const isRead = isReadable && classifier.known(scope, bytes.toString())
       if (isRead === false) return false
       if (isRead === undefined) texts.add(bytes.toString())
     }
-    if (needsData && !(await this.#position.catchUp(this.#consistency))) return false
+    if (needsData && !(await this.#catchUp())) return false
     const reader = await this.#lease.acquire('reader')
-    for (const text of texts) if (!(await CLASSIFIER.classify(scope, text, (sql) => reader.query(sql)))) return false
+    for (const text of texts) if (!(await classifier.classify(scope, text, (sql) => reader.query(sql)))) return false
     return true
   }
 

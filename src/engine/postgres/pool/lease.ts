@@ -32,13 +32,13 @@ export class Lease {
     this.server = server
     this.role = role
     server.borrower = this.#borrower
-    this.applySettings()
+    server.handOver(this.#marks[role], this.#state.settings, !this.isCautious)
     return true
   }
 
-  /** Queues the handover, if the connection lacks the session's settings. Call it only between transactions. */
-  applySettings(): void {
-    this.server?.handOver(this.#marks[this.role], this.#state.settings, !this.isCautious)
+  /** Has the session's connection of the other role reset before its next use. */
+  resetOtherServer(): void {
+    this.#marks[this.role === 'writer' ? 'reader' : 'writer'] = Symbol()
   }
 
   /** Borrows an idle connection, unless it holds one. */

@@ -18,10 +18,11 @@ import {
   TERMINATE,
 } from '../wire/messages.ts'
 import { sendCancelRequest } from '../wire/startup-requests.ts'
+import type { DatabaseCatalog } from './database-catalog.ts'
 import type { LoggedInServer } from './login/client-login.ts'
 import { Outbox } from './outbox.ts'
 import { FOREIGN, type ServerStatement, surplusStatements } from './server-statements.ts'
-import { handoverStatements, NO_SETTINGS, OWN, type Settings } from './state-queries.ts'
+import { type Handover, handoverStatements, NO_SETTINGS, OWN, type Settings } from './state-queries.ts'
 
 export interface RequestHandlers extends ResponseHandlers {
   /** The responses that the client gets. It never gets ReadyForQuery or ParameterStatus, which its session makes. */
@@ -50,6 +51,7 @@ const CANCEL_MS_MAX = 10_000
 
 export class PooledServer implements ServerConnection {
   readonly target: ServerTarget
+  readonly catalog: DatabaseCatalog
   readonly exchange = new Exchange<RequestHandlers>(0)
   readonly channel: Channel
   readonly requests = new Outbox()
@@ -81,7 +83,8 @@ export class PooledServer implements ServerConnection {
   #streamBytes = 0
   #stream: Outbox | undefined
 
-  constructor({ socket, parameters, key }: LoggedInServer, target: ServerTarget) {
+  constructor({ socket, parameters, key }: LoggedInServer, target: ServerTarget, catalog: DatabaseCatalog) {
+    this.catalog = catalog
     this.target = target
     this.parameters = parameters
     this.#key = key
@@ -146,6 +149,18 @@ export class PooledServer implements ServerConnection {
     return this.#untilReady(message('Q', Buffer.from(`${OWN}${sql}\0`, 'latin1')))
   }
 
+  /** Calls `DatabaseCatalog.check` between transactions. @returns the server's error @throws Error if the connection has ended */
+  async checkCatalog(sinceMs: number): Promise<BackendError | undefined> {
+    try {
+      await this.catalog.check(sinceMs, (sql) => this.query(sql))
+      return undefined
+    } catch (error) {
+      if (this.isClosed || !(error instanceof BackendError)) throw error
+      await this.query('ROLLBACK')
+      return error
+    }
+  }
+
   /** Waits for a handover that no request follows. */
   async completeHandover(): Promise<void> {
     if (this.isHandingOver) await this.#untilReady(SYNC)
@@ -168,13 +183,22 @@ export class PooledServer implements ServerConnection {
       }
     }
     const reset = { keptStatements: statements.size, seed: Math.random(), dblinkSchema: this.dblinkSchema }
-    const sql = handoverStatements({ from: this.settings, to, ...(changesClient && { reset }) })
+    this.#queue({ from: this.settings, to, isAddition: this.owner === undefined, ...(changesClient && { reset }) })
     this.owner = owner
-    this.settings = to
+  }
+
+  /** Queues the settings that the pool has changed for the session that holds this connection. */
+  addSettings(to: Settings): void {
+    if (to !== this.settings) this.#queue({ from: this.settings, to, isAddition: true })
+  }
+
+  #queue(handover: Handover): void {
+    const sql = handoverStatements(handover)
+    this.settings = handover.to
     if (sql.length === 0) return
     for (const statement of sql) this.requests.add(encodeStatement(statement))
     this.#handoverLeft += sql.length
-    statements.set('', FOREIGN)
+    this.statements.set('', FOREIGN)
   }
 
   reset(): Promise<void> {

@@ -1,6 +1,7 @@
 /** Opens the server connections of a login, and finds the state in which its sessions start. */
 import { type PoolClient, PoolError, type ServerLogin } from '../../interface/pool-protocol.ts'
 import { BackendError } from '../wire/errors.ts'
+import { DatabaseCatalog } from './database-catalog.ts'
 import type { Identity } from './login/client-login.ts'
 import { PooledServer } from './pooled-server.ts'
 import { type InitialState, readSettings, SessionState } from './session-state.ts'
@@ -9,8 +10,8 @@ import {
   DBLINK_SCHEMA,
   IDENTITY_SETTINGS,
   inTransaction,
-  NO_SETTINGS,
   PIN_SEQUENCES,
+  privilegedSettingsQuery,
   settingsQuery,
 } from './state-queries.ts'
 import { effectsOf } from './statement-effects.ts'
@@ -18,21 +19,26 @@ import { effectsOf } from './statement-effects.ts'
 const DEFAULTS = [
   'max_connections',
   'default_transaction_isolation',
+  'default_transaction_read_only',
   'synchronous_commit',
   CONSISTENCY_MODE,
   PIN_SEQUENCES,
   ...IDENTITY_SETTINGS,
 ]
-const FIRST_QUERY = inTransaction(`SELECT pg_catalog.pg_is_in_recovery(), ${DBLINK_SCHEMA}; ${settingsQuery(DEFAULTS)}`)
+const firstQuery = (major: number): string =>
+  inTransaction(
+    `SELECT pg_catalog.pg_is_in_recovery(), ${DBLINK_SCHEMA}; ${settingsQuery(DEFAULTS)}; ${privilegedSettingsQuery(major)}`,
+  )
 
 /** The state of each connection when it was new. */
 const NEW_STATES = new WeakMap<PooledServer, InitialState>()
 /** The open connections of each role and key. While there is one, a login need not wait for it to be free. */
 const OPEN = new Map<string, Set<PooledServer>>()
 
-async function runInitQuery(server: PooledServer, initQuery: string): Promise<void> {
+async function runInitQuery(server: PooledServer, initial: InitialState, initQuery: string): Promise<void> {
   const sql = Buffer.from(initQuery).toString('latin1')
-  const state = new SessionState({ parameters: server.parameters, defaults: server.defaults, settings: NO_SETTINGS })
+  const state = new SessionState(initial)
+  state.note(server.catalog.names.effectsOf(sql))
   state.note(effectsOf(sql, state.quoting))
   try {
     await server.query(sql)
@@ -61,14 +67,24 @@ export function serverLogin(
   return {
     key,
     async connect(socket, target) {
-      const server = new PooledServer(await identity.logIn(socket, target, parameters), target)
-      const rows = await server.query(FIRST_QUERY)
+      const catalog = DatabaseCatalog.of(`${target.name} ${target.role} ${identity.databaseKey}`)
+      const server = new PooledServer(await identity.logIn(socket, target, parameters), target, catalog)
+      const rows = await server.query(firstQuery(Number.parseInt(server.parameters.get('server_version') ?? '', 10)))
       if (rows[0]?.[0] !== (target.role === 'reader' ? 't' : 'f'))
         throw new Error(`${target.name} is not a ${target.role}`)
       server.dblinkSchema = rows[0][1] ?? null
       server.defaults = readSettings(rows)
-      if (initQuery !== '') await runInitQuery(server, initQuery)
-      NEW_STATES.set(server, { parameters: server.parameters, defaults: server.defaults, settings: server.settings })
+      const privileged = new Set(rows.flatMap(([kind, name]) => (kind === 'privileged' ? name! : [])))
+      const state = (): InitialState => ({
+        parameters: server.parameters,
+        defaults: server.defaults,
+        privileged,
+        settings: server.settings,
+      })
+      // Sessions check the catalog themselves, so any earlier scan will do for them.
+      await server.checkCatalog(initQuery === '' ? 0 : performance.now())
+      if (initQuery !== '') await runInitQuery(server, state(), initQuery)
+      NEW_STATES.set(server, state())
       const open = OPEN.get(target.role + key) ?? new Set()
       OPEN.set(target.role + key, open.add(server))
       socket.once('close', () => open.delete(server) && open.size === 0 && OPEN.delete(target.role + key))

@@ -24,6 +24,8 @@ export interface InitialState {
   /** The values of ParameterStatus. */
   readonly parameters: ReadonlyMap<string, string>
   readonly defaults: Settings
+  /** The settings that cannot be replayed, as only another role or a SECURITY DEFINER function can change them. */
+  readonly privileged: ReadonlySet<string>
   /** The settings of the initialization query, and `application_name`. RESET returns to these. */
   readonly settings: Settings
 }
@@ -71,6 +73,10 @@ export class SessionState {
     return this.settings.get(name) ?? this.#initial.defaults.get(name) ?? ''
   }
 
+  isPrivileged(name: string): boolean {
+    return this.#initial.privileged.has(name)
+  }
+
   get consistency(): Consistency | undefined {
     const value = this.setting(CONSISTENCY_MODE).toLowerCase()
     return CONSISTENCIES.find((each) => each === value)
@@ -109,8 +115,8 @@ export class SessionState {
   }
 
   #addUnseenState(cause: string): void {
-    this.#unseenState ??= cause
-    this.#suspect()
+    if (this.#unseenState === undefined || this.#unseenState === PIN_SEQUENCES) this.#unseenState = cause
+    if (this.pin === undefined) this.#suspect()
   }
 
   /** Called for each statement that is about to run. */
@@ -120,8 +126,9 @@ export class SessionState {
   }
 
   /** Called for each statement with effects that is about to run. @param parameter returns the value of `$n` if it is known */
-  note({ traits, settings, lastingState }: Effects, parameter?: (n: number) => string | undefined): void {
+  note({ traits, settings, lastingState, unseenState }: Effects, parameter?: (n: number) => string | undefined): void {
     this.#lastingState ??= lastingState
+    if (unseenState !== undefined) this.#addUnseenState(unseenState)
     if (traits.has('any-state') || lastingState !== undefined || (traits.has('releases') && this.pin !== undefined))
       for (const trait of ['any-state', ...traits] as const) this.#suspect().traits.add(trait)
     for (const setting of settings) {
@@ -164,7 +171,8 @@ export class SessionState {
         error instanceof PoolError ? error.message : `state that cannot be read (${(error as BackendError).code})`
     }
     if (this.#unseenState === PIN_SEQUENCES && !this.#pinsSequences) this.#unseenState = undefined
-    this.pin ??= this.#lastingState ?? this.#unseenState
+    const privileged = this.settings.keys().find((name) => this.isPrivileged(name))
+    this.pin ??= this.#lastingState ?? this.#unseenState ?? (privileged && `the privileged setting ${privileged}`)
     return this.#checkConsistency(former)
   }
 

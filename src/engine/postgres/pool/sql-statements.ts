@@ -20,18 +20,22 @@ function wordOf({ kind, source }: SqlToken): string {
 }
 
 /** @returns `isComplete` false if the text is too long: the last statement is then cut off, and more may follow */
-export function splitStatements(text: string, quoting: Quoting): { statements: SqlStatement[]; isComplete: boolean } {
+export function splitStatements(
+  text: string,
+  quoting: Quoting,
+  tokensMax = TOKENS_MAX,
+): { statements: SqlStatement[]; isComplete: boolean } {
   const groups: SqlToken[][] = [[]]
   let count = 0
   for (const token of lex(text, quoting)) {
-    if (++count > TOKENS_MAX) break
+    if (++count > tokensMax) break
     if (token.source === ';') groups.push([])
     else if (token.kind !== 'space' && token.kind !== 'comment') groups.at(-1)!.push(token)
   }
   const statements = groups
     .filter((tokens) => tokens.length > 0)
     .map((tokens) => ({ sql: text.slice(tokens[0]!.start, tokens.at(-1)!.end), tokens, words: tokens.map(wordOf) }))
-  return { statements, isComplete: count <= TOKENS_MAX }
+  return { statements, isComplete: count <= tokensMax }
 }
 
 const SETTING_ALIASES = new Map([

@@ -19,7 +19,7 @@ export const inTransaction = (sql: string): string => `${BEGIN}; ${sql}; COMMIT`
 
 export const isSettingName = (name: string): boolean => /^[\w$.]{1,255}$/.test(name)
 
-const hexOf = (expression: string): string =>
+export const hexOf = (expression: string): string =>
   `pg_catalog.encode(pg_catalog.convert_to(${expression}, pg_catalog.getdatabaseencoding()), 'hex')`
 
 export const fromHex = (hex: string): string => Buffer.from(hex, 'hex').toString('latin1')
@@ -30,7 +30,8 @@ function literal(value: string): string {
   return `pg_catalog.convert_from(pg_catalog.decode('${hex}', 'hex'), pg_catalog.getdatabaseencoding())`
 }
 
-const textArray = (values: Iterable<string>): string => `ARRAY[${Array.from(values, literal)}]::pg_catalog.text[]`
+export const textArray = (values: Iterable<string>): string =>
+  `ARRAY[${Array.from(values, literal)}]::pg_catalog.text[]`
 const SETTING_ROW = `SELECT 'setting', pg_catalog.lower(n COLLATE pg_catalog."C"), ${hexOf('pg_catalog.current_setting(n, true)')}`
 
 /** Returns rows of `setting`, a name and a value in hex. */
@@ -57,6 +58,14 @@ export const stateQuery = (customNames: Iterable<string>): string =>
       WHERE refclassid = 'pg_catalog.pg_namespace'::pg_catalog.regclass AND refobjid = pg_catalog.pg_my_temp_schema()))
   ) pins(cause, holds) WHERE holds`.replace(/\n\s*/g, ' ')
 
+/** Returns rows of `privileged` and a setting that the user can change only as another role. Since 15, that can be granted. */
+export const privilegedSettingsQuery = (major: number): string =>
+  `SELECT 'privileged', pg_catalog.lower(name COLLATE pg_catalog."C") FROM pg_catalog.pg_settings WHERE context = 'superuser' AND NOT ${
+    major >= 15
+      ? `pg_catalog.has_parameter_privilege(name, 'SET')`
+      : `pg_catalog.current_setting('is_superuser')::pg_catalog.bool`
+  }`
+
 /** Finds the schema of dblink, whose connections no statement resets. */
 export const DBLINK_SCHEMA = `(SELECT pronamespace::pg_catalog.regnamespace FROM pg_catalog.pg_proc
   WHERE proname = 'dblink_get_connections' AND probin IS NOT NULL AND pronamespace::pg_catalog.regnamespace::text ~ '^[ -~]+$'
@@ -68,6 +77,8 @@ const closeDblinks = (schema: string): string =>
 export interface Handover {
   readonly from: Settings
   readonly to: Settings
+  /** Whether it only adds to the connection's settings. Otherwise it resets them first, including any that `from` lacks. */
+  readonly isAddition: boolean
   /** Set if the connection changes its client. */
   readonly reset?: {
     readonly keptStatements: number
@@ -83,14 +94,11 @@ const statementCheck = (count: number): string =>
   `(SELECT 1 / (pg_catalog.count(*) = ${count} AND NOT pg_catalog.bool_or(from_sql))::int FROM pg_catalog.pg_prepared_statement())`
 
 /** Returns the statements that ready a connection for a session; none if it is ready. Unlike DISCARD ALL, they keep plans. */
-export function handoverStatements({ from, to, reset }: Handover): string[] {
-  const resets =
-    reset !== undefined ||
-    from.keys().some((name) => !to.has(name)) ||
-    // The login role may be allowed to change more settings than the role that it has set.
-    (IDENTITY_SETTINGS.some((name) => from.has(name)) && to.entries().some(([name, value]) => from.get(name) !== value))
-  const statements = resets ? ['RESET ALL', 'RESET ROLE'] : []
-  if (resets && from.has('session_authorization')) statements.unshift('RESET SESSION AUTHORIZATION')
+export function handoverStatements({ from, to, isAddition, reset }: Handover): string[] {
+  const statements = isAddition ? [] : ['RESET ALL']
+  // The login role may be allowed to change more settings than the role that it has set.
+  if (from.has('session_authorization')) statements.push('RESET SESSION AUTHORIZATION')
+  if (!isAddition || from.has('role')) statements.push('RESET ROLE')
   const calls: string[] = []
   if (reset !== undefined) {
     const { keptStatements, seed, dblinkSchema } = reset
@@ -100,7 +108,9 @@ export function handoverStatements({ from, to, reset }: Handover): string[] {
     if (keptStatements === 0) statements.push('DEALLOCATE ALL')
     else calls.push(statementCheck(keptStatements))
   }
-  const changed = [...to].filter(([name, value]) => resets || from.get(name) !== value)
+  const changed = [...to].filter(
+    ([name, value]) => !isAddition || IDENTITY_SETTINGS.includes(name) || from.get(name) !== value,
+  )
   changed.sort(([a], [b]) => IDENTITY_SETTINGS.indexOf(a) - IDENTITY_SETTINGS.indexOf(b))
   for (const [name, value] of changed) calls.push(`pg_catalog.set_config('${name}', ${literal(value)}, false) IS NULL`)
   if (calls.length > 0) statements.push(`SELECT ${calls.join(', ')}`)

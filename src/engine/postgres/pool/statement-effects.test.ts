@@ -3,10 +3,16 @@ import { describe, it } from 'node:test'
 import { effectsOf } from './statement-effects.ts'
 
 function summary(sql: string): string {
-  const { traits, settings, executes, changes, lastingState } = effectsOf(sql, 'standard')
+  const { traits, settings, executes, changes, lastingState, unseenState } = effectsOf(sql, 'standard')
   const changed = changes.map((change) => ('name' in change ? `${change.tag} ${change.name}` : change.tag))
   const asks = traits.has('any-state') ? ['ask'] : []
-  return [...asks, ...settings, ...executes.map((name) => `runs ${name}`), ...changed, lastingState ?? []]
+  return [
+    ...asks,
+    ...settings,
+    ...executes.map((name) => `runs ${name}`),
+    ...changed,
+    lastingState ?? unseenState ?? [],
+  ]
     .flat()
     .join(', ')
 }
@@ -25,6 +31,17 @@ describe('the effects of a text', () => {
     'SELECT pg_catalog."set_config"($2::text, $1, false)': 'ask, 2',
     "SELECT set_config('a.' || n, '', false) FROM t": 'ask, NaN',
     "DO 'BEGIN PERFORM set_config(''a.b'', '''', false), setseed(0); END'": 'ask, a.b, setseed()',
+    'DO $$BEGIN IF a THEN SET a.b = 1; END IF; UPDATE t SET c.d = 1; load := 1; END$$': 'ask, a.b',
+    "DO $$BEGIN EXECUTE 'SET a.b = ' || quote_literal(f(1, 2)); END$$": 'ask, a.b',
+    "DO $$BEGIN EXECUTE format('SET a.%I = %L', n, v); END$$": 'ask, NaN',
+    "DO $$BEGIN EXECUTE format('INSERT INTO %I.%I (a) SELECT $1', s, t) USING v; END$$": 'ask',
+    "DO $$BEGIN EXECUTE format('SELECT %I()', f); END$$": 'ask, dynamic SQL in DO',
+    "DO $$BEGIN EXECUTE format('SELECT %s', f); END$$": 'ask, dynamic SQL in DO',
+    "DO $$BEGIN EXECUTE format('SELECT ' || f); END$$": 'ask, dynamic SQL in DO',
+    "DO $$BEGIN FOR r IN EXECUTE 'TABLE t' LOOP EXECUTE r.q; END LOOP; END$$": 'ask, dynamic SQL in DO',
+    'DO LANGUAGE plperl $$1$$': 'ask, dynamic SQL in DO',
+    "SELECT query_to_xml($1, true, true, '')": 'dynamic SQL',
+    "SELECT ts_stat('SELECT v FROM t')": '',
     'SELECT 1 INTO LOCAL TEMPORARY t': 'ask',
     'SELECT 1 INTO pg_temp.t': 'ask',
     'EXPLAIN ANALYZE CREATE TEMP TABLE t AS EXECUTE "P"': 'ask, runs P',

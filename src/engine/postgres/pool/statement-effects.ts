@@ -5,6 +5,7 @@
  * Hot path of `npm run bench -- pool`: ordinary statements need two patterns and no tokens.
  */
 import type { Quoting } from '../wire/lexer.ts'
+import { ANY_NAME, type Body, blockOf, readBody } from './routine-bodies.ts'
 import { readSet, type SqlStatement, splitStatements, statementName } from './sql-statements.ts'
 
 /** A change of the prepared statements, which has happened when the server sends `tag`. */
@@ -15,6 +16,7 @@ export type StatementChange =
 
 /**
  * - `any-state`: it may create or remove any state.
+ * - `any-relation`: it uses tables or views whose names it computes.
  * - `releases`: it can end a pin.
  * - `resets`: it returns settings to their defaults.
  * - `definitions`: it may change what tables, views and functions do.
@@ -23,6 +25,7 @@ export type StatementChange =
  */
 export type Trait =
   | 'any-state'
+  | 'any-relation'
   | 'releases'
   | 'resets'
   | 'definitions'
@@ -37,6 +40,8 @@ interface FoundEffects {
   settings: (string | number)[]
   /** State that the server can neither show nor reset. */
   lastingState?: string
+  /** The cause of state that the server cannot show, and that DISCARD ALL removes. */
+  unseenState?: string
   /** The prepared statements that it runs. */
   executes: string[]
   changes: StatementChange[]
@@ -52,14 +57,20 @@ const ORDINARY_WORDS =
   'select|insert|update|delete|merge|with|values|table|begin|start|commit|end|rollback|abort|savepoint|release|show|fetch|move|lock|notify|truncate|analyze|vacuum'
 const ORDINARY = new RegExp(String.raw`^\s*(?:/\*[^*]{0,1000}(?<!/)\*/\s*)?(?:\(|(?:${ORDINARY_WORDS})\b)`, 'i')
 const SUSPECT =
-  /;\s*\S|set_config|advisory_[lu]|temp(?:orary)?\b|pg_prepared_s|pg_settings|dblink_connect|setseed|synchronous_commit/i
-/** Finds the names of custom settings where there are no tokens: in the body of DO, and in very long texts. */
+  /;\s*\S|set_config|advisory_[lu]|temp(?:orary)?\b|pg_prepared_s|pg_settings|dblink_connect|setseed|query_to_xml|ts_stat|synchronous_commit/i
+/** Finds the names of custom settings where there are no tokens: in CREATE FUNCTION, and in very long texts. */
 const CUSTOM_NAMES = /\b(?:set_config\s*\(\s*'+|set\s+(?:session\s+)?"?)([a-z_]\w{0,63}(?:\.\w{1,63}){1,4})/gi
 const CUSTOM_NAMES_MAX = 100
 
+const customNamesIn = (text: string): string[] =>
+  Array.from(text.matchAll(CUSTOM_NAMES).take(CUSTOM_NAMES_MAX), ([, name]) => name!.toLowerCase())
+
 /** Searches a text for what the server cannot list. */
 function addWithoutTokens(text: string, found: FoundEffects): void {
-  for (const [, name] of text.matchAll(CUSTOM_NAMES).take(CUSTOM_NAMES_MAX)) found.settings.push(name!.toLowerCase())
+  const names = customNamesIn(text)
+  found.settings.push(...names)
+  if (names.length === CUSTOM_NAMES_MAX || /\bset_config\s*\((?!\s*'+[\w.]+'+\s*,)|\bdo\s+\$\w*\$/i.test(text))
+    found.unseenState = 'a text that is too long to inspect'
   const [, call] = /\b(setseed|dblink_connect(?:_u)?) ?\(/i.exec(text) ?? []
   if (call !== undefined) found.lastingState = `${call.toLowerCase()}()`
 }
@@ -82,11 +93,17 @@ function addSetConfig(call: readonly string[], found: FoundEffects): void {
   if (literal?.includes('.') !== true) found.traits.add('any-state')
 }
 
+/** @param call the first tokens behind the parenthesis of a function that runs its argument */
+function addQueryArgument([query = '', next = '']: readonly string[], found: FoundEffects): void {
+  if (!/^(?:'|\$\D)/.test(query) || !',)'.includes(next) || SUSPECT.test(query)) found.unseenState = 'dynamic SQL'
+}
+
 function addFunctions({ words }: SqlStatement, found: FoundEffects): void {
   for (const [at, word] of words.entries()) {
     const isCall = words[at + 1] === '('
     if (word === 'set_config' && isCall) addSetConfig(words.slice(at + 2, at + CALL_TOKENS_MAX), found)
     else if (isCall && /^(?:setseed|dblink_connect(?:_u)?)$/.test(word)) found.lastingState = `${word}()`
+    else if (isCall && /^(?:query_to_xml|ts_stat$)/.test(word)) addQueryArgument(words.slice(at + 2, at + 4), found)
     else if (word === 'pg_prepared_statements') found.traits.add('lists-prepared')
     else if (word.startsWith('pg_advisory_unlock')) found.traits.add('any-state').add('releases')
     else if (
@@ -122,10 +139,49 @@ function addExecute({ words }: SqlStatement, found: FoundEffects): void {
   for (const change of found.changes) if (change.tag === 'PREPARE' && change.name === name) merge(change.effects, found)
 }
 
-function merge({ traits, settings, lastingState }: Effects, found: FoundEffects): void {
+function merge({ traits, settings, executes, lastingState, unseenState }: Effects, found: FoundEffects): void {
   found.traits = found.traits.union(traits)
   found.settings = [...new Set([...found.settings, ...settings])]
-  if (lastingState !== undefined) found.lastingState = lastingState
+  if (lastingState !== undefined) found.lastingState ??= lastingState
+  if (unseenState !== undefined) found.unseenState ??= unseenState
+  found.executes = [...new Set([...found.executes, ...executes])]
+}
+
+const sizeOf = ({ traits, settings, executes, lastingState, unseenState }: Effects): number =>
+  traits.size + settings.length + executes.length + Number(!!lastingState) + Number(!!unseenState)
+
+/** Joins the effects of routines. @returns `known` itself if `more` adds nothing */
+export function joinEffects(known: Effects, more: Effects): Effects {
+  if (more === NO_EFFECTS || more === known) return known
+  const found = { ...known }
+  merge(more, found)
+  return sizeOf(found) === sizeOf(known) ? known : found
+}
+
+/** Returns what a routine's own statements may leave in its caller's session. @param routine its name for the log */
+export function effectsOfBody({ fragments, commands, isOpaque }: Body, routine: string): Effects {
+  const found = noEffects()
+  for (const fragment of fragments) {
+    const { words, sql } = fragment
+    addFunctions(fragment, found)
+    if (sql.includes(ANY_NAME)) found.traits.add('any-relation')
+    if (/synchronous_commit/i.test(sql)) found.traits.add('async-commit')
+    if (words.includes('hold') && words.includes('cursor')) found.traits.add('any-state')
+    if (words.includes('pg_settings') && words.includes('update')) found.traits.add('any-state')
+  }
+  for (const command of commands) {
+    // Temporary objects change no definition that another session uses.
+    if (/^temp(?:orary)?$/.test(command.words[1] ?? '')) found.traits.add('any-state')
+    else addStatement(command, found)
+  }
+  // The routine's parameters are not those of the client's statement.
+  found.settings = found.settings.map((name) =>
+    typeof name === 'number' || name.includes(ANY_NAME) ? Number.NaN : name,
+  )
+  // Only the server knows whether a branch has run.
+  if (found.changes.length > 0 || found.settings.some((name) => !`${name}`.includes('.'))) found.traits.add('any-state')
+  if (isOpaque) found.unseenState = `dynamic SQL in ${routine}`
+  return joinEffects(NO_EFFECTS, found)
 }
 
 function addStatement(statement: SqlStatement, found: FoundEffects): void {
@@ -170,9 +226,11 @@ function addStatement(statement: SqlStatement, found: FoundEffects): void {
       break
     default:
       if (first === 'execute' || ORDINARY.test(first)) break
-      if (first === 'do') addWithoutTokens(sql, found)
+      // A function may be dropped again before the catalog is read.
+      if (first === 'create') found.settings.push(...customNamesIn(sql))
       if (second === 'database') traits.add('exclusive')
       traits.add('any-state').add('definitions')
+      if (first === 'do') merge(effectsOfBody(readBody(blockOf(statement), 'plpgsql'), 'DO'), found)
   }
 }
 

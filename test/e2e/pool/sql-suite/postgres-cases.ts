@@ -26,6 +26,7 @@ const SCHEMA = [
   `CREATE FUNCTION late(i int) RETURNS int LANGUAGE plpgsql AS
     'BEGIN IF i = 5000 THEN INSERT INTO t VALUES (i); END IF; RETURN i; END'`,
   "CREATE FUNCTION take() RETURNS bool LANGUAGE sql AS 'SELECT pg_try_advisory_lock(7)'",
+  `CREATE FUNCTION enter(int) RETURNS text LANGUAGE sql AS $$ SELECT set_config('app.tenant', $1::text, false) $$`,
   `CREATE PROCEDURE commits() LANGUAGE plpgsql AS
     $$ BEGIN INSERT INTO t VALUES (8); COMMIT; RAISE NOTICE 'half'; INSERT INTO t VALUES (9); ROLLBACK; END $$`,
   `CREATE ROLE tenant; GRANT tenant TO CURRENT_USER; GRANT ALL ON t TO tenant; ALTER TABLE t ENABLE ROW LEVEL SECURITY;
@@ -105,7 +106,7 @@ const ROUTING: Cases<PostgresClient> = {
 const TRANSACTIONS: Cases<PostgresClient> = {
   'a transaction that reads first': `on reader
     BEGIN
-    on reader
+    on writer
     UPDATE t SET n = 11 WHERE id = 1
     on writer
     SELECT sum(n) FROM t
@@ -113,6 +114,14 @@ const TRANSACTIONS: Cases<PostgresClient> = {
     COMMIT
     SELECT sum(n) FROM t
     on reader`,
+  'a read-only transaction that needs the writer': `on reader
+    BEGIN READ ONLY
+    SAVEPOINT a
+    on reader
+    TABLE unlogged
+    ROLLBACK TO a
+    on writer
+    COMMIT`,
   // Aurora refuses these: github.com/Arize-ai/phoenix/issues/11735
   savepoints: `BEGIN
     SAVEPOINT a
@@ -231,6 +240,13 @@ const SESSION_STATE: Cases<PostgresClient> = {
     TABLE second.t !42501
     RESET ROLE
     SELECT count(*) FROM t`,
+  'a setting that a function makes': `SET ROLE tenant
+    SET app.tenant = 1
+    SELECT enter(2)
+    TABLE t
+    on reader
+    SET app.tenant = 1
+    UPDATE t SET n = 0`,
   'backslashes in strings': `SET standard_conforming_strings = off
     SELECT 'a\\'', try_add() -- '`,
   'temporary tables': `CREATE TEMP TABLE t AS SELECT 'temporary' AS id

@@ -1,6 +1,7 @@
 /** Authenticates a client of the pool, and yields the credentials for its server connections. */
 import { hash, randomBytes } from 'node:crypto'
 import type { Socket } from 'node:net'
+import { setTimeout as pause } from 'node:timers/promises'
 import { TLSSocket } from 'node:tls'
 import type { PoolClient, SecretLogin, ServerTarget } from '../../../interface/pool-protocol.ts'
 import { isServiceRole } from '../../sql/role-names.ts'
@@ -26,6 +27,8 @@ export type { LoggedInServer }
 export interface Identity {
   /** Clients with equal keys may share server connections. */
   readonly key: string
+  /** Tells the database from any other that has had its name. */
+  readonly databaseKey: string
   /**
    * @param parameters those of the StartupMessage, beside user and database
    * @throws PoolError `LoginRefused` if the refusal is permanent; any other error if a retry can help
@@ -50,6 +53,8 @@ interface Verified {
 
 /** The server truncates longer names, and a policy must be checked for the name that logs in. */
 const NAME_BYTES_MAX = 63
+/** A reader copies the whole template of a new database. A misspelt name is refused after this time. */
+const DATABASE_WAIT_MS = { poll: 100, max: 3000 }
 const OWN_NONCE = randomBytes(KEY_BYTES)
 /** No proof matches it. */
 const MOCK_KEY = randomBytes(KEY_BYTES)
@@ -171,6 +176,20 @@ function verify(login: Login): Promise<Verified> {
   return withSecret(login, { needsToken: false, passwordAuthType: null, ...secrets[0], user, passwords: [] })
 }
 
+/** Gives a reader time to replay a CREATE DATABASE that has just been forwarded. */
+async function awaitDatabase(login: Login, first: LoginFacts | undefined): Promise<LoginFacts | undefined> {
+  let facts = first
+  for (
+    let waitedMs = 0;
+    facts?.obstacle === 'noDatabase' && waitedMs < DATABASE_WAIT_MS.max;
+    waitedMs += DATABASE_WAIT_MS.poll
+  ) {
+    await pause(DATABASE_WAIT_MS.poll)
+    facts = await optionalFacts(login)
+  }
+  return facts
+}
+
 /**
  * Runs the exchange between the StartupMessage and AuthenticationOk, and reports a failure to `client.loginFailed`.
  * @throws BackendError for the client; PoolError; Error if the client has disconnected
@@ -183,7 +202,9 @@ export async function authenticate(
 ): Promise<Identity> {
   const user = Buffer.from(userName).toString('utf8', 0, NAME_BYTES_MAX)
   try {
-    const { credentials, proof = '', facts } = await verify({ socket, client, user, database })
+    const login = { socket, client, user, database }
+    const { credentials, proof = '', facts: first } = await verify(login)
+    const facts = client.mode === 'forward' ? await awaitDatabase(login, first) : first
     if (facts?.obstacle) throw OBSTACLES[facts.obstacle](user, database)
     return {
       key: JSON.stringify([
@@ -195,6 +216,7 @@ export async function authenticate(
         facts?.databaseId,
         facts?.defaults,
       ]),
+      databaseKey: `${facts?.databaseId} ${database}`,
       logIn: (server, target, parameters) => logInToServer(server, target, { user, database, credentials }, parameters),
     }
   } catch (cause) {

@@ -13,6 +13,16 @@ const ABOUT_THE_INSTANCE = `aurora_.* pg_is_in_recovery pg_is_wal_replay_paused 
 
 export const VOLATILE_ON_READER = anyOf(`${WITHOUT_EFFECTS} ${ABOUT_THE_INSTANCE}`)
 
+/** The functions that would reveal a reader behind an endpoint that stands for the writer. Users ask for the instance's name on purpose. */
+export const REVEALS_READER = new RegExp(
+  `(?!aurora_db_instance_identifier$)${anyOf(`${ABOUT_THE_INSTANCE} pg_backend_pid pg_postmaster_start_time pg_show_all_settings`)}`,
+)
+
+/** A reader runs these without an error, but its locks exclude no session of the writer, and its sequences are ahead. */
+export const WRONG_ON_READER = new RegExp(
+  anyOf('pg_(try_)?advisory_(xact_)?lock(_shared)? pg_sequence_last_value pg_get_sequence_data'),
+)
+
 /** Functions that use the writer's transaction ids, or run queries that their arguments name. */
 export const STABLE_ON_WRITER = anyOf(`txid_current.* pg_current_xact_id.* pg_current_snapshot
   (table|schema|database)_to_xml.* crosstab.* connectby xpath_table`)

@@ -1,6 +1,7 @@
 /**
  * Continues `WITH asked (id, kind, name)`. Returns rows (id, kind, hexadecimal text) with what the objects of each name need:
- * `nothing`, the `writer`, what a function's `body` needs, or another name. The kinds of names:
+ * `nothing`, the `writer`, what a function's `body` needs, or another name. A `sequence` and a `volatile body` need the
+ * writer too. The kinds of names:
  *
  * - `relation`: a relation or a type
  * - `function`, `operator`
@@ -30,8 +31,8 @@ functions AS (
           WHEN provolatile = 'v' AND proname !~ '{{volatileOnReader}}' THEN 'writer'
           WHEN proname ~ '{{stableOnWriter}}' THEN 'writer'
           ELSE 'nothing' END
-        WHEN provolatile = 'v' OR pg_catalog.octet_length(prosrc) > {{bodyBytesMax}} THEN 'writer'
-        WHEN lanname = ANY ('{sql,plpgsql}') THEN 'body'
+        WHEN pg_catalog.octet_length(prosrc) > {{bodyBytesMax}} THEN 'writer'
+        WHEN lanname = ANY ('{sql,plpgsql}') THEN CASE WHEN provolatile = 'v' THEN 'volatile body' ELSE 'body' END
         ELSE 'writer'
       END AS needs
     FROM pg_catalog.pg_proc p JOIN pg_catalog.pg_language l ON l.oid = prolang
@@ -66,9 +67,10 @@ used_types (id, oid) AS (
   UNION ALL SELECT id, atttypid FROM relations r JOIN pg_catalog.pg_attribute ON attrelid = r.oid WHERE relkind = 'c'
 ),
 needs (id, kind, text) AS (
-  SELECT id, needs, CASE WHEN needs = 'body' THEN prosrc END FROM functions
+  SELECT id, needs, CASE WHEN needs ~ 'body' THEN prosrc END FROM functions
   UNION ALL SELECT id, 'writer', NULL FROM asked WHERE name IS NULL
-  UNION ALL SELECT id, CASE WHEN relpersistence <> 'p' OR relkind = ANY ('{S,f}') THEN 'writer' ELSE 'nothing' END, NULL FROM relations
+  UNION ALL SELECT id, CASE WHEN relkind = 'S' THEN 'sequence' WHEN relpersistence <> 'p' OR relkind = 'f' THEN 'writer' ELSE 'nothing' END, NULL
+    FROM relations
   UNION ALL SELECT id, 'writer', NULL FROM trees WHERE pg_catalog.strpos(tree, '{ROWMARKCLAUSE') > 0
   -- Parentheses also follow types and keywords.
   UNION ALL SELECT id, 'nothing', NULL FROM types WHERE kind = 'function'

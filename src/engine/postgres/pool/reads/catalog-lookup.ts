@@ -2,8 +2,8 @@
 import { readSql } from '../../../../system/files/sql-file.ts'
 import type { LookUp, Needs, Reference } from '../../../pooling/catalog-cache.ts'
 import { TEXT_LENGTH_MAX } from '../../../pooling/statement-cache.ts'
-import { STABLE_ON_WRITER, VOLATILE_ON_READER } from './built-in-functions.ts'
-import { bodyNeeds } from './statement-needs.ts'
+import { REVEALS_READER, STABLE_ON_WRITER, VOLATILE_ON_READER, WRONG_ON_READER } from './built-in-functions.ts'
+import { bodyNeeds, namesIn } from './statement-needs.ts'
 
 /** Qualifies the operators between spaces, as the client's `search_path` may put others first. */
 const qualified = (sql: string): string => sql.replace(/ (=|<>|<|>=?|!?~|-|->>) /g, ' OPERATOR(pg_catalog.$1) ')
@@ -31,14 +31,27 @@ const asked = (kinds: readonly string[], hexNames: readonly string[]): string =>
     pg_catalog.unnest((SELECT '{"${hexNames.join('","')}"}'::pg_catalog.text[]))
   ) WITH ORDINALITY AS given (kind, hex, id))`)
 
-function needsOfRow(kind: string, hex: string | null): Needs {
-  if (kind === 'writer') return 'writer'
+/**
+ * The statements that a reader may run:
+ * - `reads`: those that are known to read.
+ * - `hidden`: the same, unless they tell that it is not the writer.
+ * - `snapshot`: all but those that it would get wrong without an error. For a read-only transaction that cannot move.
+ */
+export type ReaderUse = 'reads' | 'hidden' | 'snapshot'
+
+const WRITER_FUNCTIONS = { reads: undefined, hidden: REVEALS_READER, snapshot: WRONG_ON_READER }
+
+function needsOfRow(use: ReaderUse, key: string, kind: string, hex: string | null): Needs {
+  const [, functionName = ''] = /^(?:function|field) (.*)/.exec(key) ?? []
+  if (kind === 'sequence' || WRITER_FUNCTIONS[use]?.test(functionName)) return 'writer'
+  if (use !== 'snapshot' && (kind === 'writer' || kind === 'volatile body')) return 'writer'
   if (hex === null) return []
   const text = Buffer.from(hex, 'hex').toString()
-  return kind === 'body' ? bodyNeeds(text) : [{ key: `${kind} ${text}`, isRequired: false }]
+  if (!kind.endsWith('body')) return [{ key: `${kind} ${text}`, isRequired: false }]
+  return use === 'snapshot' ? namesIn(text) : bodyNeeds(text)
 }
 
-export const lookUp: LookUp = async (keys, query) => {
+export async function lookUp(use: ReaderUse, ...[keys, query]: Parameters<LookUp>): ReturnType<LookUp> {
   const kinds = keys.map((key) => key.slice(0, key.indexOf(' ')))
   const names = keys.map((key) => Buffer.from(key.slice(key.indexOf(' ') + 1)).toString('hex'))
   const found = new Map<string, 'writer' | Reference[]>()
@@ -46,7 +59,7 @@ export const lookUp: LookUp = async (keys, query) => {
     const key = keys[Number(id) - 1]!
     const all = found.get(key) ?? []
     if (all === 'writer') continue
-    const needs = needsOfRow(kind!, hex)
+    const needs = needsOfRow(use, key, kind!, hex)
     if (needs !== 'writer') for (const reference of needs) all.push(reference)
     found.set(key, needs === 'writer' ? needs : all)
   }

@@ -1,8 +1,8 @@
 /** Tells whether a statement is known to only read, so that a reader may run it: `docs/reference/read-routing.md`. */
 import { CatalogCache, type CatalogQuery } from '../../../pooling/catalog-cache.ts'
 import { StatementCache } from '../../../pooling/statement-cache.ts'
-import { lookUp } from './catalog-lookup.ts'
-import { statementNeeds } from './statement-needs.ts'
+import { lookUp, type ReaderUse } from './catalog-lookup.ts'
+import { namesIn, statementNeeds } from './statement-needs.ts'
 
 export type { CatalogQuery }
 
@@ -11,8 +11,13 @@ export type { CatalogQuery }
  * `sql` is one statement with standard-conforming strings.
  */
 export class ReadClassifier {
-  readonly #statements = new StatementCache(statementNeeds)
-  readonly #catalog = new CatalogCache(lookUp)
+  readonly #statements: StatementCache
+  readonly #catalog: CatalogCache
+
+  constructor(use: ReaderUse = 'reads') {
+    this.#statements = new StatementCache(use === 'snapshot' ? namesIn : statementNeeds)
+    this.#catalog = new CatalogCache((keys, query) => lookUp(use, keys, query))
+  }
 
   /** @returns undefined if `classify` has to ask the catalog */
   known(scope: string, sql: string): boolean | undefined {

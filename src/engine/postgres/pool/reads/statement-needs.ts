@@ -101,3 +101,9 @@ export function bodyNeeds(body: string): Needs {
   const terms = termsOf(body)
   return terms === undefined || writesOrLocks(terms) ? 'writer' : referencesOf(terms, false)
 }
+
+/** Returns the names in any statement or body, as far as it can be read. */
+export function namesIn(text: string): Needs {
+  const needs = referencesOf(termsOf(text) ?? [], false)
+  return needs === 'writer' ? [] : needs
+}

@@ -1,0 +1,157 @@
+// e2e: 15 s, always
+/** Session state that functions change, compared with a direct connection. `BOREALIS_PLAIN_VERSION` selects the version. */
+import assert from 'node:assert/strict'
+import { after, before, describe, it } from 'node:test'
+import type pg from 'pg'
+import { connect, PooledPostgres } from '../../support/pool/pooled-postgres.ts'
+
+const plpgsql = (head: string, body: string) => `CREATE ${head} LANGUAGE plpgsql AS $f$BEGIN ${body}; END$f$`
+const triggered = (table: string, event = 'INSERT', name = 'on_row') =>
+  `CREATE TRIGGER t AFTER ${event} ON ${table} FOR EACH ROW EXECUTE FUNCTION ${name}()`
+
+const servers = await PooledPostgres.start({ hasReader: true })
+const asSuperuser = (sql: string) => servers.administer(sql, servers.writer, 'app')
+const major = Number.parseInt((await asSuperuser('SHOW server_version'))[0].server_version, 10)
+await asSuperuser(`CREATE EXTENSION pg_trgm; CREATE ROLE boss SUPERUSER ROLE app;
+  ${plpgsql('FUNCTION as_replica() RETURNS void SECURITY DEFINER', 'SET session_replication_role = replica')};
+  ${plpgsql('FUNCTION on_ddl() RETURNS event_trigger', `SET app.ddl = 'seen'`)};
+  CREATE EVENT TRIGGER e ON ddl_command_end WHEN TAG IN ('COMMENT') EXECUTE FUNCTION on_ddl();
+  SET ROLE app;
+  CREATE FUNCTION enter(t text) RETURNS text LANGUAGE sql AS $$SELECT set_config('app.tenant', t, false)$$;
+  CREATE FUNCTION nested() RETURNS text STABLE LANGUAGE sql AS $$SELECT public."enter" ('b')$$;
+  CREATE FUNCTION "入"(t text = enter('b')) RETURNS text LANGUAGE sql AS 'SELECT t';
+  CREATE FUNCTION put(text, text) RETURNS text LANGUAGE sql AS 'SELECT set_config($1, $2, false)';
+  CREATE FUNCTION claim() RETURNS bool LANGUAGE sql AS 'SELECT pg_try_advisory_lock(1)';
+  CREATE FUNCTION unclaim() RETURNS bool LANGUAGE sql AS 'SELECT pg_advisory_unlock(1)';
+  ${major >= 14 ? `CREATE FUNCTION standard() RETURNS text RETURN enter('b')` : ''};
+  ${plpgsql('FUNCTION run(q text) RETURNS void', 'EXECUTE q')};
+  ${plpgsql('FUNCTION run_p(OUT n int)', `EXECUTE 'EXECUTE p' INTO n`)};
+  ${plpgsql('FUNCTION fill(t text) RETURNS void', `EXECUTE format('INSERT INTO %I VALUES (1)', t)`)};
+  ${plpgsql('FUNCTION demote() RETURNS void', `IF true THEN SET ROLE staff; END IF; SET work_mem = '7MB'`)};
+  ${plpgsql('FUNCTION scratch() RETURNS void', 'CREATE TEMP TABLE mine (); LISTEN news')};
+  ${plpgsql('PROCEDURE commits()', `PERFORM enter('b'); COMMIT; RAISE 'late'`)};
+  ${plpgsql('FUNCTION on_row() RETURNS trigger', `PERFORM enter('b'); RETURN NULL`)};
+  ${plpgsql('FUNCTION audit() RETURNS trigger', `PERFORM set_config('a.b', '', true); UPDATE plain SET n = 1; RETURN NULL`)};
+  CREATE TABLE plain (n int); CREATE TABLE orders (id serial, enter text); ${triggered('orders', 'INSERT', 'audit')};
+  CREATE TABLE parted (n int) PARTITION BY LIST (n); CREATE TABLE part PARTITION OF parted DEFAULT; ${triggered('part')};
+  CREATE VIEW updatable AS TABLE parted; CREATE VIEW calling AS SELECT nested(); CREATE VIEW above AS TABLE calling;
+  CREATE TABLE parent (n int UNIQUE); CREATE TABLE child (n int REFERENCES parent (n) ON UPDATE CASCADE);
+  INSERT INTO parent VALUES (1); INSERT INTO child VALUES (1); ${triggered('child', 'UPDATE')};
+  CREATE TABLE deferring (); CREATE CONSTRAINT TRIGGER t AFTER INSERT ON deferring INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION on_row();
+  CREATE TABLE defaulted (t text DEFAULT enter('b')); CREATE TABLE checked (t text CHECK (enter(t) > ''));
+  CREATE DOMAIN entering AS text CHECK (enter(VALUE) > ''); CREATE TABLE typed (t entering[]);
+  CREATE TABLE ruled (); CREATE RULE r AS ON INSERT TO ruled DO INSERT INTO part VALUES (1);
+  CREATE TABLE guarded AS SELECT 1; CREATE POLICY p ON guarded USING (enter('b') > '');
+  ALTER TABLE guarded ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY`)
+await servers.catchUp()
+const pool = await servers.startPool(2)
+after(async () => {
+  await pool[Symbol.asyncDispose]()
+  await servers[Symbol.asyncDispose]()
+})
+
+const STATE = `SELECT current_user, to_regclass('mine'), ${[
+  'app.tenant',
+  'app.ddl',
+  'work_mem',
+  'session_replication_role',
+].map((name) => `coalesce(current_setting('${name}', true), '')`)}, show_limit(), ARRAY(SELECT pg_listening_channels())`
+const ON_WRITER = 'txid_current() > 0'
+
+const outcome = (client: pg.Client, text: string) =>
+  client.query({ text, rowMode: 'array' }).then(
+    ({ rows }) => `${rows}`,
+    (error) => error.code ?? 'closed',
+  )
+const pins = async () => (await pool.report()).endpoints.reduce((sum, { counters }) => sum + counters.pins, 0)
+
+/** Runs the steps and then a reset, and reads the state on both servers after each, when another client has had the connection. */
+async function transcript(address: pg.ClientConfig, steps: readonly string[]): Promise<string[]> {
+  await using client = await connect(address)
+  await using other = await connect(address)
+  const lines: string[] = []
+  for (const step of [...steps, 'DISCARD ALL', `SET app.tenant = 'a'`]) {
+    lines.push(await outcome(step.startsWith('/* other') ? other : client, step))
+    for (const each of [other, client])
+      lines.push(await outcome(each, STATE), await outcome(each, `${STATE}, ${ON_WRITER}`))
+  }
+  return lines
+}
+
+async function compare(steps: readonly string[], isPinned: boolean): Promise<void> {
+  const expected = await transcript(servers.direct, steps)
+  assert.deepEqual(
+    expected.filter((line) => /^42\w{3}$/.test(line)),
+    [],
+  )
+  const pinsBefore = await pins()
+  for (const mode of ['read-write', 'split', 'forward'] as const)
+    assert.deepEqual(await transcript(pool.at(mode), steps), expected)
+  assert.equal((await pins()) > pinsBefore, isPinned, `${pool.log.at(-1)}`)
+}
+
+describe('state is replayed', () => {
+  for (const steps of [
+    [`SET app.tenant = 'a'`, `SELECT enter('b')`, `SET app.tenant = 'a'`, 'SELECT nested()', 'RESET ALL'],
+    ['SELECT 入()'],
+    ['SELECT demote()', 'RESET ROLE'],
+    ['SELECT set_limit(0.9)'],
+    ['CALL commits()'],
+    ['DO $$BEGIN PERFORM nested(); END$$'],
+    ['PREPARE p AS TABLE above', 'EXECUTE p'],
+    ['PREPARE p AS SELECT 7', 'SELECT run_p()'],
+    ['INSERT INTO updatable VALUES (1)'],
+    [`SELECT fill('pa' || 'rt')`],
+    ['UPDATE parent SET n = n + 1'],
+    ['BEGIN', 'INSERT INTO deferring DEFAULT VALUES', 'COMMIT'],
+    ['INSERT INTO defaulted DEFAULT VALUES', `INSERT INTO checked VALUES ('c')`, `INSERT INTO typed VALUES ('{d}')`],
+    ['INSERT INTO ruled DEFAULT VALUES'],
+    ['TABLE guarded'],
+    [`COMMENT ON TABLE plain IS ''`],
+    [triggered('plain'), 'INSERT INTO plain VALUES (1)', 'DROP TRIGGER t ON plain'],
+    ['CREATE OPERATOR !! (RIGHTARG = text, FUNCTION = enter)', `SELECT !! 'b'`, 'DROP OPERATOR !! (NONE, text)'],
+    [`SELECT nextval('orders_id_seq') > 0`, 'DISCARD ALL', 'SELECT lastval()'],
+    ...(major >= 14 ? [['SELECT standard()']] : []),
+  ])
+    it(steps.join('; '), () => compare(steps, false))
+
+  it('for a function that was just created without the pool', async () => {
+    await using client = await connect(pool.at('split'))
+    await client.query(`SELECT ${ON_WRITER}`)
+    await asSuperuser(plpgsql('FUNCTION fresh() RETURNS void', 'SET app.fresh = 1'))
+    await client.query('SELECT fresh()')
+    assert.equal(await outcome(client, 'SHOW app.fresh'), '1')
+  })
+})
+
+describe('state pins', () => {
+  // From here on, `fill` pins too, as it may use any relation.
+  before(() => asSuperuser(`SET ROLE app; CREATE VIEW built_in AS SELECT set_config('app.tenant', 'b', false)`))
+  for (const steps of [
+    ['SELECT claim()', '/* other */ SELECT claim()', 'SELECT unclaim()'],
+    ['SELECT scratch()'],
+    [`SELECT put('app.' || 'tenant', 'b')`, 'RESET ALL'],
+    ['SET ROLE staff', `SELECT run('SET app.' || 'tenant = b')`, 'RESET apg_write_forward.consistency_mode'],
+    [`DO $$BEGIN EXECUTE format('SET app.%I = %L', 'tenant', 'x'); END$$`],
+    ['TABLE built_in'],
+    ['SELECT as_replica()'],
+    ['SET ROLE boss', 'SET session_replication_role = replica', 'RESET ROLE'],
+  ])
+    it(steps.join('; '), () => compare(steps, true))
+})
+
+it('ordinary statements need no pin, and only one check of the catalog a second', async () => {
+  await asSuperuser(`ALTER ROLE app SET log_statement = 'all'`)
+  await using client = await connect({ ...pool.at(), options: '-c work_mem=5MB' })
+  const run = async (n: number) => {
+    await client.query(`INSERT INTO orders (enter) VALUES ('run word${n} (x)')`)
+    await client.query('SELECT count(*) FROM updatable, defaulted WHERE n = $1', [n])
+  }
+  for (const n of [0, 0]) await run(n)
+  const [pinsBefore, { length }, startMs] = [await pins(), servers.writer.log, performance.now()]
+  for (let n = 1; n <= 100; n++) await run(n)
+  const log = servers.writer.log.slice(length)
+  assert.equal(log.match(/INSERT INTO orders/g)?.length, 100)
+  assert.ok((log.match(/rdsproxy/g)?.length ?? 0) <= 2 + (performance.now() - startMs) / 1000, log.slice(-2000))
+  assert.equal(await pins(), pinsBefore)
+})
