@@ -44,7 +44,7 @@ await asSuperuser(`CREATE EXTENSION pg_trgm; CREATE ROLE boss SUPERUSER ROLE app
   CREATE TABLE guarded AS SELECT 1; CREATE POLICY p ON guarded USING (enter('b') > '');
   ALTER TABLE guarded ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY`)
 await servers.catchUp()
-const pool = await servers.startPool(2)
+const pool = await servers.startPool(1)
 after(async () => {
   await pool[Symbol.asyncDispose]()
   await servers[Symbol.asyncDispose]()
@@ -85,8 +85,12 @@ async function compare(steps: readonly string[], isPinned: boolean): Promise<voi
     [],
   )
   const pinsBefore = await pins()
-  for (const mode of ['read-write', 'split', 'forward'] as const)
+  for (const mode of ['read-write', 'split', 'forward'] as const) {
+    // With one connection, each step needs a handover.
+    const canShare = !isPinned && mode !== 'forward' && !steps.includes('BEGIN')
+    await pool.configure({ limits: { connectionsPercent: canShare ? 1 : 2 } })
     assert.deepEqual(await transcript(pool.at(mode), steps), expected)
+  }
   assert.equal((await pins()) > pinsBefore, isPinned, `${pool.log.at(-1)}`)
 }
 

@@ -51,6 +51,10 @@ describe('the effects of a text', () => {
   }
   for (const [sql, expected] of Object.entries(cases)) it(sql, () => assert.equal(summary(sql), expected))
 
+  it('are unknown in long DO blocks', () => {
+    assert.equal(summary(`DO '${'a;'.repeat(9000)}';`.repeat(100)), 'ask, a text that is too long to inspect')
+  })
+
   it('are still found behind more tokens than are read', () => {
     assert.equal(summary(`${'SELECT 1;'.repeat(50_000)} SET a.b = 1`), 'ask, a.b')
   })

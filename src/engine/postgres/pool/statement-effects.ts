@@ -61,6 +61,7 @@ const SUSPECT =
 /** Finds the names of custom settings where there are no tokens: in CREATE FUNCTION, and in very long texts. */
 const CUSTOM_NAMES = /\b(?:set_config\s*\(\s*'+|set\s+(?:session\s+)?"?)([a-z_]\w{0,63}(?:\.\w{1,63}){1,4})/gi
 const CUSTOM_NAMES_MAX = 100
+const TOO_LONG = 'a text that is too long to inspect'
 
 const customNamesIn = (text: string): string[] =>
   Array.from(text.matchAll(CUSTOM_NAMES).take(CUSTOM_NAMES_MAX), ([, name]) => name!.toLowerCase())
@@ -70,7 +71,7 @@ function addWithoutTokens(text: string, found: FoundEffects): void {
   const names = customNamesIn(text)
   found.settings.push(...names)
   if (names.length === CUSTOM_NAMES_MAX || /\bset_config\s*\((?!\s*'+[\w.]+'+\s*,)|\bdo\s+\$\w*\$/i.test(text))
-    found.unseenState = 'a text that is too long to inspect'
+    found.unseenState = TOO_LONG
   const [, call] = /\b(setseed|dblink_connect(?:_u)?) ?\(/i.exec(text) ?? []
   if (call !== undefined) found.lastingState = `${call.toLowerCase()}()`
 }
@@ -230,8 +231,16 @@ function addStatement(statement: SqlStatement, found: FoundEffects): void {
       if (first === 'create') found.settings.push(...customNamesIn(sql))
       if (second === 'database') traits.add('exclusive')
       traits.add('any-state').add('definitions')
-      if (first === 'do') merge(effectsOfBody(readBody(blockOf(statement), 'plpgsql'), 'DO'), found)
   }
+}
+
+/** Bounds the time for lexing the DO blocks of one text, each of which is a single token of it. */
+const BLOCK_CHARS_MAX = 1 << 15
+
+function addBlocks(statements: readonly SqlStatement[], found: FoundEffects): void {
+  const blocks = statements.filter(({ words }) => words[0] === 'do')
+  if (blocks.reduce((chars, { sql }) => chars + sql.length, 0) > BLOCK_CHARS_MAX) found.unseenState = TOO_LONG
+  else for (const block of blocks) merge(effectsOfBody(readBody(blockOf(block), 'plpgsql'), 'DO'), found)
 }
 
 export function effectsOf(text: string, quoting: Quoting): Effects {
@@ -242,6 +251,7 @@ export function effectsOf(text: string, quoting: Quoting): Effects {
   // The text of a PREPARE that is cut off cannot be replayed, so it pins.
   if (!isComplete && statements.at(-1)?.words[0] === 'prepare') statements.pop()
   for (const statement of statements) addStatement(statement, found)
+  addBlocks(statements, found)
   if (!isComplete) {
     found.traits.add('any-state').add('definitions')
     addWithoutTokens(text, found)
