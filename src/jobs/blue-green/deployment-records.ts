@@ -52,6 +52,8 @@ export interface Deployment extends Owned {
   /** The end of the standby's names: `green-k3x9qa`, `old1`. */
   readonly suffix: string
   readonly green: GreenSpec
+  /** The primary's settings when it was first cloned, or took over; missing in the records of earlier releases. */
+  readonly primarySettings?: ClusterSettings
   readonly changesVersion: boolean
   readonly stage: Stage
   readonly replication: Replication

@@ -70,9 +70,11 @@ export const REPLICATION_STEPS = {
     const { user } = await scope.on('primary', 'lead', { password: scope.password() })
     return { is: 'done', learned: { replication: { ...scope.deployment.replication, user } } }
   },
-  async cloning({ standby, signal }) {
-    await standby.create(signal)
-    return DONE
+  async cloning(scope) {
+    // A rebuilt green keeps its own settings.
+    const { primarySettings = scope.cluster('primary').settings } = scope.deployment
+    await scope.standby.create(scope.signal)
+    return { is: 'done', learned: { primarySettings } }
   },
   async adopting(scope) {
     if (scope.cluster('standby').detachment?.is === 'pending') return { is: 'pending' }

@@ -7,6 +7,7 @@ import { within } from '../../system/time/within.ts'
 import { isSwitched } from './deployment-records.ts'
 import { counterpartName, counterpartOwner, greenSuffix, type Resource, resourcesOf } from './deployment-sides.ts'
 import type { Stage } from './deployment-stages.ts'
+import { missedSettings } from './missed-settings.ts'
 import { checkWayBack, mirror, watch } from './replication-steps.ts'
 import { DONE, type Step, type StepScope, summaryOf } from './step-scope.ts'
 
@@ -62,10 +63,25 @@ function passOnPrivileges(scope: StepScope): void {
     store.putCluster({ ...standby, settings: { ...standby.settings, deletionProtection: true } })
 }
 
+/** @throws if the switchover would undo a change of the primary's settings */
+function checkSettings(scope: StepScope): void {
+  const [primary, standby] = [scope.cluster('primary'), scope.cluster('standby')]
+  const missed = missedSettings(
+    scope.deployment.primarySettings ?? primary.settings,
+    primary.settings,
+    standby.settings,
+  )
+  if (missed.length > 0)
+    throw new Error(
+      `these settings of ${primary.name} have changed: ${missed.join(', ')}; modify ${standby.name} in the same way`,
+    )
+}
+
 export const SWITCHOVER_STEPS = {
   preparing: async (scope) =>
     mirror(scope) ??
     watch(scope, async () => {
+      checkSettings(scope)
       await scope.dependencies.nameExchange.prepare(renamesOf(scope), scope.signal)
       await scope.accessConfirmed('standby')
       return DONE
@@ -120,7 +136,11 @@ export const SWITCHOVER_STEPS = {
       scope.dependencies.access.set(scope.cluster('standby').resourceId, 'open')
       scope.dependencies.nameExchange.exchange(renames)
     }
-    return { is: 'done', learned: { suffix: retiredSuffix(scope) }, effect }
+    return {
+      is: 'done',
+      learned: { suffix: retiredSuffix(scope), primarySettings: scope.cluster('standby').settings },
+      effect,
+    }
   },
   async opening(scope) {
     await scope.accessConfirmed('primary')

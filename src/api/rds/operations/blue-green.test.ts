@@ -79,6 +79,18 @@ describe('blue/green deployments', () => {
     assert.deepEqual(errors, [])
   })
 
+  it('do not undo a later change of the settings of blue', async () => {
+    await create()
+    await reaches('following')
+    const change = { BackupRetentionPeriod: 30, ApplyImmediately: true }
+    await rds.modifyDBCluster({ ...SHOP, ...change })
+    await switchOver()
+    assert.match((await reaches('following')).StatusDetails ?? '', /canceled: .* have changed: backupRetentionDays;/)
+    await rds.modifyDBCluster({ DBClusterIdentifier: standby(), ...change, CopyTagsToSnapshot: true })
+    await switchOver()
+    assert.equal((await reaches('following')).Status, 'SWITCHOVER_COMPLETED')
+  })
+
   it('mirror blue with another version and class, and exchange all names in both directions', async () => {
     const endpoint = { DBClusterEndpointIdentifier: 'reports', EndpointType: 'READER', StaticMembers: ['two'] }
     await rds.createDBClusterEndpoint({ ...SHOP, ...endpoint })
