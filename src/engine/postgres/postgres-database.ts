@@ -71,6 +71,7 @@ import { completeStatistics } from './upgrade/collect-statistics.ts'
 import { completeUpgrade } from './upgrade/complete-upgrade.ts'
 import { type CarriedObjects, QUIET, upgradeData } from './upgrade/upgrade-data.ts'
 import { selectVersion } from './versions/versions.ts'
+import { WriteGuard } from './write-guard/write-guard.ts'
 
 const UNLOGGED_CHECK_MS_MAX = 3000
 const PROMOTION_MS_MAX = 10_000
@@ -135,6 +136,7 @@ export class PostgresDatabase implements DatabaseEngine {
   #detached: EngineReport['detached']
   readonly #iamUsers: IamUsers
   readonly #access: AccessEnforcer
+  readonly #guard: WriteGuard
 
   private constructor(instance: EngineInstance, events: EngineEvents, parts: Parts) {
     const { server, tried, temporaryBytesMax, carried } = parts
@@ -154,6 +156,8 @@ export class PostgresDatabase implements DatabaseEngine {
       (error) => events.onError('logins with IAM', error),
     )
     this.#access = new AccessEnforcer((mode) => this.#enforceAccess(mode), events)
+    const { paths, address, account } = instance
+    this.#guard = new WriteGuard({ folder: paths.run, port: address.port }, paths.data, account)
     this.#changes = instance
     this.#source = instance.source
   }
@@ -264,7 +268,7 @@ export class PostgresDatabase implements DatabaseEngine {
     const configuration = {
       name,
       identifier: identifierIn(this.#members, name),
-      access: this.#access.mode,
+      access: this.#offeredAccess,
       // The first start after an upgrade admits no clients.
       address: this.#carried === undefined ? address.host : '',
       port: address.port,
@@ -323,12 +327,26 @@ export class PostgresDatabase implements DatabaseEngine {
     return this.#access.set(access)
   }
 
+  get #offeredAccess(): AccessMode {
+    return this.#instance.role === 'writer' ? this.#guard.limit(this.#access.mode) : this.#access.mode
+  }
+
   async #enforceAccess(mode: AccessMode): Promise<void> {
+    const isWriter = this.#instance.role === 'writer'
+    // A session that holds a lock on the catalog must not keep production read-only.
+    if (isWriter && mode === 'open')
+      await this.#guard.remove().catch(() => this.#terminateClients().then(() => this.#guard.remove()))
     await this.#reconfigure()
+    if (mode === 'closed') await this.#terminateClients()
+    if (!isWriter || mode !== 'read-only') return
+    await this.#terminateClients()
+    await this.#guard.install()
+    await this.#reconfigure()
+  }
+
+  async #terminateClients(): Promise<void> {
     const { state } = this.#server
-    const keepsSessions = mode === 'open' || (mode === 'read-only' && this.#instance.role === 'reader')
-    if (!keepsSessions && state.name === 'running')
-      await this.#server.session((query) => terminateClients(query, state.pid))
+    if (state.name === 'running') await this.#server.session((query) => terminateClients(query, state.pid))
   }
 
   get helperServer(): EngineAddress | undefined {
@@ -394,6 +412,8 @@ export class PostgresDatabase implements DatabaseEngine {
     const { role } = this.#instance
     if (writable !== undefined) this.#server.holdClientsUntil(writable)
     await this.#openRequests()
+    if (role === 'writer') await this.#guard.load()
+    if (this.#offeredAccess !== this.#access.mode) this.#access.enforceAfterStart()
     if (role === 'reader') this.#primarySettings = await this.#readPrimarySettings()
     else this.#dataNeeds = await readDataNeeds(this.#instance.paths.data)
     // A standby may need later WAL than its view has, before it accepts connections.
@@ -530,7 +550,9 @@ export class PostgresDatabase implements DatabaseEngine {
 
   async #completePromotion(postmaster: number): Promise<void> {
     const { paths } = this.#instance
+    await this.#guard.load()
     this.#instance = { ...this.#instance, role: 'writer' }
+    if (this.#offeredAccess !== this.#access.mode) refusePromotion('the write guard has to be installed or removed')
     if (await this.#server.hasNewLibraries())
       refusePromotion('indexes have to be rebuilt for other collation libraries')
     if (await hasUnprotectedWorkers(this.#configuration(), paths.data))

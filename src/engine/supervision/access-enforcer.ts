@@ -52,6 +52,11 @@ export class AccessEnforcer {
     await this.set(this.#wanted).catch((error: unknown) => this.#events.onError('changing the access', error))
   }
 
+  /** Call it during a start whose configuration does not suffice for `mode`. */
+  enforceAfterStart(): void {
+    if (this.#run !== undefined) this.#run.mode = undefined
+  }
+
   /** Call it when the server has exited. A start may consist of several. */
   onEnded(): void {
     if (this.#run?.isStarting === false) this.#run = undefined

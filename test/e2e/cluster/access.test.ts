@@ -81,6 +81,8 @@ function renamesOf(successor: string, retired: string): Renames {
 for (const engine of POOLED_ENGINES)
   describe(`clusters of ${engine} in a migration`, { skip: engine === 'mysql' && noMysql }, () => {
     const sql = ENGINES[engine]
+    /** Some drivers begin every transaction that way. */
+    const forcedInsert = engine === 'postgres' ? `BEGIN READ WRITE; ${INSERT}; COMMIT` : INSERT
     let embedded: EmbeddedRegion
     let shop: PooledCluster
     let proxy: Destination
@@ -211,6 +213,8 @@ for (const engine of POOLED_ENGINES)
     })
 
     it('a clone of a closed cluster is open, with all privileges', async () => {
+      // PostgreSQL's data then has the write guard.
+      for (const mode of ['read-only', 'closed'] as const) await setAccess('shop', mode)
       await clone('copy', 'open')
       await settled()
       await onWriter('copy', INSERT)
@@ -220,7 +224,7 @@ for (const engine of POOLED_ENGINES)
 
     it('a read-only cluster refuses writes and runs no jobs, until it is open again', async () => {
       await setAccess('shop', 'read-only')
-      await assert.rejects(onWriter('shop', INSERT), READ_ONLY)
+      await assert.rejects(onWriter('shop', forcedInsert), READ_ONLY)
       if (engine === 'mysql') await assert.rejects(onWriter('shop', 'FLUSH PRIVILEGES', INSERT), READ_ONLY)
       const ticks = await onWriter('shop', TICKS)
       await pause(SOME_TICKS_MS)
@@ -261,7 +265,7 @@ for (const engine of POOLED_ENGINES)
 
     it('a clone is read-only from its first start, and through an upgrade', async () => {
       await clone('green', 'read-only')
-      await neverSucceeds('green-1', INSERT)
+      await neverSucceeds('green-1', forcedInsert)
       await shop.rds.modifyDBCluster({
         DBClusterIdentifier: 'green',
         EngineVersion: sql.versions[1],
@@ -270,7 +274,7 @@ for (const engine of POOLED_ENGINES)
         ApplyImmediately: true,
       })
       await settled()
-      await assert.rejects(onWriter('green', INSERT), READ_ONLY)
+      await assert.rejects(onWriter('green', forcedInsert), READ_ONLY)
       addInstance('green', 'green-2')
       await settled()
     })

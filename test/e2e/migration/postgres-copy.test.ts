@@ -83,6 +83,7 @@ describe('a copy of PostgreSQL', () => {
       'the superuser "boss" becomes a member of rds_superuser',
       'the role "feed" loses BYPASSRLS',
       `the role "postgres" is the master user, with the cluster's password`,
+      'tables compared: 16, all equal',
     ])
     assert.ok(progress.every(({ doneBytes }, i) => doneBytes >= (progress[i - 1]?.doneBytes ?? 0)))
     assert.equal(progress.at(-1)?.doneBytes, progress.at(-1)?.totalBytes)

@@ -10,7 +10,7 @@ import { someOf } from '../../support/harness/cases.ts'
 import { until } from '../../support/harness/waiting.ts'
 import { PostgresSource } from '../../support/migration/postgres-source.ts'
 import { INSPECTION, PostgresTarget, textsOf } from '../../support/migration/postgres-target.ts'
-import { createTraps, TRAP_DATABASES } from '../../support/migration/postgres-traps.ts'
+import { createTraps, DEFINITIONS, TRAP_DATABASES } from '../../support/migration/postgres-traps.ts'
 
 const inspect = ({ server }: PostgresSource, version?: string) =>
   POSTGRES_IMPORTER.inspect(server, { ...INSPECTION, version, follows: false })
@@ -75,6 +75,16 @@ describe('a source without a superuser', () => {
 })
 
 describe('a source', () => {
+  for (const major of someOf([11, 12, 13, 14, 15, 16, 17, 18]))
+    it(`of ${major} has the same definitions in 18, and gives out no id again`, async () => {
+      await using source = await PostgresSource.start({ major })
+      await source.query(DEFINITIONS)
+      await source.query('BEGIN; INSERT INTO kinds.votes DEFAULT VALUES; ROLLBACK')
+      await using target = await targetFor(source, '18')
+      assert.deepEqual(textsOf(await target.copy(source.server)).slice(1), ['tables compared: 7, all equal'])
+      assert.deepEqual(await target.query('INSERT INTO kinds.votes DEFAULT VALUES RETURNING id, vote'), [[3, '👍']])
+    })
+
   it('brings its locales, extensions and their data', async () => {
     const settings = { shared_preload_libraries: 'pg_cron', max_prepared_transactions: '3', lc_monetary: 'de_DE.UTF-8' }
     await using source = await PostgresSource.start({ settings })
@@ -91,6 +101,7 @@ describe('a source', () => {
     await using target = await targetFor(source, '17.12')
     assert.deepEqual(textsOf(await target.copy(source.server)).slice(1), [
       'the rows of "cron"."job" in database "postgres" are left out',
+      'tables compared: 8, all equal',
     ])
     for (const sql of [
       'SELECT datname, datcollate, datlocprovider, datlocale FROM pg_database WHERE NOT datistemplate ORDER BY 1',
@@ -106,7 +117,7 @@ describe('a source', () => {
     await using source = await PostgresSource.start({ major: 15 })
     await source.query(`CREATE EXTENSION unaccent; CREATE TABLE names AS SELECT 'Zoë' AS name;
       CREATE FUNCTION plain(text) RETURNS text IMMUTABLE LANGUAGE sql AS 'SELECT unaccent($1)';
-      CREATE INDEX ON names (plain(name));
+      CREATE INDEX ON names (plain(name)); ALTER TABLE names ADD size int GENERATED ALWAYS AS (length(name)) STORED;
       CREATE MATERIALIZED VIEW words AS SELECT word FROM ts_stat('SELECT to_tsvector(name) FROM names')`)
     await using target = await targetFor(source)
     await target.copy(source.server)

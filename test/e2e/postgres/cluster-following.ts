@@ -1,13 +1,16 @@
 /** The engine's steps of a blue/green deployment, between two instances. Each test continues where the last one has ended. */
 import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
 import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import type { Channel } from '../../../src/engine/interface/migration.ts'
+import { findClientProgram } from '../../../src/engine/postgres/installation/client-programs.ts'
 import { withLocal } from '../../../src/engine/postgres/migration/connection/sessions.ts'
 import { changedSince, readFingerprint } from '../../../src/engine/postgres/migration/follow/catalog/fingerprint.ts'
 import { POSTGRES_CLUSTER_MIGRATION as migration } from '../../../src/engine/postgres/migration/follow/cluster-migration.ts'
 import { POSTGRES_FOLLOWER as follower } from '../../../src/engine/postgres/migration/follow/follower.ts'
+import { grantMasterPrivileges } from '../../../src/engine/postgres/roles/master-privileges.ts'
 import { installed, type PostgresInstance } from '../../support/engines/postgres-instance.ts'
 import {
   CONTEXT,
@@ -15,6 +18,7 @@ import {
   detachedCopy,
   ENTRIES,
   EntryWriter,
+  guardOf,
   lead,
   localServer,
   runningLogical,
@@ -36,6 +40,9 @@ CREATE MATERIALIZED VIEW totals AS SELECT count(*) FROM items;
 CREATE UNIQUE INDEX ON totals (count);
 CREATE MATERIALIZED VIEW report AS TABLE totals;
 CREATE SEQUENCE restarted;
+CREATE SEQUENCE numbers;
+CREATE MATERIALIZED VIEW numbered AS SELECT nextval('numbers');
+CREATE VIEW names AS SELECT id FROM items;
 SELECT lo_from_bytea(1, 'dropped'), lo_from_bytea(2, 'changed');
 CREATE ROLE app LOGIN PASSWORD 'old';
 CREATE FUNCTION unprivileged() RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$
@@ -53,6 +60,8 @@ CREATE POLICY visible ON tenants USING (id = 1) WITH CHECK (true)`
 const LEFTOVERS = `
 SELECT slot_name AS name FROM pg_replication_slots UNION ALL SELECT subname FROM pg_subscription
 UNION ALL SELECT pubname FROM pg_publication UNION ALL SELECT evtname FROM pg_event_trigger
+UNION ALL SELECT tgname FROM pg_trigger WHERE tgname ~ '^borealis'
+UNION ALL SELECT proname FROM pg_proc WHERE proname ~ '^borealis_migration' OR proname = 'nextval' AND proacl IS NOT NULL
 UNION ALL SELECT rolname FROM pg_roles WHERE rolname ~ '^rdsmigration_'`
 
 const UNREPLICATED = `
@@ -72,6 +81,32 @@ const CHANGES: Readonly<Record<string, string>> = {
   'ALTER ROLE app NOLOGIN': 'roles',
   'ALTER DATABASE postgres SET work_mem = 999': 'databases',
 }
+
+const REJECTED = [
+  ...['items', 'names', 'parts', '"Part 1"', 'cache'].map((table) => `INSERT INTO ${table} VALUES (7)`),
+  ...['UPDATE items SET name = NULL', 'WITH gone AS (DELETE FROM items RETURNING id) TABLE gone', 'TRUNCATE parts'],
+  ...['CREATE TABLE more ()', 'SELECT 1 AS a INTO more', 'DROP TABLE cache', 'GRANT SELECT ON items TO app'],
+  ...['ALTER TABLE items DISABLE TRIGGER USER', 'REFRESH MATERIALIZED VIEW totals', 'ALTER SEQUENCE restarted RESTART'],
+  ...['DROP OWNED BY postgres', 'ALTER LARGE OBJECT 1 OWNER TO app', "DO 'BEGIN DELETE FROM audit; END'"],
+]
+const DENIED = [
+  ...[
+    "nextval('restarted')",
+    "setval('restarted', 5)",
+    "setval('restarted', 5, false)",
+    'lo_creat(-1)',
+    'lo_create(9)',
+  ],
+  ...["lo_from_bytea(9, '')", "lo_put(1, 0, 'x')", 'lo_unlink(1)', "lowrite(lo_open(1, 131072), 'x')"],
+  ...['lo_truncate(lo_open(1, 131072), 0)', 'lo_truncate64(lo_open(1, 131072), 0)'],
+]
+/** Writes that PostgreSQL cannot reject, with the statement that undoes each, and its report. */
+const DIVERGENCES = [
+  ['CREATE ROLE stray', 'DROP ROLE stray', /changed role/],
+  ['GRANT pg_monitor TO app', 'REVOKE pg_monitor FROM app', /changed roles/],
+  ['ALTER DATABASE empty CONNECTION LIMIT 9', 'ALTER DATABASE empty CONNECTION LIMIT -1', /changed databases/],
+  ["BEGIN; PREPARE TRANSACTION 'stray'", "ROLLBACK PREPARED 'stray'", /prepared .*'stray'/],
+] as const
 
 export function describeClusterFollowing(version: string): void {
   describe(`a clone of PostgreSQL ${version}`, () => {
@@ -93,6 +128,14 @@ export function describeClusterFollowing(version: string): void {
       return copy
     }
 
+    async function dumpSchema(instance: PostgresInstance): Promise<string> {
+      const { home, version, host, port } = localServer(instance)
+      const program = (await findClientProgram(home, version, 'pg_dump', () => {})) ?? 'pg_dump'
+      const env = { PGHOST: host, PGPORT: `${port}`, PGUSER: 'postgres', PGPASSWORD: blue.masterPassword }
+      const dump = execFileSync(program, ['--schema-only', '--no-subscriptions'], { env, encoding: 'utf8' })
+      return dump.replace(/^\\(un)?restrict .*/gm, '')
+    }
+
     const problems = async (target = version): Promise<string> =>
       (await migration.check(localServer(blue), target))
         .flatMap(({ is, text }) => (is === 'problem' ? [text] : []))
@@ -105,6 +148,7 @@ export function describeClusterFollowing(version: string): void {
     before(async () => {
       blue = await runningLogical('blue', await installed(version))
       instances.push(blue)
+      await blue.engine.session(grantMasterPrivileges)
       for (const statement of [SCHEMA, `CREATE DATABASE "${SHOP}"`, 'CREATE DATABASE empty']) await sql(blue, statement)
       await sql(blue, TENANTS, SHOP)
       if (appliesAsOwner) await sql(blue, 'CREATE INDEX ON items ((id + unprivileged()))')
@@ -139,9 +183,12 @@ export function describeClusterFollowing(version: string): void {
       channel = await lead(blue, 'one')
       await writer.writesMore()
       await lead(blue, 'one')
+      await sql(blue, `BEGIN; INSERT INTO entries DEFAULT VALUES; PREPARE TRANSACTION 'cloned'`)
       green = await clone(blue)
+      await sql(blue, `COMMIT PREPARED 'cloned'`)
       assert.deepEqual(await sql(green, LEFTOVERS), [])
       const position = await migration.adopt(localServer(green), 'one')
+      assert.deepEqual(await sql(green, 'TABLE pg_prepared_xacts'), [])
       for (let repeat = 0; repeat < 2; repeat++) {
         await writer.writesMore()
         await migration.follow(localServer(green), channel, position, CONTEXT)
@@ -185,7 +232,7 @@ export function describeClusterFollowing(version: string): void {
       await sql(green, `UPDATE items SET name = '' WHERE id = 2; INSERT INTO parts VALUES (9)`)
       assert.deepEqual(await differences(green), [
         'Table postgres.public.Part 1 has 1 rows on the source and 2 on the target.',
-        'Table postgres.public.items has different values on the source and the target.',
+        'Table postgres.public.items has different values on the source and the target, which has computed doubled itself.',
       ])
       await sql(green, 'UPDATE items SET name = NULL WHERE id = 2; DELETE FROM parts WHERE id = 9')
     })
@@ -193,6 +240,61 @@ export function describeClusterFollowing(version: string): void {
     it('keeps row security, and refuses DDL where a superuser applies changes', async () => {
       assert.deepEqual(await sql(green, 'TABLE tenants', SHOP), [{ id: 1 }])
       await assert.rejects(sql(green, 'CREATE INDEX ON tenants (id)', SHOP), /while this cluster follows another/)
+    })
+
+    it('has guards that dumps do not contain', async () => {
+      assert.doesNotMatch(await dumpSchema(blue), /EVENT TRIGGER/)
+      const unguarded = await dumpSchema(green)
+      for (let repeat = 0; repeat < 2; repeat++) await (await guardOf(green)).install()
+      assert.equal(await dumpSchema(green), unguarded)
+    })
+
+    it('rejects writes whatever the session sets', async (test) => {
+      const client = await green.connect({ password: blue.masterPassword })
+      test.after(() => client.end())
+      const write = (statement: string) =>
+        client.query(`BEGIN READ WRITE; ${statement}`).finally(() => client.query('ROLLBACK'))
+      for (const role of Number(version) >= 15 ? ['', 'replica', 'local'] : ['']) {
+        if (role !== '') await client.query(`SET session_replication_role = ${role}`)
+        for (const statement of REJECTED) await assert.rejects(write(statement), { code: '25006' }, statement)
+        for (const call of DENIED) await assert.rejects(write(`SELECT ${call}`), /permission denied for function/, call)
+      }
+      await write('SELECT lo_get(1), last_value FROM items, restarted')
+    })
+
+    it('reports the writes that it cannot reject, and does not take over with them', async () => {
+      for (const [change, undo, report] of DIVERGENCES) {
+        await sql(green, change)
+        assert.match(await observe(green), report)
+        await assert.rejects(follower.complete(localServer(green), channel, CONTEXT), report)
+        await sql(green, undo)
+      }
+      await sql(green, `ALTER ROLE app PASSWORD 'lost'`)
+      assert.match(await observe(green), /^interrupted: .*passwords of app/)
+      await sql(blue, `ALTER ROLE app PASSWORD 'lost'`)
+      assert.match(await observe(green), /^following/)
+    })
+
+    it('does not take over with a writer of an earlier release, which would keep the guard', async (test) => {
+      const { engine, configuration } = green
+      test.after(() => engine.reconfigure(configuration))
+      const parameters = { ...configuration.parameters, default_transaction_read_only: 'on' }
+      await engine.reconfigure({ ...configuration, parameters })
+      await assert.rejects(follower.complete(localServer(green), channel, CONTEXT), /earlier release/)
+      await engine.reconfigure({ ...configuration, access: 'read-only' })
+      assert.match(await observe(green), /^following/)
+    })
+
+    it('differs while it lacks a later change of a parameter', async () => {
+      const changeOn = ({ engine, configuration }: PostgresInstance) =>
+        engine.reconfigure({
+          ...configuration,
+          parameters: Object.assign(configuration.parameters, { timezone: 'Asia/Tokyo' }),
+        })
+      await changeOn(blue)
+      assert.match(`${await differences(green)}`, /^Parameter timezone has changed to Asia\/Tokyo/)
+      await changeOn(green)
+      assert.deepEqual(await differences(green), [])
     })
 
     it('tells DDL from maintenance', async () => {
@@ -229,7 +331,7 @@ export function describeClusterFollowing(version: string): void {
         blue,
         `SET synchronous_commit = off; INSERT INTO parts VALUES (3);
         INSERT INTO cache SELECT repeat('x', 999) || n FROM generate_series(1, 6000) n;
-        REFRESH MATERIALIZED VIEW CONCURRENTLY totals; REFRESH MATERIALIZED VIEW report;
+        REFRESH MATERIALIZED VIEW CONCURRENTLY totals; REFRESH MATERIALIZED VIEW report; REFRESH MATERIALIZED VIEW numbered;
         SELECT setval('restarted', 9007199254740993, false), lo_unlink(1), lo_put(2, 1500000, 'end'), lo_from_bytea(3, '');
         GRANT SELECT ON LARGE OBJECT 3 TO app; ALTER ROLE app PASSWORD 'new'`,
       )
@@ -238,6 +340,11 @@ export function describeClusterFollowing(version: string): void {
       await follower.takeOver(localServer(green), 'one')
       channel = await lead(green, 'two')
       test.diagnostic(`complete, takeOver and lead: ${Math.round(performance.now() - startMs)} ms`)
+      await assert.rejects(sql(green, `SELECT nextval('numbers')`), /permission denied/)
+      const reader = await green.connect({ password: blue.masterPassword })
+      await reader.query('BEGIN; TABLE items')
+      await (await guardOf(green)).remove()
+      await reader.query('COMMIT; DELETE FROM items WHERE false').finally(() => reader.end())
       writer.check(await sql(green, 'TABLE entries'))
       assert.deepEqual(await sql(green, UNREPLICATED), await sql(blue, UNREPLICATED))
       await (await green.connect({ user: 'app', password: 'new' })).end()
@@ -250,9 +357,13 @@ export function describeClusterFollowing(version: string): void {
       ])
       await migration.resign(localServer(blue), 'one')
       assert.deepEqual(await sql(blue, LEFTOVERS), [])
+      await (await guardOf(blue)).install()
       await migration.follow(localServer(blue), channel, null, CONTEXT)
+      await assert.rejects(sql(blue, 'DELETE FROM items'), /read-only cluster/)
       assert.deepEqual(await differences(blue), [])
-      assert.deepEqual(await sql(await clone(blue), LEFTOVERS, SHOP), [])
+      const copy = await clone(blue)
+      for (const each of [copy, blue]) await (await guardOf(each)).remove()
+      assert.deepEqual(await sql(copy, LEFTOVERS, SHOP), [])
     })
 
     it('keeps accepting updates after a key is dropped, and makes its follower outdated', async () => {

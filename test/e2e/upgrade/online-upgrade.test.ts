@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { DeployedCluster, SMALL_REGION, UPGRADES } from '../../support/blue-green/deployed-cluster.ts'
+import { DEFINITIONS } from '../../support/migration/postgres-traps.ts'
 import { DRIVERS, type Driver, PG_DRIVER, suiteOptions } from '../../support/pool/pooled-drivers.ts'
 import { RegionHome } from '../../support/region/region-home.ts'
 import { OrdinaryUser } from '../../support/security/ordinary-user.ts'
@@ -25,11 +26,16 @@ for (const driver of DRIVERS)
     const { from, to } = UPGRADES[driver.engine]
     await using home = await RegionHome.make(SMALL_REGION)
     const shop = await createShop(home, driver)
+    if (driver === PG_DRIVER) await shop.query(`DO $all$ BEGIN ${DEFINITIONS}; DROP PUBLICATION feed; END $all$`)
     using ledger = shop.startLedger()
     const output = await shop.cluster.borealis('cluster', 'upgrade', 'shop', '--engine-version', to, '--online')
     t.diagnostic(output)
     assert.equal(output.includes('rebooting the instances of shop'), driver === PG_DRIVER)
     await assertVersion(shop, to)
+    if (driver === PG_DRIVER) {
+      await shop.following()
+      await assert.rejects(shop.query('BEGIN READ WRITE; DELETE FROM orders; COMMIT', 'shop-old1'), /read-only cluster/)
+    }
     await ledger.check(() => shop.direct())
 
     await shop.cluster.borealis('blue-green', 'switchback', 'shop')

@@ -5,6 +5,7 @@ import type { Channel, LocalServer, StepContext } from '../../../src/engine/inte
 import { POSTGRES_CLUSTER_MIGRATION as migration } from '../../../src/engine/postgres/migration/follow/cluster-migration.ts'
 import { POSTGRES_FOLLOWER } from '../../../src/engine/postgres/migration/follow/follower.ts'
 import { detachSubscriptions } from '../../../src/engine/postgres/process/detach-subscriptions.ts'
+import { WriteGuard } from '../../../src/engine/postgres/write-guard/write-guard.ts'
 import { replicationName } from '../../../src/system/crypto/certificates.ts'
 import { authority, engineHome, MASTER, PostgresInstance, VOLUME } from '../engines/postgres-instance.ts'
 import { pause, until } from '../harness/waiting.ts'
@@ -36,6 +37,16 @@ export async function runningLogical(...options: Parameters<typeof PostgresInsta
   await startLogical(instance)
   await instance.ensureUsers()
   return instance
+}
+
+export async function guardOf({ place, configuration }: PostgresInstance): Promise<WriteGuard> {
+  const guard = new WriteGuard(
+    { folder: place.folders.run, port: configuration.port },
+    place.dataDirectory,
+    place.account,
+  )
+  await guard.load()
+  return guard
 }
 
 export async function crash(instance: PostgresInstance): Promise<void> {

@@ -9,6 +9,7 @@ import type { PostgresSource } from './postgres-source.ts'
 export const TRAP_PASSWORDS = { app: 'app-password', legacy: 'legacy-password' }
 export const LATIN_DATABASE = "old db='x'"
 export const TRAP_DATABASES = ['postgres', 'shop', LATIN_DATABASE]
+export const DEFINITIONS = readSql(import.meta.dirname, 'postgres-definitions.sql')
 
 const GLOBALS = [
   `CREATE ROLE app LOGIN PASSWORD '${scramVerifier(TRAP_PASSWORDS.app)}' CONNECTION LIMIT 50;

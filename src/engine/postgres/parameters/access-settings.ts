@@ -2,11 +2,14 @@
 import type { AccessMode } from '../../interface/client-access.ts'
 import type { Parameters } from './parameters.ts'
 
+/** Shows that the instance installs and removes the write guard, unlike those of earlier releases. */
+export const GUARD_SETTING = 'borealis.write_guard'
+
 const NO_JOBS = { 'cron.launch_active_jobs': 'off', 'pg_partman_bgw.dbname': '' }
 
 export const ACCESS_SETTINGS: Readonly<Record<AccessMode, Parameters>> = {
   open: {},
-  // Sessions can override it. Only a standby is strictly read-only, and that runs no subscriptions.
-  'read-only': { ...NO_JOBS, default_transaction_read_only: 'on' },
+  // Drivers read this setting to find a writer. Sessions can override it, and then meet the write guard.
+  'read-only': { ...NO_JOBS, default_transaction_read_only: 'on', [GUARD_SETTING]: 'on' },
   closed: NO_JOBS,
 }

@@ -185,6 +185,8 @@ function instanceSettings(configuration: Configuration, major: number, folders: 
     ...(primary ? { primary_conninfo: primaryConnection(identifier, run, primary, volume) } : {}),
     ...restoreSettings(configuration, major, folders),
     ...ACCESS_SETTINGS[access],
+    // The write guard needs them, whatever a parameter group says.
+    ...(access === 'read-only' && major >= 17 ? { event_triggers: 'on' } : {}),
     ...configuration.captureSettings,
   })
 }

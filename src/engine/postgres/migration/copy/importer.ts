@@ -1,5 +1,6 @@
 /** PostgreSQL's logical import (docs/reference/postgresql-imports.md). */
 import type { Importer } from '../../../interface/migration.ts'
+import { checkLoaded } from './dump/check-loaded.ts'
 import { inspectDump, loadDump } from './dump/import-dump.ts'
 import { copySource } from './source/copy-source.ts'
 import { inspectSource } from './source/inspect-source.ts'
@@ -10,5 +11,9 @@ export const POSTGRES_IMPORTER: Importer = {
   inspectDump,
   copy: (server, channel, { follows, jobs }, context) =>
     fillCluster(server, jobs, context, (target) => copySource(target, channel, follows)),
-  load: (server, dump, { jobs }, context) => fillCluster(server, jobs, context, (target) => loadDump(target, dump)),
+  load: (server, dump, { jobs }, context) =>
+    fillCluster(server, jobs, context, async (target) => {
+      await loadDump(target, dump)
+      return () => checkLoaded(target)
+    }),
 }

@@ -96,14 +96,15 @@ export async function checkDatabase(session: Session, targetMajor: number, isMan
   const published = tables.filter(isReplicated)
   const { canPublish, hasLargeObjects } = await queryRow(session, DATABASE_FACTS)
   const names = (list: readonly Pick<Table, 'schema' | 'name'>[]) => list.map((each) => displayName(session, each))
-  const userCode = (list: readonly Table[]) => findUserCode(session, list, { countsTriggers: false })
+  const userCode = (list: readonly Table[]) =>
+    findUserCode(session, list, { countsTriggers: false, isCluster: isManaged })
   const unlogged = tables.filter(({ kind }) => kind === 'unlogged')
   const calling = await userCode(published)
-  const isAppliedAsSuperuser = appliesAsSuperuser(targetMajor, isManaged, published)
+  const isAppliedAsSuperuser = appliesAsSuperuser(targetMajor, published)
   const [cause, remedy] =
     targetMajor < FIRST_APPLYING_AS_TABLE_OWNER
       ? [`In PostgreSQL ${targetMajor}`, `Choose version ${FIRST_APPLYING_AS_TABLE_OWNER} or later`]
-      : ['With forced row security', 'Use NO FORCE ROW LEVEL SECURITY']
+      : ['With forced row security', `Use ${isManaged ? '' : '--no-follow or '}NO FORCE ROW LEVEL SECURITY`]
   const findings = [
     ...naming(
       names(await withoutIdentity(session, published)),
@@ -136,10 +137,6 @@ export async function checkDatabase(session: Session, targetMajor: number, isMan
         "A superuser copies these tables at the end, and would run users' code",
         'Use ALTER TABLE ... SET LOGGED, or drop the constraints and indexes that call it.',
       ),
-    ),
-    ...naming(
-      names(isManaged ? [] : tables.filter(({ forcesRowSecurity }) => forcesRowSecurity)),
-      note('Until the import is finished, the owners of these tables bypass their row security on the target'),
     ),
     ...naming(
       isAppliedAsSuperuser ? [] : calling,

@@ -5,9 +5,11 @@ import { selectVersion } from '../../versions/versions.ts'
 import { queryRow, type Session, withSource } from '../connection/sessions.ts'
 import { listDatabases, mapDatabases } from './catalog/databases.ts'
 import { readFingerprint } from './catalog/fingerprint.ts'
+import { clusterSettings } from './catalog/settings.ts'
 import { isReplicated, listTables } from './catalog/tables.ts'
 import { checkDatabase, checkServer, naming, note, problem } from './checks.ts'
 import { listViews } from './data/materialized-views.ts'
+import { roleStamps } from './data/passwords.ts'
 import { type SessionPair, withPair } from './data/session-pair.ts'
 import { adopt, NO_POSITION } from './inherited-channels.ts'
 import { inCluster, inEachDatabase } from './local-sessions.ts'
@@ -46,7 +48,11 @@ async function publish(session: Session, id: string): Promise<void> {
   await createPublication(session, id, (await listTables(session)).filter(isReplicated))
   await createKeyGuard(session, id)
   const views = (await listViews(session)).map(({ stamp }) => stamp)
-  await saveBaseline(session, id, { definitions: await readFingerprint(session, id), views })
+  const ofServer =
+    session.database === 'postgres'
+      ? { roles: await roleStamps(session), settings: await clusterSettings(session) }
+      : {}
+  await saveBaseline(session, id, { definitions: await readFingerprint(session, id), views, ...ofServer })
   await session.query('COMMIT')
 }
 

@@ -1,8 +1,10 @@
 /** Whether a target still gets all changes of its source. */
 import { sizeText } from '../../../../system/text/size-text.ts'
 import type { FollowState } from '../../../interface/migration.ts'
+import { ORPHANED_GUARD } from '../../write-guard/guard-statements.ts'
 import { changedSince } from './catalog/fingerprint.ts'
 import type { SessionPair } from './data/session-pair.ts'
+import { findDivergence } from './divergence.ts'
 import { stopPublishingIfKeyless } from './source/publication.ts'
 import { slotProblem } from './source/slots.ts'
 import { type ApplyWorker, downText, isDown } from './target/apply-workers.ts'
@@ -15,10 +17,8 @@ const KIB = 1024
 const IRREVERSIBLE = ['published tables', 'enum values']
 
 /** Finds what keeps a database from becoming equal to its source. */
-export async function findFault(
-  { source, target, channel }: SessionPair,
-  { state, tables }: Subscription,
-): Promise<Fault | undefined> {
+export async function findFault(pair: SessionPair, { state, tables }: Subscription): Promise<Fault | undefined> {
+  const { source, target, channel } = pair
   const { id, isManaged } = channel
   if (tables < state.tables)
     return { is: 'broken', why: `a table was dropped in database ${target.database} of the target` }
@@ -34,7 +34,11 @@ export async function findFault(
     return isFinal ? { is: 'outdated', why } : { is: 'interrupted', why: `${why}; undo it, or cancel the import` }
   }
   const why = tables === 0 ? undefined : await slotProblem(source, id)
-  return why === undefined ? undefined : { is: isManaged ? 'outdated' : 'broken', why }
+  if (why !== undefined) return { is: isManaged ? 'outdated' : 'broken', why }
+  if ((await target.query(ORPHANED_GUARD)).length > 0)
+    return { is: 'interrupted', why: "the target's writer runs an earlier release of Borealis; reboot it" }
+  const divergence = await findDivergence(pair, state)
+  return divergence === undefined ? undefined : { is: 'interrupted', why: divergence }
 }
 
 /** Returns the worst state of all databases. */

@@ -15,6 +15,7 @@ import { listDatabases, mapDatabases } from './catalog/databases.ts'
 import { changedSince } from './catalog/fingerprint.ts'
 import { channelName } from './catalog/names.ts'
 import { listTables, matchTables } from './catalog/tables.ts'
+import { compareDatabaseCatalog, compareRoles } from './compare-catalogs.ts'
 import { catchUp } from './data/catch-up.ts'
 import { compareTable, prepareComparison } from './data/compare-table.ts'
 import { compareLargeObjects, copyLargeObjects, largeObjectStamp } from './data/large-objects.ts'
@@ -160,17 +161,30 @@ async function compareDatabase(pair: SessionPair, context: StepContext): Promise
   return { tables: tables.length, differences }
 }
 
-async function compareDefinitions(step: Step): Promise<string[]> {
+async function listFaults(step: Step): Promise<string[]> {
   const faults = await mapDatabases(step.databases, (name) =>
     withPair(step, name, async (pair) => findFault(pair, await readSubscription(pair.target, step.channel.id))),
   )
   return faults.flatMap((fault) => (fault === undefined ? [] : [`The target cannot catch up: ${fault.why}.`]))
 }
 
+async function compareCatalogs(step: Step): Promise<string[]> {
+  const { databases } = step
+  // The names of roles have no encoding, and another database might convert them.
+  const first = databases.includes('postgres') ? 'postgres' : firstDatabase(step)
+  const roles = await withPair(step, first, (pair) => compareRoles(pair, databases))
+  return [
+    ...new Set(
+      [roles, ...(await mapDatabases(databases, (name) => withPair(step, name, compareDatabaseCatalog)))].flat(),
+    ),
+  ]
+}
+
 async function compare(server: LocalServer, channel: Channel, context: StepContext): Promise<Comparison> {
   const step = await begin(server, channel, context.signal)
   firstDatabase(step)
-  const differences = await compareDefinitions(step)
+  const faults = await listFaults(step)
+  const differences = faults.length > 0 ? faults : await compareCatalogs(step)
   let tables = 0
   if (differences.length > 0) return { tables, differences }
   for (const name of step.databases) {
@@ -178,7 +192,7 @@ async function compare(server: LocalServer, channel: Channel, context: StepConte
     tables += result.tables
     differences.push(...result.differences)
   }
-  return { tables, differences: [...differences, ...(await compareDefinitions(step))] }
+  return { tables, differences: [...differences, ...(await listFaults(step))] }
 }
 
 async function release({ id, source }: Channel): Promise<void> {

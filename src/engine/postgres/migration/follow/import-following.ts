@@ -2,19 +2,22 @@
 import { messageOf } from '../../../../system/user-error.ts'
 import { EngineError } from '../../../interface/engine-error.ts'
 import type { Channel, Finding, LocalServer, SourceServer } from '../../../interface/migration.ts'
+import { ensurePredefinedRoles } from '../../roles/predefined-roles.ts'
 import { queryRow, type Session, withSource } from '../connection/sessions.ts'
 import { mapDatabases } from './catalog/databases.ts'
 import { type Baseline, readFingerprint } from './catalog/fingerprint.ts'
 import { slotName } from './catalog/names.ts'
+import { sourceSettings } from './catalog/settings.ts'
 import { isReplicated, listTables } from './catalog/tables.ts'
 import { checkDatabase, checkServer, note, problem, when } from './checks.ts'
 import { withPair } from './data/session-pair.ts'
-import { stepDeadline } from './local-sessions.ts'
+import { inCluster, inEachDatabase, stepDeadline } from './local-sessions.ts'
 import { createPublication, dropPublication } from './source/publication.ts'
 import { dropSlots } from './source/slots.ts'
 import { startFollowing } from './start-following.ts'
 import { workerSettings } from './target/apply-workers.ts'
 import { writeCredentials } from './target/credentials.ts'
+import { findSubscription, saveState } from './target/subscription.ts'
 import { FIRST_APPLYING_AS_TABLE_OWNER } from './target/superuser-writes.ts'
 
 const DEFAULTS: Readonly<Record<string, number>> = {
@@ -88,6 +91,7 @@ export async function withPublishedSnapshot<T>(
   signal: AbortSignal,
   use: (snapshot: string, baseline: Baseline) => Promise<T>,
 ): Promise<T> {
+  const settings = await sourceSettings(source, database, signal)
   const { baseline, needsSlot } = await withSource(source, database, (session) => publish(session, id), { signal })
   const exportSnapshot = needsSlot
     ? `CREATE_REPLICATION_SLOT ${slotName(id, database)} LOGICAL pgoutput EXPORT_SNAPSHOT`
@@ -96,7 +100,7 @@ export async function withPublishedSnapshot<T>(
     const snapshot = `${(await queryRow(session, exportSnapshot)).snapshot_name}`
     if (!/^[0-9A-F]+(-[0-9A-F]+)+$/.test(snapshot))
       throw new EngineError('OperationFailed', 'the source exported no snapshot')
-    return use(snapshot, baseline)
+    return use(snapshot, { ...baseline, settings })
   }
   return withSource(source, database, holdSnapshot, { signal, isReplication: needsSlot })
 }
@@ -111,4 +115,15 @@ export async function subscribeImport(
 ): Promise<void> {
   await writeCredentials(server, channel, signal)
   await withPair({ server, channel, signal }, database, (pair) => startFollowing(pair, baseline, null))
+}
+
+/** Records the target's definitions when the copy is complete. Any later change is a user's. */
+export async function sealImport(server: LocalServer, id: string): Promise<void> {
+  // The instance would otherwise grant CONNECT to its pools later, if the source has revoked it from PUBLIC.
+  await inCluster(server, ({ query }) => ensurePredefinedRoles(query))
+  await inEachDatabase(server, async (target) => {
+    const found = await findSubscription(target, id)
+    if (found === undefined) return
+    await saveState(target, id, { ...found.state, definitions: await readFingerprint(target, id), isSealed: true })
+  })
 }

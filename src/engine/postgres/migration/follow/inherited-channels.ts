@@ -51,8 +51,15 @@ const savePosition = (clone: LocalSocket, id: string): Promise<string> =>
     return position
   })
 
+/** Replication delivers such a transaction when the original commits it. The clone's copy would block or double its rows. */
+async function rollBackPrepared({ query }: Session): Promise<void> {
+  for (const { gid } of await query('SELECT gid FROM pg_prepared_xacts WHERE database = current_database()'))
+    await query(`ROLLBACK PREPARED ${literal(`${gid}`)}`)
+}
+
 export async function adopt(clone: LocalSocket, id: string): Promise<string> {
   const position = await savePosition(clone, id)
+  await inEachDatabase(clone, rollBackPrepared)
   await stopLeading(clone, id)
   return position
 }

@@ -1,13 +1,15 @@
 /** Checks and loads a dump of any format. */
 import { engineAccount } from '../../../../../system/process/account.ts'
 import { EngineError } from '../../../../interface/engine-error.ts'
-import type { Dump, Inspection, InspectionOptions } from '../../../../interface/migration.ts'
+import type { Dump, Finding, Inspection, InspectionOptions } from '../../../../interface/migration.ts'
 import { readDump } from '../../../../migration/dump-file.ts'
 import { isReservedDatabase } from '../script/database-rules.ts'
 import { toBytes } from '../script/statement.ts'
 import { chooseCluster } from '../target/cluster-choice.ts'
 import { createDatabase } from '../target/databases.ts'
+import { findingAbout } from '../target/findings.ts'
 import { loadScript } from '../target/load-script.ts'
+import { UNCERTAIN_BYPASS } from '../target/row-security.ts'
 import type { Target } from '../target/target.ts'
 import { byDistance } from './archive-files.ts'
 import { encodeToc } from './archive-format.ts'
@@ -15,6 +17,12 @@ import type { ProgramHost } from './dump-programs.ts'
 import { type OpenDump, openDump } from './open-dump.ts'
 import { ArchiveRestore, type ArchiveStream, toScript } from './restore-archive.ts'
 import { type Survey, surveyScript } from './survey-script.ts'
+
+const NO_END_MARKER: Finding = {
+  is: 'note',
+  text: 'pg_dump has not written this script, so the import cannot tell whether it was cut between two statements',
+  remedy: 'check its last table, its keys and its sequences',
+}
 
 function checkDatabase(name: string): void {
   if (isReservedDatabase(name))
@@ -44,12 +52,21 @@ async function surveyDump(
 export async function inspectDump(file: Dump, options: InspectionOptions): Promise<Inspection | undefined> {
   const dump = await openDump(file.path, options)
   if (dump === undefined) return undefined
-  const { serverVersion, extensions, locales } = await surveyDump(file, dump, { ...options, account: engineAccount() })
+  const { serverVersion, extensions, locales, hasEndMarker, restricted } = await surveyDump(file, dump, {
+    ...options,
+    account: engineAccount(),
+  })
   const major = serverVersion === undefined ? undefined : Number.parseInt(serverVersion, 10)
+  const cluster = await chooseCluster({ major, follows: false, extensions, locales, parameters: {} }, options)
   return {
     description: serverVersion === undefined ? 'PostgreSQL script' : `PostgreSQL ${serverVersion} dump`,
     bytes: dump.bytes,
-    ...(await chooseCluster({ major, follows: false, extensions, locales, parameters: {} }, options)),
+    ...cluster,
+    findings: [
+      ...cluster.findings,
+      ...findingAbout(restricted, UNCERTAIN_BYPASS),
+      ...(hasEndMarker ? [] : [NO_END_MARKER]),
+    ],
   }
 }
 

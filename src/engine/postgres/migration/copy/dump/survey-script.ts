@@ -1,7 +1,9 @@
 /** Finds what a script needs from its beginning, so that the check of a large dump stays short. */
+
+import { EngineError } from '../../../../interface/engine-error.ts'
 import { isReservedDatabase } from '../script/database-rules.ts'
 import { ScriptReader } from '../script/script-reader.ts'
-import { fromBytes } from '../script/statement.ts'
+import { fromBytes, type Statement, textOf, valueAt } from '../script/statement.ts'
 import { clusterActionsFor, createdExtension } from '../script/statement-rules.ts'
 import { localesOf } from '../target/databases.ts'
 
@@ -12,6 +14,10 @@ export interface Survey {
   /** The extensions, each with a database that has it. */
   readonly extensions: Map<string, string>
   readonly locales: string[]
+  /** Whether it has the comments of `pg_dump` that reveal a truncation. */
+  hasEndMarker: boolean
+  /** The views and `SECURITY DEFINER` functions that name a table with forced row security. */
+  readonly restricted: readonly string[]
 }
 
 const SURVEYED_BYTES_MAX = 32 << 20
@@ -26,10 +32,45 @@ async function* beginningOf(script: AsyncIterable<Buffer>): AsyncGenerator<Buffe
   }
 }
 
+/** Lets the check warn early. After the load, the catalog gives the exact list. */
+class RowSecuritySurvey {
+  readonly #forced = new Set<string>()
+  readonly #texts = new Map<string, string>()
+
+  add(statement: Statement): void {
+    const { shape, sql } = statement
+    const table = /^(alter table (?:only )?\S+(?: \. \S+)?) .*(?<!no )force row level security/.exec(shape)?.[1]
+    if (table !== undefined) this.#forced.add(valueAt(statement, table.split(' ').length - 1).toLowerCase())
+    const [head, kind] = /^create (?:or replace )?((?:materialized )?view|function|procedure) /.exec(shape) ?? []
+    if (head === undefined || !(kind?.endsWith('view') || shape.includes(' security definer'))) return
+    const at = head.split(' ').length - 1
+    const name = textOf(statement, at, at + (valueAt(statement, at + 1) === '.' ? 3 : 1))
+    this.#texts.set(`${kind} ${fromBytes(name)}`, sql)
+  }
+
+  get restricted(): string[] {
+    const namesTable = (sql: string) =>
+      sql
+        .toLowerCase()
+        .split(/[^\w\x80-\xff]+/)
+        .some((word) => this.#forced.has(word))
+    return [...this.#texts].filter(([, sql]) => namesTable(sql)).map(([name]) => name)
+  }
+}
+
 /** @param unnamed the database for a script that names none @throws see `ScriptReader` */
 export async function surveyScript(script: AsyncIterable<Buffer>, unnamed: string): Promise<Survey> {
   const reader = new ScriptReader(beginningOf(script))
-  const survey: Survey = { serverVersion: undefined, needsDatabase: false, extensions: new Map(), locales: [] }
+  const survey: Survey = {
+    serverVersion: undefined,
+    needsDatabase: false,
+    extensions: new Map(),
+    locales: [],
+    hasEndMarker: false,
+    restricted: [],
+  }
+  const rowSecurity = new RowSecuritySurvey()
+  const filled = new Set<string>()
   let database: string | undefined
   try {
     for await (const item of reader) {
@@ -39,13 +80,22 @@ export async function surveyScript(script: AsyncIterable<Buffer>, unnamed: strin
       }
       const actions = clusterActionsFor(item.statement, { master: '' })
       for (const action of actions ?? []) if (action.is === 'createDatabase') survey.locales.push(...localesOf(action))
+      survey.hasEndMarker ||= reader.isInDump
+      if (actions === undefined && /^(?:create (?:unlogged )?table|copy|insert) /.test(item.statement.shape))
+        filled.add(database ?? unnamed)
       if (actions !== undefined || isReservedDatabase(database ?? '')) continue
       survey.needsDatabase ||= database === undefined && /^(?:create|copy|insert) /.test(item.statement.shape)
+      rowSecurity.add(item.statement)
       const extension = createdExtension(item.statement)
       if (extension !== undefined) survey.extensions.set(fromBytes(extension), database ?? unnamed)
     }
+    if (filled.size > 0 && filled.values().every(isReservedDatabase))
+      throw new EngineError(
+        'BadParameter',
+        `the database ${[...filled][0]} is reserved: import a plain dump into another database`,
+      )
   } catch (error) {
     if (error !== ENOUGH) throw error
   }
-  return { ...survey, serverVersion: reader.versions.server }
+  return { ...survey, serverVersion: reader.versions.server, restricted: rowSecurity.restricted }
 }

@@ -90,3 +90,14 @@ export const ROLE_RULES: readonly Rule[] = [
   [/^comment on role /, unlessReserved(3)],
   [/^grant set on parameter .* to rds_superuser\b/, () => []],
 ]
+
+/** Returns a role's name, and whether it bypasses row security; undefined unless the statement says so. */
+export function declaredBypass(statement: Statement): readonly [string, boolean] | undefined {
+  if (
+    !/^(?:create|alter) (?:role|user) \S+ (?!set |in database ).*\b(?:no)?(?:superuser|bypassrls)\b/.test(
+      statement.shape,
+    )
+  )
+    return undefined
+  return [fromBytes(valueAt(statement, 2)), /^\S+ \S+ \S+ .*\b(?:superuser|bypassrls)\b/.test(statement.shape)]
+}

@@ -1,14 +1,19 @@
 /** Copies a running server: its roles, and then one database after the other, each from one snapshot. */
+
+import { Readable } from 'node:stream'
 import { EngineError } from '../../../../interface/engine-error.ts'
 import type { Channel } from '../../../../interface/migration.ts'
 import { readClient, streamClient } from '../../../../migration/client-program.ts'
 import { MIGRATION_PREFIX } from '../../../files/replication-slots.ts'
 import { queryRow, type Session, withSource } from '../../connection/sessions.ts'
-import { subscribeImport, withPublishedSnapshot } from '../../follow/import-following.ts'
+import type { Baseline } from '../../follow/catalog/fingerprint.ts'
+import { sealImport, subscribeImport, withPublishedSnapshot } from '../../follow/import-following.ts'
 import { readHeader, readToc, type TocEntry } from '../dump/archive-format.ts'
 import { ArchiveRestore } from '../dump/restore-archive.ts'
+import { type FinalCheck, runDeferredInDatabases } from '../target/fill-cluster.ts'
 import { loadScript } from '../target/load-script.ts'
 import type { Target } from '../target/target.ts'
+import { CopyComparison } from './copy-comparison.ts'
 import { beginAt, copyTables, type DatabaseCopy } from './copy-tables.ts'
 import { canReadPasswords, listDatabases, listRelations, type SourceDatabase, totalBytes } from './source-catalog.ts'
 import { type SourceDumper, sourceDumper } from './source-dumps.ts'
@@ -55,27 +60,30 @@ async function copyDatabase(
   follows: boolean,
   database: SourceDatabase,
   dump: SourceDumper,
+  comparison: CopyComparison,
 ) {
   const { source } = channel
   const { signal } = target
-  const copyAt = async (snapshot: string): Promise<ArchiveRestore> => {
+  const copyAt = async (snapshot: string, baseline?: Baseline) => {
     const copy = { target, source, database, snapshot, follows }
     const restore = await dumpSchema(copy, dump)
+    const definitions = await comparison.readDefinitions(copy)
     await restore.createSchema()
     await copyTables(copy)
     await copyLargeObjects(copy, dump)
-    return restore
+    // The rows of an import that follows are compared at its cutover.
+    if (!follows) await comparison.compareData(copy)
+    return { restore, definitions, baseline }
   }
-  if (!follows) {
-    const copyNow = async (session: Session) => copyAt(`${(await queryRow(session, EXPORT_SNAPSHOT)).snapshot}`)
-    return (await withSource(source, database.name, copyNow, { signal })).complete()
-  }
-  const copied = await withPublishedSnapshot(channel, database.name, signal, async (snapshot, baseline) => ({
-    restore: await copyAt(snapshot),
-    baseline,
-  }))
-  await copied.restore.complete()
-  await subscribeImport(target.server, channel, database.name, copied.baseline, signal)
+  const copyNow = async (session: Session) => copyAt(`${(await queryRow(session, EXPORT_SNAPSHOT)).snapshot}`)
+  const { restore, definitions, baseline } = follows
+    ? await withPublishedSnapshot(channel, database.name, signal, copyAt)
+    : await withSource(source, database.name, copyNow, { signal })
+  // The check has shown that the owners of materialized views see the same rows as on the source.
+  await restore.complete('--enable-row-security')
+  await runDeferredInDatabases(target)
+  await comparison.compareDefinitions(database.name, definitions)
+  if (baseline !== undefined) await subscribeImport(target.server, channel, database.name, baseline, signal)
 }
 
 const describeServer = async (session: Session) => ({
@@ -85,7 +93,7 @@ const describeServer = async (session: Session) => ({
   databases: (await listDatabases(session)).filter(({ isOpen }) => isOpen),
 })
 
-export async function copySource(target: Target, channel: Channel, follows: boolean): Promise<void> {
+export async function copySource(target: Target, channel: Channel, follows: boolean): Promise<FinalCheck> {
   const { source } = channel
   const { signal } = target
   const { major, firstDatabase, hasPasswords, databases } = await withSource(source, null, describeServer, { signal })
@@ -95,8 +103,16 @@ export async function copySource(target: Target, channel: Channel, follows: bool
   target.begin('creating roles')
   // An empty name stands for PGDATABASE.
   const options = ['--roles-only', '--encoding=UTF8', '--database=', ...(hasPasswords ? [] : ['--no-role-passwords'])]
-  await dump(firstDatabase, ['pg_dumpall', ...options], (client) =>
-    loadScript(target, streamClient(client), { database: 'postgres' }),
+  const roles = await dump(firstDatabase, ['pg_dumpall', ...options], readClient)
+  const comparison = await CopyComparison.begin(
+    target,
+    channel,
+    databases.map(({ name }) => name),
   )
-  for (const database of databases) await copyDatabase(target, channel, follows, database, dump)
+  await loadScript(target, Readable.from([roles]), { database: 'postgres' })
+  for (const database of databases) await copyDatabase(target, channel, follows, database, dump, comparison)
+  return async () => {
+    if (follows) await sealImport(target.server, channel.id)
+    return comparison.end({ follows })
+  }
 }

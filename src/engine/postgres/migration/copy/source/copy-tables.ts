@@ -113,10 +113,13 @@ async function prepare({ target, database, snapshot }: DatabaseCopy, from: Sessi
   return planParts(tables, jobs, from.major)
 }
 
+/** Half of the free connections stay for the source's own clients. */
+export const jobsOf = ({ target, database }: DatabaseCopy): number =>
+  Math.max(1, Math.min(target.jobs, Math.floor(database.freeConnections / 2)))
+
 export async function copyTables(copy: DatabaseCopy): Promise<void> {
   const { target, source, database } = copy
-  // Half of the free connections stay for the source's own clients.
-  const jobs = Math.max(1, Math.min(target.jobs, Math.floor(database.freeConnections / 2)))
+  const jobs = jobsOf(copy)
   target.begin('copying tables')
   const parts = await withSource(source, database.name, (from) => prepare(copy, from, jobs), { signal: target.signal })
   await runWorkers(parts, jobs, target.signal, async (queue, signal) => {

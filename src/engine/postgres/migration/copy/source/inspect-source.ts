@@ -3,15 +3,17 @@ import type { Finding, Importer, Inspection } from '../../../../interface/migrat
 import { MAJORS, selectVersion } from '../../../versions/versions.ts'
 import { identifier } from '../../connection/quoting.ts'
 import { queryRow, type Session, withSource } from '../../connection/sessions.ts'
+import { listSettings, type SourceSetting } from '../../follow/catalog/settings.ts'
 import { checkFollowing, followingParameters } from '../../follow/import-following.ts'
 import { TABLESPACE_NOTE } from '../script/database-rules.ts'
 import { isReservedRole, substitutesFor } from '../script/role-rules.ts'
 import { toBytes } from '../script/statement.ts'
 import { chooseCluster } from '../target/cluster-choice.ts'
 import { findingAbout } from '../target/findings.ts'
+import { checkRowSecurity } from '../target/row-security.ts'
 import { canReadPasswords, listDatabases, type SourceDatabase } from './source-catalog.ts'
 import { DATABASE_CHECKS } from './source-checks.ts'
-import { carriedParameters, type SourceSetting } from './source-parameters.ts'
+import { carriedParameters } from './source-parameters.ts'
 
 const MAJOR_MIN = 11
 const MAJOR_MAX = Math.max(...MAJORS)
@@ -23,6 +25,18 @@ const LOCKS: Finding = {
   text:
     'the copy takes ACCESS SHARE locks, on all tables while it reads the schema and then on each while it reads its rows. ' +
     'ALTER TABLE and TRUNCATE wait for them, and VACUUM keeps dead rows meanwhile',
+}
+
+const NOT_READ: Finding = {
+  is: 'note',
+  text: 'objects in template1 and the rules of pg_hba.conf are left out: a role with a password can log in from any address',
+  remedy: 'restrict addresses with security groups, and databases with REVOKE CONNECT',
+}
+
+const HIDDEN_PARAMETERS: Finding = {
+  is: 'note',
+  text: "custom parameters in the source's configuration, such as pg_trgm.similarity_threshold, are left out; only a superuser can list them",
+  remedy: 'ALTER DATABASE name SET',
 }
 
 const ROLES = `
@@ -50,9 +64,6 @@ interface Contents {
   readonly locales: readonly string[]
   readonly findings: readonly Finding[]
 }
-
-const readSettings = ({ query }: Session): Promise<SourceSetting[]> =>
-  query('SELECT name, setting, source, boot_val, vartype FROM pg_catalog.pg_settings')
 
 async function checkRoles(session: Session, master: string): Promise<readonly Finding[]> {
   const all = await session.query<{ name: string; canLogIn: boolean; attributes: string[] }>(ROLES)
@@ -114,13 +125,19 @@ async function inspectServer(session: Session, master: string) {
       text: 'these custom parameters are left out',
       remedy: 'ALTER DATABASE name SET',
     }),
+    ...(isSuperuser ? [] : [HIDDEN_PARAMETERS]),
+    NOT_READ,
     ...(hasTablespaces ? [TABLESPACE_NOTE] : []),
   ]
   return { is: 'supported', description, major, databases, findings } as const
 }
 
-async function inspectDatabase(session: Session): Promise<Contents> {
-  const findings: Finding[] = []
+async function inspectDatabase(session: Session, master: string): Promise<Contents> {
+  const roles = await session.query<{ name: string }>(
+    'SELECT rolname AS name FROM pg_roles WHERE rolsuper OR rolbypassrls',
+  )
+  const bypassing = roles.map(({ name }) => name)
+  const findings = [...(await checkRowSecurity(session, master, { bypassing, unknown: [] }))]
   for (const { query, majorMax = MAJOR_MAX, ...finding } of DATABASE_CHECKS) {
     if (session.major > majorMax) continue
     const names = (await session.query(query)).map(({ name }) => `${name}`).sort()
@@ -146,7 +163,8 @@ const unsupported = (description: string): Inspection => ({
 })
 
 export const inspectSource: Importer['inspect'] = async (source, options) => {
-  const server = await withSource(source, null, (session) => inspectServer(session, options.masterUser.toLowerCase()))
+  const master = options.masterUser.toLowerCase()
+  const server = await withSource(source, null, (session) => inspectServer(session, master))
   if (server.is === 'unsupported') return unsupported(server.description)
   const { description, major, databases } = server
   const { follows } = options
@@ -154,8 +172,8 @@ export const inspectSource: Importer['inspect'] = async (source, options) => {
   const contents: (Contents & { readonly name: string })[] = []
   const settings: SourceSetting[] = []
   for (const name of names) {
-    contents.push({ ...(await withSource(source, name, inspectDatabase)), name })
-    settings.push(...(await withSource(source, name, readSettings, { keepsSettings: true })))
+    contents.push({ ...(await withSource(source, name, (session) => inspectDatabase(session, master))), name })
+    settings.push(...(await listSettings(source, name)))
   }
   const carried = carriedParameters(settings)
   const extensions = new Map(contents.flatMap((each) => each.extensions.map((extension) => [extension, each.name])))

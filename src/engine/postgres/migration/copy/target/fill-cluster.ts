@@ -44,12 +44,17 @@ async function analyze(target: Target): Promise<void> {
     })
 }
 
-async function runDeferred(target: Target): Promise<void> {
-  for (const command of target.deferred.database) {
+/** Completes the databases that are loaded so far. */
+export async function runDeferredInDatabases(target: Target): Promise<void> {
+  for (const command of target.deferred.database.splice(0)) {
     using session = await target.connect(command.database)
     await session.run(`SET client_encoding = ${literal(command.encoding)}`)
     await runCommand(target, session, command)
   }
+}
+
+async function runDeferred(target: Target): Promise<void> {
+  await runDeferredInDatabases(target)
   using session = await target.connect()
   for (const command of target.deferred.cluster) await runCommand(target, session, command)
 }
@@ -74,12 +79,15 @@ async function endSessions(server: LocalServer): Promise<void> {
   await withLocal(server, 'postgres', ({ query }) => query(statement, [LOADER_APPLICATION]), { signal }).catch(() => {})
 }
 
+/** Runs after the last statement of an import. @returns more notes @throws EngineError if the cluster must not be used */
+export type FinalCheck = () => Promise<readonly Finding[]>
+
 /** @returns the notes about what was changed or left out, when the data is durable */
 export async function fillCluster(
   server: LocalServer,
   jobs: number,
   context: StepContext,
-  fill: (target: Target) => Promise<void>,
+  fill: (target: Target) => Promise<FinalCheck>,
 ): Promise<readonly Finding[]> {
   const target = new Target(server, jobs, context)
   const alterMaster = `ALTER ROLE ${identifier(target.master)} IN DATABASE postgres`
@@ -87,7 +95,7 @@ export async function fillCluster(
     // Members of pg_monitor could otherwise read the imported password hashes.
     await target.asSuperuser(({ query }) => query(`${alterMaster} SET pg_stat_statements.track_utility = off`))
     await prepareDatabase(target, 'postgres')
-    await fill(target)
+    const check = await fill(target)
     await analyze(target)
     await runDeferred(target)
     for (const member of target.masterMembers) await addMasterMember(target, member)
@@ -99,7 +107,11 @@ export async function fillCluster(
     )
     const locked = (await readNames(target, WITHOUT_PASSWORD)).filter((name) => !isReservedRole(name))
     const remedy = "ALTER ROLE name PASSWORD '...'"
-    return [...findingAbout(locked, { is: 'note', text: 'these roles need a password', remedy }), ...target.findings]
+    return [
+      ...findingAbout(locked, { is: 'note', text: 'these roles need a password', remedy }),
+      ...target.findings,
+      ...(await check()),
+    ]
   } catch (error) {
     await endSessions(server)
     context.signal.throwIfAborted()

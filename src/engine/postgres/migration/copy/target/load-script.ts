@@ -4,6 +4,7 @@ import { message } from '../../../wire/messages.ts'
 import { identifier } from '../../connection/quoting.ts'
 import type { Action, Command } from '../script/actions.ts'
 import { isReservedDatabase } from '../script/database-rules.ts'
+import { declaredBypass } from '../script/role-rules.ts'
 import { type ScriptItem, ScriptReader } from '../script/script-reader.ts'
 import { fromBytes, type Statement, textOf, toBytes } from '../script/statement.ts'
 import { actionsFor, clusterActionsFor } from '../script/statement-rules.ts'
@@ -93,10 +94,17 @@ class ScriptLoader implements Disposable {
       this.#database = fromBytes(item.database)
     } else if (isReservedDatabase(this.#database)) await this.#handleInReserved(item.statement)
     else if (item.is === 'copy') await this.#copy(item.statement, item.rows)
-    else if (!(this.#options.isConverted && item.statement.shape.startsWith('set client_encoding '))) {
-      await this.#restrictPublicSchema()
-      for (const action of actionsFor(item.statement, this.#target)) await this.#perform(action)
-    }
+    else await this.#handleStatement(item.statement)
+  }
+
+  async #handleStatement(statement: Statement): Promise<void> {
+    const bypass = declaredBypass(statement)
+    if (bypass !== undefined) this.#target.bypassesRowSecurity.set(...bypass)
+    await this.#restrictPublicSchema()
+    for (const action of actionsFor(statement, this.#target)) await this.#perform(action)
+    // The server reports the change, in whichever way the script has made it.
+    if (this.#options.isConverted && this.#session?.encoding !== 'UTF8')
+      await this.#session?.run('SET client_encoding = UTF8')
   }
 
   async #handleInReserved(statement: Statement): Promise<void> {

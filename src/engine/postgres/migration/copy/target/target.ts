@@ -24,6 +24,8 @@ export class Target {
   readonly deferred: Readonly<Record<'database' | 'cluster', DeferredCommand[]>> = { database: [], cluster: [] }
   /** The roles that are to become members of the master user. */
   readonly masterMembers = new Set<string>()
+  /** The roles whose attributes a script has named, and whether those include `SUPERUSER` or `BYPASSRLS`. */
+  readonly bypassesRowSecurity = new Map<string, boolean>()
   totalBytes = 0
   readonly #context: StepContext
   readonly #notes = new Map<string, Finding>()

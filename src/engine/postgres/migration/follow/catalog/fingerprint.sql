@@ -30,7 +30,7 @@ WITH schemas AS (SELECT oid FROM pg_namespace WHERE nspname !~ '^(pg_|informatio
     UNION ALL SELECT 'sequences', t::text FROM pg_sequence t WHERE seqrelid IN (TABLE relations)
     UNION ALL SELECT 'views', t::text FROM pg_rewrite t WHERE ev_class IN (TABLE relations)
     UNION ALL SELECT 'triggers', (oid, tgname, tgfoid, tgtype, tgenabled, tgattr, tgargs, tgqual)::text
-      FROM pg_trigger WHERE tgrelid IN (TABLE relations)
+      FROM pg_trigger WHERE tgrelid IN (TABLE relations) AND NOT {{isGuardTrigger}}
     UNION ALL SELECT 'triggers', t::text FROM pg_event_trigger t WHERE evtname !~ '^borealis_migration_'
     UNION ALL SELECT 'policies', t::text FROM pg_policy t WHERE polrelid IN (TABLE relations)
     UNION ALL SELECT 'functions', t::text FROM pg_proc t WHERE pronamespace IN (TABLE schemas)
@@ -66,5 +66,26 @@ WITH schemas AS (SELECT oid FROM pg_namespace WHERE nspname !~ '^(pg_|informatio
     UNION ALL SELECT 'roles', (oid, rolname, rolinherit, rolcreaterole, rolcreatedb, rolcanlogin, rolbypassrls, rolconnlimit,
       rolvaliduntil)::text FROM pg_roles WHERE oid IN (TABLE users)
     UNION ALL SELECT 'roles', t::text FROM pg_auth_members t WHERE member IN (TABLE users)
-    UNION ALL SELECT 'roles', t::text FROM pg_db_role_setting t WHERE setrole IN (TABLE users))
+    UNION ALL SELECT 'roles', t::text FROM pg_db_role_setting t WHERE setrole IN (TABLE users)
+    UNION ALL SELECT unnest({{addedKinds}}::text[]), ''
+    -- A cluster derives REPLICATION from memberships, with a delay.
+    UNION ALL SELECT 'role privileges', (oid, rolsuper, rolreplication AND to_regrole('rdsrepladmin') IS NULL)::text
+      FROM pg_roles WHERE oid IN (TABLE users)
+    UNION ALL SELECT 'role privileges', t::text FROM pg_auth_members t WHERE roleid IN (TABLE users)
+    UNION ALL SELECT 'system privileges', (name, item)::text FROM (
+        SELECT oid::text, proacl FROM pg_proc WHERE pronamespace = 'pg_catalog'::regnamespace
+        UNION ALL SELECT oid::text, relacl FROM pg_class WHERE oid < {{firstUserOid}}
+        UNION ALL SELECT fdwname::text, fdwacl FROM pg_foreign_data_wrapper
+        UNION ALL {{parameterAcls}}) AS acls (name, acl), aclexplode(nullif(acl, '{}')) item WHERE grantee IN (TABLE users)
+    UNION ALL SELECT 'system privileges', oid::text FROM pg_proc p
+      WHERE oid < {{firstUserOid}} AND proacl IS NOT NULL AND NOT has_function_privilege('public', oid, 'EXECUTE')
+        AND NOT EXISTS (SELECT FROM pg_init_privs WHERE (classoid, objoid) = (p.tableoid, p.oid))
+    UNION ALL SELECT 'system privileges', (oid, lanacl)::text FROM pg_language
+    UNION ALL SELECT 'properties', (oid, typacl)::text FROM pg_type WHERE typrelid IN (TABLE relations) AND typacl IS NOT NULL
+    UNION ALL SELECT 'properties', t::text FROM pg_db_role_setting t WHERE setrole = 0 AND setdatabase = 0
+    UNION ALL SELECT 'properties', datname::text FROM pg_database WHERE datistemplate
+    UNION ALL SELECT 'properties', t::text FROM pg_shdescription t WHERE classoid <> 'pg_subscription'::regclass
+    UNION ALL SELECT 'properties', t::text FROM pg_seclabel t
+    UNION ALL SELECT 'properties', (oid, collnamespace, collowner)::text FROM pg_collation WHERE collnamespace IN (TABLE schemas)
+    UNION ALL SELECT 'properties', (oid, stxnamespace, stxowner)::text FROM pg_statistic_ext WHERE stxrelid IN (TABLE relations))
 SELECT kind, sum(hashtextextended(definition COLLATE "C", 0))::text AS digest FROM definitions GROUP BY kind

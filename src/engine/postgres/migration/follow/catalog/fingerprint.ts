@@ -1,8 +1,10 @@
 /** Detects DDL, which logical replication ignores, by comparing a server's catalog with its own earlier state. */
 import { readSql } from '../../../../../system/files/sql-file.ts'
+import { IS_GUARD_TRIGGER } from '../../../write-guard/guard-statements.ts'
 import { literal } from '../../connection/quoting.ts'
 import type { Session } from '../../connection/sessions.ts'
 import { CHANNEL_OBJECT, channelName, SERVICE_ROLE } from './names.ts'
+import type { Settings } from './settings.ts'
 import { FIRST_USER_OID } from './tables.ts'
 
 /** Digests by the kind of object, such as `indexes`. */
@@ -15,16 +17,26 @@ export interface Baseline {
   readonly views: readonly string[]
   /** The result of `largeObjectStamp` when they were last copied. */
   readonly largeObjects?: string | undefined
+  /** The result of `roleStamps`, in the database `postgres` of a cluster. */
+  readonly roles?: readonly string[]
+  readonly settings?: Settings
 }
 
-const FINGERPRINT = readSql(import.meta.dirname, 'fingerprint.sql', {
-  serviceRole: { sql: literal(SERVICE_ROLE) },
-  channelObject: { sql: literal(CHANNEL_OBJECT) },
-  firstUserOid: FIRST_USER_OID,
-})
+/** The fingerprints of the first release with migrations lack these kinds. All later ones have them. */
+const ADDED_KINDS = ['role privileges', 'system privileges', 'properties']
+
+const fingerprintOf = (major: number): string =>
+  readSql(import.meta.dirname, 'fingerprint.sql', {
+    serviceRole: { sql: literal(SERVICE_ROLE) },
+    channelObject: { sql: literal(CHANNEL_OBJECT) },
+    isGuardTrigger: { sql: IS_GUARD_TRIGGER },
+    addedKinds: { sql: `ARRAY[${ADDED_KINDS.map(literal)}]` },
+    parameterAcls: { sql: major >= 15 ? 'SELECT parname, paracl FROM pg_parameter_acl' : 'SELECT NULL, NULL' },
+    firstUserOid: FIRST_USER_OID,
+  })
 
 export async function readFingerprint(session: Session, id: string): Promise<Fingerprint> {
-  const rows = await session.query(FINGERPRINT, [channelName(id)])
+  const rows = await session.query(fingerprintOf(session.major), [channelName(id)])
   return Object.fromEntries(rows.map(({ kind, digest }) => [`${kind}`, `${digest}`]))
 }
 
@@ -32,6 +44,6 @@ export async function readFingerprint(session: Session, id: string): Promise<Fin
 export async function changedSince(session: Session, id: string, before: Fingerprint): Promise<string[]> {
   const now = await readFingerprint(session, id)
   return Object.keys({ ...before, ...now })
-    .filter((kind) => before[kind] !== now[kind])
+    .filter((kind) => before[kind] !== now[kind] && (kind in before || !ADDED_KINDS.includes(kind)))
     .sort()
 }

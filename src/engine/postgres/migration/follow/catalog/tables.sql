@@ -7,6 +7,7 @@ SELECT c.oid, n.nspname AS schema, c.relname AS name,
     coalesce(e.extcondition[array_position(e.extconfig, c.oid)], '') AS condition,
     ARRAY(SELECT a.attname::text FROM pg_attribute a
       WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped AND NOT {{isGenerated}} ORDER BY a.attnum) AS columns,
+    ARRAY(SELECT a.attname::text FROM pg_attribute a WHERE a.attrelid = c.oid AND {{isStored}} ORDER BY a.attnum) AS generated,
     c.relpages::float8 * current_setting('block_size')::int AS bytes,
     {{hasIdentity}} AS "hasIdentity",
     c.relrowsecurity AND c.relforcerowsecurity AS "forcesRowSecurity",

@@ -1,6 +1,7 @@
 /** The tables of a database, and what prevents their replication. */
 import { readSql } from '../../../../../system/files/sql-file.ts'
 import { EngineError } from '../../../../interface/engine-error.ts'
+import { IS_GUARD_TRIGGER } from '../../../write-guard/guard-statements.ts'
 import { type QualifiedName, qualified } from '../../connection/quoting.ts'
 import type { Session } from '../../connection/sessions.ts'
 
@@ -17,6 +18,8 @@ export interface Table extends QualifiedName {
   readonly condition: string
   /** Generated columns are left out. */
   readonly columns: readonly string[]
+  /** The generated columns that are stored. */
+  readonly generated: readonly string[]
   /** An estimate. */
   readonly bytes: number
   readonly hasIdentity: boolean
@@ -38,7 +41,13 @@ export const hasIdentity = (major: number) => ({
 })
 
 export const listTables = ({ query, major }: Session): Promise<Table[]> =>
-  query(readSql(FOLDER, 'tables.sql', { isGenerated: isGenerated(major), hasIdentity: hasIdentity(major) }))
+  query(
+    readSql(FOLDER, 'tables.sql', {
+      isGenerated: isGenerated(major),
+      isStored: { sql: major >= 12 ? `a.attgenerated = 's' AND NOT a.attisdropped` : 'false' },
+      hasIdentity: hasIdentity(major),
+    }),
+  )
 
 export const isReplicated = ({ kind }: Table): boolean => kind === 'replicated'
 
@@ -59,12 +68,16 @@ export async function withoutIdentity(session: Session, tables: readonly Table[]
 export async function findUserCode(
   session: Session,
   tables: readonly Table[],
-  { countsTriggers }: { readonly countsTriggers: boolean },
+  { countsTriggers, isCluster = true }: { readonly countsTriggers: boolean; readonly isCluster?: boolean },
 ): Promise<string[]> {
   if (tables.length === 0) return []
   const rows = await session.query(
-    readSql(FOLDER, 'user-code.sql', { isGenerated: isGenerated(session.major), firstUserOid: FIRST_USER_OID }),
-    [tables.map(({ oid }) => oid), countsTriggers],
+    readSql(FOLDER, 'user-code.sql', {
+      isGenerated: isGenerated(session.major),
+      firstUserOid: FIRST_USER_OID,
+      isGuardTrigger: { sql: IS_GUARD_TRIGGER },
+    }),
+    [tables.map(({ oid }) => oid), countsTriggers, isCluster],
   )
   const found = new Map(rows.map(({ oid, code }) => [oid, code]))
   return tables

@@ -1,6 +1,7 @@
 /**
  * The tables of `$1` whose writer runs code that a user has chosen, with `session_replication_role = replica` and a value for each
  * column. Triggers count if `$2`. Built-in functions count if they can have effects or run queries.
+ * The superuser's own code is trusted if `$3`: the superusers of an import's source become ordinary users.
  *
  * Domains, casts, ranges and partition keys are not traced to single tables: they count for all that could reach one of them.
  */
@@ -26,8 +27,9 @@ WITH expressions (relation, tree) AS (
       ELSE p.provolatile <> 'i' OR l.lanname NOT IN ('c', 'internal') END
 )
 SELECT c.oid, 'function ' || u.name AS code FROM pg_class c JOIN pg_roles r ON r.oid = c.relowner, unsafe u
-  WHERE c.oid = ANY ($1) AND NOT (r.rolsuper AND (u.relation = 0 OR u."isOfSuperuser"))
+  WHERE c.oid = ANY ($1) AND NOT ($3 AND r.rolsuper AND (u.relation = 0 OR u."isOfSuperuser"))
     AND (u.relation = c.oid OR u.relation = 0 AND (c.relispartition OR c.oid IN (SELECT relation FROM expressions)
       OR EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND atttypid >= {{firstUserOid}})))
 UNION ALL SELECT ev_class, 'rule ' || rulename FROM pg_rewrite WHERE ev_class = ANY ($1) AND ev_enabled IN ('A', 'R')
 UNION ALL SELECT tgrelid, 'trigger ' || tgname FROM pg_trigger WHERE $2 AND tgrelid = ANY ($1) AND tgenabled IN ('A', 'R')
+  AND NOT {{isGuardTrigger}}

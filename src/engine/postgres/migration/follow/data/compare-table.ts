@@ -7,12 +7,12 @@ import { errorCode } from '../../../../../system/files/confined-files.ts'
 import { EngineError } from '../../../../interface/engine-error.ts'
 import { qualified } from '../../connection/quoting.ts'
 import { type Session, withSource } from '../../connection/sessions.ts'
-import { displayName, type Table } from '../catalog/tables.ts'
+import { displayName, listText, type Table } from '../catalog/tables.ts'
 import { markWal } from '../source/slots.ts'
 import { awaitApplied } from '../target/apply-workers.ts'
 import { catchUp } from './catch-up.ts'
 import { type SessionPair, withPair } from './session-pair.ts'
-import { digestRows, KEEP_RAW_BYTES, readRows, withColumns } from './table-rows.ts'
+import { digestRows, KEEP_RAW_BYTES, readAllColumns } from './table-rows.ts'
 
 /** Writers wait for at most the sum of these two. */
 const LOCK_WAIT_MS_MAX = 400
@@ -36,12 +36,22 @@ const onBoth = ({ source, target }: SessionPair, statement: string): Promise<unk
 export const prepareComparison = (pair: SessionPair): Promise<unknown> =>
   onBoth(pair, `${KEEP_RAW_BYTES}; SET extra_float_digits = ${pair.source.major < 12 ? 0 : 3}`)
 
-async function compareRows({ source, target }: SessionPair, table: Table): Promise<string[]> {
-  const digest = (session: Session) => digestRows(readRows(session, withColumns(table, table.columns)))
-  const [from, to] = await Promise.all([digest(source), digest(target)])
+/** Call this in a transaction on both sides, and roll both back. @returns a sentence if the table differs */
+export async function compareRows({ source, target, channel }: SessionPair, table: Table): Promise<string[]> {
+  const digest = async (session: Session, isCluster: boolean) =>
+    digestRows(await readAllColumns(session, table, isCluster))
+  const [from, to] = await Promise.all([digest(source, channel.isManaged), digest(target, true)])
   const name = displayName(source, table)
   if (from.rows !== to.rows) return [`Table ${name} has ${from.rows} rows on the source and ${to.rows} on the target.`]
-  return from.sum === to.sum ? [] : [`Table ${name} has different values on the source and the target.`]
+  const computed = table.generated.length === 0 ? '' : `, which has computed ${listText(table.generated)} itself`
+  return from.sum === to.sum ? [] : [`Table ${name} has different values on the source and the target${computed}.`]
+}
+
+async function compareUnlocked(pair: SessionPair, table: Table): Promise<string[]> {
+  await onBoth(pair, 'BEGIN')
+  const differences = await compareRows(pair, table)
+  await onBoth(pair, 'ROLLBACK')
+  return differences
 }
 
 /** Begins a transaction on both sides of `readers`. @returns false if writers would have had to wait too long */
@@ -54,7 +64,7 @@ async function takeEqualSnapshots(
   // `LOCK` takes no snapshot. It keeps out `TRUNCATE`, which ignores snapshots.
   const lock = `LOCK ONLY ${qualified(table)} IN`
   await catchUp(control)
-  await onBoth(readers, `BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; ${lock} ACCESS SHARE MODE`)
+  await onBoth(readers, `BEGIN ISOLATION LEVEL REPEATABLE READ; ${lock} ACCESS SHARE MODE`)
   try {
     await locker.query(`BEGIN; ${lock} SHARE MODE`)
     const deadlineMs = performance.now() + APPLY_WAIT_MS_MAX
@@ -95,8 +105,8 @@ async function compareLocked(
 /** @returns a sentence if the table differs */
 export async function compareTable(pair: SessionPair, table: Table): Promise<string[]> {
   const { channel, signal, source } = pair
-  if (!channel.isManaged) return compareRows(pair, table)
-  if (table.bytes <= UNLOCKED_BYTES_MAX && (await compareRows(pair, table)).length === 0) return []
+  if (!channel.isManaged) return compareUnlocked(pair, table)
+  if (table.bytes <= UNLOCKED_BYTES_MAX && (await compareUnlocked(pair, table)).length === 0) return []
   return withPair(pair, source.database, (control) =>
     withSource(channel.source, source.database, (locker) => compareLocked(pair, control, locker, table), { signal }),
   )

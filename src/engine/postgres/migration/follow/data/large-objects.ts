@@ -51,9 +51,12 @@ async function roleMapping({ server, target }: SessionPair): Promise<(object: La
 }
 
 /** Merges the two sorted lists. The source stays in one snapshot until the end. */
-async function* differences(pair: SessionPair): AsyncGenerator<Difference> {
+async function* differences(
+  pair: SessionPair,
+  begin = 'BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY',
+): AsyncGenerator<Difference> {
   const mapped = await roleMapping(pair)
-  await pair.source.query('BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY')
+  await pair.source.query(begin)
   const targets = listObjects(pair.target)
   let own = (await targets.next()).value
   for await (const object of listObjects(pair.source)) {
@@ -97,8 +100,9 @@ export async function copyLargeObjects(pair: SessionPair): Promise<void> {
   }
 }
 
-export async function compareLargeObjects(pair: SessionPair): Promise<string[]> {
+/** @param begin begins the source's transaction */
+export async function compareLargeObjects(pair: SessionPair, begin?: string): Promise<string[]> {
   let count = 0
-  for await (const _ of differences(pair)) count++
+  for await (const _ of differences(pair, begin)) count++
   return count === 0 ? [] : [`Database ${pair.target.database} differs in ${count} of its large objects.`]
 }

@@ -1,4 +1,5 @@
 /** Materialized views can be neither published nor written, so the target refreshes those that the source has refreshed. */
+import { withWritingFunctions } from '../../../write-guard/guard-statements.ts'
 import { type QualifiedName, qualified } from '../../connection/quoting.ts'
 import type { Session } from '../../connection/sessions.ts'
 import type { SessionPair } from './session-pair.ts'
@@ -45,6 +46,8 @@ export async function refreshViews(
     const view = stale.get(qualified(own))
     if (view === undefined || own.isOfSuperuser) continue
     const data = view.isPopulated ? 'DATA' : 'NO DATA'
-    await target.query(`${CLIENT_SETTINGS}; REFRESH MATERIALIZED VIEW ${qualified(own)} WITH ${data}`)
+    await target.query(
+      withWritingFunctions(`${CLIENT_SETTINGS}; REFRESH MATERIALIZED VIEW ${qualified(own)} WITH ${data}`),
+    )
   }
 }

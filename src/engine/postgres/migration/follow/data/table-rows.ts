@@ -9,6 +9,7 @@ import type pg from 'pg'
 import { copyOut } from '../../../export/copy-out.ts'
 import { identifier, type QualifiedName, qualified } from '../../connection/quoting.ts'
 import type { Session } from '../../connection/sessions.ts'
+import type { Table } from '../catalog/tables.ts'
 
 type Rows = AsyncIterable<{ readonly bytes: Uint8Array }>
 
@@ -27,6 +28,26 @@ export const withColumns = (table: QualifiedName, columns: readonly string[]): s
 /** @param what a table with its columns, or a query in parentheses */
 export const readRows = ({ client }: Session, what: string): Rows =>
   copyOut(client, client.connection.stream, `COPY ${what} TO STDOUT`)
+
+/**
+ * Reads a table with its stored generated columns, which `COPY table TO` refuses. A cluster's superuser must not plan a query, so it
+ * marks them as ordinary columns instead. The caller rolls the transaction back, and no other session sees the change.
+ */
+export async function readAllColumns(session: Session, table: Table, isCluster: boolean): Promise<Rows> {
+  const columns = [...table.columns, ...table.generated]
+  if (table.generated.length === 0) return readRows(session, withColumns(table, columns))
+  if (isCluster) {
+    const unmark = `UPDATE pg_attribute SET attgenerated = '' WHERE attrelid = $1::regclass AND attgenerated = 's'`
+    await session.query(unmark, [qualified(table)])
+    return readRows(session, withColumns(table, columns))
+  }
+  // The planner inlines the functions of indexes, whose bodies may rely on the path, and the session caches the result.
+  // The rows are read without that path, on which the output of `regclass` depends.
+  const query = `SELECT ${columns.map(identifier).join(', ')} FROM ONLY ${qualified(table)}`
+  await session.query(`SET LOCAL search_path = pg_catalog, ${identifier(table.schema)}, public, pg_temp;
+    EXPLAIN ${query}; SET LOCAL search_path TO DEFAULT`)
+  return readRows(session, `(${query})`)
+}
 
 export interface RowsDigest {
   readonly rows: number

@@ -6,5 +6,4 @@ BEGIN
   SELECT string_agg(format('ONLY %s', oid::regclass), ', ') INTO tables FROM ({{keyless}}) AS keyless;
   IF tables IS NOT NULL THEN EXECUTE 'ALTER PUBLICATION {{name}} DROP TABLE ' || tables; END IF;
 END$borealis$;
-CREATE EVENT TRIGGER {{name}} ON ddl_command_end EXECUTE FUNCTION pg_catalog.{{name}}();
-ALTER EVENT TRIGGER {{name}} ENABLE ALWAYS
+{{createEventTrigger}}

@@ -2,6 +2,7 @@
 import { readSql } from '../../../../../system/files/sql-file.ts'
 import { EngineError } from '../../../../interface/engine-error.ts'
 import { DEFINER_SETTINGS } from '../../../sql/definer-settings.ts'
+import { createEventTrigger, dropEventTrigger } from '../../../sql/service-event-triggers.ts'
 import { literal, qualified } from '../../connection/quoting.ts'
 import type { Session } from '../../connection/sessions.ts'
 import type { Baseline } from '../catalog/fingerprint.ts'
@@ -39,13 +40,14 @@ export async function createKeyGuard(session: Session, id: string): Promise<void
     readSql(import.meta.dirname, 'key-guard.sql', {
       name: channelName(id),
       definerSettings: { sql: DEFINER_SETTINGS },
+      createEventTrigger: { sql: createEventTrigger(channelName(id), 'ddl_command_end') },
       keyless: { sql: keylessTables(id, session.major) },
     }),
   )
 }
 
 export async function dropKeyGuard(session: Session, id: string): Promise<void> {
-  await session.query(`DROP FUNCTION IF EXISTS pg_catalog.${channelName(id)}() CASCADE`)
+  await session.query(dropEventTrigger(channelName(id)))
 }
 
 /** Lets updates succeed again on a source without a key guard. The fingerprint then differs permanently. */

@@ -24,6 +24,8 @@ export interface SubscriptionState {
   readonly baseline: Baseline | null
   /** The target's own definitions when it began to follow. */
   readonly definitions: Fingerprint
+  /** Whether an import has read `definitions` again after its last change. */
+  readonly isSealed?: true
   readonly tables: number
   readonly suspended: Suspended
   readonly isAppliedAsSuperuser: boolean
@@ -76,13 +78,13 @@ export async function subscribe(
   channel: Channel,
   { baseline, tables, position }: SubscriptionStart,
 ): Promise<void> {
-  const { id, isManaged } = channel
+  const { id } = channel
   const name = channelName(id)
-  const isAppliedAsSuperuser = appliesAsSuperuser(target.major, isManaged, tables)
+  const isAppliedAsSuperuser = appliesAsSuperuser(target.major, tables)
   if (isAppliedAsSuperuser) await forbidDdl(target, id)
   await target.query('BEGIN')
   const pairs = await requireTables(tables, target)
-  const suspended = await suspend(target, { liftsRowSecurity: !isManaged })
+  const suspended = await suspend(target)
   if (isAppliedAsSuperuser) await checkSuperuserWrites(target, pairs)
   const options = [
     'connect = false',

@@ -5,6 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { DEFINER_SETTINGS } from '../../../sql/definer-settings.ts'
 import { SUPERUSER } from '../../../sql/role-names.ts'
+import { createEventTrigger, dropEventTrigger } from '../../../sql/service-event-triggers.ts'
 import { queryRow, type Session } from '../../connection/sessions.ts'
 import { channelName } from '../catalog/names.ts'
 import { displayName, findUserCode, refuseUserCode, type Table, type TablePair } from '../catalog/tables.ts'
@@ -14,16 +15,14 @@ export const FIRST_APPLYING_AS_TABLE_OWNER = 16
 
 const guardName = (id: string): string => `${channelName(id)}_ddl`
 
-const createGuard = (name: string): string => `
-CREATE OR REPLACE FUNCTION pg_catalog.${name}() RETURNS event_trigger LANGUAGE plpgsql ${DEFINER_SETTINGS} AS $borealis$
+const createGuard = (name: string): string => `${dropEventTrigger(name)};
+CREATE FUNCTION pg_catalog.${name}() RETURNS event_trigger LANGUAGE plpgsql ${DEFINER_SETTINGS} AS $borealis$
 BEGIN
   IF session_user <> '${SUPERUSER}' THEN
     RAISE EXCEPTION 'cannot execute % while this cluster follows another', tg_tag USING ERRCODE = 'read_only_sql_transaction';
   END IF;
 END$borealis$;
-DROP EVENT TRIGGER IF EXISTS ${name};
-CREATE EVENT TRIGGER ${name} ON ddl_command_start EXECUTE FUNCTION pg_catalog.${name}();
-ALTER EVENT TRIGGER ${name} ENABLE ALWAYS`
+${createEventTrigger(name, 'ddl_command_start')}`
 
 const END_EARLIER_TRANSACTIONS = `
 SELECT pg_terminate_backend(pid) FROM pg_stat_activity a JOIN pg_roles r ON r.oid = a.usesysid
@@ -31,12 +30,9 @@ SELECT pg_terminate_backend(pid) FROM pg_stat_activity a JOIN pg_roles r ON r.oi
 
 const PREPARED = `SELECT format('prepared transaction %L', gid) AS text FROM pg_prepared_xacts WHERE database = current_database()`
 
-/**
- * A table's owner cannot apply changes under forced row security. An import lifts it instead, and announces that. Applications read
- * both sides of a blue/green deployment, so there it stays.
- */
-export const appliesAsSuperuser = (major: number, isManaged: boolean, tables: readonly Table[]): boolean =>
-  tables.some(({ forcesRowSecurity }) => major < FIRST_APPLYING_AS_TABLE_OWNER || (isManaged && forcesRowSecurity))
+/** A table's owner cannot apply changes under forced row security, which must stay on: applications can read the target. */
+export const appliesAsSuperuser = (major: number, tables: readonly Table[]): boolean =>
+  tables.some(({ forcesRowSecurity }) => major < FIRST_APPLYING_AS_TABLE_OWNER || forcesRowSecurity)
 
 /** Call this outside of a transaction. */
 export async function forbidDdl(target: Session, id: string): Promise<void> {
@@ -48,7 +44,7 @@ export async function forbidDdl(target: Session, id: string): Promise<void> {
 }
 
 export async function allowDdl(target: Session, id: string): Promise<void> {
-  await target.query(`DROP FUNCTION IF EXISTS pg_catalog.${guardName(id)}() CASCADE`)
+  await target.query(dropEventTrigger(guardName(id)))
 }
 
 /** @param pairs read after `forbidDdl` @throws EngineError if writing them could run users' code */
