@@ -10,6 +10,11 @@ export interface Endpoint {
   readonly addresses: readonly string[]
   /** The address of the endpoint's load balancer; null for endpoints that have none. */
   readonly balancer: string | null
+  /**
+   * The address at which the gateway forwards to a cluster's writer, for clients that cannot resolve the name. The name itself
+   * resolves to the writer, which saves the hop.
+   */
+  readonly stableAddress?: string | undefined
 }
 
 /** The address for clients and files that support only one for a name; undefined while there is none. */

@@ -12,7 +12,7 @@ import { UserError } from '../system/user-error.ts'
 const GROUP = 'test'
 
 /** Clients connect without TLS, which each of them configures in another way. */
-const DEFAULTS = { 'rds.force_ssl': '0' }
+const defaultsOf = ({ engine }: ClusterEngine): Parameters => engineNamed(engine).client.optionalTls
 
 type Parameters = Readonly<Record<string, string>>
 
@@ -43,7 +43,7 @@ export async function createTestGroup(
   const family = parameterFamily(cluster)
   const parsed = await parseParameters(home, family, parameters)
   createParameterGroup(database, { kind: 'cluster', name: GROUP, family, description: 'Parameters of the tests' })
-  const values = Object.entries({ ...DEFAULTS, ...parsed })
+  const values = Object.entries({ ...defaultsOf(cluster), ...parsed })
   setParameters(
     database,
     'cluster',
@@ -61,7 +61,7 @@ export async function engineParameters(
   capacity: Capacity,
 ): Promise<Parameters> {
   const family = parameterFamily(cluster)
-  const values = new Map(Object.entries({ ...DEFAULTS, ...(await parseParameters(home, family, parameters)) }))
+  const values = new Map(Object.entries({ ...defaultsOf(cluster), ...(await parseParameters(home, family, parameters)) }))
   const definitions = await new EngineParameters(home).definitions(family)
   return {
     ...effectiveParameters(definitions, values, capacity),

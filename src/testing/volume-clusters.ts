@@ -182,12 +182,9 @@ export class VolumeClusters implements TestClusters {
   }
 
   writerAddress(name: string): SocketAddress | undefined {
-    const { store } = this.#region
-    const cluster = store.cluster(name)
-    const writer = store.instance(cluster?.writer ?? '')
-    return cluster === undefined || writer === undefined
-      ? undefined
-      : { address: writer.address, port: cluster.settings.port }
+    // The recorded writer is still read-only during its promotion; the endpoint waits for that.
+    const endpoint = this.#region.endpoints.endpointsOf(name).find(({ type }) => type === 'writer')
+    return endpoint?.addresses.map((address) => ({ address, port: endpoint.port }))[0]
   }
 
   readerAddress(name: string): SocketAddress | undefined {

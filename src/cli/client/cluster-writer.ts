@@ -1,10 +1,11 @@
 /** How this machine reaches the writer of a cluster. */
 
+import { setTimeout as pause } from 'node:timers/promises'
 import { engineNamed } from '../../engine/engines.ts'
 import type { EngineKind } from '../../engine/interface/engine.ts'
 import type { Home } from '../../host/home/home.ts'
 import { ask } from '../../region/commands/control-socket.ts'
-import type { InstanceStatus } from '../../region/status/region-status.ts'
+import type { EndpointStatus, InstanceStatus } from '../../region/status/region-status.ts'
 import { UserError } from '../../system/user-error.ts'
 import { COMMAND } from '../output/command-name.ts'
 import { print } from '../output/print.ts'
@@ -19,16 +20,18 @@ export interface KnownCluster {
 }
 
 export interface Writer extends Omit<KnownCluster, 'writer'> {
-  /** An address, because the endpoint's name may not resolve on this machine. */
+  /** The instance's own address, which is valid until the next failover. Show users that of `findEndpoint`. */
   readonly host: string
   readonly port: number
 }
+
+const noCluster = (name: string): UserError => new UserError(`there is no cluster ${name}: see borealis cluster list`)
 
 /** @throws UserError when there is no such cluster */
 export async function findCluster(home: Home, name: string): Promise<KnownCluster> {
   const { clusters, instances } = await ask(home, 'status', {})
   const cluster = clusters.find((each) => each.name === name)
-  if (cluster === undefined) throw new UserError(`there is no cluster ${name}: see borealis cluster list`)
+  if (cluster === undefined) throw noCluster(name)
   const { engine, engineVersion, master } = cluster
   const own = instances.filter((each) => each.cluster === name)
   const reader = cluster.secondary && (own.find(({ state }) => state === 'available') ?? own[0])
@@ -44,14 +47,37 @@ export function writerOf(name: string, { writer, ...cluster }: KnownCluster): Wr
   return { ...cluster, host: writer.host, port: writer.port }
 }
 
-/** @throws UserError when there is no such cluster, or it has no writer */
-export const findWriter = async (home: Home, name: string): Promise<Writer> =>
-  writerOf(name, await findCluster(home, name))
+/** A gateway gives up an address that another program uses after 5 s. */
+const GATEWAY_MS_MAX = 10_000
+const POLL_MS = 100
+
+/**
+ * Returns the endpoint for applications: the writer endpoint, or the reader endpoint of a secondary, which has no writer. It
+ * lacks a `stableAddress` if this host's gateway does not listen in time.
+ * @throws UserError when there is no such cluster
+ */
+export async function findEndpoint(home: Home, name: string): Promise<EndpointStatus> {
+  for (const lateMs = performance.now() + GATEWAY_MS_MAX; ; await pause(POLL_MS)) {
+    const { clusters, endpoints } = await ask(home, 'status', {})
+    const type = clusters.find((each) => each.name === name)?.secondary ? 'reader' : 'writer'
+    const endpoint = endpoints.find((each) => each.cluster === name && each.type === type)
+    if (endpoint === undefined) throw noCluster(name)
+    if (endpoint.stableAddress !== undefined || performance.now() > lateMs) return endpoint
+  }
+}
+
+/** Returns `available at ADDRESS:PORT: borealis psql NAME`. */
+export async function availableText(home: Home, name: string, command = COMMAND): Promise<string> {
+  const [{ engine }, { stableAddress, dnsName, port }] = await Promise.all([
+    findCluster(home, name),
+    findEndpoint(home, name),
+  ])
+  return `available at ${stableAddress ?? dnsName}:${port}: ${command} ${engine.client.name} ${name}`
+}
 
 /** Tells the user how to connect to a new cluster. */
 export async function printAvailable(home: Home, name: string): Promise<void> {
-  const { engine, host, port } = await findWriter(home, name)
-  print(`cluster ${name} is available at ${host}:${port}: ${COMMAND} ${engine.client.name} ${name}`)
+  print(`cluster ${name} is ${await availableText(home, name)}`)
   await printVersion(home, name)
 }
 

@@ -5,7 +5,7 @@ import type { Home } from '../../host/home/home.ts'
 import { listStoredArchives, type StoredArchive } from '../../jobs/archives/stored-archives.ts'
 import { ask } from '../../region/commands/control-socket.ts'
 import { UserError } from '../../system/user-error.ts'
-import { findCluster } from '../client/cluster-writer.ts'
+import { findCluster, findEndpoint } from '../client/cluster-writer.ts'
 import { readRecoveryKey } from '../client/recovery-key.ts'
 import type { definition } from '../definitions/cluster.ts'
 import { parseNewClusterName, parseReaders } from '../input/arguments.ts'
@@ -36,8 +36,9 @@ async function findArchive(location: string, key: string, cluster: string): Prom
 
 async function printAddress(home: Home, name: string, what: string): Promise<void> {
   const { engine, writer } = await findCluster(home, name)
-  if (writer === undefined) print(`cluster ${name} ${what}, and has no instance: ${COMMAND} instance create ${name}`)
-  else print(`cluster ${name} ${what}, at ${writer.host}:${writer.port}: ${COMMAND} ${engine.client.name} ${name}`)
+  if (writer === undefined) return print(`cluster ${name} ${what}, and has no instance: ${COMMAND} instance create ${name}`)
+  const { stableAddress, dnsName, port } = await findEndpoint(home, name)
+  print(`cluster ${name} ${what}, at ${stableAddress ?? dnsName}:${port}: ${COMMAND} ${engine.client.name} ${name}`)
 }
 
 export async function follow(home: Home, { values, positionals }: Input['follow']): Promise<void> {

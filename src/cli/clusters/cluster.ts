@@ -18,7 +18,7 @@ import {
   waitForUpgrade,
 } from '../client/api-progress.ts'
 import { waitForForwarding } from '../client/cluster-pools.ts'
-import { findWriter, printAvailable, printVersion } from '../client/cluster-writer.ts'
+import { availableText, printAvailable, printVersion } from '../client/cluster-writer.ts'
 import { withApi } from '../client/rds-api.ts'
 import type { definition } from '../definitions/cluster.ts'
 import { parseNewClusterName, parseReaders, parseWriters } from '../input/arguments.ts'
@@ -94,10 +94,8 @@ async function branch(home: Home, { values, positionals }: Input['branch']): Pro
   const zone = parseZone(values.zone)
   await requireZoneSupport(home, zone)
   await ask(home, 'branch', { source, name, at, ttlMs, zone }, print)
-  const { engine, host, port } = await findWriter(home, name)
   const { branchOf } = (await ask(home, 'status', {})).clusters.find((each) => each.name === name) ?? {}
-  const connect = `borealis ${engine.client.name} ${name}`
-  print(`branch ${name} of ${source} at LSN ${branchOf?.lsn} is available at ${host}:${port}: ${connect}`)
+  print(`branch ${name} of ${source} at LSN ${branchOf?.lsn} is ${await availableText(home, name, 'borealis')}`)
   const hint = at !== null && 'lsn' in at ? unixTimeHint(at.lsn) : ''
   if (hint !== '') print(`${branchOf?.lsn} was read as an LSN${hint}`)
   await printDetachment(home, name)
@@ -281,15 +279,6 @@ async function password(home: Home, { positionals: [name] }: Input['password']):
   print(await readMasterPassword(home, name))
 }
 
-async function url(home: Home, { positionals: [name] }: Input['url']): Promise<void> {
-  const [{ readMasterPassword }, { engine, host, port, master }] = await Promise.all([
-    import('../client/master-password.ts'),
-    findWriter(home, name),
-  ])
-  const login = { user: master, password: await readMasterPassword(home, name), hasLoginInQuery: true }
-  print(engine.client.url({ host, port, ...login, authorityFile: home.authorityCertificate }))
-}
-
 export const subcommands = {
   create,
   branch,
@@ -306,5 +295,5 @@ export const subcommands = {
   pause,
   delete: remove,
   password,
-  url,
+  url: async (home: Home, input: Input['url']) => (await import('./cluster-url.ts')).url(home, input),
 }

@@ -44,17 +44,18 @@ async function runClient(
     throw new UsageError(`cluster ${name} runs ${engine.productName}: use borealis ${engine.client.name} ${name}`)
   const { host, port } = at === undefined ? writerOf(name, cluster) : await openPast(home, name, at)
   const password = await readMasterPassword(home, name)
-  const login = { host, port, user: master, password, passwordCommand: `borealis cluster password ${name}` }
+  const login = { host, port, user: master, password, urlCommand: `borealis cluster url ${name}` }
   return runProgram(home, { client, program, engineVersion }, login, passedOn)
 }
+
+/** The command for users of other clients, which prints a whole URL or only the password. */
+type OtherClients = { readonly urlCommand: string } | { readonly passwordCommand: string }
 
 interface Login {
   readonly host: string
   readonly port: number
   readonly user: string
   readonly password: string
-  /** The command that prints the password, for users of other clients. */
-  readonly passwordCommand: string
 }
 
 /** @returns the exit status of the client program */
@@ -65,10 +66,10 @@ export async function runProgram(
     program,
     engineVersion,
   }: { readonly client: ClientProgram; readonly program: string; readonly engineVersion: string },
-  { password, passwordCommand, ...server }: Login,
+  { host, port, user, password, ...advice }: Login & OtherClients,
   passedOn: readonly string[],
 ): Promise<number> {
-  const connection = { ...server, authorityFile: home.authorityCertificate }
+  const connection = { host, port, user, authorityFile: home.authorityCertificate }
   const { args: ownArgs, environment } = client.command(connection, password)
   // Ctrl-C cancels a query in the client, and must not end this process.
   process.on('SIGINT', () => {})
@@ -77,7 +78,7 @@ export async function runProgram(
   const child = spawn(path, [...first, ...ownArgs, ...passedOn], { stdio: 'inherit', env })
   return new Promise((resolve, reject) => {
     child.once('error', (cause) => {
-      const other = `connect with any client to ${client.url(connection)}; ${passwordCommand} prints the password`
+      const other = 'urlCommand' in advice ? `connect with any client to the URL that ${advice.urlCommand} prints` : `connect with any client to ${client.url(connection)}; ${advice.passwordCommand} prints the password`
       const message = `${program} cannot be started: install it (package ${client.packageName}), or ${other}`
       reject(new UserError(message, { cause }))
     })

@@ -6,8 +6,6 @@ import { DATABASE_LOGINS_TAG, SPLIT_TAG } from '../../records/proxies/proxy-tags
 import { ask } from '../../region/commands/control-socket.ts'
 import { UsageError, UserError } from '../../system/user-error.ts'
 import { listPools, poolParameters, waitForPool } from '../client/cluster-pools.ts'
-import { findCluster } from '../client/cluster-writer.ts'
-import { readMasterPassword } from '../client/master-password.ts'
 import { withApi } from '../client/rds-api.ts'
 import type { definition } from '../definitions/proxy.ts'
 import { parseName } from '../input/typed-values.ts'
@@ -16,6 +14,7 @@ import { print } from '../output/print.ts'
 import { formatTable } from '../output/table.ts'
 import { poolTexts } from '../status/pool-text.ts'
 import type { Inputs } from '../usage/definition.ts'
+import { printUrl } from './cluster-url.ts'
 
 type Input = Inputs<typeof definition>
 
@@ -79,11 +78,7 @@ async function url(home: Home, { values, positionals: [name] }: Input['url']): P
   const endpoint = pool.endpoints.find((each) => each.mode === mode)
   if (endpoint === undefined)
     throw new UserError(`proxy ${name} has no ${mode} endpoint: see docs/use/rds-proxy.md#endpoints`)
-  const { engine, master } = await findCluster(home, pool.cluster)
-  const login = { user: master, password: await readMasterPassword(home, pool.cluster), hasLoginInQuery: true }
-  print(
-    engine.client.url({ host: endpoint.host, port: endpoint.port, ...login, authorityFile: home.authorityCertificate }),
-  )
+  await printUrl(home, pool.cluster, endpoint, values.format)
 }
 
 async function list(home: Home): Promise<void> {

@@ -1,4 +1,5 @@
 import { CLUSTER_READERS_MAX } from '../../records/quotas.ts'
+import { URL_FORMAT } from './shared-arguments.ts'
 import type { GroupDefinition } from '../usage/definition.ts'
 import { GREEN_GROUPS, SWITCHOVER_TIMEOUT } from './blue-green.ts'
 import { engineOption } from './engine-option.ts'
@@ -198,10 +199,12 @@ export const definition = {
       examples: ['cluster password demo'],
     },
     url: {
-      summary: 'print a URL with the password, for all clients',
-      details: 'For JDBC, put `jdbc:` in front.',
+      summary: "print a URL that follows the writer, with the master password",
+      details: 'It works on all hosts of the region. For JDBC, put `jdbc:` in front.',
       arguments: [CLUSTER_NAME],
+      options: { format: URL_FORMAT, 'dns-name': { text: "use the endpoint's name instead of its stable address" } },
       examples: ['cluster url demo'],
+      page: 'use/endpoints.md#connection-urls',
     },
   },
 } as const satisfies GroupDefinition

@@ -1,4 +1,5 @@
 import type { GroupDefinition } from '../usage/definition.ts'
+import { URL_FORMAT } from './shared-arguments.ts'
 import { CLUSTER_NAME, NO_WAIT } from './shared-arguments.ts'
 
 const PROXY = { name: 'NAME', text: 'the proxy', completes: { of: ['proxy'] } } as const
@@ -24,6 +25,7 @@ export const definition = {
       options: {
         'read-only': { text: 'use the endpoint that leads to readers' },
         split: { text: 'use the endpoint that sends reads to readers, and writes to the writer' },
+        format: URL_FORMAT,
       },
       examples: ['proxy url demo', 'proxy url demo --split'],
       page,

@@ -1,4 +1,5 @@
 /** Arguments and options that several commands have. */
+import { URL_FORMATS } from '../../engine/interface/url-formats.ts'
 
 export const CLUSTER_NAME = { name: 'NAME', text: 'the cluster', completes: { of: ['cluster'] } } as const
 export const NEW_CLUSTER = { name: 'NEW', text: 'the name of the new cluster' } as const
@@ -42,4 +43,11 @@ export const ZONE = {
 
 export const WRITE_FORWARDING = {
   'write-forwarding': { text: 'let readers forward writes to the writer (docs/use/write-forwarding.md)' },
+} as const
+
+export const URL_FORMAT = {
+  value: 'FORMAT',
+  text: '`default` for PostgreSQL drivers and mysql2, `sqlalchemy`, or `plain` without TLS parameters',
+  default: 'default',
+  completes: URL_FORMATS,
 } as const

@@ -36,10 +36,9 @@ export function connectionText({
     if (notOpen) parts.push(`warning: ${notOpen}`)
     if (writer === undefined || endpoint === undefined) continue
     const { productName, databases, client } = engineNamed(engine)
-    const { host, dnsName, address, port } = endpoint
+    const { host, dnsName, stableAddress: address, port } = endpoint
     const fields = {
-      host,
-      ...(host === address ? { name: dnsName } : { address }),
+      ...(host === address ? { host, name: dnsName } : { host: dnsName, ...(address && { address }) }),
       port,
       user: master,
       ...(databases.defaultName === null ? {} : { database: databases.defaultName }),

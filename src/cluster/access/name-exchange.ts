@@ -8,6 +8,7 @@ import { fixedPorts } from '../../records/clusters/fixed-port-records.ts'
 import { refuse } from '../../records/control-plane-error.ts'
 import type { ArnScope } from '../../records/names/arn.ts'
 import { isAvailable } from '../decisions/availability.ts'
+import { stableAddress } from '../endpoints/instance-address.ts'
 import type { PoolHold } from '../pools/pool-holds.ts'
 import type { ClusterLoops } from '../reconcile/cluster-loops.ts'
 import type { InstanceObserver } from '../reconcile/instance-observer.ts'
@@ -79,6 +80,7 @@ export class NameExchange {
         endpointName('writer', name, names),
         endpointName('reader', name, names),
         readerAddress,
+        stableAddress({ readerAddress }),
         ...instances.filter(isOwn).map((each) => endpointName('instance', each.name, names)),
         ...endpoints.filter(isOwn).flatMap((each) => [endpointName('custom', each.name, names), each.address]),
         ...portNames.filter((each) => each !== LOGIN_SERVER_HOST).map((each) => each.toLowerCase()),

@@ -5,6 +5,7 @@ import type { ControlStore } from '../../records/clusters/control-store.ts'
 import type { CustomEndpoint } from '../../records/clusters/descriptions.ts'
 import { refuse } from '../../records/control-plane-error.ts'
 import { newResourceId } from '../../records/names/resource-id.ts'
+import { stableAddress } from './instance-address.ts'
 
 /** AWS's quota for a cluster. */
 export const CUSTOM_ENDPOINTS_MAX = 5
@@ -42,7 +43,7 @@ export function createCustomEndpoint(store: ControlStore, spec: NewCustomEndpoin
  * @returns the cluster of the endpoint; undefined when no endpoint has the address
  */
 export function moveBalancer(store: ControlStore, address: string, newAddress: string): string | undefined {
-  const cluster = store.clusters().find(({ readerAddress }) => readerAddress === address)
+  const cluster = store.clusters().find((each) => [each.readerAddress, stableAddress(each)].includes(address))
   if (cluster !== undefined) return store.putCluster({ ...cluster, readerAddress: newAddress }).name
   const endpoint = store.endpoints().find((each) => each.address === address)
   return endpoint && store.putEndpoint({ ...endpoint, address: newAddress }).cluster

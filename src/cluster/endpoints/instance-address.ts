@@ -5,6 +5,13 @@ import type { ClusterRecord, InstanceRecord } from '../../records/clusters/clust
 import { isServerless, mayPause } from '../decisions/pause.ts'
 import { clientAddress } from './engine-proxy.ts'
 
+/**
+ * Returns the `stableAddress` of a cluster's writer endpoint. The reader endpoint's load balancer has no front end, so that address
+ * is free. Deriving it gives one to the clusters of all versions, and moves it in blue/green switchovers.
+ */
+export const stableAddress = ({ readerAddress }: Pick<ClusterRecord, 'readerAddress'>): string =>
+  frontAddress(readerAddress)
+
 /** The address to which endpoints lead: the instance's front end if it can pause, otherwise its engine or the proxy of that. */
 export const publishedAddress = (
   cluster: ClusterRecord,

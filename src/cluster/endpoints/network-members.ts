@@ -7,6 +7,7 @@ import type { ControlStore } from '../../records/clusters/control-store.ts'
 import { DEFAULT_NAME, type ProxyRecord } from '../../records/proxies/proxy-records.ts'
 import { type AccountNetwork, privateAddress } from '../../services/network/account-network.ts'
 import { vpcOf } from '../../services/network/connection-rules.ts'
+import { stableAddress } from './instance-address.ts'
 import { forwardAddress } from './pool-endpoints.ts'
 
 /** Includes hops that do not run, so that switching them on changes no table. */
@@ -45,6 +46,7 @@ export function clusterMember(
     internal: [...instances.filter(isInternal), ...temporary].map(interfaceOf),
     balancers: [
       cluster.readerAddress,
+      ...(isDsql(cluster) ? [] : [stableAddress(cluster)]),
       ...store.endpointsOf(name).map(({ address }) => address),
       // Clients may have cached them, and should get the same error as without isolation.
       ...formerWriterAddresses

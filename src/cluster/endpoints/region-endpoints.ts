@@ -10,7 +10,7 @@ import { isAvailable, type Observation } from '../decisions/availability.ts'
 import { resumesOnDemand } from '../decisions/pause.ts'
 import { drainingReader } from '../decisions/reader-renewal.ts'
 import { engineProxy } from './engine-proxy.ts'
-import { publishedAddress } from './instance-address.ts'
+import { publishedAddress, stableAddress } from './instance-address.ts'
 import { heldAddress } from './writer-addresses.ts'
 
 export interface RegionEndpoint extends Endpoint {
@@ -87,7 +87,10 @@ export function clusterEndpoints(
         : [publishedAddress(cluster, { ...writer, address: held }, proxy, undefined)]
   return [
     // Even when the writer is not available: clients that retry reach it as soon as possible.
-    endpoint('writer', cluster.name, writer && isStillReader(cluster, writer, observation) ? [] : writers, null),
+    {
+      ...endpoint('writer', cluster.name, writer && isStillReader(cluster, writer, observation) ? [] : writers, null),
+      stableAddress: stableAddress(cluster),
+    },
     endpoint('reader', cluster.name, placesOf(balance(members)), cluster.readerAddress),
     ...store
       .endpointsOf(cluster.name)

@@ -30,6 +30,7 @@ import { capacityTarget } from '../decisions/capacity-target.ts'
 import { primaryAddress } from '../decisions/cluster-plan.ts'
 import { isServerless } from '../decisions/pause.ts'
 import { engineProxy } from '../endpoints/engine-proxy.ts'
+import { stableAddress } from '../endpoints/instance-address.ts'
 import { machineNames } from '../endpoints/machine-names.ts'
 import { fixedPortHosts } from '../endpoints/port-endpoints.ts'
 import { globalNamesOf } from '../global-clusters/global-endpoint.ts'
@@ -69,6 +70,7 @@ function certificateNames(
     ...(proxy === undefined ? [] : [proxy.address(instance.address)]),
     ...(isServerless(instance) ? [frontAddress(instance.address)] : []),
     readerAddress,
+    stableAddress(cluster),
     ...custom.map(({ address }) => address),
     ...[...new Set([...machineNames(), ...hostAddresses])].filter((each) => each !== LOGIN_SERVER_HOST),
   ]

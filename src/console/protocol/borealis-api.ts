@@ -115,6 +115,10 @@ export interface ClusterTopology {
   readonly Import?: ClusterImport | undefined
   /** The real server, whatever the version's name: `PostgreSQL 17.12`. Missing while its release is not known. */
   readonly Server?: string | undefined
+  /** The URL that follows the writer, without password and TLS parameters. Missing for a secondary. */
+  readonly Url?: string | undefined
+  /** Whether the region takes automated backups, which need a backup store and volumes. */
+  readonly HasBackups: boolean
   readonly AvailabilityZones: readonly string[]
   readonly Instances: readonly InstanceTopology[]
   /** Missing in a region that keeps its databases in folders. */

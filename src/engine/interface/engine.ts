@@ -23,6 +23,7 @@ import type { Consistency, ServePooledClient } from './pool-protocol.ts'
 import type { SessionSampling } from './session-sampling.ts'
 import type { StateComparison, TableChange } from './table-changes.ts'
 import type { TableReader } from './table-reader.ts'
+import type { UrlFormat } from './url-formats.ts'
 import type { UserSessions } from './user-session.ts'
 import type { StartSession } from './wire-protocol.ts'
 import type { MultiMasterSupport } from './writer-group.ts'
@@ -77,6 +78,8 @@ export interface UrlOptions extends Omit<ClientConnection, 'authorityFile'> {
   readonly authorityFile?: string
   /** User and password are parameters behind the `?`, where JDBC expects them. */
   readonly hasLoginInQuery?: boolean
+  /** The drivers whose TLS parameters it has. */
+  readonly format?: UrlFormat
 }
 
 /** How clients connect. Users install the command-line client themselves, unless it comes with the engine. */
@@ -97,10 +100,12 @@ export interface ClientProgram {
     connection: ClientConnection,
     password: string,
   ): { readonly args: readonly string[]; readonly environment: Readonly<Record<string, string>> }
-  /** Returns a URL for all clients that take URLs. */
+  /** Returns a connection URL. */
   url(options: UrlOptions): string
   /** The options by which clients verify the server's certificate. */
   tlsOptions(authorityFile: string): string
+  /** The cluster parameters that admit clients without TLS. */
+  readonly optionalTls: Readonly<Record<string, string>>
   /**
    * Whether the first bytes of a connection are a request to cancel a query in another session, which load balancers have to
    * send to all members of an endpoint. It must be false for clients of other engines.

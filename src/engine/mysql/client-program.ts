@@ -1,5 +1,6 @@
 /** How users connect with `mysql` and other clients. */
 
+import { readFileSync } from 'node:fs'
 import type { ClientProgram } from '../interface/engine.ts'
 import { socketFile } from './files/socket-file.ts'
 
@@ -16,12 +17,17 @@ export const MYSQL_CLIENT: ClientProgram = {
     ],
     environment: { MYSQL_PWD: password },
   }),
-  // Clients have no common parameter for certificates.
-  url: ({ host, port, user, password, database = '' }) => {
-    const login = password === undefined ? user : `${user}:${encodeURIComponent(password)}`
-    return `mysql://${login}@${host}:${port}/${database}`
+  url: ({ host, port, user, password, database = '', authorityFile, format }) => {
+    const login = (password === undefined ? [user] : [user, password]).map(encodeURIComponent).join(':')
+    const server = `${login}@${host}:${port}/${encodeURIComponent(database)}`
+    if (authorityFile === undefined) return `mysql://${server}`
+    if (format === 'sqlalchemy') return `mysql+pymysql://${server}?ssl_ca=${encodeURIComponent(authorityFile)}`
+    // mysql2 uses TLS only on request, and has no option that names a file.
+    const ssl = { ca: readFileSync(authorityFile, 'utf8'), verifyIdentity: true }
+    return `mysql://${server}?ssl=${encodeURIComponent(JSON.stringify(ssl))}`
   },
   tlsOptions: (authorityFile) => `--ssl-mode=VERIFY_IDENTITY --ssl-ca=${authorityFile}`,
+  optionalTls: { require_secure_transport: '0' },
   // Clients cancel queries with `KILL QUERY` in another session.
   isCancelRequest: () => false,
 }

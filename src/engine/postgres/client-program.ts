@@ -46,5 +46,6 @@ export const PSQL: ClientProgram = {
     return `postgresql://${prefix}${host}:${port}/${encodeURIComponent(database)}${query}`
   },
   tlsOptions: (authorityFile) => `sslmode=${TLS_MODE} sslrootcert=${authorityFile}`,
+  optionalTls: { 'rds.force_ssl': '0' },
   isCancelRequest,
 }

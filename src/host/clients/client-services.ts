@@ -39,17 +39,11 @@ export interface ClientServicesOptions {
 }
 
 const balancedEndpoints = (endpoints: readonly Endpoint[]): readonly BalancedEndpointSettings[] =>
-  endpoints.flatMap(({ dnsName, balancer, port, addresses }) =>
-    balancer === null
-      ? []
-      : [
-          {
-            name: dnsName,
-            listen: { address: balancer, port },
-            members: addresses.map((address) => ({ address, port })),
-          },
-        ],
-  )
+  endpoints.flatMap(({ dnsName, balancer, stableAddress, port, addresses }) => {
+    const own = balancer ?? stableAddress
+    const members = addresses.map((address) => ({ address, port }))
+    return own === undefined ? [] : [{ name: dnsName, listen: { address: own, port }, members }]
+  })
 
 function forgetWritersAndAdmissions(home: Home): void {
   const kept = keptRequest(home, 'publishEndpoints')
@@ -148,7 +142,7 @@ export class ClientServices {
   }
 
   async #describe(instances: readonly string[]): Promise<HostDescription> {
-    const { home, routing } = this.#options
+    const { home, gateway, routing } = this.#options
     const { names, resolved } = await this.#names.describe()
     const routingProblems = await routing.problems()
     const hasBlock = names?.hostsFile != null && (this.#latest?.endpoints ?? []).some(({ type }) => type === 'instance')
@@ -161,6 +155,9 @@ export class ClientServices {
       agentPid: process.pid,
       names,
       resolved,
+      gatewayAddresses: gateway
+        .listeners()
+        .flatMap(({ listen, state }) => (state === 'listening' ? [listen.address] : [])),
       changes,
       durabilityProblem: durabilityProblem(dataFolders(home)) ?? null,
       external: this.#external?.status() ?? null,

@@ -60,9 +60,11 @@ export interface HostDescription {
   readonly resolved: Readonly<Record<string, readonly string[]>>
   readonly changes: readonly string[]
   readonly durabilityProblem: string | null
-  /** Agents of earlier versions omit these two. */
+  /** Agents of earlier versions omit the remaining fields. */
   readonly external?: ExternalStatus | null
   readonly networkProblems?: readonly string[]
+  /** The addresses at which its gateway has confirmed that it listens. */
+  readonly gatewayAddresses?: readonly string[]
 }
 
 export interface NetworkReport {

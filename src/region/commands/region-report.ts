@@ -16,11 +16,20 @@ import type { ClusterStatus, EndpointStatus, InstanceStatus, RegionStatus } from
 import { copiesWarning, FOLDER_WARNING } from '../storage/copies.ts'
 import type { CommandOrigin } from './control-socket.ts'
 
-function endpointsOf(region: Region, of: ClusterRecord, resolved: HostDescription['resolved'] = {}): EndpointStatus[] {
+function endpointsOf(
+  region: Region,
+  of: ClusterRecord,
+  resolved: HostDescription['resolved'],
+  gatewayAddresses: ReadonlySet<string>,
+): EndpointStatus[] {
   return region.endpoints.endpointsOf(of.name).map((endpoint) => {
     const { name, cluster, type, dnsName, port } = endpoint
     const host = connectableHost(endpoint, resolved[dnsName])
-    return { name, cluster, type, host, port, dnsName, address: connectAddress(endpoint) ?? null }
+    const status = { name, cluster, type, host, port, dnsName, address: connectAddress(endpoint) ?? null }
+    const stableAddress = endpoint.balancer ?? endpoint.stableAddress
+    // Another region may listen there, such as the original of a copied home, which has the same CA and passwords.
+    if (stableAddress === undefined || !gatewayAddresses.has(stableAddress)) return status
+    return { ...status, stableAddress, host: host === dnsName ? host : stableAddress }
   })
 }
 
@@ -69,13 +78,14 @@ export async function buildStatus(region: Region, origin?: CommandOrigin): Promi
   const clusters: ClusterStatus[] = []
   const instances: InstanceStatus[] = []
   const endpoints: EndpointStatus[] = []
+  const gatewayAddresses = new Set(host?.gatewayAddresses)
   await forEachInSlices(store.clusters(), ({ resourceId }) => {
     const cluster = store.clusterById(resourceId)
     if (cluster === undefined || cluster.dsql !== undefined || cluster.witnessOf !== undefined) return
     if (isRestoredCopy(cluster)) return
     clusters.push(clusterOf(region, cluster, pauses.get(resourceId) ?? null))
     instances.push(...store.instancesOf(cluster.name).map((each) => instanceOf(region, cluster, each)))
-    endpoints.push(...endpointsOf(region, cluster, host?.resolved))
+    endpoints.push(...endpointsOf(region, cluster, host?.resolved ?? {}, gatewayAddresses))
   })
   // The caller serialises all.
   await nextSlice()

@@ -55,8 +55,9 @@ export class EndpointHosts {
     const [byText, byObject] = [new Map<string, number>(), new Map<Admission, number>()]
     const indexOf = (admission: Admission): number =>
       byText.getOrInsertComputed(JSON.stringify(admission), () => admissions.push(admission) - 1)
-    const endpoints = all.map(({ dnsName, type, port, addresses, balancer, admission, fixedPorts }) => ({
+    const endpoints = all.map(({ dnsName, type, port, addresses, balancer, stableAddress, admission, fixedPorts }) => ({
       ...{ dnsName, type, port, addresses, balancer },
+      ...(stableAddress && { stableAddress }),
       ...(admission && { admission: byObject.getOrInsertComputed(admission, indexOf) }),
       ...(fixedPorts && { fixedPorts }),
     }))

@@ -106,7 +106,7 @@ export class GlobalEndpoints {
     const cluster = primary.region === control.region ? control.store.clusterById(primary.id) : undefined
     const writer = cluster && !isPromotionPending(record) ? this.#writerOf(cluster) : undefined
     if (cluster !== undefined && writer !== undefined)
-      return { ...writer, ...withAdmissions(control, cluster, [writer])[0], dnsName }
+      return { ...writer, ...withAdmissions(control, cluster, [writer])[0], dnsName, stableAddress: undefined }
     // Without an admission, other machines ask the next DNS server: the primary's region checks their security groups.
     const addresses = remoteWriterAddresses(record, this.#network)
     return { dnsName, type: 'writer', port: primary.facts.writer?.port ?? 0, addresses, balancer: null }

@@ -4,6 +4,7 @@ import type { LoginDecision } from '../../api/rds-db/login-server.ts'
 import type { DatabaseLogin } from '../../api/rds-db/login-token.ts'
 import { isServerless } from '../../cluster/decisions/pause.ts'
 import { dsqlHosts } from '../../cluster/endpoints/dsql-endpoints.ts'
+import { stableAddress } from '../../cluster/endpoints/instance-address.ts'
 import { forwardAddress, proxyHosts } from '../../cluster/endpoints/pool-endpoints.ts'
 import { fixedPortHosts } from '../../cluster/endpoints/port-endpoints.ts'
 import { poolsOf, proxyById } from '../../cluster/pools/pool-plans.ts'
@@ -45,6 +46,7 @@ function hostsOf(
     endpointName('writer', name, space),
     endpointName('reader', name, space),
     readerAddress,
+    stableAddress({ readerAddress }),
     ...custom.flatMap((each) => [endpointName('custom', each.name, space), each.address]),
     ...instances.flatMap((each) => [endpointName('instance', each.name, space), each.address]),
     ...instances.filter(isServerless).map((each) => frontAddress(each.address)),

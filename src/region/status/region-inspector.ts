@@ -1,6 +1,8 @@
 /** Answers the console's questions about clusters, from the same sources as `borealis status`. It keeps no cluster awake. */
 
 import { spaceAdvice } from '../../cluster/decisions/storage-space.ts'
+import type { BackupStores } from '../../jobs/snapshots/backup-stores.ts'
+import { stableAddress } from '../../cluster/endpoints/instance-address.ts'
 import type {
   Branch,
   ChangedTable,
@@ -61,7 +63,11 @@ const clusterImport = ({ state, source, description, progress, lag, problem, not
   Notes: notes.map(({ text }) => text),
 })
 
+const writerUrl = (cluster: ClusterRecord): string =>
+  engineNamed(cluster.engine).client.url({ host: stableAddress(cluster), port: cluster.settings.port, user: cluster.masterUser })
+
 interface InspectedRegion extends ReportSources {
+  readonly backups: BackupStores
   readonly home: Home
   readonly machines: Machines
   readonly globalEndpoints: GlobalEndpoints
@@ -104,6 +110,8 @@ export class RegionInspector implements ClusterInspector {
       Global: this.#global(cluster),
       Import: imported && clusterImport(imported),
       Server: serverRelease && `${engineNamed(cluster.engine).productName} ${serverRelease}`,
+      Url: cluster.secondary === undefined ? writerUrl(cluster) : undefined,
+      HasBackups: region.backups.isConfigured && region.databases === undefined,
       AvailabilityZones: control.zones,
       Instances: instances.map((each) => ({
         DBInstanceIdentifier: each.name,

@@ -139,13 +139,15 @@ export interface EndpointStatus {
   readonly name: string
   readonly cluster: string
   readonly type: EndpointType
-  /** The host for clients on this machine: the name in DNS where that resolves, otherwise the address. */
+  /** The host for clients on this machine: the name in DNS where that resolves, otherwise `stableAddress` or `address`. */
   readonly host: string
   readonly port: number
   /** The name in DNS, which never changes. It may not resolve. */
   readonly dnsName: string
   /** null while no instance is available for it. */
   readonly address: string | null
+  /** The gateway's address for it, which failovers do not change. Missing for instances, and while this host does not listen there. */
+  readonly stableAddress?: string
 }
 
 export interface PoolStatus extends PoolFigures, Pick<ObservedPool, 'problem' | 'missingRule' | 'processes'> {

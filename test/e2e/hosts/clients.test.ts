@@ -114,6 +114,14 @@ it('every host serves clients', { skip: whyNoMount() ?? (await networkProblem())
     )
   })
 
+  await t.test("the cluster's URL is valid on each host, also for IAM tokens", async () => {
+    const { hostname } = new URL(await first.borealis('cluster', 'url', 'demo'))
+    assert.notEqual(hostname, instances[0]?.host)
+    for (const host of [first, second, third])
+      assert.equal(await host.borealis('psql', 'demo', '-h', hostname, '-Atc', 'SELECT pg_is_in_recovery()'), 'f')
+    assert.equal(await ask('SELECT current_user', 'app', await loginToken(credentials, hostname, 'app')), 'app')
+  })
+
   await t.test('an import from a bucket reaches it', async () => {
     mkdirSync(join(folder, 'data'))
     writeFileSync(join(folder, 'data/lines'), `${'x'.repeat(99)}\n`.repeat(ROWS))

@@ -51,7 +51,9 @@ describe('borealis exec', { skip: whyNoMount() ?? false }, () => {
   }
 
   it('applies security groups to child processes, and explains refusals', async () => {
-    const { host, port, group: target } = await tenant.createCluster('shop', vpc)
+    const { port, group: target } = await tenant.createCluster('shop', vpc)
+    // The gateway's address must not bypass the rules.
+    const { hostname: host } = new URL((await home.borealis('cluster', 'url', 'shop')).output)
     const client = ['sh', '-c', '"$@"; true', 'sh', ...node(connectScript({ host, port }))]
     const { output } = await exec(...client)
     assert.match(output, /^EACCES$/m)

@@ -1,6 +1,7 @@
 // e2e: 155 s, always
 /** A region without root: instances mount in their own namespaces, and all processes run as the user that started the region. */
 import assert from 'node:assert/strict'
+import { queryUrl } from '../../support/pool/proxy-urls.ts'
 import { readdirSync, readFileSync, statSync, symlinkSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
@@ -121,6 +122,7 @@ describe('an ordinary user', { skip }, () => {
     symlinkSync(mysql.folder, join(home.root, 'engines', basename(mysql.folder)))
     await succeeds(home, 'cluster', 'create', 'shop', '--engine', 'mysql')
     await noOtherFiles.check(masterOf(home, 'shop'))
+    assert.equal(await queryUrl(await succeeds(home, 'cluster', 'url', 'shop'), 'SELECT @@read_only'), '0')
     await succeeds(home, 'cluster', 'delete', 'shop')
   })
 
@@ -132,11 +134,13 @@ describe('an ordinary user', { skip }, () => {
     assert.deepEqual(await available(), { instance, engine })
   })
 
-  it('promotes a reader in place', async () => {
+  it('promotes a reader in place, to which a saved URL leads', async () => {
+    const url = await succeeds(home, 'cluster', 'url', 'demo')
     await succeeds(home, 'instance', 'create', 'demo', 'second')
     const reader = (await home.status()).instances.find(({ name }) => name === 'second')
     await succeeds(home, 'failover', 'demo')
     assert.equal((await home.writer()).enginePid, reader?.enginePid)
+    await queryUrl(url, 'CREATE TABLE after_failover ()')
     await succeeds(home, 'patch', 'demo')
     await succeeds(home, 'instance', 'delete', 'demo-1')
     assert.equal(await rows(), 1000)

@@ -7,6 +7,8 @@ import type { DriverSession } from '../pool/pooled-drivers.ts'
 /** A sequence that was not carried over causes a duplicate key. */
 export const CREATE_ORDERS = 'CREATE TABLE orders (id serial PRIMARY KEY, entry int)'
 
+type Session = Omit<DriverSession, 'execute'>
+
 const THINK_MS = 30
 const RETRY_MS = 100
 
@@ -19,11 +21,11 @@ export class ReconnectingLedger implements Disposable {
   #lastMs: number | undefined
   #isStopped = false
 
-  constructor(...clients: readonly (() => Promise<DriverSession>)[]) {
+  constructor(...clients: readonly (() => Promise<Session>)[]) {
     for (const connect of clients) void this.#run(connect)
   }
 
-  async #run(connect: () => Promise<DriverSession>): Promise<void> {
+  async #run(connect: () => Promise<Session>): Promise<void> {
     while (!this.#isStopped) {
       try {
         using session = await connect()
@@ -35,7 +37,7 @@ export class ReconnectingLedger implements Disposable {
     }
   }
 
-  async #insert(session: DriverSession): Promise<void> {
+  async #insert(session: Session): Promise<void> {
     const entry = ReconnectingLedger.#nextEntry++
     await session.query(`INSERT INTO orders (entry) VALUES (${entry})`)
     this.#acknowledged.push(entry)
@@ -46,7 +48,7 @@ export class ReconnectingLedger implements Disposable {
   }
 
   /** Waits for more commits, and checks that each acknowledged entry exists exactly once. */
-  async check(connect: () => Promise<DriverSession>): Promise<void> {
+  async check(connect: () => Promise<Session>): Promise<void> {
     const count = this.#acknowledged.length + 5
     await until('commits continue', () => this.#acknowledged.length >= count, WAIT_MS_MAX)
     using session = await connect()

@@ -10,17 +10,12 @@ export const proxyUrl = async (home: RegionHome, ...args: readonly string[]): Pr
 /** Runs a statement in a new session. @returns the first value of its result */
 export async function queryUrl(url: string, sql: string): Promise<string> {
   if (url.startsWith('mysql:')) {
-    // MySQL's URLs name no CA.
-    const client = await mysql.createConnection({
-      uri: url,
-      ssl: { rejectUnauthorized: false },
-      connectTimeout: 120_000,
-    })
+    const client = await mysql.createConnection({ uri: url, connectTimeout: 120_000 })
     const [rows] = await client.query<mysql.RowDataPacket[]>({ sql, rowsAsArray: true }).finally(() => client.destroy())
     return `${rows[0]?.[0]}`
   }
   const client = new pg.Client(url)
-  await client.connect()
+  await client.on('error', () => {}).connect()
   const { rows } = await client.query({ text: sql, rowMode: 'array' }).finally(() => client.end())
   return `${rows[0]?.[0]}`
 }

@@ -1,5 +1,5 @@
 /** The first tab of a cluster: the drawing, its instances, how to connect, and its settings. */
-import type { Branch } from '../../protocol/borealis-api.ts'
+import type { Branch, ClusterTopology } from '../../protocol/borealis-api.ts'
 import { actionButton } from '../actions/action.ts'
 import { addInstance, deleteInstance, modifyInstance, rebootInstance } from '../actions/instance-actions.ts'
 import { describeEngine } from '../api/catalog.ts'
@@ -58,7 +58,9 @@ function instanceTable(cluster: Cluster): View {
 
 const onOff = (isOn: boolean): string => (isOn ? 'on' : 'off')
 
-function settings(cluster: Cluster, branch: Branch | undefined, server: string | undefined): View {
+function settings(cluster: Cluster, branch: Branch | undefined, topology: ClusterTopology | undefined): View {
+  const server = topology?.Server
+  const schedule = `${countText(cluster.retentionDays, 'day')}, daily at ${cluster.backupWindow} UTC`
   const { scaling, backtrackSeconds, pending, tags } = cluster
   const pause = scaling?.min === 0 ? `, pauses after ${durationText((scaling.pauseSeconds ?? 0) * 1000)}` : ''
   return facts([
@@ -67,7 +69,7 @@ function settings(cluster: Cluster, branch: Branch | undefined, server: string |
     branch !== undefined && ['Clone of', html`${sourceLink(branch)}, at ${branchTime(branch)}`],
     branch?.ExpireTime !== undefined && ['Is deleted at', timeText(branch.ExpireTime * 1000)],
     scaling !== undefined && ['Capacity', `${scaling.min} to ${scaling.max} ACU${pause}`],
-    ['Backups', `${countText(cluster.retentionDays, 'day')}, daily at ${cluster.backupWindow} UTC`],
+    topology !== undefined && ['Backups', topology.HasBackups ? schedule : 'off: they need a backup store and volumes'],
     ['Backtrack window', backtrackSeconds === 0 ? 'off' : durationText(backtrackSeconds * 1000)],
     ['Maintenance', `${cluster.maintenanceWindow} UTC`],
     ['Encryption', onOff(cluster.isEncrypted)],
@@ -77,12 +79,14 @@ function settings(cluster: Cluster, branch: Branch | undefined, server: string |
   ])
 }
 
-const connection = (cluster: Cluster, client: string | undefined): View =>
+const connection = (cluster: Cluster, client: string | undefined, url: string | undefined): View =>
   facts([
     ['Writer', copyable('the writer endpoint', cluster.endpoint)],
     ['Readers', copyable('the reader endpoint', cluster.readerEndpoint)],
     cluster.customEndpoints.length > 0 && ['Custom', cluster.customEndpoints.map((each) => copyable(each, each))],
     ['Port', cluster.port],
+    url !== undefined && ['URL', copyable('the URL', url)],
+    ['URL with password and TLS', copyable('the URL command', `borealis cluster url ${cluster.name}`)],
     ['Master user', `${cluster.masterUser}${cluster.masterSecret && ', with its password in Secrets Manager'}`],
     cluster.database !== '' && ['Database', cluster.database],
     ['IAM logins', onOff(cluster.hasIamLogins)],
@@ -122,7 +126,7 @@ export function Overview({ cluster }: TabProps): View {
     <section class="card"><h2 class="unseen">Instances and copies by zone</h2>
       ${whenLoaded(topology, (each) => drawing(cluster, each))}</section>
     ${card('Instances', instanceTable(cluster), actionButton(cluster.instances.length === 0 ? 'Add writer' : 'Add reader', add))}
-    <div class="pair">${card('Connect', connection(cluster, client))}${card('Settings', settings(cluster, own, topology.data?.Server))}</div>
+    <div class="pair">${card('Connect', connection(cluster, client, topology.data?.Url))}${card('Settings', settings(cluster, own, topology.data))}</div>
     ${topology.data?.Global && globalCard(topology.data.Global)}
     ${clones.length > 0 && card('Clones', cloneTable(clones))}`
 }
