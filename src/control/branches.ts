@@ -3,7 +3,7 @@
 import { scalingOfBranch } from '../cluster/decisions/capacity-target.ts'
 import { inheritProxyChoice } from '../cluster/endpoints/engine-proxy.ts'
 import type { HistoryPoint } from '../cluster/volumes/history-point.ts'
-import { engineNamed } from '../engine/engines.ts'
+import { vpcOf } from '../services/network/connection-rules.ts'
 import type { Backtrack, ClusterRecord } from '../records/clusters/cluster-records.ts'
 import { ControlPlaneError, refuse } from '../records/control-plane-error.ts'
 import { parameterFamily } from '../records/resources/parameter-family.ts'
@@ -24,7 +24,7 @@ export interface NewBranch {
   readonly zone?: string | undefined
 }
 
-/** Requests a branch with one instance, in the account of its source. */
+/** Requests a branch with one instance, in the account and network of its source. */
 export async function createBranch(
   control: RegionControl,
   source: ClusterRecord,
@@ -34,11 +34,15 @@ export async function createBranch(
   const { store } = control
   const { plane } = control.accounts.of(source.account)
   const storageKey = await plane.security.storageKeys.copy(source)
-  const port = await allocatePort(control.loopDependencies, engineNamed(source.engine).defaultPort)
+  // Security group rules refer to the port.
+  const port = await allocatePort(control.loopDependencies, source.settings.port)
   await plane.atRestorePoint(source.name, at ?? null, (point) =>
     plane.transaction(() => {
       const scaling = scalingOfBranch(source, store.instance(source.writer ?? ''))
-      const settings = { ...newClusterSettings(name, source, port), ...scaling?.cluster }
+      // A group that the source has left meanwhile may have been deleted.
+      const now = (store.clusterById(source.resourceId) ?? source).settings
+      const network = { subnetGroup: now.subnetGroup, vpc: vpcOf(now), securityGroups: now.securityGroups }
+      const settings = { ...newClusterSettings(name, source, port), ...network, ...scaling?.cluster }
       const branch = plane.restoreCluster({ name, zones: null, settings, storageKey }, point)
       inheritProxyChoice(store, source, name)
       if (ttlMs != null) setExpiry(control, name, Date.now() + ttlMs)

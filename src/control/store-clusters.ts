@@ -1,5 +1,7 @@
 /** Restores or follows a backup of any region, with nothing but the backup store and its recovery key. */
 import { VolumeArchive } from '../backup/archive/volume-archive.ts'
+import { closedNetwork } from '../services/network/copied-network.ts'
+import { sourceNetwork } from './source-network.ts'
 import type { Repository } from '../backup/repository/repository.ts'
 import { engineNamed } from '../engine/engines.ts'
 import { describeArchived } from '../jobs/archives/stored-archives.ts'
@@ -15,6 +17,8 @@ import { replaceTags } from '../records/resources/tags.ts'
 import { createInstances, requestedZone } from './new-clusters.ts'
 import type { RegionControl } from './region-control.ts'
 import { allocatePort } from './resources/candidate-hosts.ts'
+
+type Say = (line: string) => void
 
 interface Sources {
   readonly control: RegionControl
@@ -70,6 +74,7 @@ async function createLike(
   cluster: SnapshotCluster,
   spec: Pick<ClusterSpec, 'name' | 'storageKey' | 'follows'>,
   instances: number,
+  say: Say,
   restored?: RestoredData,
   firstZone: string | null = null,
 ): Promise<Cluster> {
@@ -78,7 +83,9 @@ async function createLike(
   const port = await allocatePort(control.loopDependencies, cluster.settings.port)
   const { plane } = control.accounts.of(undefined)
   return plane.transaction(() => {
-    const whole = { ...spec, ...inheritedFrom(cluster), zones: null, settings: restoreSettings(plane, cluster, port) }
+    const network = sourceNetwork(plane, cluster) ?? closedNetwork(plane, spec.name, say)
+    const settings = restoreSettings(plane.database, cluster, port, network)
+    const whole = { ...spec, ...inheritedFrom(cluster), zones: null, settings }
     const created = control.createClusterFrom(whole, null, restored)
     replaceTags(plane.database, arnOf(plane, 'cluster', spec.name), cluster.tags)
     createInstances(plane, created, instances, {}, firstZone)
@@ -87,21 +94,21 @@ async function createLike(
 }
 
 /** Requests the cluster with one instance. Its data is copied before that starts. @throws StoreError, ControlPlaneError */
-export async function restoreFromStore({ control, backups }: Sources, restore: StoreRestore): Promise<void> {
+export async function restoreFromStore({ control, backups }: Sources, restore: StoreRestore, say: Say): Promise<void> {
   const { name, store, region, key, id, archive } = restore
   const firstZone = requestedZone(control, restore.zone)
   const { backup, cluster } = await describeBackup(await backups.readable(store, region, key), restore)
   // The KMS of this region may not have the key that the cluster had.
   const storageKey = cluster.kmsKey === undefined ? null : await control.security.storageKeys.generate(null)
   const origin = { snapshot: backup, id, store, foreign: { region, key }, ...(archive && { archive }) }
-  await createLike(control, cluster, { name, storageKey }, 1, { ...origin, hasData: cluster.hasData }, firstZone)
+  await createLike(control, cluster, { name, storageKey }, 1, say, { ...origin, hasData: cluster.hasData }, firstZone)
 }
 
 /** Requests a secondary with its readers. @throws StoreError, ControlPlaneError */
-export async function followStore({ control, backups }: Sources, request: StoreFollowing): Promise<Cluster> {
+export async function followStore({ control, backups }: Sources, request: StoreFollowing, say: Say): Promise<Cluster> {
   const { name, store: location, region, key, volume, readers } = request
   const cluster = await describeArchived(new VolumeArchive(await backups.readable(location, region, key), volume))
   const storageKey = await control.security.storageKeys.generateDefault(control.canEncrypt)
   const source = { kind: 'store', location, region, key, cluster: cluster.name, clusterId: cluster.resourceId } as const
-  return createLike(control, cluster, { name, storageKey, follows: { source, term: 0 } }, readers)
+  return createLike(control, cluster, { name, storageKey, follows: { source, term: 0 } }, readers, say)
 }

@@ -1,6 +1,7 @@
 /** `borealis snapshot`: creates, lists, copies, checks, restores and deletes snapshots of clusters. */
 
 import type { RDS } from '@aws-sdk/client-rds'
+import { copyNetwork } from '../client/copy-network.ts'
 import { openStore } from '../../backup/repository/store-location.ts'
 import { findEngine } from '../../engine/engines.ts'
 import type { Home } from '../../host/home/home.ts'
@@ -102,21 +103,18 @@ async function remove(home: Home, { values, positionals }: Input['delete']): Pro
   })
 }
 
-async function engineOf(rds: RDS, snapshot: string): Promise<string> {
-  const { DBClusterSnapshots = [] } = await rds.describeDBClusterSnapshots({ DBClusterSnapshotIdentifier: snapshot })
-  return DBClusterSnapshots[0]?.Engine ?? ''
-}
-
 async function restore(home: Home, { values, positionals }: Input['restore']): Promise<void> {
   const [snapshot, given] = positionals
   const name = parseNewClusterName(given)
   const DBInstanceClass = parseInstanceClass(values.class ?? defaultInstanceClass())
   const zone = parseZone(values.zone)
   await withApi(home, async (rds) => {
-    const Engine = await engineOf(rds, snapshot)
+    const { DBClusterSnapshots = [] } = await rds.describeDBClusterSnapshots({ DBClusterSnapshotIdentifier: snapshot })
+    const { Engine = '', DBClusterSnapshotArn: snapshotArn = snapshot } = DBClusterSnapshots[0] ?? {}
+    const network = await copyNetwork(home, name, { snapshotArn })
     const cluster = { DBClusterIdentifier: name, Engine }
     const KmsKeyId = values['kms-key']
-    const request = { ...cluster, SnapshotIdentifier: snapshot, KmsKeyId, EngineVersion: values['engine-version'] }
+    const request = { ...cluster, ...network, SnapshotIdentifier: snapshot, KmsKeyId, EngineVersion: values['engine-version'] }
     const { DBCluster: { EngineVersion: version = '' } = {} } = await rds.restoreDBClusterFromSnapshot(request)
     const instance = `${name}-1`
     const AvailabilityZone = await availabilityZone(rds, zone)

@@ -1,6 +1,7 @@
 /** `borealis global`: creates global clusters, adds and removes their members, and changes the primary. */
 
 import { readFileSync } from 'node:fs'
+import { copyNetwork } from '../client/copy-network.ts'
 import type { GlobalCluster, GlobalClusterMember, RDS } from '@aws-sdk/client-rds'
 import type { Home } from '../../host/home/home.ts'
 import { WITNESS_TAG } from '../../records/global/failover-tags.ts'
@@ -57,11 +58,12 @@ async function add(home: Home, { values, positionals: [name, given] }: Input['ad
   await withApi(home, async (rds) => {
     const cluster = parseNewClusterName(given ?? `${name}-${await rds.config.region()}`)
     const global = await describe(rds, name)
-    const { Engine, GlobalClusterMembers = [] } = global
+    const { Engine, GlobalClusterMembers = [], GlobalClusterResourceId: globalId = '' } = global
     if (GlobalClusterMembers.length === 0)
       throw new UserError(`${name} has no primary cluster: delete it, and use ${COMMAND} global create ${name} CLUSTER`)
     await rds.createDBCluster({
       ...{ DBClusterIdentifier: cluster, GlobalClusterIdentifier: name, Engine },
+      ...(await copyNetwork(home, cluster, { globalId })),
       EnableGlobalWriteForwarding: values['write-forwarding'] || undefined,
       EnablePerformanceInsights: wantsInsights(),
       ServerlessV2ScalingConfiguration: DBInstanceClass === SERVERLESS_CLASS ? newScaling(undefined) : undefined,

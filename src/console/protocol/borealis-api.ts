@@ -227,6 +227,11 @@ export interface BorealisOperations {
     output: { readonly Proxies: readonly ClusterProxy[] }
   }
   DescribeClusterNetwork: { input: { readonly DBClusterIdentifier: string }; output: ClusterNetwork }
+  /** Takes a snapshot, or the resource id of a cluster or retained backup. `Network` is missing if a part of it was deleted. */
+  DescribeSourceNetwork: {
+    input: { readonly SnapshotIdentifier: string } | { readonly DbClusterResourceId: string }
+    output: { readonly Network?: { readonly DBSubnetGroupName?: string; readonly VpcSecurityGroupIds?: readonly string[] } }
+  }
   DescribeEngines: { input: object; output: EngineDefaults }
   DescribeBranches: { input: object; output: { readonly Branches: readonly Branch[] } }
   ListChangedTables: {

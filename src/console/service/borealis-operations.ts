@@ -1,5 +1,7 @@
 /** The operations of the service `borealis`. Loaded at the first request. */
 import { accessDenied, authorize, taggedKeys } from '../../api/calls/authorization.ts'
+import { sourceNetwork } from '../../control/source-network.ts'
+import { DEFAULT_SUBNET_GROUP } from '../../records/resources/subnet-groups.ts'
 import type { RequestContext, Responder } from '../../api/calls/service.ts'
 import { ApiError, invalidValue, refuse } from '../../api/errors/api-error.ts'
 import { jsonResponder } from '../../api/protocols/json-responder.ts'
@@ -34,6 +36,7 @@ const INPUTS: Readonly<Record<BorealisOperation, readonly Member[]>> = {
   DescribeClusterTopology: [CLUSTER],
   DescribeClusterProxies: [CLUSTER],
   DescribeClusterNetwork: [CLUSTER],
+  DescribeSourceNetwork: ['SnapshotIdentifier', 'DbClusterResourceId'].map((name) => member(name, 'string', { required: false })),
   DescribeEngines: [],
   DescribeBranches: [],
   ListChangedTables: [CLUSTER, member('StartTime', 'timestamp'), member('EndTime', 'timestamp', { required: false })],
@@ -96,6 +99,26 @@ function describeEngines(context: RequestContext): OutputOf<'DescribeEngines'> {
   }
 }
 
+/** Omits the API's defaults, so that the command that the console shows stays short. */
+function describeSourceNetwork(input: Input, context: RequestContext): OutputOf<'DescribeSourceNetwork'> {
+  const { plane } = context
+  authorize(context, { action: `${SERVICE_NAME}:DescribeSourceNetwork`, resource: arnOf(plane, 'cluster', '*') })
+  const source =
+    input.SnapshotIdentifier === undefined
+      ? [...plane.clusters(), ...plane.retainedBackups().map(({ cluster }) => cluster)].find(({ resourceId }) => resourceId === input.DbClusterResourceId)
+      : plane.snapshots.find(String(input.SnapshotIdentifier).toLowerCase())?.cluster
+  if (source === undefined) return refuse('DBClusterNotFoundFault', 'There is no such cluster, snapshot or backup.')
+  const network = sourceNetwork(plane, source)
+  if (network === undefined) return {}
+  const { subnetGroup, securityGroups } = network
+  return {
+    Network: {
+      ...(subnetGroup !== DEFAULT_SUBNET_GROUP && { DBSubnetGroupName: subnetGroup }),
+      ...(securityGroups.length > 0 && { VpcSecurityGroupIds: securityGroups }),
+    },
+  }
+}
+
 async function describeTopology(inspector: ClusterInspector, input: Input, context: RequestContext) {
   const { name } = authorizedCluster(context, 'DescribeClusterTopology', input)
   try {
@@ -149,6 +172,7 @@ export function borealisResponder(inspector: ClusterInspector): Responder {
       authorize(context, { action: `${SERVICE_NAME}:DescribeClusterNetwork`, resource })
       return inspector.network(authorizedCluster(context, 'DescribeClusterNetwork', input).resourceId)
     },
+    DescribeSourceNetwork: describeSourceNetwork,
     DescribeEngines: (_, context) => describeEngines(context),
     DescribeBranches(_, context) {
       const { plane } = context

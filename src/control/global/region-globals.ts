@@ -1,6 +1,7 @@
 /** The loop that carries out the plans of all global clusters with a member in this region, and shares their records. */
 
 import { isDeepStrictEqual } from 'node:util'
+import { isRestricted } from '../../services/network/copied-network.ts'
 import { shouldRun } from '../../cluster/decisions/key-problem.ts'
 import { globalNamesOf } from '../../cluster/global-clusters/global-endpoint.ts'
 import { canTakeOver, type MemberObservation, planMember } from '../../cluster/global-clusters/member-plan.ts'
@@ -370,6 +371,7 @@ export class RegionGlobals {
       ...(cluster.hasData && cluster.secondary?.state.is === 'copying' && { isReseeding: true }),
       ...(cluster.settings.globalWriteForwarding && { forwardsWrites: true }),
       ...(this.#dependencies.isForwarding(cluster) && { isForwarding: true }),
+      ...(isRestricted(cluster.settings) && { isRestricted: true }),
       tags: tagsOf(this.#database(account), arnOf({ region: this.region, account }, 'cluster', cluster.name)),
       ...(writer && { writer }),
     }

@@ -110,6 +110,8 @@ export interface MemberFacts {
   readonly forwardsWrites?: true
   /** Set while the pool for that is observed to run. */
   readonly isForwarding?: true
+  /** Set unless it is only in the default group of the default VPC. Earlier versions omit and drop it. */
+  readonly isRestricted?: true
   /** The cluster's tags, for the policies of other regions. Missing if they are not known: earlier versions omit and drop them. */
   readonly tags?: readonly Tag[]
   /** The scope of the lease that the member has accepted: it does not become the primary without it. */

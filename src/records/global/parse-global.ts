@@ -161,6 +161,7 @@ function parseFacts(value: unknown, path: string): MemberFacts {
     ...(field('isReseeding', optional(flag)) && { isReseeding: true }),
     ...(field('forwardsWrites', optional(flag)) && { forwardsWrites: true }),
     ...(field('isForwarding', optional(flag)) && { isForwarding: true }),
+    ...(field('isRestricted', optional(flag)) && { isRestricted: true }),
     ...(tags && { tags }),
     ...(leaseScope && { leaseScope }),
     ...(writer && { writer }),

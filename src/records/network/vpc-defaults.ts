@@ -23,6 +23,8 @@ const digitsOf = (account: string, vpc: string): string =>
   vpc === DEFAULT_VPC ? `0defa${account}` : vpc.slice('vpc-'.length)
 
 export const defaultGroupId = (account: string, vpc: string): string => `sg-${digitsOf(account, vpc)}`
+/** Whether it is the default group of any account's default VPC. */
+export const isOpenGroupId = (id: string): boolean => /^sg-0defa\d{12}$/.test(id)
 export const defaultAclId = (account: string, vpc: string): string => `acl-${digitsOf(account, vpc)}`
 export const defaultSubnetId = (zone: string): string => `subnet-${zone}`
 

@@ -1,6 +1,7 @@
 /** The commands that a region answers in the same way on a single machine and as the active manager. */
 
 import { isAbsolute } from 'node:path'
+import { placeCopy } from '../../control/copy-placement.ts'
 import { metricsAccessOf } from '../../api/metrics-access.ts'
 import { deleteImportedKey, importKey, listRootKeys } from '../../control/accounts/imported-keys.ts'
 import { requireFeature } from '../../records/clusters/kind-features.ts'
@@ -52,13 +53,13 @@ export function regionHandlers(region: Region, commands: RegionCommands) {
     setTtl: (ttl) => done(commands.setTtl(ttl)),
     openPast: async (point, _, client, origin) => commands.openPast(point, client, origin),
     backtrack: (request) => commands.backtrack(request),
-    restore: async (restore, _, _client, origin) => {
+    restore: async (restore, say, _client, origin) => {
       checkLocation(region, restore.store, origin)
-      return done(commands.restoreFromStore(restore))
+      return done(commands.restoreFromStore(restore, say))
     },
-    followStore: async (following, _, _client, origin) => {
+    followStore: async (following, say, _client, origin) => {
       checkLocation(region, following.store, origin)
-      return done(commands.followStore(following))
+      return done(commands.followStore(following, say))
     },
     promote: (promotion, _, client) => commands.promote(promotion, client),
     waiveGlobalLease: (waiver) => waiveGlobalLease(region.control, waiver),
@@ -66,6 +67,7 @@ export function regionHandlers(region: Region, commands: RegionCommands) {
       checkLocation(region, source.store, origin)
       return done(region.control.snapshots.copyStored(source, name))
     },
+    placeCopy: async (request, say) => placeCopy(region.control, request, say),
     checkSnapshot: ({ name }) => region.control.snapshots.check(name),
     usage: async ({ name }) => {
       const cluster = region.store.cluster(name)

@@ -4,6 +4,8 @@
  */
 
 import { rmSync } from 'node:fs'
+import type { PlannedCopy } from '../../control/copy-placement.ts'
+import type { NetworkSettings } from '../../services/network/copied-network.ts'
 import type { Server, Socket } from 'node:net'
 import { createInterface } from 'node:readline'
 import type { Duplex } from 'node:stream'
@@ -86,6 +88,8 @@ export interface Commands
   waiveGlobalLease: { argument: LeaseWaiver; result: null }
   /** Answers when a snapshot of any region is being copied. */
   copySnapshot: { argument: ForeignPlace & { readonly id: string; readonly name: string }; result: null }
+  /** Answers with the network for a new copy of a cluster. It may create a security group. */
+  placeCopy: { argument: PlannedCopy; result: NetworkSettings }
   /** Answers when a snapshot was read completely, with its size and what is missing or damaged. */
   checkSnapshot: {
     argument: { readonly name: string }

@@ -237,19 +237,19 @@ export class RegionCommands {
   }
 
   /** Resolves when the restored cluster accepts connections. */
-  async restoreFromStore(restore: StoreRestore): Promise<void> {
+  async restoreFromStore(restore: StoreRestore, say: (line: string) => void): Promise<void> {
     this.#checkNewName(restore.name)
-    await restoreFromStore(this.#region, restore)
+    await restoreFromStore(this.#region, restore, say)
     const [problem] = await this.waitForInstances(restore.name)
     if (problem !== undefined)
       throw new UserError(`cluster ${restore.name} was created but is not available: ${problem}`)
   }
 
   /** @see Commands.followStore */
-  async followStore(following: StoreFollowing): Promise<void> {
+  async followStore(following: StoreFollowing, say: (line: string) => void): Promise<void> {
     const { name, waits } = following
     this.#checkNewName(name)
-    const { resourceId } = await followStore(this.#region, following)
+    const { resourceId } = await followStore(this.#region, following, say)
     if (waits) await waitForCopy(this.#region, resourceId)
     const [problem] = waits ? await this.waitForInstances(name) : []
     if (problem !== undefined) throw new UserError(`cluster ${name} was created but is not available: ${problem}`)

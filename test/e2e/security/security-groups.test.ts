@@ -1,4 +1,4 @@
-// e2e: 90 s, if-time
+// e2e: 140 s, if-time
 /** Rules that name a group, for instances and proxies, and their explanation by commands and the console. */
 import assert from 'node:assert/strict'
 import { DatabaseSync } from 'node:sqlite'
@@ -103,6 +103,50 @@ describe('security groups', () => {
       assert.deepEqual(await tab.findings(), [])
     }
     await tab.close()
+  })
+
+  it('are kept by copies', async (t) => {
+    const networkOf = async (DBClusterIdentifier: string) => {
+      const [cluster] = (await tenant.rds.describeDBClusters({ DBClusterIdentifier })).DBClusters ?? []
+      return [cluster?.DBSubnetGroup, cluster?.VpcSecurityGroups?.map((each) => each.VpcSecurityGroupId)]
+    }
+    const keeps = (name: string, copy: () => Promise<unknown>, options = {}) =>
+      t.test(name, options, async () => {
+        await copy()
+        const network = await networkOf(name)
+        await home.deleteCluster(name)
+        assert.deepEqual(network, [vpc.id, [shop.group]])
+      })
+    const restoreInConsole = async () => {
+      await using browser = await launchChromium()
+      const tab = await ConsoleTab.open(browser, /^http\S+/m.exec(await run(0, 'console'))?.[0] ?? '')
+      await tab.sees('Create cluster')
+      await tab.visit('clusters/shop/backups')
+      await tab.button('Restore monday').click()
+      await tab.field(/^Name/).fill('clicked')
+      await tab.submit()
+      await tab.completion('Restore as clicked')
+      await tab.close()
+    }
+    await keeps('clone', () => run(0, 'cluster', 'branch', 'shop', 'clone'))
+    await run(0, 'snapshot', 'create', 'shop', 'monday')
+    await keeps('restored', () => run(0, 'snapshot', 'restore', 'monday', 'restored'))
+    await keeps('clicked', restoreInConsole, { skip: noBrowser })
+
+    await t.test('or replaced by a group without rules, if they were deleted', async () => {
+      const gone = { DBClusterIdentifier: 'gone', Engine: 'aurora-postgresql', SnapshotIdentifier: 'monday' }
+      const { id: DBSubnetGroupName } = await tenant.createVpc()
+      await tenant.rds.restoreDBClusterFromSnapshot({ ...gone, DBSubnetGroupName })
+      await run(0, 'instance', 'create', 'gone')
+      await run(0, 'cluster', 'delete', 'gone', '--final-snapshot', 'last')
+      await tenant.rds.deleteDBSubnetGroup({ DBSubnetGroupName })
+      for (const command of [['snapshot', 'restore', 'last', 'gone'], ['restore', 'gone', '--from', homeAt(home.root).backups]]) {
+        const output = await run(0, ...command)
+        assert.match(await run(1, 'network', 'check', 'subnet-local-1a', 'gone'), /no inbound rule/)
+        assert.match(output, /warning: the source's network does not exist here/)
+        await home.deleteCluster('gone')
+      }
+    })
   })
 
   it('reject bad arguments', async () => {

@@ -1,5 +1,6 @@
 /** Actions with snapshots and earlier times. */
 import { h } from 'preact'
+import { borealis } from '../api/services.ts'
 import { describeBacktracks, type RetainedBackup, type Snapshot } from '../api/backups.ts'
 import { describeClasses, describeEngines } from '../api/catalog.ts'
 import { type Cluster, writerOf } from '../api/clusters.ts'
@@ -54,11 +55,21 @@ export const deleteSnapshot = ({ name }: Snapshot): Action =>
     track: () => trackSnapshot(`Delete ${name}`, name, 'deleted'),
   })
 
+type RestoredValues = NewInstances & { readonly usesDefaultGroup: boolean }
+
+const DEFAULT_GROUP_FIELD: Field<RestoredValues> = {
+  name: 'usesDefaultGroup',
+  label: 'Use the default security group',
+  hint: "The source's network no longer exists. The default group admits everyone, unless you have revoked its rules.",
+}
+
 /** The fields of a new cluster with earlier data. @param like the source, if it exists */
-async function restoredCluster(source: Pick<Cluster, 'engine' | 'version'>, name: string, like?: Cluster) {
-  const [classes, { DefaultInstanceClass }] = await Promise.all([describeClasses(source), describeEngines()])
+async function restoredCluster(source: Cluster | RetainedBackup | Snapshot, name: string, like?: Cluster) {
+  const id = 'resourceId' in source ? { DbClusterResourceId: source.resourceId } : { SnapshotIdentifier: source.name }
+  const [classes, { DefaultInstanceClass }, { Network }] = await Promise.all([describeClasses(source), describeEngines(), borealis('DescribeSourceNetwork', id)])
   const writer = like && writerOf(like)
-  const initial: NewInstances = {
+  const initial: RestoredValues = {
+    usesDefaultGroup: false,
     ...{ name, instanceClass: writer?.instanceClass ?? DefaultInstanceClass, readers: '0' },
     ...{
       ...initialScaling(like?.scaling),
@@ -72,9 +83,14 @@ async function restoredCluster(source: Pick<Cluster, 'engine' | 'version'>, name
       label: 'Name of the new cluster',
       rules: { ...IDENTIFIER, maxLength: NEW_CLUSTER_CHARS_MAX },
     } satisfies Field<NewInstances>,
-    instanceFields: (values: NewInstances) => newInstanceFields(values, classes),
+    otherFields: (values: NewInstances) => [...newInstanceFields(values, classes), Network === undefined && DEFAULT_GROUP_FIELD],
+    async check(values: RestoredValues): Promise<void> {
+      if (Network === undefined && !values.usesDefaultGroup)
+        throw new Error('Confirm the default security group, or run the AWS command with --vpc-security-group-ids.')
+      await checkInstanceNames(values)
+    },
     steps: (values: NewInstances, operation: string, input: Input): Step[] => [
-      { operation, input: { DBClusterIdentifier: values.name, ...input, ...scalingOfNew(values) } },
+      { operation, input: { DBClusterIdentifier: values.name, ...input, ...Network, ...scalingOfNew(values) } },
       ...newInstanceSteps(values, source.engine),
     ],
     track: ({ name: own }: NewInstances) => trackCluster(`Restore as ${own.toLowerCase()}`, own.toLowerCase()),
@@ -89,8 +105,8 @@ export async function restoreSnapshot(snapshot: Snapshot, like?: Cluster): Promi
     submit: 'Restore',
     text: `This creates a new cluster with the data and the users of ${timeText(snapshot.createdMs)}.`,
     initial: restored.initial,
-    fields: (values) => [restored.nameField, ...restored.instanceFields(values)],
-    check: checkInstanceNames,
+    fields: (values) => [restored.nameField, ...restored.otherFields(values)],
+    check: restored.check,
     steps: (values) => restored.steps(values, 'RestoreDBClusterFromSnapshot', input),
     track: restored.track,
   })
@@ -130,9 +146,9 @@ export async function restoreToTime(source: Cluster | RetainedBackup, atMs?: num
       atMs === undefined && { name: 'isLatest', label: 'Use the latest data' },
       restored.nameField,
       !values.isLatest && timeField(source.earliestMs),
-      ...restored.instanceFields(values),
+      ...restored.otherFields(values),
     ],
-    check: checkInstanceNames,
+    check: restored.check,
     steps: (values) =>
       restored.steps(values, 'RestoreDBClusterToPointInTime', {
         ...origin,
