@@ -209,13 +209,19 @@ export class RegionControl extends ResourceCommands implements RegionPlane {
 
   /** Resolves when all running steps have ended. Instances continue to run. */
   async stop(): Promise<void> {
+    await Promise.all([this.stopAllButBackups(), this.stopBackups()])
+  }
+
+  async stopBackups(): Promise<void> {
+    await Promise.all([this.snapshots.stop(), this.archives.stop()])
+  }
+
+  async stopAllButBackups(): Promise<void> {
     this.globals.stop()
     const parts = [
       this.loops,
       this.secondaries,
       this.dsqlPeering,
-      this.snapshots,
-      this.archives,
       this.verifier,
       this.exports,
       this.imports,

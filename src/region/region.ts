@@ -5,6 +5,7 @@
  */
 
 import { once } from 'node:events'
+import { within } from '../system/time/within.ts'
 import { chmodSync } from 'node:fs'
 import { AWS_SERVICES } from '../api/aws-services.ts'
 import { ApiServer } from '../api/server.ts'
@@ -99,6 +100,11 @@ import type { StorageZones } from './storage/storage-zones.ts'
 
 /** Clusters whose KMS does not answer in time start later. All others wait for it. */
 const KEY_ANSWER_MS_MAX = 3000
+
+/** Leaves most of a container's stop timeout of 60 s to the engines. */
+const FLUSH_MS_MAX = 20_000
+/** A request to an unresponsive store takes minutes to fail. The next start repeats it. */
+const UPLOAD_STOP_MS_MAX = 2000
 
 export type RegionState = 'starting' | 'running' | 'stopping' | 'stopped'
 
@@ -411,6 +417,11 @@ export class Region {
     return this.#options.databases
   }
 
+  /** Whether clusters get automated backups. */
+  get hasBackups(): boolean {
+    return this.backups.isConfigured && this.databases === undefined
+  }
+
   get state(): RegionState {
     return this.#state
   }
@@ -585,8 +596,15 @@ export class Region {
     return this.#end('leave')
   }
 
+  /** Call it after the instances have stopped, so that no commit follows. */
+  async #flushBackups(): Promise<void> {
+    for (const warning of await this.control.archives.flush(FLUSH_MS_MAX)) this.#options.say(warning)
+    await within(UPLOAD_STOP_MS_MAX, this.control.stopBackups())
+  }
+
   async #end(how: 'stop' | 'leave'): Promise<void> {
     if (this.#state === 'stopping' || this.#state === 'stopped') return
+    const flushesBackups = how === 'stop' && this.#state === 'running' && this.hasBackups
     this.#state = 'stopping'
     this.#stopped.abort()
     const maintenanceEnded = this.#maintenance.stop()
@@ -600,12 +618,14 @@ export class Region {
     this.storageNodes.stop()
     await this.#api?.stop()
     this.#calls.close()
-    await Promise.all([this.control.stop(), this.past.close(), this.links.stop(), this.#notifications.stop()])
-    await this.recordsBackup.stop(how === 'stop')
+    const controlStopped = flushesBackups ? this.control.stopAllButBackups() : this.control.stop()
+    await Promise.all([controlStopped, this.past.close(), this.links.stop(), this.#notifications.stop()])
     if (how === 'stop') {
       await this.agent.request('endInstances', {})
       await this.endpoints.stop()
     } else this.endpoints.leave()
+    if (flushesBackups) await this.#flushBackups()
+    await this.recordsBackup.stop(how === 'stop')
     await this.#loginListener.stop()
     await maintenanceEnded()
     await (how === 'stop' ? this.zones.stop() : this.zones.close())

@@ -30,6 +30,9 @@ export interface PieceLimits {
 /** Larger pieces need fewer requests; shorter ones lose less with the disk. */
 export const PIECE_LIMITS: PieceLimits = { bytes: 8 << 20, ms: 10_000, untimedBytes: 32 << 20, untimedMs: 30_000 }
 
+/** A running writer adds the time within a second. */
+const URGENT_UNTIMED_MS = 3000
+
 export class LogCollector {
   readonly #log: VolumeLog
   readonly #limits: PieceLimits
@@ -63,10 +66,11 @@ export class LogCollector {
 
   /**
    * Reads what is new in the log.
+   * @param isUrgent whether the region is stopping, so that a piece must not wait for more log
    * @returns a piece that is large or old enough. Call it again at once, as there may be more
    * @throws VolumeError as `VolumeLog.read`
    */
-  async collect(nowMs: number): Promise<LogPiece | undefined> {
+  async collect(nowMs: number, isUrgent = false): Promise<LogPiece | undefined> {
     while (this.#bytes < (this.#timed > 0 ? this.#limits.bytes : this.#limits.untimedBytes)) {
       const records = await this.#log.read()
       if (records.length === 0) break
@@ -80,13 +84,14 @@ export class LogCollector {
       }
     }
     const ageMs = clockDistanceMs(this.#sinceMs, nowMs)
-    const isDue = this.#bytes >= this.#limits.bytes || ageMs >= this.#limits.ms
+    const isDue = isUrgent || this.#bytes >= this.#limits.bytes || ageMs >= this.#limits.ms
     // What remains was read a moment ago.
     if (this.#timed > 0 && isDue) {
       this.#sinceMs = nowMs
       return this.#cut(this.#timed)
     }
-    const { untimedBytes, untimedMs } = this.#limits
+    const { untimedBytes } = this.#limits
+    const untimedMs = isUrgent ? URGENT_UNTIMED_MS : this.#limits.untimedMs
     const isUntimed = this.#bytes >= untimedBytes || (this.#bytes > 0 && ageMs >= untimedMs)
     return isUntimed ? this.#cut(this.#records.length) : undefined
   }

@@ -1,5 +1,6 @@
 /** `borealis region restore`: brings a lost region back from its backup store, on this host. */
 import { existsSync } from 'node:fs'
+import { RememberedSettings } from '../../host/home/remembered-settings.ts'
 import { openStore } from '../../backup/repository/store-location.ts'
 import { DEFAULT_ENGINE } from '../../engine/engines.ts'
 import { offerAddedServers } from '../../engine/interface/added-servers.ts'
@@ -84,6 +85,7 @@ export async function restoreRegion(home: Home, input: Input): Promise<void> {
   if (interrupted !== undefined) print('continuing the restore that was interrupted')
   const marker = interrupted ?? (await prepare(home, location, input))
   const assignments = adoptEnvironment(marker)
+  RememberedSettings.recall(home).save()
   const rows = marker.clusters.map(({ name, timeMs }) => [name, timeMs === null ? 'none' : timeText(timeMs)])
   if (rows.length > 0) print(formatTable([['CLUSTER', 'DATA AS OF'], ...rows]))
   for (const line of [...marker.notes, NEVER_RESTORED]) print(line)

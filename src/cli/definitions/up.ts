@@ -34,6 +34,7 @@ export const definition = {
       isRepeatable: true,
       completes: 'path',
     },
+    'take-over-backups': { text: 'let a copy of a home use the backup store of its original, which loses it' },
     'memory-mib': { value: 'N', text: 'memory of every engine, whatever its class', defaultText: 'by instance class' },
     set: {
       value: 'NAME=NUMBER',

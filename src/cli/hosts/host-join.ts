@@ -1,6 +1,7 @@
 /** `borealis host join`: makes an empty home a host of a region, and starts it. */
 
 import { existsSync, mkdirSync } from 'node:fs'
+import { RememberedSettings } from '../../host/home/remembered-settings.ts'
 import { text } from 'node:stream/consumers'
 import { DEFAULT_ENGINE } from '../../engine/engines.ts'
 import { checkRoutingSettings } from '../../host/clients/host-routing.ts'
@@ -86,8 +87,9 @@ export async function join(home: Home, { positionals: [token], values }: Inputs<
   checkEmpty(home)
   await checkPorts(place)
   const isEtcdExternal = await checkExternalEtcd('joining')
-  const access = await checkStore()
   createHome(home)
+  const settings = RememberedSettings.recall(home)
+  const access = await checkStore()
   checkSpace(home, [])
   const lock = lockHome(home)
   const { membership, notes } = await Promise.resolve(isEtcdExternal ? undefined : installCurrentEtcd(home.root))
@@ -95,6 +97,7 @@ export async function join(home: Home, { positionals: [token], values }: Inputs<
       register(home, invitation, { ...place, ...access, isEtcdExternal, ...(etcd && { etcdVersion: etcd.version }) }),
     )
     .finally(() => lock.release())
+  settings.save()
   if (values['no-start']) {
     for (const note of notes) print(`note: ${note}`)
     return print(`${membership.self} is registered, and joins when it starts: ${COMMAND} up`)

@@ -1,5 +1,6 @@
 /** `borealis host backup`, `host restore` and `host recover`: the content of etcd in a file, and a new etcd from it. */
 import { DEFAULT_ENGINE } from '../../engine/engines.ts'
+import { RememberedSettings } from '../../host/home/remembered-settings.ts'
 import { backUpEtcd } from '../../host/etcd/etcd-backup.ts'
 import type { Home } from '../../host/home/home.ts'
 import { type Membership, readMembership } from '../../host/peers/membership.ts'
@@ -50,6 +51,8 @@ async function refound(
   await checkOwnHome(home, membership)
   const lock = lockStoppedHost(home)
   try {
+    // A recovery watches the backup store for other hosts.
+    RememberedSettings.recall(home).save()
     await endLeftovers(home)
     if (isRestoreDecided(home)) print('continuing the restore that was interrupted')
     else await decide(file)

@@ -39,8 +39,15 @@ export const externalText = ({ range, dns }: NonNullable<RegionStatus['external'
 export const hostChangesText = (changes: readonly string[]): string =>
   ['changes to this host, undone when the region stops:', ...changes.map((each) => `  ${each}`)].join('\n')
 
-export const backupText = (store: string): string =>
-  `all changes are backed up to ${store}; only the recovery key opens the backups when this host is lost: ${COMMAND} snapshot key`
+type BackupFacts = { readonly [K in 'backupStore' | 'hasBackups' | 'snapshotsProblem' | 'rootKeyFile']: RegionStatus[K] }
+
+/** Says whether and where clusters are backed up, and which key to keep. */
+export function backupText({ backupStore, hasBackups, snapshotsProblem, rootKeyFile }: BackupFacts): string {
+  if (backupStore == null) return 'there are no automated backups: set BOREALIS_BACKUP_STORE (docs/operate/backups.md)'
+  if (hasBackups === false) return 'there are no automated backups, as the databases are not in volumes'
+  const state = snapshotsProblem ? `warning: backups to ${backupStore} have a problem` : `all changes are backed up to ${backupStore}`
+  return `${state}; keep a copy of the root key${rootKeyFile ? `, ${rootKeyFile},` : ''} outside the region: ${COMMAND} region restore needs it`
+}
 
 /** Formats how far a node is behind: `4 MiB (1 copy behind)`, or `0 (2 copies full)`. */
 function lagText({ lagBytes = null, unreadyCopies = [] }: Omit<StorageNodeFigures, 'freeBytes'>): string | null {
@@ -81,6 +88,9 @@ export function statusText({
   failureDetection,
   maintenance = [],
   backupStore = null,
+  hasBackups,
+  rootKeyFile,
+  missingSettings = [],
   backupStoreChecks = [],
   snapshotsWarning = null,
   snapshotsProblem = null,
@@ -175,7 +185,7 @@ export function statusText({
   if (hostChanges.length > 0) tables.push(hostChangesText(hostChanges))
   if (durabilityProblem !== null) tables.push(durabilityProblem)
   if (storage?.advice != null) tables.push(storage.advice)
-  if (backupStore !== null) tables.push(backupText(backupStore))
+  tables.push(backupText({ backupStore, hasBackups, snapshotsProblem, rootKeyFile }), ...missingSettings)
   if (backupStore !== null && snapshotsWarning !== null) tables.push(snapshotsWarning)
   // The list of several hosts has their problems.
   for (const { problem } of machines.length === 0 ? backupStoreChecks : [])

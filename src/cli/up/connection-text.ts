@@ -24,11 +24,16 @@ export function connectionText({
   durabilityProblem = null,
   copiesWarning = null,
   backupStore = null,
+  hasBackups,
+  snapshotsProblem = null,
+  rootKeyFile,
+  missingSettings = [],
 }: RegionStatus): string {
   const parts = [`Borealis is up; its data is in ${home}.`]
   if (durabilityProblem !== null) parts.push(durabilityProblem)
   if (copiesWarning !== null) parts.push(copiesWarning)
-  if (backupStore !== null) parts.push(backupText(backupStore))
+  parts.push(backupText({ backupStore, hasBackups, snapshotsProblem, rootKeyFile }), ...missingSettings)
+  if (snapshotsProblem !== null) parts.push(snapshotsProblem)
   for (const { name, engine, master, waiting = [], ...version } of clusters) {
     const writer = instances.find(({ cluster, role }) => cluster === name && role === 'writer')
     const endpoint = endpoints.find(({ cluster, type }) => cluster === name && type === 'writer')

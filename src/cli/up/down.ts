@@ -10,7 +10,7 @@ const POLL_MS = 20
 
 async function stopRegion(home: Home): Promise<void> {
   const region = identify(servingProcess(home))
-  await ask(home, 'down', {})
+  await ask(home, 'down', {}, print)
   // A zombie counts as ended: in a container, its parent may never collect its exit status.
   while (region !== undefined && isAlive(region)) await pause(POLL_MS)
   print('stopped')

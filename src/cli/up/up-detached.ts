@@ -65,6 +65,7 @@ export async function startDetached(options: UpOptions): Promise<void> {
   const log = openSync(path, 'a', 0o600)
   const before = statSync(path).size
   const args = [join(import.meta.dirname, '..', 'main.ts'), 'up', '--engine', engine, '--readers', `${readers}`]
+  if (options.takesOverBackups) args.push('--take-over-backups')
   if (!demo) args.push('--no-demo')
   if (copies !== undefined) args.push('--copies', `${copies}`)
   if (listen !== undefined) args.push('--listen', formatSocketAddress(listen))

@@ -34,7 +34,7 @@ const PREPARE_API_AFTER_MS = 1000
 export async function runRegion(options: UpOptions, host: OwnHost): Promise<'stopped' | 'converted'> {
   const { home, demo, engine, readers, copies, listen, nodeSettings, memoryMib } = options
   const names = nameSettings()
-  /** Commands that wait until the region is up. */
+  /** Commands that wait until the region is up, or down. */
   const waiting = new Set<(line: string) => void>()
   const say = (line: string): void => {
     print(line)
@@ -53,6 +53,7 @@ export async function runRegion(options: UpOptions, host: OwnHost): Promise<'sto
     api: apiAddress(),
     say,
   })
+  host.settings.save()
   await host.process.ready
   if (region.control.region === RISKY_REGION) say(`note: ${RISKY_REGION_WARNING}`)
   const forwarder = listen && (await forwardToWriter(region, listen, say))
@@ -89,7 +90,8 @@ export async function runRegion(options: UpOptions, host: OwnHost): Promise<'sto
       await stopping.then(() => stopped.resolve('converted'), stopped.reject)
       return null
     },
-    down: async () => {
+    down: async (_, tell) => {
+      waiting.add((line) => line.startsWith('warning:') && tell(line))
       stop()
       await stopped.promise
       return null

@@ -1,6 +1,7 @@
 /** `borealis up` in the foreground: holds the lock of the home, and keeps the host's agent running for the region. */
 
 import { AgentProcess } from '../../host/agent-process.ts'
+import { recallSettings } from './up-settings.ts'
 import { checkRoutingSettings } from '../../host/clients/host-routing.ts'
 import { findDataPlace } from '../../host/home/data-place.ts'
 import { createHome, type Home } from '../../host/home/home.ts'
@@ -43,6 +44,7 @@ export async function runHost(options: UpOptions): Promise<void> {
   createHome(home)
   ignoreFullDisk()
   checkSpace(home, nodeSettings, copies)
+  const settings = await recallSettings(options)
   reapOrphans()
   const place = await findDataPlace(home)
   await installUpgradePrograms(home)
@@ -64,7 +66,7 @@ export async function runHost(options: UpOptions): Promise<void> {
   try {
     // The agent loads its program while this process loads the region.
     await agent.launched
-    const host = { process: agent, place, signalled }
+    const host = { process: agent, place, settings, signalled }
     const end =
       membership === undefined
         ? await (await import('./up-foreground.ts')).runRegion(options, host)

@@ -48,6 +48,7 @@ export async function runMember(
   membership: Membership,
 ): Promise<'stopped' | 'converted'> {
   const { home, copies, listen, nodeSettings, memoryMib } = options
+  host.settings.save()
   if (isReverting(home)) {
     await host.process.ready
     await completeReversion(home, () => host.process.stop())
@@ -56,6 +57,11 @@ export async function runMember(
   let end: 'stopped' | 'converted' = 'stopped'
   const stopping = new AbortController()
   const stopped = Promise.withResolvers<null>()
+  /** The log, and the `down` commands that wait. */
+  const listeners = [print]
+  const report = (line: string): void => {
+    for (const each of listeners) each(line)
+  }
   void host.signalled.then(() => stopping.abort())
   const managers = new ManagerConnection(home)
   const api = await serveHostApi(home, membership.self, host.process.agent, managers)
@@ -88,7 +94,8 @@ export async function runMember(
       stopping.abort()
       return stopped.promise
     },
-    down: () => {
+    down: (_, say) => {
+      listeners.push(say)
       stopping.abort()
       return stopped.promise
     },
@@ -114,7 +121,7 @@ export async function runMember(
     await followMembership(home, manager, stopping.signal)
   } finally {
     print(`stopping ${membership.self}; the data is kept`)
-    if (stopping.signal.aborted) await managers.handOver(print, origin)
+    if (stopping.signal.aborted) await managers.handOver(report, origin)
     for (const each of [api, forwarder, joins]) each?.close()
     await manager.want(false)
     if (end !== 'stopped') decideReversion(home)

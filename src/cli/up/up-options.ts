@@ -1,5 +1,6 @@
 /** The options of `borealis up`, in the foreground or in the background. */
 import type { SocketAddress } from '../../gateway/socket-address.ts'
+import type { RememberedSettings } from '../../host/home/remembered-settings.ts'
 import type { AgentProcess } from '../../host/agent-process.ts'
 import type { DataPlace } from '../../host/home/data-place.ts'
 import type { Home } from '../../host/home/home.ts'
@@ -18,12 +19,15 @@ export interface UpOptions {
   readonly listen: SocketAddress | undefined
   readonly nodeSettings: readonly string[]
   readonly memoryMib: number | undefined
+  /** Whether a copy of a home may use the backup store of its original. */
+  readonly takesOverBackups?: boolean
 }
 
 /** The parts of this host that `up-host.ts` has prepared for a region. */
 export interface OwnHost {
   readonly process: AgentProcess
   readonly place: DataPlace
+  readonly settings: RememberedSettings
   /** Resolves at Ctrl-C, SIGTERM or SIGHUP. */
   readonly signalled: Promise<void>
 }

@@ -53,6 +53,7 @@ export async function run(home: Home, { values }: Input<typeof definition>): Pro
     listen: values.listen === undefined ? undefined : parseListenAddress(values.listen),
     nodeSettings: values.set,
     memoryMib,
+    takesOverBackups: values['take-over-backups'],
   }
   if (values.detach) await (await import('./up-detached.ts')).startInBackground(options)
   else await (await import('./up-host.ts')).runHost(options)

@@ -4,6 +4,7 @@
  */
 
 import { readdirSync } from 'node:fs'
+import { missingSettings } from '../home/remembered-settings.ts'
 import { join } from 'node:path'
 import type { Endpoint } from '../../gateway/endpoint.ts'
 import { configuredExternalRange } from '../../gateway/external-range.ts'
@@ -159,6 +160,7 @@ export class ClientServices {
         .listeners()
         .flatMap(({ listen, state }) => (state === 'listening' ? [listen.address] : [])),
       changes,
+      missingSettings: missingSettings(home),
       durabilityProblem: durabilityProblem(dataFolders(home)) ?? null,
       external: this.#external?.status() ?? null,
       networkProblems: [...routingProblems, ...(this.#external?.problems() ?? []), ...this.#ports.problems()],

@@ -63,6 +63,7 @@ export interface HostDescription {
   /** Agents of earlier versions omit the remaining fields. */
   readonly external?: ExternalStatus | null
   readonly networkProblems?: readonly string[]
+  readonly missingSettings?: readonly string[]
   /** The addresses at which its gateway has confirmed that it listens. */
   readonly gatewayAddresses?: readonly string[]
 }

@@ -69,6 +69,14 @@ export class LogUploads {
     }
   }
 
+  /** Ends the pauses after failures, for the next `wake`. */
+  endPauses(): void {
+    for (const failure of this.#failures.values()) {
+      clearTimeout(failure.pause)
+      failure.pause = undefined
+    }
+  }
+
   /** Starts no more uploads, and resolves when the running ones have ended. */
   async stop(): Promise<void> {
     this.#isStopped = true

@@ -4,6 +4,8 @@
  */
 
 import { VolumeArchive } from '../../backup/archive/volume-archive.ts'
+import { setTimeout as pause } from 'node:timers/promises'
+import { within } from '../../system/time/within.ts'
 import { StoreError } from '../../backup/stores/store-error.ts'
 import { volumesOf } from '../../cluster/cluster-kinds.ts'
 import { VolumeError } from '../../protocol/errors.ts'
@@ -32,7 +34,7 @@ import { describeSource, sourceOf } from '../snapshots/snapshot-source.ts'
 import { ArchiveJobs, type ArchiveKey } from './archive-jobs.ts'
 import { LogDestination } from './log-destination.ts'
 import { LogUploads } from './log-uploads.ts'
-import { restorableUntilMs, withChainState } from './restorable-time.ts'
+import { isChainRestorable, restorableUntilMs, withChainState } from './restorable-time.ts'
 import { UnsentObjects } from './unsent-objects.ts'
 import { VolumeArchiving } from './volume-archiving.ts'
 
@@ -50,6 +52,8 @@ export interface RegionArchivesOptions {
 
 /** The number of clusters that wait for a time slice together. Other work of the region waits behind them. */
 const FOLLOW_BATCH = 32
+
+const FLUSH_POLL_MS = 100
 
 interface Following {
   readonly archiving: VolumeArchiving
@@ -157,13 +161,13 @@ export class RegionArchives {
     for (let i = 0; i < due.length; i += FOLLOW_BATCH) await Promise.all(due.slice(i, i + FOLLOW_BATCH).map(step))
   }
 
-  #startStep(cluster: ClusterRecord, unsent: UnsentObjects, nowMs: number): void {
+  #startStep(cluster: ClusterRecord, unsent: UnsentObjects, nowMs: number, isUrgent = false): void {
     const isUsable = cluster.stage === 'live' && cluster.hasData && cluster.isRestoring !== true
     if (!isUsable || cluster.keyProblem !== undefined || !supports(kindOf(cluster), 'backups')) return
     this.#activate(cluster)
     const following = this.#following(cluster, unsent)
     following.running ??= following.archiving
-      .step(nowMs)
+      .step(nowMs, isUrgent)
       .then(() => {
         if (!unsent.isBehind(cluster.volume)) following.storedAtMs = following.archiving.completeAtMs
       })
@@ -323,6 +327,54 @@ export class RegionArchives {
 
   #wakeUploads(): void {
     if (this.#options.stores.isOpen && !this.#stopped.signal.aborted) this.#uploads?.wake()
+  }
+
+  // -------------------------------------------------------------- before a shutdown
+
+  /** Uploads all commits that have been acknowledged. @returns a warning for each cluster for which that is not confirmed in time */
+  async flush(msMax: number): Promise<string[]> {
+    const { store, stores, databases, logError } = this.#options
+    if (!stores.isConfigured || databases !== undefined) return []
+    const clusters = store.clusters().filter((each) => each.stage === 'live' && each.hasData && supports(kindOf(each), 'backups'))
+    const pending = new Set(clusters)
+    const late = AbortSignal.any([AbortSignal.timeout(msMax), this.#stopped.signal])
+    const flushOne = async (cluster: ClusterRecord): Promise<void> => {
+      try {
+        if (await this.#flushCluster(cluster, late)) pending.delete(cluster)
+      } catch (error) {
+        if (!late.aborted) logError(`continuous backup of ${cluster.name}`, error)
+      }
+    }
+    this.#uploads?.endPauses()
+    this.#wakeUploads()
+    await within(msMax, Promise.all(clusters.map(flushOne)))
+    const [reason] = this.problems
+    return [...pending].map(({ name, volume }) => {
+      const untilMs = this.restorableUntilMs({ volume, store: stores.current })
+      const unsent = untilMs === null ? 'current data' : `changes after ${new Date(untilMs).toISOString()}`
+      return `warning: the continuous backup of ${name} may lack its ${unsent}; the upload continues while the region runs${reason ? ` (${reason})` : ''}`
+    })
+  }
+
+  /** @returns whether the store can restore the volume up to its present end */
+  async #flushCluster({ resourceId, volume }: ClusterRecord, late: AbortSignal): Promise<boolean> {
+    const { store, stores, volumes } = this.#options
+    await nextSlice()
+    // A killed writer has not announced its last commits. Those before them can still be uploaded.
+    const acknowledged = await volumes.acknowledgedHead(volume).catch(() => undefined)
+    const end = acknowledged ?? (await volumes.head(volume))
+    for (; !late.aborted; await pause(FLUSH_POLL_MS)) {
+      if (!stores.isOpen && this.#lane.problems.length > 0) return false
+      if (!stores.isOpen) continue
+      const unsent = await this.#openUnsent()
+      const record = this.#record({ volume, store: stores.current })
+      const isCollected = record?.state.is === 'active' && record.point !== null && record.point.lsn >= end
+      if (isCollected && isChainRestorable(record) && !unsent.isBehind(volume)) return acknowledged !== undefined
+      const cluster = store.clusterById(resourceId)
+      if (cluster?.volume !== volume || cluster.isRestoring || cluster.keyProblem !== undefined) return false
+      if (!isCollected) this.#startStep(cluster, unsent, Date.now(), true)
+    }
+    return false
   }
 
   // -------------------------------------------------------------- everything else

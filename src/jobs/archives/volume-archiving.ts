@@ -83,9 +83,10 @@ export class VolumeArchiving {
   /**
    * Advances the archive. Call it every second, and again only when it has resolved. @throws VolumeError, StoreError when it
    * can be tried again
+   * @param isUrgent see `LogCollector.collect`
    */
-  async step(nowMs: number): Promise<void> {
-    if (this.isIdle(nowMs)) return
+  async step(nowMs: number, isUrgent = false): Promise<void> {
+    if (!isUrgent && this.isIdle(nowMs)) return
     const record = this.#dependencies.record()
     if (record?.state.is !== 'active') return
     const isPaused =
@@ -98,8 +99,8 @@ export class VolumeArchiving {
     this.#collector = collector
     try {
       const before = collector.position
-      for (let piece = await collector.collect(nowMs); piece !== undefined; piece = await collector.collect(nowMs))
-        await this.#add(piece)
+      const collect = () => collector.collect(nowMs, isUrgent)
+      for (let piece = await collect(); piece !== undefined; piece = await collect()) await this.#add(piece)
       if (collector.position !== before) return
       this.#idleSinceMs = nowMs
       if (record.point?.lsn === before && isChainRestorable(record)) this.#completeAtMs = nowMs

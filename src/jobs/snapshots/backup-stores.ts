@@ -77,6 +77,12 @@ export function rememberClaim(database: DatabaseSync, location: string, token: s
   database.prepare('INSERT OR IGNORE INTO backup_claim VALUES (?, ?)').run(location, token)
 }
 
+/** Returns the stores outside the home that the region has written to, for a message; undefined if there are none. */
+export function claimedStores(database: DatabaseSync): string | undefined {
+  const rows = database.prepare('SELECT DISTINCT store FROM backup_claim WHERE store <> ?').all(IN_HOME)
+  return rows.map(({ store }) => store).join(' or ') || undefined
+}
+
 /** The setting `BOREALIS_BACKUP_STORE`. @returns undefined: the home @throws UserError */
 export function configuredStore(env: NodeJS.ProcessEnv = process.env): string | undefined {
   const { BOREALIS_BACKUP_STORE: location } = env

@@ -21,8 +21,8 @@ const PAUSE_FACTOR = 4
 const PAUSE_MS_MAX = 60_000
 /** Saves the history, and pushes deleted secrets out of the older copies. */
 const REFRESH_MS = 3_600_000
-/** A store that does not respond must not delay `borealis down`. */
-const STOP_MS_MAX = 2000
+/** A store that does not respond must not delay `borealis down` for long. */
+const STOP_MS_MAX = 5000
 
 export interface RecordsBackupOptions {
   readonly home: ManagerHome
@@ -83,7 +83,8 @@ export class RecordsBackup {
   async stop(savesChanges: boolean): Promise<void> {
     this.#stopped.abort()
     const last = savesChanges ? this.#saving?.then(() => this.#run('records')) : undefined
-    if (last !== undefined) await within(STOP_MS_MAX, last)
+    if (last !== undefined && (!(await within(STOP_MS_MAX, last)) || this.#problems.has('records')))
+      this.#options.say("warning: the backup store may lack the last changes of the region's records")
     this.#changes.forget()
   }
 

@@ -1,6 +1,7 @@
 /** Builds the answer to `borealis status`. */
 
 import { spaceAdvice } from '../../cluster/decisions/storage-space.ts'
+import { rootKeyFile } from '../restore/restore-settings.ts'
 import { connectAddress, connectableHost } from '../../gateway/endpoint.ts'
 import type { HostDescription } from '../../host/interface/client-operations.ts'
 import { isRestoredCopy } from '../../jobs/verification/restored-copy.ts'
@@ -114,6 +115,9 @@ export async function buildStatus(region: Region, origin?: CommandOrigin): Promi
     },
     maintenance: region.maintenanceMode.list(),
     backupStore: region.backups.isConfigured ? region.backups.current : null,
+    hasBackups: region.hasBackups,
+    rootKeyFile: rootKeyFile(region.home) ?? null,
+    missingSettings: host?.missingSettings ?? [],
     backupStoreChecks: region.storeChecks.results(),
     snapshotsWarning: region.backups.warning ?? null,
     snapshotsProblem:

@@ -38,6 +38,9 @@ const JOIN_MS_MAX = 120_000
 const REMOVE_MS_MAX = 60_000
 const CHECK_MS = 250
 
+/** A stopping host waits 30 s in all, also for its failovers. */
+const FLUSH_MS_MAX = 10_000
+
 export class HostCommands {
   readonly #region: Region
   readonly #loop: MembershipLoop
@@ -258,6 +261,8 @@ export class HostCommands {
     if (this.#region.maintenanceMode.covers(host))
       say(`${host} is in maintenance mode, so its writers do not fail over`)
     else await this.#failOverAll(host, say, client)
+    // The region may lose its quorum with this host.
+    for (const warning of await this.#region.control.archives.flush(FLUSH_MS_MAX)) say(warning)
     await drainStoppingHost(this.#region, host)
     return null
   }

@@ -49,7 +49,7 @@ function readKeyFile(path: string): Buffer {
 }
 
 /** Returns the file from which the region reads its root key; undefined if a command prints it. */
-const rootKeyFile = (home: Home): string | undefined =>
+export const rootKeyFile = (home: Home): string | undefined =>
   process.env.BOREALIS_ROOT_KEY_COMMAND ? undefined : process.env.BOREALIS_ROOT_KEY || home.rootKey
 
 /** @param path the option `--key-file` @throws UserError if the region would start with another key; KeyError */
@@ -85,19 +85,17 @@ export function checkNameSettings({ region, domain }: RestoreMarker['names']): v
 
 /**
  * Sets the variables that the restored region needs in this process, from which it inherits them.
- * @returns the assignments that later starts need too
+ * @returns the assignments that later starts need too; the home remembers the store
  * @throws UserError as `checkNameSettings`
  */
 export function adoptEnvironment({ store, names }: RestoreMarker): string[] {
   checkNameSettings(names)
   const { env } = process
   const hasDomain = nameSettings().domain === names.domain
-  const missing = {
-    ...(env.BOREALIS_BACKUP_STORE ? {} : { BOREALIS_BACKUP_STORE: store }),
-    ...(hasDomain ? {} : { BOREALIS_DOMAIN: names.domain }),
-  }
-  Object.assign(env, missing)
-  return Object.entries(missing).map(([name, value]) => `${name}='${value.replaceAll("'", `'\\''`)}'`)
+  env.BOREALIS_BACKUP_STORE ||= store
+  if (hasDomain) return []
+  env.BOREALIS_DOMAIN = names.domain
+  return [`BOREALIS_DOMAIN='${names.domain}'`]
 }
 
 /** Lists the variables that had other values in the lost region, except for those that the restore has verified. */

@@ -1,7 +1,6 @@
 /** Answers the console's questions about clusters, from the same sources as `borealis status`. It keeps no cluster awake. */
 
 import { spaceAdvice } from '../../cluster/decisions/storage-space.ts'
-import type { BackupStores } from '../../jobs/snapshots/backup-stores.ts'
 import { stableAddress } from '../../cluster/endpoints/instance-address.ts'
 import type {
   Branch,
@@ -67,7 +66,7 @@ const writerUrl = (cluster: ClusterRecord): string =>
   engineNamed(cluster.engine).client.url({ host: stableAddress(cluster), port: cluster.settings.port, user: cluster.masterUser })
 
 interface InspectedRegion extends ReportSources {
-  readonly backups: BackupStores
+  readonly hasBackups: boolean
   readonly home: Home
   readonly machines: Machines
   readonly globalEndpoints: GlobalEndpoints
@@ -111,7 +110,7 @@ export class RegionInspector implements ClusterInspector {
       Import: imported && clusterImport(imported),
       Server: serverRelease && `${engineNamed(cluster.engine).productName} ${serverRelease}`,
       Url: cluster.secondary === undefined ? writerUrl(cluster) : undefined,
-      HasBackups: region.backups.isConfigured && region.databases === undefined,
+      HasBackups: region.hasBackups,
       AvailabilityZones: control.zones,
       Instances: instances.map((each) => ({
         DBInstanceIdentifier: each.name,

@@ -226,6 +226,12 @@ export interface RegionStatus {
   readonly snapshotsWarning: string | null
   /** Why snapshots are not being stored or deleted. It is tried again. */
   readonly snapshotsProblem: string | null
+  /** Warnings about variables that this host had at an earlier start. */
+  readonly missingSettings?: readonly string[]
+  /** The file with the root key; null if a command prints it. */
+  readonly rootKeyFile?: string | null
+  /** Whether clusters get automated backups, which need a backup store and volumes. */
+  readonly hasBackups?: boolean
   /** Why passwords and keys cannot be decrypted, so that no instance can start and the API refuses requests; null when they can. */
   readonly secretsProblem: string | null
   /** The CAs in use that expire within a year. Missing in the status of a region that runs an earlier version. */

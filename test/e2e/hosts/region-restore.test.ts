@@ -133,7 +133,6 @@ describe('a region of three hosts that is lost', {
     const output = await fresh.borealis(...restore)
     console.log(`${output}\nrestored ${Date.now() - lostMs} ms after the loss`)
     assert.match(output, /^continuing the restore that was interrupted/)
-    assert.match(output, /every later start needs BOREALIS_BACKUP_STORE=/)
 
     const status = await fresh.home.status()
     assert.deepEqual(layoutOf(status), layout)
