@@ -33,9 +33,14 @@ function secondaryNetwork({ globals }: RegionControl, id: string): NetworkSettin
 }
 
 /** @throws UserError */
-export function placeCopy(control: RegionControl, { name, account, source }: PlannedCopy, say: (line: string) => void): NetworkSettings {
+export function placeCopy(
+  control: RegionControl,
+  { name, account, source }: PlannedCopy,
+  say: (line: string) => void,
+): NetworkSettings {
   const { accounts } = control
   const { plane } = accounts.of(account === null ? undefined : findMember(accounts.members(), account)?.id)
-  const same = 'globalId' in source ? secondaryNetwork(control, source.globalId) : snapshotNetwork(plane, source.snapshotArn)
+  const same =
+    'globalId' in source ? secondaryNetwork(control, source.globalId) : snapshotNetwork(plane, source.snapshotArn)
   return same ?? plane.transaction(() => closedNetwork(plane, name, say))
 }

@@ -1,7 +1,5 @@
 /** Restores or follows a backup of any region, with nothing but the backup store and its recovery key. */
 import { VolumeArchive } from '../backup/archive/volume-archive.ts'
-import { closedNetwork } from '../services/network/copied-network.ts'
-import { sourceNetwork } from './source-network.ts'
 import type { Repository } from '../backup/repository/repository.ts'
 import { engineNamed } from '../engine/engines.ts'
 import { describeArchived } from '../jobs/archives/stored-archives.ts'
@@ -14,9 +12,11 @@ import type { Cluster, ClusterSpec } from '../records/clusters/descriptions.ts'
 import { inheritedFrom } from '../records/clusters/inherited.ts'
 import { arnOf } from '../records/names/arn.ts'
 import { replaceTags } from '../records/resources/tags.ts'
+import { closedNetwork } from '../services/network/copied-network.ts'
 import { createInstances, requestedZone } from './new-clusters.ts'
 import type { RegionControl } from './region-control.ts'
 import { allocatePort } from './resources/candidate-hosts.ts'
+import { sourceNetwork } from './source-network.ts'
 
 type Say = (line: string) => void
 

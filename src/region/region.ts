@@ -5,7 +5,6 @@
  */
 
 import { once } from 'node:events'
-import { within } from '../system/time/within.ts'
 import { chmodSync } from 'node:fs'
 import { AWS_SERVICES } from '../api/aws-services.ts'
 import { ApiServer } from '../api/server.ts'
@@ -56,6 +55,7 @@ import { InsightsDelivery } from '../services/insights/insights-delivery.ts'
 import { LogExports } from '../services/logs/log-exports.ts'
 import { LogStore } from '../services/logs/log-store.ts'
 import { notificationSettings } from '../services/notifications/notification-settings.ts'
+import { within } from '../system/time/within.ts'
 import { messageOf } from '../system/user-error.ts'
 import { RegistryFile } from '../volume/registry/real-registry-file.ts'
 import { type Fleet, openFleet } from '../volume/tcp-fleet.ts'

@@ -61,7 +61,9 @@ export async function engineParameters(
   capacity: Capacity,
 ): Promise<Parameters> {
   const family = parameterFamily(cluster)
-  const values = new Map(Object.entries({ ...defaultsOf(cluster), ...(await parseParameters(home, family, parameters)) }))
+  const values = new Map(
+    Object.entries({ ...defaultsOf(cluster), ...(await parseParameters(home, family, parameters)) }),
+  )
   const definitions = await new EngineParameters(home).definitions(family)
   return {
     ...effectiveParameters(definitions, values, capacity),

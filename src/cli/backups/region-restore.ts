@@ -1,11 +1,11 @@
 /** `borealis region restore`: brings a lost region back from its backup store, on this host. */
 import { existsSync } from 'node:fs'
-import { RememberedSettings } from '../../host/home/remembered-settings.ts'
 import { openStore } from '../../backup/repository/store-location.ts'
 import { DEFAULT_ENGINE } from '../../engine/engines.ts'
 import { offerAddedServers } from '../../engine/interface/added-servers.ts'
 import { createHome, type Home } from '../../host/home/home.ts'
 import { mountingCommand } from '../../host/home/mount-check.ts'
+import { RememberedSettings } from '../../host/home/remembered-settings.ts'
 import { configuredStore } from '../../jobs/snapshots/backup-stores.ts'
 import { eventText } from '../../records/events/event-catalog.ts'
 import { ask, NotRunning } from '../../region/commands/control-socket.ts'

@@ -1,7 +1,5 @@
 /** `borealis snapshot`: creates, lists, copies, checks, restores and deletes snapshots of clusters. */
 
-import type { RDS } from '@aws-sdk/client-rds'
-import { copyNetwork } from '../client/copy-network.ts'
 import { openStore } from '../../backup/repository/store-location.ts'
 import { findEngine } from '../../engine/engines.ts'
 import type { Home } from '../../host/home/home.ts'
@@ -19,6 +17,7 @@ import {
 } from '../client/api-progress.ts'
 import { printAvailable } from '../client/cluster-writer.ts'
 import { readRecords } from '../client/control-database.ts'
+import { copyNetwork } from '../client/copy-network.ts'
 import { listSnapshots, withApi } from '../client/rds-api.ts'
 import { readRecoveryKey } from '../client/recovery-key.ts'
 import type { definition } from '../definitions/snapshot.ts'
@@ -114,7 +113,13 @@ async function restore(home: Home, { values, positionals }: Input['restore']): P
     const network = await copyNetwork(home, name, { snapshotArn })
     const cluster = { DBClusterIdentifier: name, Engine }
     const KmsKeyId = values['kms-key']
-    const request = { ...cluster, ...network, SnapshotIdentifier: snapshot, KmsKeyId, EngineVersion: values['engine-version'] }
+    const request = {
+      ...cluster,
+      ...network,
+      SnapshotIdentifier: snapshot,
+      KmsKeyId,
+      EngineVersion: values['engine-version'],
+    }
     const { DBCluster: { EngineVersion: version = '' } = {} } = await rds.restoreDBClusterFromSnapshot(request)
     const instance = `${name}-1`
     const AvailabilityZone = await availabilityZone(rds, zone)

@@ -13,5 +13,8 @@ export async function copyNetwork(
 ): Promise<Pick<CreateDBClusterMessage, 'DBSubnetGroupName' | 'VpcSecurityGroupIds'>> {
   const account = configuredAccount() ?? null
   const { subnetGroup, securityGroups } = await ask(home, 'placeCopy', { name, account, source }, print)
-  return { DBSubnetGroupName: subnetGroup, ...(securityGroups.length > 0 && { VpcSecurityGroupIds: [...securityGroups] }) }
+  return {
+    DBSubnetGroupName: subnetGroup,
+    ...(securityGroups.length > 0 && { VpcSecurityGroupIds: [...securityGroups] }),
+  }
 }

@@ -36,7 +36,8 @@ async function findArchive(location: string, key: string, cluster: string): Prom
 
 async function printAddress(home: Home, name: string, what: string): Promise<void> {
   const { engine, writer } = await findCluster(home, name)
-  if (writer === undefined) return print(`cluster ${name} ${what}, and has no instance: ${COMMAND} instance create ${name}`)
+  if (writer === undefined)
+    return print(`cluster ${name} ${what}, and has no instance: ${COMMAND} instance create ${name}`)
   const { stableAddress, dnsName, port } = await findEndpoint(home, name)
   print(`cluster ${name} ${what}, at ${stableAddress ?? dnsName}:${port}: ${COMMAND} ${engine.client.name} ${name}`)
 }

@@ -78,7 +78,10 @@ export async function runProgram(
   const child = spawn(path, [...first, ...ownArgs, ...passedOn], { stdio: 'inherit', env })
   return new Promise((resolve, reject) => {
     child.once('error', (cause) => {
-      const other = 'urlCommand' in advice ? `connect with any client to the URL that ${advice.urlCommand} prints` : `connect with any client to ${client.url(connection)}; ${advice.passwordCommand} prints the password`
+      const other =
+        'urlCommand' in advice
+          ? `connect with any client to the URL that ${advice.urlCommand} prints`
+          : `connect with any client to ${client.url(connection)}; ${advice.passwordCommand} prints the password`
       const message = `${program} cannot be started: install it (package ${client.packageName}), or ${other}`
       reject(new UserError(message, { cause }))
     })

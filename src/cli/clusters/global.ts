@@ -1,7 +1,6 @@
 /** `borealis global`: creates global clusters, adds and removes their members, and changes the primary. */
 
 import { readFileSync } from 'node:fs'
-import { copyNetwork } from '../client/copy-network.ts'
 import type { GlobalCluster, GlobalClusterMember, RDS } from '@aws-sdk/client-rds'
 import type { Home } from '../../host/home/home.ts'
 import { WITNESS_TAG } from '../../records/global/failover-tags.ts'
@@ -11,6 +10,7 @@ import { UsageError, UserError } from '../../system/user-error.ts'
 import { waitForClusterStatus, waitForGlobalCluster, waitForInstances } from '../client/api-progress.ts'
 import { waitForForwarding } from '../client/cluster-pools.ts'
 import { readRecords } from '../client/control-database.ts'
+import { copyNetwork } from '../client/copy-network.ts'
 import { withApi } from '../client/rds-api.ts'
 import type { definition } from '../definitions/global.ts'
 import { parseNewClusterName, parseReaders } from '../input/arguments.ts'

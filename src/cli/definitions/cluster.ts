@@ -1,5 +1,4 @@
 import { CLUSTER_READERS_MAX } from '../../records/quotas.ts'
-import { URL_FORMAT } from './shared-arguments.ts'
 import type { GroupDefinition } from '../usage/definition.ts'
 import { GREEN_GROUPS, SWITCHOVER_TIMEOUT } from './blue-green.ts'
 import { engineOption } from './engine-option.ts'
@@ -11,6 +10,7 @@ import {
   NEW_CLUSTER,
   NO_WAIT,
   STORE_TEXT,
+  URL_FORMAT,
   WRITE_FORWARDING,
   ZONE,
 } from './shared-arguments.ts'
@@ -199,7 +199,7 @@ export const definition = {
       examples: ['cluster password demo'],
     },
     url: {
-      summary: "print a URL that follows the writer, with the master password",
+      summary: 'print a URL that follows the writer, with the master password',
       details: 'It works on all hosts of the region. For JDBC, put `jdbc:` in front.',
       arguments: [CLUSTER_NAME],
       options: { format: URL_FORMAT, 'dns-name': { text: "use the endpoint's name instead of its stable address" } },

@@ -1,6 +1,5 @@
 import type { GroupDefinition } from '../usage/definition.ts'
-import { URL_FORMAT } from './shared-arguments.ts'
-import { CLUSTER_NAME, NO_WAIT } from './shared-arguments.ts'
+import { CLUSTER_NAME, NO_WAIT, URL_FORMAT } from './shared-arguments.ts'
 
 const PROXY = { name: 'NAME', text: 'the proxy', completes: { of: ['proxy'] } } as const
 const page = 'use/rds-proxy.md'

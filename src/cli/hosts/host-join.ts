@@ -1,7 +1,6 @@
 /** `borealis host join`: makes an empty home a host of a region, and starts it. */
 
 import { existsSync, mkdirSync } from 'node:fs'
-import { RememberedSettings } from '../../host/home/remembered-settings.ts'
 import { text } from 'node:stream/consumers'
 import { DEFAULT_ENGINE } from '../../engine/engines.ts'
 import { checkRoutingSettings } from '../../host/clients/host-routing.ts'
@@ -10,6 +9,7 @@ import { checkExternalEtcd } from '../../host/etcd/external-etcd.ts'
 import { createRegistryPointer } from '../../host/etcd/registry-place.ts'
 import { createHome, type Home } from '../../host/home/home.ts'
 import { mountingCommand } from '../../host/home/mount-check.ts'
+import { RememberedSettings, unsetDisabled } from '../../host/home/remembered-settings.ts'
 import { checkSpace } from '../../host/home/space-check.ts'
 import { createHostKey } from '../../host/peers/host-certificates.ts'
 import { type Invitation, parseToken } from '../../host/peers/invitation.ts'
@@ -87,9 +87,9 @@ export async function join(home: Home, { positionals: [token], values }: Inputs<
   checkEmpty(home)
   await checkPorts(place)
   const isEtcdExternal = await checkExternalEtcd('joining')
-  createHome(home)
-  const settings = RememberedSettings.recall(home)
+  unsetDisabled(process.env)
   const access = await checkStore()
+  createHome(home)
   checkSpace(home, [])
   const lock = lockHome(home)
   const { membership, notes } = await Promise.resolve(isEtcdExternal ? undefined : installCurrentEtcd(home.root))
@@ -97,7 +97,7 @@ export async function join(home: Home, { positionals: [token], values }: Inputs<
       register(home, invitation, { ...place, ...access, isEtcdExternal, ...(etcd && { etcdVersion: etcd.version }) }),
     )
     .finally(() => lock.release())
-  settings.save()
+  RememberedSettings.recall(home).save()
   if (values['no-start']) {
     for (const note of notes) print(`note: ${note}`)
     return print(`${membership.self} is registered, and joins when it starts: ${COMMAND} up`)

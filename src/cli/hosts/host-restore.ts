@@ -1,8 +1,8 @@
 /** `borealis host backup`, `host restore` and `host recover`: the content of etcd in a file, and a new etcd from it. */
 import { DEFAULT_ENGINE } from '../../engine/engines.ts'
-import { RememberedSettings } from '../../host/home/remembered-settings.ts'
 import { backUpEtcd } from '../../host/etcd/etcd-backup.ts'
 import type { Home } from '../../host/home/home.ts'
+import { RememberedSettings } from '../../host/home/remembered-settings.ts'
 import { type Membership, readMembership } from '../../host/peers/membership.ts'
 import { endLeftovers } from '../../host/processes/leftovers.ts'
 import { lockHome } from '../../region/home-lock.ts'

@@ -39,13 +39,17 @@ export const externalText = ({ range, dns }: NonNullable<RegionStatus['external'
 export const hostChangesText = (changes: readonly string[]): string =>
   ['changes to this host, undone when the region stops:', ...changes.map((each) => `  ${each}`)].join('\n')
 
-type BackupFacts = { readonly [K in 'backupStore' | 'hasBackups' | 'snapshotsProblem' | 'rootKeyFile']: RegionStatus[K] }
+type BackupFacts = {
+  readonly [K in 'backupStore' | 'hasBackups' | 'snapshotsProblem' | 'rootKeyFile']: RegionStatus[K]
+}
 
 /** Says whether and where clusters are backed up, and which key to keep. */
 export function backupText({ backupStore, hasBackups, snapshotsProblem, rootKeyFile }: BackupFacts): string {
   if (backupStore == null) return 'there are no automated backups: set BOREALIS_BACKUP_STORE (docs/operate/backups.md)'
   if (hasBackups === false) return 'there are no automated backups, as the databases are not in volumes'
-  const state = snapshotsProblem ? `warning: backups to ${backupStore} have a problem` : `all changes are backed up to ${backupStore}`
+  const state = snapshotsProblem
+    ? `warning: backups to ${backupStore} have a problem`
+    : `all changes are backed up to ${backupStore}`
   return `${state}; keep a copy of the root key${rootKeyFile ? `, ${rootKeyFile},` : ''} outside the region: ${COMMAND} region restore needs it`
 }
 

@@ -1,7 +1,6 @@
 /** `borealis up` in the foreground: holds the lock of the home, and keeps the host's agent running for the region. */
 
 import { AgentProcess } from '../../host/agent-process.ts'
-import { recallSettings } from './up-settings.ts'
 import { checkRoutingSettings } from '../../host/clients/host-routing.ts'
 import { findDataPlace } from '../../host/home/data-place.ts'
 import { createHome, type Home } from '../../host/home/home.ts'
@@ -16,6 +15,7 @@ import { print } from '../output/print.ts'
 import { keepRegionLog } from './region-log.ts'
 import { inheritTunables } from './region-memory.ts'
 import type { UpOptions } from './up-options.ts'
+import { recallSettings } from './up-settings.ts'
 
 /** Replaces the program of this process, which frees everything that it has loaded. An agent that still runs is adopted. */
 function startAgain(): void {

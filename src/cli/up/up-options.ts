@@ -1,9 +1,9 @@
 /** The options of `borealis up`, in the foreground or in the background. */
 import type { SocketAddress } from '../../gateway/socket-address.ts'
-import type { RememberedSettings } from '../../host/home/remembered-settings.ts'
 import type { AgentProcess } from '../../host/agent-process.ts'
 import type { DataPlace } from '../../host/home/data-place.ts'
 import type { Home } from '../../host/home/home.ts'
+import type { RememberedSettings } from '../../host/home/remembered-settings.ts'
 import type { CopyCount } from '../../protocol/group.ts'
 
 export interface UpOptions {

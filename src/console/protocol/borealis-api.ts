@@ -230,7 +230,9 @@ export interface BorealisOperations {
   /** Takes a snapshot, or the resource id of a cluster or retained backup. `Network` is missing if a part of it was deleted. */
   DescribeSourceNetwork: {
     input: { readonly SnapshotIdentifier: string } | { readonly DbClusterResourceId: string }
-    output: { readonly Network?: { readonly DBSubnetGroupName?: string; readonly VpcSecurityGroupIds?: readonly string[] } }
+    output: {
+      readonly Network?: { readonly DBSubnetGroupName?: string; readonly VpcSecurityGroupIds?: readonly string[] }
+    }
   }
   DescribeEngines: { input: object; output: EngineDefaults }
   DescribeBranches: { input: object; output: { readonly Branches: readonly Branch[] } }

@@ -1,15 +1,15 @@
 /** The operations of the service `borealis`. Loaded at the first request. */
 import { accessDenied, authorize, taggedKeys } from '../../api/calls/authorization.ts'
-import { sourceNetwork } from '../../control/source-network.ts'
-import { DEFAULT_SUBNET_GROUP } from '../../records/resources/subnet-groups.ts'
 import type { RequestContext, Responder } from '../../api/calls/service.ts'
 import { ApiError, invalidValue, refuse } from '../../api/errors/api-error.ts'
 import { jsonResponder } from '../../api/protocols/json-responder.ts'
 import type { Member, OperationShape } from '../../api/query/shapes.ts'
+import { sourceNetwork } from '../../control/source-network.ts'
 import { ENGINES } from '../../engine/engines.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import type { Cluster } from '../../records/clusters/descriptions.ts'
 import { arnOf } from '../../records/names/arn.ts'
+import { DEFAULT_SUBNET_GROUP } from '../../records/resources/subnet-groups.ts'
 import { tagsOf } from '../../records/resources/tags.ts'
 import { defaultInstanceClass } from '../../records/settings/defaults.ts'
 import { createSession } from '../../services/iam/session-tokens.ts'
@@ -36,7 +36,9 @@ const INPUTS: Readonly<Record<BorealisOperation, readonly Member[]>> = {
   DescribeClusterTopology: [CLUSTER],
   DescribeClusterProxies: [CLUSTER],
   DescribeClusterNetwork: [CLUSTER],
-  DescribeSourceNetwork: ['SnapshotIdentifier', 'DbClusterResourceId'].map((name) => member(name, 'string', { required: false })),
+  DescribeSourceNetwork: ['SnapshotIdentifier', 'DbClusterResourceId'].map((name) =>
+    member(name, 'string', { required: false }),
+  ),
   DescribeEngines: [],
   DescribeBranches: [],
   ListChangedTables: [CLUSTER, member('StartTime', 'timestamp'), member('EndTime', 'timestamp', { required: false })],
@@ -105,7 +107,9 @@ function describeSourceNetwork(input: Input, context: RequestContext): OutputOf<
   authorize(context, { action: `${SERVICE_NAME}:DescribeSourceNetwork`, resource: arnOf(plane, 'cluster', '*') })
   const source =
     input.SnapshotIdentifier === undefined
-      ? [...plane.clusters(), ...plane.retainedBackups().map(({ cluster }) => cluster)].find(({ resourceId }) => resourceId === input.DbClusterResourceId)
+      ? [...plane.clusters(), ...plane.retainedBackups().map(({ cluster }) => cluster)].find(
+          ({ resourceId }) => resourceId === input.DbClusterResourceId,
+        )
       : plane.snapshots.find(String(input.SnapshotIdentifier).toLowerCase())?.cluster
   if (source === undefined) return refuse('DBClusterNotFoundFault', 'There is no such cluster, snapshot or backup.')
   const network = sourceNetwork(plane, source)

@@ -1,7 +1,6 @@
 /** The loop that carries out the plans of all global clusters with a member in this region, and shares their records. */
 
 import { isDeepStrictEqual } from 'node:util'
-import { isRestricted } from '../../services/network/copied-network.ts'
 import { shouldRun } from '../../cluster/decisions/key-problem.ts'
 import { globalNamesOf } from '../../cluster/global-clusters/global-endpoint.ts'
 import { canTakeOver, type MemberObservation, planMember } from '../../cluster/global-clusters/member-plan.ts'
@@ -37,6 +36,7 @@ import {
 } from '../../records/global/global-table.ts'
 import { arnOf } from '../../records/names/arn.ts'
 import { tagsOf } from '../../records/resources/tags.ts'
+import { isRestricted } from '../../services/network/copied-network.ts'
 import { AutoFailover } from './auto-failover.ts'
 import { GlobalExchange } from './global-exchange.ts'
 import { EXCHANGE } from './global-requests.ts'

@@ -4,7 +4,6 @@
  */
 
 import { readdirSync } from 'node:fs'
-import { missingSettings } from '../home/remembered-settings.ts'
 import { join } from 'node:path'
 import type { Endpoint } from '../../gateway/endpoint.ts'
 import { configuredExternalRange } from '../../gateway/external-range.ts'
@@ -13,6 +12,7 @@ import { durabilityProblem } from '../../system/files/mounts.ts'
 import { writeDurably } from '../../system/files/secret-file.ts'
 import { messageOf } from '../../system/user-error.ts'
 import { type Home, instanceFolder } from '../home/home.ts'
+import { missingSettings } from '../home/remembered-settings.ts'
 import type { ClientOperations, EndpointsRequest, HostDescription } from '../interface/client-operations.ts'
 import type { Handlers } from '../interface/host-agent.ts'
 import { describeCgroups } from '../machine/engine-cgroups.ts'

@@ -28,7 +28,8 @@ describe('remembered settings', () => {
     for (const name of ['BOREALIS_BACKUP_STORE', 'BOREALIS_ACTIVITY_STREAMS', 'BOREALIS_KMS_KEY']) {
       const home = startedWith({ [name]: 'first' })
       start(home, { [name]: 'second' })
-      for (const env of [{}, { [name]: '' }]) assert.deepEqual(start(home, env), { env: { [name]: 'second' }, warnings: '' })
+      for (const env of [{}, { [name]: '' }])
+        assert.deepEqual(start(home, env), { env: { [name]: 'second' }, warnings: '' })
       for (const env of [{ [name]: 'none' }, {}]) assert.deepEqual(start(home, env), { env: {}, warnings: '' })
     }
   })
@@ -52,7 +53,8 @@ describe('remembered settings', () => {
       assert.deepEqual(env, {})
       assert.match(warnings, /nothing is backed up/)
     }
-    const displaced = (BOREALIS_BACKUP_STORE: string) => RememberedSettings.recall(copy, { BOREALIS_BACKUP_STORE }).displacedOriginal
+    const displaced = (BOREALIS_BACKUP_STORE: string) =>
+      RememberedSettings.recall(copy, { BOREALIS_BACKUP_STORE }).displacedOriginal
     assert.deepEqual(['s3://backups/', 's3://other', 'none'].map(displaced), [original.root, undefined, undefined])
     renameSync(original.root, `${original.root}-old`)
     assert.equal(displaced('s3://backups'), undefined)

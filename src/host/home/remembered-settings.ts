@@ -30,7 +30,10 @@ const PROTECTIONS: Readonly<Record<string, Protection>> = {
     loss: 'activity records stay in the home, for one day',
     storedWith: () => ['AWS_ENDPOINT_URL_KINESIS'],
   },
-  BOREALIS_KMS_KEY: { loss: 'new data is encrypted under the built-in KMS', storedWith: () => ['AWS_ENDPOINT_URL_KMS'] },
+  BOREALIS_KMS_KEY: {
+    loss: 'new data is encrypted under the built-in KMS',
+    storedWith: () => ['AWS_ENDPOINT_URL_KMS'],
+  },
   BOREALIS_NOTIFICATION_TARGETS: { loss: 'alarms and events reach no URL or mailbox' },
   BOREALIS_SMTP: { loss: 'alarms and events reach no mailbox' },
   BOREALIS_FUNCTIONS: { loss: 'alarms, events and SQL reach no function' },
@@ -73,6 +76,13 @@ function readEntries(home: Home): Entries | undefined {
   }
 }
 
+/** Removes the variables that are `none` from the environment. @returns their names */
+export function unsetDisabled(env: NodeJS.ProcessEnv): string[] {
+  const names = Object.keys(PROTECTIONS).filter((name) => env[name] === OFF)
+  for (const name of names) delete env[name]
+  return names
+}
+
 export class RememberedSettings {
   readonly #home: Home
   readonly #before: Entries | undefined
@@ -87,13 +97,11 @@ export class RememberedSettings {
     this.#home = home
     this.#before = readEntries(home)
     this.#entries = { ...this.#before }
+    for (const name of unsetDisabled(env)) delete this.#entries[name]
     const own = identify(home.region)
     for (const [name, { storedWith }] of Object.entries(PROTECTIONS)) {
       const [value, entry] = [env[name], this.#entries[name]]
-      if (value === OFF) {
-        delete env[name]
-        delete this.#entries[name]
-      } else if (value) {
+      if (value) {
         const variables = storedWith && [name, ...storedWith(value)].map((each) => [each, env[each] ?? null])
         this.#entries[name] = variables ? { home: own, variables: Object.fromEntries(variables) } : {}
       } else if (isDeepStrictEqual(entry?.home, own))

@@ -154,6 +154,18 @@ describe('the continuous backup of a cluster', () => {
     assert.deepEqual(home.errors, [])
   })
 
+  it('is flushed for a limited time, and only then counts as complete', async () => {
+    await using home = await TestHome.create()
+    await home.archived(1)
+    renameSync(home.place, `${home.place}-away`)
+    await writeDurably(home.writer, put(1, 2))
+    await home.fleet.pass(2 * STEP_MS)
+    assert.match((await home.archives.flush(500)).join(), /may lack its changes after/)
+    renameSync(`${home.place}-away`, home.place)
+    assert.deepEqual(await home.archives.flush(30_000), [])
+    assert.equal(await home.valueAt(null), 2)
+  })
+
   it('continues without a gap when the store was away', async () => {
     await using home = await TestHome.create()
     const before = await home.archived(1)

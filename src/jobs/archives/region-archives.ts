@@ -3,9 +3,8 @@
  * copy of the blocks now and then.
  */
 
-import { VolumeArchive } from '../../backup/archive/volume-archive.ts'
 import { setTimeout as pause } from 'node:timers/promises'
-import { within } from '../../system/time/within.ts'
+import { VolumeArchive } from '../../backup/archive/volume-archive.ts'
 import { StoreError } from '../../backup/stores/store-error.ts'
 import { volumesOf } from '../../cluster/cluster-kinds.ts'
 import { VolumeError } from '../../protocol/errors.ts'
@@ -17,6 +16,7 @@ import { kindOf, supports } from '../../records/clusters/kind-features.ts'
 import type { EventKind } from '../../records/events/event-catalog.ts'
 import type { ArnScope } from '../../records/names/arn.ts'
 import { forEachInSlices, nextSlice } from '../../system/time/time-slices.ts'
+import { within } from '../../system/time/within.ts'
 import type { Volumes } from '../../volume/volumes.ts'
 import {
   type ArchiveRecord,
@@ -335,7 +335,9 @@ export class RegionArchives {
   async flush(msMax: number): Promise<string[]> {
     const { store, stores, databases, logError } = this.#options
     if (!stores.isConfigured || databases !== undefined) return []
-    const clusters = store.clusters().filter((each) => each.stage === 'live' && each.hasData && supports(kindOf(each), 'backups'))
+    const clusters = store
+      .clusters()
+      .filter((each) => each.stage === 'live' && each.hasData && supports(kindOf(each), 'backups'))
     const pending = new Set(clusters)
     const late = AbortSignal.any([AbortSignal.timeout(msMax), this.#stopped.signal])
     const flushOne = async (cluster: ClusterRecord): Promise<void> => {

@@ -1,8 +1,8 @@
 /** The settings of a cluster that is restored in another region, which may lack what they refer to. */
 import type { AccountDatabase } from '../../records/database/account-database.ts'
 import { createParameterGroup, parameterGroup, setParameters } from '../../records/resources/parameter-groups.ts'
-import type { NetworkSettings } from '../../services/network/copied-network.ts'
 import type { ClusterSettings } from '../../records/settings/cluster-settings.ts'
+import type { NetworkSettings } from '../../services/network/copied-network.ts'
 import type { SnapshotCluster } from './snapshot.ts'
 
 /**

@@ -1,9 +1,9 @@
 /** The commands that a region answers in the same way on a single machine and as the active manager. */
 
 import { isAbsolute } from 'node:path'
-import { placeCopy } from '../../control/copy-placement.ts'
 import { metricsAccessOf } from '../../api/metrics-access.ts'
 import { deleteImportedKey, importKey, listRootKeys } from '../../control/accounts/imported-keys.ts'
+import { placeCopy } from '../../control/copy-placement.ts'
 import { requireFeature } from '../../records/clusters/kind-features.ts'
 import { areSecretsLocked } from '../../records/sealing/secret-texts.ts'
 import { meterOf } from '../../services/usage/usage-meter.ts'

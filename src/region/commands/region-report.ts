@@ -1,7 +1,6 @@
 /** Builds the answer to `borealis status`. */
 
 import { spaceAdvice } from '../../cluster/decisions/storage-space.ts'
-import { rootKeyFile } from '../restore/restore-settings.ts'
 import { connectAddress, connectableHost } from '../../gateway/endpoint.ts'
 import type { HostDescription } from '../../host/interface/client-operations.ts'
 import { isRestoredCopy } from '../../jobs/verification/restored-copy.ts'
@@ -9,6 +8,7 @@ import { volumeName } from '../../protocol/lsn.ts'
 import { type ClusterRecord, localNameOf, machineOf } from '../../records/clusters/cluster-records.ts'
 import { forEachInSlices, nextSlice } from '../../system/time/time-slices.ts'
 import type { Region } from '../region.ts'
+import { rootKeyFile } from '../restore/restore-settings.ts'
 import { clusterOf, instanceOf } from '../status/cluster-report.ts'
 import { dsqlClustersOf, dsqlWitnessesOf } from '../status/dsql-report.ts'
 import { globalsOf } from '../status/global-report.ts'

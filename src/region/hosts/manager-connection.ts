@@ -157,15 +157,16 @@ export class ManagerConnection {
   async handOver(say: (line: string) => void, origin: CommandOrigin): Promise<void> {
     const { stream } = (await this.reach('commands').catch(() => undefined)) ?? {}
     const warn = (): void => {
-      if (process.env.BOREALIS_BACKUP_STORE) say('warning: no manager has confirmed that the last commits are backed up')
+      if (process.env.BOREALIS_BACKUP_STORE)
+        say('warning: no manager has confirmed that the last commits are backed up')
     }
     if (stream === undefined) return warn()
     const late = setTimeout(() => stream.destroy(), HAND_OVER_MS_MAX)
     await askOver(stream, 'handOver', { host: origin.machine }, say, 'no response in time')
       .catch((error: unknown) => {
- say(`writers were not handed over: ${messageOf(error)}`)
- warn()
-})
+        say(`writers were not handed over: ${messageOf(error)}`)
+        warn()
+      })
       .finally(() => clearTimeout(late))
   }
 

@@ -63,7 +63,11 @@ const clusterImport = ({ state, source, description, progress, lag, problem, not
 })
 
 const writerUrl = (cluster: ClusterRecord): string =>
-  engineNamed(cluster.engine).client.url({ host: stableAddress(cluster), port: cluster.settings.port, user: cluster.masterUser })
+  engineNamed(cluster.engine).client.url({
+    host: stableAddress(cluster),
+    port: cluster.settings.port,
+    user: cluster.masterUser,
+  })
 
 interface InspectedRegion extends ReportSources {
   readonly hasBackups: boolean

@@ -8,7 +8,11 @@ import { vpcOf } from './connection-rules.ts'
 
 export type NetworkSettings = Pick<ClusterSettings, 'subnetGroup' | 'vpc' | 'securityGroups'>
 
-export const DEFAULT_NETWORK: NetworkSettings = { subnetGroup: DEFAULT_SUBNET_GROUP, vpc: DEFAULT_VPC, securityGroups: [] }
+export const DEFAULT_NETWORK: NetworkSettings = {
+  subnetGroup: DEFAULT_SUBNET_GROUP,
+  vpc: DEFAULT_VPC,
+  securityGroups: [],
+}
 
 /** Whether a cluster is anywhere but in the default group of the default VPC. */
 export const isRestricted = (settings: NetworkSettings): boolean =>
@@ -31,10 +35,20 @@ export function closedNetwork(owner: NetworkOwner, cluster: string, say: (line: 
   const network = new Network(owner)
   const prefix = `copy-${cluster}-`
   // An earlier attempt may have left one.
-  let { id } = network.all('security-group').find(({ vpc, name, rules }) => vpc === DEFAULT_VPC && name.startsWith(`${prefix}sg-`) && rules.length === 0) ?? {}
+  let { id } =
+    network
+      .all('security-group')
+      .find(({ vpc, name, rules }) => vpc === DEFAULT_VPC && name.startsWith(`${prefix}sg-`) && rules.length === 0) ??
+    {}
   if (id === undefined) {
     id = newNetworkId('sg')
-    network.put({ id, vpc: DEFAULT_VPC, name: prefix + id, description: 'Replaces the network of its source', rules: [] })
+    network.put({
+      id,
+      vpc: DEFAULT_VPC,
+      name: prefix + id,
+      description: 'Replaces the network of its source',
+      rules: [],
+    })
   }
   say(
     `warning: the source's network does not exist here, so ${cluster} gets the security group ${id}, which has no rules (docs/use/networks.md#copies-of-a-cluster)`,

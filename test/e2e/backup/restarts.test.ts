@@ -39,7 +39,11 @@ describe('the backups of a region that restarts', { skip: whyNoMount() ?? false 
   })
 
   it('continue without the variable', async () => {
-    await until('there is a base backup', async () => (await home.status()).clusters[0]?.backup?.latest != null, 120_000)
+    await until(
+      'there is a base backup',
+      async () => (await home.status()).clusters[0]?.backup?.latest != null,
+      120_000,
+    )
     await query('demo', 'CREATE TABLE last AS SELECT 42 AS id')
     assert.equal(await home.down(), 'stopped\n')
     cpSync(store, storeAfterDown, { recursive: true })

@@ -120,6 +120,7 @@ it('a MySQL cluster serves clients', { skip: (await mysqlProblem()) ?? false }, 
     if (values.proxy) await useProxy(home)
     const cluster = await PooledCluster.in(home, 'demo', 'mysql')
     const pooled = values.pool ? await cluster.createProxy('demo') : undefined
+    const url = await home.borealis(pooled ? 'proxy' : 'cluster', 'url', 'demo', '--format', 'sqlalchemy')
     // Another instance may have become the writer since the last client.
     const environment = async (): Promise<NodeJS.ProcessEnv> => {
       const { host, port } = await home.writer()
@@ -129,6 +130,7 @@ it('a MySQL cluster serves clients', { skip: (await mysqlProblem()) ?? false }, 
         MYSQL_USER: 'admin',
         MYSQL_PASSWORD: output.trim(),
         MYSQL_CA: join(home.root, 'authority.crt'),
+        SQLALCHEMY_URL: url.output.trim(),
         PYTHONPATH: join(folder, 'python'),
       }
     }

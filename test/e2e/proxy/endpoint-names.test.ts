@@ -114,7 +114,7 @@ describe('the names of endpoints', { skip }, () => {
       all.map(({ host }) => host),
       all.map(({ dnsName }) => dnsName),
     )
-    assert.match(output, new RegExp(`host +${writer.dnsName}\\n +address +${writer.address}\\n`))
+    assert.match(output, new RegExp(`host +${writer.dnsName}\\n +address +${writer.stableAddress}\\n`))
     const { names } = await home.status()
     assert.deepEqual([names.hostsFile, names.advice], ['/etc/hosts', null])
     const text = readFileSync(hosts, 'utf8')
@@ -209,9 +209,9 @@ describe('the names of endpoints', { skip }, () => {
     await look()
     assert.deepEqual(
       all.map(({ host }) => host),
-      all.map(({ address }) => address),
+      all.map(({ stableAddress, address }) => stableAddress ?? address),
     )
-    assert.match(output, new RegExp(`host +${writer.address}\\n +name +${writer.dnsName}\\n`))
+    assert.match(output, new RegExp(`host +${writer.stableAddress}\\n +name +${writer.dnsName}\\n`))
     assert.match(
       output,
       /^names do not resolve on this host .*connect to the address, or let the system's resolver ask/m,

@@ -1,7 +1,6 @@
 // e2e: 155 s, always
 /** A region without root: instances mount in their own namespaces, and all processes run as the user that started the region. */
 import assert from 'node:assert/strict'
-import { queryUrl } from '../../support/pool/proxy-urls.ts'
 import { readdirSync, readFileSync, statSync, symlinkSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
@@ -12,6 +11,7 @@ import { installProblem } from '../../support/engines/install-problem.ts'
 import { engineHome } from '../../support/engines/postgres-instance.ts'
 import { hasProgram } from '../../support/filesystem/fuse-mounts.ts'
 import { until } from '../../support/harness/waiting.ts'
+import { queryUrl } from '../../support/pool/proxy-urls.ts'
 import { RegionHome } from '../../support/region/region-home.ts'
 import { foreignUser } from '../../support/security/foreign-user.ts'
 import { OrdinaryUser } from '../../support/security/ordinary-user.ts'

@@ -140,7 +140,10 @@ describe('security groups', () => {
       await run(0, 'instance', 'create', 'gone')
       await run(0, 'cluster', 'delete', 'gone', '--final-snapshot', 'last')
       await tenant.rds.deleteDBSubnetGroup({ DBSubnetGroupName })
-      for (const command of [['snapshot', 'restore', 'last', 'gone'], ['restore', 'gone', '--from', homeAt(home.root).backups]]) {
+      for (const command of [
+        ['snapshot', 'restore', 'last', 'gone'],
+        ['restore', 'gone', '--from', homeAt(home.root).backups],
+      ]) {
         const output = await run(0, ...command)
         assert.match(await run(1, 'network', 'check', 'subnet-local-1a', 'gone'), /no inbound rule/)
         assert.match(output, /warning: the source's network does not exist here/)

@@ -1,7 +1,6 @@
 // e2e: 200 s, if-time
 /** An ordinary user's application knows nothing but the URL of `borealis cluster url`, and keeps writing. */
 import assert from 'node:assert/strict'
-import { startClusterWith } from '../../../src/testing/test-cluster.ts'
 import { existsSync, symlinkSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { it } from 'node:test'
@@ -9,6 +8,7 @@ import mysql from 'mysql2/promise'
 import pg from 'pg'
 import { installMysql } from '../../../src/engine/mysql/installation/installation.ts'
 import { selectVersion } from '../../../src/engine/mysql/versions/versions.ts'
+import { startClusterWith } from '../../../src/testing/test-cluster.ts'
 import { UPGRADES } from '../../support/blue-green/deployed-cluster.ts'
 import { CREATE_ORDERS, ReconnectingLedger } from '../../support/blue-green/reconnecting-ledger.ts'
 import { engineHome, installed } from '../../support/engines/postgres-instance.ts'
@@ -45,14 +45,26 @@ for (const driver of DRIVERS)
     const { from, to } = UPGRADES[engine]
     await using home = await RegionHome.makeFor(user, ['--no-demo', '--copies', '1', '--memory-mib', '256'])
     for (const version of [from, to]) {
-      const { folder } = await (engine === 'mysql' ? installMysql(engineHome, selectVersion(version).name, undefined) : installed(version))
+      const { folder } = await (engine === 'mysql'
+        ? installMysql(engineHome, selectVersion(version).name, undefined)
+        : installed(version))
       const link = join(home.root, 'engines', basename(folder))
       if (!existsSync(link)) symlinkSync(folder, link)
     }
     const run = (...args: string[]) => succeeds(home, ...args)
     await home.up()
     await run('failure-detection', 'shared')
-    const created = await run('cluster', 'create', 'demo', '--engine', engine, '--engine-version', from, '--readers', '1')
+    const created = await run(
+      'cluster',
+      'create',
+      'demo',
+      '--engine',
+      engine,
+      '--engine-version',
+      from,
+      '--readers',
+      '1',
+    )
     const url = (await run('cluster', 'url', 'demo')).trim()
     const { host, hostname } = new URL(url)
     assert(created.includes(`available at ${host}:`), created)
@@ -97,7 +109,9 @@ for (const driver of DRIVERS)
 
 it("the testing library's MySQL URL works in mysql2", suiteOptions(MYSQL_DRIVER), async (t) => {
   process.env.BOREALIS_CACHE = engineHome
-  const db = await startClusterWith(join(import.meta.dirname, '../../../src/testing/region-main.ts'), { engine: 'mysql' })
+  const db = await startClusterWith(join(import.meta.dirname, '../../../src/testing/region-main.ts'), {
+    engine: 'mysql',
+  })
   t.after(() => db.stop())
   assert.equal(await queryUrl(db.url, 'SELECT @@read_only'), '0')
 })

@@ -1,10 +1,10 @@
 /** Actions with snapshots and earlier times. */
 import { h } from 'preact'
-import { borealis } from '../api/services.ts'
 import { describeBacktracks, type RetainedBackup, type Snapshot } from '../api/backups.ts'
 import { describeClasses, describeEngines } from '../api/catalog.ts'
 import { type Cluster, writerOf } from '../api/clusters.ts'
 import type { Input } from '../api/query-input.ts'
+import { borealis } from '../api/services.ts'
 import { nowMs } from '../api/transport.ts'
 import { ChangedTables } from '../ui/changed-tables.ts'
 import { timeFieldValue, timeText, timeZone } from '../ui/format.ts'
@@ -66,7 +66,11 @@ const DEFAULT_GROUP_FIELD: Field<RestoredValues> = {
 /** The fields of a new cluster with earlier data. @param like the source, if it exists */
 async function restoredCluster(source: Cluster | RetainedBackup | Snapshot, name: string, like?: Cluster) {
   const id = 'resourceId' in source ? { DbClusterResourceId: source.resourceId } : { SnapshotIdentifier: source.name }
-  const [classes, { DefaultInstanceClass }, { Network }] = await Promise.all([describeClasses(source), describeEngines(), borealis('DescribeSourceNetwork', id)])
+  const [classes, { DefaultInstanceClass }, { Network }] = await Promise.all([
+    describeClasses(source),
+    describeEngines(),
+    borealis('DescribeSourceNetwork', id),
+  ])
   const writer = like && writerOf(like)
   const initial: RestoredValues = {
     usesDefaultGroup: false,
@@ -83,7 +87,10 @@ async function restoredCluster(source: Cluster | RetainedBackup | Snapshot, name
       label: 'Name of the new cluster',
       rules: { ...IDENTIFIER, maxLength: NEW_CLUSTER_CHARS_MAX },
     } satisfies Field<NewInstances>,
-    otherFields: (values: NewInstances) => [...newInstanceFields(values, classes), Network === undefined && DEFAULT_GROUP_FIELD],
+    otherFields: (values: NewInstances) => [
+      ...newInstanceFields(values, classes),
+      Network === undefined && DEFAULT_GROUP_FIELD,
+    ],
     async check(values: RestoredValues): Promise<void> {
       if (Network === undefined && !values.usesDefaultGroup)
         throw new Error('Confirm the default security group, or run the AWS command with --vpc-security-group-ids.')

@@ -1,7 +1,7 @@
 import os
 from decimal import Decimal
 
-from sqlalchemy import JSON, ForeignKey, Numeric, String, URL, create_engine, inspect, select
+from sqlalchemy import JSON, ForeignKey, Numeric, String, create_engine, inspect, make_url, select
 from sqlalchemy.exc import IntegrityError
 from sqlalchemy.orm import DeclarativeBase, Mapped, Session, mapped_column, relationship
 
@@ -25,15 +25,8 @@ class Order(Base):
     data: Mapped[dict] = mapped_column(JSON)
 
 
-url = URL.create(
-    "mysql+pymysql",
-    username=os.environ["MYSQL_USER"],
-    password=os.environ["MYSQL_PASSWORD"],
-    host=os.environ["MYSQL_HOST"],
-    port=int(os.environ["MYSQL_TCP_PORT"]),
-    database="clients",
-)
-engine = create_engine(url, connect_args={"ssl": {"ca": os.environ["MYSQL_CA"]}}, pool_pre_ping=True)
+url = make_url(os.environ["SQLALCHEMY_URL"]).set(database="clients")
+engine = create_engine(url, pool_pre_ping=True)
 Base.metadata.drop_all(engine)
 Base.metadata.create_all(engine)
 with Session(engine) as session:
