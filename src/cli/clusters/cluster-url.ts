@@ -1,4 +1,5 @@
 /** `borealis cluster url`, and the URLs of other commands. */
+import { readFileSync } from 'node:fs'
 import { URL_FORMATS } from '../../engine/interface/url-formats.ts'
 import type { Home } from '../../host/home/home.ts'
 import { UsageError, UserError } from '../../system/user-error.ts'
@@ -19,7 +20,9 @@ export async function printUrl(
   if (format === undefined) throw new UsageError(`--format must be one of ${URL_FORMATS.join(', ')}`)
   const { engine, master } = await findCluster(home, cluster)
   const plain = { host, port, user: master, password: await readMasterPassword(home, cluster) }
-  const verified = { ...plain, format, hasLoginInQuery: true, authorityFile: home.authorityCertificate }
+  const authorityFile = home.authorityCertificate
+  const authorityCertificate = readFileSync(authorityFile, 'utf8')
+  const verified = { ...plain, format, hasLoginInQuery: true, authorityFile, authorityCertificate }
   print(engine.client.url(format === 'plain' ? plain : verified))
 }
 

@@ -2,7 +2,6 @@
 import { DEFAULT_ENGINE } from '../../engine/engines.ts'
 import { backUpEtcd } from '../../host/etcd/etcd-backup.ts'
 import type { Home } from '../../host/home/home.ts'
-import { RememberedSettings } from '../../host/home/remembered-settings.ts'
 import { type Membership, readMembership } from '../../host/peers/membership.ts'
 import { endLeftovers } from '../../host/processes/leftovers.ts'
 import { lockHome } from '../../region/home-lock.ts'
@@ -15,6 +14,7 @@ import { parsePath } from '../input/typed-values.ts'
 import { COMMAND } from '../output/command-name.ts'
 import { print } from '../output/print.ts'
 import { startDetached } from '../up/up-detached.ts'
+import { recallSettings } from '../up/up-settings.ts'
 import type { Inputs } from '../usage/definition.ts'
 
 type Input = Inputs<typeof definition>
@@ -52,7 +52,8 @@ async function refound(
   const lock = lockStoppedHost(home)
   try {
     // A recovery watches the backup store for other hosts.
-    RememberedSettings.recall(home).save()
+    const settings = await recallSettings({ home })
+    settings.save()
     await endLeftovers(home)
     if (isRestoreDecided(home)) print('continuing the restore that was interrupted')
     else await decide(file)

@@ -66,7 +66,10 @@ it('`status` says what to do when storage is nearly full', () => {
 
 it('`up` and `status` say how to keep the key of backups', () => {
   for (const text of [connectionText, statusText]) {
-    assert.match(text({ ...STATUS, backupStore: '/mnt/backup' }), /backed up to \/mnt\/backup.* root key .* region restore/s)
+    assert.match(
+      text({ ...STATUS, backupStore: '/mnt/backup' }),
+      /backed up to \/mnt\/backup.* root key .* region restore/s,
+    )
     assert.doesNotMatch(text(STATUS), /backed up/)
   }
 })

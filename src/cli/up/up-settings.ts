@@ -13,7 +13,10 @@ async function formerStore(home: Home): Promise<string | undefined> {
 }
 
 /** @throws UserError */
-export async function recallSettings({ home, takesOverBackups }: UpOptions): Promise<RememberedSettings> {
+export async function recallSettings({
+  home,
+  takesOverBackups,
+}: Pick<UpOptions, 'home' | 'takesOverBackups'>): Promise<RememberedSettings> {
   const isStoreGiven = Boolean(process.env.BOREALIS_BACKUP_STORE)
   const settings = RememberedSettings.recall(home)
   const original = settings.displacedOriginal

@@ -76,6 +76,8 @@ export interface UrlOptions extends Omit<ClientConnection, 'authorityFile'> {
   readonly database?: string
   /** The file by which the server's certificate is verified; without it, clients connect in their usual way. */
   readonly authorityFile?: string
+  /** The content of that file, for drivers that take no path. */
+  readonly authorityCertificate?: string
   /** User and password are parameters behind the `?`, where JDBC expects them. */
   readonly hasLoginInQuery?: boolean
   /** The drivers whose TLS parameters it has. */

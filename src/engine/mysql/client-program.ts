@@ -1,6 +1,5 @@
 /** How users connect with `mysql` and other clients. */
 
-import { readFileSync } from 'node:fs'
 import type { ClientProgram } from '../interface/engine.ts'
 import { socketFile } from './files/socket-file.ts'
 
@@ -17,13 +16,13 @@ export const MYSQL_CLIENT: ClientProgram = {
     ],
     environment: { MYSQL_PWD: password },
   }),
-  url: ({ host, port, user, password, database = '', authorityFile, format }) => {
+  url: ({ host, port, user, password, database = '', authorityFile, authorityCertificate, format }) => {
     const login = (password === undefined ? [user] : [user, password]).map(encodeURIComponent).join(':')
     const server = `${login}@${host}:${port}/${encodeURIComponent(database)}`
     if (authorityFile === undefined) return `mysql://${server}`
     if (format === 'sqlalchemy') return `mysql+pymysql://${server}?ssl_ca=${encodeURIComponent(authorityFile)}`
     // mysql2 uses TLS only on request, and has no option that names a file.
-    const ssl = { ca: readFileSync(authorityFile, 'utf8'), verifyIdentity: true }
+    const ssl = { ca: authorityCertificate, verifyIdentity: true }
     return `mysql://${server}?ssl=${encodeURIComponent(JSON.stringify(ssl))}`
   },
   tlsOptions: (authorityFile) => `--ssl-mode=VERIFY_IDENTITY --ssl-ca=${authorityFile}`,

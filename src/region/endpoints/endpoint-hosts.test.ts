@@ -89,6 +89,6 @@ describe('endpoints with several hosts', () => {
     assert.equal(publish.mock.callCount(), 0)
     hosts[2].report('state')
     await started
-    assert.equal(hosts[2].balanced.length, 1)
+    assert.equal(hosts[2].balanced.length, 2, 'the writer and the reader endpoint')
   })
 })

@@ -19,7 +19,8 @@ it('the secondary of a private cluster admits no other network', { skip: whyNoMo
   await succeeds(west, 'global', 'add', 'world', 'standby')
   assert.match((await west.borealis('network', 'check', 'subnet-local-2a', 'standby')).output, /no inbound rule/)
 
-  const urlOf = async (home: RegionHome, name: string) => /^postgresql:\S+/m.exec(await succeeds(home, 'cluster', 'url', name))?.[0] ?? ''
+  const urlOf = async (home: RegionHome, name: string) =>
+    /^postgresql:\S+/m.exec(await succeeds(home, 'cluster', 'url', name))?.[0] ?? ''
   assert.equal(await queryUrl(await urlOf(east, 'shop'), 'SELECT pg_is_in_recovery()'), 'false')
   assert.equal(await queryUrl(await urlOf(west, 'standby'), 'SELECT pg_is_in_recovery()'), 'true')
 })

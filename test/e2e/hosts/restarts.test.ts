@@ -23,7 +23,9 @@ it('URLs and backups survive the restart of a host', { skip: whyNoMount() ?? (aw
     until(sql, () => host.borealis('psql', 'demo', '-d', url, '-c', sql).catch(() => undefined), SETTLE_MS_MAX)
   await region.grow()
 
-  await t.test('the URL of the single host works on the others', () => run(second, 'CREATE TABLE t (id int)').then(() => {}))
+  await t.test('the URL of the single host works on the others', () =>
+    run(second, 'CREATE TABLE t (id int)').then(() => {}),
+  )
 
   await t.test('down confirms the backup, and the URL follows the writer', async () => {
     assert.doesNotMatch(await first.borealis('down'), /warning/)

@@ -51,6 +51,8 @@ for (const driver of DRIVERS)
       const link = join(home.root, 'engines', basename(folder))
       if (!existsSync(link)) symlinkSync(folder, link)
     }
+    // The user cannot write to the checkout's cache, and every process would compile all modules.
+    home.environment.NODE_COMPILE_CACHE = join(home.root, 'compiled')
     const run = (...args: string[]) => succeeds(home, ...args)
     await home.up()
     await run('failure-detection', 'shared')

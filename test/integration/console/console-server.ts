@@ -10,7 +10,8 @@ import type { TestApi } from '../../support/api/api-server.ts'
 /** Fake hosts have no storage, so this only repeats what it was asked. */
 const INSPECTOR: ClusterInspector = {
   topology: async (name, showsHosts) => ({
-    HasBackups: false, AvailabilityZones: [],
+    HasBackups: false,
+    AvailabilityZones: [],
     Instances: [],
     Waits: [],
     Warnings: [name, `${showsHosts}`],
