@@ -6,8 +6,10 @@ import { basename, join } from 'node:path'
 import { it } from 'node:test'
 import mysql from 'mysql2/promise'
 import pg from 'pg'
+import { engineNamed } from '../../../src/engine/engines.ts'
 import { installMysql } from '../../../src/engine/mysql/installation/installation.ts'
 import { selectVersion } from '../../../src/engine/mysql/versions/versions.ts'
+import { resolveUpgrade } from '../../../src/engine/versions/version-names.ts'
 import { startClusterWith } from '../../../src/testing/test-cluster.ts'
 import { UPGRADES } from '../../support/blue-green/deployed-cluster.ts'
 import { CREATE_ORDERS, ReconnectingLedger } from '../../support/blue-green/reconnecting-ledger.ts'
@@ -44,7 +46,9 @@ for (const driver of DRIVERS)
     const { engine } = driver
     const { from, to } = UPGRADES[engine]
     await using home = await RegionHome.makeFor(user, ['--no-demo', '--copies', '1', '--memory-mib', '256'])
-    for (const version of [from, to]) {
+    const kind = engineNamed(engine)
+    const build = kind.versions.select(from).name
+    for (const version of [build, resolveUpgrade(kind, { name: build, build }, to)?.build]) {
       const { folder } = await (engine === 'mysql'
         ? installMysql(engineHome, selectVersion(version).name, undefined)
         : installed(version))
