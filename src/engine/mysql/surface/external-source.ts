@@ -10,7 +10,7 @@
 import { MIGRATION_LOGINS } from '../../interface/client-access.ts'
 import { identifier, literal, type Query } from '../sql/session.ts'
 import { PRIVILEGE_CHECKS_USER } from '../sql/user-names.ts'
-import { type Routine, signal } from './service-procedures.ts'
+import { REFUSE_IF_READ_ONLY, type Routine, signal } from './service-procedures.ts'
 
 const STATUS_TABLE = 'mysql.rds_replication_status'
 const ACTIONS = {
@@ -33,7 +33,7 @@ export const REPLICATION_TABLES: readonly string[] = [
 
 /** A reader replicates from its writer, and the target of a migration from its source. Neither must be stopped. */
 const ON_WRITER = `IF @@GLOBAL.super_read_only THEN ${signal('Call this procedure on the writer of the cluster.')} END IF;
-    IF @@GLOBAL.read_only THEN ${signal('The cluster is read-only.')} END IF;`
+    ${REFUSE_IF_READ_ONLY}`
 
 /** The table has one row: what was done last. */
 const record = (action: keyof typeof ACTIONS, host = 'NULL', port = 'NULL'): string =>

@@ -24,6 +24,9 @@ const PROTECTED_USERS = [ADMINISTRATOR, REPLICATION_USER, 'system user', 'event_
 /** A statement that ends a routine with an error. */
 export const signal = (message: string): string => `SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = ${literal(message)};`
 
+/** `read_only` does not apply to the administrator. A reader has `super_read_only`, which does. */
+export const REFUSE_IF_READ_ONLY = `IF @@GLOBAL.read_only AND NOT @@GLOBAL.super_read_only THEN ${signal('The cluster is read-only.')} END IF;`
+
 /** `processID` is the name that RDS gives the parameter. */
 const kill = (name: string, statement: string): Routine => ({
   kind: 'PROCEDURE',
@@ -79,6 +82,7 @@ export const SERVICE_PROCEDURES: readonly Routine[] = [
     name: 'rds_set_configuration',
     parameters: 'IN parameter_name VARCHAR(100), IN parameter_value INT',
     body: `BEGIN
+    ${REFUSE_IF_READ_ONLY}
     IF IFNULL(parameter_name, '') <> ${literal(RETENTION_NAME)} THEN
       ${signal(`The only configuration parameter is '${RETENTION_NAME}'.`)}
     END IF;

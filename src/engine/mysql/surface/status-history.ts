@@ -2,7 +2,7 @@
  * RDS's Global Status History: snapshots of the server's status variables in `mysql.rds_global_status_history`, on request or at an
  * interval. Events take them on the writer.
  */
-import { type Routine, signal } from './service-procedures.ts'
+import { REFUSE_IF_READ_ONLY, type Routine, signal } from './service-procedures.ts'
 
 const HISTORY = 'mysql.rds_global_status_history'
 const COLLECT = 'rds_collect_global_status_history'
@@ -20,7 +20,7 @@ const procedure = (name: string, body: string, parameters = ''): Routine => ({
   kind: 'PROCEDURE',
   name,
   parameters,
-  body: `BEGIN ${body} END`,
+  body: `BEGIN ${REFUSE_IF_READ_ONLY} BEGIN ${body} END; END`,
 })
 
 /** @param unit of the interval that users set */
