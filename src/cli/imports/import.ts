@@ -110,7 +110,7 @@ async function start(home: Home, input: Input['start']): Promise<void> {
 }
 
 async function finish(home: Home, { positionals: [name] }: Input['finish']): Promise<void> {
-  const { id, cluster, state, progress } = await describe(home, name)
+  const { id, cluster, state, progress, notes } = await describe(home, name)
   // A command that is repeated after a lost response only waits.
   if (state !== 'finished' && !(state === 'finishing' && progress === null)) {
     let hasResponded = false
@@ -126,6 +126,7 @@ async function finish(home: Home, { positionals: [name] }: Input['finish']): Pro
       )
   }
   const now = await watchImport(home, id, hasEnded)
+  printFindings(now.notes.filter(({ text }) => !notes.some((each) => each.text === text)))
   if (now.comparedTables !== null) print(`tables compared: ${now.comparedTables}, all equal`)
   await printOutcome(home, now)
 }

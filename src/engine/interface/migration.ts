@@ -129,6 +129,8 @@ export interface Comparison {
   readonly tables: number
   /** One sentence for each table or definition that differs. */
   readonly differences: readonly string[]
+  /** Notes on differences that do not prevent a cutover, such as settings. */
+  readonly notes?: readonly Finding[]
 }
 
 export interface Follower {

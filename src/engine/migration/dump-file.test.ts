@@ -48,6 +48,15 @@ it('leaves other bytes as they are', async () => {
     assert.equal((await read(Buffer.from(hex, 'hex'))).toString('hex'), hex)
 })
 
+it('refuses UTF-8 that a shell has decoded in a code page, unless other text is intact', async () => {
+  for (const garbled of ['Gr├╝├ƒe ≡ƒÿÇ', 'Gr├╝├ƒe ­ƒÿÇ', 'GrÃ¼ÃŸe ðŸ˜€']) {
+    // The first chunk ends inside the umlaut.
+    const text = `-- ${' '.repeat((128 << 10) - 6)}${garbled}\n`
+    await assert.rejects(read(utf16(text)), /garbled its text/)
+    assert.equal(String(await read(utf16(`${text}ä\n`))), `${text}ä\n`)
+  }
+})
+
 it('follows no link', async () => {
   symlinkSync(path, join(home, 'link'))
   await assert.rejects(buffer(readDump(join(home, 'link'), { home })), { code: 'BadParameter' })

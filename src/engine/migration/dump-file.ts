@@ -6,6 +6,7 @@ import { engineAccount } from '../../system/process/account.ts'
 import { messageOf } from '../../system/user-error.ts'
 import { EngineError } from '../interface/engine-error.ts'
 import { streamClient } from './client-program.ts'
+import { MisreadText } from './misread-text.ts'
 
 export interface DumpOptions {
   /** The region's home, which decompressors must not see. */
@@ -15,6 +16,8 @@ export interface DumpOptions {
   readonly onProgress?: (doneBytes: number, totalBytes: number) => void
   /** Called before the first chunk if the text is converted from UTF-16 to UTF-8. */
   readonly onUtf16?: () => void
+  /** Called before the first chunk if the text has the byte-order mark of UTF-8, whatever encoding its SQL declares. */
+  readonly onUtf8Mark?: () => void
 }
 
 type Chunks = AsyncIterable<Buffer>
@@ -79,8 +82,25 @@ async function* byMagic(chunks: Chunks, filter: (hex: string, all: Chunks) => Ch
 
 async function* fromUtf16(chunks: Chunks, encoding: 'utf-16le' | 'utf-16be'): AsyncGenerator<Buffer> {
   const decoder = new TextDecoder(encoding, { fatal: true })
-  for await (const chunk of chunks) yield Buffer.from(decoder.decode(chunk, { stream: true }))
+  const misread = new MisreadText()
+  let unchecked = ''
+  for await (const chunk of chunks) {
+    const text = decoder.decode(chunk, { stream: true })
+    // The end of a chunk can split the characters that stand for one.
+    let end = text.length
+    while (end > 0 && text.charCodeAt(end - 1) > 0x7f) end--
+    if (end > 0 || unchecked.length > CHUNK_BYTES) {
+      misread.add(unchecked + text.slice(0, end))
+      unchecked = ''
+    }
+    unchecked += text.slice(end)
+    yield Buffer.from(text)
+  }
   decoder.decode()
+  if (misread.example !== undefined)
+    throw new Error(
+      `a shell has garbled its text (${misread.example}) while saving it as UTF-16: dump with --result-file or --file; if the text is right, save it as UTF-8`,
+    )
 }
 
 async function* withoutUtf8Mark(chunks: Chunks): AsyncGenerator<Buffer> {
@@ -91,8 +111,11 @@ async function* withoutUtf8Mark(chunks: Chunks): AsyncGenerator<Buffer> {
   }
 }
 
-function decode(hex: string, chunks: Chunks, { onUtf16 }: DumpOptions): Chunks {
-  if (hex.startsWith('efbbbf')) return withoutUtf8Mark(chunks)
+function decode(hex: string, chunks: Chunks, { onUtf16, onUtf8Mark }: DumpOptions): Chunks {
+  if (hex.startsWith('efbbbf')) {
+    onUtf8Mark?.()
+    return withoutUtf8Mark(chunks)
+  }
   const isLittleEndian = /^(?:fffe|(?:(?!00)..00){3})/.test(hex)
   if (!isLittleEndian && !/^(?:feff|(?:00(?!00)..){3})/.test(hex)) return chunks
   onUtf16?.()

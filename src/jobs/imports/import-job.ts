@@ -102,7 +102,9 @@ export class ImportJob {
       const comparison = await checkCutover(this.#context, this.#record, this.#stepContext(signal))
       signal.throwIfAborted()
       if (comparison.differences.length === 0) {
-        this.#enter({ is: 'opening', outcome: { is: 'finished', tables: comparison.tables } })
+        this.#enter({ is: 'opening', outcome: { is: 'finished', tables: comparison.tables } }, () => ({
+          notes: cleanFindings([...this.#record.notes, ...(comparison.notes ?? [])]),
+        }))
         this.wake()
       }
       return comparison

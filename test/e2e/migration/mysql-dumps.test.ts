@@ -1,4 +1,4 @@
-// e2e: 70 s, if-time
+// e2e: 80 s, if-time
 /** Loads real dumps into single instances. */
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
@@ -20,6 +20,7 @@ const MARIADB = await readFile(join(import.meta.dirname, '../../fixtures/mariadb
 const VARIANTS = {
   plain: MARIADB,
   windows: `\ufeff${MARIADB.replaceAll('\n', '\r\n')}`,
+  mac: MARIADB.replaceAll('\n', '\r'),
   utf16: Buffer.from(`\ufeff${MARIADB}`, 'utf16le'),
   earlier: gzipSync(MARIADB.replace('/*M!999999', '/*!999999')),
 }
@@ -45,6 +46,49 @@ describe('dumps of MySQL and MariaDB', { skip: await mysqlProblem() }, () => {
       await checkTraps(target, series !== '5.7')
       assert.equal(await target.run("SHOW DATABASES LIKE 'unused'; SELECT @@max_allowed_packet"), `${64 << 20}`)
     })
+
+  it('loads what a script says, or refuses it', async (t) => {
+    await using folder = await mkdtempDisposable(join(tmpdir(), 'borealis-dump-'))
+    await using target = await MysqlInstance.running()
+    const path = join(folder.path, 'dump.sql')
+    const table = (type: string) => `CREATE TABLE \`t\` (\`v\` ${type});\n`
+    const latin1 = `/*!40101 SET NAMES latin1 */;\n${table('text')}INSERT INTO t VALUES ('Grüße');`
+    const utf16 = (text: string) => Buffer.from(`\ufeff${text}`, 'utf16le')
+    const cases = {
+      latin1: [Buffer.from(latin1, 'latin1'), 'Grüße'],
+      latin1_as_utf16: [utf16(latin1), 'Grüße'],
+      latin1_as_utf8: [`\ufeff${latin1}`, 'Grüße'],
+      garbled_default: [utf16(latin1.replace('text', "char(9) DEFAULT 'Ã¼'")), /garbled a definition/],
+      binary_as_utf16: [utf16(`${table('blob')}INSERT INTO t VALUES (_binary 'ÿ');`), /changed binary values/],
+      lost_labels: [`SET sql_mode = '';\n${table("enum('?','?')")}INSERT INTO t VALUES ('👍');`, /emoji in labels/],
+      cut: [`-- phpMyAdmin SQL Dump\nSTART TRANSACTION;\n${table('int')}`, /truncated/],
+      rollbacks: [
+        `${table('longtext')}INSERT INTO t VALUES ('kept'); ROLLBACK; BEGIN; INSERT INTO t VALUES ('${'x'.repeat(1 << 20)}'); ROLLBACK;`,
+        'kept',
+      ],
+      qualified: [
+        `${table('text')}USE mysql; CREATE USER jo; INSERT INTO qualified.t SELECT user FROM mysql.user WHERE user = 'jo';`,
+        'jo',
+      ],
+      mysql: [table('int'), /mysql is a system schema: .*--database/],
+    } as const
+    for (const [name, [content, expected]] of Object.entries(cases))
+      await t.test(name, async () => {
+        await writeFile(path, content)
+        if (expected instanceof RegExp) return assert.rejects(loadDump(target, path, name), expected)
+        await loadDump(target, path, name)
+        assert.equal(await target.run(`SET NAMES utf8mb4; SELECT LEFT(v, 9) FROM ${name}.t`), expected)
+      })
+    const check = async () =>
+      (await MYSQL_IMPORTER.inspectDump({ path, database: 'mysql' }, INSPECTION))?.findings[0]?.is
+    assert.equal(await check(), 'problem')
+    await writeFile(
+      path,
+      `USE named;\n${table("timestamp, `d` date GENERATED ALWAYS AS (date(`v`)) STORED, `f` float, `c` char(1) DEFAULT '?'")}`,
+    )
+    assert.equal(await check(), undefined)
+    assert.match(await loadDump(target, path, 'mysql'), /emoji .*named.t.c\n.*time zone.*\n.*FLOAT.*\n.*truncation/)
+  })
 
   it("translates MariaDB's dump however it was saved, and refuses bad ones", async () => {
     await using folder = await mkdtempDisposable(join(tmpdir(), 'borealis-dump-'))

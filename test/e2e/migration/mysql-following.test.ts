@@ -8,6 +8,7 @@ import { createConnection } from 'mysql2/promise'
 import type { Channel } from '../../../src/engine/interface/migration.ts'
 import { MYSQL_CLUSTER_MIGRATION as migration } from '../../../src/engine/mysql/migration/follow/cluster-migration.ts'
 import { MYSQL_FOLLOWER as follower } from '../../../src/engine/mysql/migration/follow/follower.ts'
+import { DEFINITIONS, MYSQL_8_DEFINITIONS } from '../../support/engines/mysql-definitions.ts'
 import { MysqlInstance } from '../../support/engines/mysql-instance.ts'
 import { mysqlProblem } from '../../support/engines/mysql-packages.ts'
 import { checkLedger, differencesOf, followMore, stepContext, textOf } from '../../support/engines/mysql-steps.ts'
@@ -33,6 +34,43 @@ async function lead({ local, address, authority }: MysqlInstance, id: string): P
   return { id, source: { ...address, user, password, database: null, tls: 'verify-full', authority }, isManaged: true }
 }
 
+const WRITE = 'INSERT INTO shop_main.ledger VALUES (-5)'
+const WRITES = [
+  WRITE,
+  `START TRANSACTION READ WRITE; ${WRITE}; COMMIT`,
+  `SET SESSION transaction_read_only = 0; ${WRITE}`,
+  `SET ROLE ALL; FLUSH LOCAL PRIVILEGES; ${WRITE}`,
+  `XA START 'x'; ${WRITE}`,
+  `PREPARE s FROM '${WRITE}'; EXECUTE s`,
+  'USE kinds; CREATE TEMPORARY TABLE own SELECT 1 AS n; UPDATE own, parents SET own.n = 2, parents.id = 7',
+  'CALL kinds.add_parent(9)',
+  'SELECT kinds.added_parent(9)',
+  'TRUNCATE shop_main.keyless',
+  'CREATE TABLE kinds.more (id INT)',
+  'ALTER TABLE kinds.parents AUTO_INCREMENT = 99',
+  'DROP DATABASE kinds',
+  'ALTER EVENT kinds.weekly DISABLE',
+  'GRANT CONNECTION_ADMIN ON *.* TO CURRENT_USER',
+  "SET PASSWORD FOR operator0 = 'other'",
+  'SET DEFAULT ROLE NONE TO operator0',
+  'SET GLOBAL read_only = 0',
+  'SET sql_log_bin = 0',
+  'STOP REPLICA',
+  'CALL mysql.rds_stop_replication',
+  "CALL mysql.rds_set_configuration('binlog retention hours', 99)",
+  'CALL mysql.rds_enable_gsh_collector',
+  'CALL mysql.rds_collect_global_status_history',
+]
+
+async function checkReadOnly(instance: MysqlInstance): Promise<void> {
+  const unexpected: string[] = []
+  for (const sql of WRITES) {
+    const result = await run(instance, sql).then(() => 'accepted', String)
+    if (!/read-only|Access denied/.test(result)) unexpected.push(`${sql}: ${result}`)
+  }
+  assert.deepEqual(unexpected, [])
+}
+
 const RETENTION_DAYS = 'SELECT @@binlog_expire_logs_seconds DIV 86400'
 
 describe('a MySQL cluster that follows another', { skip: await mysqlProblem() }, () => {
@@ -45,6 +83,11 @@ describe('a MySQL cluster that follows another', { skip: await mysqlProblem() },
       await run(blue, `${LEDGER_SCHEMA}; CREATE TABLE legacy (id INT) ENGINE=MyISAM`)
       assert.match(textOf(await migration.check(blue.local, to)), /^problem: .*shop_main.legacy$/)
       await run(blue, 'DROP TABLE shop_main.legacy')
+      await run(
+        blue,
+        `CREATE DATABASE kinds; USE kinds; ${DEFINITIONS}; ${MYSQL_8_DEFINITIONS};
+        CREATE USER operator0, operator1; GRANT CONNECTION_ADMIN, RELOAD, INSERT ON *.* TO operator0, operator1`,
+      )
       let channel = await lead(blue, 'first')
       await using green = await MysqlInstance.running({}, from, blue)
       assert.equal(
@@ -72,9 +115,12 @@ describe('a MySQL cluster that follows another', { skip: await mysqlProblem() },
         await run(
           source,
           `${INSERT_ODD_VALUES}; CREATE USER user${turn} IDENTIFIED BY 'secret'; GRANT SELECT ON *.* TO user${turn};
-          CREATE EVENT shop_main.event${turn} ON SCHEDULE AT NOW() + INTERVAL 1 DAY DO DO 1`,
+          CREATE EVENT shop_main.event${turn} ON SCHEDULE AT NOW() + INTERVAL 1 DAY DO DO 1;
+          BEGIN; INSERT INTO shop_main.odd_values (id) VALUES (${turn + 1}000); ROLLBACK;
+          REVOKE CONNECTION_ADMIN ON *.* FROM operator${turn}; CALL mysql.rds_set_configuration('binlog retention hours', 3${turn})`,
         )
         await followMore(target, channel, load)
+        await checkReadOnly(target)
         await target.restartAs({})
         assert.deepEqual(await differencesOf(target, channel), [])
         assert.deepEqual(await migration.check(target.local, source.local.version), [])
@@ -94,6 +140,11 @@ describe('a MySQL cluster that follows another', { skip: await mysqlProblem() },
         await checkLedger(target, load)
         assert.match(await target.run(`SHOW EVENTS FROM shop_main LIKE 'event${turn}'`), /admin@%.*\tENABLED/)
         await target.run('DO 1', { name: `user${turn}`, password: 'secret' })
+        assert.equal(
+          await target.run(`INSERT INTO shop_main.odd_values () VALUES (); SELECT LAST_INSERT_ID(), value,
+            (SELECT COUNT(*) FROM mysql.global_grants WHERE user = 'operator${turn}' AND priv LIKE '%CONNECTION_ADMIN') FROM mysql.rds_configuration`),
+          `${turn + 1}001\t3${turn}\t0`,
+        )
         await migration.resign(source.local, id)
         await source.setAccess('read-only')
         for (let i = 0; i < 2; i++) await migration.follow(source.local, channel, null, stepContext())
@@ -101,10 +152,11 @@ describe('a MySQL cluster that follows another', { skip: await mysqlProblem() },
 
       const subject = "SELECT x509_subject FROM mysql.user WHERE user = 'rdsrepladmin'"
       assert.notEqual(await blue.run(subject), await green.run(subject))
+      await green.asAdministrator((query) => query('GRANT DELETE ON kinds.* TO user0'))
       await green.asAdministrator((query) => query('DELETE FROM shop_main.audit WHERE id = 1'))
       assert.match(
         `${await differencesOf(green, channel)}`,
-        /^table shop_main.audit has \d+ rows in the source, but \d+ in the target$/,
+        /^table shop_main.audit has \d+ rows in the source, but \d+ in the target,account user0@% has only in the target: DELETE ON `kinds`.\*$/,
       )
       await run(blue, 'DELETE FROM shop_main.audit WHERE id = 1')
       await assert.rejects(follower.catchUp(green.local, channel, stepContext()), /cannot be applied.*audit/)

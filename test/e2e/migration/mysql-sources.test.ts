@@ -106,7 +106,7 @@ describe('imports of MySQL servers', { skip: await mysqlProblem() }, () => {
       await source.query(`SET sql_log_bin = 0; UPDATE shop_main.keyless SET weight = weight * 1.0000002 LIMIT 1;
         UPDATE shop_main.odd_values SET doc = '[]' WHERE id = 3; ALTER TABLE shop_later.items ADD n INT`)
       assert.deepEqual((await differencesOf(target, channel)).toSorted(), [
-        'table shop_later.items has another definition in the source',
+        'table shop_later.items has another definition in the source: column n',
         'table shop_main.keyless has other values in the source',
         'table shop_main.odd_values has other values in the source',
       ])

@@ -38,6 +38,8 @@ export interface MysqlSourceOptions {
   readonly series: string
   /** Default: true. */
   readonly hasGtids?: boolean
+  /** The time zone of its host. Default: UTC. */
+  readonly timeZone?: string
   readonly settings?: Readonly<Record<string, string>>
 }
 
@@ -176,7 +178,10 @@ export class MysqlSource {
       ...this.options.settings,
     })
     const args = [...serverArguments(this.#installation, join(this.folder, 'data')), ...settings]
-    const child = spawn(this.#installation.server[0], args, { stdio: 'ignore', env: { TZ: 'UTC' } })
+    const child = spawn(this.#installation.server[0], args, {
+      stdio: 'ignore',
+      env: { TZ: this.options.timeZone ?? 'UTC' },
+    })
     this.#process = child
     const hasStartedOrExited = () => this.query('DO 1').catch(() => child.exitCode !== null)
     await until('the source starts', hasStartedOrExited, START_MS_MAX)

@@ -62,7 +62,7 @@ export function withPhysicalBackups(importer: Importer, format: PhysicalFormat):
     async load(target, dump, options, context) {
       const { home, account } = target
       if (!(await format.recognizes(dump.path, home))) return importer.load(target, dump, options, context)
-      return PrivateCopy.with({ ...context, home, account }, (copy) =>
+      const notes = await PrivateCopy.with({ ...context, home, account }, (copy) =>
         format.serve(dump.path, copy, ({ source }) =>
           importer.copy(
             target,
@@ -72,6 +72,7 @@ export function withPhysicalBackups(importer: Importer, format: PhysicalFormat):
           ),
         ),
       )
+      return notes.filter(({ text }) => !format.serverNotes.test(text))
     },
   }
 }

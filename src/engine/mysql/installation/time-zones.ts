@@ -4,7 +4,7 @@ import { engineAccount } from '../../../system/process/account.ts'
 import { runProgram } from '../../process/program.ts'
 import type { MysqlInstallation } from './installation.ts'
 
-const ZONES = '/usr/share/zoneinfo'
+export const ZONES = '/usr/share/zoneinfo'
 const PROGRAM = 'mysql_tzinfo_to_sql'
 const DEADLINE_MS = 60_000
 /** The output has 5 MB. */

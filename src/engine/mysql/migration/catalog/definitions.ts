@@ -3,6 +3,8 @@ import { EngineError } from '../../../interface/engine-error.ts'
 import { identifier } from '../../sql/session.ts'
 import { readValues } from '../../wire/messages.ts'
 import { explaining, type Session, unlessError } from '../connection/session.ts'
+import { withExactColumns } from './exact-columns.ts'
+import { identifySystemZone } from './system-zone.ts'
 import { listDatabases, type ObjectName, ofUsers, quotedName, shownName } from './tables.ts'
 
 export type ObjectKind = 'DATABASE' | 'TABLE' | 'VIEW' | 'FUNCTION' | 'PROCEDURE' | 'TRIGGER' | 'EVENT'
@@ -35,6 +37,9 @@ const COLUMNS: Readonly<Record<ObjectKind, readonly string[]>> = {
 /** ER_VIEW_INVALID: the view's tables or columns are gone. */
 const INVALID_VIEW = 1356
 
+/** An unknown database, table, routine, trigger or event: it was dropped after it had been listed. */
+const DROPPED = [1049, 1146, 1305, 1360, 1539]
+
 const LISTS = [
   `SELECT IF(table_type = 'VIEW', 'VIEW', 'TABLE') AS kind, table_schema AS db, table_name AS name FROM information_schema.tables
     WHERE ${ofUsers('table_schema')} ORDER BY db, name`,
@@ -55,7 +60,7 @@ export async function listInvalidViews({ query }: Session): Promise<string[]> {
     WHERE ${ofUsers('table_schema')} AND table_type = 'VIEW'`)
   const invalid: string[] = []
   for (const view of views) {
-    await unlessError([INVALID_VIEW], query(`SHOW CREATE VIEW ${quotedName(view)}`))
+    await unlessError([INVALID_VIEW, ...DROPPED], query(`SHOW CREATE VIEW ${quotedName(view)}`))
     if ((await query('SHOW WARNINGS')).some(({ Code }) => Number(Code) === INVALID_VIEW)) invalid.push(shownName(view))
   }
   return invalid
@@ -70,7 +75,12 @@ async function listObjects(source: Session): Promise<SchemaObject[]> {
   return objects.filter((each) => each.kind !== 'VIEW' || !invalid.includes(shownName(each)))
 }
 
-async function readDefinition(source: Session, object: SchemaObject): Promise<Definition> {
+export interface ReadOptions {
+  /** `Channel.isManaged`. The labels of a clone never pass through `SHOW CREATE`, and its login cannot create temporary tables. */
+  readonly isManaged?: boolean
+}
+
+async function readDefinition(source: Session, object: SchemaObject, readsLabels: boolean): Promise<Definition> {
   const columns = COLUMNS[object.kind]
   const name = object.kind === 'DATABASE' ? identifier(object.db) : quotedName(object)
   let values: (string | null)[] = []
@@ -78,17 +88,29 @@ async function readDefinition(source: Session, object: SchemaObject): Promise<De
     values = readValues(row, columns.length + 1, 'latin1').slice(1)
   })
   const { sql, ...variables } = Object.fromEntries(columns.map((column, i) => [column, values[i] ?? '']))
+  if (sql && object.kind === 'TABLE')
+    return { ...object, sql: await withExactColumns(source, object, sql, readsLabels), variables }
   if (sql) return { ...object, sql, variables }
   throw new EngineError('OperationFailed', `${describeObject(object)} cannot be read: grant the user SELECT ON *.*`)
 }
 
-/** @param kinds default: all */
-export async function readDefinitions(source: Session, kinds?: readonly ObjectKind[]): Promise<Definition[]> {
-  const objects = (await listObjects(source)).filter(({ kind }) => kinds?.includes(kind) ?? true)
+export async function readDefinitions(source: Session, { isManaged }: ReadOptions = {}): Promise<Definition[]> {
+  const objects = await listObjects(source)
   const definitions: Definition[] = []
   // A conversion would damage binary defaults and literals.
   await source.run('SET character_set_results = binary')
-  for (const each of objects) definitions.push(await explaining(describeObject(each), readDefinition(source, each)))
+  for (const each of objects) {
+    const definition = await explaining(
+      describeObject(each),
+      unlessError(DROPPED, readDefinition(source, each, !isManaged)),
+    )
+    if (definition !== undefined) definitions.push(definition)
+  }
   await source.run('SET character_set_results = utf8mb4')
-  return definitions
+  const inSystemZone = ({ variables }: Definition): boolean => variables.time_zone === 'SYSTEM'
+  if (!definitions.some(inSystemZone)) return definitions
+  const zone = await identifySystemZone(source)
+  return definitions.map((each) =>
+    inSystemZone(each) ? { ...each, variables: { ...each.variables, time_zone: zone } } : each,
+  )
 }

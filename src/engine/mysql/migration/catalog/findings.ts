@@ -21,6 +21,10 @@ export class FindingList {
     this.#names.set(finding, (this.#names.get(finding) ?? new Set<string>()).add(name))
   }
 
+  namesOf(finding: Finding): string[] {
+    return [...(this.#names.get(finding) ?? [])]
+  }
+
   get all(): Finding[] {
     return [...this.#names].flatMap(([finding, names]) => naming(names, finding))
   }

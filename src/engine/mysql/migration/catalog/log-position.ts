@@ -35,13 +35,13 @@ export const compareFilePositions = (a: FilePosition, b: FilePosition): number =
 export interface LoggedChanges {
   /** The tables with row events, as `db.name`. */
   readonly tables: ReadonlySet<string>
-  /** Whether the events are only those of RDS itself, which writes to its own tables every few minutes. */
+  /** Whether the events are only those of RDS itself, which writes to its own tables every few minutes, or change no data. */
   readonly isHousekeeping: boolean
 }
 
 const FRAMING_EVENT = /^(?:(?:Anonymous_)?Gtid|Previous_gtids|Format_desc|Rotate|Stop|Xid|Rows_query|\w+_rows\w*)$/
 const HOUSEKEEPING =
-  /^(?:use `\w+`; )?(?:BEGIN$|COMMIT$|FLUSH |(?:INSERT INTO |DELETE FROM |UPDATE |table_id: \d+ \()mysql\.rds_)/i
+  /^(?:use `\w+`; )?(?:BEGIN$|COMMIT$|FLUSH |DROP TEMPORARY TABLE |(?:INSERT INTO |DELETE FROM |UPDATE |table_id: \d+ \()mysql\.rds_)/i
 
 export async function changesBetween(source: Session, from: FilePosition, to: FilePosition): Promise<LoggedChanges> {
   const events: Row[] = []

@@ -17,19 +17,20 @@ export interface Column {
   readonly name: string
   /** `DATA_TYPE`: `varchar` */
   readonly type: string
+  readonly isGenerated: boolean
 }
 
 export interface Table extends ObjectName {
   readonly engine: string
   /** An estimate. */
   readonly bytes: number
-  /** All but generated columns. */
   readonly columns: readonly Column[]
 }
 
 export const quotedName = ({ db, name }: ObjectName | Row): string => `${identifier(`${db}`)}.${identifier(`${name}`)}`
 export const shownName = ({ db, name }: ObjectName | Row): string => `${db}.${name}`
 export const isJson = ({ type }: Column): boolean => type === 'json'
+export const writableColumns = ({ columns }: Table): Column[] => columns.filter((each) => !each.isGenerated)
 export const isTransactional = ({ engine }: Table): boolean => engine === 'InnoDB'
 
 export async function listDatabases({ query }: Session): Promise<string[]> {
@@ -41,15 +42,19 @@ export async function listDatabases({ query }: Session): Promise<string[]> {
 export async function listTables({ query }: Session): Promise<Table[]> {
   const tables = await query(`SELECT table_schema AS db, table_name AS name, engine AS engine, data_length AS bytes
     FROM information_schema.tables WHERE table_type = 'BASE TABLE' AND ${ofUsers('table_schema')} ORDER BY bytes DESC`)
-  const columns = await query(`SELECT table_schema AS db, table_name AS name, column_name AS field, data_type AS type
-    FROM information_schema.columns WHERE ${ofUsers('table_schema')} AND generation_expression = '' ORDER BY ordinal_position`)
+  const columns = await query(`SELECT table_schema AS db, table_name AS name, column_name AS field, data_type AS type,
+    extra AS extra FROM information_schema.columns WHERE ${ofUsers('table_schema')} ORDER BY ordinal_position`)
   const byTable = Map.groupBy(columns, quotedName)
   return tables.map((row) => ({
     db: `${row.db}`,
     name: `${row.name}`,
     engine: row.engine ?? 'unreadable',
     bytes: Number(row.bytes),
-    columns: (byTable.get(quotedName(row)) ?? []).map(({ field, type }) => ({ name: `${field}`, type: `${type}` })),
+    columns: (byTable.get(quotedName(row)) ?? []).map(({ field, type, extra }) => ({
+      name: `${field}`,
+      type: `${type}`,
+      isGenerated: / GENERATED/.test(`${extra}`),
+    })),
   }))
 }
 

@@ -27,7 +27,8 @@ export const IDLE_SECONDS_MAX = 7 * 24 * 3600
 /** Overrides the server's defaults that would change results, or end a session that waits for the other side. */
 const SETTINGS = `SET NAMES utf8mb4, autocommit = 1, completion_type = 0, sql_mode = '', time_zone = '+00:00', sql_big_selects = 1,
   sql_select_limit = 18446744073709551615, sql_quote_show_create = 1, max_execution_time = 0, wait_timeout = ${IDLE_SECONDS_MAX},
-  net_write_timeout = 3600, group_concat_max_len = 65536`
+  net_write_timeout = 3600, group_concat_max_len = 65536, sql_safe_updates = 0, sql_auto_is_null = 0
+  /*!80003 , information_schema_stats_expiry = 0 */ /*!80030 , show_gipk_in_create_table_and_information_schema = 1 */`
 
 export const verifiesCertificate = ({ tls }: SourceServer): boolean => tls.startsWith('verify')
 

@@ -1,18 +1,24 @@
 /** Creates the objects of a source in the target, each with the settings of the session that created it. */
+
 import { identifier, literal } from '../../sql/session.ts'
+import { DEFAULT_QUOTING } from '../../wire/lexer.ts'
+import { columnsAt } from '../catalog/column-definitions.ts'
 import { type Definition, describeObject, type ObjectKind } from '../catalog/definitions.ts'
-import type { FindingList } from '../catalog/findings.ts'
-import { quotedName } from '../catalog/tables.ts'
+import { keepingDefaults } from '../catalog/exact-columns.ts'
+import { type FindingList, note } from '../catalog/findings.ts'
+import { StatementEditor } from '../catalog/statement-editor.ts'
+import { quotedName, shownName } from '../catalog/tables.ts'
 import { explaining, hasNumber, type Session } from '../connection/session.ts'
 import type { AccountImport } from '../load/account-import.ts'
 import { rewriteDefiner, rewriteStorage, supportedModes } from '../load/definition-rewrite.ts'
 import { LOADING_MODE } from '../load/loader.ts'
-import { StatementEditor } from '../load/statement-editor.ts'
 
 /** ER_NO_SUCH_TABLE */
 const NO_SUCH_TABLE = 1146
+/** ER_EVENT_CANNOT_CREATE_IN_THE_PAST */
+const EVENT_IN_THE_PAST = '1588'
 
-export const COUNTER = /(?<=ENGINE=\w+) AUTO_INCREMENT=\d+/
+export const EXPIRED = note('events whose time has passed are left out')
 
 export interface SchemaTarget {
   readonly session: Session
@@ -46,6 +52,8 @@ async function create(
   const variables = Object.entries({ ...others, sql_mode: supportedModes(mode) })
   await session.run(`SET ${variables.map(([name, value]) => `${name} = ${literal(value)}`).join(', ')}`)
   await session.run(editor.bytes)
+  if (kind === 'EVENT' && (await session.query('SHOW WARNINGS')).some(({ Code }) => Code === EVENT_IN_THE_PAST))
+    findings.add(EXPIRED, shownName(definition))
   await setCollation(current)
 }
 
@@ -68,13 +76,18 @@ export async function createObjects(target: SchemaTarget, all: readonly Definiti
   }
 }
 
-/** Skips the ids that the source has used since its tables were read. Their rows may be deleted already. */
-export async function advanceCounters(
-  session: Session,
-  created: readonly Definition[],
-  current: readonly Definition[],
-) {
-  for (const [i, table] of current.entries())
-    if (table.kind === 'TABLE' && table.sql !== created[i]?.sql)
-      await session.run(`ALTER TABLE ${quotedName(table)}${COUNTER.exec(table.sql)?.[0] ?? ''}`)
+/** Full-text indexes read their stopword table when they are built, and it had no rows then. */
+export async function applyStopwords(writer: Session, definitions: readonly Definition[]): Promise<void> {
+  if (!(await writer.value("CONCAT_WS('', @@innodb_ft_server_stopword_table, @@innodb_ft_user_stopword_table)"))) return
+  for (const table of definitions.filter(({ kind }) => kind === 'TABLE')) {
+    const editor = new StatementEditor(table.sql, DEFAULT_QUOTING, writer.release)
+    const indexes = editor.items(columnsAt(editor)).filter(([first]) => editor.words[first] === 'FULLTEXT')
+    if (indexes.length === 0) continue
+    // Copying the table would compute its generated columns again.
+    const kept = Buffer.from(`, ALGORITHM = INPLACE${await keepingDefaults(writer, table)}`)
+    const alter = (clause: string) =>
+      writer.run(Buffer.concat([Buffer.from(`ALTER TABLE ${quotedName(table)} `), Buffer.from(clause, 'latin1'), kept]))
+    for (const [first] of indexes) await alter(`DROP ${editor.text(first + 1, first + 2)}`)
+    for (const [first, last] of indexes) await alter(`ADD ${editor.text(first, last)}`)
+  }
 }

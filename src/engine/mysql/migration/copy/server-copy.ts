@@ -2,27 +2,44 @@
 import { isDeepStrictEqual } from 'node:util'
 import { EngineError } from '../../../interface/engine-error.ts'
 import type { Channel, Importer, LocalServer, StepContext } from '../../../interface/migration.ts'
+import { requireEqualCopy } from '../../../migration/copy-verdict.ts'
 import { literal } from '../../sql/session.ts'
-import { readDefinitions } from '../catalog/definitions.ts'
-import { FindingList } from '../catalog/findings.ts'
+import { DEFAULT_QUOTING } from '../../wire/lexer.ts'
+import { timeZoneUses } from '../catalog/column-definitions.ts'
+import { advanceCounters, readCounters } from '../catalog/counters.ts'
+import type { Definition } from '../catalog/definitions.ts'
+import { FindingList, note } from '../catalog/findings.ts'
 import { hasWildcardGrants, readGrantTables } from '../catalog/grant-tables.ts'
 import type { LogPosition } from '../catalog/log-position.ts'
-import { isTransactional, listTables, shownName, type Table } from '../catalog/tables.ts'
-import { connectSource } from '../connection/connect.ts'
+import { StatementEditor } from '../catalog/statement-editor.ts'
+import { isTransactional, listTables, quotedName, shownName, type Table } from '../catalog/tables.ts'
+import { compareAccounts, readSourceGrants } from '../compare/account-comparison.ts'
+import { compareSchema, readSchema } from '../compare/schema-comparison.ts'
+import { compareSettings } from '../compare/settings-comparison.ts'
+import { compareRows } from '../compare/table-digest.ts'
+import { connectLocal, connectSource } from '../connection/connect.ts'
 import { explaining, type Session } from '../connection/session.ts'
 import { keepFollowing } from '../follow/follow-state.ts'
 import { ReplicaChannel } from '../follow/replica-channel.ts'
 import { AccountImport } from '../load/account-import.ts'
 import { Loader, loadingVariables } from '../load/loader.ts'
-import { advanceCounters, COUNTER, createObjects } from './schema-copy.ts'
-import { beginSnapshot, whileGuarded } from './source-snapshot.ts'
+import { applyStopwords, createObjects, EXPIRED } from './schema-copy.ts'
+import { beginSnapshot, type Snapshot, whileGuarded } from './source-snapshot.ts'
 import { copyTable } from './table-copy.ts'
+import { copyZonedTable } from './zoned-copy.ts'
 
 /** Leaves room in the smallest instance, which accepts 60 connections. */
 const JOBS_MAX = 32
+const COUNTER = /(?<=ENGINE=\w+) AUTO_INCREMENT=\d+/
+
+const UNLOCKED = note(
+  'tables that were copied without a lock differ from the source by now',
+  'stop all writes, and import again',
+)
 
 const readCatalog = async (source: Session) => ({
-  definitions: await readDefinitions(source),
+  ...(await readSchema(source)),
+  expandedGrants: await readSourceGrants(source),
   grants: await readGrantTables(source),
 })
 
@@ -33,11 +50,49 @@ const withoutCounters = ({ definitions, grants }: Catalog) => ({
   grants,
 })
 
+type TableCopy = typeof copyTable
+
+function tableCopy(definitions: readonly Definition[]): TableCopy {
+  const statements = new Map(
+    definitions.filter(({ kind }) => kind === 'TABLE').map((each) => [quotedName(each), each.sql]),
+  )
+  return async (reader, writer, table, onCopied) => {
+    const editor = new StatementEditor(statements.get(quotedName(table)) ?? '', DEFAULT_QUOTING, writer.release)
+    if (timeZoneUses(editor).hasAny) await copyZonedTable(reader, writer, table, editor, onCopied)
+    else await copyTable(reader, writer, table, onCopied)
+  }
+}
+
+/** Compares each table as soon as it is copied, while the reader has the snapshot and the guard its locks. */
+function withComparison(copy: TableCopy, { isGuarded }: Snapshot, findings: FindingList): TableCopy {
+  return async (reader, writer, table, onCopied) => {
+    await copy(reader, writer, table, onCopied)
+    await writer.run('BEGIN')
+    const difference = await compareRows([reader, writer], table)
+    await writer.run('COMMIT')
+    if (difference === undefined) return
+    if (!isTransactional(table) && !isGuarded) findings.add(UNLOCKED, shownName(table))
+    else requireEqualCopy({ tables: 1, differences: [`table ${shownName(table)} ${difference}`] })
+  }
+}
+
+async function compareCatalog(catalog: Catalog, target: LocalServer, findings: FindingList, signal: AbortSignal) {
+  using session = await connectLocal(target, signal)
+  const { expandedGrants } = catalog
+  const masterUser = target.master.name
+  const exempt = [...catalog.exempt, ...findings.namesOf(EXPIRED).map((name) => `event ${name}`)]
+  return [
+    ...(await compareSchema({ ...catalog, exempt }, session, masterUser)).values(),
+    ...(expandedGrants ? await compareAccounts(expandedGrants, session, { masterUser, isManaged: false }) : []),
+  ]
+}
+
 /** Returns a function that copies tables in parallel, and reports the progress of all its calls. */
 function tableCopier(
   readers: readonly Session[],
   writers: readonly Session[],
   all: readonly Table[],
+  copy: TableCopy,
   context: StepContext,
 ) {
   let totalBytes = all.reduce((sum, { bytes }) => sum + bytes, 0)
@@ -52,7 +107,7 @@ function tableCopier(
         expectedBytes = Math.max(expectedBytes - bytes, 0)
         report()
       }
-      await explaining(`table ${shownName(table)}`, copyTable(reader, writer, table, onCopied))
+      await explaining(`table ${shownName(table)}`, copy(reader, writer, table, onCopied))
       totalBytes -= expectedBytes
       report()
     }
@@ -101,20 +156,40 @@ export const copyServer: Importer['copy'] = async (target, channel, { follows, j
   const readers: Session[] = []
   while (readers.length < parallelism) readers.push(sessions.use(await connect()))
   const snapshot = await beginSnapshot({ control, guard, readers, tables, follows, signal, connect })
-  const copy = tableCopier(snapshot.readers, writers, tables, context)
+  const copyOne = tableCopy(catalog.definitions)
+  const copy = tableCopier(
+    snapshot.readers,
+    writers,
+    tables,
+    follows ? copyOne : withComparison(copyOne, snapshot, findings),
+    context,
+  )
   await whileGuarded(guard, copy(tables.filter((each) => !isTransactional(each))))
   // Snapshots do not cover definitions.
   const current = await readCatalog(control)
   if (!isDeepStrictEqual(withoutCounters(catalog), withoutCounters(current)))
     throw new EngineError('WrongState', "the source's schema or accounts changed as the copy began: import again")
+  const counters = await readCounters(control)
   await copy(tables.filter(isTransactional))
   sessions.dispose()
 
   announce('creating triggers and accounts')
-  await advanceCounters(writers[0]!, catalog.definitions, current.definitions)
+  await applyStopwords(writers[0]!, catalog.definitions)
+  await advanceCounters(writers[0]!, counters)
   await createObjects(schema, catalog.definitions, ['TRIGGER', 'EVENT'])
   if (catalog.grants === undefined) await accounts.addMissingDefiners()
-  else await accounts.createAccounts(catalog.grants, await hasWildcardGrants(control))
-  if (snapshot.position !== undefined) await follow(target, channel, control, snapshot.position, signal)
-  return findings.all
+  else if (!(await hasWildcardGrants(control))) await accounts.createAccounts(catalog.grants, 'literal')
+  else await accounts.createAccounts(catalog.grants, follows ? 'expanded and kept' : 'expanded')
+  if (snapshot.position !== undefined) {
+    await follow(target, channel, control, snapshot.position, signal)
+    return findings.all
+  }
+  announce('comparing definitions and accounts')
+  const differences = await compareCatalog(catalog, target, findings, signal)
+  const settings = await compareSettings(control, forAccounts!)
+  return [
+    ...findings.all,
+    ...settings,
+    requireEqualCopy({ tables: tables.length - findings.namesOf(UNLOCKED).length, differences }),
+  ]
 }

@@ -1,20 +1,26 @@
 /** Finds what prevents an import, and what it will lock, change or leave out. Only reads. */
+
+import { engineAccount } from '../../../../system/process/account.ts'
 import type { Finding, Importer, SourceServer } from '../../../interface/migration.ts'
+import { installMysql } from '../../installation/installation.ts'
+import { serverVariables } from '../../parameter-groups/variable-catalog.ts'
 import { findWords } from '../../upgrade/definition-text.ts'
 import { findObstacles } from '../../upgrade/upgrade-check.ts'
 import { compareReleases, type Series, seriesOf } from '../../versions/versions.ts'
-import { describeObject, listInvalidViews, readDefinitions } from '../catalog/definitions.ts'
+import { type Definition, describeObject, listInvalidViews, readDefinitions } from '../catalog/definitions.ts'
 import { FindingList, naming, note, problem } from '../catalog/findings.ts'
 import { readGrantTables } from '../catalog/grant-tables.ts'
 import { readLogStatus } from '../catalog/log-position.ts'
+import { IN_SYSTEM_SCHEMA, isSystemObject } from '../catalog/system-objects.ts'
 import { isJson, isTransactional, listTables, ofUsers, quotedName, shownName, type Table } from '../catalog/tables.ts'
 import { targetVersion } from '../catalog/target-version.ts'
+import { noteOmittedSettings, readVariables } from '../compare/settings-comparison.ts'
 import { connectSource } from '../connection/connect.ts'
 import { explaining, releaseNumber, type Session, unlessDenied, unlessError } from '../connection/session.ts'
 import { PASSWORD_BYTES_MAX } from '../follow/replica-channel.ts'
 import { createUser } from '../load/account-statements.ts'
 import { CONVERTED, CONVERTIBLE_ENGINE } from '../load/definition-rewrite.ts'
-import { parametersFor, type Variables } from './source-parameters.ts'
+import { parametersFor, type Variables } from '../load/source-parameters.ts'
 import { readPrivileges, type SourcePrivileges } from './source-privileges.ts'
 
 /** MySQL 5.7 opens every table to list it. */
@@ -36,6 +42,7 @@ interface Facts {
   readonly variables: Variables
   readonly privileges: SourcePrivileges
   readonly tables: readonly Table[]
+  readonly definitions: readonly Definition[]
   readonly from: Series
   readonly to: Series
   readonly follows: boolean
@@ -44,11 +51,11 @@ interface Facts {
 
 type Check = (facts: Facts) => Iterable<Finding> | AsyncIterable<Finding>
 
-async function* checkVersions({ session, from, to, follows }: Facts) {
+async function* checkVersions({ session, definitions, from, to, follows }: Facts) {
   const next = LONG_TERM_SERIES.find((each) => compareReleases(each, from) > 0) ?? to
   if (follows && (compareReleases(to, from) < 0 || compareReleases(to, next) > 0))
     yield problem(`MySQL ${to} cannot replicate from ${from}`, `choose the same series or the next one, ${OR_ONCE}`)
-  const programs = await readDefinitions(session, ['FUNCTION', 'PROCEDURE', 'TRIGGER', 'EVENT'])
+  const programs = definitions.filter(({ kind }) => ['FUNCTION', 'PROCEDURE', 'TRIGGER', 'EVENT'].includes(kind))
   if (from === '5.7') {
     const uses = programs.flatMap((each) =>
       findWords(each.sql, REFUSED_BY_80, each.variables.sql_mode ?? '').map(
@@ -142,9 +149,32 @@ async function* checkTables({ session, tables }: Facts) {
   }
   yield* naming(
     tables.filter(({ columns }) => columns.some(isJson)).map(shownName),
-    note('JSON is copied as text, so its fractions keep about 15 digits, and its dates become strings'),
+    note('JSON is copied as text, so its dates and binary values become strings, and short decimals become doubles'),
   )
   yield* naming(await listInvalidViews(session), note('invalid views are left out'))
+}
+
+async function* checkDefinitions({ session, definitions }: Facts) {
+  const matching = (kind: Definition['kind'], pattern: RegExp) =>
+    definitions.filter((each) => each.kind === kind && pattern.test(each.sql)).map(shownName)
+  yield* naming(
+    matching('FUNCTION', /\) RETURNS (?:enum|set)\([^\n?]*\?[^\n]* CHARSET (?:utf8mb4|utf16|utf32|gb18030)/),
+    problem('functions return labels with a "?", which MySQL also prints for emoji', 'let them return VARCHAR'),
+  )
+  yield* naming(
+    matching('TABLE', /^ {2}FULLTEXT KEY .*^\) ENGINE=MyISAM/ms),
+    note("full-text searches find other rows with InnoDB's stopwords, word lengths and ranking", 'test them'),
+  )
+  const inMysql = await session.query(
+    `SELECT table_name AS name FROM information_schema.tables WHERE table_schema = 'mysql'`,
+  )
+  const routines = await session.query(
+    `SELECT routine_name AS name FROM information_schema.routines WHERE routine_schema = 'mysql'`,
+  )
+  yield* naming(
+    [...inMysql, ...routines].map(({ name }) => `${name}`).filter((name) => !isSystemObject(name)),
+    IN_SYSTEM_SCHEMA,
+  )
 }
 
 async function* checkAccounts({ session, masterUser, to }: Facts): AsyncGenerator<Finding, void, void> {
@@ -158,10 +188,15 @@ async function* checkAccounts({ session, masterUser, to }: Facts): AsyncGenerato
   yield* naming(loaded?.map(({ name }) => `${name}`) ?? [], note('plugins and loadable functions are left out'))
 }
 
-async function* checkSettings({ session, variables }: Facts) {
+async function* checkSettings({ session, variables, follows }: Facts) {
   const inGroup = (name: string) => `set ${name} in the cluster's parameter group`
   if (variables.time_zone === 'SYSTEM' && variables.system_time_zone !== 'UTC')
     yield note(`the time zone of the source's host (${variables.system_time_zone}) is left out`, inGroup('time_zone'))
+  if (follows && variables.system_time_zone !== 'UTC' && (await session.value('@@GLOBAL.time_zone')) === 'SYSTEM')
+    yield note(
+      "replicated DDL runs in UTC instead of the time zone of the source's host",
+      'SET time_zone before DDL that involves times',
+    )
   for (const name of ['init_connect', 'mandatory_roles'])
     if (variables[name]) yield note(`${name} is left out`, inGroup(name))
   if (variables.require_secure_transport !== 'ON')
@@ -182,6 +217,7 @@ const CHECKS: readonly Check[] = [
   checkBinaryLog,
   checkLocks,
   checkTables,
+  checkDefinitions,
   checkAccounts,
   checkSettings,
 ]
@@ -191,15 +227,19 @@ export const inspectServer: Importer['inspect'] = async (server, { home, version
     'the source refuses the login',
     connectSource(server, AbortSignal.timeout(CHECK_MS_MAX)),
   )
-  const rows = await session.query('SHOW GLOBAL VARIABLES')
-  const variables: Variables = Object.fromEntries(rows.map((row) => [row.Variable_name, row.Value ?? '']))
+  const variables = await readVariables(session)
   const from = seriesOf(session.version)
   const { series: to, name } = targetVersion(from, version, home)
   const privileges = await readPrivileges(session)
   const tables = await listTables(session)
-  const facts = { session, server, variables, privileges, tables, from, to, follows, masterUser }
+  const definitions = await readDefinitions(session)
+  const facts = { session, definitions, server, variables, privileges, tables, from, to, follows, masterUser }
   const findings: Finding[] = []
   for (const check of CHECKS) findings.push(...(await explaining('the source', Array.fromAsync(check(facts)))))
+  if (findings.every(({ is }) => is === 'note'))
+    findings.push(
+      ...noteOmittedSettings(variables, await serverVariables(await installMysql(home, name, engineAccount()))),
+    )
   return {
     description: `MySQL ${session.version.split('-')[0]}`,
     version: name,

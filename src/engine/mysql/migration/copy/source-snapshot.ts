@@ -53,6 +53,8 @@ export interface Snapshot {
   readonly readers: readonly Session[]
   /** Set if the request `follows`. */
   readonly position: LogPosition | undefined
+  /** Whether the guard has locked the tables without transactions. */
+  readonly isGuarded?: true
 }
 
 const begin = (readers: readonly Session[]) => Promise.all(readers.map((each) => each.run(BEGIN_SNAPSHOT)))
@@ -80,7 +82,7 @@ async function underGlobalLock(request: SnapshotRequest): Promise<Snapshot | 'bu
     const locks = tables.filter((each) => !isTransactional(each)).map((each) => `${quotedName(each)} READ`)
     if (locks.length > 0) await guard.run(`LOCK TABLES ${locks.join(', ')}`)
     await begin(readers)
-    return { readers, position: follows ? await readPosition(control) : undefined }
+    return { readers, position: follows ? await readPosition(control) : undefined, isGuarded: true }
   } catch (error) {
     if (hasNumber(error, ...LOCK_FAILURES)) return 'busy'
     throw error

@@ -1,8 +1,10 @@
 /** Recognises a dump of MySQL or MariaDB by its beginning. */
 import { inItsFolder, openFile } from '../../../../system/files/confined-files.ts'
-import type { Importer } from '../../../interface/migration.ts'
+import type { Finding, Importer } from '../../../interface/migration.ts'
 import { type DumpOptions, readDumpHead } from '../../../migration/dump-file.ts'
 import { seriesOf } from '../../versions/versions.ts'
+import { problem } from '../catalog/findings.ts'
+import { SYSTEM_DATABASES } from '../catalog/tables.ts'
 import { targetVersion } from '../catalog/target-version.ts'
 
 /** Reaches beyond licence texts and long GTID sets. */
@@ -19,6 +21,10 @@ export interface DumpHeader {
   readonly version: string | undefined
   /** Whether the file's lines end with CRLF. */
   readonly hasCrlf: boolean
+  /** Whether they end with CR alone, so that the first comment would never end. */
+  readonly hasCr: boolean
+  /** Whether a table without a database comes before any `USE`. */
+  readonly needsDatabase: boolean
 }
 
 /** @param head as bytes (`latin1`) @returns undefined for other files */
@@ -26,13 +32,28 @@ export function parseHeader(head: string): DumpHeader | undefined {
   if (OTHER_FORMAT.test(head) || !(BANNER.test(head) || OWN_SYNTAX.test(head))) return undefined
   const [, version, suffix = ''] = /^-- Server version:?\s+(?:5\.5\.5-)?(\d+\.\d+\.\d+)(.*)/m.exec(head) ?? []
   const isMariadb = version === undefined ? /^\/\*M?!999999|^-- .*MariaDB/m.test(head) : /mariadb/i.test(suffix)
-  return { isMariadb, version, hasCrlf: head[head.indexOf('\n') - 1] === '\r' }
+  const first = /^(?:USE\b|(CREATE TABLE(?: IF NOT EXISTS)?|INSERT INTO) (?!IF )(?:`[^`]{1,192}`|\w+)[\s(])/im.exec(
+    head,
+  )
+  return {
+    isMariadb,
+    version,
+    hasCrlf: head[head.indexOf('\n') - 1] === '\r',
+    hasCr: head.includes('\r') && !head.includes('\n'),
+    needsDatabase: first?.[1] !== undefined,
+  }
 }
+
+/** @param database `Dump.database` */
+export const checkDefaultDatabase = (database: string): Finding[] =>
+  SYSTEM_DATABASES.includes(database.toLowerCase())
+    ? [problem(`the dump names no database, and ${database} is a system schema`, 'choose another one with --database')]
+    : []
 
 export const readHeader = async (path: string, options: DumpOptions): Promise<DumpHeader | undefined> =>
   parseHeader((await readDumpHead(path, HEAD_BYTES, options)).toString('latin1'))
 
-export const inspectDump: Importer['inspectDump'] = async ({ path }, { home, version }) => {
+export const inspectDump: Importer['inspectDump'] = async ({ path, database }, { home, version }) => {
   await using file = await openFile(inItsFolder(path)).catch(() => undefined)
   const header = file && (await readHeader(path, { home }))
   if (file === undefined || header === undefined) return undefined
@@ -44,6 +65,6 @@ export const inspectDump: Importer['inspectDump'] = async ({ path }, { home, ver
     // A host of an earlier release would default to utf8mb3 on conda-forge's builds.
     parameters: { character_set_server: 'utf8mb4' },
     bytes: (await file.stat()).size,
-    findings: [],
+    findings: header.needsDatabase ? checkDefaultDatabase(database) : [],
   }
 }

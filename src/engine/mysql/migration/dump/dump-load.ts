@@ -1,20 +1,24 @@
 /** Runs the statements of a dump in one session. Definitions are adapted, and rows pass unchanged. */
+
 import { EngineError } from '../../../interface/engine-error.ts'
 import type { Importer } from '../../../interface/migration.ts'
 import { readDump } from '../../../migration/dump-file.ts'
 import { identifier, literal } from '../../sql/session.ts'
+import { columnsAt } from '../catalog/column-definitions.ts'
 import { FindingList, note } from '../catalog/findings.ts'
 import { GRANT_TABLES, readGrantTables } from '../catalog/grant-tables.ts'
-import { SYSTEM_DATABASES } from '../catalog/tables.ts'
+import { StatementEditor } from '../catalog/statement-editor.ts'
+import { IN_SYSTEM_SCHEMA, isSystemObject } from '../catalog/system-objects.ts'
+import { listTables, SYSTEM_DATABASES } from '../catalog/tables.ts'
 import { explaining, hasNumber, releaseNumber, type Session } from '../connection/session.ts'
 import { AccountImport } from '../load/account-import.ts'
 import { rewriteDefiner, rewriteStorage, supportedModes } from '../load/definition-rewrite.ts'
 import { partialRevokes } from '../load/grant-statements.ts'
 import { Loader, loadingVariables } from '../load/loader.ts'
-import { StatementEditor } from '../load/statement-editor.ts'
-import { type DumpHeader, readHeader } from './dump-header.ts'
+import { ContentCheck, type Conversion, UTF16 } from './content-check.ts'
+import { checkDefaultDatabase, type DumpHeader, readHeader } from './dump-header.ts'
 import { omitGenerated, rewriteMariadb } from './mariadb-rewrite.ts'
-import { dumpError, type Statement, StatementSplitter } from './statement-splitter.ts'
+import { type Statement, StatementSplitter } from './statement-splitter.ts'
 
 /** Holds the dump's grant tables until its accounts are created. */
 const GRANTS_DATABASE = 'rdsmigration_grants'
@@ -27,55 +31,68 @@ const HEAD_BYTES = 1024
 const NO_DATABASE = 1046
 /** ER_NON_DEFAULT_VALUE_FOR_GENERATED_COLUMN */
 const GENERATED_VALUE = 3105
-/** ER_TRUNCATED_WRONG_VALUE_FOR_FIELD. Dumps turn strict mode off, so text in another encoding would be cut silently. */
-const INCORRECT_VALUE = '1366'
-/** Warnings that a value is NULL, out of range or truncated. */
-const CHANGED_VALUE = ['1048', '1264', '1265']
 
 const INSERT = /^(?:INSERT|REPLACE)\b/i
 /** Statements about the dumped server itself, which the master user cannot run. */
 const SERVER_STATEMENT =
   /^(?:SET (?:@ @ )?(?:GLOBAL|PERSIST|(?:SESSION (?:\. )?)?SQL_LOG_BIN)|CHANGE (?:MASTER|REPLICATION)|(?:START|STOP|RESET) (?:SLAVE|REPLICA|MASTER)|CREATE (?:UNDO )?TABLESPACE|FLUSH|INSTALL)\b/
-/** Character sets in which the second byte of a character can look like a backslash. */
-const AMBIGUOUS_CHARACTER_SET = /^(?:big5|cp932|gb18030|gbk|sjis)$/
+/** Statements that do not depend on the current database. */
+const GLOBAL_STATEMENT =
+  /^(?:GRANT|REVOKE|(?:CREATE|ALTER|DROP|RENAME) (?:USER|ROLE)|START|BEGIN|COMMIT|ROLLBACK|UNLOCK)\b/
 
 const SKIPPED = note("statements for the source's settings and replication are left out")
 const SYSTEM = note('system schemas are left out, except for the accounts of MySQL (not MariaDB)')
 const PROGRAMS = note('stored programs are only imported from dumps with --routines and --events, not from')
-const CHANGED = note('MySQL has adjusted invalid values in')
-const UTF16 = note('a conversion to UTF-16 may have damaged binary values in', 'dump with --result-file or --hex-blob')
+const UNMARKED = note('nothing marks the end of the file, so a truncation would go unnoticed in')
+const EMPTY = note('there are no tables in')
 
 interface ScriptOptions {
   readonly session: Session
   readonly accounts: AccountImport
   readonly findings: FindingList
   readonly header: DumpHeader
+  readonly conversion: Conversion | undefined
   readonly masterUser: string
   /** `Dump.database` */
   readonly defaultDatabase: string
 }
 
-/** Returns the object that follows the first keywords of a statement. */
-function subjectOf(editor: StatementEditor): string {
-  const keyword = /^(?:TABLE|DATABASE|SCHEMA|IF|NOT|EXISTS|IGNORE|DELAYED|INTO)$/
-  return editor.valueAt(editor.words.findIndex((word, at) => at > 0 && !keyword.test(word)))
+/** Returns the object that follows the first keywords of a statement, and its database if that is named. */
+function subjectOf(editor: StatementEditor): { readonly db?: string; readonly name: string } {
+  const keyword =
+    /^(?:TABLES?|DATABASE|SCHEMA|IF|NOT|EXISTS|IGNORE|DELAYED|INTO|FROM|VIEW|FUNCTION|PROCEDURE|TRIGGER|EVENT)$/
+  const at = editor.words.findIndex((word, at) => at > 0 && !keyword.test(word))
+  return editor.words[at + 1] === '.'
+    ? { db: editor.valueAt(at), name: editor.valueAt(at + 2) }
+    : { name: editor.valueAt(at) }
+}
+
+async function* withLineFeeds(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  for await (const chunk of chunks) yield Buffer.from(chunk.toString('latin1').replaceAll('\r', '\n'), 'latin1')
 }
 
 class Script {
   readonly #options: ScriptOptions
   readonly #session: Session
   readonly #splitter = new StatementSplitter()
+  readonly #content: ContentCheck
   #database: string
-  #characterSet = ''
+  #isInSystemDatabase = false
+  /** Whether the script has begun a transaction, which must not be committed in parts. */
+  #isInTransaction = false
+  /** The script's own setting. The session begins without autocommit, to commit rows in batches. */
+  #autocommits = true
   #uncommittedBytes = 0
 
   constructor(options: ScriptOptions) {
     this.#options = options
     this.#session = options.session
+    this.#content = new ContentCheck({ ...options, edit: (sql) => this.#edit(sql) })
     this.#database = options.defaultDatabase
   }
 
-  async run(chunks: AsyncIterable<Buffer>): Promise<void> {
+  /** @returns whether the script marks its end */
+  async run(chunks: AsyncIterable<Buffer>): Promise<boolean> {
     // A script that sets nothing runs as in the mysql client, where 0 generates an id and deletions cascade.
     await this.#session.run('SET autocommit = 0, sql_mode = DEFAULT, foreign_key_checks = 1')
     let running = Promise.resolve()
@@ -93,6 +110,7 @@ class Script {
     await running
     await this.#session.run('COMMIT')
     await this.#session.run('UNLOCK TABLES')
+    return this.#splitter.ending.isMarked
   }
 
   #edit(sql: string): StatementEditor {
@@ -110,13 +128,15 @@ class Script {
       await this.#session.run(statement)
     } catch (error) {
       if (!hasNumber(error, NO_DATABASE)) throw error
+      const [refusal] = checkDefaultDatabase(this.#options.defaultDatabase)
+      if (refusal) throw new EngineError('BadParameter', `${refusal.text}: ${refusal.remedy}`)
       await this.#createAndUse(this.#options.defaultDatabase)
       await this.#session.run(statement)
     }
   }
 
-  get #isInSystemDatabase(): boolean {
-    return SYSTEM_DATABASES.includes(this.#database)
+  #concernsSystem(db: string | undefined): boolean {
+    return this.#isInSystemDatabase && SYSTEM_DATABASES.includes(db ?? this.#database)
   }
 
   #isGrantTable(table: string): boolean {
@@ -125,21 +145,17 @@ class Script {
 
   async #insert({ sql, line }: Statement): Promise<void> {
     const { findings } = this.#options
-    const table = subjectOf(this.#edit(sql.slice(0, HEAD_BYTES)))
+    const { db, name: table } = subjectOf(this.#edit(sql.slice(0, HEAD_BYTES)))
+    const shown = `${db ?? this.#database}.${table}`
     if (this.#database === 'mysql' && ['proc', 'event'].includes(table)) findings.add(PROGRAMS, `mysql.${table}`)
-    if (this.#isInSystemDatabase && !this.#isGrantTable(table)) return
-    if (AMBIGUOUS_CHARACTER_SET.test(this.#characterSet))
-      throw dumpError(line, `${this.#characterSet} is not supported: dump with --default-character-set=utf8mb4`)
+    if (this.#concernsSystem(db) && !this.#isGrantTable(table)) return
+    this.#content.checkEncoding({ sql, line }, shown)
     await this.#execute(Buffer.from(sql, 'latin1')).catch((error: unknown) =>
       hasNumber(error, GENERATED_VALUE) ? this.#insertWithoutGenerated(sql, table) : Promise.reject(error),
     )
-    for (const { Code, Message } of await this.#session.query('SHOW WARNINGS')) {
-      if (Code === INCORRECT_VALUE)
-        throw dumpError(line, `${Message}; the file may have been saved in another encoding`)
-      if (CHANGED_VALUE.includes(`${Code}`)) findings.add(CHANGED, `${this.#database}.${table}`)
-    }
+    this.#content.checkWarnings({ sql, line }, shown, await this.#session.query('SHOW WARNINGS'))
     this.#uncommittedBytes += sql.length
-    if (this.#uncommittedBytes < COMMIT_BYTES) return
+    if (this.#uncommittedBytes < COMMIT_BYTES || this.#isInTransaction || !this.#autocommits) return
     this.#uncommittedBytes = 0
     await this.#session.run('COMMIT')
   }
@@ -152,7 +168,7 @@ class Script {
     await this.#session.run(editor.bytes)
   }
 
-  async #define({ sql }: Statement): Promise<void> {
+  async #define({ sql, line }: Statement): Promise<void> {
     const { accounts, findings, header, masterUser } = this.#options
     const editor = this.#edit(header.hasCrlf && /^(?:CREATE|\/\*!)/i.test(sql) ? sql.replaceAll('\r\n', '\n') : sql)
     const head = editor.head(7)
@@ -161,20 +177,33 @@ class Script {
     if (head.startsWith('USE ')) return this.#use(editor)
     rewriteMariadb(editor, findings)
     if (head.startsWith('SET ')) return this.#set(editor)
+    const { db, name } = subjectOf(editor)
     if (/^\w+ (?:DATABASE|SCHEMA) /.test(head)) {
-      if (SYSTEM_DATABASES.includes(subjectOf(editor))) return
+      if (SYSTEM_DATABASES.includes(name)) return
       // mysqldump alters the current database around stored programs, under the name that it had.
       if (head.startsWith('ALTER DATABASE `') && this.#database === this.#options.defaultDatabase)
         editor.replace(2, 2, '')
-    } else if (this.#isInSystemDatabase) return this.#defineInSystemDatabase(editor)
+    } else if (GLOBAL_STATEMENT.test(head)) await this.#trackTransaction(head)
+    else if (this.#concernsSystem(db)) return this.#defineInSystemDatabase(editor)
+    if (columnsAt(editor) >= 0) this.#content.checkTable(editor, `${db ?? this.#database}.${name}`, line)
+    if (/^(?:CREATE|ALTER|DROP) (?!TEMPORARY)/.test(head)) this.#isInTransaction = false
     rewriteStorage(editor, this.#database, findings)
     const definer = rewriteDefiner(editor, masterUser, findings)
     if (definer !== undefined) await accounts.addDefiner(definer)
     await this.#execute(editor.bytes)
   }
 
+  async #trackTransaction(head: string): Promise<void> {
+    // In the mysql client, the rows before it would be committed.
+    if (head.startsWith('ROLLBACK') && this.#autocommits && !this.#isInTransaction) await this.#session.run('COMMIT')
+    if (!/^ROLLBACK (?:WORK )?TO |^UNLOCK/.test(head)) this.#isInTransaction = /^(?:START|BEGIN)| AND CHAIN/.test(head)
+  }
+
   async #defineInSystemDatabase(editor: StatementEditor): Promise<void> {
-    if (editor.head(2) !== 'CREATE TABLE' || !this.#isGrantTable(subjectOf(editor))) return
+    if (editor.head(2) !== 'CREATE TABLE') return
+    const { name } = subjectOf(editor)
+    if (this.#database === 'mysql' && !isSystemObject(name)) this.#options.findings.add(IN_SYSTEM_SCHEMA, name)
+    if (!this.#isGrantTable(name)) return
     rewriteStorage(editor, this.#database, new FindingList())
     await this.#createAndUse(GRANTS_DATABASE)
     await this.#session.run(editor.bytes)
@@ -182,6 +211,7 @@ class Script {
 
   async #use(editor: StatementEditor): Promise<void> {
     this.#database = editor.valueAt(1)
+    this.#isInSystemDatabase = SYSTEM_DATABASES.includes(this.#database)
     if (this.#isInSystemDatabase) return this.#options.findings.add(SYSTEM, this.#database)
     const use = editor.bytes
     editor.replace(0, 0, 'CREATE DATABASE IF NOT EXISTS')
@@ -198,17 +228,27 @@ class Script {
       // A replaced collation can make keys equal.
       if (word === 'UNIQUE_CHECKS' && editor.words[valueAt] === '0') editor.replace(valueAt, valueAt, '1')
     }
+    const setsAutocommit = editor.words.includes('AUTOCOMMIT')
+    if (setsAutocommit && this.#autocommits && !this.#isInTransaction) await this.#session.run('SET autocommit = 1')
     await this.#session.run(editor.bytes)
-    const [row] = await this.#session.query('SELECT @@sql_mode AS mode, @@character_set_client AS name')
+    const [row] = await this.#session.query(
+      'SELECT @@sql_mode AS mode, @@character_set_client AS name, @@autocommit AS autocommit',
+    )
+    if (setsAutocommit) this.#autocommits = row?.autocommit === '1'
     this.#splitter.quoting = { hasBackslashEscapes: !row?.mode?.includes('NO_BACKSLASH_ESCAPES') }
-    this.#characterSet = row?.name ?? ''
+    const actual = this.#content.declareCharacterSet(`${row?.name}`)
+    if (actual !== row?.name) await this.#session.run(`SET NAMES ${actual}`)
   }
 }
 
 export const loadDump: Importer['load'] = async (target, { path, database }, _, context) => {
   const { home, master } = target
   const { signal } = context
-  const header = await readHeader(path, { home, signal })
+  let conversion: Conversion | undefined
+  const savedAs = (encoding: Conversion) => () => {
+    conversion = encoding
+  }
+  const header = await readHeader(path, { home, signal, onUtf16: savedAs('UTF-16'), onUtf8Mark: savedAs('UTF-8') })
   if (header === undefined) throw new EngineError('BadParameter', `${path} is not a dump of MySQL or MariaDB`)
   const variables = loadingVariables(header.isMariadb || releaseNumber(header.version ?? '8.0') < 80000)
   await using loader = await Loader.open(target, signal, { sessions: 2, variables })
@@ -221,13 +261,21 @@ export const loadDump: Importer['load'] = async (target, { path, database }, _, 
     onProgress: (doneBytes, totalBytes) => context.onProgress({ activity: 'loading the dump', doneBytes, totalBytes }),
     onUtf16: () => findings.add(UTF16, path),
   })
-  await new Script({ session, accounts, findings, header, masterUser: master.name, defaultDatabase: database }).run(
-    chunks,
-  )
+  const script = new Script({
+    session,
+    accounts,
+    findings,
+    header,
+    conversion,
+    masterUser: master.name,
+    defaultDatabase: database,
+  })
+  if (!(await script.run(header.hasCr ? withLineFeeds(chunks) : chunks))) findings.add(UNMARKED, path)
   const grants = await readGrantTables(own, GRANTS_DATABASE)
   await own.run(`DROP DATABASE IF EXISTS ${GRANTS_DATABASE}`)
+  if ((await listTables(own)).length === 0) findings.add(EMPTY, path)
   if (grants === undefined) await accounts.addMissingDefiners()
   // A server with partial revokes takes wildcards literally.
-  else await accounts.createAccounts(grants, partialRevokes(grants).length === 0)
+  else await accounts.createAccounts(grants, partialRevokes(grants).length === 0 ? 'expanded' : 'literal')
   return findings.all
 }

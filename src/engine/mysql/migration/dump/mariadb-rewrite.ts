@@ -1,7 +1,7 @@
 /** Translates MariaDB's SQL where MySQL has an equivalent. MySQL's own SQL keeps its meaning. Pure. */
+import { columnsAt } from '../catalog/column-definitions.ts'
 import { type FindingList, note } from '../catalog/findings.ts'
-import { columnsAt } from '../load/definition-rewrite.ts'
-import type { StatementEditor } from '../load/statement-editor.ts'
+import type { StatementEditor } from '../catalog/statement-editor.ts'
 
 const REPLACED = note("MariaDB's collations and types are replaced")
 

@@ -33,6 +33,31 @@ describe('the statements of a dump', () => {
     for (let end = banner.length; end < dump.length; end++) await assert.rejects(split(dump.slice(0, end)), /truncated/)
   })
 
+  for (const [program, first, last] of [
+    ['phpMyAdmin', 'START TRANSACTION;', 'COMMIT;'],
+    ['Adminer', '-- Adminer 4.8.1 MySQL 8.0.33 dump', '-- 2024-03-02 03:00:00'],
+    [
+      'mysqldump --skip-comments',
+      '/*!40101 SET @OLD_CHARACTER_SET_CLIENT=@@CHARACTER_SET_CLIENT */;',
+      '/*!40101 SET CHARACTER_SET_CLIENT=@OLD_CHARACTER_SET_CLIENT */;',
+    ],
+  ])
+    it(`refuses the output of ${program} without its end`, async () => {
+      const cut = `${first}\nINSERT INTO t VALUES ('\n${last}');\n`
+      await assert.rejects(split(cut), /truncated/)
+      for (const end of [last, '-- Dump completed']) assert.match(`${await split(cut + end)}`, /INSERT/)
+    })
+
+  it('skips the warnings of mysqldump, and stops at its errors', async () => {
+    const dump = '-- MySQL dump 10.13\nDO 1;\n-- Dump completed\n'
+    assert.deepEqual(await split(`mysqldump: [Warning] Using a password\n${dump}\xef\xbb\xbf${dump}\x1a`, 3), [
+      'DO 1',
+      'DO 1',
+    ])
+    await assert.rejects(split(`-- MySQL dump 10.13\n${dump}`), /truncated/)
+    await assert.rejects(split(`-- insufficient privileges to SHOW CREATE FUNCTION f\n${dump}`), /reported an error/)
+  })
+
   it("does not mistake PostgreSQL's data for MySQL's syntax", () => {
     assert.equal(parseHeader('--\n-- PostgreSQL database dump\n--\nCOPY t FROM stdin;\nAUTO_INCREMENT\n'), undefined)
     assert.equal(parseHeader('-- MySQL dump 10.13\n-- Server version\t5.5.5-10.6.4-MariaDB\n')?.version, '10.6.4')

@@ -1,6 +1,7 @@
 /** Splits a script into statements. Of the client's commands it knows only `DELIMITER`, so none can reach a shell or a file. */
 import { EngineError } from '../../../interface/engine-error.ts'
 import { DEFAULT_QUOTING, isBlank, lex, type Quoting, type Token } from '../../wire/lexer.ts'
+import { DumpEnding } from './dump-ending.ts'
 
 /** mysqldump writes 1 MB, or one row. */
 const STATEMENT_BYTES_MAX = 256 << 20
@@ -10,6 +11,13 @@ const READ_AHEAD_BYTES = 8 << 20
 const DELIMITER_COMMAND = /^DELIMITER[ \t]+(\S{1,16})[^\n]*/i
 /** The first line of MariaDB's dumps, which only its own client understands. Later releases write a plain comment. */
 const SANDBOX_COMMAND = /^\/\*!999999\\-[^\n]*?\*\//
+/** Harmless messages that `2>&1` puts into a dump, the byte-order mark of an appended file, and DOS's end of file. */
+const NOISE =
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: Ctrl-Z
+  /^(?:(?:[\w/-]{1,99}dump(?:\.exe)?: (?:\[Warning\]|Deprecated program name|Error: .* dump tablespaces)|Warning: |In order to ensure a consistent backup).*|Enter password: |\xef\xbb\xbf|\x1a)/i
+/** mysqldump --force continues after these messages, and completes the dump. */
+const FAILURE =
+  /^(?:(?:mysql|mariadb-)dump(?:\.exe)?: |-- (?:insufficient privileges to|failed on view|Error reading (?:data|structure) for table) ).{0,200}/
 
 export interface Statement {
   /** The text as bytes (`latin1`), without leading comments and the delimiter. */
@@ -23,11 +31,10 @@ export const dumpError = (line: number, text: string): EngineError =>
 export class StatementSplitter {
   /** Follows the session's `sql_mode`. */
   quoting: Quoting = DEFAULT_QUOTING
+  readonly ending = new DumpEnding()
   #delimiter = ';'
   #text = ''
   #line = 1
-  /** Whether mysqldump's first comment has come, but not its last. */
-  #isInDump = false
 
   #consume(length: number): string {
     const taken = this.#text.slice(0, length)
@@ -42,10 +49,11 @@ export class StatementSplitter {
       const [token] = lex(this.#text, this.quoting)
       // Comments and commands are complete at the end of their line.
       if (token === undefined || !this.#text.includes('\n', token.end)) return false
-      const command = DELIMITER_COMMAND.exec(this.#text) ?? SANDBOX_COMMAND.exec(this.#text)
+      const command = DELIMITER_COMMAND.exec(this.#text) ?? SANDBOX_COMMAND.exec(this.#text) ?? NOISE.exec(this.#text)
+      const failure = command ? null : FAILURE.exec(this.#text)
+      if (failure) throw dumpError(this.#line, `the program that wrote it has reported an error: ${failure[0]}`)
       if (command === null && (!isBlank(token) || token.source.startsWith('/*!'))) return true
-      if (/^-- (?:MySQL|MariaDB) dump \d/.test(token.source)) this.#isInDump = true
-      if (token.source.startsWith('-- Dump completed')) this.#isInDump = false
+      this.ending.add(token.source)
       this.#delimiter = command?.[1] ?? this.#delimiter
       this.#consume(command?.[0].length ?? token.end)
     }
@@ -67,6 +75,7 @@ export class StatementSplitter {
       if (offset < 0) continue
       const sql = this.#consume(token.start + offset)
       this.#consume(this.#delimiter.length)
+      this.ending.add(sql)
       return { sql, line }
     }
     return undefined
@@ -93,6 +102,6 @@ export class StatementSplitter {
     yield* this.#complete()
     if (this.#text.trim() !== '')
       throw dumpError(this.#line, `the file is truncated, or lacks the last ${this.#delimiter}`)
-    if (this.#isInDump) throw dumpError(this.#line, 'the file is truncated: "-- Dump completed" is missing')
+    if (this.ending.problem) throw dumpError(this.#line, this.ending.problem)
   }
 }

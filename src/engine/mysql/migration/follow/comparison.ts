@@ -1,30 +1,25 @@
 /** Compares a target with its source, without locking the source. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { EngineError } from '../../../interface/engine-error.ts'
-import type { Channel, Comparison, LocalServer, StepContext } from '../../../interface/migration.ts'
+import type { Channel, Comparison, Finding, LocalServer, StepContext } from '../../../interface/migration.ts'
 import { CAPABILITY } from '../../wire/messages.ts'
-import {
-  BEGIN_SNAPSHOT,
-  isJson,
-  listTables,
-  REPEATABLE_READ,
-  releasingLocks,
-  shownName,
-  type Table,
-} from '../catalog/tables.ts'
+import { FindingList } from '../catalog/findings.ts'
+import type { GrantTables } from '../catalog/grant-tables.ts'
+import { BEGIN_SNAPSHOT, listTables, REPEATABLE_READ, shownName } from '../catalog/tables.ts'
+import { compareAccounts, readClusterGrants, readSourceGrants } from '../compare/account-comparison.ts'
+import { compareSchema, readSchema } from '../compare/schema-comparison.ts'
+import { compareSettings } from '../compare/settings-comparison.ts'
+import { compareRows } from '../compare/table-digest.ts'
 import { connectLocal, connectSource } from '../connection/connect.ts'
-import { type Session, unlessError } from '../connection/session.ts'
+import type { Session } from '../connection/session.ts'
+import { noteHostName } from '../load/account-statements.ts'
 import { catchUp, hasApplied } from './follow-state.ts'
 import { ReplicaChannel, sourceOf } from './replica-channel.ts'
-import { compareDefinitions } from './schema-outline.ts'
-import { digestOf, jsonDigestOf } from './table-digest.ts'
 
 /** A difference under live writes counts if it is in this many pairs of snapshots. */
 const ROUNDS = 5
 /** Few attempts are needed even under load: commits come in groups, which wait for the write quorum. */
 const SNAPSHOT_ATTEMPTS_MAX = 5000
-/** An unknown database, column or table, and a table that is newer than the snapshot. */
-const CHANGED_BY_DDL = [1049, 1054, 1146, 1412]
 
 /**
  * Begins a snapshot between two commits. A commit becomes visible just before its GTID is listed, so the result rarely lacks one.
@@ -59,20 +54,17 @@ async function beginEqualSnapshots(replica: ReplicaChannel, source: Session, tar
   await replica.startApplier()
 }
 
-/** @returns how the rows differ */
-async function compareRows(sides: readonly Session[], table: Table, digest = digestOf): Promise<string | undefined> {
-  const [expected, found] = await Promise.all(
-    sides.map((each) => releasingLocks(each, () => unlessError(CHANGED_BY_DDL, digest(each, table)))),
-  )
-  if (expected === undefined || found === undefined) return 'was altered during the comparison'
-  if (expected.rows !== found.rows) return `has ${expected.rows} rows in the source, but ${found.rows} in the target`
-  if (expected.sum === found.sum) return undefined
-  if (digest === digestOf && table.columns.some(isJson)) return compareRows(sides, table, jsonDigestOf)
-  return 'has other values in the source'
+/** Names what may have changed since the check of an import, and does not prevent its cutover. */
+async function importNotes(source: Session, target: Session, grants: GrantTables | undefined): Promise<Finding[]> {
+  const findings = new FindingList()
+  for (const row of grants?.user ?? []) noteHostName(row, findings)
+  return [...findings.all, ...(await compareSettings(source, target))]
 }
 
 export async function compare(server: LocalServer, channel: Channel, context: StepContext): Promise<Comparison> {
   const { signal } = context
+  const { isManaged } = channel
+  const masterUser = server.master.name
   using replica = await ReplicaChannel.open(server, channel.id, signal)
   using source = await connectSource(sourceOf(channel), signal, CAPABILITY.multiStatements)
   using target = await connectLocal(server, signal)
@@ -81,10 +73,12 @@ export async function compare(server: LocalServer, channel: Channel, context: St
   await onBoth(REPEATABLE_READ)
   const equal = new Set<string>()
   for (let round = 1; ; round++) {
-    if (channel.isManaged) await catchUp(replica, channel, source)
-    const differences = await compareDefinitions(source, target)
+    if (isManaged) await catchUp(replica, channel, source)
+    const grants = await (isManaged ? readClusterGrants(source) : readSourceGrants(source))
+    const ofAccounts = grants === undefined ? [] : await compareAccounts(grants, target, { masterUser, isManaged })
+    const differences = await compareSchema(await readSchema(source, channel), target, masterUser, channel)
     const tables = await listTables(source)
-    if (channel.isManaged) await replica.exclusively(() => beginEqualSnapshots(replica, source, target))
+    if (isManaged) await replica.exclusively(() => beginEqualSnapshots(replica, source, target))
     else await onBoth(BEGIN_SNAPSHOT)
     const totalBytes = tables.reduce((sum, { bytes }) => sum + bytes, 0)
     let doneBytes = 0
@@ -98,7 +92,8 @@ export async function compare(server: LocalServer, channel: Channel, context: St
       else differences.set(object, `${object} ${difference}`)
     }
     await onBoth('COMMIT')
-    if (differences.size === 0 || !channel.isManaged || round === ROUNDS)
-      return { tables: tables.length, differences: [...differences.values()] }
+    const result = { tables: tables.length, differences: [...differences.values(), ...ofAccounts] }
+    if (!isManaged) return { ...result, notes: await importNotes(source, target, grants) }
+    if (result.differences.length === 0 || round === ROUNDS) return result
   }
 }

@@ -74,7 +74,7 @@ export async function hasApplied({ session }: ReplicaChannel, gtids: string): Pr
   return (await session.value(`WAIT_FOR_EXECUTED_GTID_SET(${literal(gtids)}, 1)`)) === '0'
 }
 
-async function hasReached(replica: ReplicaChannel, { file, offset, gtids }: LogPosition): Promise<boolean> {
+export async function hasReached(replica: ReplicaChannel, { file, offset, gtids }: LogPosition): Promise<boolean> {
   if ((await replica.positioning())?.by === 'gtid') return hasApplied(replica, gtids)
   return /^\d/.test(await replica.session.value(`SOURCE_POS_WAIT(${literal(file)}, ${offset}, 1, ${replica.name})`))
 }

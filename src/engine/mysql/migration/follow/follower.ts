@@ -1,10 +1,12 @@
 /** MySQL's `Follower`, by binary log replication. */
 import { messageOf } from '../../../../system/user-error.ts'
 import type { Follower } from '../../../interface/migration.ts'
+import { advanceCounters, readCounters } from '../catalog/counters.ts'
 import { connectSource, shortStep } from '../connection/connect.ts'
 import { compare } from './comparison.ts'
-import { adoptTokenUsers, completeGrants, copyEventStatus } from './completion.ts'
+import { adoptTokenUsers, copyConfiguration, copyEventStatus, copyEventZones } from './completion.ts'
 import { catchUp, keepFollowing } from './follow-state.ts'
+import { completeClusterGrants, completeImportedGrants, followRevokes, revokePatterns } from './grant-completion.ts'
 import { ReplicaChannel, sourceOf } from './replica-channel.ts'
 import { commitMark, listWriters } from './source-activity.ts'
 
@@ -14,7 +16,9 @@ export const MYSQL_FOLLOWER: Follower = {
     try {
       using replica = await ReplicaChannel.open(target, channel.id, signal)
       using source = await connectSource(sourceOf(channel), signal)
-      return await keepFollowing(replica, channel, source)
+      const state = await keepFollowing(replica, channel, source)
+      if (state.is === 'following' && !channel.isManaged) await followRevokes(replica, source, target.master.name)
+      return state
     } catch (error) {
       return { is: 'interrupted', why: messageOf(error) }
     }
@@ -36,18 +40,27 @@ export const MYSQL_FOLLOWER: Follower = {
     using replica = await ReplicaChannel.open(target, channel.id, signal)
     using source = await connectSource(sourceOf(channel), signal)
     await catchUp(replica, channel, source)
+    await copyEventZones(source, replica.session)
     await copyEventStatus(source, replica.session)
-    await (channel.isManaged ? adoptTokenUsers(source, replica.session) : completeGrants(source, target, signal))
+    // The source may have accepted wide rows.
+    await replica.session.run('SET innodb_strict_mode = 0')
+    await advanceCounters(replica.session, await readCounters(source))
+    if (!channel.isManaged) return await completeImportedGrants(replica, source, target, signal)
+    for (const step of [adoptTokenUsers, completeClusterGrants, copyConfiguration]) await step(source, replica.session)
   },
 
   compare,
 
   async takeOver(target, id) {
     using replica = await ReplicaChannel.open(target, id, shortStep())
-    await replica.exclusively(() => replica.remove())
+    await replica.exclusively(async () => {
+      await replica.stopApplier()
+      if (await replica.isImport()) await revokePatterns(replica.session)
+      await replica.remove()
+    })
   },
 
-  // An import creates nothing in its source.
+  // An import leaves nothing in its source.
   release: async () => {},
   releaseStatements: () => [],
 }

@@ -89,6 +89,16 @@ export class ReplicaChannel implements Disposable {
     return readState(this.session, applierAccount(this.#id))
   }
 
+  /** Only the applier of an import has privileges. */
+  async isImport(): Promise<boolean> {
+    const { user, host } = applierAccount(this.#id)
+    return (
+      (await this.session.value(
+        `SELECT 1 FROM mysql.role_edges WHERE to_user = ${literal(user)} AND to_host = ${literal(host)} LIMIT 1`,
+      )) !== ''
+    )
+  }
+
   async status(): Promise<Row | undefined> {
     return (await this.#command('SHOW REPLICA STATUS'))?.[0]
   }

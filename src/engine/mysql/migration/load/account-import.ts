@@ -8,13 +8,15 @@ import { FindingList, note } from '../catalog/findings.ts'
 import { GRANT_TABLES, type GrantTables } from '../catalog/grant-tables.ts'
 import { listDatabases, ofUsers } from '../catalog/tables.ts'
 import { explaining, type Session, unlessDenied } from '../connection/session.ts'
-import { createUser, isReservedUser, shownAccount } from './account-statements.ts'
+import { accountOf, createUser, isReservedUser, shownAccount } from './account-statements.ts'
 import {
   databaseGrants,
+  defaultRoles,
   globalGrants,
   objectGrants,
   partialRevokes,
   roleGrants,
+  withExpansions,
   withoutWildcards,
 } from './grant-statements.ts'
 
@@ -29,6 +31,9 @@ export function parseDefiner(text: string): AccountName {
   const at = text.lastIndexOf('@')
   return { user: text.slice(0, at), host: text.slice(at + 1) }
 }
+
+/** The treatment of `%` and `_` in the databases of grants. An import that follows keeps the patterns (`grant-completion.ts`). */
+export type Wildcards = 'literal' | 'expanded' | 'expanded and kept'
 
 export class AccountImport {
   readonly #session: Session
@@ -90,24 +95,31 @@ export class AccountImport {
       })
   }
 
-  async expandWildcards(tables: GrantTables): Promise<void> {
+  async expandWildcards(tables: GrantTables, wildcards: Exclude<Wildcards, 'literal'>): Promise<void> {
     const databases = await listDatabases(this.#session)
-    await this.#grant(databaseGrants(withoutWildcards(this.#withoutReserved(tables).db, databases, this.#findings)))
+    const expand = wildcards === 'expanded' ? withoutWildcards : withExpansions
+    await this.#grant(databaseGrants(expand(this.#withoutReserved(tables).db, databases, this.#findings)))
   }
 
-  async createAccounts(all: GrantTables, hasWildcards: boolean): Promise<void> {
+  async createAccounts(all: GrantTables, wildcards: Wildcards): Promise<void> {
     const session = this.#session
     for (const account of this.#standIns.keys()) await session.run(`DROP USER IF EXISTS ${account}`)
     for (const row of all.user) {
       const statement = createUser(row, { masterUser: this.#masterUser, release: session.release }, this.#findings)
-      if (statement !== undefined) await explaining(`account ${shownAccount(row)}`, session.run(statement))
+      if (statement === undefined) continue
+      await explaining(`account ${shownAccount(row)}`, session.run(statement))
+      // In one statement, this clause would replace the password's lifetime.
+      if (row.password_expired === 'Y') await session.run(`ALTER USER ${accountOf(row)} PASSWORD EXPIRE`)
     }
     const tables = this.#withoutReserved(all)
     const { grantable } = parseGrants((await session.query('SHOW GRANTS')).flatMap(Object.values))
     await this.#grant(globalGrants(tables, grantable, this.#findings))
     // The loader cannot revoke what it lacks, but has not granted that either.
     for (const statement of partialRevokes(tables)) await explaining(statement, unlessDenied(session.run(statement)))
-    await (hasWildcards ? this.expandWildcards(tables) : this.#grant(databaseGrants(tables.db)))
+    await (wildcards === 'literal' ? this.#grant(databaseGrants(tables.db)) : this.expandWildcards(tables, wildcards))
     await this.#grant([...objectGrants(tables), ...roleGrants(tables)])
+    await this.#grant(
+      defaultRoles(tables, await session.query('SELECT from_user, from_host, to_user, to_host FROM mysql.role_edges')),
+    )
   }
 }

@@ -1,5 +1,6 @@
 /** Turns the rows of `mysql.user` into statements for a cluster. Pure. */
 import { MIGRATION_LOGINS } from '../../../interface/client-access.ts'
+import type { Finding } from '../../../interface/migration.ts'
 import { accountText } from '../../accounts/account-state.ts'
 import { SERVICE_USERS } from '../../accounts/service-accounts.ts'
 import { literal, type Row } from '../../sql/session.ts'
@@ -14,6 +15,10 @@ const NAMESAKE = note('the master user, with its own password, replaces', 'give 
 const LOCAL = note('accounts for the local socket are locked', "RENAME USER ... TO ...@'%', and unlock them")
 const NO_PASSWORD = note('accounts without a password are locked', UNLOCK)
 const OTHER_PLUGIN = note('accounts whose authentication plugin the cluster lacks are locked', UNLOCK)
+const HOST_NAME = note(
+  'accounts with host names cannot log in, as the cluster does not resolve names',
+  "RENAME USER ... TO ...@'ADDRESS'",
+)
 const SECOND_PASSWORD = note('secondary passwords are left out')
 const CERTIFICATE = note("accounts require a client certificate from the source's CA", 'ALTER USER ... REQUIRE SSL')
 
@@ -34,13 +39,33 @@ export const attributesOf = (row: Row): Attributes => JSON.parse(row.user_attrib
 
 /** Returns the quoted account of a row. @param prefix of its columns */
 export const accountOf = (row: Row, prefix = ''): string =>
-  accountText({ user: row[`${prefix}user`] ?? '', host: row[`${prefix}host`] ?? '' })
+  accountText({ user: row[`${prefix}user`] ?? '', host: row[`${prefix}host`]?.toLowerCase() ?? '' })
 
 export const shownAccount = ({ user, host }: Row): string => `${user}@${host}`
 
+export const isServiceUser = (user: string): boolean =>
+  SERVICE_USERS.includes(user) || user.startsWith(MIGRATION_LOGINS) || BUILT_IN.test(user)
+
 /** Whether the cluster has its own accounts of this name. */
-export const isReservedUser = (user: string, masterUser: string): boolean =>
-  user === masterUser || SERVICE_USERS.includes(user) || user.startsWith(MIGRATION_LOGINS) || BUILT_IN.test(user)
+export const isReservedUser = (user: string, masterUser: string): boolean => user === masterUser || isServiceUser(user)
+
+export function noteHostName(row: Row, findings: FindingList): void {
+  if (row.account_locked !== 'Y' && !/^(?:localhost|[\d.%_/]*)$|:/.test(`${row.host}`))
+    findings.add(HOST_NAME, shownAccount(row))
+}
+
+const pluginOf = (row: Row, release: number): string | undefined =>
+  [DEFAULT_PLUGIN, 'sha256_password', ...(release < 90000 ? [NATIVE_PLUGIN] : [])].find((each) => each === row.plugin)
+
+/** Dumps of MySQL 5.6 have the second column. */
+const hashOf = (row: Row): string => Buffer.from(row.authentication_string || row.password || '').toString('hex')
+
+/** Returns why a cluster of this release locks an account. */
+export function lockReason(row: Row, release: number): Finding | undefined {
+  if (row.host === 'localhost') return LOCAL
+  if (pluginOf(row, release) === undefined) return OTHER_PLUGIN
+  return hashOf(row) === '' ? NO_PASSWORD : undefined
+}
 
 function tlsClause(row: Row): string {
   const specified = Object.entries({ CIPHER: row.ssl_cipher, ISSUER: row.x509_issuer, SUBJECT: row.x509_subject })
@@ -52,12 +77,12 @@ function* optionClauses(row: Row, isLocked: boolean): Generator<string> {
   yield `WITH MAX_QUERIES_PER_HOUR ${Number(row.max_questions)} MAX_UPDATES_PER_HOUR ${Number(row.max_updates)}`
   yield `MAX_CONNECTIONS_PER_HOUR ${Number(row.max_connections)} MAX_USER_CONNECTIONS ${Number(row.max_user_connections)}`
   if (isLocked) yield 'ACCOUNT LOCK'
-  if (row.password_expired === 'Y') yield 'PASSWORD EXPIRE'
-  else if (row.password_lifetime === '0') yield 'PASSWORD EXPIRE NEVER'
+  if (row.password_lifetime === '0') yield 'PASSWORD EXPIRE NEVER'
   else if (row.password_lifetime) yield `PASSWORD EXPIRE INTERVAL ${Number(row.password_lifetime)} DAY`
   if (row.password_reuse_history) yield `PASSWORD HISTORY ${Number(row.password_reuse_history)}`
   if (row.password_reuse_time) yield `PASSWORD REUSE INTERVAL ${Number(row.password_reuse_time)} DAY`
-  if (row.password_require_current === 'Y') yield 'PASSWORD REQUIRE CURRENT'
+  if (row.password_require_current)
+    yield `PASSWORD REQUIRE CURRENT${row.password_require_current === 'Y' ? '' : ' OPTIONAL'}`
   const { Password_locking: locking, metadata } = attributesOf(row)
   if (locking) {
     const days = Number(locking.password_lock_time_days)
@@ -71,11 +96,8 @@ export function createUser(row: Row, target: AccountTarget, findings: FindingLis
   const name = shownAccount(row)
   if (row.user === target.masterUser) findings.add(NAMESAKE, name)
   if (isReservedUser(`${row.user}`, target.masterUser)) return undefined
-  const plugins = [DEFAULT_PLUGIN, 'sha256_password', ...(target.release < 90000 ? [NATIVE_PLUGIN] : [])]
-  const plugin = plugins.find((each) => each === row.plugin)
-  // Dumps of MySQL 5.6 have the second column.
-  const hash = Buffer.from(row.authentication_string || row.password || '').toString('hex')
-  const obstacle = row.host === 'localhost' ? LOCAL : !plugin ? OTHER_PLUGIN : !hash ? NO_PASSWORD : undefined
+  const [plugin, hash, obstacle] = [pluginOf(row, target.release), hashOf(row), lockReason(row, target.release)]
+  noteHostName(row, findings)
   const wasLocked = row.account_locked === 'Y'
   if (obstacle && !wasLocked) findings.add(obstacle, name)
   if (attributesOf(row).additional_password) findings.add(SECOND_PASSWORD, name)

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { DEFAULT_QUOTING } from '../../wire/lexer.ts'
 import { FindingList } from '../catalog/findings.ts'
+import { StatementEditor } from '../catalog/statement-editor.ts'
 import { rewriteDefiner, rewriteStorage } from './definition-rewrite.ts'
-import { StatementEditor } from './statement-editor.ts'
 
 function rewritten(sql: string): string {
   const editor = new StatementEditor(sql, DEFAULT_QUOTING, 80033)

@@ -1,8 +1,10 @@
 /** Adapts the definitions of another server to a cluster. Pure. */
+
 import { type AccountName, accountText } from '../../accounts/account-state.ts'
+import { columnsAt } from '../catalog/column-definitions.ts'
 import { type FindingList, note } from '../catalog/findings.ts'
+import type { StatementEditor } from '../catalog/statement-editor.ts'
 import { isReservedUser } from './account-statements.ts'
-import type { StatementEditor } from './statement-editor.ts'
 
 export const CONVERTED = note('tables are converted to InnoDB')
 const OPTIONS = note("options for the source's storage are left out")
@@ -23,13 +25,6 @@ export const supportedModes = (sqlMode: string): string =>
     .split(',')
     .filter((mode) => !REMOVED_MODE.test(mode))
     .join(',')
-
-/** Returns the position of the parenthesis before the columns of `CREATE TABLE`; -1 for other statements. */
-export function columnsAt(editor: StatementEditor): number {
-  if (!/^CREATE (?:TEMPORARY )?TABLE /.test(editor.head(4))) return -1
-  const at = editor.words.findIndex((word) => word === '(' || word === 'SELECT')
-  return editor.words[at] === '(' ? at : -1
-}
 
 /** Rewrites the options of a table and its partitions, or of a database. */
 export function rewriteStorage(editor: StatementEditor, database: string, findings: FindingList): void {

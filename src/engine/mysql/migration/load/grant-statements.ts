@@ -20,17 +20,17 @@ const NAMES: Readonly<Record<string, string>> = {
   'REPL CLIENT': 'REPLICATION CLIENT',
 }
 
-function privilegeNamed(stored: string): string {
+export function privilegeNamed(stored: string): string {
   const name = stored.toUpperCase().replace(/[^A-Z]/g, ' ')
   return NAMES[name] ?? name
 }
 
-const inColumns = (row: Row): string[] =>
+export const inColumns = (row: Row): string[] =>
   Object.keys(row)
     .filter((column) => column.endsWith('_priv') && row[column] === 'Y')
     .map((column) => privilegeNamed(column.replace(/_priv$/, '')))
 
-const inSet = (set: string | null | undefined): string[] => (set ? set.split(',').map(privilegeNamed) : [])
+export const inSet = (set: string | null | undefined): string[] => (set ? set.split(',').map(privilegeNamed) : [])
 
 const grant = (privileges: readonly string[], object: string, row: Row): string[] =>
   privileges.length === 0 ? [] : [`GRANT ${privileges.join(', ')} ON ${object} TO ${accountOf(row)}`]
@@ -109,6 +109,15 @@ export function withoutWildcards(grants: readonly Row[], databases: readonly str
   return [...rows.values()]
 }
 
+/** Whether the database of a grant cannot be taken as a name. An unescaped `_` also matches itself. */
+export const isPattern = (database: string): boolean => /[%\\]/.test(database)
+
+/** Returns the grants of `withoutWildcards`, and the patterns too. */
+export const withExpansions = (grants: readonly Row[], databases: readonly string[], findings: FindingList): Row[] => [
+  ...grants.filter(({ db }) => isPattern(`${db}`) && !databases.includes(`${db}`)),
+  ...withoutWildcards(grants, databases, findings),
+]
+
 export function objectGrants({ tables_priv, columns_priv, procs_priv }: GrantTables): string[] {
   const objectOf = (row: Row) => `${identifier(`${row.db}`)}.${identifier(`${row.table_name ?? row.routine_name}`)}`
   const ofColumn = (row: Row) => inSet(row.column_priv).map((name) => `${name} (${identifier(`${row.column_name}`)})`)
@@ -125,13 +134,18 @@ export function objectGrants({ tables_priv, columns_priv, procs_priv }: GrantTab
   ]
 }
 
-export const roleGrants = ({ role_edges, default_roles }: GrantTables): string[] => [
-  ...role_edges.map(
+export const roleGrants = ({ role_edges }: GrantTables): string[] =>
+  role_edges.map(
     (row) =>
       `GRANT ${accountOf(row, 'from_')} TO ${accountOf(row, 'to_')}${row.with_admin_option === 'Y' ? ' WITH ADMIN OPTION' : ''}`,
-  ),
-  ...[...Map.groupBy(default_roles, (row) => accountOf(row))].map(
+  )
+
+/** @param edges the cluster's `role_edges`: MySQL refuses a list with a role that is not granted */
+export function defaultRoles({ default_roles }: GrantTables, edges: readonly Row[]): string[] {
+  const granted = new Set(edges.map((row) => accountOf(row, 'from_') + accountOf(row, 'to_')))
+  const kept = default_roles.filter((row) => granted.has(accountOf(row, 'default_role_') + accountOf(row)))
+  return [...Map.groupBy(kept, (row) => accountOf(row))].map(
     ([account, rows]) =>
       `ALTER USER ${account} DEFAULT ROLE ${rows.map((row) => accountOf(row, 'default_role_')).join(', ')}`,
-  ),
-]
+  )
+}

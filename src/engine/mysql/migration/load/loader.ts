@@ -22,6 +22,7 @@ export const loadingVariables = (isBefore80: boolean): Record<string, string | n
   max_allowed_packet: PAYLOAD_BYTES_MAX,
   // The source may have accepted wide rows and options of other engines.
   innodb_strict_mode: 0,
+  sql_require_primary_key: 0,
   ...(isBefore80 && { default_collation_for_utf8mb4: 'utf8mb4_general_ci' }),
 })
 

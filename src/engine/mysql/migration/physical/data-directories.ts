@@ -43,7 +43,7 @@ async function rollBackPrepared(query: Query): Promise<string[]> {
 export const DATA_DIRECTORIES: PhysicalFormat = {
   name: 'MySQL data directory',
   dataParameters: [LOWER_CASE_NAMES],
-  serverNotes: /^(?:writes to|DDL on|events will not run)/,
+  serverNotes: /^(?:writes to|DDL on|events will not run|settings that differ|the source's settings)/,
   recognizes: isDataDirectory,
 
   async serve(path, copy, use) {

@@ -41,10 +41,10 @@ export async function openDump(path: string, options: DumpOptions): Promise<Open
     return (await statEntry(below(path, TOC_FILE))) && withSize(await openDirectoryArchive(path, options))
   const bytes = entry?.size ?? 0
   let isConverted = false
-  const onUtf16 = (): void => {
+  const onConverted = (): void => {
     isConverted = true
   }
-  const head = await readDumpHead(path, HEAD_BYTES, { ...options, onUtf16 })
+  const head = await readDumpHead(path, HEAD_BYTES, { ...options, onUtf16: onConverted, onUtf8Mark: onConverted })
   const text = head.toString('latin1')
   if (text.startsWith(`${TOC_FILE}\0`) && text.startsWith(ARCHIVE_MAGIC, TAR_HEADER_BYTES))
     return { is: 'stream', format: 'tar', header: readHeader(head.subarray(TAR_HEADER_BYTES)), bytes }

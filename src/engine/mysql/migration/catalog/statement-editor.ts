@@ -49,12 +49,17 @@ export class StatementEditor {
     return this.#tokens[at]?.kind === 'text'
   }
 
-  /** Returns a name or a string without its quotes, decoded as UTF-8. */
-  valueAt(at: number): string {
+  /** Returns a name or a string without its quotes. */
+  bytesAt(at: number): Buffer {
     const token = this.#tokens[at]
-    if (token === undefined) return ''
+    if (token === undefined) return Buffer.alloc(0)
     const bytes = token.kind === 'name' ? token.source.slice(1, -1).replaceAll('``', '`') : literalValue(token)
-    return Buffer.from(bytes ?? token.source, 'latin1').toString()
+    return Buffer.from(bytes ?? token.source, 'latin1')
+  }
+
+  /** Decodes `bytesAt` as UTF-8. */
+  valueAt(at: number): string {
+    return this.bytesAt(at).toString()
   }
 
   /** Returns the position of the parenthesis that closes the one at `open`. */
@@ -88,7 +93,15 @@ export class StatementEditor {
     return this.#replacements.get(at) ?? this.#tokens[at]?.source ?? ''
   }
 
+  /** Returns some tokens, each with the blanks before it. */
+  text(first: number, last: number): string {
+    return this.#blanks
+      .slice(first, last + 1)
+      .map((blank, i) => blank + this.#textAt(first + i))
+      .join('')
+  }
+
   get bytes(): Buffer {
-    return Buffer.from(this.#blanks.map((blank, at) => blank + this.#textAt(at)).join(''), 'latin1')
+    return Buffer.from(this.text(0, this.words.length - 1), 'latin1')
   }
 }

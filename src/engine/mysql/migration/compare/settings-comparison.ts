@@ -1,0 +1,76 @@
+/** Reads the global variables of a source, and names the changed ones that a cluster does not get. */
+import type { Finding } from '../../../interface/migration.ts'
+import type { ServerVariable } from '../../parameter-groups/variable-catalog.ts'
+import { fixedReason } from '../../parameters/fixed-variables.ts'
+import { note } from '../catalog/findings.ts'
+import { identifySystemZone } from '../catalog/system-zone.ts'
+import type { Session } from '../connection/session.ts'
+import { copiedValues, type Variables } from '../load/source-parameters.ts'
+
+/** Variables for a server's memory, files, logs and replication, which follow from the instance and change no result. */
+const OF_SERVER = new RegExp(
+  [
+    '(?:^|_)(?:binlog|logs?|relay|replica|replication|slave|rpl|gtid|performance_schema|myisam|temptable|version|tls)(?:_|$)',
+    'buffer|cache|threads?(?:_|$)|open_files|chunk_size|mem_size|write_set|^max_length_for_sort_data$',
+    '^innodb_(?:adaptive|doublewrite|flush|io_|lru|max_dirty|numa|page_cleaners|undo|use_)',
+  ].join('|'),
+)
+/** Variables that the check explains in a note of their own. */
+const EXPLAINED = ['init_connect', 'mandatory_roles', 'require_secure_transport']
+
+/** The defaults of variables that only `SET GLOBAL` changes, and that parameter groups therefore lack. */
+const WITHOUT_OPTION: Variables = {
+  default_collation_for_utf8mb4: 'utf8mb4_0900_ai_ci',
+  foreign_key_checks: 'ON',
+  sql_auto_is_null: 'OFF',
+  sql_notes: 'ON',
+  sql_quote_show_create: 'ON',
+  sql_safe_updates: 'OFF',
+  sql_select_limit: '18446744073709551615',
+  sql_warnings: 'OFF',
+  unique_checks: 'ON',
+}
+
+/** Replaces the time zone `SYSTEM` by that of the server's host, unless that is UTC or unknown. */
+export async function readVariables(session: Session): Promise<Variables> {
+  const rows = await session.query('SHOW GLOBAL VARIABLES')
+  const variables: Variables = Object.fromEntries(rows.map((row) => [row.Variable_name, row.Value ?? '']))
+  return variables.time_zone === 'SYSTEM' ? { ...variables, time_zone: await identifySystemZone(session) } : variables
+}
+
+/** Returns the flags of `optimizer_switch` that differ. Each version has other flags. */
+const changedFlags = (value: string, usual: string): string =>
+  value
+    .split(',')
+    .filter((flag) => usual.split(',').some((each) => each !== flag && each.split('=')[0] === flag.split('=')[0]))
+    .join()
+
+const settingsNote = (text: string, settings: readonly string[]): Finding[] =>
+  settings.length === 0
+    ? []
+    : [note(`${text}: ${settings.join(', ')}`, "set those that you need in the cluster's parameter group")]
+
+/** @param catalog of the cluster's version */
+export function noteOmittedSettings(variables: Variables, catalog: readonly ServerVariable[]): Finding[] {
+  const copied = copiedValues(variables)
+  const defaults = { ...WITHOUT_OPTION, ...Object.fromEntries(catalog.map((each) => [each.name, each.defaultValue])) }
+  const omitted = Object.entries(defaults).flatMap(([name, usual]) => {
+    const value = variables[name] ?? usual
+    if (value === usual || name in copied || EXPLAINED.includes(name) || fixedReason(name) || OF_SERVER.test(name))
+      return []
+    if (name !== 'optimizer_switch') return `${name}=${value}`
+    return changedFlags(value, usual) === '' ? [] : `${name}=${changedFlags(value, usual)}`
+  })
+  return settingsNote("settings that differ from the defaults of the cluster's version are left out", omitted)
+}
+
+/** Names the copied settings that have since changed on either side. Users may have changed the cluster's on purpose. */
+export async function compareSettings(source: Session, target: Session): Promise<Finding[]> {
+  const [expected, found] = [copiedValues(await readVariables(source)), copiedValues(await readVariables(target))]
+  // The scheduler is off on both sides during the cutover.
+  const names = Object.keys(expected).filter((name) => name !== 'event_scheduler' && expected[name] !== found[name])
+  return settingsNote(
+    "the source's settings differ from the cluster's",
+    names.map((name) => `${name}=${expected[name]}`),
+  )
+}

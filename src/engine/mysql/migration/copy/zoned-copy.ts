@@ -1,0 +1,103 @@
+/**
+ * Copies a table whose expressions depend on the time zone, as `day DATE AS (DATE(created)) STORED` does. MySQL accepts no value
+ * for such a column, and has computed it in the zone of the session that wrote the row. So rows are staged in UTC, where no hour is
+ * ambiguous, and each is inserted in a zone that gives the source's values.
+ */
+
+import { EngineError } from '../../../interface/engine-error.ts'
+import { identifier } from '../../sql/session.ts'
+import { type ColumnDefinition, columnsAt, columnsOf, timeZoneUses } from '../catalog/column-definitions.ts'
+import type { StatementEditor } from '../catalog/statement-editor.ts'
+import { offsetText } from '../catalog/system-zone.ts'
+import { type Column, exactValue, quotedName, shownName, type Table, writableColumns } from '../catalog/tables.ts'
+import type { Session } from '../connection/session.ts'
+import { copyRows } from './table-copy.ts'
+
+/** All offsets in use, -12:00 to +14:00, in minutes. Whole hours come first. */
+const OFFSETS = Array.from({ length: 26 * 4 + 1 }, (_, i) => 15 * i - 12 * 60).sort(
+  (a, b) => Math.abs(a % 60) - Math.abs(b % 60) || Math.abs(a) - Math.abs(b),
+)
+
+const expectedName = (i: number): string => `borealis_expected_${i}`
+/** Returns the position of `STORED` or `VIRTUAL`, after `GENERATED ALWAYS AS (...)`. */
+const storageAt = (editor: StatementEditor, generatedAt: number): number => editor.closing(generatedAt + 3) + 1
+
+/** Describes a table that computes generated columns when they are read, and has further ones for the source's values. */
+function stagingDefinition(editor: StatementEditor, stored: readonly ColumnDefinition[]): Buffer {
+  const { words } = editor
+  const typeEnd = ({ first, last }: ColumnDefinition): number => {
+    const i = words
+      .slice(first, last + 1)
+      .findIndex((word) => /^(?:NOT|NULL|DEFAULT|AUTO_INCREMENT|GENERATED)$/.test(word))
+    return i < 0 ? last : first + i - 1
+  }
+  const columns = columnsOf(editor).map((each) =>
+    editor.text(each.first, each.generatedAt === undefined ? typeEnd(each) : storageAt(editor, each.generatedAt) - 1),
+  )
+  const expected = stored.map((each, i) => expectedName(i) + editor.text(each.first + 1, typeEnd(each)))
+  const options = ['CHARSET', 'COLLATE'].flatMap((option) => {
+    const at = words.indexOf(option, editor.closing(columnsAt(editor)))
+    return at < 0 ? [] : editor.text(at, at + 2)
+  })
+  return Buffer.from(`(${[...columns, ...expected].join(',')})${options.join('')}`, 'latin1')
+}
+
+/** @param editor has the table's definition */
+export async function copyZonedTable(
+  reader: Session,
+  writer: Session,
+  table: Table,
+  editor: StatementEditor,
+  onCopied: (bytes: number) => void,
+): Promise<void> {
+  const stored = timeZoneUses(editor).columns.filter(
+    (each) => editor.words[storageAt(editor, each.generatedAt!)] === 'STORED',
+  )
+  const staging = quotedName({ db: table.db, name: 'borealis_staging' })
+  await writer.run(
+    Buffer.concat([Buffer.from(`CREATE TEMPORARY TABLE ${staging} `), stagingDefinition(editor, stored)]),
+  )
+  const writable = writableColumns(table)
+  const names = writable.map(({ name }) => identifier(name))
+  const timestamps = writable.filter(({ type }) => type === 'timestamp').map(({ name }) => identifier(name))
+  // MySQL copies a timestamp as local time, which loses the second occurrence of a repeated hour.
+  const survives = (name: string): string => `IFNULL(UNIX_TIMESTAMP(${name}) = UNIX_TIMESTAMP(CONCAT(${name})), TRUE)`
+  const matches = [
+    'TRUE',
+    ...timestamps.map(survives),
+    ...stored.map(({ name }, i) => `${identifier(name)} <=> ${expectedName(i)}`),
+  ].join(' AND ')
+  /** The server's zone comes first, then its offsets in repeated hours: the best guess for indexes, whose values cannot be read. */
+  async function* zones(): AsyncGenerator<string> {
+    yield 'DEFAULT'
+    const repeated: number[] = []
+    for (const name of timestamps) {
+      const offset = `TIMESTAMPDIFF(MINUTE, TIMESTAMP '1970-01-01 00:00:00' + INTERVAL UNIX_TIMESTAMP(${name}) SECOND, ${name})`
+      const rows = await writer.query(
+        `SELECT DISTINCT ${offset} AS minutes FROM ${staging} WHERE NOT ${survives(name)}`,
+      )
+      repeated.push(...rows.map(({ minutes }) => Number(minutes)))
+    }
+    for (const minutes of [...repeated, ...OFFSETS]) yield `'${offsetText(minutes)}'`
+  }
+  async function moveRows(bytes: number): Promise<void> {
+    for await (const zone of zones()) {
+      await writer.run(`SET time_zone = ${zone}`)
+      await writer.run(
+        `INSERT INTO ${quotedName(table)} (${names}) SELECT ${writable.map(exactValue)} FROM ${staging} WHERE ${matches}`,
+      )
+      await writer.run(`DELETE FROM ${staging} WHERE ${matches}`)
+      if (await writer.value(`SELECT 1 FROM ${staging} LIMIT 1`)) continue
+      await writer.run("SET time_zone = '+00:00'")
+      return onCopied(bytes)
+    }
+    throw new EngineError(
+      'OperationFailed',
+      `no time zone gives the stored values of ${stored.map(({ name }) => name).join(', ')} in ${shownName(table)}: make them ordinary columns in the source`,
+    )
+  }
+  const expected = stored.flatMap(({ name }): Column[] => table.columns.filter((each) => each.name === name))
+  const into = `${staging} (${[...names, ...stored.map((_, i) => expectedName(i))]})`
+  await copyRows(reader, writer, { ...table, columns: [...writable, ...expected] }, into, moveRows)
+  await writer.run(`DROP TEMPORARY TABLE ${staging}`)
+}
