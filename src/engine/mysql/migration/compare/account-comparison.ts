@@ -21,7 +21,7 @@ const GRANTS_LISTED_MAX = 5
 /** One privilege, role or partial revoke of an account. */
 export interface Grant {
   readonly level: 'global' | 'dynamic' | 'database' | 'table' | 'routine' | 'restriction' | 'role' | 'default role'
-  /** As in `GRANT`, where that exists: ``SELECT ON `shop`.*`` */
+  /** The description, which for a privilege is SQL: ``SELECT ON `shop`.*`` */
   readonly text: string
   /** Has `user` and `host`, and the other columns of its grant table. */
   readonly row: Row

@@ -6,7 +6,7 @@ import { columnsAt } from '../catalog/column-definitions.ts'
 import type { Definition } from '../catalog/definitions.ts'
 import { FindingList } from '../catalog/findings.ts'
 import { StatementEditor } from '../catalog/statement-editor.ts'
-import { rewriteDefiner, rewriteStorage, supportedModes } from '../load/definition-rewrite.ts'
+import { foreignCommentAt, rewriteDefiner, rewriteStorage, supportedModes } from '../load/definition-rewrite.ts'
 
 /** The text of each part of an object, by a name for users: `column price` */
 export type Outline = Map<string, string>
@@ -154,6 +154,9 @@ export function outlineOf(definition: Definition, options: OutlineOptions): Outl
   const imported = edit(definition.sql)
   rewriteStorage(imported, definition.db, new FindingList())
   rewriteDefiner(imported, options.masterUser, new FindingList())
+  // The character set may lack some of its characters.
+  const commentAt = foreignCommentAt(imported, definition)
+  if (commentAt !== undefined) imported.replace(commentAt, commentAt, "''")
   // `ALTER EVENT` takes the database's present collation. In the switchovers of earlier releases, it has changed the others too.
   const isCompared = (name: string): boolean =>
     definition.kind !== 'EVENT' || (options.isManaged ? name === 'time_zone' : name !== 'collation_database')

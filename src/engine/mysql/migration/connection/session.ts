@@ -5,6 +5,7 @@ import { messageOf } from '../../../../system/user-error.ts'
 import { EngineError } from '../../../interface/engine-error.ts'
 import { RowChunks } from '../../../tables/row-chunks.ts'
 import { Connection } from '../../sql/connection.ts'
+import { identifier, literal } from '../../sql/session.ts'
 import { QueryReply, type RowFilter } from '../../wire/exchange.ts'
 import { longQueryPackets, MysqlError, PAYLOAD_BYTES_MAX, PacketReader, type Row } from '../../wire/messages.ts'
 
@@ -97,6 +98,11 @@ export class Session implements Disposable {
   /** Returns the value of an expression; empty for NULL. */
   async value(expression: string): Promise<string> {
     return (await this.query(`SELECT (${expression}) AS value`))[0]?.value ?? ''
+  }
+
+  /** Converts a text to one of MySQL's character sets. */
+  async encode(text: string, characterSet: string): Promise<Buffer> {
+    return Buffer.from(await this.value(`HEX(CONVERT(${literal(text)} USING ${identifier(characterSet)}))`), 'hex')
   }
 
   /** Returns converted rows in chunks, and reads no faster than they are taken. */

@@ -10,7 +10,7 @@ import { StatementEditor } from '../catalog/statement-editor.ts'
 import { quotedName, shownName } from '../catalog/tables.ts'
 import { explaining, hasNumber, type Session } from '../connection/session.ts'
 import type { AccountImport } from '../load/account-import.ts'
-import { rewriteDefiner, rewriteStorage, supportedModes } from '../load/definition-rewrite.ts'
+import { foreignCommentAt, rewriteDefiner, rewriteStorage, supportedModes } from '../load/definition-rewrite.ts'
 import { LOADING_MODE } from '../load/loader.ts'
 
 /** ER_NO_SUCH_TABLE */
@@ -42,6 +42,12 @@ async function create(
   const definer = rewriteDefiner(editor, masterUser, findings)
   if (definer !== undefined) await accounts.addDefiner(definer)
   await session.run("SET NAMES utf8mb4, sql_mode = '', time_zone = '+00:00'")
+  const commentAt = foreignCommentAt(editor, definition)
+  if (commentAt !== undefined) {
+    const quoted = Buffer.from(`${editor.words[commentAt]}`, 'latin1').toString()
+    const encoded = await session.encode(quoted, `${others.character_set_client}`)
+    editor.replace(commentAt, commentAt, encoded.toString('latin1'))
+  }
   if (kind !== 'DATABASE') await session.run(`USE ${identifier(db)}`)
   // The variables of a program have the collation that its database had at the time.
   const current = collation && (await session.value('@@collation_database'))

@@ -155,7 +155,9 @@ class Script {
     )
     this.#content.checkWarnings({ sql, line }, shown, await this.#session.query('SHOW WARNINGS'))
     this.#uncommittedBytes += sql.length
-    if (this.#uncommittedBytes < COMMIT_BYTES || this.#isInTransaction || !this.#autocommits) return
+    // Dump programs, which name the server's version, never roll back, and can have a whole table in one transaction.
+    const mayRollBack = this.#options.header.version === undefined && (this.#isInTransaction || !this.#autocommits)
+    if (this.#uncommittedBytes < COMMIT_BYTES || mayRollBack) return
     this.#uncommittedBytes = 0
     await this.#session.run('COMMIT')
   }

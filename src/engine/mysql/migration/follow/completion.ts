@@ -18,11 +18,11 @@ const EVENTS = `SELECT event_schema AS db, event_name AS name, definer AS define
 async function alterEvent(target: Session, event: Row, clause: string, zone = '+00:00'): Promise<void> {
   const sql = `ALTER DEFINER = ${accountText(parseDefiner(`${event.definer}`))} EVENT ${quotedName(event)} ${clause}`
   const client = identifier(`${event.client}`)
-  const encoded = await target.value(`HEX(CONVERT(${literal(sql)} USING ${client}))`)
+  const encoded = await target.encode(sql, `${event.client}`)
   await target.run(
     `SET character_set_client = ${client}, collation_connection = ${literal(`${event.collation}`)}, time_zone = ${literal(zone)}`,
   )
-  await target.run(Buffer.from(encoded, 'hex'))
+  await target.run(encoded)
   await target.run("SET NAMES utf8mb4, time_zone = '+00:00'")
 }
 

@@ -2,6 +2,7 @@
 
 import { type AccountName, accountText } from '../../accounts/account-state.ts'
 import { columnsAt } from '../catalog/column-definitions.ts'
+import type { Definition } from '../catalog/definitions.ts'
 import { type FindingList, note } from '../catalog/findings.ts'
 import type { StatementEditor } from '../catalog/statement-editor.ts'
 import { isReservedUser } from './account-statements.ts'
@@ -84,4 +85,15 @@ export function rewriteDefiner(
   }
   editor.replace(start, end - 1, clause)
   return undefined
+}
+
+/** Finds the `COMMENT` of a routine or event if `SHOW CREATE` has printed it in UTF-8, but the body in another character set. */
+export function foreignCommentAt(editor: StatementEditor, { kind, variables }: Definition): number | undefined {
+  if (!['FUNCTION', 'PROCEDURE', 'EVENT'].includes(kind) || variables.character_set_client?.startsWith('utf8'))
+    return undefined
+  const { words } = editor
+  const at = words.findIndex(
+    (word, at) => at > 0 && editor.depths[at] === 0 && /^(?:COMMENT|BEGIN|DO|CREATE|ALTER|SELECT)$/.test(word),
+  )
+  return words[at] === 'COMMENT' && editor.isText(at + 1) ? at + 1 : undefined
 }
