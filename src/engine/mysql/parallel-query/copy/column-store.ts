@@ -14,6 +14,7 @@ import type { StoredColumn } from '../tables.ts'
 import { type DuckDb, type Handle, readString } from './duckdb-api.ts'
 import type { StoreLimits } from './limits.ts'
 import { CopyError } from './messages.ts'
+import { RESTRICT_OPTIMIZERS } from './optimizers.ts'
 import { RowAppender } from './row-appender.ts'
 
 /** The unit in which DuckDB compresses rows. */
@@ -67,6 +68,7 @@ export class ColumnStore {
     const file = pathText(below(folder, FILE)).replaceAll("'", "''")
     await store.#run(`ATTACH '${file}' AS ${CATALOG} (RECOVERY_MODE no_wal_writes); USE ${CATALOG};
       PRAGMA disable_checkpoint_on_shutdown; SET enable_external_access = false`)
+    await store.#run(RESTRICT_OPTIMIZERS)
     return store
   }
 
