@@ -1,10 +1,10 @@
 // e2e: 20 s, always
 /**
- * Parallel query's translation gives InnoDB's results, on the oldest and the newest MySQL. The long form, with 100,000 random
- * statements, is `--rounds 50 --statements 1000`. `--seed N` begins with another round, and `--version 8.4` chooses one server.
+ * Parallel query's translation gives InnoDB's results, on the oldest and the newest MySQL. The long form, with 200,000 random
+ * statements, is `--rounds 250 --statements 200`. `--seed N` begins with another round, and `--version 8.4` chooses one server.
  */
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
@@ -13,6 +13,7 @@ import { createConnection } from 'mysql2/promise'
 import { Random } from '../../../sim/random.ts'
 import { installMysql } from '../../../src/engine/mysql/installation/installation.ts'
 import { COLLATION_NAMES } from '../../../src/engine/mysql/parallel-query/collations.ts'
+import { startStatements } from '../../../src/engine/mysql/parameters/start-statements.ts'
 import { selectVersion } from '../../../src/engine/mysql/versions/versions.ts'
 import { engineAccount } from '../../../src/system/process/account.ts'
 import { installProblem } from '../../support/engines/install-problem.ts'
@@ -21,11 +22,11 @@ import { engineHome } from '../../support/engines/postgres-instance.ts'
 import { awkwardData, TABLE_ROWS } from '../../support/parallel-query/awkward-data.ts'
 import {
   CLIENT_OPTIONS,
-  CONST_TABLE,
   compareRandomStatements,
   differenceOf,
   EQUAL,
   execute,
+  GENERATOR_NAMES,
   OTHER_PLAN,
   SKIPPED_OVERFLOW,
 } from '../../support/parallel-query/comparison.ts'
@@ -66,7 +67,11 @@ for (const [nth, version] of options.version.entries())
 
     before(async () => {
       folder = mkdtempSync(join(tmpdir(), 'borealis-plain-'))
+      const script = join(folder, 'start.sql')
+      // The second time, the components are loaded already, which must not end the script.
+      writeFileSync(script, `${startStatements(version).repeat(2)}CREATE DATABASE shop;\n`, { mode: 0o644 })
       const settings = {
+        init_file: script,
         sync_binlog: '0',
         innodb_flush_log_at_trx_commit: '0',
         performance_schema: 'OFF',
@@ -83,8 +88,7 @@ for (const [nth, version] of options.version.entries())
         serverId: 1,
       })
       await server.query(async (query) => {
-        for (const sql of ['CREATE DATABASE shop', 'CREATE USER analyst', 'GRANT ALL ON shop.* TO analyst'])
-          await query(sql)
+        for (const sql of ['CREATE USER analyst', 'GRANT ALL ON shop.* TO analyst']) await query(sql)
       })
       subject = await LocalSubject.open(
         await createConnection({ ...CLIENT_OPTIONS, socketPath: server.socket, user: 'analyst', database: 'shop' }),
@@ -181,15 +185,17 @@ for (const [nth, version] of options.version.entries())
       )
     })
 
-    it('translates most random statements, with the same results', async () => {
-      const tally = await compareRandomStatements(subject, {
-        seed: Number(options.seed) + nth * ROUNDS,
-        rounds: ROUNDS,
-        statementsPerRound: Number(options.statements),
+    for (const generator of GENERATOR_NAMES)
+      it(`translates most random ${generator}, with the same results`, async () => {
+        const tally = await compareRandomStatements(subject, {
+          generator,
+          seed: Number(options.seed) + nth * ROUNDS,
+          rounds: ROUNDS,
+          statementsPerRound: Number(options.statements),
+        })
+        console.log(`${tally}`)
+        assert.deepEqual(tally.differences, [])
+        assert.ok(tally.share(EQUAL) > 2 / 3)
+        assert.ok(tally.share(SKIPPED_OVERFLOW) + tally.share(OTHER_PLAN) < 0.01)
       })
-      console.log(`${tally}`)
-      assert.deepEqual(tally.differences, [])
-      assert.ok(tally.share(EQUAL) > 2 / 3)
-      assert.ok(tally.share(SKIPPED_OVERFLOW) + tally.share(OTHER_PLAN) + tally.share(CONST_TABLE) < 0.01)
-    })
   })

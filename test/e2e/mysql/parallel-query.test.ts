@@ -12,7 +12,8 @@ import { listActive } from '../../../src/engine/mysql/sampling/active-sessions.t
 import type { MysqlInstance } from '../../support/engines/mysql-instance.ts'
 import { mysqlProblem } from '../../support/engines/mysql-packages.ts'
 import { until } from '../../support/harness/waiting.ts'
-import { compareRandomStatements, EQUAL } from '../../support/parallel-query/comparison.ts'
+import { compareRandomStatements, EQUAL, execute, GENERATOR_NAMES } from '../../support/parallel-query/comparison.ts'
+import { MISCOMPUTED, SMALL_TABLES } from '../../support/parallel-query/edge-cases.ts'
 import { PARALLEL_PARAMETERS, ProxySubject, parallelInstance } from '../../support/parallel-query/proxy-subject.ts'
 
 const { values: given } = parseArgs({
@@ -114,7 +115,11 @@ describe('parallel query', { skip: (await mysqlProblem()) ?? false }, () => {
       await client.rows('SHOW WARNINGS'),
       await client.rows('SELECT FOUND_ROWS(), RELEASE_ALL_LOCKS()'),
     ]
-    for (const setting of ['character_set_results = latin1', 'sql_select_limit = 2, div_precision_increment = 7'])
+    for (const setting of [
+      'character_set_results = latin1',
+      'collation_connection = latin1_bin',
+      'sql_select_limit = 2, div_precision_increment = 7',
+    ])
       for (const sql of [GROUPS, `${GROUPS} LIMIT 1, 1`, `${TOTAL} WHERE amount > 99 GROUP BY city`]) {
         await client.exec(`SET ${setting}`, 'DO 1 / 0')
         assert.deepEqual(
@@ -231,6 +236,47 @@ describe('parallel query', { skip: (await mysqlProblem()) ?? false }, () => {
     assert.doesNotMatch(log('l'), /Bergen/)
   })
 
+  it('shows other sessions neither results nor keys', async () => {
+    // No statement of this test contains one of the values.
+    await other.exec(
+      'CREATE TABLE pay (name varchar(200), id int, salary int, PRIMARY KEY (name, id))',
+      "INSERT INTO pay SELECT RPAD(REVERSE('ecilA'), 200, '😀'), 77000 * 1001 + id, 2 * 493827 FROM sales",
+    )
+    const values = /Alice|416c696365|\b7707[78]\d{3}\b|\b98765[45]\b/i
+    const columns = {
+      events_statements_history_long: 'CONCAT_WS(0x20, sql_text, message_text)',
+      events_statements_summary_by_digest: 'query_sample_text',
+      prepared_statements_instances: 'sql_text',
+      user_variables_by_thread: 'variable_value',
+      threads: 'processlist_info',
+    }
+    await instance.asAdministrator((query) =>
+      query("UPDATE performance_schema.setup_consumers SET enabled = 'YES' WHERE name LIKE 'events_statements%'"),
+    )
+    await other.load(['pay'])
+    await other.exec('UPDATE pay SET salary = salary + 1')
+    const sql = 'SELECT name, id, MAX(salary) FROM pay GROUP BY name, id ORDER BY id'
+    const rows = await onCopy(sql)
+    assert.deepEqual(rows, await onInnoDb(hinted('NO_PQ', sql)))
+    for (const value of rows[0]!) assert.match(value!, values)
+    const texts: string[] = []
+    for (const [table, column] of Object.entries(columns))
+      for (const { text } of await instance.asAdministrator((query) =>
+        query(`SELECT ${column} AS text FROM performance_schema.${table}`),
+      ))
+        texts.push(`${table}: ${text}`)
+    assert.deepEqual(
+      texts.filter((text) => values.test(text)).map((text) => text.slice(0, 250)),
+      [],
+    )
+    // The history has the texts that the process list showed for the load, the refresh and the final step.
+    for (const step of [/`pay` FORCE INDEX.*`name` >/, /`salary`.* FROM JSON_TABLE/, /AS r2 FROM JSON_TABLE/])
+      assert.ok(
+        texts.some((text) => text.startsWith('events_statements_history_long') && step.test(text)),
+        `${step}`,
+      )
+  })
+
   it('sees whole transactions and its own commits under writes, DDL and kills of the copy', async () => {
     using writer = await ProxySubject.connect(options)
     let isDone = false
@@ -270,14 +316,35 @@ describe('parallel query', { skip: (await mysqlProblem()) ?? false }, () => {
     }
   })
 
-  it('gives the results of InnoDB for random statements in both protocols', async () => {
-    await client.exec('SET aurora_parallel_query = OFF')
-    const run = { seed: Number(given.seed), rounds: Number(given.rounds), statementsPerRound: Number(given.statements) }
-    const tally = await compareRandomStatements(client, run)
-    console.log(`${tally}`)
-    assert.deepEqual(tally.differences, [])
-    assert.ok(tally.share(EQUAL) > 1 / 2)
+  it('gives the rows, types and warnings of InnoDB where DuckDB alone would not', async () => {
+    for (const [name, [columns, rows]] of Object.entries(SMALL_TABLES))
+      await other.exec(`CREATE TABLE ${name} (id int PRIMARY KEY, ${columns})`, `INSERT INTO ${name} VALUES ${rows}`)
+    await other.load(Object.keys(SMALL_TABLES))
+    const run = async (sql: string) =>
+      JSON.stringify([await execute(client.session, { sql }), await client.rows('SHOW WARNINGS')])
+    const problems = []
+    for (const sql of [...MISCOMPUTED.onCopy, ...MISCOMPUTED.onInnoDb]) {
+      const expected = await run(hinted('NO_PQ', sql))
+      const { result, executed } = await other.counting(() => run(sql))
+      if (result !== expected) problems.push(`${sql}: ${result} instead of ${expected}`)
+      else if (executed > 0 !== MISCOMPUTED.onCopy.includes(sql)) problems.push(`${sql}: ${executed} parallel queries`)
+    }
+    assert.deepEqual(problems, [])
   })
+
+  for (const generator of GENERATOR_NAMES)
+    it(`gives the results of InnoDB for random ${generator}`, async () => {
+      await client.exec('SET aurora_parallel_query = OFF')
+      const run = {
+        seed: Number(given.seed),
+        rounds: Number(given.rounds),
+        statementsPerRound: Number(given.statements),
+      }
+      const tally = await compareRandomStatements(client, { ...run, generator })
+      console.log(`${tally}`)
+      assert.deepEqual(tally.differences, [])
+      assert.ok(tally.share(EQUAL) > 1 / 2)
+    })
 
   it('is turned off and on without a restart', async () => {
     const { aurora_parallel_query: _, ...without } = PARALLEL_PARAMETERS

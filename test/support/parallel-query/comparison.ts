@@ -3,8 +3,10 @@ import mysql from 'mysql2'
 import type { Connection, ConnectionOptions, FieldPacket } from 'mysql2/promise'
 import { Random } from '../../../sim/random.ts'
 import type { Parameter } from '../../../src/engine/mysql/parallel-query/planning/statement.ts'
+import type { AttributedSql } from '../../../src/engine/mysql/sql/query-attributes.ts'
 import { literal } from '../../../src/engine/mysql/sql/session.ts'
 import { awkwardData, randomSettings, TABLE_ROWS } from './awkward-data.ts'
+import { RandomJoins, tinyTables } from './random-joins.ts'
 import { RandomStatements, type Statement } from './random-statements.ts'
 
 /** The options with which mysql2 loses no digits, and compiles no parser for each statement. */
@@ -29,8 +31,11 @@ export interface Result {
 export interface Subject {
   /** A session in which statements run on InnoDB, unless `run` runs them. */
   readonly session: Connection
-  /** Resolves when the copy has these tables of the current database. */
-  load(tables: readonly string[]): Promise<void>
+  /**
+   * Resolves when the copy has these tables of the current database.
+   * @param joinsAsLarge asks for the join algorithms that DuckDB otherwise only uses for large tables
+   */
+  load(tables: readonly string[], joinsAsLarge?: boolean): Promise<void>
   /** Returns the result, the reason why the statement is left to InnoDB, or `error N` if the client got one. */
   run(statement: Statement): Promise<Result | string>
 }
@@ -62,9 +67,12 @@ function bind(parameter: Parameter) {
   return { integer: types.BIGINT, decimal: types.NEWDECIMAL, string: types.VAR_STRING }[kind](value)
 }
 
-export async function execute(session: Connection, { sql, parameters }: Statement): Promise<Result> {
+export async function execute(
+  session: Connection,
+  { sql, parameters, attributes = {} }: Statement & Partial<AttributedSql>,
+): Promise<Result> {
   const [rows, fields] = await (parameters === undefined
-    ? session.query(sql)
+    ? session.query({ sql, attributes })
     : session.execute(sql, parameters.map(bind)).finally(() => session.unprepare(sql)))
   return { rows: (rows as unknown[][]).map((row) => row.map(asText)), columns: fields.map(describeField) }
 }
@@ -118,12 +126,22 @@ export class Tally {
 export const EQUAL = 'translated and equal'
 export const SKIPPED_OVERFLOW = 'an overflow only on InnoDB'
 export const OTHER_PLAN = 'equal to only one of two plans on InnoDB'
-export const CONST_TABLE = 'equal values, but another column type with a const table'
 const PLAIN_PLAN = 'derived_merge=off,derived_condition_pushdown=off,semijoin=off,materialization=off'
 const STATEMENTS_PER_SETTINGS = 20
-const OUT_OF_RANGE = 1690
+export const OUT_OF_RANGE = 1690
+
+/** Each returns the statements that create a round's tables, and a source of queries. */
+const GENERATORS = {
+  expressions(random: Random, seed: number) {
+    const { statements, columns } = awkwardData(random, seed)
+    return { setup: statements, queries: new RandomStatements(random, columns) }
+  },
+  joins: (random: Random) => ({ setup: tinyTables(random), queries: new RandomJoins(random) }),
+}
+export const GENERATOR_NAMES = Object.keys(GENERATORS) as (keyof typeof GENERATORS)[]
 
 export interface Run {
+  readonly generator: keyof typeof GENERATORS
   readonly seed: number
   /** Each round has new tables. Five cover all collations. */
   readonly rounds: number
@@ -135,13 +153,13 @@ export async function compareRandomStatements(subject: Subject, run: Run): Promi
   const tally = new Tally()
   for (let seed = run.seed; seed < run.seed + run.rounds; seed++) {
     const random = new Random(seed)
-    const data = awkwardData(random, seed)
-    for (const statement of data.statements) await subject.session.query(statement)
-    await subject.load(Object.keys(TABLE_ROWS))
-    const statements = new RandomStatements(random, data.columns)
-    for (let i = 0; i < run.statementsPerRound; i += 2) {
+    const { setup, queries } = GENERATORS[run.generator](random, seed)
+    for (const statement of setup) await subject.session.query(statement)
+    await subject.load(Object.keys(TABLE_ROWS), seed % 2 === 0)
+    for (let i = 0; i < run.statementsPerRound; ) {
       if (i % STATEMENTS_PER_SETTINGS === 0) await subject.session.query(randomSettings(random))
-      for (const statement of statements.next()) {
+      for (const statement of queries.next()) {
+        i++
         const { outcome, difference } = await compare(subject, statement)
         tally.count(outcome)
         if (difference !== undefined)
@@ -169,11 +187,6 @@ async function compare(subject: Subject, statement: Statement): Promise<{ outcom
   if (expected instanceof Error) return { outcome: SKIPPED_OVERFLOW }
   const difference = await differenceOf(session, statement, expected, actual)
   if (difference === undefined) return { outcome: EQUAL }
-  if (!(await differenceOf(session, statement, expected, { ...actual, columns: expected.columns }))) {
-    // An expression of a table with one row is a constant to the optimizer, and keeps the type that PREPARE reports.
-    const plan = await execute(session, { ...statement, sql: `EXPLAIN FORMAT=TRADITIONAL ${statement.sql}` })
-    if (plan.rows.some(([, , , , access]) => access === 'system' || access === 'const')) return { outcome: CONST_TABLE }
-  }
   // MySQL's optimizer has bugs too, and its column types depend on the plan.
   await session.query(`SET optimizer_switch = '${PLAIN_PLAN}'`)
   const second = await execute(session, statement).catch(() => expected)

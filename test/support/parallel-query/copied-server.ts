@@ -13,6 +13,7 @@ import {
   storedColumns,
   type TableDescription,
 } from '../../../src/engine/mysql/parallel-query/tables.ts'
+import { ATTRIBUTES_COMPONENT } from '../../../src/engine/mysql/sql/query-attributes.ts'
 import { type Query, type Row, withSession } from '../../../src/engine/mysql/sql/session.ts'
 import { makeOwnedFolder } from '../../../src/system/files/owned-files.ts'
 import { engineAccount } from '../../../src/system/process/account.ts'
@@ -168,6 +169,7 @@ export class PlainCopiedServer extends CopiedServer {
           'START REPLICA',
         ]
       : ['CREATE DATABASE shop', 'CREATE USER reader', 'GRANT REPLICATION SLAVE ON *.* TO reader']
+    statements.unshift(`INSTALL COMPONENT '${ATTRIBUTES_COMPONENT}'`)
     await mysql.query((query) => Array.fromAsync(statements, (each) => query(each)))
     const account = engineAccount()
     const paths = {

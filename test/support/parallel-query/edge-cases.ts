@@ -22,6 +22,20 @@ export const TRANSLATED = [
   'SELECT COUNT(*), COUNT(u.id) FROM t LEFT JOIN (u, v) ON t.id = u.id AND u.id = v.id',
   'SELECT u.id, u.s1, u.e, u.f, COUNT(t.id) FROM u LEFT JOIN t ON t.i = u.i GROUP BY u.id ORDER BY u.e, u.id',
   'SELECT * FROM (SELECT i, COUNT(*) FROM t FORCE INDEX (PRIMARY) GROUP BY i) x ORDER BY 1 LIMIT 2, 18446744073709551615;',
+  // The shapes of DuckDB's reports of wrong results
+  'SELECT COUNT(*) FROM (SELECT u.id, v.i FROM u LEFT JOIN v ON u.id = v.id ORDER BY v.i, u.id LIMIT 3) x WHERE i < 99',
+  'SELECT COUNT(*), SUM(u.i) FROM t LEFT JOIN u ON t.un <> u.un AND t.i >= u.i AND CASE t.id WHEN t.id THEN t.un END',
+  'SELECT COUNT(*) FROM t LEFT JOIN (SELECT u.i, v.un FROM u LEFT JOIN v ON u.i <> v.i) x ON t.i <> x.i WHERE x.un IS NULL',
+  'SELECT COUNT(*) FROM t WHERE NOT EXISTS (SELECT 1 FROM v WHERE v.i < t.i AND v.tiny + t.tiny > 2)',
+  'SELECT COUNT(*) FROM t WHERE NOT EXISTS (SELECT 1 FROM u WHERE u.i = t.i AND u.tiny + t.tiny > 2)',
+  'SELECT SUM(EXISTS (SELECT 1 FROM v WHERE v.id = t.id HAVING 1 = 1)) FROM t',
+  'SELECT COUNT(*), (SELECT COUNT(*) FROM t WHERE i), (SELECT COUNT(*) FROM t WHERE un) FROM v',
+  // With `join_filter_pushdown`, a race lets the filter pass the limit in some of the runs.
+  ...Array.from(
+    { length: 40 },
+    (_, i) =>
+      `SELECT COUNT(*) FROM (SELECT id FROM t ORDER BY id DESC LIMIT 20) x JOIN t USING (id) WHERE t.id + 0 = ${i}`,
+  ),
   // Precedence and literals
   'SELECT SUM(NOT i BETWEEN 1 AND 3), SUM(i = 1 IN (0, 1)), SUM(i < 2 IS NULL), SUM(i--1), SUM(-i % 3) FROM t',
   'SELECT SUM(i > 0 XOR un > 3 AND d > 0 OR tiny > 99), MAX(day + INTERVAL 1 + 1 DAY - INTERVAL 1 MONTH) FROM t',
@@ -42,6 +56,7 @@ export const NOT_TRANSLATED: readonly (readonly [string, RegExp])[] = [
   ['SELECT SUM(huge + 1) FROM t', /Out of Range/],
   ['SELECT s1, id IS NULL, COUNT(*) FROM t GROUP BY 1, 2', /only tests for NULL/],
   ['SELECT MAX(YEAR(t.day)), COUNT(DISTINCT u.i) FROM t, u GROUP BY t.i, u.day', /beside a DISTINCT/],
+  ['SELECT SUM(DISTINCT wide) FROM t', /more than 38 digits/],
   ['SELECT SUM(un - 100) FROM t', /Conversion/],
   ['SELECT COUNT(*) FROM t WHERE i = (SELECT i FROM u)', /More than one row/],
   ['SELECT MAX(zero) FROM t', /zero or invalid date/],
@@ -55,6 +70,7 @@ export const NOT_TRANSLATED: readonly (readonly [string, RegExp])[] = [
   ['SELECT IF(i, d, 0) k, COUNT(*) FROM t GROUP BY k', /IF with these operands/],
   ['SELECT AVG(DISTINCT d5) FROM t', /AVG\(DISTINCT/],
   ['SELECT AVG(i) * 100 FROM t', /all digits of AVG/],
+  ['SELECT SUM(i IN (SELECT n FROM (SELECT DISTINCT i n FROM u) x WHERE n < t.i)) FROM t', /IN as a value/],
   ['SELECT SUM(f) FROM t', /sum of type double/],
   ['SELECT COUNT(*) FROM t WHERE RAND() < 2', /RAND/],
   ['SELECT COUNT(*) FROM (SELECT SLEEP(0), i FROM t) x', /SLEEP/],
@@ -63,6 +79,42 @@ export const NOT_TRANSLATED: readonly (readonly [string, RegExp])[] = [
   ['SELECT COUNT(*) FROM t WHERE EXISTS (SELECT 1 FROM u GROUP BY un HAVING i > 2)', /the name i/],
   ['SELECT * FROM (SELECT i FROM t GROUP BY i ORDER BY i DESC) x', /ORDER BY in a derived table/],
 ]
+
+/** The tables of `MISCOMPUTED`. */
+export const SMALL_TABLES = {
+  offers: ['shop int NOT NULL, price int NOT NULL', '(1, 1, 10), (2, 2, 20), (3, 3, 30), (4, 4, 40)'],
+  stock: ['x int', '(1, 1), (2, NULL)'],
+  bills: [
+    "p decimal(10,2), at datetime, e enum('a', 'b'), KEY (at), KEY (e)",
+    "(1, 1234.56, '2024-02-01', 'a'), (2, 1, '2020-01-01', 'b')",
+  ],
+}
+
+/** Statements whose obvious translation has another result than InnoDB, and where they must run. */
+export const MISCOMPUTED = {
+  onCopy: [
+    // DuckDB's `deliminator`
+    'SELECT COUNT(*) FROM offers o WHERE EXISTS (SELECT 1 FROM offers p WHERE p.shop <> o.shop AND p.price < o.price)',
+    'SELECT SUM(EXISTS (SELECT 1 FROM offers o WHERE o.id = s.id AND o.shop <> s.x)) FROM stock s',
+    // DuckDB's `join_filter_pushdown`
+    'SELECT COUNT(*) FROM (SELECT id FROM offers ORDER BY price LIMIT 2) low JOIN offers o USING (id) WHERE o.price = 40',
+    // The scale
+    "SELECT ROUND(SUM(p), -2), CONCAT(TRUNCATE(SUM(p), -2), ' EUR') FROM bills",
+    'SELECT ROUND(SUM(p) / COUNT(*), 1 + 1) FROM bills',
+  ],
+  onInnoDb: [
+    // Index lookups
+    "SELECT COUNT(*) FROM bills WHERE at = '2024-01-31 23:59:59.6'",
+    "SELECT COUNT(*) FROM bills WHERE at BETWEEN '2024-02-01 00:00:00.4' AND '2024-02-01 00:00:00.4'",
+    "SELECT COUNT(*) FROM bills WHERE e = 'a  b'",
+    // Warnings
+    'SELECT SUM(price DIV (shop - 1)) FROM offers',
+    'SELECT COUNT(*) FROM offers WHERE price / (shop - 1) > 1',
+    // The type of a column
+    'SELECT MONTH(at), shop, COUNT(*) FROM bills b, offers WHERE b.id = 1 GROUP BY 1, 2 ORDER BY 2',
+    'SELECT one, COUNT(*) FROM offers LEFT JOIN (SELECT x, 1 AS one FROM stock) s ON x = shop GROUP BY 1 ORDER BY 1',
+  ],
+}
 
 /** Settings under which `SETTINGS_PROBE` must be left to InnoDB. */
 export const REFUSED_SETTINGS = {

@@ -2,6 +2,7 @@
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import type { Connection, FieldPacket } from 'mysql2/promise'
+import { RESTRICT_OPTIMIZERS } from '../../../src/engine/mysql/parallel-query/copy/optimizers.ts'
 import {
   type Plan,
   parseStatement,
@@ -9,6 +10,7 @@ import {
   runPlan,
   type SessionRow,
 } from '../../../src/engine/mysql/parallel-query/planning/statement.ts'
+import { executedDefinitions, readPlan } from '../../../src/engine/mysql/parallel-query/session/innodb-plan.ts'
 import {
   COLUMN_FIELDS,
   describeColumn,
@@ -20,7 +22,7 @@ import {
 import { type Row, readColumn } from '../../../src/engine/mysql/wire/messages.ts'
 import { installDuckDb } from '../../../src/engine/packages/duckdb.ts'
 import { engineHome } from '../engines/postgres-instance.ts'
-import { describeField, execute, type Result, type Subject } from './comparison.ts'
+import { describeField, execute, OUT_OF_RANGE, type Result, type Subject } from './comparison.ts'
 
 import type { Statement } from './random-statements.ts'
 
@@ -65,12 +67,16 @@ export class LocalSubject implements Subject {
 
   static async open(session: Connection): Promise<LocalSubject> {
     const { DuckDBInstance } = createRequire(join(await installDuckDb(engineHome), 'package.json'))('@duckdb/node-api')
-    const options = { threads: '1', autoinstall_known_extensions: 'false', autoload_known_extensions: 'false' }
-    return new LocalSubject(session, await (await DuckDBInstance.create(':memory:', options)).connect())
+    // Some wrong results need a race between two pipelines.
+    const options = { threads: '2', autoinstall_known_extensions: 'false', autoload_known_extensions: 'false' }
+    const duckDb: DuckDb = await (await DuckDBInstance.create(':memory:', options)).connect()
+    await duckDb.runAndReadAll(RESTRICT_OPTIMIZERS)
+    return new LocalSubject(session, duckDb)
   }
 
-  async load(tables: readonly string[]): Promise<void> {
+  async load(tables: readonly string[], joinsAsLarge = false): Promise<void> {
     this.#last = undefined
+    await this.#duckDb.runAndReadAll(`SET nested_loop_join_threshold = ${joinsAsLarge ? 0 : 'DEFAULT'}`)
     await this.session.query(SOURCE_SETTINGS)
     for (const name of tables) {
       const [fields] = await this.session.query({
@@ -107,24 +113,27 @@ export class LocalSubject implements Subject {
     const { statement } = (await this.session.prepare(sql)) as unknown as { statement: { columns: FieldPacket[] } }
     this.session.unprepare(sql)
     const prepared = statement.columns.map(definitionOf)
-    const typesOf = (usesTemporaryTable: boolean) =>
-      plan.definitions(prepared, usesTemporaryTable).map((definition) => readColumn(definition, 'utf8').type)
-    const usesTemporaryTable = async () => {
-      const { rows } = await execute(this.session, { sql: `EXPLAIN FORMAT=TRADITIONAL ${sql}`, parameters })
-      return rows.some((row) => row[0] === '1' && row.at(-1)?.includes('Using temporary'))
+    const [direct, stored] = [plan.definitions(prepared, false), plan.definitions(prepared, true)]
+    const explain = async () => {
+      const { rows, columns } = await execute(this.session, { sql: `EXPLAIN FORMAT=TRADITIONAL ${sql}`, parameters })
+      return readPlan(rows.map((row) => Object.fromEntries(row.map((value, i) => [columns[i]!.split(':')[0], value]))))
     }
-    const types = typesOf(`${typesOf(true)}` !== `${typesOf(false)}` && (await usesTemporaryTable()))
+    const definitions = direct.every((each, i) => each.equals(stored[i]!))
+      ? direct
+      : executedDefinitions(direct, stored, await explain())
+    const types = definitions.map((definition) => readColumn(definition, 'utf8').type)
     return statement.columns.map((field, i) => describeField({ ...field, columnType: types[i]! }))
   }
 
   async run(statement: Statement): Promise<Result | string> {
     try {
       const plan = await this.plan(statement)
-      const sql = await runPlan(plan, (scan) => this.queryCopy(scan))
-      const { rows } = await execute(this.session, { sql, parameters: statement.parameters && [] })
+      const { rows } = await execute(this.session, await runPlan(plan, (scan) => this.queryCopy(scan)))
       return { rows, columns: await this.#columns(statement, plan) }
     } catch (error) {
-      if (error instanceof TypeError) throw error
+      // A fault in the final statement must not pass for a refusal.
+      if (error instanceof TypeError || ((error as { errno?: number }).errno ?? OUT_OF_RANGE) !== OUT_OF_RANGE)
+        throw error
       return (error as Error).message
         .replace(/^(Out of Range|Conversion) Error.*/s, '$1 Error')
         .split('\n')[0]!

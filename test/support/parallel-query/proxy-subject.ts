@@ -10,6 +10,7 @@ import type { Statement } from './random-statements.ts'
 export const PARALLEL_PARAMETERS = {
   ...MYSQL_PROXY.settings,
   aurora_parallel_query: 'ON',
+  performance_schema: 'ON',
 }
 /** The first load may have to install DuckDB. */
 const LOAD_MS_MAX = 300_000

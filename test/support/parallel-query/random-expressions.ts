@@ -57,6 +57,11 @@ export class RandomExpressions {
     return this.#pick('', 'NOT ')
   }
 
+  /** A zero would make the statement fall back. */
+  #divisor(number: string): string {
+    return this.#random.chance(0.7) ? `NULLIF(${number}, 0)` : number
+  }
+
   #choice(value: () => string, other = value): string {
     return this.#any(
       () => `CASE WHEN ${this.condition(0)} THEN ${value()} ${this.#pick('', `ELSE ${other()} `)}END`,
@@ -73,7 +78,7 @@ export class RandomExpressions {
     const operator = () => this.#pick('+', '-', '*', 'DIV', '%')
     return this.#any(
       () => `(${next()} ${operator()} ${other()})`,
-      () => `(${other()} ${operator()} ${next()} ${operator()} ${other()})`,
+      () => `(${other()} ${operator()} ${this.#divisor(next())} ${operator()} ${this.#divisor(other())})`,
       () => `${this.#pick('-', 'ABS', 'ROUND')}(${next()})`,
       () => `${this.#pick('FLOOR', 'CEILING', 'SIGN')}(${this.number(depth - 1)})`,
       () => `FLOOR(${this.number(0)} / ${this.#pick('10', '-3', '0.7')})`,
@@ -98,7 +103,7 @@ export class RandomExpressions {
       () => `(${other()} ${this.#pick('+', '-', '*')} ${next()})`,
       () => `${this.#pick('-', 'ABS', 'ROUND')}(${next()})`,
       () => `${this.#pick('ROUND', 'TRUNCATE')}(${next()}, ${this.#pick(0, 1, 2)})`,
-      () => `${this.#pick('ROUND', 'TRUNCATE')}(${next()} / ${other()}, 1)`,
+      () => `${this.#pick('ROUND', 'TRUNCATE')}(${next()} / ${this.#divisor(other())}, 1)`,
       () => `${this.#pick('LEAST', 'GREATEST', 'NULLIF')}(${next()}, ${other()})`,
       () => this.#choice(next, other),
     )
@@ -254,7 +259,7 @@ export class RandomExpressions {
       () =>
         this.#any(
           () => `${this.#computedString().name} ${this.#pick('=', '<>')} ${bindable(this.#pick(...PLAIN_WORDS))}`,
-          () => `${this.number(0)} / ${this.number(0)} ${this.operator()} ${this.numberConstant()}`,
+          () => `${this.number(0)} / ${this.#divisor(this.number(0))} ${this.operator()} ${this.numberConstant()}`,
           () => rare('enum', `${this.#pick('=', '<>')} ${bindable(this.#pick(...MEMBERS, 'PAID', 'a ', ''))}`),
           () => rare('double', `${this.operator()} ${this.#pick('0.1', '3', '0.3e0', bindable(-2.5))}`),
           () => rare('binary', `${this.operator()} UNHEX('61')`),
@@ -309,6 +314,11 @@ export class RandomExpressions {
         this.#pick(`ROUND(${this.average()}, 2)`, `COALESCE(${this.average()}, 0)`, `ROUND(${this.average()} * 3 - 1)`),
       () => `${this.#pick('', '100.0 * ', '1 - ')}${ratio()}`,
       () => `${this.#pick('ROUND', 'TRUNCATE')}(${ratio()} * 3, ${this.#pick(0, 2, 8)})`,
+      () => {
+        const places = this.#pick('-2', '-1', '7', '1 + 2', '3 - 4', 'ABS(-9)')
+        const rounded = `${this.#pick('ROUND', 'TRUNCATE')}(${this.#pick(this.total(), ratio())}, ${places})`
+        return this.#pick(rounded, `CONCAT(${rounded}, ' EUR')`, `${rounded} ${this.#pick('*', '/', '+')} -1.5`)
+      },
       () => `${this.total()} ${this.#pick('+', '-', '*', '>')} ${this.total()}`,
       () =>
         this.#any(

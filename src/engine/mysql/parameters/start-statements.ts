@@ -1,5 +1,6 @@
 /** Statements that a server runs at its start, before it accepts clients and before a reader becomes read-only. */
 import { join } from 'node:path'
+import { ATTRIBUTES_COMPONENT } from '../sql/query-attributes.ts'
 import type { Series } from '../versions/versions.ts'
 
 export const startStatementsFile = (runFolder: string): string => join(runFolder, 'start.sql')
@@ -7,20 +8,28 @@ export const startStatementsFile = (runFolder: string): string => join(runFolder
 /** `MD5()`, `SHA1()` and `SHA()` are in a component from this series on. */
 const HASHING_COMPONENT_SINCE = 9.6
 const HASHING_COMPONENT = 'file://component_classic_hashing'
+const LOADER = 'mysql.rds_load_components'
 
 /**
- * `INSTALL COMPONENT` is not replicated, fails for a component that `mysql.component` lists, and cannot have a condition. So each start
- * installs it, and removes the row: the component stays loaded, and the data stays as it was.
+ * `INSTALL COMPONENT` is not replicated. So each start installs the components, and removes their rows from `mysql.component`: they stay
+ * loaded, and the data stays as it was.
+ *
+ * The statement fails if the server lacks the file, or if an interrupted start has left the row. The server would then skip all further
+ * statements, such as those that make it read-only. Only a stored program can ignore an error.
  */
 export function startStatements(series: Series): string {
-  if (Number(series) < HASHING_COMPONENT_SINCE) return ''
-  const forget = `DELETE FROM mysql.component WHERE component_urn = '${HASHING_COMPONENT}';`
+  const components = [ATTRIBUTES_COMPONENT, ...(Number(series) < HASHING_COMPONENT_SINCE ? [] : [HASHING_COMPONENT])]
   return [
     'SET SESSION autocommit = 1, transaction_read_only = 0, sql_log_bin = 0, sql_log_off = 1;',
-    // Left by a start that was interrupted.
-    forget,
-    `INSTALL COMPONENT '${HASHING_COMPONENT}';`,
-    forget,
+    `DROP PROCEDURE IF EXISTS ${LOADER};`,
+    'DELIMITER $$',
+    `CREATE PROCEDURE ${LOADER}() SQL SECURITY INVOKER BEGIN DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN END;`,
+    ...components.map((component) => `INSTALL COMPONENT '${component}';`),
+    'END$$',
+    'DELIMITER ;',
+    `CALL ${LOADER}();`,
+    `DROP PROCEDURE ${LOADER};`,
+    `DELETE FROM mysql.component WHERE component_urn IN ('${components.join("', '")}');`,
     '',
   ].join('\n')
 }

@@ -1,14 +1,18 @@
 /** A connection to a MySQL server, with one exchange at a time. */
 import type { Socket } from 'node:net'
 import { EngineError } from '../../interface/engine-error.ts'
+import { LoginReply } from '../wire/authentication.ts'
 import { QueryReply, type RowFilter } from '../wire/exchange.ts'
+import { OWN_CAPABILITIES } from '../wire/handshake.ts'
 import { COMMAND, commandPacket, PacketReader, queryPacket, type Reply, type Row } from '../wire/messages.ts'
+import type { AttributedSql } from './query-attributes.ts'
 
 export class Connection {
   readonly #socket: Socket
   readonly #reader: PacketReader
   #onPacket: (packet: Buffer) => void = () => {}
   #onBroken: (error: Error) => void = () => {}
+  #capabilities = OWN_CAPABILITIES
   #broken: Error | undefined
 
   constructor(socket: Socket, reader = new PacketReader()) {
@@ -51,8 +55,15 @@ export class Connection {
     })
   }
 
-  query(statement: string, filter?: RowFilter): Promise<readonly Row[]> {
-    return this.exchange(new QueryReply(filter), queryPacket(statement))
+  /** Logs in to an account without a password. */
+  loginAs(user: string, capabilities = OWN_CAPABILITIES): Promise<undefined> {
+    this.#capabilities = capabilities
+    return this.exchange(new LoginReply(user, capabilities))
+  }
+
+  query(statement: string | AttributedSql, filter?: RowFilter): Promise<readonly Row[]> {
+    const { sql, attributes } = typeof statement === 'string' ? { sql: statement, attributes: undefined } : statement
+    return this.exchange(new QueryReply(filter), queryPacket(sql, this.#capabilities, attributes))
   }
 
   /** Breaks the connection unless `work` is done in time. @throws EngineError `TimedOut` */

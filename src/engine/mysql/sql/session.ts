@@ -2,10 +2,10 @@
 
 import { ConfinedSocket } from '../../../ipc/confined-socket.ts'
 import { socketFile } from '../files/socket-file.ts'
-import { LoginReply } from '../wire/authentication.ts'
 import type { RowFilter } from '../wire/exchange.ts'
 import { MysqlError, PacketReader, type Row } from '../wire/messages.ts'
 import { Connection } from './connection.ts'
+import type { AttributedSql } from './query-attributes.ts'
 import { ADMINISTRATOR } from './user-names.ts'
 
 export { MysqlError, type Row }
@@ -63,6 +63,7 @@ export const isConversionError = (error: unknown): boolean =>
 export interface SessionOptions {
   /** Whether rows of more than 16 MB are cut. Default: they end the session. */
   readonly cutsRows?: boolean
+  readonly capabilities?: number
 }
 
 /** A connection of the administrator. */
@@ -73,11 +74,7 @@ class Session extends Connection {
     super(new ConfinedSocket().connect(socketFile(runFolder)), new PacketReader({ cutsPayloads: cutsRows }))
   }
 
-  login(): Promise<undefined> {
-    return this.exchange(new LoginReply(ADMINISTRATOR))
-  }
-
-  override async query(statement: string, filter?: RowFilter): Promise<readonly Row[]> {
+  override async query(statement: string | AttributedSql, filter?: RowFilter): Promise<readonly Row[]> {
     // Most sessions only check that the server accepts them.
     if (!this.#isPrepared) await super.query(BEGIN_SESSION)
     this.#isPrepared = true
@@ -94,7 +91,7 @@ export async function withSession<T>(
   const session = new Session(runFolder)
   try {
     return await session.within(deadlineMs, async () => {
-      await session.login()
+      await session.loginAs(ADMINISTRATOR)
       return use((statement) => session.query(statement))
     })
   } finally {
@@ -114,13 +111,13 @@ export class KeptSession {
   }
 
   /** One statement at a time. */
-  async query(statement: string, deadlineMs: number, filter?: RowFilter): Promise<readonly Row[]> {
+  async query(statement: string | AttributedSql, deadlineMs: number, filter?: RowFilter): Promise<readonly Row[]> {
     const isNew = this.#session === undefined
     this.#session ??= new Session(this.#runFolder, this.#options)
     const session = this.#session
     try {
       return await session.within(deadlineMs, async () => {
-        if (isNew) await session.login()
+        if (isNew) await session.loginAs(ADMINISTRATOR, this.#options.capabilities)
         return session.query(statement, filter)
       })
     } catch (error) {

@@ -7,6 +7,7 @@ import {
   DEFAULT_PLUGIN,
   encodeLogin,
   NATIVE_PLUGIN,
+  OWN_CAPABILITIES,
   rewriteLogin,
   SCRAMBLE_BYTES,
 } from './handshake.ts'
@@ -144,16 +145,19 @@ function respondToSwitch(request: Buffer, password: string, token?: () => string
 /** A login without a password. */
 export class LoginReply implements Reply<undefined> {
   readonly #user: string
+  readonly #capabilities: number
   #sequence = -1
 
-  constructor(user: string) {
+  constructor(user: string, capabilities = OWN_CAPABILITIES) {
     this.#user = user
+    this.#capabilities = capabilities
   }
 
   push(payload: Buffer): Progress<undefined> {
     if (payload[0] === ERROR) throw errorIn(payload)
     this.#sequence += 2
-    if (this.#sequence === 1) return { done: false, send: packet(1, encodeLogin(this.#user)) }
+    if (this.#sequence === 1)
+      return { done: false, send: packet(1, encodeLogin(this.#user, { capabilities: this.#capabilities })) }
     // A server with another default plugin switches plugins. An empty password is an empty response.
     if (payload[0] === EOF) return { done: false, send: packet(this.#sequence, Buffer.alloc(0)) }
     // Only a server whose account has a password asks for more.

@@ -185,14 +185,15 @@ export const stringEnd = (bytes: Buffer, at: number): number => at + integerByte
 export const readString = (bytes: Buffer, at: number, encoding: BufferEncoding): string =>
   bytes.toString(encoding, at + integerBytes(bytes[at]), stringEnd(bytes, at))
 
-/** @param text as bytes (`latin1`), fewer than 65,536 */
-export function encodeString(text: string): Buffer {
-  const { length } = text
-  return Buffer.from([
-    ...(length < NULL_VALUE ? [length] : [0xfc, length, length >> 8]),
-    ...Buffer.from(text, 'latin1'),
-  ])
+/** @param length less than 16 MiB */
+function encodeLength(length: number): Buffer {
+  if (length < NULL_VALUE) return Buffer.of(length)
+  return length < 1 << 16 ? Buffer.of(0xfc, length, length >> 8) : Buffer.of(0xfd, length, length >> 8, length >> 16)
 }
+
+/** @param text as bytes (`latin1`) */
+export const encodeString = (text: string): Buffer =>
+  Buffer.concat([encodeLength(text.length), Buffer.from(text, 'latin1')])
 
 // ---------------------------------------------------------------- commands
 
@@ -248,10 +249,26 @@ export const replaceText = (command: Buffer, text: string, replacement: string):
     Buffer.concat([command.subarray(HEADER_BYTES, command.length - text.length), Buffer.from(replacement, 'latin1')]),
   )
 
-export function queryPacket(statement: string | Buffer, capabilities = 0): Buffer {
-  // No attributes, in one set.
-  const attributes = capabilities & CAPABILITY.queryAttributes ? [0, 1] : []
-  return packet(0, Buffer.concat([Buffer.of(COMMAND.query, ...attributes), Buffer.from(statement)]))
+export type QueryAttributes = Readonly<Record<string, string>>
+
+/** Encodes what `attributeBytes` measures: strings, in one set. */
+function encodeAttributes(attributes: QueryAttributes): Buffer[] {
+  const names = Object.keys(attributes)
+  const head = Buffer.of(...encodeLength(names.length), 1)
+  if (names.length === 0) return [head]
+  const types = names.flatMap((name) => [Buffer.of(VAR_STRING, 0), encodeString(name)])
+  const values = Object.values(attributes).flatMap((text) => {
+    const value = Buffer.from(text)
+    return [encodeLength(value.length), value]
+  })
+  return [head, Buffer.alloc(Math.ceil(names.length / 8)), Buffer.of(1), ...types, ...values]
+}
+
+export function queryPacket(statement: string | Buffer, capabilities = 0, attributes?: QueryAttributes): Buffer {
+  const hasAttributes = (capabilities & CAPABILITY.queryAttributes) !== 0
+  if (attributes !== undefined && !hasAttributes) throw new RangeError('the session cannot send query attributes')
+  const head = hasAttributes ? encodeAttributes(attributes ?? {}) : []
+  return packet(0, Buffer.concat([Buffer.of(COMMAND.query), ...head, Buffer.from(statement)]))
 }
 
 /** Encodes a statement that may be longer than a packet. */

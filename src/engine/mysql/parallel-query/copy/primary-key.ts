@@ -7,6 +7,7 @@ import {
   decodeInteger,
   decodeTimestamp,
 } from '../../binary-log/row-values.ts'
+import { type AttributedSql, asAttributes } from '../../sql/query-attributes.ts'
 import { identifier, type Row } from '../../sql/session.ts'
 import { describeColumn, type StoredColumn, storedColumns } from '../tables.ts'
 
@@ -17,7 +18,8 @@ interface KeyCodec {
   /** The column of the copy that has the exact value. */
   readonly stored: StoredColumn
   decode(logged: Buffer): string
-  literal(value: string): string
+  /** Converts MySQL's expression for a value of a `Key` to one that the index can look up. */
+  typed(text: string): string
   /** Whether different values can compare as equal. */
   readonly isCollated?: true
 }
@@ -29,7 +31,9 @@ export interface KeyPart extends KeyCodec {
 }
 
 const TIME_DECODERS = { date: decodeDate, datetime: decodeDatetime, timestamp: decodeTimestamp }
-const hexLiteral = (value: string): string => `X'${value}'`
+const unhex = (text: string): string => `UNHEX(${text})`
+/** The name of a list of keys, and the prefix of its columns. A table with such a name cannot be refreshed. */
+const LIST = 'aurora_pq_key'
 
 function codecOf(row: Row): KeyCodec | undefined {
   const column = describeColumn(row)
@@ -39,19 +43,27 @@ function codecOf(row: Row): KeyCodec | undefined {
     return {
       stored: { name, type: 'BLOB', source: `CAST(${source} AS BINARY)` },
       decode: (bytes) => bytes.toString('hex'),
-      literal: (value) => `_${row.CHARACTER_SET_NAME} ${hexLiteral(value)} COLLATE ${row.COLLATION_NAME}`,
+      typed: (text) => `CONVERT(${unhex(text)} USING ${row.CHARACTER_SET_NAME}) COLLATE ${row.COLLATION_NAME}`,
       isCollated: true,
     }
   const stored = storedColumns(column)[0]!
   switch (type.kind) {
     case 'integer':
-      return { stored, decode: (bytes) => decodeInteger(bytes, type.isUnsigned), literal: String }
+      return {
+        stored,
+        decode: (bytes) => decodeInteger(bytes, type.isUnsigned),
+        typed: (text) => `CAST(${text} AS ${type.isUnsigned ? 'UNSIGNED' : 'SIGNED'})`,
+      }
     case 'decimal':
-      return { stored, decode: (bytes) => decodeDecimal(bytes, type.precision, type.scale), literal: String }
+      return {
+        stored,
+        decode: (bytes) => decodeDecimal(bytes, type.precision, type.scale),
+        typed: (text) => `CAST(${text} AS DECIMAL(${type.precision},${type.scale}))`,
+      }
     case 'binary': {
       // The log omits the padding.
       const digits = row.DATA_TYPE === 'binary' ? 2 * type.length : 0
-      return { stored, decode: (bytes) => bytes.toString('hex').padEnd(digits, '0'), literal: hexLiteral }
+      return { stored, decode: (bytes) => bytes.toString('hex').padEnd(digits, '0'), typed: unhex }
     }
     case 'date':
     case 'datetime':
@@ -61,7 +73,7 @@ function codecOf(row: Row): KeyCodec | undefined {
         // The value's own column does not tell invalid dates apart.
         stored: { name, type: 'VARCHAR', source },
         decode: (bytes) => decode(bytes, Number(row.DATETIME_PRECISION)),
-        literal: (value) => `'${value}'`,
+        typed: (text) => text,
       }
     }
     default:
@@ -111,25 +123,25 @@ export class PrimaryKey {
   }
 
   /** Returns MySQL's condition for the rows that follow a key. A comparison of tuples would not use the index. */
-  after(key: Key): string {
-    const values = key.split(',')
-    return this.parts.reduceRight((rest, { quotedName, isDescending, literal }, i) => {
-      const value = literal(values[i]!)
+  after(key: Key): AttributedSql {
+    const { sql: json, attributes } = asAttributes('after', JSON.stringify(key.split(',')))
+    const sql = this.parts.reduceRight((rest, { quotedName, isDescending, typed }, i) => {
+      const value = typed(`JSON_UNQUOTE(JSON_EXTRACT(${json}, '$[${i}]'))`)
       return `(${quotedName} ${isDescending ? '<' : '>'} ${value}${rest && ` OR ${quotedName} = ${value} AND ${rest}`})`
     }, '')
+    return { sql, attributes }
   }
 
-  /** Returns MySQL's condition for the rows with exactly these keys: `a` must not find `A`, which would then be stored twice. */
-  among(keys: readonly Key[]): string {
-    const isIn = (parts: readonly Pick<KeyPart, 'quotedName' | 'literal'>[]): string => {
-      const tuples = keys.map((key) => `(${key.split(',').map((value, i) => parts[i]!.literal(value))})`)
-      return `(${parts.map(({ quotedName }) => quotedName)}) IN (${tuples})`
-    }
-    if (!this.parts.some(({ isCollated }) => isCollated)) return isIn(this.parts)
-    const exact = this.parts.map((part) =>
-      part.isCollated ? { quotedName: part.stored.source, literal: hexLiteral } : part,
-    )
-    return `${isIn(this.parts)} AND ${isIn(exact)}`
+  /** Returns MySQL's join for the rows with exactly these keys: `a` must not find `A`, which would then be stored twice. */
+  lookup(table: string, keys: readonly Key[]): AttributedSql {
+    const columns = this.parts.map((_, i) => `${LIST}${i} TEXT CHARACTER SET ascii PATH '$[${i}]' ERROR ON ERROR`)
+    const matches = this.parts.flatMap(({ quotedName, typed, isCollated, stored }, i) => [
+      `${quotedName} = ${typed(LIST + i)}`,
+      ...(isCollated ? [`${stored.source} = ${unhex(LIST + i)}`] : []),
+    ])
+    const { sql: json, attributes } = asAttributes('keys', JSON.stringify(keys.map((key) => key.split(','))))
+    const list = `JSON_TABLE(${json}, '$[*]' COLUMNS (${columns})) AS ${LIST}`
+    return { sql: `${list} STRAIGHT_JOIN ${table} ON ${matches.join(' AND ')}`, attributes }
   }
 
   /** Returns DuckDB's statement that deletes the rows with these keys. It parses one string much faster than a list of values. */

@@ -2,9 +2,9 @@
 import { ConfinedSocket } from '../../../../ipc/confined-socket.ts'
 import { socketFile } from '../../files/socket-file.ts'
 import { Connection } from '../../sql/connection.ts'
+import { type AttributedSql, asAttributes, WITH_ATTRIBUTES } from '../../sql/query-attributes.ts'
 import { BEGIN_SESSION, MysqlError, type Row } from '../../sql/session.ts'
 import { ADMINISTRATOR } from '../../sql/user-names.ts'
-import { LoginReply } from '../../wire/authentication.ts'
 import { PacketReader } from '../../wire/messages.ts'
 import { SOURCE_SETTINGS } from '../tables.ts'
 import { CopyError } from './messages.ts'
@@ -16,8 +16,8 @@ const IDLE_SECONDS_MAX = 28_800
 /** Room for a list of keys. MySQL also replaces weights above `max_allowed_packet` with NULL. */
 const PACKET_BYTES_MIN = 4 << 20
 
-/** Keys can be invalid dates. Lists of keys must use the index, without probing it for each one first. */
-const SETTINGS = `SET sql_mode = 'ALLOW_INVALID_DATES', range_optimizer_max_mem_size = 0, eq_range_index_dive_limit = 1,
+/** Keys can be invalid dates. Ranges of keys must use the index. */
+const SETTINGS = `SET sql_mode = 'ALLOW_INVALID_DATES', range_optimizer_max_mem_size = 0,
   sql_select_limit = 18446744073709551615, sql_buffer_result = 0, transaction_read_only = 1,
   lock_wait_timeout = 1, max_execution_time = ${1000 * LOCK_SECONDS_MAX}, net_write_timeout = ${LOCK_SECONDS_MAX}`
 
@@ -38,16 +38,25 @@ export class SourceSession {
     const session = new SourceSession(runFolder)
     try {
       await session.#connection.within(RESPONSE_MS_MAX, () =>
-        session.#connection.exchange(new LoginReply(ADMINISTRATOR)),
+        session.#connection.loginAs(ADMINISTRATOR, WITH_ATTRIBUTES),
       )
       for (const statement of [BEGIN_SESSION, SOURCE_SETTINGS, SETTINGS]) await session.query(statement)
       if (Number(await session.variable('max_allowed_packet')) < PACKET_BYTES_MIN)
         throw new CopyError('unavailable', `max_allowed_packet is below ${PACKET_BYTES_MIN}`)
+      await session.#checkAttributes()
       return session
     } catch (error) {
       session.close()
       throw error
     }
+  }
+
+  /** A server that an earlier release started lacks their component. */
+  async #checkAttributes(): Promise<void> {
+    await this.query(`DO ${asAttributes('any', '').sql}`).catch((cause: unknown) => {
+      if (!(cause instanceof MysqlError)) throw cause
+      throw new CopyError('unavailable', 'component_query_attributes is not loaded: reboot the instance', { cause })
+    })
   }
 
   get isOpen(): boolean {
@@ -59,7 +68,10 @@ export class SourceSession {
    * @param onRow gets the rows undecoded, in place of the result
    * @throws CopyError `unavailable` if a retry can help
    */
-  readonly query = async (statement: string, onRow?: (row: Buffer) => undefined): Promise<readonly Row[]> => {
+  readonly query = async (
+    statement: string | AttributedSql,
+    onRow?: (row: Buffer) => undefined,
+  ): Promise<readonly Row[]> => {
     try {
       return await this.#connection.within(RESPONSE_MS_MAX, () => this.#connection.query(statement, onRow))
     } catch (cause) {

@@ -1,5 +1,6 @@
 /** The copy of one table: its load, range by range, and the replacement of changed rows. */
 import { type Gtid, type GtidSet, includesAll, includesGtid } from '../../replication/gtid-set.ts'
+import type { AttributedSql } from '../../sql/query-attributes.ts'
 import { identifier } from '../../sql/session.ts'
 import { readValues } from '../../wire/messages.ts'
 import type { FollowedTable } from './change-reader.ts'
@@ -21,7 +22,7 @@ type State =
 /** The time for one range of a load. DDL, and queries of other tables, wait that long. */
 const RANGE_MS = 250
 const RANGE_ROWS_MIN = 512
-/** The limits for one list of keys, which MySQL's optimizer holds in memory many times over. */
+/** The limits for one list of keys, which MySQL holds in memory many times over. */
 const LIST_KEYS_MAX = 1000
 const LIST_CHARS_MAX = 256 << 10
 /** A table that changes faster than it is refreshed would otherwise be reloaded forever. */
@@ -54,6 +55,10 @@ export class TableCopy implements FollowedTable {
 
   get storedAs(): string {
     return this.definition.description.storedAs
+  }
+
+  get #source(): string {
+    return `${this.quotedName} FORCE INDEX (PRIMARY)`
   }
 
   noteKeys(gtid: Gtid, keys: readonly Key[]): void {
@@ -99,7 +104,8 @@ export class TableCopy implements FollowedTable {
     const wanted = this.#rangeRows
     // A checkpoint at the end of a row group compresses it only once.
     const limit = Math.min(wanted, ROW_GROUP_ROWS - (this.#rows % ROW_GROUP_ROWS))
-    const range = `${after === undefined ? 'TRUE' : key.after(after)} ORDER BY ${key.order} LIMIT ${limit}`
+    const { sql, attributes } = after === undefined ? { sql: 'TRUE', attributes: {} } : key.after(after)
+    const range = { sql: `${this.#source} WHERE ${sql} ORDER BY ${key.order} LIMIT ${limit}`, attributes }
     // A retry asks for less.
     this.#rangeRows = RANGE_ROWS_MIN
     const startMs = performance.now()
@@ -128,28 +134,29 @@ export class TableCopy implements FollowedTable {
     if (keys.length > 0 && (state.name === 'loading' || state.name === 'loaded')) {
       const { key } = this.definition
       // The load will reach the other rows.
-      const isLoaded = state.name === 'loading' ? ` AND NOT ${key.after(state.last)}` : ''
+      const unloaded = state.name === 'loading' ? key.after(state.last) : { sql: 'FALSE', attributes: {} }
+      const lookups = listsOf(keys).map((list) => {
+        const { sql, attributes } = key.lookup(this.#source, list)
+        return { sql: `${sql} WHERE NOT ${unloaded.sql}`, attributes: { ...attributes, ...unloaded.attributes } }
+      })
       this.#rows += await store.transaction(async () => {
         const deleted = await store.delete(key.deletion(this.storedAs, keys))
-        const { count } = await this.#copyRows(
-          session,
-          store,
-          listsOf(keys).map((list) => key.among(list) + isLoaded),
-        )
+        const { count } = await this.#copyRows(session, store, lookups)
         return count - deleted
       })
     }
     this.pending.forget(changes, executed)
   }
 
-  async #copyRows(session: SourceSession, store: ColumnStore, conditions: Iterable<string>) {
+  /** @param selections what follows `FROM` in each statement */
+  async #copyRows(session: SourceSession, store: ColumnStore, selections: Iterable<AttributedSql>) {
     const { stored } = this.definition
-    const select = `SELECT ${stored.map(({ source }) => source)} FROM ${this.quotedName} FORCE INDEX (PRIMARY)`
+    const select = `SELECT ${stored.map(({ source }) => source)}`
     let bytes = 0
     let lastRow: Buffer | undefined
     const count = await store.append(this.storedAs, stored, async (appender) => {
-      for (const condition of conditions)
-        await session.query(`${select} WHERE ${condition}`, (row) => {
+      for (const { sql, attributes } of selections)
+        await session.query({ sql: `${select} FROM ${sql}`, attributes }, (row) => {
           appender.add(row)
           bytes += row.length
           lastRow = row

@@ -1,6 +1,8 @@
 /** The equivalents of aggregate functions. Sums of doubles have none, since they depend on the order of the rows. */
 import type { Aggregate } from '../syntax/tree.ts'
+import { PRECISION_MAX } from '../tables.ts'
 import { isNull, keyOf, keysOf } from './comparisons.ts'
+import { unless } from './duckdb-sql.ts'
 import { asDecimal } from './numbers.ts'
 import { divide } from './quotients.ts'
 import { decimal, type Exact, exact, integer, mapParts, unsupported, type Value } from './values.ts'
@@ -16,11 +18,12 @@ function count(values: readonly Value[], isDistinct: boolean): Exact {
 }
 
 function sum(value: Value, isDistinct: boolean): Exact {
-  const { sql, scale, carried } = exact(value) ?? unsupported(`a sum of type ${value.kind}`)
-  return decimal(asDecimal(`sum(${isDistinct ? 'DISTINCT ' : ''}${sql})`, scale), scale, true, {
-    ...carried,
-    always: 0,
-  })
+  const { kind, sql, scale, isWide, carried } = exact(value) ?? unsupported(`a sum of type ${value.kind}`)
+  const total = asDecimal(`sum(${isDistinct ? 'DISTINCT ' : ''}${sql})`, scale)
+  // DuckDB adds the sums of its threads without checking for an overflow.
+  const mayOverflow = `max(abs(${sql}))::DOUBLE * count(*) >= 1e${PRECISION_MAX - scale}`
+  const checked = kind === 'decimal' && isWide ? unless(mayOverflow, 'largeSum', total) : total
+  return decimal(checked, scale, true, { ...carried, always: 0 })
 }
 
 function extreme(name: 'min' | 'max', value: Value): Value {

@@ -65,11 +65,29 @@ function typedKeys(values: readonly Value[], relation: Relation): string[] | und
     : (dateKeys(values) ?? allAs(double, values))
 }
 
+/**
+ * Whether a constant finds other rows through an index than in a table scan. A lookup converts it to the column's type, which rounds a
+ * time, and for an `ENUM` cuts a string.
+ */
+function changesInLookup(value: Value, column: Value): boolean {
+  const { constant } = value
+  if (constant === undefined || column.constant !== undefined) return false
+  if (column.kind === 'string') return column.index !== undefined && constant.length > column.length
+  if (column.kind !== 'date' && column.kind !== 'datetime') return false
+  return /[1-9]/.test(constant.slice('YYYY-MM-DD hh:mm:ss.'.length + column.scale))
+}
+
+function checkLookup(x: Value, y: Value): void {
+  if (changesInLookup(x, y) || changesInLookup(y, x))
+    unsupported('equality with a constant that an index would convert')
+}
+
 /** Returns a key for each value. The first value is the one that is compared with the others. */
 export function keysOf(values: readonly Value[], relation: Relation): string[] {
   const typed = values.filter(({ kind }) => kind !== 'null')
   if (values.some(({ isParameter }) => isParameter) && typed.every(({ constant }) => constant !== undefined))
     unsupported('comparing a parameter with a constant')
+  if (relation === 'equality') for (const value of values.slice(1)) checkLookup(values[0]!, value)
   const keys = (typedKeys(typed, relation) ?? unsupported(`comparing ${kindsOf(typed)}`)).values()
   return values.map(({ kind }) => (kind === 'null' ? 'NULL' : keys.next().value!))
 }
@@ -87,6 +105,7 @@ export function between(x: Value, low: Value, high: Value): Condition {
   if (quotient(x)) return condition(`${compare('>=', 'order', x, low).sql} AND ${compare('<=', 'order', x, high).sql}`)
   // A NULL has the type of a string, which makes MySQL compare the other operands as doubles.
   if ([x, low, high].some(({ kind }) => kind === 'null')) unsupported('BETWEEN with NULL')
+  if (low.constant === high.constant) checkLookup(x, low)
   const [key, ...range] = keysOf([x, low, high], 'order')
   return condition(`${key} BETWEEN ${range.join(' AND ')}`)
 }

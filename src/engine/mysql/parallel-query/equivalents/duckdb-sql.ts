@@ -9,6 +9,8 @@ export const EXCEPTIONS = {
   ambiguousEnd: 'a string ends with a character that its collation takes for a space',
   dateRange: 'a date is out of range',
   notAscii: 'the result depends on the collation of characters outside ASCII',
+  zeroDivisor: 'a division by zero may cause a warning',
+  largeSum: 'a sum may have more than 38 digits',
   lastDigit: 'the result depends on the last digit of a quotient',
 } as const
 

@@ -15,7 +15,7 @@ import {
   temporal,
   UNIT_SECONDS,
 } from './dates.ts'
-import { changeSign, decimalArithmetic, integerArithmetic, round, toInteger } from './numbers.ts'
+import { changeSign, decimalArithmetic, integerArithmetic, nonZero, round, toInteger } from './numbers.ts'
 import { divide, mapBounds, quotient, settle } from './quotients.ts'
 import { changeCase, computedString, concatenate, like, partOf } from './strings.ts'
 import {
@@ -128,9 +128,9 @@ const EQUIVALENTS: Readonly<Record<string, readonly Signature[]>> = {
   '+': arithmetic('+', 'add'),
   '-': [...arithmetic('-', 'subtract'), of([exact], (x) => changeSign('-', x))],
   '*': arithmetic('*', 'multiply'),
-  '/': [of([exact, exact], divide)],
-  DIV: [of([whole, whole], (x, y) => integerArithmetic('divide', x, y))],
-  '%': [of([whole, whole], (x, y) => integerArithmetic('mod', x, y))],
+  '/': [of([exact, exact], (x, y) => divide(x, nonZero(y)))],
+  DIV: [of([whole, whole], (x, y) => integerArithmetic('divide', x, nonZero(y)))],
+  '%': [of([whole, whole], (x, y) => integerArithmetic('mod', x, nonZero(y)))],
   ABS: [of([exact], (x) => changeSign('abs', x))],
   SIGN: [of([exact], (x) => integer(`sign(${x.sql})`))],
   FLOOR: toWhole((x) => toInteger('floor', x)),

@@ -1,5 +1,6 @@
 /** Arithmetic of integers and decimals. Both systems compute these exactly, and DuckDB fails where a result does not fit. */
 import { PRECISION_MAX } from '../tables.ts'
+import { unless } from './duckdb-sql.ts'
 import { decimal, type Exact, integer, unsupported } from './values.ts'
 
 /** The most digits that DuckDB keeps in 64 bits. */
@@ -33,6 +34,10 @@ export function numberConstant(constant: string, kind: Exact['kind'], isUnsigned
     carried: Number(constant) === 0 ? { always: 0, unlessZero: SCALE_MAX } : { always: scale, unlessZero: scale },
   }
 }
+
+/** MySQL warns once for each division by zero that its plan evaluates. */
+export const nonZero = (x: Exact): Exact =>
+  Number(x.constant ?? 0) === 0 ? { ...x, sql: unless(`${x.sql} = 0`, 'zeroDivisor', x.sql) } : x
 
 /** Calls the function by its name: the optimizer rewrites operators, as in `SUM(x + 1)`, and would miss MySQL's overflow. */
 export function integerArithmetic(name: 'add' | 'subtract' | 'multiply' | 'divide' | 'mod', x: Exact, y: Exact): Exact {

@@ -1,4 +1,5 @@
 /** Splits the outermost query block: DuckDB computes what it can compute exactly, and MySQL divides, formats, sorts and limits. */
+import { type AttributedSql, asAttributes } from '../../sql/query-attributes.ts'
 import { carriesItsScale } from '../equivalents/numbers.ts'
 import { commonCollation } from '../equivalents/strings.ts'
 import { exact, integer, type Text, text, unsupported, type Value } from '../equivalents/values.ts'
@@ -29,7 +30,7 @@ export interface Split {
   readonly scan: string
   readonly origins: readonly Origin[]
   /** Returns the statement for MySQL from the result of the scan. */
-  finish(json: string): string
+  finish(json: string): AttributedSql
 }
 
 /** Returns undefined instead of refusing an expression. */
@@ -81,6 +82,8 @@ export function splitStatement(select: Select, context: Context): Split {
   if (results.some(mayBecomeConstant)) unsupported('a result column that only tests for NULL')
   if (mayStoreOperand(select, results, block.order))
     unsupported('MIN or MAX of an expression beside a DISTINCT aggregate')
+  const origins = results.map((item) => block.names.originOf(item))
+  if (origins.includes('uncertain')) unsupported("a derived table's constant or subquery in the result")
   const { limit, hasDuplicates } = block
   const transfer = new Transfer(context)
   const write = (expression: Expression, scope: Scope) => new FinalExpression(select, scope, transfer).write(expression)
@@ -100,9 +103,12 @@ export function splitStatement(select: Select, context: Context): Split {
   const head = `SELECT ${hasDuplicates ? 'DISTINCT ' : ''}${items.join(', ')}`
   const tail = `${order.length > 0 ? ` ORDER BY ${order.join(', ')}` : ''}${limit ? ` LIMIT ${limit.offset}, ${limit.count}` : ''}`
   return {
-    origins: block.names.items.map(({ expression }) => block.names.originOf(expression)),
+    origins,
     scan: transfer.scan(block.clauses(), top),
-    finish: (json) => `${head} FROM ${transfer.table(json)}${tail}`,
+    finish(json) {
+      const { sql, attributes } = asAttributes('rows', json)
+      return { sql: `${head} FROM ${transfer.table(sql)}${tail}`, attributes }
+    },
   }
 }
 
@@ -161,8 +167,20 @@ class FinalExpression {
     const inner = name === '/' || place === 'division' ? 'division' : 'operand'
     return printCall(
       call,
-      operands.map((operand, i) => this.write(operand, isDefault && i === 0 ? 'result' : inner)),
+      operands.map((operand, i) =>
+        i === 1 && ['ROUND', 'TRUNCATE'].includes(name)
+          ? this.#places(operand)
+          : this.write(operand, isDefault && i === 0 ? 'result' : inner),
+      ),
     )
+  }
+
+  /** The scale of a rounded number depends on whether MySQL knows the places in advance, so they cannot be transferred. */
+  #places(expression: Expression): string {
+    const { kind, constant } = translate(expression, this.#scope)
+    return kind === 'integer' && constant !== undefined
+      ? constant
+      : unsupported('rounding to places that are not an integer constant')
   }
 
   #average(average: Aggregate, place: Place): string {

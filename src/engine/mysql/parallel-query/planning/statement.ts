@@ -1,4 +1,7 @@
 /** Plans and runs one statement. After any error here, the caller runs the original statement on InnoDB. */
+
+import { type AttributedSql, WITH_ATTRIBUTES } from '../../sql/query-attributes.ts'
+import { queryPacket } from '../../wire/messages.ts'
 import { EXCEPTIONS } from '../equivalents/duckdb-sql.ts'
 import { refuse } from '../refusal.ts'
 import { parseSelect } from '../syntax/parser.ts'
@@ -36,7 +39,7 @@ export interface Plan {
   /** Returns the same query with decimal arithmetic of 38 digits instead of 18. */
   wideScan(): string
   /** Returns the final statement from the result of a scan. @throws Refusal */
-  finish(result: string): string
+  finish(result: string): AttributedSql
   /**
    * Returns the column definitions that the client would get from InnoDB.
    * @param prepared the payloads of those in the response to `COM_STMT_PREPARE`
@@ -47,8 +50,6 @@ export interface Plan {
 
 /** Each reference to a common table expression counts, or a chain of them could double the number with each link. */
 const BLOCKS_MAX = 64
-/** Room in a packet for the command, and for a comment or a hint around the final statement. */
-const PACKET_RESERVE_BYTES = 1024
 const DECIMAL_OVERFLOW = /(?:Out of Range|Conversion) Error.*DECIMAL\(18/s
 
 /** Pure. Its refusals hold for all statements of the same shape. @throws Refusal */
@@ -103,7 +104,7 @@ export async function planStatement({ sql, blocks }: ParsedStatement, session: P
     finish(result) {
       if (result === TOO_LARGE) refuse('result_too_large', `the result exceeds ${ROWS_MAX} rows or ${BYTES_MAX} bytes`)
       const statement = split.finish(result)
-      if (Buffer.byteLength(statement) + PACKET_RESERVE_BYTES > settings.packetBytesMax)
+      if (queryPacket(statement.sql, WITH_ATTRIBUTES, statement.attributes).length > settings.packetBytesMax)
         refuse('result_too_large', 'the result exceeds max_allowed_packet')
       return statement
     },
@@ -111,12 +112,12 @@ export async function planStatement({ sql, blocks }: ParsedStatement, session: P
 }
 
 /**
- * Runs the scan, and returns the final statement for the client's session. It has no parameters, and its rows in the text protocol
+ * Runs the scan, and returns the final statement. It has no parameters, and its rows in the text protocol
  * are those of the original statement. Its column definitions are not.
  * @param queryCopy throws errors with DuckDB's messages
  * @throws Refusal
  */
-export async function runPlan(plan: Plan, queryCopy: (sql: string) => Promise<string>): Promise<string> {
+export async function runPlan(plan: Plan, queryCopy: (sql: string) => Promise<string>): Promise<AttributedSql> {
   try {
     const result = await queryCopy(plan.scan).catch((error) =>
       DECIMAL_OVERFLOW.test(headline(error)) ? queryCopy(plan.wideScan()) : Promise.reject(error),

@@ -1,5 +1,4 @@
 /** The rows that DuckDB hands to MySQL: a JSON array of arrays of strings, which MySQL reads with `JSON_TABLE`. */
-import { literal } from '../../sql/session.ts'
 import { exact, unsupported, type Value } from '../equivalents/values.ts'
 import { PRECISION_MAX } from '../tables.ts'
 import type { Context } from '../translation/context.ts'
@@ -7,7 +6,7 @@ import { Projection } from '../translation/projection.ts'
 
 /** MySQL parses the rows in memory, and gains little on InnoDB beyond these sizes. */
 export const ROWS_MAX = 100_000
-export const BYTES_MAX = 8_000_000
+export const BYTES_MAX = 4_000_000
 /** The result of a scan that exceeds them. */
 export const TOO_LARGE = 'too large'
 /** The longest `VARCHAR` in utf8mb4. */
@@ -69,9 +68,9 @@ export class Transfer {
     return [...this.#context.checks, `SELECT ${result} FROM ${table}`].join(' UNION ALL ')
   }
 
-  /** Returns the table for MySQL. */
+  /** Returns the table for MySQL. @param json MySQL's expression for the rows */
   table(json: string): string {
     const columns = this.#columns.map(({ type }, i) => `c${i} ${type} PATH '$[${i}]' ERROR ON ERROR`)
-    return `JSON_TABLE(_utf8mb4${literal(json)}, '$[*]' COLUMNS (n FOR ORDINALITY, ${columns.join(', ')})) AS pq`
+    return `JSON_TABLE(${json}, '$[*]' COLUMNS (n FOR ORDINALITY, ${columns.join(', ')})) AS pq`
   }
 }

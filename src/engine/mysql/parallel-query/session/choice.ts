@@ -11,7 +11,7 @@ import {
 import { refuse } from '../refusal.ts'
 import type { TableName } from '../tables.ts'
 import type { ClientCommands } from './client-commands.ts'
-import { innoDbPlan } from './innodb-plan.ts'
+import { executedDefinitions, innoDbPlan } from './innodb-plan.ts'
 import type { Instance } from './instance.ts'
 import type { PreparedStatement } from './prepared-statement.ts'
 import type { SessionHistory } from './session-history.ts'
@@ -114,8 +114,9 @@ export async function choose(
   const original = withValues(parsed.sql, parameters)
   // EXPLAIN can call stored functions, which the translation has ruled out by now.
   const innoDb = await innoDbPlan(client, original, hasFixedTypes && parsed.blocks.length > 1)
+  const columns = executedDefinitions(direct, stored, innoDb)
   if (request.hint !== 'PQ' && variables.mode !== 'forced') await checkCost(innoDb.examinedRows, plan.tables, instance)
   if (!(await instance.copy.load(plan.tables)))
     throw new NotChosen('copy_not_ready', 'the columnar copy is being loaded')
-  return { parsed, plan, original, variables, columns: innoDb.usesTemporaryTable ? stored : direct }
+  return { parsed, plan, original, variables, columns }
 }

@@ -1,6 +1,6 @@
 /**
- * Runs a chosen statement. The client's session waits in the stand-in meanwhile. The final step contains the data as a literal, so it
- * runs in a service session, which is not logged.
+ * Runs a chosen statement. The client's session waits in the stand-in meanwhile. The final step runs in a service session,
+ * which gets the data as a query attribute.
  */
 import { randomBytes } from 'node:crypto'
 import { standIn } from '../../sql/stand-in.ts'

@@ -1,5 +1,6 @@
 /** Reads the plan that MySQL's optimizer has for a statement. */
 import { type Row, readColumn, readRow } from '../../wire/messages.ts'
+import { refuse } from '../refusal.ts'
 import { type ClientCommands, MARK, QUERY_TIMEOUT, StatementError } from './client-commands.ts'
 import { withTimeout } from './statement-text.ts'
 
@@ -9,6 +10,8 @@ const EXPLAIN_MS_MAX = 50
 export interface InnoDbPlan {
   readonly examinedRows: number
   readonly usesTemporaryTable: boolean
+  /** Whether the optimizer has replaced the columns of a table with the values of its one row. */
+  readonly hasConstTable: boolean
 }
 
 /** Estimates the rows that the joins of all query blocks read. */
@@ -28,20 +31,37 @@ function examinedRows(plan: readonly Row[]): number {
   return total
 }
 
-/** @param mayGiveUp whether the caller can do without `usesTemporaryTable` */
+/** @param plan the rows of `EXPLAIN FORMAT=TRADITIONAL` */
+export const readPlan = (plan: readonly Row[]): InnoDbPlan => ({
+  examinedRows: examinedRows(plan),
+  usesTemporaryTable: plan.some(({ id, Extra }) => id === '1' && Extra?.includes('Using temporary')),
+  hasConstTable: plan.some(({ type }) => type === 'system' || type === 'const'),
+})
+
+/** Chooses between the two results of `Plan.definitions`. @throws Refusal */
+export function executedDefinitions(
+  direct: readonly Buffer[],
+  stored: readonly Buffer[],
+  plan: InnoDbPlan,
+): readonly Buffer[] {
+  if (!plan.usesTemporaryTable) return direct
+  const typesOf = (definitions: readonly Buffer[]) => definitions.map((each) => readColumn(each, 'latin1').type).join()
+  // An expression of such a table is not stored.
+  if (plan.hasConstTable && typesOf(direct) !== typesOf(stored))
+    refuse('unsupported_expression', 'the type of a result column depends on a const table')
+  return stored
+}
+
+/** @param mayGiveUp whether the caller can do with `examinedRows` alone */
 export async function innoDbPlan(client: ClientCommands, sql: string, mayGiveUp: boolean): Promise<InnoDbPlan> {
   try {
     const { columns, rows } = await client.query(
       `${MARK}EXPLAIN FORMAT=TRADITIONAL ${mayGiveUp ? withTimeout(sql, EXPLAIN_MS_MAX) : sql}`,
     )
     const names = columns.map((column) => readColumn(column, 'latin1').name)
-    const plan = rows.map((row) => readRow(row, names))
-    return {
-      examinedRows: examinedRows(plan),
-      usesTemporaryTable: plan.some(({ id, Extra }) => id === '1' && Extra?.includes('Using temporary')),
-    }
+    return readPlan(rows.map((row) => readRow(row, names)))
   } catch (error) {
     if (!mayGiveUp || !(error instanceof StatementError && error.number === QUERY_TIMEOUT)) throw error
-    return { examinedRows: Number.POSITIVE_INFINITY, usesTemporaryTable: false }
+    return { examinedRows: Number.POSITIVE_INFINITY, usesTemporaryTable: false, hasConstTable: false }
   }
 }

@@ -1,4 +1,5 @@
 /** The administrator's sessions for parallel queries. Unlike those of clients, they write to no log. */
+import { type AttributedSql, WITH_ATTRIBUTES } from '../../sql/query-attributes.ts'
 import { KeptSession, type Row } from '../../sql/session.ts'
 import type { RowFilter } from '../../wire/exchange.ts'
 import { QUERIES_MAX } from '../copy/limits.ts'
@@ -10,7 +11,7 @@ const SETTINGS = `SET NAMES utf8mb4, transaction_read_only = 1, sql_select_limit
 /** The server has one connection more than `max_connections`, which the supervisor needs. */
 const HAS_ROOM = "SHOW GLOBAL STATUS WHERE Variable_name = 'Threads_connected' AND Value < @@max_connections"
 
-export type ServiceQuery = (statement: string, filter?: RowFilter) => Promise<readonly Row[]>
+export type ServiceQuery = (statement: string | AttributedSql, filter?: RowFilter) => Promise<readonly Row[]>
 
 export class ServiceSessions {
   readonly #runFolder: string
@@ -25,7 +26,7 @@ export class ServiceSessions {
   async use<T>(work: (query: ServiceQuery) => Promise<T>): Promise<T> {
     if (this.#used >= QUERIES_MAX) throw new NotChosen('throttled', `${QUERIES_MAX} parallel queries are running`)
     const isNew = this.#idle === undefined
-    const session = this.#idle ?? new KeptSession(this.#runFolder)
+    const session = this.#idle ?? new KeptSession(this.#runFolder, { capabilities: WITH_ATTRIBUTES })
     const query: ServiceQuery = (statement, filter) => session.query(statement, STATEMENT_MS_MAX, filter)
     this.#idle = undefined
     this.#used++

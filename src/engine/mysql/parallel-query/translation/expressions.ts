@@ -4,10 +4,11 @@ import { acceptsParameters, applyFunction } from '../equivalents/functions.ts'
 import { condition, mapParts, truth, unsupported, type Value } from '../equivalents/values.ts'
 import type { Aggregate, ColumnReference, Expression, Select, Subquery } from '../syntax/tree.ts'
 import { type Context, checkedLength } from './context.ts'
+import type { Origin } from './names.ts'
 
 /** A query block within another. */
 export interface NestedBlock {
-  readonly columns: readonly { readonly name: string; readonly isComputed: boolean; read(): Value }[]
+  readonly columns: readonly { readonly name: string; readonly origin: Origin; read(): Value }[]
   /** Returns it as an item of `FROM`, with the columns that have been read. */
   sql(): string
 }
@@ -33,16 +34,22 @@ export function translate(expression: Expression, scope: Scope, mayBeParameter =
   return value
 }
 
+/** Translates `WHERE`, `ON` or `HAVING`. MySQL evaluates an `IN` among their conjuncts reliably. */
 export function translateCondition(expression: Expression, scope: Scope): string {
+  if (expression.kind === 'subquery' && expression.form === 'in') return translateSubquery(expression, scope).sql
+  if (expression.kind === 'call' && expression.name === 'AND') {
+    const [first, ...others] = expression.operands
+    const joined = (sql: string, operand: Expression) =>
+      checkedLength(`${sql} AND ${translateCondition(operand, scope)}`)
+    return `(${others.reduce(joined, translateCondition(first!, scope))})`
+  }
   const value = translate(expression, scope)
   return truth(value) ?? unsupported(`a condition of type ${value.kind}`)
 }
 
-/** MySQL 8.0.33 can find a match for `NOT IN` among rows that `HAVING`, or the `WHERE` over a derived table, removes. */
-function isUnreliableWhenNegated(expression: Expression): boolean {
-  if (expression.kind !== 'subquery' || expression.form !== 'in') return false
-  const { from, where, having } = expression.select
-  return having !== undefined || (from.kind === 'derived' && where !== undefined)
+/** MySQL 8.0.33 can find a match for `IN` among rows that `HAVING`, or the `WHERE` over a derived table, removes. */
+function mayMatchRemovedRows({ form, select: { from, where, having } }: Subquery): boolean {
+  return form === 'in' && (having !== undefined || (from.kind === 'derived' && where !== undefined))
 }
 
 function translateParts(expression: Expression, scope: Scope): Value {
@@ -52,11 +59,11 @@ function translateParts(expression: Expression, scope: Scope): Value {
     case 'aggregate':
       return scope.aggregate?.(expression) ?? unsupported('an aggregate of an outer query')
     case 'subquery':
+      if (mayMatchRemovedRows(expression))
+        unsupported('NOT IN, or IN as a value, with HAVING or a filtered derived table')
       return translateSubquery(expression, scope)
     case 'call': {
       const { name, keyword, operands } = expression
-      if (name === 'NOT' && operands.some(isUnreliableWhenNegated))
-        unsupported('NOT IN with HAVING or a filtered derived table')
       const values = operands.map((operand) => translate(operand, scope, acceptsParameters(name)))
       checkedLength(values.reduce((all, { sql }) => all + sql, ''))
       return applyFunction(keyword === undefined ? name : `${name} ${keyword}`, values)

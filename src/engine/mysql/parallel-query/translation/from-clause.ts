@@ -32,20 +32,20 @@ function baseTable(reference: BaseTable, context: Context): Source {
     name: column.name,
     isInvisible: column.isInvisible,
     needsQualifier: false,
-    isComputed: false,
+    origin: 'other' as const,
     read: () => context.readColumn(table, column, alias),
   }))
   return { columns, sql: () => `${table.storedAs} ${alias}` }
 }
 
 function derivedTable(reference: DerivedTable, block: NestedBlock): Source {
-  const columns = block.columns.map(({ name, isComputed, read }, i) => ({
+  const columns = block.columns.map(({ name, origin, read }, i) => ({
     schema: undefined,
     table: reference.alias,
     name: reference.columns?.[i] ?? name,
     isInvisible: false,
     needsQualifier: false,
-    isComputed,
+    origin,
     read,
   }))
   return { columns, sql: block.sql }

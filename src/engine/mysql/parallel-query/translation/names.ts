@@ -12,8 +12,8 @@ export interface SourceColumn {
   readonly isInvisible: boolean
   /** Whether `USING` has given its name to the column of the other table. */
   readonly needsQualifier: boolean
-  /** Whether it stands for an expression of a derived table that MySQL merges into this block. */
-  readonly isComputed: boolean
+  /** It is `other` unless the column stands for an item of a derived table that MySQL merges into this block. */
+  readonly origin: Origin
   read(): Value
 }
 
@@ -32,8 +32,11 @@ export function findColumn(columns: readonly SourceColumn[], reference: ColumnRe
   return found.length > 1 ? unresolved(reference) : found[0]
 }
 
-/** The source of an item: an `expression` of columns, an `aggregate` of an expression, or any `other`. */
-export type Origin = 'expression' | 'aggregate' | 'other'
+/**
+ * The source of an item: an `expression` of columns, an `aggregate` of an expression, or any `other`. A constant or a subquery in a
+ * merged derived table is `uncertain`: MySQL stores it like an expression only in some plans, as with an outer join.
+ */
+export type Origin = 'expression' | 'aggregate' | 'uncertain' | 'other'
 
 /** MySQL's limit for a table. */
 const ITEMS_MAX = 4096
@@ -99,9 +102,11 @@ export class Names {
   }
 
   originOf(item: Expression): Origin {
-    if (item.kind === 'column') return this.column(item)?.isComputed ? 'expression' : 'other'
+    if (item.kind === 'column') return this.column(item)?.origin ?? 'other'
+    if (item.kind === 'aggregate' && !['MIN', 'MAX'].includes(item.name)) return 'other'
+    if (operandsOf(item).some((operand) => this.originOf(operand) === 'uncertain')) return 'uncertain'
     if (item.kind === 'aggregate')
-      return item.operands.some((operand) => operand.kind !== 'column' || this.column(operand)?.isComputed)
+      return item.operands.some((operand) => operand.kind !== 'column' || this.originOf(operand) === 'expression')
         ? 'aggregate'
         : 'other'
     const kinds = partsOf(item).map(({ kind }) => kind)

@@ -6,7 +6,7 @@ import type { Context } from './context.ts'
 import { type NestedBlock, type Resolver, type Scope, translate, translateCondition } from './expressions.ts'
 import { type Source, translateFrom } from './from-clause.ts'
 import { Grouping } from './grouping.ts'
-import { findColumn, Names, unresolved } from './names.ts'
+import { findColumn, Names, type Origin, unresolved } from './names.ts'
 import { Projection } from './projection.ts'
 
 export interface OrderTerm extends Ordering {
@@ -150,13 +150,17 @@ function nestedBlock(select: Select, context: Context, outer?: Resolver): Nested
   if (limit !== undefined && block.order.length === 0) unsupported('LIMIT without ORDER BY in a subquery')
   const projection = new Projection(context.newAlias())
   const isMergeable = !isGrouped(select) && !select.isDistinct && select.having === undefined && limit === undefined
+  const mergedOrigin = (item: Expression): Origin => {
+    const origin = block.names.originOf(item)
+    return origin === 'other' && item.kind !== 'column' ? 'uncertain' : origin
+  }
   const columns = block.names.items.map(({ name, expression }) => {
     const read = () => projection.value(translate(expression, block.output))
     // A `*` may include columns that are neither stored nor used.
     const value = expression.kind === 'column' && limit === undefined ? undefined : read()
     return {
       name,
-      isComputed: isMergeable && block.names.originOf(expression) === 'expression',
+      origin: isMergeable ? mergedOrigin(expression) : 'other',
       read: () => value ?? read(),
     }
   })
