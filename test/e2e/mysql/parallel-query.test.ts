@@ -318,7 +318,10 @@ describe('parallel query', { skip: (await mysqlProblem()) ?? false }, () => {
 
   it('gives the rows, types and warnings of InnoDB where DuckDB alone would not', async () => {
     for (const [name, [columns, rows]] of Object.entries(SMALL_TABLES))
-      await other.exec(`CREATE TABLE ${name} (id int PRIMARY KEY, ${columns})`, `INSERT INTO ${name} VALUES ${rows}`)
+      await other.exec(
+        `CREATE TABLE ${name} (id int PRIMARY KEY, ${columns})`,
+        `INSERT IGNORE INTO ${name} VALUES ${rows}`,
+      )
     await other.load(Object.keys(SMALL_TABLES))
     const run = async (sql: string) =>
       JSON.stringify([await execute(client.session, { sql }), await client.rows('SHOW WARNINGS')])

@@ -85,8 +85,8 @@ export const SMALL_TABLES = {
   offers: ['shop int NOT NULL, price int NOT NULL', '(1, 1, 10), (2, 2, 20), (3, 3, 30), (4, 4, 40)'],
   stock: ['x int', '(1, 1), (2, NULL)'],
   bills: [
-    "p decimal(10,2), at datetime, e enum('a', 'b'), KEY (at), KEY (e)",
-    "(1, 1234.56, '2024-02-01', 'a'), (2, 1, '2020-01-01', 'b')",
+    "p decimal(10,2), at datetime, e enum('a', ''), KEY (at), KEY (e)",
+    "(1, 1234.56, '2024-02-01', ''), (2, 1, '2020-01-01', 'invalid')",
   ],
 }
 
@@ -106,7 +106,7 @@ export const MISCOMPUTED = {
     // Index lookups
     "SELECT COUNT(*) FROM bills WHERE at = '2024-01-31 23:59:59.6'",
     "SELECT COUNT(*) FROM bills WHERE at BETWEEN '2024-02-01 00:00:00.4' AND '2024-02-01 00:00:00.4'",
-    "SELECT COUNT(*) FROM bills WHERE e = 'a  b'",
+    "SELECT COUNT(*) FROM bills WHERE e = ''",
     // Warnings
     'SELECT SUM(price DIV (shop - 1)) FROM offers',
     'SELECT COUNT(*) FROM offers WHERE price / (shop - 1) > 1',

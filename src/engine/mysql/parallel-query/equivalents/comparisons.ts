@@ -65,21 +65,16 @@ function typedKeys(values: readonly Value[], relation: Relation): string[] | und
     : (dateKeys(values) ?? allAs(double, values))
 }
 
-/**
- * Whether a constant finds other rows through an index than in a table scan. A lookup converts it to the column's type, which rounds a
- * time, and for an `ENUM` cuts a string.
- */
+/** Whether a constant finds other rows through an index, which rounds a time to the column's scale, than in a table scan. */
 function changesInLookup(value: Value, column: Value): boolean {
   const { constant } = value
   if (constant === undefined || column.constant !== undefined) return false
-  if (column.kind === 'string') return column.index !== undefined && constant.length > column.length
   if (column.kind !== 'date' && column.kind !== 'datetime') return false
   return /[1-9]/.test(constant.slice('YYYY-MM-DD hh:mm:ss.'.length + column.scale))
 }
 
 function checkLookup(x: Value, y: Value): void {
-  if (changesInLookup(x, y) || changesInLookup(y, x))
-    unsupported('equality with a constant that an index would convert')
+  if (changesInLookup(x, y) || changesInLookup(y, x)) unsupported('equality with a time that an index would round')
 }
 
 /** Returns a key for each value. The first value is the one that is compared with the others. */

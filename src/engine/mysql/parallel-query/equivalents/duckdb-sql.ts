@@ -6,6 +6,7 @@ export const stringLiteral = (value: string): string => `decode(from_hex('${Buff
 /** The data for which an equivalence does not hold. The scan then fails, and the statement runs on InnoDB. */
 export const EXCEPTIONS = {
   invalidDate: 'a column has a zero or invalid date',
+  invalidMember: 'an ENUM column has the error value',
   ambiguousEnd: 'a string ends with a character that its collation takes for a space',
   dateRange: 'a date is out of range',
   notAscii: 'the result depends on the collation of characters outside ASCII',

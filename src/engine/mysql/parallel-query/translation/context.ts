@@ -59,6 +59,8 @@ export class Context {
     for (const stored of storedColumns(column)) {
       if (stored.type === 'DATE' || stored.type === 'TIMESTAMP') check(`${stored.name} < ${FIRST_DAY}`, 'invalidDate')
       if (stored.name === names.isAmbiguous) check(`${stored.name} > 0`, 'ambiguousEnd')
+      // Whether the error value equals a string depends on whether MySQL uses an index.
+      if (stored.name === names.index) check(`${stored.name} = 0`, 'invalidMember')
     }
     switch (type.kind) {
       case 'integer':
