@@ -1,5 +1,7 @@
 /** Statements over the awkward data that the generator does not produce. */
 
+const LONG_LIST = Array.from({ length: 200 }, (_, i) => 2 * i)
+
 /** Statements that must be translated, and give InnoDB's result. */
 export const TRANSLATED = [
   // Names
@@ -42,6 +44,8 @@ export const TRANSLATED = [
   `SELECT /*+ NO_BKA(t) */ COUNT(*), '$0 \\\\ \\' "', NULL, 1.50, TRUE FROM t -- WHERE 0\n WHERE a2 <> "o'k" # AND 0`,
   "SELECT SUM(CASE a2 WHEN 'A' THEN 1 WHEN 'ab' THEN 2 END), COUNT(DISTINCT YEAR(day)) FROM t WHERE YEAR(day) > 24",
   "SELECT COUNT(*) FROM (SELECT DISTINCT EXTRACT(YEAR FROM day) y FROM t) x WHERE y = 24 OR y = '0'",
+  `SELECT SUM(i IN (${LONG_LIST}, 0.6)), COUNT(d NOT IN (${LONG_LIST})), SUM(uhuge IN (-1, ${LONG_LIST})) FROM t`,
+  `SELECT COUNT(*) FROM t WHERE a2 NOT IN ('A', '${LONG_LIST.join("', '")}')`,
   // The digits that MySQL prints
   'SELECT IF(COUNT(*) > 3, SUM(d), 0), COALESCE(SUM(d), 0), MIN(IF(d > 5, d, 1)) FROM t GROUP BY i ORDER BY i',
   'SELECT i / 3, ROUND(AVG(d), 2), 100 * COUNT(*) / (SELECT COUNT(*) FROM t) FROM t GROUP BY i ORDER BY i',

@@ -147,11 +147,14 @@ export class PrimaryKey {
   /** Returns DuckDB's statement that deletes the rows with these keys. It parses one string much faster than a list of values. */
   deletion(table: string, keys: readonly Key[]): string {
     const tuples = keys.map((key) => key.split(','))
-    const columns = this.parts.map(({ stored: { name, type } }, i) => {
-      const values = `unnest(string_split('${tuples.map((tuple) => tuple[i])}', ','))`
-      return `${type === 'BLOB' ? `from_hex(${values})` : `${values}::${type}`} AS ${name}`
+    const lists = this.parts.map(({ stored: { type } }, i) => {
+      const texts = `string_split('${tuples.map((tuple) => tuple[i])}', ',')`
+      return type === 'BLOB' ? `list_transform(${texts}, lambda v: from_hex(v))` : `${texts}::${type}[]`
     })
+    const columns = this.parts.map(({ stored: { name } }, i) => `unnest(${lists[i]}) AS ${name}`)
+    // The range lets the scan skip row groups.
+    const range = `${table}.${this.parts[0]!.stored.name} BETWEEN list_min(${lists[0]}) AND list_max(${lists[0]})`
     const matches = this.parts.map(({ stored: { name } }) => `${table}.${name} = changed.${name}`)
-    return `DELETE FROM ${table} USING (SELECT ${columns}) changed WHERE ${matches.join(' AND ')}`
+    return `DELETE FROM ${table} USING (SELECT ${columns}) changed WHERE ${range} AND ${matches.join(' AND ')}`
   }
 }

@@ -105,9 +105,13 @@ export function between(x: Value, low: Value, high: Value): Condition {
   return condition(`${key} BETWEEN ${range.join(' AND ')}`)
 }
 
+/** DuckDB compares each row with every value of a list. Beyond this length, a hash join is faster. */
+const LIST_LENGTH_MAX = 100
+
 export function isIn(values: readonly Value[]): Condition {
   const [key, ...list] = keysOf(values, 'equality')
-  return condition(`${key} IN (${list})`)
+  const isJoined = list.length > LIST_LENGTH_MAX && values.slice(1).every(({ constant }) => constant !== undefined)
+  return condition(`${key} IN (${isJoined ? `SELECT unnest([${list}])` : list})`)
 }
 
 export const isNull = ({ kind, sql }: Value): Condition =>

@@ -12,7 +12,7 @@ export interface SourceColumn {
   readonly isInvisible: boolean
   /** Whether `USING` has given its name to the column of the other table. */
   readonly needsQualifier: boolean
-  /** It is `other` unless the column stands for an item of a derived table that MySQL merges into this block. */
+  /** The origin of its item in a derived table that MySQL merges into this block; otherwise `other`. */
   readonly origin: Origin
   read(): Value
 }
