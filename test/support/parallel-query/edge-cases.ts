@@ -75,6 +75,7 @@ export const NOT_TRANSLATED: readonly (readonly [string, RegExp])[] = [
   ['SELECT AVG(DISTINCT d5) FROM t', /AVG\(DISTINCT/],
   ['SELECT AVG(i) * 100 FROM t', /all digits of AVG/],
   ['SELECT SUM(i IN (SELECT n FROM (SELECT DISTINCT i n FROM u) x WHERE n < t.i)) FROM t', /IN as a value/],
+  ["SELECT COUNT(*) FROM t LEFT JOIN (SELECT i, LEFT('ab', 1) k FROM v) x USING (i) WHERE k IS NOT NULL", /outer join/],
   ['SELECT SUM(f) FROM t', /sum of type double/],
   ['SELECT COUNT(*) FROM t WHERE RAND() < 2', /RAND/],
   ['SELECT COUNT(*) FROM (SELECT SLEEP(0), i FROM t) x', /SLEEP/],

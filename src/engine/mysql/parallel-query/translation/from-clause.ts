@@ -1,5 +1,6 @@
 /** Translates tables and joins. */
 import { compare } from '../equivalents/comparisons.ts'
+import { unsupported } from '../equivalents/values.ts'
 import type { BaseTable, ColumnReference, DerivedTable, Join, Select, TableExpression } from '../syntax/tree.ts'
 import type { Context } from './context.ts'
 import { type NestedBlock, type Scope, translateCondition } from './expressions.ts'
@@ -51,8 +52,18 @@ function derivedTable(reference: DerivedTable, block: NestedBlock): Source {
   return { columns, sql: block.sql }
 }
 
+/** MySQL may fold a constant of a merged derived table although an outer join makes it NULL. */
+function innerSide(source: Source): Source {
+  const read = () => unsupported("a derived table's constant or subquery in an outer join")
+  return {
+    ...source,
+    columns: source.columns.map((column) => (column.origin === 'uncertain' ? { ...column, read } : column)),
+  }
+}
+
 function join({ type, on, using = [], ...sides }: Join, around: Surroundings): Source {
-  const [left, right] = [translateFrom(sides.left, around), translateFrom(sides.right, around)]
+  const [first, second] = [translateFrom(sides.left, around), translateFrom(sides.right, around)]
+  const [left, right] = [type === 'RIGHT' ? innerSide(first) : first, type === 'LEFT' ? innerSide(second) : second]
   const columns = [...left.columns, ...right.columns]
   const conditions = on === undefined ? [] : [translateCondition(on, around.scope(columns))]
   for (const name of using) {
