@@ -6,6 +6,7 @@ import { PSQL } from './client-program.ts'
 import { compareWalPositions } from './files/wal-position.ts'
 import { POSTGRES_ACTIVITY } from './logs/activity-log.ts'
 import { POSTGRES_LOG_EXPORTS } from './logs/log-exports.ts'
+import { NO_JOBS } from './parameters/access-settings.ts'
 import { cacheManagementSetting } from './parameters/cache-management.ts'
 import { COPY_GUARD } from './parameters/copy-guard.ts'
 import { FORCE_SSL } from './parameters/force-ssl.ts'
@@ -147,8 +148,8 @@ export const POSTGRES: EngineKind = {
       ...planManagementSettings(values),
     }),
     auroraNameOf: (setting) => (setting === 'wal_level' ? 'rds.logical_replication' : undefined),
-    // Subscriptions would take the slots of the original database, and jobs could change other servers.
-    idle: { max_logical_replication_workers: '0', autovacuum: 'off', 'cron.launch_active_jobs': 'off' },
+    // Subscriptions would take the slots of the original database, and jobs could change other servers or drop partitions.
+    idle: { max_logical_replication_workers: '0', autovacuum: 'off', ...NO_JOBS },
     replication: { 'rds.logical_replication': '1' },
     copyGuard: COPY_GUARD,
     writeForwarding,

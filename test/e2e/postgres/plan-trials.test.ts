@@ -1,13 +1,16 @@
 // e2e: 10 s, if-time
-/** Tests the engine's steps of scheduled plan evolution. Trials change nothing, so one server is both writer and clone. */
+/** Tests the engine's steps of plan evolution and of index trials. Trials change no data, so one server is both writer and clone. */
+
 import assert from 'node:assert/strict'
 import { after, before, beforeEach, describe, it } from 'node:test'
 import type pg from 'pg'
 import type { AdvisorAddress } from '../../../src/engine/interface/database-advisor.ts'
 import type { PlanTrial, UnapprovedPlan } from '../../../src/engine/interface/plan-evolution.ts'
 import { PLAN_EVOLUTION } from '../../../src/engine/postgres/advice/plan-evolution.ts'
+import { withTrial } from '../../../src/engine/postgres/advice/trial-session.ts'
 import { planHints } from '../../../src/engine/postgres/plans/plan-hints.ts'
 import { installed, PostgresInstance } from '../../support/engines/postgres-instance.ts'
+import { CountingServer } from '../../support/security/counting-server.ts'
 
 const { list, measure, record } = PLAN_EVOLUTION
 const DAY_MS = 86_400_000
@@ -105,7 +108,7 @@ describe('the trial of an unapproved plan', () => {
   for (const [what, statement, reason] of [
     ['a table that its user cannot read', 'TABLE secrets', /lacks a privilege/],
     ['dblink', 'SELECT dblink_get_connections()', /volatile function/],
-    ['a foreign table', 'TABLE remote', /SQLSTATE 55000/],
+    ['a foreign table', 'TABLE remote', /foreign table/],
   ] as const)
     it(`cannot use ${what}, even inside a function`, async () => {
       const plan = await candidate(SLOW, FAST, `run('${statement}')`)
@@ -118,5 +121,32 @@ describe('the trial of an unapproved plan', () => {
   it("can use its user's functions", async () => {
     const plan = await candidate(SLOW, FAST, `run('SELECT 1')`)
     assert.notEqual((await measure(address, plan)).is, 'skipped')
+  })
+
+  // This comes last, as an index trial disables functions permanently.
+  it('is as isolated as an index trial, which reaches no server from a STABLE function', async () => {
+    using server = await CountingServer.listen()
+    await client.query(`
+      ALTER SERVER elsewhere OPTIONS (host '127.0.0.1', port '${server.port}', connect_timeout '2');
+      CREATE USER MAPPING FOR app SERVER elsewhere OPTIONS (user 'app', password 'x');
+      GRANT USAGE ON FOREIGN SERVER elsewhere TO app`)
+    const database = (await client.query('SELECT current_database() AS name')).rows[0].name
+    const trial = (text: string) =>
+      withTrial(address, { user: 'app', database, text }, async (session) => {
+        await session.plan()
+        return session.run()
+      }).catch(String)
+    const charge = `run($$SELECT dblink_exec('elsewhere', 'CALL charge()')$$)`
+    for (const [text, reason] of [
+      [`SELECT ${charge}`, /volatile function/],
+      [`SELECT FROM orders WHERE number = ${charge}`, /volatile function/],
+      [`SELECT run('TABLE remote')`, /foreign table/],
+      ['TABLE remote', /foreign table/],
+    ] as const) {
+      const result = await trial(text)
+      assert.equal(server.connections, 0, text)
+      assert.match(`${result}`, reason)
+    }
+    assert.equal(typeof (await trial(`SELECT run('SELECT 1')`)), 'number')
   })
 })

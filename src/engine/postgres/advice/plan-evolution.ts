@@ -1,10 +1,12 @@
 /** Finds unapproved plans on a writer, times them on a clone with `evolve_plan_baselines`, and stores the results on the writer. */
+
 import pg from 'pg'
 import { type AdvisorAddress, type PlanEvolution, RUN_MS_MAX } from '../../interface/database-advisor.ts'
 import type { PlanTimes, PlanTrial, UnapprovedPlan } from '../../interface/plan-evolution.ts'
-import { BOOTSTRAP_SUPERUSER, becomeMember, beginWithExtension, withExtension } from '../plans/extension-session.ts'
+import { becomeMember, beginWithExtension, withExtension } from '../plans/extension-session.ts'
 import { HIDE_STATEMENTS, type Query, withSession } from '../sql/session.ts'
 import { ANSWER_MS_MAX, DATABASES } from './table-bloat.ts'
+import { ISOLATE, trialFailure } from './trial-isolation.ts'
 
 /** Other clusters wait while these are tried. */
 const PLANS_MAX = 10
@@ -26,17 +28,6 @@ const DUE = `SELECT current_database() AS database, p.sql_hash AS "sqlHash", p.p
   ORDER BY "triedSeconds", p.plan_created LIMIT ${PLANS_MAX}`
 const THE_PLAN = 'p.sql_hash = $1 AND p.plan_hash = $2'
 
-/**
- * Statements reach other systems through foreign tables, and through volatile functions of extensions (`dblink`, `aws_s3`) or of
- * the service. A plan does not show what its functions call, so these are disabled in the catalog.
- */
-const ISOLATE = `
-  UPDATE pg_foreign_data_wrapper SET fdwhandler = 0;
-  UPDATE pg_proc SET proacl = ARRAY[makeaclitem(${BOOTSTRAP_SUPERUSER}, proowner, 'EXECUTE', false)]
-    WHERE provolatile = 'v' AND oid >= 16384 AND pronamespace <> 'apg_plan_mgmt'::regnamespace
-      AND (proowner = ${BOOTSTRAP_SUPERUSER}
-        OR oid IN (SELECT objid FROM pg_depend WHERE classid = 'pg_proc'::regclass AND deptype = 'e'))`
-
 const MEASURED = `SELECT planning_time_ms AS "planningMs", execution_time_ms AS "executionMs",
     total_time_benefit_ms AS "totalBenefitMs", execution_time_benefit_ms AS "executionBenefitMs"
   FROM apg_plan_mgmt.plans p WHERE ${THE_PLAN} AND last_verified = now()`
@@ -48,11 +39,8 @@ const CLEAR_OTHER_TIMES = `UPDATE apg_plan_mgmt.plans SET planning_time_ms = NUL
   WHERE sql_hash = $1 AND plan_hash <> $2 AND status = 'Approved'`
 const WAS_APPROVED = `SELECT FROM apg_plan_mgmt.plans p WHERE ${THE_PLAN} AND status = 'Approved' AND execution_time_ms = $3`
 
-/** Reasons by SQLSTATE. The server's messages may quote data. */
-const FAILURES: Readonly<Record<string, string>> = {
-  42501: 'its user lacks a privilege, or it calls a volatile function of an extension',
-  57014: `the comparison takes more than ${COMPARISON_MS_MAX / 1000} s`,
-}
+const QUERY_CANCELED = '57014'
+const TOO_SLOW = `the comparison takes more than ${COMPARISON_MS_MAX / 1000} s`
 
 async function list({ runFolder: folder, port }: AdvisorAddress, retryAfterMs: number): Promise<UnapprovedPlan[]> {
   const due: (UnapprovedPlan & { readonly triedSeconds: number })[] = []
@@ -95,10 +83,7 @@ async function measure({ runFolder: folder, port }: AdvisorAddress, plan: Unappr
     // Failures count as trials, or one statement could keep all others from their turn.
     compare(query, plan).catch((error: unknown): PlanTrial => {
       if (!(error instanceof pg.DatabaseError)) return { is: 'skipped', reason: 'its session on the clone has failed' }
-      return {
-        is: 'skipped',
-        reason: FAILURES[error.code ?? ''] ?? `it fails on the clone with SQLSTATE ${error.code}`,
-      }
+      return { is: 'skipped', reason: error.code === QUERY_CANCELED ? TOO_SLOW : trialFailure(error) }
     }),
   )
 }

@@ -2,6 +2,7 @@
  * Repeats a statement on a clone. It runs in a session of its own user, with that user's rights and settings, in a read-only
  * transaction. The superuser's session only builds indexes.
  */
+
 import { randomBytes } from 'node:crypto'
 import pg from 'pg'
 import { ConfinedSocket } from '../../../ipc/confined-socket.ts'
@@ -17,12 +18,13 @@ import {
 } from '../../interface/database-advisor.ts'
 import { EngineError } from '../../interface/engine-error.ts'
 import { type Query, withSession } from '../sql/session.ts'
-import { calledFunctions, nodesOf, type PlanNode, quoted, readPlan } from './plan-reading.ts'
+import { calledFunctions, type PlanNode, quoted, readPlan } from './plan-reading.ts'
+import { ISOLATE, trialFailure } from './trial-isolation.ts'
 
 /** The values of the statement must reach neither the log nor the file of `pg_stat_statements`. */
 const SILENT = { log_min_messages: 'panic', 'pg_stat_statements.track': 'none' }
 
-/** Extensions reach other systems through volatile functions. PostgreSQL's own are harmless in a read-only transaction. */
+/** A user's volatile functions are meant to have effects. PostgreSQL's own are harmless in a read-only transaction. */
 const VOLATILE = `SELECT proname FROM pg_proc WHERE proname = ANY ($1) AND provolatile = 'v' AND oid >= 16384 LIMIT 1`
 
 const INDEX = `SELECT indexrelid::regclass::text AS name, pg_relation_size(indexrelid)::float8 AS bytes
@@ -55,7 +57,7 @@ class PostgresTrial implements TrialSession {
       return (await this.#client.query(query)).rows[0]['QUERY PLAN'][0]
     } catch (error) {
       if (!(error instanceof pg.DatabaseError)) throw error
-      return error.code === QUERY_CANCELED ? null : refuse(`it fails on the clone with SQLSTATE ${error.code}`)
+      return error.code === QUERY_CANCELED ? null : refuse(trialFailure(error))
     } finally {
       await this.#client.query('ROLLBACK')
     }
@@ -63,7 +65,6 @@ class PostgresTrial implements TrialSession {
 
   async plan(): Promise<StatementPlan> {
     const { Plan: root } = (await this.#explain('VERBOSE')) ?? refuse('planning it takes too long')
-    if (nodesOf(root).some((node) => node['Node Type'] === 'Foreign Scan')) refuse('it reads a foreign table')
     const [volatile] = await this.#asSuperuser(VOLATILE, [calledFunctions(root)])
     if (volatile !== undefined) refuse(`it calls the volatile function ${volatile.proname}`)
     return readPlan(root)
@@ -108,6 +109,8 @@ export function withTrial<T>(
   const { user, database } = execution
   return withSession({ folder, port, database }, TRIAL_MS_MAX, async (query) => {
     const password = await prepareLogin(query, execution)
+    // Login triggers and the planner run users' functions, too.
+    await query(ISOLATE)
     const stream = new ConfinedSocket()
     const client = new pg.Client({ host: folder, port, user, password, database, ssl: false, stream: () => stream })
     // Pending queries fail as well.

@@ -5,7 +5,7 @@ import type { Parameters } from './parameters.ts'
 /** Shows that the instance installs and removes the write guard, unlike those of earlier releases. */
 export const GUARD_SETTING = 'borealis.write_guard'
 
-const NO_JOBS = { 'cron.launch_active_jobs': 'off', 'pg_partman_bgw.dbname': '' }
+export const NO_JOBS = { 'cron.launch_active_jobs': 'off', 'pg_partman_bgw.dbname': '' }
 
 export const ACCESS_SETTINGS: Readonly<Record<AccessMode, Parameters>> = {
   open: {},
