@@ -79,7 +79,7 @@ describe('a folder of an engine that is a link', () => {
 describe('a log file that is a link', () => {
   it('does not become the reason of a failure', async () => {
     link('logs/startup.log', 'outside/file')
-    assert.equal(await lastLogMessage(at('logs'), 0), undefined)
+    assert.equal(await lastLogMessage(at('logs'), 0, process.pid), undefined)
   })
 
   it('is not copied for the engine', async () => {

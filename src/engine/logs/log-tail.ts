@@ -6,6 +6,7 @@ const TAIL_BYTES = 64 * 1024
 /** @returns no lines if the file cannot be read */
 export const lastLines = (path: string): Promise<readonly string[]> =>
   readTail(inItsFolder(path), TAIL_BYTES).then(
-    (text) => text.split('\n'),
+    // The rest of a line that was cut could be a user's text that looks like an entry.
+    (text) => text.split('\n').slice(Buffer.byteLength(text) < TAIL_BYTES ? 0 : 1),
     () => [],
   )

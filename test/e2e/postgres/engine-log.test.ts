@@ -147,6 +147,7 @@ for (const [version, destination] of [
     it('has the reason for the end of an engine in its last lines', async () => {
       const session = await instance.connect()
       const { rows } = await session.query('SELECT pg_backend_pid() AS pid')
+      await assert.rejects(session.query(`SELECT 'PANIC:  forged'::int`))
       process.kill(rows[0].pid, 'SIGKILL')
       const state = await until(
         'the engine has failed',

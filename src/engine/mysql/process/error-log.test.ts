@@ -21,4 +21,14 @@ describe('the reason for which a server ended', () => {
   it('may be a signal', () => {
     assert.equal(findReason(['2026-12-20T07:40:01Z UTC - mysqld got signal 6 ;'], START), 'mysqld got signal 6')
   })
+
+  it('is neither text of a user, nor the signal of an earlier start', () => {
+    for (const line of [
+      '2026-12-20T07:40:01.000000Z 9 [ERROR] [MY-010045] [Server] Event Scheduler: [app@%][shop.e] disk is corrupt',
+      "2026-12-20T07:40:01.000000Z 9 [ERROR] [MY-010584] [Repl] Replica SQL for channel '': Duplicate entry 'secret'",
+      "2026-12-20T07:40:01.000000Z 9 [Note] [MY-010926] [Server] Access denied for user 'mysqld got signal 11'@'h'",
+      '2026-12-20T07:39:59Z UTC - mysqld got signal 6 ;',
+    ])
+      assert.equal(findReason([line], START), undefined, line)
+  })
 })

@@ -20,9 +20,27 @@ async function newestLog(folder: string): Promise<string | undefined> {
   return name === undefined ? undefined : join(folder, name)
 }
 
-/** Patterns for log files. Lines of background processes have no host, user or database in their prefix (`settings.ts`). */
-const COLLECTED = [/\bPANIC: +(.*)/, /\bLOG: +(.* was terminated by signal .*)/, /::@:.*\bFATAL: +(.*)/]
-/** Patterns for the startup log. */
+/** The first line of an entry. The names in its prefix cannot contain `:[` (`logged-names.ts`), and further lines begin with a tab. */
+const ENTRY = /^\d{4}-.*?:\[(\d+)\]:\w{5}:(\w+): {2}(.*)/s
+/** The postmaster's message about the startup process, or another one without which it cannot run. */
+const FAILED_CHILD = /^[\w ]+ process \(PID (\d+)\) exited with/
+
+/** Users can log any text, also from background workers, but neither with the severity `PANIC` nor as the postmaster. */
+export function findReason(lines: readonly string[], postmasterPid: number): string | undefined {
+  const entries = lines.flatMap((line) => {
+    const [, pid, severity, message] = ENTRY.exec(line) ?? []
+    return message === undefined ? [] : [{ pid: Number(pid), severity, message: message.trim() }]
+  })
+  const own = entries.filter(({ pid }) => pid === postmasterPid)
+  const essential = [postmasterPid, ...own.map(({ message }) => Number(FAILED_CHILD.exec(message)?.[1]))]
+  const reason =
+    entries.findLast(({ severity }) => severity === 'PANIC') ??
+    own.findLast(({ severity, message }) => severity === 'LOG' && message.includes(' was terminated by signal ')) ??
+    entries.findLast(({ severity, pid }) => severity === 'FATAL' && essential.includes(pid))
+  return reason?.message
+}
+
+/** Patterns for the startup log, to which no session writes. */
 const STARTUP = [
   // For an invalid configuration, the last line does not contain the reason.
   /\bLOG: +((?:invalid value for parameter|unrecognized configuration parameter|parameter "[^"]+" requires) .*)/,
@@ -33,8 +51,8 @@ const STARTUP = [
 ]
 
 /** The last message that matches the first pattern with a match, without the prefix of its line. */
-export function findReason(lines: readonly string[], patterns: readonly RegExp[] = COLLECTED): string | undefined {
-  for (const pattern of patterns) {
+function findStartupReason(lines: readonly string[]): string | undefined {
+  for (const pattern of STARTUP) {
     const message = pattern.exec(lines.findLast((line) => pattern.test(line)) ?? '')?.[1]
     if (message !== undefined) return message.trim()
   }
@@ -49,16 +67,21 @@ export function linesSince(lines: readonly string[], sinceMs: number): readonly 
 }
 
 /** The reason why the engine that started at `sinceMs` has ended; undefined if the log does not contain it. */
-export async function lastLogMessage(folder: string, sinceMs: number): Promise<string | undefined> {
+export async function lastLogMessage(
+  folder: string,
+  sinceMs: number,
+  postmasterPid: number,
+): Promise<string | undefined> {
   const newest = await newestLog(folder)
   const collected = newest === undefined ? [] : linesSince(await lastLines(newest), sinceMs)
-  if (findReason(collected) !== undefined) return findReason(collected)
+  const reason = findReason(collected, postmasterPid)
+  if (reason !== undefined) return reason
   // A message may continue on the next lines.
   const lines = (await lastLines(startupLog(folder)))
     .join('\n')
     .replaceAll(/\n(?!\d{4}-|\w+: )/g, ' ')
     .split('\n')
-  return findReason(lines, STARTUP)
+  return findStartupReason(lines)
 }
 
 /** Called at each start, and by the supervisor while the engine runs. */

@@ -85,7 +85,7 @@ export class Postmaster {
         const end = name === null ? `it exited with status ${status}` : `it was killed by ${name}`
         void endRemainingProcesses(options.dataDirectory, name === null ? COLLECTOR_GRACE_MS : 0)
           .then(() => logPipes.close())
-          .then(() => (name === 'SIGKILL' ? undefined : lastLogMessage(options.logFolder, startedMs)))
+          .then(() => (name === 'SIGKILL' ? undefined : lastLogMessage(options.logFolder, startedMs, pid)))
           .then((message) => resolve(message === undefined ? end : `${message} (${end})`))
           .catch(() => resolve(end))
       })
