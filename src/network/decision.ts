@@ -48,6 +48,8 @@ const toHost = ({ vpc }: Caller): Verdict =>
 
 function judge(table: NetworkTable, caller: Caller, to: Destination, address: string, port: number): Verdict {
   const isProgram = caller.cluster === undefined
+  if (caller.cluster?.isTemporary && !(to.is === 'member' && to.member.id === caller.cluster.id))
+    return { ...refuse('a temporary cluster reaches only its own instances'), isAlwaysEnforced: true }
   if (to.is === 'link-local') return refuse('link-local addresses are never reachable')
   if (to.is === 'service')
     return isProgram && (to.service === 'API' || to.service === 'DNS server')

@@ -3,7 +3,7 @@ import { prefixOf } from '../system/network/address-ranges.ts'
 import { isInRange } from './addresses.ts'
 import type { Decision, Group, Member, NetworkInterface, Placement, Rule } from './table.ts'
 
-export type Verdict = Pick<Decision, 'isAllowed' | 'reason' | 'isUnknown'>
+export type Verdict = Omit<Decision, 'target'>
 
 export const allow = (reason: string): Verdict => ({ isAllowed: true, reason })
 export const refuse = (reason: string): Verdict => ({ isAllowed: false, reason })

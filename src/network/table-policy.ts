@@ -25,7 +25,7 @@ export interface TablePolicyOptions {
   readonly isExempt: (target: Target, refusal: Decision) => boolean
 }
 
-type Refusal = Pick<Decision, 'target' | 'reason'>
+type Refusal = Pick<Decision, 'target' | 'reason' | 'isAlwaysEnforced'>
 
 const DNS_PORT = 53
 
@@ -54,7 +54,7 @@ export class TablePolicy implements ConnectPolicy {
     const table = this.#tables.current()
     const refusal = table && this.#findRefusal(table, to)
     if (refusal === undefined) return true
-    const isEnforced = table?.mode === 'enforce'
+    const isEnforced = table?.mode === 'enforce' || refusal.isAlwaysEnforced === true
     const verb = isEnforced ? 'refused' : 'would refuse'
     this.#log.add(`${verb} a connection from ${this.#options.name} to ${refusal.target}: ${refusal.reason}`)
     return !isEnforced

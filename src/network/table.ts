@@ -49,6 +49,8 @@ export interface Member extends Placement {
   readonly balancers: readonly string[]
   /** The Group Replication ports of a multi-master cluster, at 127.0.0.1. */
   readonly groupPorts?: readonly number[]
+  /** Set for a job's copy of a cluster, whose functions must not act on other systems. */
+  readonly isTemporary?: true
   /** The blue/green deployment of which it is a side. */
   readonly deployment?: string
   /** The resource ids of an endpoint's proxy, and of its registered cluster. */
@@ -125,6 +127,8 @@ export interface Decision {
   readonly target: string
   /** Set if the table lacks the source or the target, which a newer table may have. */
   readonly isUnknown?: true
+  /** Set for a refusal that also applies in the mode `log`. */
+  readonly isAlwaysEnforced?: true
 }
 
 /** The VPC that stands for the hosts' own network. */

@@ -4,9 +4,11 @@ import { frontAddress } from '../../gateway/front-end-messages.ts'
 import type { Member } from '../../network/table.ts'
 import { type ClusterRecord, type InstanceRecord, isDsql } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
+import type { DisplacedAddresses } from '../../records/network/displaced-addresses.ts'
 import { DEFAULT_NAME, type ProxyRecord } from '../../records/proxies/proxy-records.ts'
-import { type AccountNetwork, privateAddress } from '../../services/network/account-network.ts'
+import type { AccountNetwork } from '../../services/network/account-network.ts'
 import { vpcOf } from '../../services/network/connection-rules.ts'
+import { type AddressClaim, privateAddress } from '../../services/network/private-addresses.ts'
 import { stableAddress } from './instance-address.ts'
 import { forwardAddress } from './pool-endpoints.ts'
 
@@ -16,18 +18,35 @@ function addressesOf({ engine }: ClusterRecord, address: string): string[] {
   return [address, frontAddress(address), forwardAddress(address), ...(proxy ? [proxy.address(address)] : [])]
 }
 
+export function instanceClaim(network: AccountNetwork, cluster: ClusterRecord, instance: InstanceRecord): AddressClaim {
+  const { resourceId, createdMs, zone } = instance
+  return {
+    account: network.account,
+    subnet: network.subnetIn(cluster.settings.subnetGroup, zone),
+    resourceId,
+    createdMs,
+  }
+}
+
+export const endpointClaims = (
+  network: AccountNetwork,
+  { resourceId, createdMs, subnets }: ProxyRecord['endpoints'][number],
+): AddressClaim[] =>
+  network.subnets(subnets).map((subnet) => ({ account: network.account, subnet, resourceId, createdMs }))
+
 /** @param temporary the instances of its point-in-time queries */
 export function clusterMember(
   store: ControlStore,
   network: AccountNetwork,
   cluster: ClusterRecord,
-  temporary: readonly InstanceRecord[] = [],
+  temporary: readonly InstanceRecord[],
+  displaced: DisplacedAddresses,
 ): Member {
   const { resourceId: id, name, settings, formerWriterAddresses = [], deployment } = cluster
   const interfaceOf = (instance: InstanceRecord) => ({
     name: instance.name,
     addresses: addressesOf(cluster, instance.address),
-    privateAddress: privateAddress(network.subnetIn(settings.subnetGroup, instance.zone), instance.resourceId),
+    privateAddress: privateAddress(instanceClaim(network, cluster, instance), displaced),
     isPublic: isDsql(cluster) || instance.settings.publiclyAccessible,
   })
   const isInternal = (instance: InstanceRecord): boolean =>
@@ -53,12 +72,13 @@ export function clusterMember(
         .filter((address) => !instances.some((each) => each.address === address))
         .flatMap((address) => addressesOf(cluster, address)),
     ],
+    ...(cluster.isTemporary && { isTemporary: true }),
     ...(deployment !== undefined && { deployment }),
   }
 }
 
 /** Returns a member for each endpoint, the default endpoint first. */
-export const proxyMembers = (network: AccountNetwork, proxy: ProxyRecord): Member[] =>
+export const proxyMembers = (network: AccountNetwork, proxy: ProxyRecord, displaced: DisplacedAddresses): Member[] =>
   proxy.endpoints.map((endpoint) => {
     const name = endpoint.name === DEFAULT_NAME ? proxy.name : `${proxy.name}/${endpoint.name}`
     return {
@@ -69,10 +89,10 @@ export const proxyMembers = (network: AccountNetwork, proxy: ProxyRecord): Membe
       vpc: endpoint.vpc,
       groups: network.groupIds(endpoint),
       port: engineNamed(proxy.engine).defaultPort,
-      interfaces: network.subnets(endpoint.subnets).map((subnet) => ({
+      interfaces: endpointClaims(network, endpoint).map((claim) => ({
         name,
         addresses: [endpoint.address],
-        privateAddress: privateAddress(subnet, endpoint.resourceId),
+        privateAddress: privateAddress(claim, displaced),
         isPublic: false,
       })),
       balancers: [],

@@ -1,14 +1,21 @@
 /** Derives the members and groups of the network table. Unchanged ones keep their identity, so comparing tables is cheap. */
+
 import { isDeepStrictEqual } from 'node:util'
 import type { NetworkScope } from '../../cluster/endpoints/endpoint-admission.ts'
-import { clusterMember, proxyMembers } from '../../cluster/endpoints/network-members.ts'
+import { clusterMember, endpointClaims, instanceClaim, proxyMembers } from '../../cluster/endpoints/network-members.ts'
 import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
 import { importRecords } from '../../jobs/imports/import-records.ts'
 import type { Group, Member, RegionTable } from '../../network/table.ts'
 import { memberAccounts } from '../../records/accounts/member-accounts.ts'
 import { type Owned, ownerOf } from '../../records/accounts/owner.ts'
 import type { ClusterRecord, InstanceRecord } from '../../records/clusters/cluster-records.ts'
+import {
+  type DisplacedAddresses,
+  readDisplacedAddresses,
+  saveDisplacedAddresses,
+} from '../../records/network/displaced-addresses.ts'
 import { AccountNetwork } from '../../services/network/account-network.ts'
+import { claimKey, resolveCollisions } from '../../services/network/private-addresses.ts'
 import { limitRules } from './rule-limit.ts'
 
 export interface MemberSources {
@@ -30,6 +37,8 @@ export class MemberCache {
   readonly #networks = new Map<string | undefined, AccountNetwork>()
   readonly #groups = new WeakMap<AccountNetwork, readonly Group[]>()
   #entries = new Map<string, Entry>()
+  #displaced: DisplacedAddresses = new Map()
+  #settledClaims: ReadonlySet<string> = new Set()
 
   constructor(sources: MemberSources) {
     this.#sources = sources
@@ -51,6 +60,7 @@ export class MemberCache {
   current(): Pick<RegionTable, 'members' | 'groups'> {
     const { control, past } = this.#sources
     const { store } = control
+    const displaced = this.#assignAddresses()
     const entries = new Map<string, Entry>()
     const add = (id: string, inputs: readonly unknown[], derive: () => readonly Member[]): void => {
       const before = this.#entries.get(id)
@@ -65,9 +75,9 @@ export class MemberCache {
       const [network, temporary] = [this.networkOf(cluster), past.instancesOf(cluster)]
       const groupPorts = this.#groupPorts(cluster)
       const records = [cluster, ...store.instancesOf(cluster.name), ...store.endpointsOf(cluster.name), ...temporary]
-      add(cluster.resourceId, [network, ...records, ...groupPorts], () => [
+      add(cluster.resourceId, [network, displaced, ...records, ...groupPorts], () => [
         {
-          ...clusterMember(store, network, cluster, temporary),
+          ...clusterMember(store, network, cluster, temporary, displaced),
           ...(groupPorts.length > 0 && { groupPorts }),
           ...this.#importSource(cluster),
         },
@@ -75,7 +85,7 @@ export class MemberCache {
     }
     for (const proxy of store.proxies()) {
       const network = this.networkOf(proxy)
-      add(proxy.resourceId, [network, proxy], () => proxyMembers(network, proxy))
+      add(proxy.resourceId, [network, displaced, proxy], () => proxyMembers(network, proxy, displaced))
     }
     this.#entries = entries
     const accounts = [undefined, ...memberAccounts(store.database).map(({ id }) => id)]
@@ -86,6 +96,26 @@ export class MemberCache {
     const groups = limitRules(byAccount, members)
     this.omittedGroups = byAccount.flat().length - groups.length
     return { members, groups }
+  }
+
+  #assignAddresses(): DisplacedAddresses {
+    const { control, past } = this.#sources
+    const { store } = control
+    const ofInstances = store.clusters().flatMap((cluster) => {
+      const instances = [...store.instancesOf(cluster.name), ...past.instancesOf(cluster)]
+      return instances.map((each) => instanceClaim(this.networkOf(cluster), cluster, each))
+    })
+    const ofProxies = store
+      .proxies()
+      .flatMap((proxy) => proxy.endpoints.flatMap((each) => endpointClaims(this.networkOf(proxy), each)))
+    const claims = new Map([...ofInstances, ...ofProxies].map((claim) => [claimKey(claim), claim]))
+    const stored = readDisplacedAddresses(store.database)
+    const displaced = resolveCollisions([...claims.values()], stored, this.#settledClaims)
+    if (!isDeepStrictEqual(displaced, stored))
+      store.transaction(() => saveDisplacedAddresses(store.database, displaced))
+    this.#settledClaims = new Set(claims.keys())
+    if (!isDeepStrictEqual(displaced, this.#displaced)) this.#displaced = displaced
+    return this.#displaced
   }
 
   #groupPorts({ name, group }: ClusterRecord): number[] {

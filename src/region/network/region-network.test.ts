@@ -19,6 +19,7 @@ import type { ObservedInstance } from '../../host/interface/observed-instance.ts
 import { ADDRESSES } from '../../host/machine/addresses.ts'
 import { decide } from '../../network/decision.ts'
 import { readTable, TableReader, tableVersion } from '../../network/table-file.ts'
+import { TablePolicy } from '../../network/table-policy.ts'
 import { accountId } from '../../records/accounts/account.ts'
 import { addMemberAccount, createMemberTable } from '../../records/accounts/member-accounts.ts'
 import { ownerOf } from '../../records/accounts/owner.ts'
@@ -26,6 +27,7 @@ import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
 import { ControlStore } from '../../records/clusters/control-store.ts'
 import { enforceInNewHome, readNetworkMode } from '../../records/machines/network-mode.ts'
 import { Network } from '../../records/network/network.ts'
+import { putSubnetGroup } from '../../records/resources/subnet-groups.ts'
 import { clusterNetwork } from './cluster-network.ts'
 import { RegionNetwork } from './region-network.ts'
 
@@ -222,5 +224,48 @@ describe('network isolation', () => {
     await assert.rejects(network.programSource({ ...place, securityGroups: groups }), /has no security group/)
     await assert.rejects(network.programSource({ ...place, subnet: 'subnet-1' }), /has no subnet "subnet-1"/)
     await assert.rejects(network.programSource({ ...place, account: 'x' }), /no account "x"/)
+  })
+
+  it("lets a job's temporary cluster reach only itself, even if rules are only logged", async (context) => {
+    const { hosts, network, add } = start(context)
+    add(1, { isTemporary: true })
+    await network.setMode('log')
+    const policy = new TablePolicy({
+      ...{ home: hosts[0].home.root, name: 'db1-1', log: () => {}, allowsLocal: () => false, isExempt: () => false },
+      source: { kind: 'instance', address: '127.20.0.1' },
+    })
+    const reached = ['127.20.0.1', '127.20.0.2', '127.0.0.1'].filter((address) =>
+      policy.allows({ kind: 'ip', address, port: PORT }),
+    )
+    assert.deepEqual(reached, ['127.20.0.1'])
+    assert.equal(decision(hosts[0], '203.0.113.9').isAllowed, false)
+  })
+
+  it('gives each instance a private address of its own, which it keeps', async (context) => {
+    const { store, network, newManager, add } = start(context)
+    const owner = ownerOf({ region: NAMES.region, account: accountId(store.database) }, store.database, {})
+    const records = new Network({ ...owner, zones: ZONES.map((zone) => NAMES.region + zone) })
+    records.put({ ...records.find('subnet', 'subnet-local-1a')!, id: 'subnet-0123456789abcdef0', cidr: '10.0.0.0/28' })
+    putSubnetGroup(owner.database, { name: 'small', description: '', subnets: ['subnet-0123456789abcdef0'] })
+    add(4, { settings: { ...clusterRecord().settings, subnetGroup: 'small' } })
+    const addresses = (manager = network) => {
+      const { interfaces = [] } = manager.table().members.find(({ id }) => id === 'db4') ?? {}
+      return Object.fromEntries(interfaces.map(({ name, privateAddress }) => [name, privateAddress]))
+    }
+    for (let n = 2; n <= 11; n++) {
+      const before = addresses()
+      // An old instance can move into the subnet.
+      const own = { cluster: 'db4', address: `127.20.4.${n}`, resourceId: `db-${n}`, createdMs: 100 - n }
+      store.putInstance(instanceRecord(`db4-${n}`, own))
+      assert.partialDeepStrictEqual(addresses(), before)
+    }
+    const all = addresses()
+    const program = await network.programSource({ subnet: 'subnet-0123456789abcdef0', securityGroups: [] })
+    assert.equal(new Set([...Object.values(all), program.privateAddress]).size, 12)
+    assert.equal(all['db4-11'], '10.0.0.0', 'the subnet is full')
+    for (const name of Object.keys(all)) {
+      store.removeInstance(name)
+      assert.partialDeepStrictEqual(all, addresses(newManager()))
+    }
   })
 })

@@ -1,27 +1,16 @@
 /** Translates an account's subnets and security groups for the network table. Each record is read once. */
-import { crc32 } from 'node:zlib'
+
 import type { Group, ProgramSource } from '../../network/table.ts'
 import { Network, type NetworkOwner } from '../../records/network/network.ts'
 import type { Subnet } from '../../records/network/network-resources.ts'
 import { defaultSubnetId } from '../../records/network/vpc-defaults.ts'
 import { subnetGroups } from '../../records/resources/subnet-groups.ts'
-import { addressBytes } from '../../system/crypto/der.ts'
-import { prefixOf } from '../../system/network/address-ranges.ts'
 import { UserError } from '../../system/user-error.ts'
 import { securityGroupIds, tcpRules } from './connection-rules.ts'
+import { programAddress } from './private-addresses.ts'
 
-/** AWS reserves the first four addresses of a subnet, and the last one. */
-const RESERVED = { first: 4, all: 5 }
 /** AWS's limit for a network interface. */
 const GROUPS_MAX = 16
-
-/** Derives an address from a resource id, so that it needs no record. Two resources can get the same one. */
-export function privateAddress({ cidr }: Pick<Subnet, 'cidr'>, id: string): string {
-  const bytes = addressBytes(cidr.replace(/\/.*/, ''))
-  const usable = 2 ** (32 - prefixOf(cidr)) - RESERVED.all
-  bytes.writeUInt32BE(bytes.readUInt32BE() + RESERVED.first + (crc32(id) % usable))
-  return bytes.join('.')
-}
 
 export class AccountNetwork {
   readonly account: string
@@ -97,7 +86,7 @@ export class AccountNetwork {
       vpc,
       subnet: subnetId,
       groups: securityGroupIds(account, { vpc, securityGroups: [...new Set(ids)] }),
-      privateAddress: privateAddress(subnet, 'program'),
+      privateAddress: programAddress(subnet),
     }
   }
 }

@@ -1,0 +1,20 @@
+/** The private addresses of network interfaces whose derived address was taken. The first collision creates the table. */
+import type { DatabaseSync } from 'node:sqlite'
+import { hasTable, statement } from '../../system/files/sqlite-statements.ts'
+
+/** Addresses by resource id and subnet. */
+export type DisplacedAddresses = ReadonlyMap<string, string>
+
+export function readDisplacedAddresses(database: DatabaseSync): DisplacedAddresses {
+  if (!hasTable(database, 'displaced_address')) return new Map()
+  const rows = statement(database, 'SELECT interface, address FROM displaced_address').all()
+  return new Map(rows.map((row) => [String(row.interface), String(row.address)]))
+}
+
+/** Call it in a transaction. */
+export function saveDisplacedAddresses(database: DatabaseSync, addresses: DisplacedAddresses): void {
+  database.exec(`
+    CREATE TABLE IF NOT EXISTS displaced_address (interface TEXT PRIMARY KEY, address TEXT NOT NULL) STRICT, WITHOUT ROWID;
+    DELETE FROM displaced_address`)
+  for (const row of addresses) statement(database, 'INSERT INTO displaced_address VALUES (?, ?)').run(...row)
+}
