@@ -112,6 +112,7 @@ export const definition = {
       options: {
         'hosts-off': { value: 'HOSTS', text: 'confirm that these, all other hosts, are off; they are removed' },
         'give-up': { value: 'NAMES', text: 'confirm the deletion of the clusters that cannot be recovered' },
+        'store-lost': { text: 'continue although the backup store cannot be watched for other hosts' },
         ...start,
       },
       examples: ['host recover', 'host recover --hosts-off host-1,host-2'],

@@ -85,11 +85,12 @@ function parseNames(option: string, text: string): string[] {
 }
 
 export async function recover(home: Home, membership: Membership, input: Input['recover']): Promise<void> {
-  const { 'hosts-off': off, 'give-up': lost } = input.values
+  const { 'hosts-off': off, 'give-up': lost, 'store-lost': isStoreLost } = input.values
   const hostsOff = off === undefined ? undefined : parseNames('--hosts-off', off)
   const givenUp = lost === undefined ? [] : parseNames('--give-up', lost)
   const { decideRecovery } = await import('../../region/hosts/recover.ts')
-  const decide = (file: string | undefined) => decideRecovery(home, membership, { file, hostsOff, givenUp }, print)
+  const decide = (file: string | undefined) =>
+    decideRecovery(home, membership, { file, hostsOff, givenUp, isStoreLost }, print)
   if (!(await refound(home, membership, input, decide))) return
   const hosts = readMembership(home)?.machines.length
   // A restore that was decided before keeps the other hosts.

@@ -72,6 +72,13 @@ export function sealRecoveryKey(database: DatabaseSync): void {
   database.prepare('UPDATE backup_key SET key = ?').run(sealed)
 }
 
+/** Lists the stores outside of the home to which this region has written. */
+export function claimedStores(database: DatabaseSync): string[] {
+  createBackupTables(database)
+  const rows = database.prepare('SELECT store FROM backup_claimed WHERE store <> ?').all(IN_HOME)
+  return rows.map(({ store }) => String(store))
+}
+
 /** Records a claim of a store as one of this region, which may then claim it again. */
 export function rememberClaim(database: DatabaseSync, location: string, token: string): void {
   database.prepare('INSERT OR IGNORE INTO backup_claim VALUES (?, ?)').run(location, token)

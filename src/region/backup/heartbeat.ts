@@ -2,6 +2,9 @@
  * The heartbeat of a region in its backup store: an empty object `heartbeats/REGION/TIME-RANDOM`, which is replaced regularly. A
  * reader must see it stand still for some time of its own monotonic clock, so no clock skew makes a running region look lost.
  */
+import { setTimeout as pause } from 'node:timers/promises'
+import { listArchiveKeys } from '../../backup/repository/repository.ts'
+import { lastClaimToken } from '../../backup/repository/repository-owner.ts'
 import type { ObjectStore } from '../../backup/stores/object-store.ts'
 import { randomId } from '../../system/crypto/random-id.ts'
 
@@ -28,13 +31,15 @@ export interface WatchClock {
   pause(ms: number): Promise<unknown>
 }
 
+export const REAL_CLOCK: WatchClock = { wallMs: () => Date.now(), monotonicMs: () => performance.now(), pause }
+
 /**
  * Watches the heartbeat until it is a minute old, and for 25 s in any case.
  * @param onWait gets the time of the last heartbeat by the region's clock, if there is one, and how long this may take
  * @returns whether the region has written another one
  * @throws StoreError
  */
-export async function isBeating(
+async function isBeating(
   store: ObjectStore,
   region: string,
   clock: WatchClock,
@@ -51,4 +56,14 @@ export async function isBeating(
     if ((await listHeartbeats(store, region)).some((key) => !known.includes(key))) return true
   }
   return false
+}
+
+/** Watches as `isBeating`. A manager of an earlier version writes no heartbeat, but it claims the store and uploads log. */
+export async function isRegionWriting(...watch: Parameters<typeof isBeating>): Promise<boolean> {
+  const [store, region] = watch
+  const archived = async () =>
+    new Set((await listArchiveKeys(store, region)).map(({ volume, name }) => `${volume}/${name}`))
+  const [claim, before] = [await lastClaimToken(store, region), await archived()]
+  if (await isBeating(...watch)) return true
+  return !(await archived()).isSubsetOf(before) || claim !== (await lastClaimToken(store, region))
 }

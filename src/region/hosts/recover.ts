@@ -2,34 +2,30 @@
  * `borealis host recover`: continues a region on its last host, from that host's full copy. It is a restore of etcd (`restore.ts`)
  * with changed records, so it is decided by one write, and every later start completes it.
  */
-import { setTimeout as pause } from 'node:timers/promises'
-import { lastClaimToken } from '../../backup/repository/repository-owner.ts'
-import { openStore } from '../../backup/repository/store-location.ts'
-import { StoreError } from '../../backup/stores/store-error.ts'
 import type { Home } from '../../host/home/home.ts'
 import { freeBytesAt } from '../../host/home/space-reserve.ts'
 import type { Machine } from '../../host/peers/machine.ts'
 import { type Membership, readCredentials } from '../../host/peers/membership.ts'
 import { connectToPeer } from '../../host/peers/peer-connection.ts'
 import { PeerError } from '../../host/peers/peer-protocol.ts'
-import { configuredStore, createBackupTables, rememberClaim } from '../../jobs/snapshots/backup-stores.ts'
+import { configuredStore } from '../../jobs/snapshots/backup-stores.ts'
 import { accountId } from '../../records/accounts/account.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
 import { machineList, machineOf, saveMachineList } from '../../records/machines/machine-records.ts'
 import { readMaintenance, saveMaintenance } from '../../records/machines/maintenance-records.ts'
 import { DEFAULT_NODE_OPTIONS } from '../../storage/context/node-options.ts'
 import { sizeText } from '../../system/text/size-text.ts'
-import { messageOf, UserError } from '../../system/user-error.ts'
+import { UserError } from '../../system/user-error.ts'
 import { listNodes, removeNode } from '../../volume/records/fleet-nodes.ts'
 import type { Registry } from '../../volume/registry/registry.ts'
 import { SqliteRegistry } from '../../volume/registry/sqlite-registry.ts'
-import { isBeating } from '../backup/heartbeat.ts'
 import { regionIdentity } from '../endpoints/region-names.ts'
 import { RegionSecrets } from '../region-secrets.ts'
 import { retireName } from '../storage/node-records.ts'
 import { machineOf as machineOfNode } from '../storage/storage-layout.ts'
 import { recoverClusters } from './recover-clusters.ts'
 import { openNodes, unlockDataKeys } from './recover-nodes.ts'
+import { storesToWatch, takeBackupStore } from './recover-store.ts'
 import { readLostEtcd, recordDecision } from './restore.ts'
 import { cellsOf, changeState, withCells } from './restore-plan.ts'
 
@@ -40,6 +36,8 @@ export interface RecoveryRequest {
   readonly hostsOff: readonly string[] | undefined
   /** The clusters and volumes whose deletion the operator accepts. */
   readonly givenUp: readonly string[]
+  /** Whether the operator accepts that the backup store cannot be watched. */
+  readonly isStoreLost: boolean
 }
 
 type Say = (line: string) => void
@@ -84,29 +82,6 @@ function keepOnly(store: ControlStore, { self, version: ownVersion, machines: kn
   const joined = Math.max(list.joined, ...known.map(({ name }) => Number(name.split('-').at(-1))))
   saveMachineList(store.database, { version, joined, machines })
   return { version, self, machines: machines.map(machineOf) }
-}
-
-/** Hosts that this one cannot reach may still reach the backup store. @throws UserError if they do */
-async function takeBackupStore({ database }: ControlStore, region: string, say: Say): Promise<void> {
-  const location = configuredStore()
-  if (location === undefined) return
-  try {
-    const store = await openStore(location)
-    const clock = { wallMs: Date.now, monotonicMs: () => performance.now(), pause }
-    const onWait = (_: unknown, watchMs: number): void =>
-      say(`watching the backup store for ${Math.ceil(watchMs / 1000)} s, to be sure that no other host runs the region`)
-    if (await isBeating(store, region, clock, onWait))
-      throw new UserError(
-        `other hosts still run the region, and have just written to ${location}: repair the network, and start this host with borealis up`,
-      )
-    // A manager that was elected after this host was cut off has claimed the store with a token that the records lack.
-    const token = await lastClaimToken(store, region)
-    createBackupTables(database)
-    if (token !== undefined) rememberClaim(database, location, token)
-  } catch (error) {
-    if (!(error instanceof StoreError)) throw error
-    say(`warning: ${location} cannot be read (${messageOf(error)}); check afterwards that backups continue`)
-  }
 }
 
 /** @returns the names of what cannot be recovered */
@@ -165,8 +140,18 @@ export async function decideRecovery(home: Home, membership: Membership, request
       const remaining = keepOnly(store, membership)
       // The recovery needs failovers and rebuilds.
       if (readMaintenance(store.database).length > 0) saveMaintenance(store.database, [])
+      const { database } = store
+      const locations = storesToWatch(database, configuredStore())
+      if (locations.length === 0)
+        say('warning: the region has no shared backup store, so nothing shows whether the other hosts are only cut off')
       checkConfirmed(request, namesOf(others), await recoverData(home, self, store, registry, say))
-      await takeBackupStore(store, (await regionIdentity(registry)).hash, say)
+      const takeover = {
+        database,
+        region: (await regionIdentity(registry)).hash,
+        isStoreLost: request.isStoreLost,
+        say,
+      }
+      for (const location of locations) await takeBackupStore(location, takeover)
       const cells = new Map<string, string>()
       for (const key of await registry.list('')) cells.set(key, (await registry.get(key))?.value ?? '')
       return { membership: remaining, entries: withCells(backup.entries, cells) }

@@ -4,7 +4,6 @@
  */
 import { existsSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import type { DatabaseSync } from 'node:sqlite'
-import { setTimeout as pause } from 'node:timers/promises'
 import { AWS_SERVICES } from '../../api/aws-services.ts'
 import { type ArchiveKey, listArchiveKeys, Repository } from '../../backup/repository/repository.ts'
 import { lastClaimToken, RepositoryOwner } from '../../backup/repository/repository-owner.ts'
@@ -26,7 +25,7 @@ import { syncDirectory } from '../../system/files/secret-file.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
 import { writeCopyCount } from '../../volume/fleet/copy-count.ts'
 import { RegistryFile } from '../../volume/registry/real-registry-file.ts'
-import { isBeating, type WatchClock } from '../backup/heartbeat.ts'
+import { isRegionWriting, REAL_CLOCK, type WatchClock } from '../backup/heartbeat.ts'
 import type { RegionDescription } from '../backup/stored-records.ts'
 import { adoptIdentity } from '../endpoints/region-names.ts'
 import { writeManagerFiles } from '../managers/manager-files.ts'
@@ -46,8 +45,6 @@ export interface HomePreparation {
   readonly say: (line: string) => void
   readonly clock?: WatchClock
 }
-
-const REAL_CLOCK: WatchClock = { wallMs: () => Date.now(), monotonicMs: () => performance.now(), pause }
 
 /** @throws UserError unless the home is new, or has only what an interrupted preparation has left */
 export function checkEmptyHome(home: Home): void {
@@ -107,20 +104,15 @@ async function waitForSilence(
   { store, say, clock = REAL_CLOCK }: HomePreparation,
   { region, hash }: RegionDescription['names'],
 ): Promise<ArchiveKey[]> {
-  const nameOf = ({ volume, name }: ArchiveKey): string => `${volume}/${name}`
-  const claim = await lastClaimToken(store, hash)
-  const archived = new Set((await listArchiveKeys(store, hash)).map(nameOf))
-  const hasBeaten = await isBeating(store, hash, clock, (lastMs, watchMs) => {
+  const isRunning = await isRegionWriting(store, hash, clock, (lastMs, watchMs) => {
     const last = lastMs === undefined ? 'no heartbeat' : `last heartbeat at ${new Date(lastMs).toISOString()}`
     say(`${last}; watching the store for ${Math.ceil(watchMs / 1000)} s to be sure that the region is down`)
   })
-  const keys = hasBeaten ? [] : await listArchiveKeys(store, hash)
-  // A manager of an earlier version writes no heartbeat, but it claims the store and uploads log.
-  if (hasBeaten || keys.some((key) => !archived.has(nameOf(key))) || claim !== (await lastClaimToken(store, hash)))
+  if (isRunning)
     throw new UserError(
       `region ${region} is still running, and has just written to ${store.location}: stop all its hosts first. For a drill, restore from a copy of the store`,
     )
-  return keys
+  return listArchiveKeys(store, hash)
 }
 
 /** Claims the store with a token that the lost region does not know, so that it can no longer write or delete. */

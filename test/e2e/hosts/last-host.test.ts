@@ -87,7 +87,10 @@ describe('the last host of three', { skip: await hostsProblem() }, () => {
     const membership = () => readFileSync(join(last.home.root, 'region/peers/membership.json'), 'utf8')
     const before = membership()
     await region.network.cut(last.machine)
-    await assert.rejects(recover(...OFF, '--give-up', 'late'), /other hosts still run the region/)
+    // An operator's shell may lack the settings of the service.
+    Object.assign(last.home.environment, { BOREALIS_BACKUP_STORE: undefined })
+    await assert.rejects(recover(...OFF, '--give-up', 'late'), /other hosts still run the region, and/)
+    Object.assign(last.home.environment, { BOREALIS_BACKUP_STORE: store })
     await Promise.all([1, 2].map((number) => region.host(number).machine.powerOff()))
     await region.network.heal()
     await assert.rejects(recover('--hosts-off', 'host-1'), /must name all other hosts of the region: host-1,host-2/)
