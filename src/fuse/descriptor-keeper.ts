@@ -13,9 +13,10 @@
  * durable changes (`replyWhen: 'durable'`), shut down cleanly, or had not started to serve. After any other death, the memory of
  * an engine may contain changes that the files have lost, so the engine has to be restarted as well: `onDeath` decides.
  */
-import { closeSync } from 'node:fs'
+
 import { setTimeout as pause } from 'node:timers/promises'
 import type { HandoverState } from './kept-server.ts'
+import { MountDescriptor } from './mount-descriptor.ts'
 import { countMounts, openAndMount, resolveMountPoint, unmount } from './real-mount.ts'
 import { type ServerEnd, ServerProcess } from './server-process.ts'
 
@@ -41,7 +42,7 @@ export interface KeeperOptions {
   readonly env?: NodeJS.ProcessEnv
   readonly device?: string
   /** Additional descriptors for each server. */
-  readonly descriptors?: readonly number[]
+  readonly descriptors?: readonly (number | MountDescriptor)[]
   /** Settings for each server. */
   readonly settings?: unknown
   /** A process that was started earlier with the same command, to be used as the first server. */
@@ -67,10 +68,9 @@ export class DescriptorKeeper {
   /** Resolves when there is no server and no mount any more. */
   readonly ended: Promise<KeeperEnd>
   #options: KeeperOptions
-  readonly #fd: number
+  readonly #mounted: MountDescriptor
   readonly #end: (reason: KeeperEnd) => void
   #state: 'keeping' | 'stopping' | 'ended' = 'keeping'
-  #isClosed = false
   /** The generation of the current server. */
   #generation = -1
   #server: ServerProcess
@@ -84,7 +84,7 @@ export class DescriptorKeeper {
     const { promise, resolve } = Promise.withResolvers<KeeperEnd>()
     this.#options = options
     this.path = path
-    this.#fd = fd
+    this.#mounted = new MountDescriptor(fd)
     this.ended = promise
     this.#end = resolve
     this.#server = options.spare ?? this.#start()
@@ -113,14 +113,29 @@ export class DescriptorKeeper {
     })
   }
 
+  #borrowDescriptors(scope: DisposableStack): number[] {
+    const { descriptors = [] } = this.#options
+    return [this.#mounted, ...descriptors].map((each) => (typeof each === 'number' ? each : each.borrow(scope)))
+  }
+
   #giveTurn(server: ServerProcess): void {
-    const { descriptors = [], settings, onProgramMessage, onActivated } = this.#options
+    const { settings, onProgramMessage, onActivated } = this.#options
     const generation = ++this.#generation
     this.#server = server
     onActivated?.(server, generation)
-    server.give({ path: this.path, generation, left: this.#left, settings }, [this.#fd, ...descriptors], (told) => {
-      if (server === this.#server) onProgramMessage?.(told)
-    })
+    try {
+      using scope = new DisposableStack()
+      server.give(
+        { path: this.path, generation, left: this.#left, settings },
+        this.#borrowDescriptors(scope),
+        (told) => {
+          if (server === this.#server) onProgramMessage?.(told)
+        },
+      )
+    } catch {
+      // A lost descriptor counts as a death, so the keeper soon gives up.
+      server.kill()
+    }
     server.serving.then(
       () => this.#onServerServing(generation),
       () => {},
@@ -181,6 +196,9 @@ export class DescriptorKeeper {
     try {
       await withTimeout(next.ready, READY_MS_MAX)
       if (this.#state !== 'keeping' || this.#server !== old) throw new Error('the old server has ended')
+      // The old server must stay if it has the only copy of a descriptor.
+      using scope = new DisposableStack()
+      this.#borrowDescriptors(scope)
     } catch (error) {
       // If the old server died meanwhile, the new one has already taken its place.
       if (this.#next === next) {
@@ -217,7 +235,7 @@ export class DescriptorKeeper {
   async abort(): Promise<void> {
     if (this.#state !== 'ended') {
       this.#state = 'stopping'
-      this.#close()
+      this.#mounted.close()
       this.#next?.kill()
       this.#server.kill()
       await this.#server.ended
@@ -226,17 +244,11 @@ export class DescriptorKeeper {
     await this.ended
   }
 
-  #close(): void {
-    if (this.#isClosed) return
-    this.#isClosed = true
-    closeSync(this.#fd)
-  }
-
   async #finish(reason: KeeperEnd): Promise<void> {
     if (this.#state === 'ended') return
     this.#state = 'ended'
     // This closes the last descriptor, so waiting callers get ENOTCONN. A mount without a server is unmounted at once.
-    this.#close()
+    this.#mounted.close()
     this.#next?.kill()
     await this.#next?.ended
     // If this fails, the next mount at this path unmounts it.

@@ -2,9 +2,11 @@
  * The supervisor's part of the temporary files of an engine: the mount, the file that contains them, and its key. The file server
  * serves them (`temporary-files.ts`); its successors get the same descriptors and the same key.
  */
+
 import { randomBytes } from 'node:crypto'
 import { closeSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
+import { MountDescriptor } from '../../fuse/mount-descriptor.ts'
 import { clearMounts, openAndMount, resolveMountPoint, unmountHere } from '../../fuse/real-mount.ts'
 import { BLOCK_KEY_BYTES } from '../../system/crypto/block-cipher.ts'
 import { openTemporaryFile, temporaryFolder } from './instance-folder.ts'
@@ -20,11 +22,11 @@ export const newLocalKey = (): string => randomBytes(BLOCK_KEY_BYTES).toString('
 
 export class TemporaryMount {
   /** The mounted descriptor, and the file with the content. */
-  readonly descriptors: readonly [mounted: number, content: number]
+  readonly descriptors: readonly [mounted: MountDescriptor, content: number]
   readonly #path: string
   #isClosed = false
 
-  private constructor(path: string, descriptors: readonly [number, number]) {
+  private constructor(path: string, descriptors: readonly [MountDescriptor, number]) {
     this.#path = path
     this.descriptors = descriptors
   }
@@ -34,7 +36,7 @@ export class TemporaryMount {
     const path = resolveMountPoint(temporaryFolder(folder))
     await clearMounts(path)
     await mkdir(path, { recursive: true, mode: 0o755 })
-    const mounted = await openAndMount(path)
+    const mounted = new MountDescriptor(await openAndMount(path))
     return new TemporaryMount(path, [mounted, openTemporaryFile(folder)])
   }
 
@@ -51,6 +53,8 @@ export class TemporaryMount {
   closeDescriptors(): void {
     if (this.#isClosed) return
     this.#isClosed = true
-    for (const fd of this.descriptors) closeSync(fd)
+    const [mounted, content] = this.descriptors
+    mounted.close()
+    closeSync(content)
   }
 }

@@ -1,4 +1,5 @@
 // e2e: 15 s, always
+
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -15,6 +16,7 @@ import {
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { inOwnNamespaces } from '../../../src/fuse/own-namespaces.ts'
 import { MountError, openAndMount, unmountHere } from '../../../src/fuse/real-mount.ts'
 import {
   type Finished,
@@ -26,6 +28,7 @@ import {
   whyNoMount,
 } from '../../support/filesystem/fuse-mounts.ts'
 import { until } from '../../support/harness/waiting.ts'
+import { OrdinaryUser } from '../../support/security/ordinary-user.ts'
 
 const reason = whyNoMount()
 const skip = reason ?? false
@@ -224,6 +227,35 @@ describe('mounting in a user namespace', { skip }, () => {
     assert.match(finished.output, new RegExp(`ready\\n(?:.*\\n)*content\\n${NOBODY}\\n`))
     assert.equal(finished.status, 0, finished.output)
     assert.equal(place.mounts, 0)
+  })
+
+  it('lets a keeper exit that is killed with its server while it waits for the mount', async (t) => {
+    const found = await OrdinaryUser.find()
+    if (typeof found === 'string') return t.skip(found)
+    using user = found
+    using place = new Place()
+    for (const path of [place.root, place.path]) user.own(path)
+    const script = `
+      const { DescriptorKeeper } = await import('${import.meta.resolve('../../../src/fuse/descriptor-keeper.ts')}')
+      const command = [process.execPath, '${SERVER}', '--journal', '${place.beside('journal')}', '--sync-ms', '2000']
+      const keeper = await DescriptorKeeper.start({ path: '${place.path}', command, quiet: true })
+      await keeper.server.serving
+      const file = await fs.promises.open('${place.path}/file', 'w')
+      await file.write('x')
+      file.sync()
+      await timers.promises.setTimeout(500)
+      fs.writeSync(1, 'waiting')
+      keeper.server.kill()
+      process.kill(process.pid, 'SIGKILL')`
+    const [program = '', ...args] = [...user.through, ...inOwnNamespaces([process.execPath, '-e', script])]
+    const keeper = spawn(program, args, { stdio: ['ignore', 'pipe', 'inherit'] })
+    const exited = once(keeper, 'exit').then(([, signal]) => signal)
+    await Promise.race([exited, once(keeper.stdout, 'data')])
+    const end = await Promise.race([exited, sleep(10_000, 'hangs', { ref: false })])
+    // Root can release it.
+    for (const thread of end === 'hangs' ? readdirSync(`/proc/${keeper.pid}/task`) : [])
+      await runProgram('nsenter', ['--target', thread, '--mount', 'umount', '-cif', place.path])
+    assert.equal(end, 'SIGKILL')
   })
 
   it('is necessary for ordinary users: without it, a one-line message says what to do', {

@@ -6,7 +6,7 @@ import { basename, join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { installMysql } from '../../../src/engine/mysql/installation/installation.ts'
 import { selectVersion } from '../../../src/engine/mysql/versions/versions.ts'
-import { signal } from '../../../src/system/process/processes.ts'
+import { childrenOf, signal, titleOf } from '../../../src/system/process/processes.ts'
 import { installProblem } from '../../support/engines/install-problem.ts'
 import { engineHome } from '../../support/engines/postgres-instance.ts'
 import { hasProgram } from '../../support/filesystem/fuse-mounts.ts'
@@ -144,6 +144,15 @@ describe('an ordinary user', { skip }, () => {
     await succeeds(home, 'patch', 'demo')
     await succeeds(home, 'instance', 'delete', 'demo-1')
     assert.equal(await rows(), 1000)
+  })
+
+  it("keeps its file server if the holders of the mounts' descriptors are killed", async () => {
+    const before = await available()
+    const holders = childrenOf(before.instance).filter((pid) => titleOf(pid) === 'cat ')
+    assert.equal(holders.length, 2)
+    for (const pid of holders) signal(pid, 'SIGKILL')
+    assert.match((await home.borealis('patch', 'demo')).output, /held the mount's descriptor has exited/)
+    assert.deepEqual([await rows(), await available()], [1000, before])
   })
 
   it('loses no rows when the instance is killed, which also ends its engine', async () => {
