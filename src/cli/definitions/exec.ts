@@ -18,6 +18,9 @@ export const definition = {
       text: 'the name or id of the account that owns the subnet',
       defaultText: "`BOREALIS_ACCOUNT`, or the region's first account",
     },
+    debuggable: {
+      text: 'let gdb or strace trace the program; a signal can then interrupt `connect()` before it begins',
+    },
   },
   passesOn: 'the program and its arguments, after `--`',
   examples: ['exec --subnet subnet-0a1b2c3d --security-group sg-0a1b2c3d -- npm test'],

@@ -2,6 +2,7 @@
  * The parent and connection broker of the program of `borealis exec`. The command exits with the program, while this process
  * stays until the program's daemons have exited too. It adopts them, as Yama lets a process trace only its descendants.
  */
+
 import type { ChildProcess } from 'node:child_process'
 import { writeSync } from 'node:fs'
 import { constants } from 'node:os'
@@ -9,6 +10,7 @@ import { basename } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { reapOrphans } from '../../host/processes/orphans.ts'
 import { Launcher } from '../../ipc/broker/launcher.ts'
+import { restartInterruptedConnects } from '../../ipc/broker/tracer.ts'
 import { connectToParent } from '../../ipc/child.ts'
 import { nullDevice } from '../../ipc/descriptors.ts'
 import { TablePolicy } from '../../network/table-policy.ts'
@@ -59,9 +61,11 @@ function detach(): void {
 
 const report = (message: FromBroker): Promise<void> => new Promise((resolve) => send(message, resolve))
 
-async function run({ home, source, launch }: Assignment): Promise<void> {
-  const launcher = await Launcher.start({ detached: false })
+async function run({ home, source, launch, isDebuggable }: Assignment): Promise<void> {
+  const launcher = await Launcher.start({ detached: false, isTraceable: !isDebuggable })
   if ('problem' in launcher) return report(launcher)
+  if (!isDebuggable && !(await restartInterruptedConnects(launcher.pid)))
+    log('on this host, a signal handler without SA_RESTART can interrupt connect() before it begins')
   const policy = new TablePolicy({
     home,
     source,

@@ -9,6 +9,8 @@ export interface Assignment {
   readonly home: string
   readonly source: ProgramSource
   readonly launch: Launch
+  /** Leaves ptrace(2) to the program's debugger. */
+  readonly isDebuggable: boolean
 }
 
 export type ToBroker = Assignment | { readonly signal: NodeJS.Signals }

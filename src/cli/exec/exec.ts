@@ -45,5 +45,10 @@ export async function run(home: Home, { values, passedOn: command }: Input<typeo
   const table = new TableReader(home.root).current()
   if (table === undefined) throw new UserError('this host has no network table yet: update and restart it')
   if (table.mode === 'log') tell('borealis: this region only logs the connections that its rules refuse')
-  return runBrokered({ home: home.root, source, launch: { command, environment: userEnvironment() } })
+  return runBrokered({
+    home: home.root,
+    source,
+    launch: { command, environment: userEnvironment() },
+    isDebuggable: values.debuggable,
+  })
 }

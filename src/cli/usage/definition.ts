@@ -45,7 +45,7 @@ export interface CommandDefinition {
   readonly arguments?: readonly ArgumentDefinition[]
   /** Options by name, without the dashes. */
   readonly options?: Readonly<Record<string, OptionDefinition>>
-  /** Describes the arguments for another program: all that follow, except for the command's own options, which must have values. */
+  /** Describes the arguments for another program: all that follow, except for the command's own options. */
   readonly passesOn?: string
   /** Command lines without `borealis`. */
   readonly examples: readonly [string, ...string[]]

@@ -20,8 +20,9 @@ export function splitArguments(definition: CommandDefinition, args: readonly str
   for (let i = 0; i < args.length; i++) {
     const word = args[i]!
     if (word === '--' && missing === 0 && passedOn.length === 0) return [own, args.slice(i + 1)]
+    const isSwitch = definition.options?.[word.slice(2)]?.value === undefined
     // With an equals sign, a value may begin with a dash.
-    if (options.includes(word)) own.push(`${word}=${args[++i] ?? ''}`)
+    if (options.includes(word)) own.push(isSwitch ? word : `${word}=${args[++i] ?? ''}`)
     else if (options.some((option) => word.startsWith(`${option}=`))) own.push(word)
     else if (definition.arguments === undefined) {
       // The first other word names the program, so the command's options end there.

@@ -8,6 +8,8 @@
 export const CHANNEL_FD = 3
 /** Node's own exit statuses are lower. */
 export const STATUS_REFUSED = 64
+/** The argument with which a launcher lets its siblings trace it. Yama otherwise admits only its ancestors. */
+export const TRACEABLE = '--traceable'
 
 export interface Launch {
   /** The program is looked up in the `PATH` of `environment`. */

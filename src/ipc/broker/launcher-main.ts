@@ -6,9 +6,10 @@ import { getSystemErrorMessage } from 'node:util'
 import { cString, errno, libc, libcFailure, NativeBytes } from '../../system/libc.ts'
 import { installConnectFilter } from '../../system/sandbox/seccomp.ts'
 import { receiveDescriptors, sendDescriptors } from '../descriptors.ts'
-import { CHANNEL_FD, type Launch, STATUS_REFUSED } from './launch-protocol.ts'
+import { CHANNEL_FD, type Launch, STATUS_REFUSED, TRACEABLE } from './launch-protocol.ts'
 
 const POINTER_BYTES = 8
+const PR_SET_PTRACER = 0x5961_6d61
 const SIG_DFL = 0n
 const STDERR = 2
 /** The exit statuses that shells use. */
@@ -41,6 +42,7 @@ function execute({ command, environment }: Launch): never {
 }
 
 flushCompileCache()
+if (process.argv.includes(TRACEABLE)) libc.prctl(PR_SET_PTRACER, BigInt(process.ppid))
 const listener = installConnectFilter()
 if (listener < 0) process.exit(STATUS_REFUSED - listener)
 sendDescriptors(CHANNEL_FD, [listener])

@@ -13,7 +13,7 @@ import { ReadableWatch } from '../../system/readable-watch.ts'
 import { descriptorChannel, receiveDescriptors, sendDescriptors } from '../descriptors.ts'
 import { type ConnectPolicy, serveConnects } from './broker.ts'
 import { isUntraceable, NOT_TRACEABLE } from './caller.ts'
-import { type Launch, STATUS_REFUSED } from './launch-protocol.ts'
+import { type Launch, STATUS_REFUSED, TRACEABLE } from './launch-protocol.ts'
 
 const PROGRAM = join(import.meta.dirname, 'launcher-main.ts')
 /** Earlier kernels do not report that a filter has no more processes. */
@@ -23,6 +23,13 @@ const MFD_CLOEXEC = 1
 /** The kernel or a container does not allow the mechanism. */
 export interface Unsupported {
   readonly problem: string
+}
+
+interface LauncherOptions {
+  /** Whether the program gets its own session. */
+  readonly detached: boolean
+  /** Whether another child of this process may trace the program (`tracer.ts`). */
+  readonly isTraceable?: boolean
 }
 
 export interface Launched {
@@ -72,13 +79,14 @@ export class Launcher {
     this.#listener = listener
   }
 
-  /** Call either `launch` or `discard` on the result. @param detached whether the program gets its own session */
-  static async start({ detached }: { readonly detached: boolean }): Promise<Launcher | Unsupported> {
+  /** Call either `launch` or `discard` on the result. */
+  static async start({ detached, isTraceable = false }: LauncherOptions): Promise<Launcher | Unsupported> {
     if (isKernelTooOld()) return { problem: `Linux ${release()} is older than ${LINUX_MIN.major}.${LINUX_MIN.minor}` }
     const { ours, theirs } = descriptorChannel()
     const { NODE_COMPILE_CACHE, LD_LIBRARY_PATH } = process.env
     const env = { NODE_COMPILE_CACHE, LD_LIBRARY_PATH }
-    const child = spawn(process.execPath, [PROGRAM], { detached, env, stdio: ['ignore', 'ignore', 'ignore', theirs] })
+    const args = isTraceable ? [PROGRAM, TRACEABLE] : [PROGRAM]
+    const child = spawn(process.execPath, args, { detached, env, stdio: ['ignore', 'ignore', 'ignore', theirs] })
     closeSync(theirs)
     const exited = once(child, 'exit')
     exited.catch(() => {})
@@ -92,6 +100,10 @@ export class Launcher {
     if (!isUntraceable(child.pid!) || !launcher.isAlive) return launcher
     launcher.discard()
     return { problem: NOT_TRACEABLE }
+  }
+
+  get pid(): number {
+    return this.#child.pid!
   }
 
   get isAlive(): boolean {

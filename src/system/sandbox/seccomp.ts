@@ -35,6 +35,16 @@ const FLAG_SPEC_ALLOW = 4n
 const FLAG_NEW_LISTENER = 8n
 /** Signals do not interrupt a call that the listener has received. Needs Linux 5.19. */
 const FLAG_WAIT_KILLABLE_RECV = 32n
+/** A call that a signal interrupts earlier is restarted, even without `SA_RESTART`. Linux 7.3 lacks it. */
+const FLAG_RESTART_BEFORE_RECV = 64n
+
+/** The kernel checks the flags before it reads the filter. */
+const hasFlag = (flag: bigint): boolean =>
+  libc.syscall(ABI.seccomp, SET_MODE_FILTER, FLAG_NEW_LISTENER | flag, 0n, 0n, 0n) < 0 &&
+  errno() === constants.errno.EFAULT
+
+/** Whether a suspended call never fails with EINTR. */
+export const restartsSuspendedCalls = (): boolean => hasFlag(FLAG_RESTART_BEFORE_RECV)
 
 /** Encodes a `struct sock_fprog`, followed by its instructions. */
 function encodeFilter(): NativeBytes {
@@ -53,13 +63,11 @@ function encodeFilter(): NativeBytes {
 /** Filters this thread and its future children, permanently. @returns the listener's descriptor, or a negated errno */
 export function installConnectFilter(): number {
   const program = encodeFilter()
-  const attempt = (flags: bigint): number => {
+  const optional = [FLAG_WAIT_KILLABLE_RECV, FLAG_RESTART_BEFORE_RECV].filter(hasFlag)
+  const flags = optional.reduce((all, flag) => all | flag, FLAG_NEW_LISTENER | FLAG_SPEC_ALLOW)
+  const install = (): number => {
     const listener = libc.syscall(ABI.seccomp, SET_MODE_FILTER, flags, program.address, 0n, 0n)
     return listener < 0 ? -errno() : listener
-  }
-  const install = (): number => {
-    const result = attempt(FLAG_NEW_LISTENER | FLAG_SPEC_ALLOW | FLAG_WAIT_KILLABLE_RECV)
-    return result === -constants.errno.EINVAL ? attempt(FLAG_NEW_LISTENER | FLAG_SPEC_ALLOW) : result
   }
   const result = install()
   if (result !== -constants.errno.EACCES) return result

@@ -1,11 +1,11 @@
-// e2e: 8 s, always
+// e2e: 14 s, always
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { constants } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
-import { isAlive } from '../../../src/system/process/processes.ts'
+import { isAlive, statusOf } from '../../../src/system/process/processes.ts'
 import { whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
 import { until } from '../../support/harness/waiting.ts'
 import type { RegionHome } from '../../support/region/region-home.ts'
@@ -102,6 +102,49 @@ describe('borealis exec', { skip: whyNoMount() ?? false }, () => {
     await run.printed(/SIGUSR1/)
     run.child.kill('SIGTERM')
     assert.deepEqual(await run.finished, { status: 143, output: 'ready\nSIGINT\nSIGUSR1\n' })
+  })
+
+  // Like Python's, Perl's signal handlers lack SA_RESTART.
+  const perl = (script: string): string[] => [
+    ...['perl', '-MSocket', '-le'],
+    `sub tcp { socket(my $s, AF_INET, SOCK_STREAM, 0) or die $!; $s }
+    $server = tcp; bind($server, sockaddr_in(0, INADDR_LOOPBACK)); listen($server, 0); $to = getsockname($server);
+    $SIG{ALRM} = sub {}; ${script}`,
+  ]
+
+  it('begins every connection of a child process that gets signals', async () => {
+    const script = `
+      $child = fork;
+      if ($child) { kill(ALRM, $child), select(undef, undef, undef, 0.002) until waitpid($child, 1); exit }
+      for (1..300) {
+        $s = tcp; connect($s, $to);
+        next unless (sockaddr_in(getsockname($s)))[0];
+        1 until accept($accepted, $server);
+        $count++
+      }
+      print $count`
+    assert.equal((await exec(...perl(script))).output, '300\n')
+  })
+
+  it('lets a signal interrupt the wait for a server whose backlog is full', async () => {
+    const script = `connect($first = tcp, $to); alarm 2; connect(tcp, $to); print $!{EINTR} ? 'interrupted' : $!`
+    assert.equal((await exec(...perl(script))).output, 'interrupted\n')
+  })
+
+  it('lets the program be suspended, and be debugged on request', async () => {
+    using run = start(commandLine('sh', '-c', 'echo $$; kill -STOP $$; echo continued'))
+    const pid = Number(await run.printed(/\d+/))
+    const isStopped = (): boolean => statusOf(pid)?.[0]?.toUpperCase() === 'T'
+    await until('it has stopped', isStopped)
+    const { output } = await home.borealis(
+      ...execArguments().toSpliced(1, 0, '--debuggable'),
+      'cat',
+      '/proc/self/status',
+    )
+    assert.match(output, /^TracerPid:\s0$/m)
+    assert(isStopped())
+    process.kill(pid, 'SIGCONT')
+    assert.deepEqual(await run.finished, { status: 0, output: `${pid}\ncontinued\n` })
   })
 
   it('gives the program the terminal', async () => {
