@@ -73,7 +73,7 @@ export function sealRecoveryKey(database: DatabaseSync): void {
 }
 
 /** Lists the stores outside of the home to which this region has written. */
-export function claimedStores(database: DatabaseSync): string[] {
+export function writtenStores(database: DatabaseSync): string[] {
   createBackupTables(database)
   const rows = database.prepare('SELECT store FROM backup_claimed WHERE store <> ?').all(IN_HOME)
   return rows.map(({ store }) => String(store))

@@ -3,7 +3,7 @@ import type { DatabaseSync } from 'node:sqlite'
 import { lastClaimToken } from '../../backup/repository/repository-owner.ts'
 import { openStore } from '../../backup/repository/store-location.ts'
 import { emptyStoreError, StoreError } from '../../backup/stores/store-error.ts'
-import { claimedStores, rememberClaim } from '../../jobs/snapshots/backup-stores.ts'
+import { rememberClaim, writtenStores } from '../../jobs/snapshots/backup-stores.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
 import { isRegionWriting, REAL_CLOCK, type WatchClock } from '../backup/heartbeat.ts'
 
@@ -19,7 +19,7 @@ export interface StoreTakeover {
 
 /** Lists the stores that the other hosts may use. The shell of this command may lack their setting, or name a new store. */
 export function storesToWatch(database: DatabaseSync, configured: string | undefined): string[] {
-  const claimed = claimedStores(database)
+  const claimed = writtenStores(database)
   if (configured === undefined) return claimed
   return claimed.includes(configured) ? [configured] : [...claimed, configured]
 }
@@ -31,7 +31,7 @@ export async function takeBackupStore(location: string, takeover: StoreTakeover)
     const store = await openStore(location)
     const token = await lastClaimToken(store, region)
     // The empty mount point of a shared directory has no heartbeat either.
-    if (token === undefined && claimedStores(database).includes(location)) throw emptyStoreError(location)
+    if (token === undefined && writtenStores(database).includes(location)) throw emptyStoreError(location)
     const onWait = (_: unknown, watchMs: number): void =>
       say(`watching ${location} for ${Math.ceil(watchMs / 1000)} s, to be sure that no other host runs the region`)
     if (await isRegionWriting(store, region, clock, onWait))

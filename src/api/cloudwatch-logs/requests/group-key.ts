@@ -17,7 +17,7 @@ function keyRefusal(error: unknown, code: string, problem: string): unknown {
     : new ApiError(code, 400, message, { cause: error })
 }
 
-/** As on AWS, `kms:DescribeKey` is enough if the key's policy admits the service. Otherwise the caller's own rights count. */
+/** Needs only `kms:DescribeKey` if the key's policy admits the service, as on AWS. Otherwise the caller's own rights count. */
 async function authorizeEncryption({ context }: LogsCall, reference: string, arn: string): Promise<void> {
   const { security, region } = context.plane
   const use = { service: 'logs', reference, action: 'GenerateDataKey', encryptionContext: logKeyContext(arn) } as const
