@@ -13,7 +13,7 @@ import {
   type DisplacedAddresses,
   readDisplacedAddresses,
   saveDisplacedAddresses,
-} from '../../records/network/displaced-addresses.ts'
+} from '../../records/machines/displaced-addresses.ts'
 import { AccountNetwork } from '../../services/network/account-network.ts'
 import { claimKey, resolveCollisions } from '../../services/network/private-addresses.ts'
 import { limitRules } from './rule-limit.ts'
@@ -111,8 +111,7 @@ export class MemberCache {
     const claims = new Map([...ofInstances, ...ofProxies].map((claim) => [claimKey(claim), claim]))
     const stored = readDisplacedAddresses(store.database)
     const displaced = resolveCollisions([...claims.values()], stored, this.#settledClaims)
-    if (!isDeepStrictEqual(displaced, stored))
-      store.transaction(() => saveDisplacedAddresses(store.database, displaced))
+    if (!isDeepStrictEqual(displaced, stored)) saveDisplacedAddresses(store, displaced)
     this.#settledClaims = new Set(claims.keys())
     if (!isDeepStrictEqual(displaced, this.#displaced)) this.#displaced = displaced
     return this.#displaced

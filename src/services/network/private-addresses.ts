@@ -3,7 +3,7 @@
  * displaced by another one needs a record. Pure.
  */
 import { crc32 } from 'node:zlib'
-import type { DisplacedAddresses } from '../../records/network/displaced-addresses.ts'
+import type { DisplacedAddresses } from '../../records/machines/displaced-addresses.ts'
 import type { Subnet } from '../../records/network/network-resources.ts'
 import { addressBytes } from '../../system/crypto/der.ts'
 import { prefixOf } from '../../system/network/address-ranges.ts'
