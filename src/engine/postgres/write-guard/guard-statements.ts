@@ -21,10 +21,13 @@ const IS_WRITING_FUNCTION = `pronamespace = 'pg_catalog'::regnamespace AND prona
 /** `VACUUM` updates `pg_class` in place, and would clear `relhastriggers` if it missed the new trigger. Autovacuum yields. */
 const LOCK = `SET LOCAL lock_timeout = '2s'; SET LOCAL deadlock_timeout = 50; LOCK pg_class IN SHARE ROW EXCLUSIVE MODE`
 
+/** The statistics of the catalogs lack the guard's rows, and nested loops would take quadratic time while writes are paused. */
+const PLANNER_SETTINGS = 'SET LOCAL enable_nestloop = off; SET LOCAL jit = off'
+
 const SHARED_VALUES = { name: NAME, isWritingFunction: { sql: IS_WRITING_FUNCTION } }
 
 export const removeGuard = (): string =>
-  `${LOCK}; ${readSql(import.meta.dirname, 'remove.sql', {
+  `${PLANNER_SETTINGS}; ${LOCK}; ${readSql(import.meta.dirname, 'remove.sql', {
     ...SHARED_VALUES,
     isGuardTrigger: { sql: IS_GUARD_TRIGGER },
     dropEventTrigger: { sql: dropEventTrigger(NAME) },
