@@ -308,6 +308,10 @@ describe('forwarding', () => {
         assert.equal(await outcome(client, sql), expected)
         await client.query('ROLLBACK')
       }
+      using flushing = await connectWire(pool.at(mode))
+      await flushing.query('BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SELECT')
+      flushing.send(wire.parse('SELECT claim()'), wire.flush)
+      assert.deepEqual(await flushing.readUntil('ERROR 25006'), ['ERROR 25006'])
     })
   }
 

@@ -138,3 +138,23 @@ export function previewBatch(bytes: Buffer, start: number, end: number, quoting:
   // A portal that a later batch executes cannot move.
   return portals.size > 0 ? 'unknown' : steps
 }
+
+/** Returns the texts that have arrived of a batch whose preview is `unknown`. @throws ProtocolError */
+export function firstTexts(bytes: Buffer, start: number, end: number, prepared: Lookup): string[] {
+  const texts = new Set<string>()
+  const parsed = new Set<string>()
+  const limit = Math.min(end, start + PREVIEW_BYTES_MAX)
+  for (let at = start; at + HEADER_BYTES <= limit && at + sizeAt(bytes, at) <= limit; at += sizeAt(bytes, at)) {
+    const type = typeAt(bytes, at)
+    if ('SQF'.includes(type) || texts.size === STEPS_MAX) break
+    const fields = new FieldReader(bytes.subarray(at, at + sizeAt(bytes, at)))
+    if (type === 'P') {
+      parsed.add(fields.name())
+      texts.add(fields.rawText())
+    } else if (type === 'B') {
+      const [, name] = [fields.name(), fields.name()]
+      if (!parsed.has(name)) texts.add(prepared(name)?.sql ?? '')
+    }
+  }
+  return [...texts]
+}

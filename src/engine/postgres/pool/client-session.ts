@@ -11,7 +11,7 @@ import { BackendError, protocolViolation } from '../wire/errors.ts'
 import { HEADER_BYTES, sizeAt, typeAt } from '../wire/fields.ts'
 import { readyForQuery, SYNC, type TransactionStatus } from '../wire/messages.ts'
 import { Batch, type BatchContext, type Verdict } from './batch.ts'
-import { PREVIEW_BYTES_MAX, previewBatch } from './batch-preview.ts'
+import { firstTexts, PREVIEW_BYTES_MAX, previewBatch } from './batch-preview.ts'
 import { encodeError, loginExpired } from './client-errors.ts'
 import { Forwarding, forgetDefinitions } from './forwarding.ts'
 import { IndirectEffects } from './indirect-effects.ts'
@@ -362,7 +362,8 @@ export class ClientSession implements PooledSession, ServerBorrower, BatchContex
         : previewBatch(bytes, at, end, this.state.quoting, (name) => this.statements.get(name))
     if (steps === 'incomplete') return void this.#await(PREVIEW_BYTES_MAX + HEADER_BYTES)
     this.#client.requestStarted()
-    void this.#prepare(() => forwarding!.prepare(steps, this.#status))
+    const texts = steps === 'unknown' ? firstTexts(bytes, at, end, (name) => this.statements.get(name)) : []
+    void this.#prepare(() => forwarding!.prepare(steps, this.#status, texts))
   }
 
   #run(): void {

@@ -89,11 +89,23 @@ export class Forwarding {
   /**
    * Leaves the lease with the server for a batch.
    * @param steps `unknown` goes to the writer
+   * @param firstTexts the beginning of an `unknown` batch
    * @throws BackendError or PoolError for the client
    */
-  async prepare(steps: readonly Step[] | 'unknown', status: TransactionStatus): Promise<void> {
+  async prepare(
+    steps: readonly Step[] | 'unknown',
+    status: TransactionStatus,
+    firstTexts: readonly string[],
+  ): Promise<void> {
     const role = this.#route
-    if (role === 'reader') return this.#checkBoundToReader(steps, status)
+    if (role === 'reader' && this.#state.pin !== undefined) return this.#checkPinnedToReader(steps)
+    if (role === 'reader') {
+      const known = steps === 'unknown' ? firstTexts.map((sql): Step => ({ kind: 'query', sql, runs: 'part' })) : steps
+      return this.#checkSnapshot(
+        known.filter(({ runs }) => runs !== 'no'),
+        status,
+      )
+    }
     if (role === 'by-statement' && steps !== 'unknown' && (await this.#staysOnReader(steps, status))) this.reads = steps
     else await this.#moveToWriter(status)
   }
@@ -119,9 +131,7 @@ export class Forwarding {
   }
 
   /** Refuses what might write outside of a read-only transaction, as a function could swallow the reader's error. */
-  async #checkBoundToReader(steps: readonly Step[] | 'unknown', status: TransactionStatus): Promise<void> {
-    if (this.#state.pin === undefined)
-      return this.#checkSnapshot(steps === 'unknown' ? [] : steps.filter(({ runs }) => runs !== 'no'), status)
+  async #checkPinnedToReader(steps: readonly Step[] | 'unknown'): Promise<void> {
     const endsPin = (sql: string): boolean => effectsOf(sql, this.#state.quoting).traits.has('releases')
     const mayWrite = ({ kind, sql }: Step): boolean =>
       (kind === 'query' || kind === 'other') && !/^(?:fetch|move)\b/i.test(sql) && !endsPin(sql)
