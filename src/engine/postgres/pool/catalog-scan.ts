@@ -47,7 +47,7 @@ const dependentsQuery = (uses: readonly Record<'kind' | 'name', string>[]): stri
   FROM unnest(${textArray(uses.map(({ kind }) => kind))}, ${textArray(uses.map(({ name }) => name))})
     WITH ORDINALITY AS given (kind, name, id)), ${DEPENDENTS}`
 
-/** Their arguments in a stored expression are not read. */
+/** The stateful built-in functions, with the effects of a call whose arguments are unknown. */
 const BUILT_INS = `set_config setseed query_to_xml ts_stat pg_advisory_lock pg_advisory_lock_shared pg_try_advisory_lock
   pg_try_advisory_lock_shared pg_advisory_unlock pg_advisory_unlock_shared pg_advisory_unlock_all`
   .split(/\s+/)
