@@ -6,6 +6,7 @@ import { copyDatabase } from '../../../src/engine/files/database-copy.ts'
 import { PROCESS_FILE } from '../../../src/engine/mysql/files/data-directory.ts'
 import { socketFile } from '../../../src/engine/mysql/files/socket-file.ts'
 import { installMysql, type MysqlInstallation } from '../../../src/engine/mysql/installation/installation.ts'
+import { ownPluginOptions } from '../../../src/engine/mysql/installation/own-plugins.ts'
 import { ensureTemplate } from '../../../src/engine/mysql/installation/template.ts'
 import { errorLog } from '../../../src/engine/mysql/logs/log-files.ts'
 import { optionFile, optionLine } from '../../../src/engine/mysql/parameters/configuration.ts'
@@ -32,6 +33,8 @@ export interface PlainMysqlOptions {
   readonly settings?: Readonly<Record<string, string>>
   /** Default: that of new clusters. */
   readonly version?: string
+  /** Whether it loads our plugins, which define Aurora's variables. */
+  readonly hasPlugins?: boolean
 }
 
 export class PlainMysql {
@@ -74,6 +77,7 @@ export class PlainMysql {
     const values = {
       ...Object.fromEntries(same.flatMap(({ name, value }) => (FOR_VOLUMES.includes(name) ? [] : [[name, value]]))),
       ...this.#installation.options,
+      ...(this.options.hasPlugins && (await ownPluginOptions(this.#installation, `server-${serverId}`))),
       datadir: data,
       socket: socketFile(run),
       pid_file: join(data, PROCESS_FILE),

@@ -10,17 +10,19 @@ import type { MysqlInstallation } from './installation.ts'
 import { pluginObject, type VariablesPlugin } from './variables-plugin.ts'
 
 /**
- * Clients recognise Aurora by `aurora_version` and `aurora_server_id`, and the proxy reads the switches of parallel query. MySQL has no
- * other way to add variables.
+ * Clients recognise Aurora by `aurora_version` and `aurora_server_id`, the proxy reads the switches of parallel query, and pools
+ * read the consistency level and the effects of stored programs. MySQL has no other way to add variables.
  */
 const AURORA: VariablesPlugin = {
   name: 'aurora',
-  revision: 3,
+  revision: 4,
   variables: [
     { name: 'version' },
     { name: 'server_id', isDynamic: true },
     { name: 'parallel_query', isSessionSwitch: true },
     { name: 'pq_force', isSessionSwitch: true },
+    { name: 'replica_read_consistency', sessionValues: ['', 'eventual', 'session', 'global', 'off'] },
+    { name: 'program_effects', isDynamic: true },
   ],
 }
 

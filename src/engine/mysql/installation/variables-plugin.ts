@@ -17,8 +17,10 @@ const DYNAMIC_TEXT = 0x8005
 const HIDDEN_NUMBER = 0x683
 /** `PLUGIN_VAR_BOOL | PLUGIN_VAR_THDLOCAL` */
 const SESSION_SWITCH = 0x101
-/** The offset -1, which the server replaces, and the default `false` in the same member. */
-const UNASSIGNED_AND_OFF = 0xffff_ffff
+/** `PLUGIN_VAR_ENUM | PLUGIN_VAR_THDLOCAL` */
+const SESSION_ENUM = 0x106
+/** The offset -1, which the server replaces, and for a boolean the default `false` in the same member. */
+const UNASSIGNED = 0xffff_ffff
 const NUMBER_MAX = 2 ** 32 - 1
 const PLUGIN_MEMBERS = 14
 const MEMBER_BYTES = 8
@@ -29,6 +31,8 @@ export type PluginVariable =
   | { readonly name: string; readonly isDynamic?: true }
   /** A boolean that each session can set. It is off by default. */
   | { readonly name: string; readonly isSessionSwitch: true }
+  /** An enumeration that each session can set. The first value is the default. */
+  | { readonly name: string; readonly sessionValues: readonly string[] }
   /** An option for an `unsigned long` that the server has under this symbol. Clients do not see it. */
   | { readonly name: string; readonly symbol: string; readonly defaultValue: number }
 
@@ -49,7 +53,12 @@ export function releaseNumber(release: string): number {
 /** Flags, name, comment, functions to check and to update, value, default; for a number also minimum, maximum and step. */
 function membersOf(variable: PluginVariable, data: ObjectData): Member[] {
   const [name, empty] = [{ to: data.text(variable.name) }, { to: data.text('') }]
-  if ('isSessionSwitch' in variable) return [SESSION_SWITCH, name, empty, null, null, UNASSIGNED_AND_OFF, null]
+  if ('isSessionSwitch' in variable) return [SESSION_SWITCH, name, empty, null, null, UNASSIGNED, null]
+  if ('sessionValues' in variable) {
+    const values = variable.sessionValues.map((value) => ({ to: data.text(value) }))
+    const typelib = { to: data.structure([values.length, empty, { to: data.structure([...values, null]) }, null]) }
+    return [SESSION_ENUM, name, empty, null, null, UNASSIGNED, 0, null, typelib]
+  }
   if (!('symbol' in variable))
     return [
       variable.isDynamic ? DYNAMIC_TEXT : READ_ONLY_TEXT,
