@@ -56,6 +56,7 @@ import { literal, type Query, withSession } from './sql/session.ts'
 import { AccountWatch } from './supervision/account-watch.ts'
 import { ActivityWatch } from './supervision/activity-watch.ts'
 import { BufferPool, PAGE_BYTES, saveHotPages } from './supervision/buffer-pool.ts'
+import { ProgramWatch } from './supervision/program-watch.ts'
 import { ServerAccess } from './supervision/server-access.ts'
 import { NO_FIGURES, type ServerFigures, ServerWatch, StartWatch } from './supervision/server-watch.ts'
 import { TemporaryLimit } from './supervision/temporary-limit.ts'
@@ -71,6 +72,7 @@ const CHANGE_DEADLINE_MS = 30_000
 interface Watches {
   readonly server: ServerWatch
   readonly activity: ActivityWatch
+  readonly programs: ProgramWatch
   readonly logs: LogRotation
   readonly temporaryFiles: TemporaryLimit
   readonly access: { stop(): void }
@@ -229,6 +231,7 @@ export class MysqlDatabase implements DatabaseEngine {
     this.#running = {
       server: new ServerWatch(run, this.#isReader, (figures) => this.#receive(figures)),
       activity: new ActivityWatch(run, this.#isReader),
+      programs: new ProgramWatch(run, this.#onError),
       logs: new LogRotation(logs, run, (what, error) => this.#events.onError(what, error)),
       temporaryFiles: new TemporaryLimit(
         { name, pid: state.pid, runFolder: run, temporaryFolder: temporaryFilesFolder(paths), reservedDiskBytes },

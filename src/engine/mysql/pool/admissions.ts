@@ -8,6 +8,8 @@ import { type PoolClient, PoolError, type ServerRole, type ServerTarget } from '
 import { readOffer, type ServerOffer } from '../wire/handshake.ts'
 import { ClientError } from './client-errors.ts'
 import { readInitialState } from './initial-state.ts'
+import type { ProgramCache } from './program-cache.ts'
+import { ProgramState } from './program-state.ts'
 import { type MysqlConnection, selectBytes } from './server-connection.ts'
 import {
   type Account,
@@ -30,6 +32,8 @@ export interface Admission {
 /** Equal logins share one verification for this time, which bounds how long a changed password still works. */
 const ADMISSION_MS = 1000
 const REMEMBERED_LOGINS_MAX = 1000
+/** Access to the database is denied, or it is unknown. */
+const DATABASE_ERRORS = [1044, 1049]
 const KILLS_OTHERS = /^GRANT [\w, ]*\b(?:CONNECTION_ADMIN|SUPER)\b[\w, ]* ON \*\.\* /
 
 /** A `forward` endpoint has to work while the writer is down. */
@@ -39,6 +43,7 @@ const loginRole = ({ mode }: PoolClient): ServerRole =>
 /** Runs `use` on a new socket beyond the pool's limits. It is retried like any login if it throws. */
 async function withSocket<T>(
   client: PoolClient,
+  role: ServerRole,
   use: (socket: Socket, target: ServerTarget) => Promise<readonly [T, MysqlConnection?]>,
 ): Promise<T> {
   const connect = async (socket: Socket, target: ServerTarget) => {
@@ -50,7 +55,7 @@ async function withSocket<T>(
       close: () => void (server ? server.close() : socket.destroy()),
     }
   }
-  const used = await client.borrow(loginRole(client), {
+  const used = await client.borrow(role, {
     key: randomUUID(),
     isInternal: true,
     usesClientAddress: true,
@@ -83,11 +88,18 @@ export class Admissions {
   readonly #recent = new Map<string, Promise<Admission>>()
   /** The latest result for each login, for when the pool's own connections fill the user's limit. */
   readonly #latest = new Map<string, Admission>()
+  readonly #programs: ProgramCache
   #offer: ServerOffer | undefined
+
+  constructor(programs: ProgramCache) {
+    this.#programs = programs
+  }
 
   /** Returns the version and capabilities of the latest greeting of a server. */
   async offer(client: PoolClient): Promise<ServerOffer> {
-    this.#offer ??= await withSocket(client, async (socket) => [readOffer(await receiveGreeting(socket))])
+    this.#offer ??= await withSocket(client, loginRole(client), async (socket) => [
+      readOffer(await receiveGreeting(socket)),
+    ])
     return this.#offer
   }
 
@@ -99,7 +111,7 @@ export class Admissions {
   /** @throws ClientError @throws PoolError */
   admit(connector: Connector): Promise<Admission> {
     const { client, request, credential, passwords } = connector
-    if (client.mode === 'forward') return this.#verify(connector)
+    if (client.mode === 'forward') return this.#verifyOnReader(connector)
     const login = [request.user, request.database, request.characterSet, request.capabilities & PASSED_CAPABILITIES]
     const key = JSON.stringify([
       login,
@@ -115,7 +127,7 @@ export class Admissions {
       return recent.catch((error) =>
         error instanceof PoolError && error.code === 'Cancelled' ? this.admit(connector) : Promise.reject(error),
       )
-    const admission = this.#verify(connector, this.#latest.get(key))
+    const admission = this.#verify(connector, loginRole(client), this.#latest.get(key))
     const expire = (): boolean => this.#recent.delete(key)
     admission.then((result) => {
       if (this.#latest.size >= REMEMBERED_LOGINS_MAX) this.#latest.clear()
@@ -126,10 +138,20 @@ export class Admissions {
     return admission
   }
 
-  async #verify(connector: Connector, latest?: Admission): Promise<Admission> {
+  /** Asks the writer about a database, or a grant for it, that the reader may have yet to apply. */
+  async #verifyOnReader(connector: Connector): Promise<Admission> {
+    try {
+      return await this.#verify(connector, 'reader')
+    } catch (error) {
+      if (!(error instanceof ClientError && DATABASE_ERRORS.includes(error.number))) throw error
+      return this.#verify(connector, 'writer').catch(() => Promise.reject(error))
+    }
+  }
+
+  async #verify(connector: Connector, role: ServerRole, latest?: Admission): Promise<Admission> {
     const { client, request, credential } = connector
     let mayMakeRoom = client.mode !== 'forward'
-    const outcome = await withSocket<Admission | ClientError>(client, async (socket, target) => {
+    const outcome = await withSocket<Admission | ClientError>(client, role, async (socket, target) => {
       try {
         const { server, offer, account } = await connector.open(socket, target)
         this.#offer = offer
@@ -139,6 +161,7 @@ export class Admissions {
           Number.parseFloat(offer.version),
           request.database,
           client.settings.initQuery,
+          (state) => new ProgramState(state, this.#programs, facts.account, performance.now()).readCatalog(server),
         )
         return [{ ...facts, initial }, server]
       } catch (error) {

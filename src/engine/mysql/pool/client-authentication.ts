@@ -77,7 +77,7 @@ async function verifySecret(dialog: Dialog, secret: SecretLogin | undefined): Pr
   if (password === undefined) throw denied(dialog)
   if (plugin === DEFAULT_PLUGIN && password !== '') dialog.send(FAST_AUTH_PAYLOAD)
   // Any other than the current password only works while the server has it.
-  return password === secret?.passwords[0] ? { is: 'secret' } : { is: 'password', password }
+  return { is: password === secret?.passwords[0] ? 'secret' : 'password', password }
 }
 
 export class Authenticator {

@@ -25,6 +25,7 @@ const ERRORS = {
   ReadOnlyTransaction: [1792, '25006'],
   UnknownThread: [1094, 'HY000'],
   NotOwner: [1095, 'HY000'],
+  UnknownVariable: [1193, 'HY000'],
   WrongValue: [1231, '42000'],
   Unsupported: [1235, '42000'],
   UnknownStatement: [1243, 'HY000'],

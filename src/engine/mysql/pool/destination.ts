@@ -8,7 +8,11 @@ import { withoutStandIns } from './substitutions.ts'
 /** `anywhere`: it reads no data. `reader`: one that has caught up. `ifRead`: the same, if this text is known to read. */
 export type Destination = 'writer' | 'reader' | 'anywhere' | { readonly ifRead: string }
 
-function isNextTransactionReadOnly(state: SessionState): boolean {
+/** Whether the next transaction is declared read-only, and takes no row locks, as a serializable one does. */
+function fitsReader(state: SessionState, isReadOnly?: boolean): boolean {
+  const level = /ISOLATION LEVEL (\w+)/.exec(state.characteristics)?.[1] ?? state.setting('transaction_isolation')
+  if (level === 'SERIALIZABLE') return false
+  if (isReadOnly !== undefined) return isReadOnly
   const mode = /READ (ONLY|WRITE)/.exec(state.characteristics)?.[1]
   return mode === undefined ? /^(?:ON|1)$/.test(state.setting('transaction_read_only')) : mode === 'ONLY'
 }
@@ -22,15 +26,20 @@ function subjectOf(request: Request, state: SessionState): Pick<Request, 'text' 
 export const startsForwarding = ({ analysis }: Request): boolean =>
   analysis.statements.some(({ action }) => action.is === 'set' && (action.consistency ?? 'off') !== 'off')
 
-/** Whether a command in a read-only transaction takes a lock, or goes on after the transaction's end. */
-export function leavesReader(request: Request, state: SessionState): boolean {
-  const { statements } = subjectOf(request, state).analysis
-  return statements.some(({ action, locks = [] }, i) => {
-    if (locks.length > 0) return true
-    if (action.is === 'begin') return action.isReadOnly === false
-    const commits = action.is === 'end' || (action.is === 'set' && action.settings.includes('autocommit'))
-    return commits && i + 1 < statements.length
-  })
+/** Whether a command outside of a transaction may begin one. */
+export const mayBegin = (request: Request, state: SessionState): boolean =>
+  (state.status & STATUS.autocommit) === 0 ||
+  state.characteristics !== '' ||
+  soleAction(subjectOf(request, state).analysis)?.is === 'begin'
+
+/** Whether a command changes nothing if it fails, apart from what its stored programs do. */
+export function isRetriable(request: Request, state: SessionState): boolean {
+  const { type, isPartial } = request
+  if (type === COMMAND.prepare || type === COMMAND.initDatabase || type === COMMAND.fieldList) return !isPartial
+  if (isPartial || (type !== COMMAND.query && type !== COMMAND.execute)) return false
+  const { analysis } = subjectOf(request, state)
+  const { variables = [], setsInsertId } = analysis.statements[0]!
+  return /^(?:select|other|use|role)$/.test(soleAction(analysis)?.is ?? '') && variables.length === 0 && !setsInsertId
 }
 
 /** The session must be outside of a transaction, and not pinned. */
@@ -56,12 +65,11 @@ export function destinationOf(request: Request, state: SessionState): Destinatio
     case 'role':
       return 'reader'
     case 'begin':
-      return (action.isReadOnly ?? isNextTransactionReadOnly(state)) ? 'reader' : 'writer'
+      return fitsReader(state, action.isReadOnly) ? 'reader' : 'writer'
     case 'select':
     case 'other': {
       // The statement may begin a transaction, whose snapshot has to be where its writes will be.
-      const begins = (state.status & STATUS.autocommit) === 0 || state.characteristics !== ''
-      if (state.quotingOf(text) === undefined || (begins && !isNextTransactionReadOnly(state))) return 'writer'
+      if (state.quotingOf(text) === undefined || (mayBegin(request, state) && !fitsReader(state))) return 'writer'
       if (analysis.rewritten === undefined) return { ifRead: text }
       return { ifRead: withoutStandIns(analysis.rewritten) }
     }

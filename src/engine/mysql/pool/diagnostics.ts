@@ -1,8 +1,9 @@
 /** Shows the warnings of a statement whose connection has run something else since. No I/O. */
-import { encodeResult } from '../wire/messages.ts'
+import { encodeResult, errorIn } from '../wire/messages.ts'
+import { clientError } from './client-errors.ts'
 import { hexLiteral } from './inspection.ts'
-import type { Diagnostics, SessionState } from './session-state.ts'
-import type { Action } from './statement-effects.ts'
+import { type Diagnostics, type SessionState, variableTarget } from './session-state.ts'
+import type { Action, ConditionRead } from './statement-effects.ts'
 
 /** The limit of `MESSAGE_TEXT`. */
 const MESSAGE_LENGTH_MAX = 128
@@ -10,6 +11,7 @@ const MESSAGE_LENGTH_MAX = 128
 /** Returns the level, the code and the message of each condition. */
 const conditionsOf = ({ shown }: Diagnostics): (string | null)[][] => shown?.rows() ?? []
 
+export const conditionCount = (diagnostics: Diagnostics): number => conditionsOf(diagnostics).length
 export const warningCount = (diagnostics: Diagnostics): number =>
   Math.max(diagnostics.warnings, conditionsOf(diagnostics).length)
 export const errorCount = (diagnostics: Diagnostics): number =>
@@ -27,12 +29,24 @@ export function showWarnings(
   return encodeResult(shown.payloads('column'), rows.slice(offset, offset + count), status, capabilities)
 }
 
-/** Returns a statement that raises the first condition again, for `GET DIAGNOSTICS`. No statement can raise several. */
-export function raiseAgain(diagnostics: Diagnostics): string {
-  const [level, code, message] = conditionsOf(diagnostics)[0] ?? []
+/**
+ * Returns a statement that raises one condition again, for `GET DIAGNOSTICS`. No statement can raise several.
+ * @throws ClientError if the pool lacks the SQLSTATE that is asked for
+ */
+export function raiseAgain({ diagnostics, values }: SessionState, read: ConditionRead | undefined): string {
+  const number =
+    read?.variable === undefined ? (read?.number ?? 1) : Number(values.get(variableTarget(read.variable))?.text)
+  const [level, code, message] = conditionsOf(diagnostics)[number - 1] ?? []
   if (level === undefined) return 'DO 0'
-  const state =
-    level === 'Error' ? (/^.{3}#(\w{5})/s.exec(diagnostics.error?.toString('latin1') ?? '')?.[1] ?? 'HY000') : '01000'
+  const { error, sqlStates } = diagnostics
+  const isError = error !== undefined && errorIn(error)?.number === Number(code)
+  const saved = isError ? /^.{3}#(\w{5})/s.exec(error.toString('latin1'))?.[1] : sqlStates?.[number - 1]
+  if (!saved && read?.needsSqlState)
+    throw clientError(
+      'Unsupported',
+      'The proxy has not kept the SQLSTATE of this condition: send GET DIAGNOSTICS in the same command as its statement',
+    )
+  const state = ((read !== undefined || isError) && saved) || '01000'
   const text = Buffer.from(
     Buffer.from(message ?? '', 'latin1')
       .toString()

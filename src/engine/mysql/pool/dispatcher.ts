@@ -1,12 +1,23 @@
 /** Gets a session the connection for its next command, with its state on it, and gives it back when nothing binds the session. */
 import { type Consistency, type PoolClient, PoolError, type ServerRole } from '../../interface/pool-protocol.ts'
 import { needsWriterPosition, READER_WAIT_MS_MAX, route } from '../../pooling/routing.ts'
-
-import { ClientError, clientError, ServerLost } from './client-errors.ts'
-import { type Destination, destinationOf, leavesReader, mustBeKnownRead, startsForwarding } from './destination.ts'
-import { errorCount, warningCount } from './diagnostics.ts'
+import { ProgramCatalog } from '../stored-programs/program-catalog.ts'
+import { EFFECT } from '../stored-programs/program-effects.ts'
+import { STATUS } from '../wire/messages.ts'
+import { ClientError, clientError, ServerLost, toClientError } from './client-errors.ts'
+import {
+  type Destination,
+  destinationOf,
+  isRetriable,
+  mayBegin,
+  mustBeKnownRead,
+  startsForwarding,
+} from './destination.ts'
+import { conditionCount, errorCount, warningCount } from './diagnostics.ts'
 import { hasChangedTracking, inspect, readStatus } from './inspection.ts'
 import type { Lease } from './lease.ts'
+import type { ProgramState } from './program-state.ts'
+import { effectsOnReader, isEmptyAfter } from './reader-transaction.ts'
 import type { ReadClassifier } from './reads/read-classifier.ts'
 import { isReady, ReplayFailed, recordState, replay } from './replay.ts'
 import { type Request, soleAction } from './request.ts'
@@ -17,11 +28,13 @@ import type { SessionValue } from './substitutions.ts'
 
 /** A replay that ends this many connections in a row is taken for the cause. A crash ends idle ones almost at once. */
 const LOST_CONNECTIONS_MAX = 20
+const NO_PROGRAMS = new ProgramCatalog()
 
 export interface DispatcherOptions {
   readonly client: PoolClient
   readonly lease: Lease
   readonly classifier: ReadClassifier
+  readonly programs: ProgramState
   readonly account: string
   readonly connectionId: number
 }
@@ -40,6 +53,10 @@ export class Dispatcher {
   readonly lease: Lease
   readonly #options: DispatcherOptions
   readonly #position: WritePosition
+  /** The reader's programs from before the current transaction, within which they cannot be read. */
+  #readerPrograms = NO_PROGRAMS
+  /** Whether the session's transaction has done nothing yet that it could not repeat on another connection. */
+  #isTransactionEmpty = false
 
   constructor(state: SessionState, position: WritePosition, options: DispatcherOptions) {
     this.state = state
@@ -78,7 +95,14 @@ export class Dispatcher {
   /** Returns a connection to which the command can be sent at once. Hot path, and the first step for each command. @throws ClientError */
   tryConnection(request: Request): MysqlConnection | undefined {
     const role = this.#route()
-    if (role === 'reader' && this.isBound) this.#checkOnReader(request)
+    if (
+      role === 'reader' &&
+      this.isBound &&
+      !this.splits &&
+      this.#options.client.mode !== 'read-only' &&
+      startsForwarding(request)
+    )
+      throw this.#boundToReader()
     if (role === 'by-statement' || (role === 'reader' && this.splits)) return undefined
     const server = this.lease.tryBorrow(role, this.state)
     return server !== undefined && isReady(this.state, server, request) ? server : undefined
@@ -90,6 +114,8 @@ export class Dispatcher {
    * @throws ClientError @throws PoolError @throws ServerLost
    */
   async connection(request: Request, needsWriter: boolean): Promise<MysqlConnection> {
+    if (this.isBound && this.splits && this.lease.role === 'reader' && (needsWriter || this.#mustMove(request)))
+      await this.#moveTransaction()
     for (let lost = 1; ; lost++) {
       try {
         const role = needsWriter ? 'writer' : this.#route()
@@ -125,20 +151,60 @@ export class Dispatcher {
         return warningCount(state.diagnostics)
       case 'errorCount':
         return errorCount(state.diagnostics)
+      case 'conditionCount':
+        return conditionCount(state.diagnostics)
       default:
+        if (Number.isNaN(state[value]))
+          throw clientError(
+            'Unsupported',
+            'The proxy cannot count the rows that the offset has skipped: use SQL_CALC_FOUND_ROWS',
+          )
         return state[value]
     }
   }
 
-  /** Refuses what a session that is bound to a reader could only do on the writer. A routine's handler would hide the reader's error. */
-  #checkOnReader(request: Request): void {
-    const { state } = this
-    if (
-      this.#options.client.mode === 'read-only' ||
-      !(this.splits ? leavesReader(request, state) : startsForwarding(request))
+  get #canMove(): boolean {
+    return (
+      this.#isTransactionEmpty &&
+      (this.state.status & STATUS.inReadOnlyTransaction) !== 0 &&
+      this.state.pins.cause === undefined
     )
-      return
-    throw this.#boundToReader()
+  }
+
+  /**
+   * Returns whether a transaction has to leave its reader for a command. A routine's handler would hide the reader's error.
+   * @throws ClientError if it cannot
+   */
+  #mustMove(request: Request): boolean {
+    const flags = effectsOnReader(request, this.state, this.#readerPrograms)
+    if (this.#canMove) return (flags & (EFFECT.needsWriter | EFFECT.pins)) !== 0
+    if (flags & EFFECT.needsWriter) throw this.#boundToReader()
+    return false
+  }
+
+  /** Begins an empty read-only transaction again on the writer. @throws ReplayFailed */
+  async #moveTransaction(): Promise<void> {
+    const { state, lease } = this
+    try {
+      if (state.isStale) await this.inspectAll()
+      lease.abandon()
+      const server = await this.#prepare('writer', undefined)
+      for (const response of await server.run([
+        'ROLLBACK AND NO CHAIN NO RELEASE',
+        ...state.characteristicStatements,
+        'START TRANSACTION READ ONLY',
+      ]))
+        response.check()
+    } catch (error) {
+      throw new ReplayFailed(toClientError(error).payload)
+    }
+  }
+
+  /** Whether a command that is about to be sent to a reader can run on the writer if the reader fails it. */
+  isRepeatable(request: Request): boolean {
+    const { state } = this
+    if (state.isStale || !isRetriable(request, state)) return false
+    return !this.isBound || (this.#canMove && effectsOnReader(request, state, this.#readerPrograms) === 0)
   }
 
   async #checkIsRead(request: Request): Promise<void> {
@@ -157,6 +223,7 @@ export class Dispatcher {
   /** @returns undefined if the command has to run on the writer */
   async #tryReader(request: Request): Promise<MysqlConnection | undefined> {
     const { state, lease } = this
+    const { programs } = this.#options
     const destination = this.#classified(destinationOf(request, state))
     if (destination === 'writer') return undefined
     const waits = destination !== 'anywhere' && this.#consistency !== 'eventual'
@@ -165,8 +232,12 @@ export class Dispatcher {
     try {
       const server = await lease.borrow('reader', state)
       const isCurrent = !waits || (await this.#catchUp(server))
-      if (isCurrent && (typeof destination === 'string' || (await this.#classify(destination.ifRead))))
+      if (isCurrent && (typeof destination === 'string' || (await this.#classify(destination.ifRead)))) {
+        if (destination !== 'anywhere' && mayBegin(request, state))
+          this.#readerPrograms =
+            programs.currentCatalog(server) ?? (await programs.readCatalog(await this.#prepare('reader', undefined)))
         return await this.#prepare('reader', request)
+      }
     } catch (error) {
       // The reader may lack a new account, role, schema or table.
       if (!(error instanceof ClientError || (error instanceof PoolError && error.code === 'LoginRefused'))) throw error
@@ -239,8 +310,23 @@ export class Dispatcher {
     this.lease.keepAlive()
   }
 
-  /** Whether `inspect` has to run before the next command. Within a transaction, most state can wait for its end. */
+  /** Called when a client's command has its response. */
+  noteEnded(request: Request, server: MysqlConnection): void {
+    const { state } = this
+    this.#isTransactionEmpty =
+      state.programUses === undefined &&
+      state.diagnostics.error === undefined &&
+      isEmptyAfter(request, this.#isTransactionEmpty)
+    this.#options.programs.trySettle(server)
+  }
+
+  /** Whether `inspect` has to run before the next command. */
   get needsInspection(): boolean {
+    return this.#hasUrgentState || this.#options.programs.isDue
+  }
+
+  /** Whether stale state has to be read now. Within a transaction, most can wait for its end. */
+  get #hasUrgentState(): boolean {
     const { state } = this
     return (
       state.isStale &&
@@ -252,8 +338,12 @@ export class Dispatcher {
   async inspect(statement: Statement): Promise<void> {
     const { state } = this
     const server = this.lease.server!
-    if (state.stale.has('status')) await readStatus(state, server, statement)
-    if (this.needsInspection) await inspect(state, server)
+    const { programs } = this.#options
+    if (state.stale.has('status') || (state.awaitsReport && programs.isDue)) await readStatus(state, server, statement)
+    // Warnings and `FOUND_ROWS()` would not survive the queries for the catalog.
+    if (this.#hasUrgentState) await inspect(state, server)
+    if (programs.isDue) await programs.settle(server)
+    if (this.#hasUrgentState) await inspect(state, server)
     recordState(state, server)
   }
 
@@ -275,9 +365,12 @@ export class Dispatcher {
   /** Gives up a connection that has closed. @returns whether the session can continue without it */
   surviveLoss(): boolean {
     const { state } = this
+    const { server } = this.lease
     this.lease.discard()
+    if (server !== undefined && this.#options.programs.isLostWith(server)) return false
     if (this.isBound || state.staleValues.size > 0 || state.stale.has('roles')) return false
     state.stale.clear()
+    state.programUses = undefined
     return true
   }
 }

@@ -1,13 +1,24 @@
 /** Finds the state that sessions start with: what the handshake, `init_connect` and `InitQuery` set, all of which a reset removes. */
+import type { ProgramCatalog } from '../stored-programs/program-catalog.ts'
+import { EFFECT } from '../stored-programs/program-effects.ts'
 import { DEFAULT_QUOTING } from '../wire/lexer.ts'
 import { COMMAND, commandPacket, HEADER_BYTES, OK } from '../wire/messages.ts'
 import { readResultEnd } from '../wire/result-end.ts'
 import { clientError } from './client-errors.ts'
 import { inspect, readStatus } from './inspection.ts'
+import { ProgramUses } from './program-uses.ts'
 import { analyze, splitStatements } from './query-analysis.ts'
 import { type MysqlConnection, selectBytes } from './server-connection.ts'
 import { type InitialState, PARSE_SETTINGS, SessionState } from './session-state.ts'
-import { CommandTracker, markSetting, markVariable, TRACKING } from './state-tracking.ts'
+import { CommandTracker, markSetting, markVariable, TRACKING, UNKNOWN_STATE } from './state-tracking.ts'
+import { isPlainName } from './statement-effects.ts'
+import { CONSISTENCY_VARIABLE } from './substitutions.ts'
+
+/** The variables whose session values differ from the global ones without a `SET`. */
+const NOT_ASSIGNED = /^(?:(?:character_set|collation)_database|gtid_\w+|max_user_connections|session_track_\w+)$/
+
+const leavesState = (cause: string) =>
+  clientError('Aborted', `The proxy's InitQuery may only set variables, but leaves ${cause}`)
 
 async function runInitQuery(state: SessionState, server: MysqlConnection, initQuery: string): Promise<void> {
   const sql = Buffer.from(initQuery).toString('latin1')
@@ -17,15 +28,31 @@ async function runInitQuery(state: SessionState, server: MysqlConnection, initQu
       .map(({ start, end }, i) => (start === tokens[i - 1]?.end ? '' : ' ') + sql.slice(start, end))
       .join('')
     const analysis = analyze(text, state.quotingOf(text))
-    const tracker = new CommandTracker(state, undefined, analysis)
+    const tracker = new CommandTracker(state, undefined, { analysis, text })
     const { bytes, error } = (await server.run([analysis.rewritten ?? text]))[0]!
     if (error !== undefined) throw clientError('Aborted', `The proxy's InitQuery failed: ${error.message}`)
     if (bytes[HEADER_BYTES] === OK) tracker.endResult(readResultEnd(bytes, 0, bytes.length, server.capabilities), 0)
     await inspect(state, server)
   }
   const cause = state.isInTransaction ? 'an open transaction' : state.pins.cause
-  if (cause !== undefined)
-    throw clientError('Aborted', `The proxy's InitQuery may only set variables, but leaves ${cause}`)
+  if (cause !== undefined) throw leavesState(cause)
+}
+
+/** Marks the variables that stored programs have set. No tracker was on during `init_connect`, so settings are found by comparison. */
+async function markProgramValues(
+  state: SessionState,
+  server: MysqlConnection,
+  uses: ProgramUses,
+  catalog: ProgramCatalog,
+): Promise<void> {
+  const effects = uses.effectsIn(catalog, ~0)
+  if (!uses.isExplainedBy(effects)) throw leavesState(UNKNOWN_STATE)
+  for (const name of effects.variables.filter(isPlainName)) markVariable(state, name)
+  if ((effects.flags & EFFECT.runsSet) === 0) return
+  const [global, session] = await server.run(['SHOW GLOBAL VARIABLES', 'SHOW SESSION VARIABLES'])
+  const defaults = new Map(global!.rows().map(([name, value]) => [name, value]))
+  for (const [name, value] of session!.rows())
+    if (defaults.has(name) && defaults.get(name) !== value && !NOT_ASSIGNED.test(name!)) markSetting(state, name!)
 }
 
 /** @param server has just logged in @throws ClientError */
@@ -34,6 +61,7 @@ export async function readInitialState(
   series: number,
   database: string,
   initQuery: string,
+  readCatalog: (state: SessionState) => Promise<ProgramCatalog>,
 ): Promise<InitialState> {
   if (database !== '') await server.query(commandPacket(COMMAND.initDatabase, Buffer.from(database, 'latin1')))
   const [schema = null, initConnect] = (await server.query(selectBytes('DATABASE()', '@@init_connect'))).rows()[0]!
@@ -50,14 +78,24 @@ export async function readInitialState(
   await inspect(state, server)
   await readStatus(state, server)
   await runInitQuery(state, server, initQuery)
+  const chosen = state.consistency
   // Separately, since `init_connect` does not run for administrators, and so may name settings that do not exist.
   for (const { action, variables = [] } of analyze(initConnect ?? '', DEFAULT_QUOTING).statements) {
     for (const name of variables) markVariable(state, name)
     if (action.is === 'set') for (const name of action.settings) if (!(name in TRACKING)) markSetting(state, name)
+    if (action.is === 'set' && action.consistency !== undefined) markSetting(state, CONSISTENCY_VARIABLE)
+    if (initConnect && !(action.is === 'set' && action.isLocal)) {
+      state.programUses ??= new ProgramUses()
+      state.programUses.add({ sql: initConnect, schema, quoting: DEFAULT_QUOTING })
+    }
   }
+  if (state.programUses !== undefined)
+    await markProgramValues(state, server, state.programUses, await readCatalog(state))
   if (/transaction/i.test(initConnect ?? ''))
     for (const name of ['transaction_isolation', 'transaction_read_only']) markSetting(state, name)
   await inspect(state, server)
-  const { status, roles, values, tracking, consistency } = state
+  const { status, roles, values, tracking } = state
+  // An administrator has the server's empty default, and so the endpoint's level.
+  const consistency = chosen ?? (state.consistency === 'off' ? undefined : state.consistency)
   return { series, status, schema: state.schema, roles, values, tracking, consistency }
 }

@@ -1,10 +1,12 @@
 /** Reads the stale parts of a session's state from its connection. */
+import type { Consistency } from '../../interface/pool-protocol.ts'
 import { COMMAND, collationIdOf, commandPacket, isUnsigned, readColumn } from '../wire/messages.ts'
 import { readResultEnd } from '../wire/result-end.ts'
 import { type MysqlConnection, type OwnResponse, selectBytes, type Tenancy } from './server-connection.ts'
-import { type SessionState, settingTarget, type Value } from './session-state.ts'
+import { type Diagnostics, type SessionState, settingTarget, type Value } from './session-state.ts'
 import { applyReport, TOO_MANY_VARIABLES, TRACKING, UNKNOWN_STATE } from './state-tracking.ts'
 import type { Statement } from './statement-effects.ts'
+import { CONSISTENCY_VARIABLE, standInFor } from './substitutions.ts'
 
 /** One command of the pool, and what to do with its response. */
 export type Step = readonly [command: Buffer | string, use?: ((response: OwnResponse) => void) | undefined]
@@ -15,6 +17,8 @@ export const TRACKING_ASSIGNMENTS = Object.entries(TRACKING)
 
 /** The values of a session are sent in one statement with each change of connection. */
 const VALUES_BYTES_MAX = 1 << 18
+/** Each costs a statement after every command with so many warnings. */
+const SQLSTATES_MAX = 4
 const [DOUBLE, LONGLONG, DECIMAL] = [5, 8, 246]
 
 /** Settings that statements use up, or that collect data on the connection, with the values that leave nothing behind. */
@@ -56,7 +60,12 @@ function store(state: SessionState, target: string, value: Value): void {
   const harmless = isSetting ? NOT_REPLAYED.get(name) : undefined
   if (harmless !== undefined) state.pins.set(`the setting ${name}`, !harmless.test(value.text ?? ''))
   else if (isSetting && name in TRACKING) state.tracking = { ...state.tracking, [name]: value.text ?? '' }
-  else state.setValue(target, value)
+  else if (isSetting && name === CONSISTENCY_VARIABLE) state.consistency = (value.text || 'off') as Consistency
+  else {
+    state.setValue(target, value)
+    // Even an unchanged value is replayed, in case a program on the session's other connection has changed it unnoticed.
+    state.version++
+  }
 }
 
 /** Each value is selected three times: for its type, its bytes and its collation. */
@@ -136,6 +145,26 @@ function countTables({ pins }: SessionState, tenancy: Tenancy): Step {
   return ["SHOW SESSION STATUS LIKE 'Com_create_table'", use]
 }
 
+/** Returns the steps that save the warnings: those that must precede all other queries, and those that may follow them. */
+function readWarnings(diagnostics: Diagnostics): readonly [first: Step[], last: Step[]] {
+  const length = diagnostics.error === undefined ? Math.min(diagnostics.warnings, SQLSTATES_MAX) : 0
+  const variables = Array.from({ length }, (_, i) => standInFor(`sqlstate ${i}`))
+  const show: Step = [
+    'SHOW WARNINGS',
+    (response) => {
+      diagnostics.shown = response
+    },
+  ]
+  const select: Step = [
+    selectBytes(...variables),
+    (response) => {
+      diagnostics.sqlStates = response.rows()[0]!
+    },
+  ]
+  const copies = variables.map((each, i): Step => [`GET DIAGNOSTICS CONDITION ${i + 1} ${each} = RETURNED_SQLSTATE`])
+  return [[show, ...copies], length === 0 ? [] : [select]]
+}
+
 /** Gets the status and the changes that an error or an EOF has not reported. A ping leaves the warnings as they are. */
 export async function readStatus(state: SessionState, server: MysqlConnection, statement?: Statement): Promise<void> {
   const { diagnostics } = server
@@ -164,14 +193,10 @@ export async function inspect(state: SessionState, server: MysqlConnection): Pro
   const mayCount = state.isInTransaction || state.characteristics === ''
   if (stale.has('tables') && tenancy !== undefined && mayCount) steps.push(countTables(state, tenancy))
   if (hasChangedTracking(state)) steps.push([`SET ${TRACKING_ASSIGNMENTS}`])
-  const remaining = steps.length === 0 ? server.diagnostics : undefined
-  if (stale.has('warnings'))
-    steps.unshift([
-      'SHOW WARNINGS',
-      (response) => {
-        diagnostics.shown = response
-      },
-    ])
+  const [first, last] = stale.has('warnings') ? readWarnings(diagnostics) : [[], []]
+  const remaining = steps.length + last.length === 0 ? server.diagnostics : undefined
+  steps.unshift(...first)
+  steps.push(...last)
   const responses = await server.run(steps.map(([command]) => command))
   server.diagnostics = remaining
   for (const [i, response] of responses.entries()) {

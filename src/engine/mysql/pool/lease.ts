@@ -98,6 +98,12 @@ export class Lease {
     else this.#client.release(server)
   }
 
+  /** Returns a connection that may have a transaction. If the reset fails, the connection is closed. */
+  abandon(): void {
+    this.server?.reset().catch(() => {})
+    this.release()
+  }
+
   discard(): void {
     this.server?.close()
     this.release()

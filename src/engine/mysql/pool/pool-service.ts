@@ -8,6 +8,7 @@ import { CAPABILITY, errorPayload, okPayload, packet, readPacket } from '../wire
 import { Admissions } from './admissions.ts'
 import { Authenticator } from './client-authentication.ts'
 import { clientError, toClientError } from './client-errors.ts'
+import { ProgramCache } from './program-cache.ts'
 import { ReadClassifier } from './reads/read-classifier.ts'
 import { PASSED_CAPABILITIES, POOL_CAPABILITIES } from './server-login.ts'
 import { Session, type SharedServices } from './session.ts'
@@ -54,9 +55,11 @@ async function serve(accepted: Socket, client: PoolClient, shared: SharedService
 }
 
 export function createPoolService(): ServePooledClient {
-  const admissions = new Admissions()
+  const programs = new ProgramCache()
+  const admissions = new Admissions(programs)
   const shared = {
     admissions,
+    programs,
     authenticator: new Authenticator(admissions),
     classifier: new ReadClassifier(),
     directory: new SessionDirectory(),

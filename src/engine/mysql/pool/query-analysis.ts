@@ -5,7 +5,14 @@
  */
 import { type Quoting, type Token, tokensOf } from '../wire/lexer.ts'
 import { type Action, readStatement, type Statement } from './statement-effects.ts'
-import { applyEdits, CONSISTENCY_VARIABLE, type Edit, findSubstitutions, type Substitution } from './substitutions.ts'
+import {
+  applyEdits,
+  CONSISTENCY_VARIABLE,
+  type Edit,
+  findSubstitutions,
+  type Substitution,
+  substituteDiagnostics,
+} from './substitutions.ts'
 
 export interface Analysis {
   /** The statements, at least one. */
@@ -95,6 +102,10 @@ function lexQuery(sql: string, quoting: Quoting): Analysis {
     }
     if (EVALUATES.has(action.is)) substitutions.push(...findSubstitutions(sql, tokens).filter(isNeeded))
     edits.push(...assignments)
+    const [asSet, ...counts] =
+      (action.is === 'diagnostics' && statements.length === 0 && substituteDiagnostics(tokens)) || []
+    if (asSet !== undefined) edits.push(asSet)
+    substitutions.push(...counts)
     // An earlier statement may have put the text together.
     const isDynamic = action.is === 'prepare' && action.text === undefined && statements.length > 0
     statements.push(isDynamic && mentionsLock ? { ...statement, pin: 'GET_LOCK in dynamic SQL' } : statement)

@@ -33,6 +33,7 @@ import { encodeRequest, type Request } from './request.ts'
 import type { MysqlConnection, Tenancy } from './server-connection.ts'
 import { preparedBytes, type SessionState } from './session-state.ts'
 import { CommandTracker, isTracked } from './state-tracking.ts'
+import { StreamedText } from './streamed-text.ts'
 import { originalColumnName } from './substitutions.ts'
 
 /** The causes of pins that belong to one prepared statement. */
@@ -44,6 +45,11 @@ export const STATEMENT_PINS = {
 
 /** A reader's errors after which the writer is asked: it is read-only, or shuts down. */
 const READER_REFUSALS = [1290, 1836, 1053]
+/** The errors of a reader that may have yet to apply the DDL or the grant for a schema, table, column, index, view or role. */
+const READER_LACKS = [
+  1044, 1049, 1051, 1054, 1109, 1141, 1142, 1143, 1146, 1176, 1191, 1227, 1305, 1356, 1360, 1370, 1396, 1449, 1735,
+  1747, 3523, 3530,
+]
 /** The overlap with which the pieces of a long query are searched for keywords. */
 const OVERLAP_BYTES = 256
 
@@ -75,6 +81,7 @@ export class Relay implements PacketObserver {
   /** The offset from which the bytes of the current read have not been passed on. */
   #unsentAt = 0
   #textTail = ''
+  readonly #streamedText: StreamedText | undefined
 
   /** Sends the command. `request.packet` is not used afterwards. @throws ClientError before anything is sent */
   constructor(request: Request, state: SessionState, server: MysqlConnection, client: Channel, capabilities: number) {
@@ -93,7 +100,9 @@ export class Relay implements PacketObserver {
     const takesLock =
       binding !== undefined && request.analysis.statements[0]!.locks?.length && !state.pins.has(STATEMENT_PINS.longData)
     const lockName = takesLock ? firstString(request.packet, binding, statement?.types ?? '') : undefined
-    this.tracker = new CommandTracker(state, this.#tenancy, request.analysis, lockName)
+    if (request.isPartial && type === COMMAND.query) this.#streamedText = new StreamedText(state, command, capabilities)
+    const text = type === COMMAND.prepare ? undefined : (request.text ?? this.#streamedText?.head)
+    this.tracker = new CommandTracker(state, this.#tenancy, { analysis: request.analysis, text, statement }, lockName)
     if (statement !== undefined && type !== COMMAND.fetch) {
       state.pins.set(STATEMENT_PINS.longData, type === COMMAND.sendLongData, statement.id)
       if (type !== COMMAND.sendLongData) state.pins.set(STATEMENT_PINS.cursor, false, statement.id)
@@ -120,6 +129,7 @@ export class Relay implements PacketObserver {
     const { type } = this.request
     if (at > start && !this.hasResponded && (type === COMMAND.query || type === COMMAND.prepare)) {
       const text = this.#textTail + bytes.toString('latin1', start, at)
+      this.#streamedText?.push(text.slice(this.#textTail.length))
       const { pin } = opaqueStatement(text)
       if (pin !== undefined) this.#state.pins.set(pin)
       this.#textTail = text.slice(-OVERLAP_BYTES)
@@ -172,7 +182,7 @@ export class Relay implements PacketObserver {
   #fail(bytes: Buffer, start: number, end: number): void {
     const payload = Buffer.from(payloadOf(bytes.subarray(start, end)))
     const { number, message } = errorIn(payload)!
-    if (this.isRepeatable && READER_REFUSALS.includes(number)) {
+    if (this.isRepeatable && (READER_REFUSALS.includes(number) || READER_LACKS.includes(number))) {
       this.#unsentAt = end
       return
     }

@@ -7,7 +7,7 @@ import { hexLiteral, type Step, TRACKING_ASSIGNMENTS } from './inspection.ts'
 import { type Request, soleAction } from './request.ts'
 import type { MysqlConnection, OwnResponse, Tenancy } from './server-connection.ts'
 import { isAscii, type ParseContext, type PreparedText, type SessionState } from './session-state.ts'
-import { type SessionValue, type Substitution, standInFor } from './substitutions.ts'
+import { applyEdits, type SessionValue, type Substitution, standInFor } from './substitutions.ts'
 
 /** The server refuses a part of the session's state, such as a revoked role. The session cannot continue. */
 export class ReplayFailed extends ClientError {}
@@ -112,6 +112,18 @@ function readsDiagnostics({ analysis }: Request): boolean {
   return is === 'warnings' || is === 'diagnostics'
 }
 
+/** Raises the condition that a command reads. That is then the only one, so the command is changed to read number 1. */
+function diagnosticsStep(state: SessionState, request: Request): Step {
+  const { analysis, text } = request
+  const { action } = analysis.statements[0]!
+  const read = action.is === 'diagnostics' ? action.condition : undefined
+  const renumber = (): void => {
+    if (read !== undefined)
+      request.analysis = { ...analysis, rewritten: applyEdits(analysis.rewritten ?? text!, [{ ...read, text: '1' }]) }
+  }
+  return [raiseAgain(state, read), renumber]
+}
+
 /** Whether a command can be sent at once. Hot path. */
 export function isReady(state: SessionState, server: MysqlConnection, request: Request): boolean {
   const tenancy = state.tenancyOn(server)
@@ -161,6 +173,7 @@ export async function replay(
     named: new Map(),
   }
   const forRequest = request === undefined ? [] : requestSteps(state, tenancy, request, literalOf)
+  const forDiagnostics = request !== undefined && readsDiagnostics(request) ? [diagnosticsStep(state, request)] : []
   const onSchema = ({ error }: OwnResponse): void => {
     if (error === undefined) return
     // Another session has dropped the schema, or revoked access to it. The client can still choose another.
@@ -175,9 +188,9 @@ export async function replay(
   if (!state.isInTransaction && (steps.length > 0 || tenancy.characteristics !== state.characteristics)) {
     if (tenancy.characteristics !== '' && tenancy.characteristics !== state.characteristics)
       steps.push(['ROLLBACK AND NO CHAIN NO RELEASE'])
-    for (const statement of state.characteristics.match(/SET TRANSACTION [A-Z ]+/g) ?? []) steps.push([statement])
+    for (const statement of state.characteristicStatements) steps.push([statement])
   }
-  if (request !== undefined && readsDiagnostics(request)) steps.push([raiseAgain(state.diagnostics), mayFail])
+  steps.push(...forDiagnostics)
   tenancy.missingSchema = undefined
   server.setTenancy(tenancy)
   const responses = await server.run(steps.map(([command]) => command))

@@ -104,6 +104,7 @@ export class MysqlConnection implements ServerConnection {
   /** The latest GTID set that a reader was seen to have. */
   position = ''
   isClosed = false
+  endedBy: Error | undefined
   readonly #socket: Socket
   readonly #own: OwnCommand[] = []
 
@@ -114,6 +115,7 @@ export class MysqlConnection implements ServerConnection {
 
     this.exchange = new MysqlExchange(capabilities, true)
     const onEnd = (): void => {
+      if (!this.isClosed) this.endedBy = new ServerLost()
       socket.destroy()
       this.#ended()
     }

@@ -1,5 +1,5 @@
 /** Opens connections to servers, always with TLS. */
-import { randomUUID } from 'node:crypto'
+import { hash, randomUUID } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { type PoolClient, PoolError, type ServerLogin, type ServerTarget } from '../../interface/pool-protocol.ts'
 import { logInWith } from '../wire/authentication.ts'
@@ -47,8 +47,13 @@ export function connectError(cause: unknown): unknown {
   })
 }
 
-/** `secret`: the passwords that the user's secret has at the time. `token`: the pool has verified the client's IAM token. */
-export type Credential = { readonly is: 'secret' | 'token' } | { readonly is: 'password'; readonly password: string }
+/**
+ * `secret`: the passwords of the user's secret. `token`: the pool has verified the client's IAM token. The member `password` is the
+ * one that the client has proven.
+ */
+export type Credential =
+  | { readonly is: 'secret' | 'token'; readonly password?: string }
+  | { readonly is: 'password'; readonly password: string }
 
 /** The server wants an IAM token for a user who has given a password. */
 export class TokenRequired extends ClientError {}
@@ -84,7 +89,9 @@ export class Connector {
   get passwords(): readonly string[] {
     const { credential, client, request } = this
     if (credential.is === 'password') return [credential.password]
-    return client.settings.logins.secrets.find(({ user }) => user === request.user)?.passwords ?? []
+    const passwords = client.settings.logins.secrets.find(({ user }) => user === request.user)?.passwords ?? []
+    // A session follows the secret only while its client could log in again.
+    return credential.password === undefined || credential.password === passwords[0] ? passwords : [credential.password]
   }
 
   /** @throws ClientError if the server refuses; Error if another attempt may succeed */
@@ -159,10 +166,11 @@ export function pooledLogin(
   account: Account,
   { hasSchema = true, usesClientAddress = false },
 ): ServerLogin<MysqlConnection> {
-  const { client, request } = connector
+  const { client, request, credential } = connector
+  const proof = credential.password === undefined ? credential.is : hash('sha256', credential.password, 'base64')
   const capabilities = request.capabilities & PASSED_CAPABILITIES
   return {
-    key: JSON.stringify([request.user, account.name, account.grants, capabilities, hasSchema]),
+    key: JSON.stringify([request.user, proof, account.name, account.grants, capabilities, hasSchema]),
     usesClientAddress,
     async connect(socket, target) {
       try {

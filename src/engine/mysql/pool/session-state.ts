@@ -3,6 +3,7 @@ import type { Consistency } from '../../interface/pool-protocol.ts'
 import type { Quoting } from '../wire/lexer.ts'
 import { STATUS } from '../wire/messages.ts'
 import { Pins } from './pins.ts'
+import type { ProgramUses } from './program-uses.ts'
 import type { Analysis } from './query-analysis.ts'
 import type { MysqlConnection, OwnResponse, Tenancy } from './server-connection.ts'
 
@@ -55,6 +56,8 @@ export interface Diagnostics {
   readonly error?: Buffer
   /** The response to `SHOW WARNINGS`. */
   shown?: OwnResponse
+  /** The SQLSTATEs of the first conditions, which that response lacks. */
+  sqlStates?: readonly (string | null)[]
 }
 
 /** State that has to be read from the server before the session leaves its connection. `status` needs a ping. */
@@ -101,6 +104,7 @@ export class SessionState implements InitialState {
   /** Whether a transaction has only savepoints so far, which the server's status does not show. */
   hasEarlySavepoint = false
   rowCount = 0
+  /** NaN if the pool cannot know it. */
   foundRows = 0
   diagnostics: Diagnostics = { warnings: 0 }
   lastStatementId = 0
@@ -110,6 +114,10 @@ export class SessionState implements InitialState {
   readonly stale = new Set<StaleState>()
   /** The targets whose values have to be read from the server. */
   readonly staleValues = new Set<string>()
+  /** The statements whose stored programs may have changed state. */
+  programUses: ProgramUses | undefined
+  /** Whether the latest result has ended with an EOF, which leaves the trackers' report to the next OK. */
+  awaitsReport = false
   /** The connections that no other session has used since this one. */
   readonly connections = new Set<MysqlConnection>()
   /** The memory of the values and the prepared statements. */
@@ -144,6 +152,10 @@ export class SessionState implements InitialState {
       (target) => `${target} = ${this.values.get(target)?.literal}`,
     )
     return { schema: this.schema, assignments: assignments.join(', ') }
+  }
+
+  get characteristicStatements(): readonly string[] {
+    return this.characteristics.match(/SET TRANSACTION [A-Z ]+/g) ?? []
   }
 
   setting(name: string): string {

@@ -5,7 +5,7 @@
  */
 import type { Socket } from 'node:net'
 import { Channel } from '../../../ipc/channel.ts'
-import type { PoolClient, PooledSession } from '../../interface/pool-protocol.ts'
+import { type PoolClient, PoolError, type PooledSession } from '../../interface/pool-protocol.ts'
 import { readChangeUser } from '../wire/handshake.ts'
 import {
   COMMAND,
@@ -25,6 +25,8 @@ import { type ClientError, clientError, ServerLost, toClientError } from './clie
 import { showWarnings } from './diagnostics.ts'
 import { Dispatcher, type WritePosition } from './dispatcher.ts'
 import { Lease } from './lease.ts'
+import type { ProgramCache } from './program-cache.ts'
+import { ProgramState } from './program-state.ts'
 import type { ReadClassifier } from './reads/read-classifier.ts'
 import { Relay, STATEMENT_PINS } from './relay.ts'
 import { ReplayFailed, recordState } from './replay.ts'
@@ -38,6 +40,7 @@ export interface SharedServices {
   readonly admissions: Admissions
   readonly authenticator: Authenticator
   readonly classifier: ReadClassifier
+  readonly programs: ProgramCache
   readonly directory: SessionDirectory
 }
 
@@ -74,6 +77,7 @@ export class Session implements PooledSession, Borrower, Killable {
   readonly #shared: SharedServices
   readonly #capabilities: number
   readonly #position: WritePosition = { gtids: '', hasWrittenSince: false }
+  readonly #loginAtMs = performance.now()
   #identity: Identity
   #dispatcher: Dispatcher
   #phase = IDLE
@@ -115,10 +119,12 @@ export class Session implements PooledSession, Borrower, Killable {
   }
 
   #newDispatcher(initial: InitialState): Dispatcher {
-    return new Dispatcher(new SessionState(initial), this.#position, {
+    const state = new SessionState(initial)
+    return new Dispatcher(state, this.#position, {
       client: this.#client,
       lease: new Lease(this.#identity, this),
       classifier: this.#shared.classifier,
+      programs: new ProgramState(state, this.#shared.programs, this.#identity.account, this.#loginAtMs),
       account: this.account,
       connectionId: this.#handshake.connectionId,
     })
@@ -259,11 +265,11 @@ export class Session implements PooledSession, Borrower, Killable {
       const server = await dispatcher.connection(request, needsWriter)
       if (this.#phase !== phase) return
       if (phase.isCancelled) throw interrupted()
-      const relay = this.#send(request, server)
-      relay.standsInForWriter = dispatcher.splits && dispatcher.lease.role === 'reader'
-      const isKnownRead = relay.standsInForWriter && !dispatcher.isBound
-      relay.isRepeatable =
-        isKnownRead && !request.isPartial && soleAction(request.analysis)?.is === 'select' && !this.#state.isStale
+      const standsInForWriter = dispatcher.splits && dispatcher.lease.role === 'reader'
+      const isRepeatable = standsInForWriter && dispatcher.isRepeatable(request)
+      Object.assign(this.#send(request, server), { standsInForWriter, isRepeatable })
+      // A known read runs no stored programs.
+      if (isRepeatable && !dispatcher.isBound) this.#state.programUses = undefined
     } catch (error) {
       this.#refuse(error, request)
     }
@@ -290,10 +296,12 @@ export class Session implements PooledSession, Borrower, Killable {
     if (forwardedAtMs !== undefined) this.#client.countForwarding('statement', performance.now() - forwardedAtMs)
     if (tracker.hasDefined) {
       this.#shared.classifier.forget()
+      this.#shared.programs.forget()
       this.#shared.admissions.forget()
     }
     if (tracker.hasDiagnostics) server.diagnostics = this.#state.diagnostics
     recordState(this.#state, server)
+    dispatcher.noteEnded(request, server)
     if (this.#interruption === undefined && !dispatcher.needsInspection) return void this.#finish()
     this.#work(async () => {
       await this.#interruption?.catch(() => {})
@@ -303,13 +311,16 @@ export class Session implements PooledSession, Borrower, Killable {
 
   /** Runs a read on the writer, after its reader has failed without a result. */
   #repeat(request: Request): void {
-    const { lease } = this.#dispatcher
+    const { lease, state } = this.#dispatcher
+    state.stale.clear()
+    state.programUses = undefined
     if (this.#interruption === undefined) {
-      lease.release()
+      lease.abandon()
       void this.#dispatch(request, true)
     } else {
       lease.discard()
-      this.#refuse(interrupted(), request)
+      if (state.isInTransaction) this.end(interrupted())
+      else this.#refuse(interrupted(), request)
     }
   }
 
@@ -354,7 +365,10 @@ export class Session implements PooledSession, Borrower, Killable {
   /** Fails a command that no server is running. */
   #refuse(cause: unknown, request: Request | undefined): void {
     const isLost = cause instanceof ServerLost && !this.#dispatcher.surviveLoss()
-    if (isLost || cause instanceof ReplayFailed || request?.isPartial) return void this.end(cause)
+    // A token is also refused by the writer of another region, and such a session can still read.
+    const isRevoked =
+      cause instanceof PoolError && cause.code === 'LoginRefused' && this.#identity.connector.credential.is !== 'token'
+    if (isLost || isRevoked || cause instanceof ReplayFailed || request?.isPartial) return void this.end(cause)
     const error = toClientError(cause)
     if (request?.statement !== undefined && !hasResponse(request.type)) request.statement.deferredError = error
     else this.#respond(error.payload)

@@ -1,9 +1,18 @@
 /** Follows the results of a client's command, and updates its session's state from them and from the statements. No I/O. */
 import { STATUS } from '../wire/messages.ts'
 import { type ResultEnd, type StateChange, TRACK } from '../wire/result-end.ts'
-import { type Analysis, analysisOf, analyze, opaqueStatement } from './query-analysis.ts'
+import { ProgramUses } from './program-uses.ts'
+import { analysisOf, analyze, opaqueStatement } from './query-analysis.ts'
+import type { Request } from './request.ts'
 import type { Tenancy } from './server-connection.ts'
-import { isAscii, SESSION_STATUS, type SessionState, settingTarget, variableTarget } from './session-state.ts'
+import {
+  isAscii,
+  type ParseContext,
+  SESSION_STATUS,
+  type SessionState,
+  settingTarget,
+  variableTarget,
+} from './session-state.ts'
 import { type Action, FIRST_PARAMETER, type Statement } from './statement-effects.ts'
 
 /** The trackers that the pool needs on each connection. */
@@ -80,10 +89,40 @@ function explains({ action, variables = [] }: Statement, changes: readonly State
   return EXPLAINS_CHANGE.has(action.is) || variables.length > 0 || changes.some(({ type }) => type === TRACK.schema)
 }
 
+function usesOf(state: SessionState): ProgramUses {
+  state.programUses ??= new ProgramUses()
+  return state.programUses
+}
+
+/** Leaves a change to `ProgramState`, which pins the session unless a stored program accounts for it. */
+function noteUnexplained(state: SessionState, { action }: Statement, changes: readonly StateChange[]): void {
+  if (action.is === 'opaque') state.pins.set(UNKNOWN_STATE)
+  else if (changes.some(({ type }) => type === TRACK.variable)) usesOf(state).unexplained ??= 'setting'
+  else usesOf(state).unexplained = 'state'
+}
+
+function mayRunPrograms({ action, createsTable = false }: Statement, sql = ''): boolean {
+  if (action.is === 'set') return !action.isLocal
+  // Examples are `SHOW TABLES WHERE f()` and `EXPLAIN ANALYZE`.
+  if (action.is === 'other') return /\(|analyze/i.test(sql)
+  return (
+    action.is === 'select' || action.is === 'change' || action.is === 'call' || action.is === 'opaque' || createsTable
+  )
+}
+
+/** Returns `FOUND_ROWS()` after a query without `SQL_CALC_FOUND_ROWS`, which includes the rows that its offset has skipped. */
+function foundRowsOf(sql: string, rows: number): number {
+  const [, before, after] =
+    /\blimit\s+(?:(\d+|\?)\s*,\s*[\d?]+|[\d?]+\s+offset\s+(\d+|\?))[\w\s;]*$/i.exec(sql.slice(-80)) ?? []
+  const offset = Number(before ?? after ?? 0)
+  return offset !== 0 && rows === 0 ? Number.NaN : offset + rows
+}
+
 /** Applies the status and the changes that the server reports. @param statement the client's latest */
 export function applyReport(state: SessionState, { status, changes }: ResultEnd, statement?: Statement): void {
   state.status = status & SESSION_STATUS
   if (status & (STATUS.inTransaction | STATUS.autocommit)) state.hasEarlySavepoint = false
+  state.awaitsReport = changes === undefined
   if (changes === undefined) {
     // The statement may have used up a `SET TRANSACTION`.
     if (state.characteristics !== '' && !state.isInTransaction) state.stale.add('status')
@@ -98,13 +137,16 @@ export function applyReport(state: SessionState, { status, changes }: ResultEnd,
     } else if (type === TRACK.characteristics) state.characteristics = value
     else if (type === TRACK.transaction) state.pins.set('LOCK TABLES', value.endsWith('L'))
     else if (type === TRACK.state && statement !== undefined && !explains(statement, changes))
-      state.pins.set(UNKNOWN_STATE)
+      noteUnexplained(state, statement, changes)
   }
 }
+
+type TrackedCommand = Pick<Request, 'analysis' | 'text'> & Partial<Pick<Request, 'statement'>>
 
 export class CommandTracker {
   readonly #state: SessionState
   readonly #tenancy: Tenancy | undefined
+  readonly #command: TrackedCommand
   readonly #statements: readonly Statement[]
   readonly #firstParameter: string | undefined
   #index = 0
@@ -115,10 +157,11 @@ export class CommandTracker {
   hasDiagnostics = false
 
   /** Called when the command is sent. */
-  constructor(state: SessionState, tenancy: Tenancy | undefined, analysis: Analysis, firstParameter?: string) {
+  constructor(state: SessionState, tenancy: Tenancy | undefined, command: TrackedCommand, firstParameter?: string) {
     this.#state = state
     this.#tenancy = tenancy
-    this.#statements = analysis.statements
+    this.#command = command
+    this.#statements = command.analysis.statements
     this.#firstParameter = firstParameter
     this.#begin()
   }
@@ -129,19 +172,26 @@ export class CommandTracker {
   }
 
   #begin(): void {
-    this.#mark(this.#statements[this.#index] ?? OPAQUE)
+    this.#mark(this.#statements[this.#index] ?? OPAQUE, this.#command.text, this.#command.statement?.context)
     const { action } = this.#current
     const executed = action.is === 'execute' ? this.#state.named.get(action.name) : undefined
-    if (executed !== undefined) this.#mark(executed.analysis.statements[0]!)
+    if (executed !== undefined) this.#mark(executed.analysis.statements[0]!, executed.text, executed.context)
     // A `PREPARE` that fails still deallocates the earlier statement.
     if (action.is === 'prepare') this.#deallocate(action.name)
   }
 
   /** Notes what a statement may change even if it fails. */
-  #mark(statement: Statement): void {
+  #mark(statement: Statement, sql: string | undefined, context: ParseContext | undefined): void {
     const state = this.#state
     const { action, variables, locks, pin } = statement
     this.#current = statement
+    if (mayRunPrograms(statement, sql)) {
+      // A prepared statement may have been parsed with other rules for quotes.
+      const quoting =
+        sql === undefined || (context !== undefined && sql.includes('\\')) ? undefined : state.quotingOf(sql)
+      if (sql === undefined) usesOf(state).unseen = 'statement'
+      else usesOf(state).add({ sql, schema: (context ?? state).schema, quoting })
+    }
     if (pin !== undefined) state.pins.set(pin)
     if (variables !== undefined) for (const name of variables) markVariable(state, name)
     if (locks !== undefined)
@@ -161,7 +211,8 @@ export class CommandTracker {
     const state = this.#state
     const { action, setsFoundRows } = this.#current
     applyReport(state, end, this.#current)
-    state.rowCount = end.rowCount
+    // `GET DIAGNOSTICS` keeps the row count.
+    if (action.is !== 'diagnostics' || end.rowCount < 0) state.rowCount = end.rowCount
     if (end.insertId !== 0n) {
       // An explicit id is reported too, but does not change `LAST_INSERT_ID()`. This value only stays if the server crashes now.
       state.setValue(settingTarget('last_insert_id'), { text: null, literal: `${end.insertId}` })
@@ -171,7 +222,8 @@ export class CommandTracker {
     if (action.is !== 'warnings' && action.is !== 'diagnostics') {
       this.setDiagnostics(end.warnings)
       if (setsFoundRows) state.stale.add('foundRows')
-      else if (end.rowCount < 0) state.foundRows = rows
+      else if (end.rowCount < 0)
+        state.foundRows = foundRowsOf(end.status & STATUS.moreResults ? '' : (this.#command.text ?? ''), rows)
     }
     // A procedure's results precede its own OK.
     if (end.rowCount < 0 && action.is === 'call') return
@@ -247,7 +299,7 @@ export class CommandTracker {
   #textIn(target: string): string | undefined {
     const state = this.#state
     const { text, literal = '' } = state.values.get(target) ?? {}
-    if (!text || state.staleValues.has(target)) return undefined
+    if (!text || state.staleValues.has(target) || state.programUses !== undefined) return undefined
     return literal.startsWith(`_${state.setting('character_set_client')} `) || /^[\t-~]*$/.test(text) ? text : undefined
   }
 }

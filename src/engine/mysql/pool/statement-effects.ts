@@ -12,7 +12,8 @@ export interface TableName {
 /** `opaque` stands for text that was not lexed, and may be several statements. */
 export type Action =
   | { readonly is: 'select' | 'change' | 'call' | 'opaque' | 'other' | 'ddl' | 'rename' | 'use' | 'role' | 'end' }
-  | { readonly is: 'openHandler' | 'closeHandler' | 'releaseLocks' | 'diagnostics' | 'savepoint' }
+  | { readonly is: 'openHandler' | 'closeHandler' | 'releaseLocks' | 'savepoint' }
+  | { readonly is: 'diagnostics'; readonly condition?: ConditionRead }
   | { readonly is: 'lock' | 'unlock'; readonly lock: 'FLUSH TABLES WITH READ LOCK' | 'LOCK INSTANCE' }
   | { readonly is: 'begin'; readonly isReadOnly: boolean | undefined }
   | { readonly is: 'createTemporary' | 'dropTables'; readonly tables: readonly TableName[] }
@@ -26,6 +27,15 @@ export type Action =
   | { readonly is: 'kill'; readonly id: number | 'self'; readonly isQueryOnly: boolean }
   | { readonly is: 'warnings'; readonly isErrorsOnly: boolean; readonly offset: number; readonly count: number }
   | SetAction
+
+/** `GET DIAGNOSTICS CONDITION`, with the place of the condition's number, which is a literal or a user variable. */
+export interface ConditionRead {
+  readonly start: number
+  readonly end: number
+  readonly number: number
+  readonly variable: string | undefined
+  readonly needsSqlState: boolean
+}
 
 interface SetAction {
   readonly is: 'set'
@@ -113,14 +123,13 @@ function readSet({ sql, tokens }: StatementText): SetAction {
     const [target, ...rest] = /^(?:SESSION|LOCAL)$/.test(item[0]?.source ?? '') ? item.slice(1) : item
     const name = /^(?:@@(?:session\.|local\.)?)?(\w+)$/.exec(target ? nameOf(sql, target).toLowerCase() : '')?.[1]
     if (name === undefined || !/^[:=]$/.test(rest[0]?.source ?? '')) continue
-    if (name !== CONSISTENCY_VARIABLE) {
+    const [first, ...others] = rest.slice(rest[0]!.source === ':' ? 2 : 1)
+    // The server evaluates other values, and reports the change. Literals also work on a server without our plugin.
+    if (name !== CONSISTENCY_VARIABLE || others.length > 0 || !/^['"`A-Z]/.test(first?.source ?? '')) {
       settings.push(name)
       continue
     }
-    const value = rest
-      .slice(rest[0]!.source === ':' ? 2 : 1)
-      .map((token) => nameOf(sql, token))
-      .join('')
+    const value = nameOf(sql, first!)
     consistency = LEVELS.find((level) => level === (value.toLowerCase() || 'off'))
     if (consistency === undefined)
       throw clientError('WrongValue', `Variable '${name}' can't be set to the value of '${value.slice(0, 200)}'`)
@@ -150,7 +159,7 @@ const BY_HEAD: readonly (readonly [RegExp, Action])[] = [
   [/^SET ROLE\b/, { is: 'role' }],
   [/^(?:GRANT|REVOKE|SET PASSWORD|SET DEFAULT ROLE)\b/, { is: 'ddl' }],
   [/^(?:COMMIT|ROLLBACK)(?: WORK)?(?: AND NO CHAIN)?(?: NO RELEASE)?$/, { is: 'end' }],
-  [/^GET (?:CURRENT )?DIAGNOSTICS\b/, { is: 'diagnostics' }],
+  [/^GET (?:CURRENT )?DIAGNOSTICS\b(?! CONDITION )/, { is: 'diagnostics' }],
   [/^SHOW COUNT \(/, { is: 'diagnostics' }],
   [/^HANDLER (?:\S+ ){1,3}OPEN\b/, { is: 'openHandler' }],
   [/^HANDLER \S+ CLOSE$/, { is: 'closeHandler' }],
@@ -171,6 +180,17 @@ function actionOf(text: StatementText, head: string): Action {
   const after = (words: RegExp): readonly Token[] | undefined => {
     const found = words.exec(head)?.[0]
     return found === undefined ? undefined : tokens.slice(found.split(' ').length - 1)
+  }
+  const [argument] = after(/^GET (?:CURRENT )?DIAGNOSTICS CONDITION /) ?? []
+  if (argument) {
+    const at = tokens.indexOf(argument)
+    const { end } = (argument.source === '@' && tokens[at + 1]) || argument
+    const needsSqlState = tokens.some(({ source }) => source === 'RETURNED_SQLSTATE')
+    const number = Number(nameOf(sql, argument))
+    return {
+      is: 'diagnostics',
+      condition: { start: argument.start, end, number, variable: variableAt(text, at), needsSqlState },
+    }
   }
   const created = after(/^CREATE TEMPORARY TABLE (?:IF NOT EXISTS )?/)
   if (created) return { is: 'createTemporary', tables: [tableOf(sql, created)] }

@@ -4,7 +4,14 @@
  */
 import type { Token } from '../wire/lexer.ts'
 
-export type SessionValue = 'rowCount' | 'foundRows' | 'connectionId' | 'warningCount' | 'errorCount' | 'consistency'
+export type SessionValue =
+  | 'rowCount'
+  | 'foundRows'
+  | 'connectionId'
+  | 'warningCount'
+  | 'errorCount'
+  | 'conditionCount'
+  | 'consistency'
 
 export const CONSISTENCY_VARIABLE = 'aurora_replica_read_consistency'
 
@@ -41,6 +48,22 @@ export function findSubstitutions(sql: string, tokens: readonly Token[]): Substi
     const variable = standInFor(original)
     return { start, end: isCall ? tokens[i + 2]!.end : end, text: `CAST(${variable} AS ${type})`, value, variable }
   })
+}
+
+/** Turns `GET DIAGNOSTICS @a = ROW_COUNT, @b = NUMBER` into a `SET`. @returns undefined for other statements */
+export function substituteDiagnostics(tokens: readonly Token[]): readonly [Edit, ...Substitution[]] | undefined {
+  const keyword = tokens.slice(0, 3).find(({ source }) => source === 'DIAGNOSTICS')
+  const items = tokens.filter((_, i) => tokens[i - 1]?.source === '=')
+  const hasTargets = tokens.every(
+    (token, i) => (token !== keyword && token.source !== ',') || /^@(?!@)/.test(tokens[i + 1]?.source ?? ''),
+  )
+  if (keyword === undefined || !hasTargets || !items.every(({ source }) => /^(?:ROW_COUNT|NUMBER)$/.test(source)))
+    return undefined
+  const substitutions = items.map(({ source, start, end }): Substitution => {
+    const variable = standInFor(source)
+    return { start, end, text: variable, value: source === 'NUMBER' ? 'conditionCount' : 'rowCount', variable }
+  })
+  return [{ start: tokens[0]!.start, end: keyword.end, text: 'SET' }, ...substitutions]
 }
 
 /** @param edits do not overlap */

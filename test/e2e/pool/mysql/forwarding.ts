@@ -35,6 +35,78 @@ export function forwardingTests(servers: Servers): void {
     assert.deepEqual([await count(a), await count(b)], [`1 on ${READER_ID}`, `1 on ${READER_ID}`])
   })
 
+  it('accepts the level on the writer, in init_connect, and from an expression', async (t) => {
+    const setInitConnect = async (sql: string) => {
+      await servers.admin(`SET GLOBAL init_connect = '${sql}'`)
+      await servers.onReader(`SET GLOBAL init_connect = '${sql}'`)
+    }
+    await servers.admin("CREATE USER leveled IDENTIFIED BY 'secret'", 'GRANT INSERT ON shop.* TO leveled')
+    await servers.replicate()
+    await servers.pool.configure({ consistency: 'off' })
+    await setInitConnect('set @@aurora_replica_read_consistency=SESSION')
+    t.after(() => setInitConnect(''))
+    for (const route of ['direct', 'read-write', 'split', 'forward'] as const) {
+      const client = await servers.connect({ user: 'leveled' }, route)
+      const level = () => scalar(client, 'SELECT @@aurora_replica_read_consistency')
+      assert.equal(await level(), 'session', route)
+      await client.query('INSERT INTO items () VALUES ()')
+      await client.execute('SET aurora_replica_read_consistency = ?', ['GLOBAL'])
+      assert.equal(await level(), 'global', route)
+      await assert.rejects(setLevel(client, 'strong'), { errno: 1231 })
+      await setLevel(client, '')
+      assert.equal(await level(), '', route)
+    }
+  })
+
+  it('leaves to the writer what a lagging reader lacks', async (t) => {
+    await servers.admin('CREATE TABLE shop.grown SELECT 1 AS a', 'GRANT ALL ON fresh.* TO app')
+    await servers.replicate()
+    await servers.onReader('STOP REPLICA SQL_THREAD')
+    t.after(() => servers.replicate())
+    await servers.admin(
+      'ALTER TABLE shop.grown ADD b INT DEFAULT 2',
+      'CREATE DATABASE fresh',
+      'CREATE TABLE fresh.t SELECT 2 AS b',
+      'CREATE ROLE newcomer',
+      'GRANT newcomer TO app',
+    )
+    await servers.pool.configure({ consistency: 'eventual' })
+    for (const route of ['split', 'forward'] as const) {
+      for (const steps of [
+        ['SELECT b FROM grown'],
+        ['USE fresh', 'TABLE t'],
+        ['SHOW CREATE TABLE fresh.t', 'SET ROLE newcomer', 'SELECT 2'],
+        ['START TRANSACTION READ ONLY', 'TABLE fresh.t'],
+        ['SET autocommit = 0, transaction_read_only = 1', 'SELECT b FROM grown'],
+      ]) {
+        const client = await servers.connect({}, route)
+        for (const sql of steps.slice(0, -1)) await client.query(sql)
+        assert.equal(await scalar(client, steps.at(-1)!), 2)
+        await client.end()
+      }
+      assert.deepEqual((await (await servers.connect({}, route)).execute('SELECT b FROM grown'))[0], [{ b: 2 }])
+      assert.equal(await scalar(await servers.connect({ database: 'fresh' }, route), 'TABLE t'), 2)
+      await assert.rejects(servers.connect({ database: 'scratch' }, route), { errno: 1049 })
+    }
+  })
+
+  it('makes DDL wait for a transaction that has read, unless it is declared read-only and takes no locks', async () => {
+    for (const begin of [
+      'BEGIN',
+      'SET autocommit = 0',
+      'SET TRANSACTION ISOLATION LEVEL SERIALIZABLE; START TRANSACTION READ ONLY',
+    ]) {
+      const client = await servers.connect({}, 'split')
+      for (const sql of [...begin.split(';'), 'SELECT COUNT(*) FROM items']) await client.query(sql)
+      const altered = servers.admin("ALTER TABLE shop.items COMMENT 'waited'")
+      await until('the DDL waits', async () =>
+        (await servers.admin('SHOW PROCESSLIST')).some(({ State }) => State?.includes('metadata lock')),
+      )
+      await client.query('COMMIT')
+      await altered
+    }
+  })
+
   it('runs DDL, routines and transactions on the writer, unless they are read-only', async () => {
     const client = await servers.connect({}, 'split')
     await client.query(`CREATE FUNCTION swallow() RETURNS INT BEGIN
@@ -57,7 +129,8 @@ export function forwardingTests(servers: Servers): void {
   it('refuses what may write while a pin keeps the session on its reader', async () => {
     const client = await servers.connect({}, 'split')
     await servers.replicate()
-    for (const sql of ['START TRANSACTION READ ONLY', 'HANDLER items OPEN', 'COMMIT']) await client.query(sql)
+    for (const sql of ['START TRANSACTION READ ONLY', 'TABLE items', 'HANDLER items OPEN', 'COMMIT'])
+      await client.query(sql)
     for (const sql of ['SELECT swallow()', 'CALL anything()', 'BEGIN'])
       await assert.rejects(client.query(sql), { errno: 1235 })
     assert.equal(await scalar(client, 'SELECT @@server_id FROM items LIMIT 1'), READER_ID)

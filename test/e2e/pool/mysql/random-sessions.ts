@@ -49,6 +49,18 @@ const READ = 'SELECT * FROM shop.t$s ORDER BY id'
 const WRITE = 'INSERT INTO shop.t$s (v) VALUES ($n), ($n)'
 const VARIABLES = 'SELECT @a, @b, @`c d`, IF(@a IS NULL, 0, COLLATION(@a)), @b * 3, @b / 7'
 
+const PROGRAMS = [
+  'CREATE FUNCTION enter(x TEXT) RETURNS INT BEGIN SELECT x INTO @a; RETURN 1; END',
+  "CREATE FUNCTION shift(n INT) RETURNS INT BEGIN SET time_zone = CONCAT('-0', n, ':30'); RETURN 1; END",
+  'CREATE FUNCTION claim(x TEXT) RETURNS INT RETURN GET_LOCK(x, 0)',
+  'CREATE FUNCTION mark() RETURNS INT RETURN @b := 77',
+  'CREATE VIEW counting AS SELECT mark() AS n',
+]
+const programsOf = (s: number): string[] => [
+  `CREATE TRIGGER deleted${s} AFTER DELETE ON t${s} FOR EACH ROW SELECT OLD.id INTO @\`c d\``,
+  `CREATE PROCEDURE note${s}() BEGIN DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN END; COMMIT; INSERT INTO t${s} (v) VALUES (0); END`,
+]
+
 /** Each is a step, or steps that follow each other. */
 const CHOICES: readonly (Step | readonly Step[])[] = [
   ...[
@@ -126,6 +138,25 @@ const CHOICES: readonly (Step | readonly Step[])[] = [
     binary('SET @a = ?'),
     binary('INSERT INTO shop.t$s (v) VALUES (?)'),
   ],
+  ...[
+    "SET @a = 'same'",
+    "SELECT shop.enter('$s$n')",
+    'DO shop.shift($n)',
+    'SELECT * FROM shop.counting',
+    binary('SELECT shop.enter(?)'),
+  ],
+  ["SET @a = 'same'", "SELECT shop.enter('$n')", "SET @a = 'same'", VARIABLES],
+  ['SELECT shop.shift($n)', 'SELECT @@time_zone'],
+  ['DELETE FROM shop.t$s ORDER BY id LIMIT 1', VARIABLES],
+  ["SELECT shop.claim('c$s')", READ, "SELECT IS_USED_LOCK('c$s') = CONNECTION_ID()", 'DO RELEASE_ALL_LOCKS()'],
+  ['USE shop', 'START TRANSACTION READ ONLY', 'CALL note$s()', 'COMMIT', READ],
+  ['START TRANSACTION READ ONLY', READ, "SELECT shop.enter('$n')", 'COMMIT', VARIABLES],
+  [WRITE, 'GET DIAGNOSTICS @a = NUMBER, @b = ROW_COUNT', 'SELECT ROW_COUNT()', VARIABLES],
+  [
+    'SELECT 1 / 0, CAST(0.5e0 AS DATE), 1 + CONCAT(1, CHAR(120))',
+    'GET DIAGNOSTICS CONDITION 2 @a = RETURNED_SQLSTATE, @b = MYSQL_ERRNO',
+    VARIABLES,
+  ],
   [closeAll, 'DO 0'],
   // A server's reset also forgets the collations of the handshake and of the schema.
   [reset, 'SET NAMES utf8mb4', 'SELECT DATABASE()', 'USE shop'],
@@ -177,6 +208,8 @@ export function randomSessionTests(servers: Servers, seeds: number): void {
         `CREATE PROCEDURE shop.add${s}() BEGIN INSERT INTO t${s} (v) VALUES (0); SELECT COUNT(*) FROM t${s}; END`,
       ]),
     )
+    const owner = await servers.connect({}, 'direct')
+    for (const sql of [...PROGRAMS, ...sessions.flatMap(programsOf)]) await owner.query(sql)
     for (let seed = 1; seed <= seeds; seed++) {
       const expected = await run('direct', seed)
       for (const route of ['read-write', 'split', 'forward'] as const) {

@@ -4,6 +4,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Connection, type ConnectionOptions, createConnection } from 'mysql2/promise'
 import type { EndpointMode } from '../../../../src/engine/interface/pool-protocol.ts'
+import {
+  readDefinition,
+  SUMMARY_VARIABLE,
+  selectDefinitions,
+} from '../../../../src/engine/mysql/stored-programs/definitions.ts'
+import { ProgramCatalog } from '../../../../src/engine/mysql/stored-programs/program-catalog.ts'
+import { ProgramWatch } from '../../../../src/engine/mysql/supervision/program-watch.ts'
 import type { Row } from '../../../../src/engine/mysql/wire/messages.ts'
 import { createAuthority, issueServer } from '../../../../src/system/crypto/certificates.ts'
 import { PlainMysql } from '../../../support/engines/plain-mysql.ts'
@@ -40,6 +47,7 @@ export class Servers {
   pool!: TestPool
   readonly #folder = mkdtempSync(join(tmpdir(), 'borealis-mysql-pool-'))
   readonly #clients: { destroy(): void }[] = []
+  readonly #watches: ProgramWatch[] = []
   #defaults: PoolChanges = {}
 
   async start(version?: string): Promise<void> {
@@ -68,11 +76,14 @@ export class Servers {
         port: PORT,
         serverId,
         settings,
+        hasPlugins: true,
         ...(version && { version }),
       })
     }
     this.writer = await start(WRITER_ID)
     this.reader = await start(READER_ID)
+    for (const { options } of [this.writer, this.reader])
+      this.#watches.push(new ProgramWatch(join(options.folder, 'run'), console.error))
     await this.admin(...SETUP)
     await this.onReader(`CHANGE REPLICATION SOURCE TO SOURCE_HOST = '${this.writer.options.address}', SOURCE_PORT = ${PORT}, SOURCE_SSL = 1,
       SOURCE_USER = 'replica', SOURCE_PASSWORD = 'secret', SOURCE_AUTO_POSITION = 1, SOURCE_CONNECT_RETRY = 1`)
@@ -104,6 +115,19 @@ export class Servers {
     const [position] = await this.admin('SELECT @@gtid_executed AS gtids')
     await this.onReader('START REPLICA')
     await this.onReader(`DO WAIT_FOR_EXECUTED_GTID_SET('${position?.gtids}')`)
+  }
+
+  /** Resolves when both servers have published the effects of their current stored programs. */
+  async published(): Promise<void> {
+    for (const server of [this.writer, this.reader])
+      await server.query(async (query) => {
+        const { summary } = await ProgramCatalog.of(
+          (await query(selectDefinitions(false))).map((row) => readDefinition(Object.values(row))),
+        )
+        await until('the summary is current', async () =>
+          (await query(`SELECT @@${SUMMARY_VARIABLE} AS v`))[0]!.v!.endsWith(summary),
+        )
+      })
   }
 
   at(route: Route): { host: string; port: number } {
@@ -148,6 +172,7 @@ export class Servers {
   }
 
   async stop(): Promise<void> {
+    for (const watch of this.#watches) watch.stop()
     await Promise.all([this.pool?.[Symbol.asyncDispose](), this.writer?.stop(), this.reader?.stop()])
     rmSync(this.#folder, { recursive: true, force: true })
   }

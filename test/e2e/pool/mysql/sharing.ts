@@ -71,12 +71,9 @@ export function sharingTests(servers: Servers): void {
     }
   })
 
-  it("keeps a procedure's state, and passes on nothing that a function hides", async () => {
+  it("keeps a procedure's temporary table, and passes it on to no other client", async () => {
     const [a, b] = [await servers.connect(), await servers.connect()]
-    await a.query("CREATE FUNCTION hide() RETURNS INT BEGIN DO @hidden := 1; RETURN GET_LOCK('hidden', 0); END")
     await a.query("CREATE PROCEDURE build() BEGIN CREATE TEMPORARY TABLE built SELECT 7; SIGNAL SQLSTATE '45000'; END")
-    await a.query('SELECT hide()')
-    assert.equal(await scalar(b, "SELECT @hidden IS NULL AND IS_FREE_LOCK('hidden')"), 1)
     assert.equal(await scalar(await servers.connect({ database: '' }), 'SELECT DATABASE()'), null)
     await assert.rejects(a.query('CALL build()'), { errno: 1644 })
     await servers.pool.configure({ limits: { borrowMsMax: 0 } })

@@ -3,8 +3,10 @@ import { forwardingTests } from './forwarding.ts'
 import { loginTests } from './logins.ts'
 import { protocolTests } from './protocol.ts'
 import { randomSessionTests } from './random-sessions.ts'
+import { revocationTests } from './revocation.ts'
 import { Servers } from './servers.ts'
 import { sharingTests } from './sharing.ts'
+import { storedProgramTests } from './stored-programs.ts'
 
 /** @param version default: that of new clusters */
 export function mysqlPoolSuite(seeds: number, version?: string): void {
@@ -14,6 +16,8 @@ export function mysqlPoolSuite(seeds: number, version?: string): void {
   after(() => servers.stop())
   loginTests(servers)
   randomSessionTests(servers, seeds)
+  revocationTests(servers, seeds)
+  storedProgramTests(servers)
   protocolTests(servers)
   forwardingTests(servers)
   sharingTests(servers)

@@ -168,6 +168,8 @@ const SESSION_STATE: Cases<MysqlClient> = {
     text: USE second
     SELECT DATABASE(), id FROM t
     on reader`,
+  'the consistency level': `SET aurora_replica_read_consistency = 'GLOBAL'
+    SELECT @@aurora_replica_read_consistency = 'global' AS is_set`,
   'user variables': `SET @a = 1
     SELECT @b := 2.50
     SELECT n FROM t WHERE id = 3 INTO @c

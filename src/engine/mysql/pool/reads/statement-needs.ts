@@ -63,9 +63,11 @@ function termsOf(sql: string, quoting: Quoting): Term[] | undefined {
   return terms.map((term, at) => (term.key === '' && isOperand(at) ? CONSTANT : term))
 }
 
-function needsWriter({ key }: Term, at: number, terms: readonly Term[]): boolean {
-  if (terms[at - 1]?.key === '.') return false
+function needsWriter({ key, name }: Term, at: number, terms: readonly Term[]): boolean {
+  // A reader shows all events as disabled, and a dump would restore them so.
+  if (terms[at - 1]?.key === '.') return `${terms[at - 2]?.name}.${name}`.toLowerCase() === 'information_schema.events'
   const next = terms[at + 1]?.key
+  if (key === 'show' && (next === 'events' || terms[at + 2]?.key === 'event')) return true
   if (key === 'insert' || key === 'replace') return next !== '('
   if (key === 'show') return next === 'warnings' || next === 'errors' || next === 'count'
   return WRITING_WORDS.has(key) || (key === 'for' && next === 'share')

@@ -1,0 +1,203 @@
+/** State that routines, triggers and views set, for a user who can read their definitions, and for one who cannot. */
+import assert from 'node:assert/strict'
+import { before, describe, it } from 'node:test'
+import type { Connection } from 'mysql2/promise'
+import { until } from '../../../support/harness/waiting.ts'
+import { READER_ID, type Route, type Servers, scalar } from './servers.ts'
+
+const SCHEMA = [
+  ...['t', 'noted', 'locked', 'audited'].map((name) => `CREATE TABLE ${name} (v VARCHAR(20))`),
+  'CREATE TABLE heap (v INT) ENGINE = MEMORY',
+  "CREATE EVENT yearly ON SCHEDULE EVERY 1 YEAR STARTS '2037-01-01' DO DO 0",
+  "CREATE FUNCTION enter(x TEXT) RETURNS INT BEGIN DO 'it''s #'; SELECT x INTO @tenant; RETURN 1; END",
+  'CREATE FUNCTION `größe`() RETURNS INT RETURN @`the size` /* comment */ := 5',
+  "CREATE FUNCTION nested() RETURNS INT RETURN enter /* comment */ ('nested')",
+  "CREATE FUNCTION shift() RETURNS INT BEGIN SET time_zone = '+05:00'; RETURN 1; END",
+  'CREATE FUNCTION claim(x TEXT) RETURNS INT RETURN GET_LOCK(x, 0)',
+  'CREATE FUNCTION build() RETURNS INT BEGIN CREATE TEMPORARY TABLE built SELECT 7 AS v; RETURN 1; END',
+  'CREATE FUNCTION twice(n INT) RETURNS INT BEGIN DECLARE r INT; SET r = 2 * n; RETURN r; END',
+  "CREATE PROCEDURE fail() BEGIN DO enter('failed'); SIGNAL SQLSTATE '45000'; END",
+  "CREATE PROCEDURE note() BEGIN DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN END; COMMIT; INSERT INTO t VALUES ('x'); END",
+  'CREATE PROCEDURE report() SELECT @@server_id AS id',
+  "CREATE VIEW entering AS SELECT enter('view') AS v",
+  "CREATE VIEW locking AS SELECT GET_LOCK('k', 0) AS v",
+  'CREATE VIEW over_noted AS SELECT v FROM noted',
+  'CREATE TRIGGER noting BEFORE INSERT ON noted FOR EACH ROW SELECT NEW.v INTO @tenant',
+  "CREATE TRIGGER auditing BEFORE INSERT ON audited FOR EACH ROW BEGIN SET NEW.v = 'a@b.c'; INSERT INTO t VALUES (@tenant); END",
+  "CREATE TRIGGER claiming BEFORE INSERT ON locked FOR EACH ROW DO claim('k')",
+]
+
+const TENANT = 'SELECT @tenant'
+const HOLDS = "SELECT IS_USED_LOCK('k') = CONNECTION_ID()"
+const READ_ONLY = 'START TRANSACTION READ ONLY'
+
+const CASES: Readonly<Record<string, readonly string[]>> = {
+  'a variable of a function': ["SET @tenant = 'a'", "SELECT enter('b')", TENANT, 'SET @x = nested()', TENANT],
+  'an assignment of the earlier value': [
+    "SET @tenant = 'a'",
+    "SELECT enter('b')",
+    "SET @tenant = 'a'",
+    'INSERT INTO t VALUES (@tenant)',
+    'TABLE t',
+  ],
+  'a reset': [
+    "SELECT enter('b'), claim('k'), build(), shift()",
+    'reset',
+    HOLDS,
+    'INSERT INTO t VALUES (@tenant), (@@time_zone)',
+    'TABLE t',
+    'TABLE built',
+  ],
+  'an unusual name': ['SELECT `programs` . `größe`()', 'SELECT @`the size`'],
+  'a setting of a function': ['SELECT shift()', 'SELECT @@time_zone'],
+  'a temporary table of a function': ['SELECT build()', 'TABLE built'],
+  'a procedure that fails': ['CALL fail()', TENANT],
+  'a variable of a view': ['SELECT v FROM entering', TENANT],
+  'a variable of a trigger': ['BEGIN', "INSERT INTO over_noted VALUES ('c')", 'ROLLBACK', TENANT],
+  'a lock of a function': ["SELECT claim('k')", HOLDS],
+  'a lock of a view': ['TABLE locking', HOLDS],
+  'a lock of a trigger': ['INSERT INTO locked VALUES ()', HOLDS],
+  'a prepared call from another schema': [
+    "PREPARE p FROM 'DO nested()'",
+    'USE information_schema',
+    'EXECUTE p',
+    TENANT,
+  ],
+  'a call at the end of a streamed command': [`DO '${'x'.repeat(1 << 20)}', nested()`, TENANT],
+  'a commit within a read-only transaction': [READ_ONLY, 'CALL note()', 'COMMIT', 'TABLE t'],
+  'a lock within a read-only transaction': [READ_ONLY, "SELECT claim('k')", 'DELETE FROM t', 'COMMIT', HOLDS],
+  'the row count': ['INSERT INTO t VALUES (1), (2)', 'GET DIAGNOSTICS @n = ROW_COUNT', 'SELECT @n, ROW_COUNT()'],
+  'the count of rows before an offset': [
+    'INSERT INTO t VALUES (1), (2)',
+    'SELECT v FROM t LIMIT 1, 1',
+    'SELECT FOUND_ROWS()',
+  ],
+  'the last condition': [
+    "DO 1 / 0, 1 + 'x'",
+    'GET DIAGNOSTICS @n = NUMBER',
+    'GET DIAGNOSTICS CONDITION @n @s = RETURNED_SQLSTATE, @m = MESSAGE_TEXT',
+    'SELECT @n, @s, @m',
+  ],
+  'the status of an event': ['SHOW CREATE EVENT yearly', 'SELECT status FROM information_schema.events'],
+}
+
+export function storedProgramTests(servers: Servers): void {
+  const connect = (user: string, route: Route): Promise<Connection> =>
+    servers.connect({ user, database: 'programs' }, route)
+
+  async function transcript(steps: readonly string[], user: string, route: Route): Promise<unknown[]> {
+    await servers.admin('DELETE FROM programs.t')
+    const [client, stranger] = await Promise.all([connect(user, route), connect(user, 'read-write')])
+    const results: unknown[] = []
+    let isInTransaction = false
+    for (const sql of steps) {
+      if (sql === 'reset') await client.reset()
+      else
+        results.push(
+          await client.query(sql).then(
+            ([rows]) => (Array.isArray(rows) ? JSON.stringify(rows) : 'ok'),
+            ({ errno }) => errno,
+          ),
+        )
+      isInTransaction = /^(?:BEGIN|START)/.test(sql) || (isInTransaction && !/^(?:COMMIT|ROLLBACK)/.test(sql))
+      if (route !== 'read-write' || isInTransaction) continue
+      // The stranger takes the pool's only connection, unless the client is pinned.
+      const taken = scalar(stranger, TENANT)
+      let hasTaken = false
+      taken.then(
+        () => {
+          hasTaken = true
+        },
+        () => {},
+      )
+      await until('the connection has moved or is pinned', async () => hasTaken || (await servers.pinned()) > 0)
+      if (hasTaken) assert.equal(await taken, null)
+    }
+    await client.reset()
+    await Promise.all([client.end(), stranger.end()])
+    return results
+  }
+
+  describe('stored programs', () => {
+    before(async () => {
+      await servers.admin(
+        'CREATE DATABASE programs',
+        "CREATE USER author IDENTIFIED BY 'secret', caller IDENTIFIED BY 'secret'",
+        'GRANT ALL ON programs.* TO author',
+        'GRANT SELECT, INSERT, DELETE, EXECUTE ON programs.* TO caller',
+      )
+      const author = await connect('author', 'direct')
+      for (const sql of SCHEMA) await author.query(sql)
+      await servers.replicate()
+      await servers.published()
+    })
+
+    for (const [name, steps] of Object.entries(CASES))
+      it(`${name} is as on a direct connection`, async () => {
+        for (const user of ['author', 'caller']) {
+          const expected = await transcript(steps, user, 'direct')
+          for (const route of ['read-write', 'split', 'forward'] as const)
+            assert.deepEqual(await transcript(steps, user, route), expected, `${user}, ${route}`)
+        }
+      })
+
+    it('refuses what needs the writer once a read-only transaction has read', async () => {
+      for (const user of ['author', 'caller']) {
+        const client = await connect(user, 'forward')
+        for (const sql of [READ_ONLY, 'SELECT twice(1)', 'TABLE t']) await client.query(sql)
+        for (const sql of [
+          'CALL note()',
+          "SELECT claim('k')",
+          'TABLE locking',
+          'TABLE heap',
+          'SELECT * FROM t FOR SHARE',
+          "SELECT IS_FREE_LOCK('k')",
+        ])
+          await assert.rejects(client.query(sql), { errno: 1235 }, sql)
+        assert.deepEqual(await scalar(client, 'CALL report()'), [READER_ID])
+        await client.end()
+      }
+    })
+
+    it('notices a function that was just created elsewhere, and reads its variable back without a pin', async () => {
+      const [client, stranger, direct] = [
+        await connect('author', 'read-write'),
+        await connect('author', 'read-write'),
+        await connect('author', 'direct'),
+      ]
+      await client.query('TABLE t')
+      await client.ping()
+      await direct.query('CREATE FUNCTION recent() RETURNS INT RETURN @recent := 3')
+      await client.query('SELECT recent()')
+      assert.deepEqual([await scalar(stranger, 'SELECT @recent'), await scalar(client, 'SELECT @recent')], [null, 3])
+    })
+
+    it('keeps what the routines of init_connect set', async (t) => {
+      await servers.admin("SET GLOBAL init_connect = 'DO programs.nested(), programs.shift()'")
+      t.after(() => servers.admin("SET GLOBAL init_connect = ''"))
+      const client = await servers.connect({ user: 'author', database: '' })
+      assert.equal(await scalar(client, 'SELECT CONCAT(@tenant, @@time_zone)'), 'nested+05:00')
+    })
+
+    it('neither pins ordinary statements nor adds queries to them', async () => {
+      const client = await connect('caller', 'read-write')
+      const statements = [
+        'BEGIN',
+        "INSERT INTO audited (v) VALUES ('claim(1) noted')",
+        'COMMIT',
+        'SELECT COUNT(*) AS claim FROM noted, over_noted',
+        'DELETE FROM t',
+      ]
+      const questions = async () =>
+        Number(((await client.query("SHOW SESSION STATUS LIKE 'Questions'"))[0] as { Value: string }[])[0]!.Value)
+      await client.query('SELECT twice(1)')
+      // The pool checks for DDL once a second.
+      await until('a round has only the statements of the client', async () => {
+        const start = await questions()
+        for (const sql of statements) await client.query(sql)
+        return (await questions()) - start === statements.length + 1
+      })
+      assert.equal(await servers.pinned(), 0)
+    })
+  })
+}
