@@ -76,7 +76,8 @@ const PROBES = {
   stopwords: "SELECT body FROM posts WHERE MATCH (body) AGAINST ('who other' IN BOOLEAN MODE)",
   'times of events': `SELECT CONCAT(CONVERT_TZ(starts, time_zone, '+00:00'), collation_connection) FROM information_schema.events
     WHERE event_name = 'weekly' ORDER BY event_schema`,
-  comments: "SELECT DISTINCT HEX(routine_comment) FROM information_schema.routines WHERE routine_name = 'western'",
+  comments:
+    "SELECT HEX(routine_comment) FROM information_schema.routines WHERE routine_name = 'western' AND routine_schema = DATABASE()",
   'used ids': "INSERT INTO parents (name) VALUES ('z'); SELECT CONCAT(id, HEX(label)) FROM parents ORDER BY id",
   settings: "SELECT CONCAT_WS(',', @@innodb_strict_mode, @@GLOBAL.wait_timeout, @@innodb_lock_wait_timeout)",
 }

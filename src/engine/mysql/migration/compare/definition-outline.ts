@@ -154,7 +154,7 @@ export function outlineOf(definition: Definition, options: OutlineOptions): Outl
   const imported = edit(definition.sql)
   rewriteStorage(imported, definition.db, new FindingList())
   rewriteDefiner(imported, options.masterUser, new FindingList())
-  // The character set may lack some of its characters.
+  // MySQL's replication encodes it twice.
   const commentAt = foreignCommentAt(imported, definition)
   if (commentAt !== undefined) imported.replace(commentAt, commentAt, "''")
   // `ALTER EVENT` takes the database's present collation. In the switchovers of earlier releases, it has changed the others too.
