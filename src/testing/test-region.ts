@@ -88,7 +88,7 @@ export class TestRegion {
     const named = options.database === undefined ? {} : { database: options.database }
     const urlOf = async (forwarder: Forwarder): Promise<string> => {
       const { address: host, port } = await forwarder.listen(ANY_LOCAL_PORT)
-      return engine.client.url({ host, port, user, password, ...named })
+      return engine.client.url({ host, port, user, password, ...named, isTrusted: true })
     }
     const url = await urlOf(this.#writer)
     const readerUrl = options.readers === 0 ? url : await urlOf(this.#reader)

@@ -80,6 +80,8 @@ export interface UrlOptions extends Omit<ClientConnection, 'authorityFile'> {
   readonly authorityCertificate?: string
   /** User and password are parameters behind the `?`, where JDBC expects them. */
   readonly hasLoginInQuery?: boolean
+  /** Whether the network needs no protection, so that clients may log in without TLS. */
+  readonly isTrusted?: boolean
   /** The drivers whose TLS parameters it has. */
   readonly format?: UrlFormat
 }

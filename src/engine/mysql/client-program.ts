@@ -16,9 +16,11 @@ export const MYSQL_CLIENT: ClientProgram = {
     ],
     environment: { MYSQL_PWD: password },
   }),
-  url: ({ host, port, user, password, database = '', authorityFile, authorityCertificate, format }) => {
+  url: ({ host, port, user, password, database = '', authorityFile, authorityCertificate, format, isTrusted }) => {
     const login = (password === undefined ? [user] : [user, password]).map(encodeURIComponent).join(':')
     const server = `${login}@${host}:${port}/${encodeURIComponent(database)}`
+    // Without TLS, caching_sha2_password encrypts the password with a key that the server sends.
+    if (isTrusted) return `mysql://${server}?allowPublicKeyRetrieval=true`
     if (authorityFile === undefined) return `mysql://${server}`
     if (format === 'sqlalchemy') return `mysql+pymysql://${server}?ssl_ca=${encodeURIComponent(authorityFile)}`
     // mysql2 uses TLS only on request, and has no option that names a file.
