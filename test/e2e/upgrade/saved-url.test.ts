@@ -48,7 +48,12 @@ for (const driver of DRIVERS)
     await using home = await RegionHome.makeFor(user, ['--no-demo', '--copies', '1', '--memory-mib', '256'])
     const kind = engineNamed(engine)
     const build = kind.versions.select(from).name
-    for (const version of [build, resolveUpgrade(kind, { name: build, build }, to)?.build]) {
+    // An upgrade from npm's build also installs Debian's build of the old version.
+    for (const version of [
+      build,
+      ...(engine === 'postgres' ? ['17.12'] : []),
+      resolveUpgrade(kind, { name: build, build }, to)?.build,
+    ]) {
       const { folder } = await (engine === 'mysql'
         ? installMysql(engineHome, selectVersion(version).name, undefined)
         : installed(version))
