@@ -73,7 +73,9 @@ export async function checkRelations(client: RelationSession): Promise<DatabaseR
   const indexes = (await client.query(INDEXES)).rows as unknown as readonly Relation[]
   for (const index of indexes) problems.push(...(await checkIndex(client, index)))
   const tables = (await client.query(TABLES)).rows as unknown as readonly Relation[]
-  for (const table of tables) problems.push(...(await checkTable(client, table)))
+  // The amcheck of PostgreSQL 13 checks only indexes.
+  const since14 = await client.query(`SELECT WHERE current_setting('server_version_num')::int >= 140000`)
+  if (since14.rows.length > 0) for (const table of tables) problems.push(...(await checkTable(client, table)))
   const { rows } = await client.query('SELECT sum(checksum_failures)::int AS failures FROM pg_stat_database')
   const failures = Number(rows[0]?.failures)
   if (failures > 0) problems.push(`${failures} pages had a wrong checksum`)
