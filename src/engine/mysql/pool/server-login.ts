@@ -145,6 +145,7 @@ export class Connector {
     )
     const [id, account, roles, connectionsMax, isReadOnly, packetBytesMax] = facts.rows()[0]!
     if (target.role === 'writer' && isReadOnly !== '0') throw new Error('the writer does not accept writes yet')
+    if (target.role === 'reader' && isReadOnly === '0') throw new Error(`${target.name} is not a reader`)
     server.id = Number(id)
     server.roles = roles!
     server.packetBytesMax = Number(packetBytesMax)

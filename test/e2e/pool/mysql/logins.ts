@@ -17,6 +17,13 @@ export function loginTests(servers: Servers): void {
       .then((client) => scalar(client, 'SELECT CURRENT_USER()'))
       .catch(({ errno }) => errno)
 
+  it('keeps a read-only endpoint away from a reader that has become the writer, before the pool is told', async () => {
+    const promoted = { ...servers.pool.settings.writer!, name: 'promoted' }
+    await servers.pool.configure({ readers: [promoted], limits: { borrowMsMax: 1000 } })
+    const insert = async () => (await servers.connect({}, 'read-only')).query('INSERT INTO items () VALUES ()')
+    await assert.rejects(insert, /promoted is not a reader/)
+  })
+
   it("greets with the server's version, and refuses a malformed login", async () => {
     const socket = connect(servers.pool.at())
     assert.deepEqual(
