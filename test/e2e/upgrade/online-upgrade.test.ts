@@ -1,7 +1,9 @@
 // e2e: 240 s, if-time
 /** `borealis cluster upgrade` for clusters with default parameters, under writes. */
 import assert from 'node:assert/strict'
+import { chmodSync } from 'node:fs'
 import { it } from 'node:test'
+import { enginesFolder } from '../../../src/engine/installation/engines-folder.ts'
 import { DeployedCluster, SMALL_REGION, UPGRADES } from '../../support/blue-green/deployed-cluster.ts'
 import { DEFINITIONS } from '../../support/migration/postgres-traps.ts'
 import { DRIVERS, type Driver, PG_DRIVER, suiteOptions } from '../../support/pool/pooled-drivers.ts'
@@ -60,6 +62,27 @@ it('refuses a table without a key before any reboot, and upgrades it in place', 
   await shop.cluster.borealis(...upgrade)
   await assertVersion(shop, UPGRADES.postgres.to)
   assert.match(await shop.cluster.borealis(...upgrade, '--online'), /has version [\d.]+ already/)
+})
+
+it('refuses a version that cannot be installed before any reboot', async (t) => {
+  const found = await OrdinaryUser.find()
+  if (typeof found === 'string') return t.skip(found)
+  using user = found
+  await using home = await RegionHome.makeFor(user, SMALL_REGION)
+  const shop = await createShop(home, PG_DRIVER)
+  using session = await shop.direct()
+  chmodSync(enginesFolder(home.root), 0o555)
+  const upgrade = await home.borealis(
+    'cluster',
+    'upgrade',
+    'shop',
+    '--engine-version',
+    UPGRADES.postgres.to,
+    '--online',
+  )
+  chmodSync(enginesFolder(home.root), 0o755)
+  assert.match(upgrade.output, /permission denied/)
+  await session.query('SELECT 1')
 })
 
 it('switches over without root, and cleans up when the primary is deleted', async (t) => {
