@@ -8,8 +8,8 @@ import { text } from 'node:stream/consumers'
 import type { Certified } from '../../../src/system/crypto/certificates.ts'
 import { until } from '../harness/waiting.ts'
 
-export async function listen(server: Server): Promise<number> {
-  await once(server.listen(0, '127.0.0.1'), 'listening')
+export async function listen(server: Server, port = 0): Promise<number> {
+  await once(server.listen(port, '127.0.0.1'), 'listening')
   return (server.address() as AddressInfo).port
 }
 
@@ -43,9 +43,9 @@ export class WebReceiver implements Disposable {
     this.#server = tls ? createHttpsServer({ key: tls.key, cert: tls.certificate }, respond) : createHttpServer(respond)
   }
 
-  static async start(tls?: Certified): Promise<WebReceiver> {
+  static async start(tls?: Certified, port?: number): Promise<WebReceiver> {
     const receiver = new WebReceiver(tls)
-    receiver.url = `${tls ? 'https' : 'http'}://127.0.0.1:${await listen(receiver.#server)}`
+    receiver.url = `${tls ? 'https' : 'http'}://127.0.0.1:${await listen(receiver.#server, port)}`
     return receiver
   }
 

@@ -40,6 +40,8 @@ export interface MysqlSourceOptions {
   readonly hasGtids?: boolean
   /** The time zone of its host. Default: UTC. */
   readonly timeZone?: string
+  /** Default: a free one. */
+  readonly port?: number
   readonly settings?: Readonly<Record<string, string>>
 }
 
@@ -94,7 +96,7 @@ export class MysqlSource {
     })
     const folder = await mkdtemp(join(tmpdir(), 'borealis-source-'))
     await cp(template, join(folder, 'data'), { recursive: true })
-    const source = new MysqlSource(options, installation, folder, await freePort())
+    const source = new MysqlSource(options, installation, folder, options.port ?? (await freePort()))
     await source.restart()
     await source.query(`CREATE USER ${USER} IDENTIFIED BY "${PASSWORD}";
       GRANT ${PRIVILEGES} ON *.* TO ${USER} WITH GRANT OPTION; /*!80000 GRANT XA_RECOVER_ADMIN ON *.* TO ${USER} */`)

@@ -30,6 +30,8 @@ export interface SourceOptions {
   readonly major?: number
   /** As on RDS: `postgres` is no superuser, and the database `rdsadmin` refuses it. */
   readonly isLikeRds?: boolean
+  /** Default: a free one. */
+  readonly port?: number
   readonly settings?: Readonly<Record<string, string>>
 }
 
@@ -94,7 +96,7 @@ export class PostgresSource {
     const { major = 17, isLikeRds } = options
     const programs = await sourcePrograms(major)
     const folder = await mkdtemp(join(tmpdir(), 'borealis-source-'))
-    const source = new PostgresSource({ ...options, major }, programs, folder, await freePort())
+    const source = new PostgresSource({ ...options, major }, programs, folder, options.port ?? (await freePort()))
     await source.#create()
     await source.start()
     if (isLikeRds) for (const statement of RDS_SETUP) await source.query(statement)

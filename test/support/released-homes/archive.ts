@@ -7,7 +7,15 @@ import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib'
 
 export const FIXTURES = join(import.meta.dirname, '../../fixtures')
 
-export type HomeKind = 'home-and-store' | 'dsql' | 'multi-master' | 'serverless' | 'paired-regions' | 'three-hosts'
+export type HomeKind =
+  | 'home-and-store'
+  | 'dsql'
+  | 'multi-master'
+  | 'serverless'
+  | 'paired-regions'
+  | 'three-hosts'
+  | 'running-jobs'
+  | 'witness'
 
 /** Paths, by the names that their directories have in the archive. */
 export type Directories = Readonly<Record<string, string>>

@@ -9,8 +9,10 @@ import { packDsql } from './dsql.ts'
 import { packHomeAndStore } from './home-and-store.ts'
 import { packMultiMaster } from './multi-master.ts'
 import { packPairedRegions } from './paired-regions.ts'
+import { packRunningJobs } from './running-jobs.ts'
 import { packServerless } from './serverless.ts'
 import { packThreeHosts } from './three-hosts.ts'
+import { packWitness } from './witness.ts'
 
 const PACKERS: Record<HomeKind, (file: string) => Promise<void>> = {
   'home-and-store': packHomeAndStore,
@@ -19,6 +21,8 @@ const PACKERS: Record<HomeKind, (file: string) => Promise<void>> = {
   serverless: packServerless,
   'paired-regions': packPairedRegions,
   'three-hosts': packThreeHosts,
+  'running-jobs': packRunningJobs,
+  witness: packWitness,
 }
 
 const KINDS = Object.keys(PACKERS)
