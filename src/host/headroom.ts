@@ -1,7 +1,7 @@
 /** Measures the processor time and the memory that this machine has left. */
 import { availableParallelism, cpus } from 'node:os'
 import { setTimeout as pause } from 'node:timers/promises'
-import { measureMemory } from '../system/process/host-memory.ts'
+import { measureMemory } from '../system/sandbox/host-memory.ts'
 import { UserError } from '../system/user-error.ts'
 import type { HostHeadroom } from './interface/host-headroom.ts'
 

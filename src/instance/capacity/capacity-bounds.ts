@@ -1,6 +1,6 @@
 /** The capacities that a serverless instance can have on its host. */
 import { availableParallelism } from 'node:os'
-import { hostMemoryBytes } from '../../system/process/host-memory.ts'
+import { hostMemoryBytes } from '../../system/sandbox/host-memory.ts'
 import type { CapacityTarget } from '../messages/capacity-messages.ts'
 import { acuWithin, roundUpAcu } from '../resources/capacity-units.ts'
 

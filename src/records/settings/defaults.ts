@@ -1,6 +1,6 @@
 /** Defaults for settings that a request does not contain: those of RDS, where this region can have them. */
 
-import { hostMemoryBytes } from '../../system/process/host-memory.ts'
+import { hostMemoryBytes } from '../../system/sandbox/host-memory.ts'
 import { type ClusterEngine, parameterFamily } from '../resources/parameter-family.ts'
 import { defaultGroupName } from '../resources/parameter-groups.ts'
 import { DEFAULT_SUBNET_GROUP } from '../resources/subnet-groups.ts'

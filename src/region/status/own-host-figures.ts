@@ -7,7 +7,7 @@ import { processorTimes } from '../../host/headroom.ts'
 import type { Home } from '../../host/home/home.ts'
 import type { HostAgent } from '../../host/interface/host-agent.ts'
 import { ownVersion } from '../../system/own-version.ts'
-import { measureMemory } from '../../system/process/host-memory.ts'
+import { measureMemory } from '../../system/sandbox/host-memory.ts'
 
 /** Read at the start, as an upgrade replaces the files of a running host. */
 const VERSION = ownVersion()

@@ -1,7 +1,6 @@
 /** Runs a server without a network on a copy of the template, to inspect its programs. */
-import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { makeOwnedFolder } from '../../../system/files/owned-files.ts'
+import { makeOwnedFolder, replaceOwned } from '../../../system/files/owned-files.ts'
 import { engineAccount, letThrough } from '../../../system/process/account.ts'
 import { copyDatabase } from '../../files/database-copy.ts'
 import { withTemporaryFolder } from '../../installation/installation-folder.ts'
@@ -39,7 +38,7 @@ export function withTrialServer<T>(
       mysqlx: 'OFF',
     }
     const lines = Object.entries(options).map(([name, value]) => optionLine(name, value))
-    await writeFile(optionFile(run), ['[mysqld]', ...lines, ''].join('\n'), { mode: 0o644 })
+    await replaceOwned(optionFile(run), ['[mysqld]', ...lines, ''].join('\n'), account)
     const paths = { data, run, temporary: run, logs, instance: folder }
     const mysql = new MysqlServer({ installation, paths, account, cgroup: undefined }, () => {})
     try {

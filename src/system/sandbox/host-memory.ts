@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs'
 import { freemem, totalmem } from 'node:os'
 import { join } from 'node:path'
-import { cgroupAncestry } from '../sandbox/cgroup.ts'
+import { cgroupAncestry } from './cgroup.ts'
 
 export interface HostMemory {
   readonly memoryBytes: number
