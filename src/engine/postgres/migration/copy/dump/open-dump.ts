@@ -1,7 +1,7 @@
 /** Recognizes a dump by its content. */
 import { below, inItsFolder, statEntry } from '../../../../../system/files/confined-files.ts'
 import { EngineError } from '../../../../interface/engine-error.ts'
-import { type DumpOptions, readDecompressed, readDumpHead } from '../../../../migration/dump-file.ts'
+import { type DumpOptions, readDumpHead } from '../../../../migration/dump-file.ts'
 import { type Archive, openCustomArchive, openDirectoryArchive, TOC_FILE } from './archive-files.ts'
 import { ARCHIVE_MAGIC, type ArchiveHeader, readHeader } from './archive-format.ts'
 
@@ -21,12 +21,6 @@ const MYSQL_SIGNS = /^-- (?:MySQL|MariaDB)|^\/\*M?!\d|\b(?:TABLE|EXISTS|INTO) `|
 
 const isScript = (text: string): boolean =>
   !text.includes('\0') && (DUMP_HEADER.test(text) || (POSTGRES_SIGNS.test(text) && !MYSQL_SIGNS.test(text)))
-
-/** An editor that writes a byte-order mark has converted the text too. */
-async function hasUtf8Mark(path: string, options: DumpOptions): Promise<boolean> {
-  for await (const chunk of readDecompressed(path, options)) return chunk.toString('utf8', 0, 3) === '\ufeff'
-  return false
-}
 
 const withSize = (archive: Archive): OpenDump => ({
   is: 'archive',
@@ -48,10 +42,7 @@ export async function openDump(path: string, options: DumpOptions): Promise<Open
   const text = head.toString('latin1')
   if (text.startsWith(`${TOC_FILE}\0`) && text.startsWith(ARCHIVE_MAGIC, TAR_HEADER_BYTES))
     return { is: 'stream', format: 'tar', header: readHeader(head.subarray(TAR_HEADER_BYTES)), bytes }
-  if (!text.startsWith(ARCHIVE_MAGIC))
-    return isScript(text)
-      ? { is: 'script', isConverted: isConverted || (await hasUtf8Mark(path, options)), bytes }
-      : undefined
+  if (!text.startsWith(ARCHIVE_MAGIC)) return isScript(text) ? { is: 'script', isConverted, bytes } : undefined
   if (isConverted)
     throw new EngineError('BadParameter', 'a shell has damaged the archive by saving it as text: use pg_dump --file')
   const header = readHeader(head)
