@@ -51,7 +51,8 @@ export class MountDescriptor {
   borrow(scope: DisposableStack): number {
     if (typeof this.#place === 'number') return this.#place
     const copy = this.#place && copyFrom(this.#place)
-    if (copy === undefined) throw new Error("the process that held the mount's descriptor has exited, so the instance needs a reboot")
+    if (copy === undefined)
+      throw new Error("the process that held the mount's descriptor has exited, so the instance needs a reboot")
     return scope.adopt(copy, closeSync)
   }
 
