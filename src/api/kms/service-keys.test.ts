@@ -27,6 +27,12 @@ describe("a denial by a service's encryption context", () => {
     await assert.rejects(user.putSecretValue({ SecretId: 'closed', SecretString: 'y' }), /explicit deny/)
   })
 
+  it('applies to a key in another KMS', async () => {
+    const user = new SecretsManager(await deniedBy('outsider', 'SecretARN'))
+    const KmsKeyId = 'arn:aws:kms:local-9:111122223333:key/1234abcd-12ab-34cd-56ef-1234567890ab'
+    await assert.rejects(user.createSecret({ Name: 'closed-too', KmsKeyId, SecretString: 'x' }), /explicit deny/)
+  })
+
   it('applies to topics', async () => {
     const user = new SNS(await deniedBy('publisher', 'aws:sns:topicArn'))
     const Attributes = { KmsMasterKeyId: await newKey() }

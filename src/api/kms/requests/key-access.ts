@@ -107,12 +107,16 @@ export async function authorizeServiceKey(
 ): Promise<void> {
   const { plane } = context
   const keys = keysWith(context, reference)
+  const via = { ...conditions, 'kms:ViaService': `${service}.${plane.region}.amazonaws.com` }
   if (reference.startsWith('arn:') && !reference.startsWith(keys.arn(''))) {
     // Another KMS checks the credentials of this region instead, which are for the region's first account.
     if (plane.isMember && action !== 'Decrypt') throw foreignRefusal(context, `kms:${action}`, reference)
+    // It does not know the caller, so the caller's denials are checked here.
+    const known = { ...via, ...contextKeys(encryptionContext) }
+    const refusal = refusalOf(context, { action: `kms:${action}`, resource: reference, keys: known })
+    if (refusal?.isExplicit) throw accessDenied(refusal.message)
     return
   }
-  const via = { ...conditions, 'kms:ViaService': `${service}.${plane.region}.amazonaws.com` }
   if (keys === plane.security.keys) {
     const key = await keys.find(reference)
     if (key.manager === 'CUSTOMER') authorizeKey(context, keys, { action, key, encryptionContext, keys: via })
