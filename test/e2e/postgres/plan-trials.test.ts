@@ -9,6 +9,7 @@ import type { PlanTrial, UnapprovedPlan } from '../../../src/engine/interface/pl
 import { PLAN_EVOLUTION } from '../../../src/engine/postgres/advice/plan-evolution.ts'
 import { withTrial } from '../../../src/engine/postgres/advice/trial-session.ts'
 import { planHints } from '../../../src/engine/postgres/plans/plan-hints.ts'
+import { genericPlan } from '../../../src/engine/postgres/sampling/generic-plan.ts'
 import { installed, PostgresInstance } from '../../support/engines/postgres-instance.ts'
 import { CountingServer } from '../../support/security/counting-server.ts'
 
@@ -121,6 +122,21 @@ describe('the trial of an unapproved plan', () => {
   it("can use its user's functions", async () => {
     const plan = await candidate(SLOW, FAST, `run('SELECT 1')`)
     assert.notEqual((await measure(address, plan)).is, 'skipped')
+  })
+
+  it('is as isolated as a plan of Performance Insights, whose planner evaluates STABLE functions', async () => {
+    using server = await CountingServer.listen()
+    await client.query(`CREATE FUNCTION charge() RETURNS int STABLE LANGUAGE plpgsql AS $$ BEGIN
+      PERFORM dblink_exec('host=127.0.0.1 port=${server.port} user=app password=x connect_timeout=2', 'CALL charge()'); RETURN 1; END $$`)
+    const database = (await client.query('SELECT current_database() AS name')).rows[0].name
+    const planOf = (value: string) =>
+      genericPlan(address, { user: 'app', database, text: `SELECT FROM orders WHERE number = ${value}` })
+    const refused = await planOf('charge()')
+    assert.equal(server.connections, 0)
+    assert.match(JSON.stringify(refused), /permission denied for function dblink_exec/)
+    assert.match(JSON.stringify(await planOf('$1')), /Index Only Scan/)
+    const direct = await client.query('SET LOCAL ROLE app; SELECT charge()').catch(({ detail }) => detail)
+    assert.notEqual(server.connections, 0, direct)
   })
 
   // This comes last, as an index trial disables functions permanently.

@@ -8,6 +8,7 @@
 import { messageOf } from '../../../system/user-error.ts'
 import type { PlanAnswer, PlanRequest, SamplingAddress } from '../../interface/session-sampling.ts'
 import { CUT } from '../../sampling/normalized-statement.ts'
+import { BOOTSTRAP_SUPERUSER } from '../plans/extension-session.ts'
 import { type Query, withSession } from '../sql/session.ts'
 import { lex } from '../wire/lexer.ts'
 
@@ -26,6 +27,12 @@ const FUNCTION = `
       FROM pg_catalog.pg_prepared_statements, pg_catalog.unnest(parameter_types);
     RETURN QUERY EXECUTE pg_catalog.format('EXPLAIN EXECUTE sampled %s', '(' || arguments || ')');
   END $$`
+
+/** A read-only transaction does not prevent effects on other systems. No other session sees this change. */
+const DISABLE_REMOTE_CALLS = `
+  UPDATE pg_proc SET proacl = ARRAY[makeaclitem(${BOOTSTRAP_SUPERUSER}, proowner, 'EXECUTE', false)]
+    WHERE oid IN (SELECT objid FROM pg_depend JOIN pg_extension e ON (refclassid, refobjid) = (e.tableoid, e.oid)
+      WHERE classid = 'pg_proc'::regclass AND deptype = 'e' AND extname IN ('dblink', 'aws_s3', 'aws_lambda'))`
 
 /** The path with which the user's sessions begin. What a session has set later is unknown. */
 const USER = `
@@ -59,7 +66,7 @@ async function explainAsUser(query: Query, { text, user }: PlanRequest): Promise
   const [role] = await query(USER, [user])
   if (role === undefined) return { problem: 'The statement has not run as a user that exists now.' }
   await query(`BEGIN; SET LOCAL statement_timeout = '3s'; SET LOCAL lock_timeout = '1s';
-    SET LOCAL plan_cache_mode = force_generic_plan; ${FUNCTION};
+    SET LOCAL plan_cache_mode = force_generic_plan; ${DISABLE_REMOTE_CALLS}; ${FUNCTION};
     ALTER FUNCTION pg_temp.generic_plan OWNER TO ${role.name};
     SET LOCAL session_replication_role = origin; SET LOCAL transaction_read_only = on;
     SET LOCAL SESSION AUTHORIZATION ${role.name}`)
