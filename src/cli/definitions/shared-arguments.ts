@@ -47,7 +47,7 @@ export const WRITE_FORWARDING = {
 
 export const URL_FORMAT = {
   value: 'FORMAT',
-  text: '`default` for PostgreSQL drivers and mysql2, `sqlalchemy`, or `plain` without TLS parameters',
+  text: '`default` for most drivers, `sqlalchemy`, or `plain` without TLS parameters',
   default: 'default',
   completes: URL_FORMATS,
 } as const

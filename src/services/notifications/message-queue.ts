@@ -60,8 +60,8 @@ export interface QueueEntry {
 export const queueEntries = (database: AccountDatabase, subscription: string, count: number): QueueEntry[] =>
   database
     .all(
-      `SELECT number, id FROM sns_delivery JOIN sns_message USING (account, number)
-       WHERE account = :account AND subscription = ? ORDER BY number LIMIT ?`,
+      `SELECT number, (SELECT id FROM sns_message m WHERE m.account = :account AND m.number = d.number) AS id
+       FROM sns_delivery d WHERE account = :account AND subscription = ? ORDER BY number LIMIT ?`,
       subscription,
       count,
     )
