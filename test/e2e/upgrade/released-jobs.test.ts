@@ -37,7 +37,10 @@ for (const release of releasesOf('running-jobs'))
         const [{ home, sources }, name] = [site, `${engine}-import` as const]
         await sources[engine].query(insert(4))
         await until('it has all rows', async () => (await query(home, name, SUM)) === '7', PATIENCE_MS)
-        await assert.rejects(query(home, name, `START TRANSACTION READ WRITE; ${insert(64)}; COMMIT`), /read.only/)
+        await assert.rejects(
+          query(home, name, 'START TRANSACTION READ WRITE; DELETE FROM d.ledger; COMMIT'),
+          /read.only/,
+        )
         assert.match(await succeeds(home, 'import', 'finish', name), /all equal/)
         assert.equal(await query(home, name, `${insert(8)}; ${SUM}`), '15')
       })
