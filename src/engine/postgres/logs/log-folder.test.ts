@@ -62,7 +62,7 @@ describe('the reason why an engine ended', () => {
     assert.deepEqual(linesSince(lines, Date.UTC(2026, 10, 20, 11)), [])
   })
 
-  it('is no text of a user', async () => {
+  it('is never taken from user input', async () => {
     using folder = mkdtempDisposableSync(join(tmpdir(), 'borealis-log-'))
     const real = [
       own('FATAL:  could not read block 7', 14),
