@@ -261,10 +261,18 @@ export class HostCommands {
     if (this.#region.maintenanceMode.covers(host))
       say(`${host} is in maintenance mode, so its writers do not fail over`)
     else await this.#failOverAll(host, say, client)
-    // The region may lose its quorum with this host.
-    for (const warning of await this.#region.control.archives.flush(FLUSH_MS_MAX)) say(warning)
+    if (this.#region.hasBackups) await this.#flushBackups(say)
     await drainStoppingHost(this.#region, host)
     return null
+  }
+
+  /** The region may lose its quorum with a stopping host. Clients commit until then, so the backups are complete only up to now. */
+  async #flushBackups(say: Say): Promise<void> {
+    const now = new Date().toISOString()
+    const warnings = await this.#region.control.archives.flush(FLUSH_MS_MAX)
+    for (const warning of warnings) say(warning)
+    const backups = warnings.length === 0 ? 'continuous backups' : 'all other continuous backups'
+    say(`${backups} are complete up to ${now}; later commits are uploaded only while a majority of the hosts runs`)
   }
 
   async #failOverAll(host: string, say: Say, client: AbortSignal): Promise<void> {
