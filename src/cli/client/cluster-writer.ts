@@ -40,6 +40,14 @@ export async function findCluster(home: Home, name: string): Promise<KnownCluste
   return { engine: engineNamed(engine), engineVersion, master, writer }
 }
 
+/** Warns about the target of a migration that has ended without a cutover, if that cluster exists. */
+export async function printUnfinished(home: Home, name: string): Promise<void> {
+  const cluster = (await ask(home, 'status', {})).clusters.find((each) => each.name === name)
+  if (cluster === undefined) return
+  print(`${name} was not compared with its source, and may lack the latest rows`)
+  print(`not brought up to date: ${engineNamed(cluster.engine).unreplicated}`)
+}
+
 /** @throws UserError when it has no writer */
 export function writerOf(name: string, { writer, ...cluster }: KnownCluster): Writer {
   if (writer === undefined)

@@ -7,7 +7,7 @@ import { SWITCHOVER_SECONDS } from '../../records/quotas.ts'
 import { ask } from '../../region/commands/control-socket.ts'
 import { UserError } from '../../system/user-error.ts'
 import { Progress, poll, waitForInstances } from '../client/api-progress.ts'
-import { printAvailable } from '../client/cluster-writer.ts'
+import { printAvailable, printUnfinished } from '../client/cluster-writer.ts'
 import { withApi } from '../client/rds-api.ts'
 import type { definition } from '../definitions/blue-green.ts'
 import { parseInstanceClass } from '../input/instance-class.ts'
@@ -128,11 +128,13 @@ async function list(home: Home): Promise<void> {
 }
 
 async function remove(home: Home, { values, positionals: [given] }: Input['delete']): Promise<void> {
-  const { id } = await findDeployment(home, given)
+  const { id, cluster, blue, green } = await findDeployment(home, given)
   const request = { BlueGreenDeploymentIdentifier: id, DeleteTarget: values['delete-green'] }
   await withApi(home, (rds) => rds.deleteBlueGreenDeployment(request))
   await watch(home, id)
   print(`deployment ${id} is deleted`)
+  const standby = green === cluster ? blue : green
+  if (standby !== null && !request.DeleteTarget) await printUnfinished(home, standby)
 }
 
 const switching =

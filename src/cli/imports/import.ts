@@ -10,7 +10,7 @@ import { ask } from '../../region/commands/control-socket.ts'
 import type { ImportRequest } from '../../region/messages/import-messages.ts'
 import { sizeText } from '../../system/text/size-text.ts'
 import { UsageError, UserError } from '../../system/user-error.ts'
-import { printAvailable } from '../client/cluster-writer.ts'
+import { printAvailable, printUnfinished } from '../client/cluster-writer.ts'
 import type { definition } from '../definitions/import.ts'
 import { parseNewClusterName, parseReaders } from '../input/arguments.ts'
 import { newScaling, SERVERLESS_CLASS, scalingChange } from '../input/capacity-options.ts'
@@ -135,7 +135,8 @@ async function cancel(home: Home, { values, positionals: [name] }: Input['cancel
   print(importText(now))
   if (!before.restrictsCluster) return
   if (!keepsCluster) return print(`cluster ${now.cluster} is deleted`)
-  print(`cluster ${now.cluster} accepts writes, but was not compared: check its latest rows, and its events`)
+  print(`cluster ${now.cluster} accepts writes`)
+  await printUnfinished(home, now.cluster)
 }
 
 async function list(home: Home, { values }: Pick<Input['list'], 'values'>): Promise<void> {

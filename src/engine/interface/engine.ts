@@ -296,6 +296,8 @@ export interface EngineKind {
   readonly proxy?: EngineProxy
   /** The parameter that turns on Aurora's parallel query, which needs the proxy. Default: the engine lacks the feature. */
   readonly parallelQuery?: { readonly parameter: string; isOn(value: string | undefined): boolean }
+  /** Names what the target of an import or a blue/green deployment gets only at its cutover. */
+  readonly unreplicated: string
   /** Default: its clusters have one writer. */
   readonly multiMaster?: MultiMasterSupport
   /**

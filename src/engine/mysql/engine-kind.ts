@@ -61,6 +61,7 @@ export const MYSQL: EngineKind = {
   licenseModel: 'general-public-license',
   dbProxy: { family: 'MYSQL', passwordAuthTypes: ['MYSQL_CACHING_SHA2_PASSWORD', 'MYSQL_NATIVE_PASSWORD'] },
   defaultPort: 3306,
+  unreplicated: 'the status of events, and the AUTO_INCREMENT ids that rollbacks have used',
 
   versions: {
     auroraReleases: AURORA_RELEASES,

@@ -6,6 +6,7 @@ import { PSQL } from './client-program.ts'
 import { compareWalPositions } from './files/wal-position.ts'
 import { POSTGRES_ACTIVITY } from './logs/activity-log.ts'
 import { POSTGRES_LOG_EXPORTS } from './logs/log-exports.ts'
+import { UNREPLICATED } from './migration/follow/unreplicated.ts'
 import { NO_JOBS } from './parameters/access-settings.ts'
 import { cacheManagementSetting } from './parameters/cache-management.ts'
 import { COPY_GUARD } from './parameters/copy-guard.ts'
@@ -79,6 +80,7 @@ export const POSTGRES: EngineKind = {
   licenseModel: 'postgresql-license',
   dbProxy: { family: 'POSTGRESQL', passwordAuthTypes: ['POSTGRES_SCRAM_SHA_256', 'POSTGRES_MD5'] },
   defaultPort: 5432,
+  unreplicated: UNREPLICATED,
 
   versions: {
     auroraReleases: AURORA_RELEASES,

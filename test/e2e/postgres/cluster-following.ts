@@ -1,7 +1,7 @@
 /** The engine's steps of a blue/green deployment, between two instances. Each test continues where the last one has ended. */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { readdir, rm } from 'node:fs/promises'
+import { readdir, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import type { Channel } from '../../../src/engine/interface/migration.ts'
@@ -258,6 +258,10 @@ export function describeClusterFollowing(version: string): void {
       const next = `SELECT nextval('tickets') AS ticket, nextval('countdown_id_seq') AS countdown,
         nextval('entries_id_seq') > max(id) AS entry FROM entries`
       assert.deepEqual(await sql(copy, next), [{ ticket: '71', countdown: '-31', entry: true }])
+      assert.match(
+        await readFile(`${copy.place.dataDirectory}/borealis.detached`, 'utf8'),
+        /final copy of large objects/,
+      )
     })
 
     it('is observed while the source has locked a sequence', async (test) => {

@@ -99,7 +99,8 @@ for (const driver of DRIVERS)
     })
 
     it('leaves no slot or login when it is deleted', async () => {
-      await shop.cluster.borealis('blue-green', 'delete', 'shop')
+      const output = await shop.cluster.borealis('blue-green', 'delete', 'shop')
+      assert.match(output, new RegExp(`^${green} was not compared.*\nnot brought up to date: `, 'm'))
       await shop.assertClean('shop', green)
       await assert.rejects(shop.query('DELETE FROM orders', green), /read.only/)
       await checkLedger()

@@ -65,7 +65,7 @@ async function readResult(dataDirectory: string): Promise<Detached | undefined> 
 
 /** Removes what the copy has inherited of imports and blue/green deployments. */
 interface Migrations {
-  dropInheritedChannels(copy: { readonly runFolder: string; readonly port: number }): Promise<void>
+  dropInheritedChannels(copy: { readonly runFolder: string; readonly port: number }): Promise<string[]>
 }
 
 const needsServer = async (dataDirectory: string): Promise<boolean> =>
@@ -93,8 +93,9 @@ export async function detachSubscriptions(
       address: '',
       parameters: { ...configuration.parameters, ...WITHOUT_WORKERS },
     })
-    await (await loadMigrations()).dropInheritedChannels({ runFolder: paths.run, port: configuration.port })
-    stopped = listStopped(await detachAll(server, { folder: paths.run, port: configuration.port }))
+    const { port } = configuration
+    const channels = await (await loadMigrations()).dropInheritedChannels({ runFolder: paths.run, port })
+    stopped = listStopped([...channels, ...(await detachAll(server, { folder: paths.run, port }))])
     await server.stop('fast', STEP_MS_MAX)
   }
   const detached = { id: origin.id, stopped }

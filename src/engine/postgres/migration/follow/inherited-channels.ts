@@ -8,6 +8,7 @@ import { inCluster, inEachDatabase, type LocalSocket } from './local-sessions.ts
 import { publishesTables, readBaseline } from './source/publication.ts'
 import { slotProblem } from './source/slots.ts'
 import { stopFollowing, stopLeading } from './teardown.ts'
+import { UNREPLICATED } from './unreplicated.ts'
 
 /** The position of a clone that cannot follow, because of DDL or a lost slot before it was made. */
 export const NO_POSITION = 'none'
@@ -65,8 +66,8 @@ export async function adopt(clone: LocalSocket, id: string): Promise<string> {
   return position
 }
 
-/** Call this before clients can write the copy. */
-export async function dropInheritedChannels(copy: LocalSocket): Promise<void> {
+/** Call this before clients can write the copy. @returns the replication into the copy that has stopped, for users */
+export async function dropInheritedChannels(copy: LocalSocket): Promise<string[]> {
   const find = async (statement: string): Promise<string[]> =>
     (await inCluster(copy, ({ query }) => query(statement, [CHANNEL_OBJECT]))).map(({ id }) => `${id}`)
   for (const id of await find(LED)) {
@@ -74,8 +75,10 @@ export async function dropInheritedChannels(copy: LocalSocket): Promise<void> {
     await savePosition(copy, id).catch(() => {})
     await stopLeading(copy, id)
   }
-  for (const id of await find(FOLLOWED)) {
+  const followed = await find(FOLLOWED)
+  for (const id of followed) {
     await inEachDatabase(copy, skipUsedValues)
     await stopFollowing(copy, id)
   }
+  return followed.map(() => `an import or a blue/green deployment, before its final copy of ${UNREPLICATED}`)
 }
