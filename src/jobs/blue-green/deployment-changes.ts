@@ -4,9 +4,10 @@ import type { EventKind } from '../../records/events/event-catalog.ts'
 import { recordEvent } from '../../records/events/event-log.ts'
 import { arnOf } from '../../records/names/arn.ts'
 import { replaceTags } from '../../records/resources/tags.ts'
+import { announceStage } from '../migration/failpoints.ts'
 import type { DeploymentDependencies } from './deployment-dependencies.ts'
 import { accessOf, isMember } from './deployment-plan.ts'
-import { type Deployment, putDeployment, removeDeployment } from './deployment-records.ts'
+import { type Deployment, deploymentRecord, putDeployment, removeDeployment } from './deployment-records.ts'
 import { findSide, nameOf } from './deployment-sides.ts'
 import type { Side } from './deployment-stages.ts'
 
@@ -60,6 +61,8 @@ export function storeChange(dependencies: DeploymentDependencies, before: Deploy
     reason: after.failure?.why.replace(/\.$/, '') ?? '',
   }
   store.transaction(() => {
+    if (deploymentRecord(store.database, after.id)?.stage !== after.stage)
+      announceStage(store, 'deployment', after.stage)
     if (after.stage === 'removed') {
       removeDeployment(store.database, after.id)
       replaceTags(owner.database, source.arn, [])

@@ -5,6 +5,7 @@ import type { Comparison, StepContext } from '../../engine/interface/migration.t
 import { backoffMs } from '../../ipc/backoff.ts'
 import { loggable } from '../../system/log-line.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
+import { announceStage } from '../migration/failpoints.ts'
 import { checkCutover } from './cutover-check.ts'
 import { copyOnce } from './first-copy.ts'
 import { clusterOf, hostOf, type ImportContext } from './import-context.ts'
@@ -158,6 +159,7 @@ export class ImportJob {
     const { store } = this.#context
     this.#record = store.transaction(() => {
       const record = { ...this.#record, name: this.name, ...change, ...also?.() }
+      if (change.stage !== undefined) announceStage(store, 'import', change.stage.is)
       putImportRecord(store.database, record)
       return record
     })

@@ -3,6 +3,7 @@ import type { Inspection } from '../../engine/interface/migration.ts'
 import { IMPORTS_MAX } from '../../records/quotas.ts'
 import { randomId } from '../../system/crypto/random-id.ts'
 import { UserError } from '../../system/user-error.ts'
+import { announceStage } from '../migration/failpoints.ts'
 import type { ImportContext, UnplacedImport } from './import-context.ts'
 import { ImportJob } from './import-job.ts'
 import { type ImportRecord, importRecords, putImportRecord, removeImportRecord, sealOrigin } from './import-records.ts'
@@ -103,6 +104,7 @@ export class RegionImports {
     const job = store.transaction(() => {
       clusters.createParameterGroup(unplaced, parameters)
       const record = { ...unplaced, clusterId: create() }
+      announceStage(store, 'import', record.stage.is)
       putImportRecord(store.database, record)
       clusters.recordEvent(record, 'importStarted')
       for (const each of expired) removeImportRecord(store.database, each.record.id)
