@@ -1,4 +1,7 @@
-/** `npm run deb [-- FOLDER]` builds a Debian package for this machine's architecture, and prints its path. */
+/**
+ * `npm run deb [-- DIRECTORY [TARBALL]]` builds a Debian package for this machine's architecture, and prints its path.
+ * TARBALL is this checkout's npm tarball, if it has been packed already.
+ */
 import { execFileSync } from 'node:child_process'
 import {
   chmodSync,
@@ -38,6 +41,9 @@ const LINKS: readonly (readonly [string, string])[] = [
 const run = (program: string, ...args: string[]): string =>
   execFileSync(program, args, { cwd: ROOT, encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] }).trim()
 
+const [directory = '.', tarball] = process.argv.slice(2)
+const callerDirectory = process.env.INIT_CWD ?? '.'
+
 process.umask(0o022)
 using work = mkdtempDisposableSync(join(tmpdir(), 'borealis-deb-'))
 const tree = join(work.path, 'tree')
@@ -52,8 +58,8 @@ function place(name: string): string {
 
 const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as { version: string }
 const architecture = run('dpkg', '--print-architecture')
-run('npm', 'pack', '--silent', '--pack-destination', work.path)
-const packed = join(work.path, `borealis-${version}.tgz`)
+if (tarball === undefined) run('npm', 'pack', '--silent', '--pack-destination', work.path)
+const packed = resolve(callerDirectory, tarball ?? join(work.path, `borealis-${version}.tgz`))
 run('npm', 'install', '--global', '--prefix', join(tree, 'opt/borealis'), '--include=optional', packed)
 
 for (const [source, name, mode] of FILES) {
@@ -75,10 +81,6 @@ writeFileSync(
   control.replace(/\{(\w+)\}/g, (_, name: string) => `${fields[name]}`),
 )
 
-const output = resolve(
-  process.env.INIT_CWD ?? '.',
-  process.argv[2] ?? '.',
-  `borealis_${fields.version}_${architecture}.deb`,
-)
+const output = resolve(callerDirectory, directory, `borealis_${fields.version}_${architecture}.deb`)
 run('dpkg-deb', '--root-owner-group', '-Zgzip', '--build', tree, output)
 console.log(output)

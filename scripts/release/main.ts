@@ -2,6 +2,7 @@
 import { join } from 'node:path'
 import { UserError } from '../../src/system/user-error.ts'
 import { checkWithTally, checkWithTool } from '../checks/program.ts'
+import { buildPackages } from './packages.ts'
 import { PACKER, provideHomes } from './packed-homes.ts'
 import { prepareRelease } from './release.ts'
 
@@ -32,8 +33,11 @@ try {
     packHomes: () => provideHomes(ROOT, version, () => packHomes(version)),
     testUpgrades: () => npmTest('--release', '--progress', progress, '--only', 'e2e', UPGRADES),
     testEverything: () => npmTest('--release', '--progress', progress),
+    buildPackages: () => buildPackages(ROOT, version),
   })
-  console.log(`\n${version} is prepared. Read its section of CHANGELOG.md, then:\n`)
+  console.log(
+    `\n${version} is prepared, with its packages in release/${version}. Read its section of CHANGELOG.md, then:\n`,
+  )
   console.log(`    git add --all && git commit --message "Release ${version}" && git tag v${version}`)
 } catch (error) {
   if (!(error instanceof UserError)) throw error

@@ -32,6 +32,7 @@ function checkout(changes = CHANGES) {
           for (const kind of ['home-and-store', 'dsql']) write(`test/fixtures/${kind}-${packed}.tar.zst`, 'home')
         },
         testEverything: async () => ({ passed: 1, failed: 0, skipped: 1 }),
+        buildPackages: async () => {},
         ...steps,
       }),
   }
@@ -47,6 +48,15 @@ describe('preparing a release', () => {
     assert.equal(project.read('test/fixtures/home-and-store-0.10.0.tar.zst'), 'home')
   })
 
+  it('builds packages with the new version, and only after all tests have passed', async () => {
+    using project = checkout()
+    const built: string[] = []
+    const buildPackages = async () => void built.push(JSON.parse(project.read('package.json')).version)
+    await assert.rejects(project.release('0.10.0', { buildPackages, testEverything: async () => ONE_FAILED }))
+    await project.release('0.11.0', { buildPackages })
+    assert.deepEqual(built, ['0.11.0'])
+  })
+
   const refusals: [string, string, Partial<ReleaseSteps>, RegExp][] = [
     ['a text that is no version', '1.0', {}, /not a version/],
     ['the present version', '0.9.0', {}, /later than 0\.9\.0/],
@@ -55,6 +65,7 @@ describe('preparing a release', () => {
     ['no upgrade at all', '1.0.0', { testUpgrades: async () => NOTHING }, /upgrades/],
     ['a home that cannot be packed', '1.0.0', { packHomes: () => Promise.reject(new Error('no engine')) }, /no engine/],
     ['a failed test', '1.0.0', { testEverything: async () => ONE_FAILED }, /all tests must pass: 0 passed, 1 failed/],
+    ['a failed build', '1.0.0', { buildPackages: () => Promise.reject(new Error('no dpkg')) }, /no dpkg/],
   ]
   for (const [what, version, steps, message] of refusals)
     it(`refuses ${what}, and changes nothing`, async () => {

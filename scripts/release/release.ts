@@ -1,4 +1,4 @@
-/** Prepares a release in a checkout: its version, its section of the change log, and the homes that later versions must open. */
+/** Prepares a release in a checkout: its version, its section of the change log, the homes that later versions must open, and its packages. */
 import { execFileSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -11,6 +11,8 @@ export interface ReleaseSteps {
   /** Opens the homes and backup stores of all releases. */
   testUpgrades(): Promise<Tally>
   testEverything(): Promise<Tally>
+  /** Writes the files to publish into a directory that git ignores. */
+  buildPackages(version: string): Promise<void>
 }
 
 const VERSION = /^(?:0|[1-9]\d{0,5})(?:\.(?:0|[1-9]\d{0,5})){2}$/
@@ -54,6 +56,7 @@ export async function prepareRelease(root: string, version: string, date: string
       throw new UserError(`all tests of upgrades must run and pass: ${tallyLine(upgrades)}`)
     const tests = await steps.testEverything()
     if (tests.passed === 0 || tests.failed > 0) throw new UserError(`all tests must pass: ${tallyLine(tests)}`)
+    await steps.buildPackages(version)
   } catch (error) {
     undo()
     throw error
