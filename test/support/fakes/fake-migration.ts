@@ -1,11 +1,13 @@
-/** The engines' steps of blue/green deployments for a region on fake hosts. */
+/** The engines' steps of imports and blue/green deployments for a region on fake hosts. */
 import { mock } from 'node:test'
-import type { WriterStep } from '../../../src/engine/migration/steps.ts'
+import type { Step } from '../../../src/engine/migration/steps.ts'
 import { MigrationSteps, type StepOptions } from '../../../src/jobs/migration/migration-steps.ts'
 import type { ClusterRecord } from '../../../src/records/clusters/cluster-records.ts'
 import { unlessAborted } from '../../../src/system/time/unless-aborted.ts'
 
-const RESULTS: Partial<Record<WriterStep, unknown>> = {
+const RESULTS: Partial<Record<Step, unknown>> = {
+  inspect: { findings: [] },
+  copy: [],
   check: [],
   lead: { user: 'replicator' },
   adopt: '0/1',
@@ -16,23 +18,25 @@ const RESULTS: Partial<Record<WriterStep, unknown>> = {
 
 export class FakeMigration implements Disposable {
   /** Replaces the next call of a step. */
-  readonly once = new Map<WriterStep, () => unknown>()
-  /** The resource ids of the clusters that keep changes, by channel. */
-  readonly slots = new Map<string, string>()
+  readonly once = new Map<Step, () => unknown>()
+  /** The channels whose source keeps changes, each with the resource id of that cluster; undefined for the source of an import. */
+  readonly slots = new Map<string, string | undefined>()
 
-  readonly #mock = mock.method(
-    MigrationSteps.prototype,
-    'onWriter',
-    async ({ resourceId }: ClusterRecord, step: WriterStep, _: unknown, { id, signal }: StepOptions) => {
-      if (step === 'lead') this.slots.set(id, resourceId)
-      if (step === 'resign' && this.slots.get(id) === resourceId) this.slots.delete(id)
-      const replaced = this.once.get(step)
-      this.once.delete(step)
-      return replaced && signal ? unlessAborted(signal, Promise.try(replaced)) : RESULTS[step]
-    },
-  );
+  readonly #mocks = (['onWriter', 'onHost'] as const).map((method) =>
+    mock.method(MigrationSteps.prototype, method, this.#run.bind(this)),
+  )
+
+  async #run({ resourceId }: Partial<ClusterRecord>, step: Step, _: unknown, { id, signal }: StepOptions) {
+    signal?.throwIfAborted()
+    if (step === 'copy') this.slots.set(id, undefined)
+    if (step === 'lead') this.slots.set(id, resourceId)
+    if (step === 'release' || (step === 'resign' && this.slots.get(id) === resourceId)) this.slots.delete(id)
+    const replaced = this.once.get(step)
+    this.once.delete(step)
+    return replaced && signal ? unlessAborted(signal, Promise.try(replaced)) : RESULTS[step]
+  }
 
   [Symbol.dispose](): void {
-    this.#mock.mock.restore()
+    for (const each of this.#mocks) each.mock.restore()
   }
 }

@@ -100,11 +100,13 @@ export class FakeRegion implements AsyncDisposable {
   readonly hosts: Hosts
   readonly authority: Authority
   readonly startRequests: StartRequests
-  readonly control: RegionControl
+  /** `restart` replaces it. */
+  control: RegionControl
   readonly fleet: LocalFleet
   /** What the control plane has logged as errors. */
   readonly errors: string[] = []
   storage: StorageReport = { space: null, localFreeBytes: 2 ** 40 }
+  readonly #newControl: () => RegionControl
 
   private constructor(fleet: LocalFleet, options: FakeRegionOptions) {
     const { hosts: count = 3, writesData = true, hasBackupStore = true } = options
@@ -136,21 +138,47 @@ export class FakeRegion implements AsyncDisposable {
       ...{ store, authority, parameters, names: NAMES, memoryMib: 1024 },
       iamLoginPort: async () => LOGIN_PORT,
     })
-    this.control = new RegionControl({
-      ...{ store, hosts, volumes, rootKey, logError, names: NAMES, authorities: authority },
-      zones: [...this.agents.keys()],
-      observer: new InstanceObserver(hosts),
-      startRequests: this.startRequests,
-      backups: new Stores({ home, database, region: NAMES.hash, configured }),
-      giveKeys: async (keys) => fleet.keys.set(Object.values(keys).map((key) => Buffer.from(key, 'base64'))),
-      storage: () => this.storage,
-      runExport: async () => ({ bytes: 0, tables: 0, skipped: [] }),
-      onDecision: () => {},
-      logGroups: new LogStore(':memory:'),
-      newLogGroups: () => new LogStore(':memory:'),
-      services: options.services ?? AWS_SERVICES,
-      ...options.control,
-    })
+    this.#newControl = () =>
+      new RegionControl({
+        ...{ store, hosts, volumes, rootKey, logError, names: NAMES, authorities: authority },
+        zones: [...this.agents.keys()],
+        observer: new InstanceObserver(hosts),
+        startRequests: this.startRequests,
+        backups: new Stores({ home, database, region: NAMES.hash, configured }),
+        giveKeys: async (keys) => fleet.keys.set(Object.values(keys).map((key) => Buffer.from(key, 'base64'))),
+        storage: () => this.storage,
+        runExport: async () => ({ bytes: 0, tables: 0, skipped: [] }),
+        onDecision: () => {},
+        logGroups: new LogStore(':memory:'),
+        newLogGroups: () => new LogStore(':memory:'),
+        services: options.services ?? AWS_SERVICES,
+        ...options.control,
+      })
+    this.control = this.#newControl()
+    this.#refuseBuckets()
+    this.control.start()
+  }
+
+  /**
+   * Stops the control plane. It can store nothing from this call on, so an open transaction rolls back at its next write. Hosts and
+   * instances keep running.
+   */
+  async crash(): Promise<void> {
+    const { store, errors, control } = this
+    const errorsBefore = errors.length
+    store.database.exec('PRAGMA query_only = ON')
+    // The caller may be in the middle of starting a job.
+    await Promise.resolve()
+    await control.stop()
+    errors.length = errorsBefore
+    store.database.exec('PRAGMA query_only = OFF')
+    store.reload()
+  }
+
+  /** Starts a new control plane on the committed records, after `crash`. */
+  restart(): void {
+    this.control.logGroups.close()
+    this.control = this.#newControl()
     this.#refuseBuckets()
     this.control.start()
   }
