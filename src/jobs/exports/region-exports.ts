@@ -10,7 +10,6 @@ import { isS3, openStore } from '../../backup/repository/store-location.ts'
 import { isStuck } from '../../cluster/decisions/start-failures.ts'
 import type { ExportResult } from '../../export/export-messages.ts'
 import { ExportError, type ExportRun } from '../../host/export-process.ts'
-import { backoffMs } from '../../ipc/backoff.ts'
 import { accountDatabase } from '../../records/accounts/account.ts'
 import {
   type BranchPoint,
@@ -31,6 +30,7 @@ import type { StorageKeys } from '../../services/keys/storage-keys.ts'
 import { randomId } from '../../system/crypto/random-id.ts'
 import { messageOf } from '../../system/user-error.ts'
 import type { BackupStores } from '../snapshots/backup-stores.ts'
+import { type Job, JobLane, retryPauseMs } from '../snapshots/job-lane.ts'
 import type { SnapshotCluster } from '../snapshots/snapshot.ts'
 import type { SnapshotRecord } from '../snapshots/snapshot-records.ts'
 import { configuredExportFolders, ExportFolders } from './export-folders.ts'
@@ -81,8 +81,8 @@ export interface RegionExportsOptions {
 /** Other jobs have temporary clusters too. */
 const NAME_PREFIX = 'export-'
 const NAME_CHARS = 12
-const RETRY_MS_MIN = 1000
-const RETRY_MS_MAX = 60_000
+/** All exports share it, so that none overtakes an export that waits for a retry. */
+const JOB_KEY = 'exports'
 /** Together four minutes of pauses without another complete table. */
 const TRIES_MAX = 8
 /** The interval for checking changes that are not reported. */
@@ -140,14 +140,19 @@ function specOf(
   }
 }
 
+const temporaryClusters = (store: ControlStore, prefix: string): ClusterRecord[] =>
+  store
+    .clusters()
+    .filter(({ name, isTemporary, stage }) => isTemporary && stage !== 'deleting' && name.startsWith(prefix))
+
 /** Deletes the temporary clusters whose names begin with `prefix`, and their instances. */
 export function removeTemporaryClusters(
   { store, clusters }: Pick<RegionExportsOptions, 'store' | 'clusters'>,
   prefix: string,
   except: readonly string[] = [],
 ): void {
-  for (const { name, isTemporary, stage } of store.clusters()) {
-    if (isTemporary !== true || stage === 'deleting' || !name.startsWith(prefix) || except.includes(name)) continue
+  for (const { name } of temporaryClusters(store, prefix)) {
+    if (except.includes(name)) continue
     store.transaction(() => {
       for (const instance of store.instancesOf(name))
         if (instance.stage === 'live') clusters.deleteInstance(instance.name)
@@ -159,13 +164,12 @@ export function removeTemporaryClusters(
 export class RegionExports implements Exports {
   readonly folders = new ExportFolders(configuredExportFolders())
   readonly #options: RegionExportsOptions
-  #running: Promise<void> = Promise.resolve()
+  readonly #lane: JobLane
   #current: { readonly name: string; readonly abort: AbortController; progress: number } | undefined
-  #state: 'new' | 'started' | 'stopped' = 'new'
-  #isRunning = false
 
   constructor(options: RegionExportsOptions) {
     this.#options = options
+    this.#lane = new JobLane((isDue) => (isDue(JOB_KEY) ? this.#nextJob() : undefined), options.logError)
   }
 
   // -------------------------------------------------------------- reading
@@ -255,7 +259,7 @@ export class RegionExports implements Exports {
         warning: null,
       })
     })
-    this.#wake()
+    this.#lane.wake()
     return this.#describe(record)
   }
 
@@ -267,7 +271,7 @@ export class RegionExports implements Exports {
       throw new ControlPlaneError('ExportState', `Export task ${name} cannot be canceled: it is ${record.state}.`)
     const now = putExportRecord(database, { ...record, state: 'canceling' })
     if (this.#current?.name === name) this.#current.abort.abort()
-    this.#wake()
+    this.#lane.wake()
     return this.#describe(now)
   }
 
@@ -275,52 +279,27 @@ export class RegionExports implements Exports {
 
   /** Continues exports that an earlier region has begun. */
   begin(): void {
-    this.#state = 'started'
-    this.#wake()
+    this.#lane.start()
   }
 
   async stop(): Promise<void> {
-    this.#state = 'stopped'
     this.#current?.abort.abort()
-    await this.#running
+    await this.#lane.stop()
   }
 
-  #wake(): void {
-    if (this.#state !== 'started' || this.#isRunning) return
-    this.#isRunning = true
-    this.#running = this.#runAll().finally(() => {
-      this.#isRunning = false
-    })
-  }
-
-  #next(): ExportRecord | undefined {
-    const active = exportRecords(this.#options.store.database).filter(isActive)
+  /** Each job first removes the temporary clusters of exports that have ended. */
+  #nextJob(): Job | undefined {
+    const { store } = this.#options
+    const active = exportRecords(store.database).filter(isActive)
     const request = ({ state }: ExportRecord): number => ['canceling', 'exporting', 'starting'].indexOf(state)
-    return active.sort((a, b) => request(a) - request(b) || a.createdMs - b.createdMs)[0]
-  }
-
-  async #runAll(): Promise<void> {
-    for (;;) {
-      // Callers may be inside of a transaction.
-      await pause(0)
-      if (this.#state === 'stopped') return
-      try {
-        this.#removeUnusedClusters()
-        const record = this.#next()
-        if (record === undefined) return
-        await this.#run(record)
-      } catch (error) {
-        this.#options.logError('exports', error)
-        await pause(RETRY_MS_MIN)
-      }
-    }
-  }
-
-  /** Removes the temporary clusters of exports that have ended. */
-  #removeUnusedClusters(): void {
-    const active = exportRecords(this.#options.store.database).filter(isActive)
+    const [record] = active.sort((a, b) => request(a) - request(b) || a.createdMs - b.createdMs)
+    if (record === undefined && temporaryClusters(store, NAME_PREFIX).length === 0) return undefined
     const used = active.map(({ cluster }) => cluster)
-    removeTemporaryClusters(this.#options, NAME_PREFIX, used)
+    const run = async (): Promise<void> => {
+      removeTemporaryClusters(this.#options, NAME_PREFIX, used)
+      if (record !== undefined) await this.#run(record)
+    }
+    return { key: JOB_KEY, run }
   }
 
   async #run(record: ExportRecord): Promise<void> {
@@ -339,7 +318,7 @@ export class RegionExports implements Exports {
     }
     const now = exportRecord(database, name)
     // The next region continues it.
-    if (this.#state === 'stopped' || now === undefined) return
+    if (this.#lane.isStopped || now === undefined) return
     if (now.state === 'canceling' && end.state !== 'complete') end = { state: 'canceled' }
     else if (end.failure != null) this.#options.logError(`export ${name} has failed`, end.failure)
     const ended = putExportRecord(database, { ...now, ...end, endedMs: Date.now() })
@@ -364,7 +343,7 @@ export class RegionExports implements Exports {
         tables = count
         if (tries >= TRIES_MAX || !(error instanceof ExportError && error.canRetry)) throw error
         this.#options.logError(`export ${record.name}`, error)
-        await pause(backoffMs(tries, RETRY_MS_MIN, RETRY_MS_MAX), undefined, { signal })
+        await pause(retryPauseMs(tries), undefined, { signal })
       }
     }
   }

@@ -1,7 +1,8 @@
 /** Fills the cluster of an import, and tells an interruption from a failure that a new attempt would repeat. */
-import { setTimeout as pause } from 'node:timers/promises'
+
 import { EngineError } from '../../engine/interface/engine-error.ts'
 import type { Finding, StepContext } from '../../engine/interface/migration.ts'
+import { pauseUnlessAborted } from '../../engine/supervision/repeat.ts'
 import { messageOf } from '../../system/user-error.ts'
 import { StepInterrupted } from '../migration/migration-steps.ts'
 import { clusterOf, type ImportContext } from './import-context.ts'
@@ -44,7 +45,7 @@ export async function copyOnce(context: ImportContext, record: ImportRecord, ste
   } catch (error) {
     const why = messageOf(error)
     const isRefusal = error instanceof EngineError && error.code !== 'Unreachable' && error.code !== 'TimedOut'
-    if (isRefusal) await pause(CRASH_REPORT_MS, undefined, { signal }).catch(() => {})
+    if (isRefusal) await pauseUnlessAborted(CRASH_REPORT_MS, signal)
     if (isLost()) return WRITER_LOST
     return { is: isRefusal && clusters.stateOf(record).is === 'ready' ? 'failed' : 'interrupted', why }
   }

@@ -2,6 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { engineNamed } from '../../engine/engines.ts'
 import type { Comparison, StepContext } from '../../engine/interface/migration.ts'
+import { pauseUnlessAborted } from '../../engine/supervision/repeat.ts'
 import { backoffMs } from '../../ipc/backoff.ts'
 import { loggable } from '../../system/log-line.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
@@ -204,7 +205,7 @@ export class ImportJob {
         if (signal.aborted) continue
         this.#report(messageOf(error))
         if (++failures === 1) this.#context.logError(`import of ${this.name}`, this.#problem)
-        await pause(backoffMs(failures, RETRY_MS_MIN, RETRY_MS_MAX), undefined, { signal }).catch(() => {})
+        await pauseUnlessAborted(backoffMs(failures, RETRY_MS_MIN, RETRY_MS_MAX), signal)
       }
     }
     this.#loop = undefined

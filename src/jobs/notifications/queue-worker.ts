@@ -3,7 +3,7 @@
  * it, so a restart or a change of manager can repeat the last message, but cannot skip any. While the oldest message keeps failing,
  * later ones are tried between its retries, as the endpoint may fail only on that message.
  */
-import { setTimeout as pause } from 'node:timers/promises'
+import { pauseUnlessAborted } from '../../engine/supervision/repeat.ts'
 import { backoffMs } from '../../ipc/backoff.ts'
 import type { AccountDatabase } from '../../records/database/account-database.ts'
 import type { ArnScope } from '../../records/names/arn.ts'
@@ -113,7 +113,7 @@ export class QueueWorker {
   }
 
   #pause(ms: number): Promise<void> {
-    return pause(ms, undefined, { signal: this.#options.stopped }).catch(() => {})
+    return pauseUnlessAborted(ms, this.#options.stopped)
   }
 
   #failuresOf({ id }: QueueEntry): number {

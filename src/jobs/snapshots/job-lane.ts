@@ -42,6 +42,10 @@ export class JobLane {
     return [...this.#failures].map(([key, { message }]) => `${key}: ${message}`)
   }
 
+  get isStopped(): boolean {
+    return this.#isStopped
+  }
+
   start(): void {
     this.#isStopped = false
     this.wake()
