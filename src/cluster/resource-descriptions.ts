@@ -12,7 +12,7 @@ import type {
   Instance,
   InstanceStatus,
 } from '../records/clusters/descriptions.ts'
-import { isBeingCopied } from '../records/clusters/importing.ts'
+import { isBeingCopied } from '../records/clusters/kind-features.ts'
 import { roleOf } from '../records/clusters/writer-group.ts'
 import type { GroupKind } from '../records/resources/parameter-groups.ts'
 import { describeCapacity } from './capacity-description.ts'

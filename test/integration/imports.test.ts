@@ -9,6 +9,7 @@ import { hasCredentials } from '../../src/jobs/imports/import-records.ts'
 import type { ImportState } from '../../src/jobs/imports/import-status.ts'
 import { RegionImports } from '../../src/jobs/imports/region-imports.ts'
 import type { MigrationSteps, StepOptions } from '../../src/jobs/migration/migration-steps.ts'
+import { requireFeature } from '../../src/records/clusters/kind-features.ts'
 import { unlessAborted } from '../../src/system/time/unless-aborted.ts'
 import { ENGINE } from '../support/fakes/cluster-records.ts'
 import { FakeRegion } from '../support/fakes/fake-region.ts'
@@ -80,6 +81,8 @@ describe('an import', { concurrency: true }, () => {
     assert.equal(store.machineOf('shop-1'), 'host-2')
     assert.throws(() => control.modifyCluster('shop', { deletionProtection: true }, true), /it is migrating/)
     assert.throws(() => control.requireFeature('shop', 'clones'), /incomplete/)
+    // Point-in-time queries check the record.
+    assert.throws(() => requireFeature(store.cluster('shop')!, 'clones'), /incomplete/)
     assert.throws(() => the.job().cancel(true), /incomplete/)
     await the.restartWithout('copy')
     await the.reaches('following')

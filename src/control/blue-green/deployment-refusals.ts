@@ -1,4 +1,7 @@
-/** Refuses the commands on a cluster that would break its blue/green deployment (docs/use/blue-green.md#other-operations). */
+/**
+ * Refuses the commands on a cluster that would break its blue/green deployment (docs/use/blue-green.md#other-operations).
+ * Unlike `kind-features.ts`, this applies only to users' commands: the deployment itself upgrades green.
+ */
 import type { DatabaseSync } from 'node:sqlite'
 import { deploymentRecord } from '../../jobs/blue-green/deployment-records.ts'
 import { isCancelable } from '../../jobs/blue-green/deployment-stages.ts'

@@ -4,8 +4,8 @@ import type { SnapshotCluster } from '../../jobs/snapshots/snapshot.ts'
 import { type VolumeId, volumeName } from '../../protocol/lsn.ts'
 import type { ClusterRecord, InstanceRecord, RestoreSource } from '../../records/clusters/cluster-records.ts'
 import { pendingDetachment } from '../../records/clusters/detachment.ts'
-import { isBeingCopied } from '../../records/clusters/importing.ts'
 import { withDataVersion, withVersion } from '../../records/clusters/inherited.ts'
+import { isBeingCopied } from '../../records/clusters/kind-features.ts'
 import { parameterFamily } from '../../records/resources/parameter-family.ts'
 
 /** A snapshot, or the end of a continuous backup. */

@@ -36,7 +36,6 @@ import {
 import { versionEvent, versionNamesOf } from '../../records/clusters/cluster-version.ts'
 import type { Cluster, ClusterSpec, RestoreSpec } from '../../records/clusters/descriptions.ts'
 import { checkClusterPort } from '../../records/clusters/fixed-port-records.ts'
-import { importRefusal } from '../../records/clusters/importing.ts'
 import { inheritedFrom, refuseDsqlData, withVersion } from '../../records/clusters/inherited.ts'
 import {
   type Feature,
@@ -119,8 +118,7 @@ export abstract class ClusterCommands extends VisibleResources {
   }
 
   refusalOf(cluster: string, feature: Feature): string | undefined {
-    const record = this.findCluster(cluster)
-    return refusalOf(record, feature, this.options.databases) ?? importRefusal(record, feature)
+    return refusalOf(this.findCluster(cluster), feature, this.options.databases)
   }
 
   requireFeature(cluster: string, feature: Feature): void {

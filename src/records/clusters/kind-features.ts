@@ -216,14 +216,35 @@ export const KINDS: Readonly<Record<Kind, { readonly is: string; readonly featur
 
 export const supports = (kind: Kind, feature: Feature): boolean => KINDS[kind].features[feature] === true
 
-type Named = KindFields & Pick<ClusterRecord, 'name'>
+type Named = KindFields & Pick<ClusterRecord, 'name' | 'importId' | 'access'>
+
+/** Whether an import has not copied all data yet. An interrupted copy replaces the cluster, so it accepts no changes. */
+export const isBeingCopied = ({ importId, access }: Named): boolean =>
+  importId !== undefined && access?.mode === 'closed'
+
+const NO_UPGRADE = 'it cannot be upgraded'
+
+/** The features that no kind has during an import (docs/use/import.md#the-cluster-during-an-import). */
+const DURING_IMPORT: Partial<Record<Feature, string>> = {
+  stop: 'it cannot be stopped, as the log on its source would grow',
+  backtrack: 'it cannot be backtracked, as its source does not send changes again',
+  minorUpgrade: NO_UPGRADE,
+  majorUpgrade: NO_UPGRADE,
+  globalPrimary: 'it cannot have secondaries',
+}
+
+function importRefusal(cluster: Named, feature: Feature): string | undefined {
+  if (cluster.importId === undefined) return undefined
+  const reason = feature === 'clones' && isBeingCopied(cluster) ? 'its data is incomplete' : DURING_IMPORT[feature]
+  return reason && `DB cluster ${cluster.name} is being imported, so ${reason}: finish or cancel the import first.`
+}
 
 /** @param databases see `kindOf` @returns undefined if the cluster has the feature */
 export function refusalOf(cluster: Named, feature: Feature, databases?: string): string | undefined {
   const { is, features } = KINDS[kindOf(cluster, databases)]
   const source = cluster.secondary === undefined ? '' : ` of ${sourceText(cluster.secondary.source)}`
   return features[feature] === true
-    ? undefined
+    ? importRefusal(cluster, feature)
     : `DB cluster ${cluster.name} is ${is}${source}, so ${features[feature]}.`
 }
 
