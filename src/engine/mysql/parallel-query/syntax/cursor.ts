@@ -1,5 +1,6 @@
 /** The parser's position in the tokens of a statement, and the limits of its input. */
 import { DEFAULT_QUOTING, isBlank, lex, type Token } from '../../wire/lexer.ts'
+import { TokenReader } from '../../wire/token-reader.ts'
 import { refuse } from '../refusal.ts'
 
 /** The proxy parses on its only thread. These limits keep that to milliseconds, and leave room for long `IN` lists. */
@@ -41,43 +42,27 @@ function significantTokens(sql: string): Token[] {
 const keywordOf = ({ kind, source }: Token): string =>
   kind === 'symbol' || (kind === 'word' && /^\w+$/.test(source)) ? source.toUpperCase() : ''
 
-export class Cursor {
+export class Cursor extends TokenReader {
   readonly #sql: string
-  readonly #tokens: readonly Token[]
   readonly #keywords: readonly string[]
-  #at = 0
   #depth = 0
 
   constructor(sql: string) {
+    const tokens = significantTokens(sql)
+    super(tokens)
     this.#sql = sql
-    this.#tokens = significantTokens(sql)
-    this.#keywords = this.#tokens.map(keywordOf)
-  }
-
-  peek(ahead = 0): Token | undefined {
-    return this.#tokens[this.#at + ahead]
+    this.#keywords = tokens.map(keywordOf)
   }
 
   /** Returns a symbol, or a word in upper case; '' for other tokens. */
-  keyword(ahead = 0): string {
-    return this.#keywords[this.#at + ahead] ?? ''
+  override keyword(ahead = 0): string {
+    return this.#keywords[this.at + ahead] ?? ''
   }
 
   advance(): Token {
     const token = this.peek() ?? this.unexpected()
-    this.#at++
+    this.at++
     return token
-  }
-
-  /** Skips a sequence of keywords if it follows. */
-  take(...keywords: readonly string[]): boolean {
-    const follows = keywords.every((keyword, i) => this.keyword(i) === keyword)
-    if (follows) this.#at += keywords.length
-    return follows
-  }
-
-  takeOne<const K extends string>(...keywords: readonly K[]): K | undefined {
-    return keywords.find((keyword) => this.take(keyword))
   }
 
   expect(keyword: string): void {
@@ -117,7 +102,7 @@ export class Cursor {
 
   /** Returns the text from a token to the last one that was read. */
   textFrom(first: Token): string {
-    return this.#sql.slice(first.start, this.peek(-1)!.end)
+    return this.#sql.slice(first.start, this.end)
   }
 
   unexpected(): never {

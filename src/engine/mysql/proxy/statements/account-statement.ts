@@ -4,8 +4,8 @@
  */
 import { LOAD_ROLE, MASTER_ROLE, PRIVILEGE_CHECKS_USER, RESERVED_PREFIX, SELECT_ROLE } from '../../sql/user-names.ts'
 import { type Token, tokensOf } from '../../wire/lexer.ts'
+import { TokenReader } from '../../wire/token-reader.ts'
 import { splitStatements } from './statement-edits.ts'
-import { TokenReader } from './token-reader.ts'
 
 /** MySQL protects the other accounts of the service. */
 const UNPROTECTED = [MASTER_ROLE, LOAD_ROLE, SELECT_ROLE, PRIVILEGE_CHECKS_USER].map((name) => name.toLowerCase())

@@ -12,9 +12,9 @@
  */
 import type { Crash, RequestedFault } from '../../../interface/fault-request.ts'
 import { type Token, tokensOf } from '../../wire/lexer.ts'
+import { TokenReader } from '../../wire/token-reader.ts'
 import type { InvalidStatement } from './s3-statement.ts'
 import { applyEdits, type Edit } from './statement-edits.ts'
-import { TokenReader } from './token-reader.ts'
 
 export interface FaultStatement {
   readonly kind: 'fault'
@@ -114,7 +114,7 @@ export function parseAuroraStatement(statement: string): AuroraStatement | undef
   if (reader.take('ALTER', 'SYSTEM')) {
     const fault = parseFault(reader)
     if (typeof fault === 'string') return invalid(fault)
-    const isEnd = reader.next === undefined || reader.next.source === ';'
+    const isEnd = reader.peek() === undefined || reader.peek()?.source === ';'
     return isEnd ? { kind: 'fault', fault } : invalid('nothing else can follow')
   }
   const edits = tokens.flatMap((_, i) => editsAt(tokens, i))

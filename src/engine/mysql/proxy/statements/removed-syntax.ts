@@ -1,7 +1,7 @@
 /** Translates SQL of MySQL 8.0, on which Aurora MySQL 3 is based, for later servers that have removed it. Pure. */
 import { type Token, tokensOf } from '../../wire/lexer.ts'
+import { TokenReader } from '../../wire/token-reader.ts'
 import { applyEdits, type Edit, splitStatements } from './statement-edits.ts'
-import { TokenReader } from './token-reader.ts'
 
 export interface Translation {
   readonly statement: string

@@ -7,7 +7,7 @@
  *       [MANIFEST {ON | OFF}] [OVERWRITE {ON | OFF}] [ENCRYPTION {ON | OFF | SSE_S3 | SSE_KMS ['key']}] ...
  */
 import { type Token, tokensOf } from '../../wire/lexer.ts'
-import { TokenReader } from './token-reader.ts'
+import { TokenReader } from '../../wire/token-reader.ts'
 
 export const LOAD_SOURCES = ['file', 'prefix', 'manifest'] as const
 export type LoadSource = (typeof LOAD_SOURCES)[number]
@@ -57,7 +57,7 @@ const invalid = (problem: string): InvalidStatement => ({ kind: 'invalid', probl
 
 /** Reads a separator of fields or lines, which can also be written as `X'0a'`, `0xa`, `B'1010'` or `0b1010`. */
 function takeSeparator(reader: TokenReader): string | undefined {
-  const [, base, word] = /^0([XB])([\dA-F]+)$/.exec(reader.next?.source ?? '') ?? []
+  const [, base, word] = /^0([XB])([\dA-F]+)$/.exec(reader.peek()?.source ?? '') ?? []
   const prefix = base ?? reader.takeOne('X', 'B')
   if (prefix === undefined) return reader.takeLiteral()
   if (word !== undefined) reader.at++

@@ -1,4 +1,4 @@
-import { literalValue, type Token } from '../../wire/lexer.ts'
+import { literalValue, type Token } from './lexer.ts'
 
 /** Reads tokens one after the other. */
 export class TokenReader {
@@ -10,18 +10,21 @@ export class TokenReader {
     this.at = at
   }
 
-  get next(): Token | undefined {
-    return this.#tokens[this.at]
+  peek(ahead = 0): Token | undefined {
+    return this.#tokens[this.at + ahead]
   }
 
-  /** Skips words if they follow. */
-  take(...words: readonly string[]): boolean {
-    const isNext = words.every((word, i) => {
-      const token = this.#tokens[this.at + i]
-      return token?.kind === 'word' && token.source === word
-    })
-    if (isNext) this.at += words.length
-    return isNext
+  /** Returns a word, which `tokensOf` has put in upper case; '' for other tokens. */
+  keyword(ahead = 0): string {
+    const token = this.peek(ahead)
+    return token?.kind === 'word' ? token.source : ''
+  }
+
+  /** Skips a sequence of keywords if it follows. */
+  take(...keywords: readonly string[]): boolean {
+    const follows = keywords.every((keyword, i) => this.keyword(i) === keyword)
+    if (follows) this.at += keywords.length
+    return follows
   }
 
   takeOne<const W extends string>(...words: readonly W[]): W | undefined {
@@ -29,14 +32,14 @@ export class TokenReader {
   }
 
   takeLiteral(): string | undefined {
-    const token = this.next
+    const token = this.peek()
     const value = token === undefined ? undefined : literalValue(token)
     if (value !== undefined) this.at++
     return value
   }
 
   takeNumber(): number | undefined {
-    const token = this.next
+    const token = this.peek()
     if (token === undefined || !/^\d{1,9}$/.test(token.source)) return undefined
     this.at++
     return Number(token.source)
@@ -44,6 +47,6 @@ export class TokenReader {
 
   /** The end of the last token that was read. */
   get end(): number {
-    return this.#tokens[this.at - 1]?.end ?? 0
+    return this.peek(-1)?.end ?? 0
   }
 }
